@@ -410,4 +410,28 @@ export const MENDED_MUTANTS: readonly TestedMutant[] = [
     test: 'cli/classic/standby-mended.slow.test.ts',
     title: 'before any cluster is active',
   },
+  {
+    what: 'mended: quiet rounds miss a replicator that catches up',
+    file: 'runtime/subscriptions/classic/rounds.ts',
+    from: ' && !awaitsCopies()',
+    to: '',
+    test: 'cli/classic/standby-mended.slow.test.ts',
+    title: 'quiet seconds',
+  },
+  {
+    what: 'mended: a skip just before a crash counts as a lost acknowledgement',
+    file: 'runtime/subscriptions/classic/roles.ts',
+    from: '!own.hasConsumers',
+    to: 'false',
+    test: 'cli/classic/standby-mended.slow.test.ts',
+    title: 'just before a crash',
+  },
+  {
+    what: 'mended: a deletion makes the other subscription active',
+    file: 'runtime/subscriptions/classic/roles.ts',
+    from: "hasExisted ? 'deleted' : 'absent'",
+    to: "'absent'",
+    test: 'cli/classic/standby-mended.slow.test.ts',
+    title: 'two unused subscriptions',
+  },
 ];

@@ -111,8 +111,8 @@ export const MUTANTS: readonly Mutant[] = [
   {
     what: 'a process does not release its claim on a segment',
     file: 'runtime/replicator/claims.ts',
-    from: "await host.retry('the claims', signal, () => claim.release()).catch(() => undefined);",
-    to: '',
+    from: '() => claim.release()',
+    to: 'async () => undefined',
     breaks: ['progress'],
     seeds: 600,
   },

@@ -264,6 +264,7 @@ story(
   'a cleared backlog that a crash of the active cluster brings back is not cleared again',
   { east: { checkMs: 3_000_000 } },
   async ({ east, west, run }) => {
+    east.connect();
     run();
     east.publish('m', 2);
     await wait(20);
@@ -459,5 +460,66 @@ story(
     west.clear();
     await wait(20);
     expect(east.open).toEqual(['m0', 'm1', 'm2']);
+  },
+);
+
+for (const seconds of [100, 105, 110]) {
+  story(
+    `copies that a replicator brings after ${seconds} quiet seconds are synced in the next rounds`,
+    {},
+    async (stage) => {
+      const { east, west, network, run } = stage;
+      east.connect();
+      run();
+      await wait(20);
+      const unblock = routeBetween(network, 'east', 'west').block();
+      east.publish('m', 2);
+      east.consume();
+      await wait(seconds);
+      unblock();
+      while (west.open.length === 0) await wait(0.01);
+      await wait(7);
+      expect(west.open).toEqual([]);
+    },
+  );
+}
+
+for (const seconds of [20, 26]) {
+  story(
+    `a backlog that is cleared after ${seconds} s, just before a crash, is not cleared again`,
+    { east: { checkMs: 3_000_000 } },
+    async ({ east, west, run }) => {
+      run();
+      east.publish('m', 2);
+      await wait(seconds);
+      east.subscriptions[0]?.store();
+      east.clear();
+      await wait(4);
+      east.publish('new', 1);
+      await wait(0.5);
+      east.broker.end('killed');
+      west.connect();
+      west.consume();
+      await wait(20);
+      east.broker.start();
+      await wait(20);
+      expect(east.open).toEqual(['m0', 'm1']);
+    },
+  );
+}
+
+story(
+  'the deletion of one of two unused subscriptions does not make the other one active',
+  {},
+  async ({ east, west, run }) => {
+    west.subscribe();
+    east.publish('m', 2);
+    run();
+    await wait(20);
+    for (const partition of east.partitions) partition.unsubscribe('billing');
+    await wait(20);
+    west.clear();
+    await wait(20);
+    expect([east.subscriptions, east.open]).toEqual([[], ['m0', 'm1']]);
   },
 );

@@ -30,7 +30,8 @@ export interface Role extends Activation {
 /** A subscription on one cluster. */
 export interface Candidate {
   readonly cluster: string;
-  readonly state: 'present' | 'absent' | 'unreachable';
+  /** `deleted` is like `absent`, for one that this process has seen. It may have been that of the application. */
+  readonly state: 'present' | 'absent' | 'deleted' | 'unreachable';
   readonly role: Activation | undefined;
   readonly hasConsumers: boolean;
   /** True if a connected consumer has acknowledged. */

@@ -40,6 +40,7 @@ export class WatchedSubscription {
   usedAtMs: number | undefined;
   /** True if this has been the active cluster or has had consumers, and is no mirror since. An application may only be stopped here. */
   hadApplication = false;
+  hasExisted = false;
   /** The term of a mirror on which a consumer has acknowledged. Its broker can lose the counters before the end is stored. */
   private usedInTerm: number | undefined;
   private summary = summaryOf(new Map());
@@ -97,6 +98,7 @@ export class WatchedSubscription {
 
   show(shown: ClassicSubscription | undefined, atMs: number): void {
     this.shown = shown ?? new Map();
+    this.hasExisted ||= this.exists;
     if (this.isAcknowledging) this.usedAtMs = atMs;
     this.hadApplication ||= this.role?.mirror === undefined && this.summary.hasServed;
     if (this.role?.mirror === undefined) this.usedInTerm = undefined;

@@ -5,6 +5,7 @@ import {
   type ClassicPlan,
   type ClassicSide,
   commonRanges,
+  openRuns,
   type Stored,
   UNUSED,
   unionOf,
@@ -94,6 +95,14 @@ export class ClusterView {
   sendsTo({ cluster }: ClusterView): boolean {
     for (const { replicated } of this.partitions?.values() ?? []) if (replicated.has(cluster)) return true;
     return false;
+  }
+
+  /** True if the replicator to another cluster had a backlog at the last reading. */
+  hasUnsent({ cluster }: ClusterView): boolean {
+    return [...(this.partitions?.values() ?? [])].some(({ replicated, ledgers }) => {
+      const passed = replicated.get(cluster);
+      return passed !== undefined && openRuns(passed, ledgers).length > 0;
+    });
   }
 
   /** Reads the statistics. */

@@ -73,9 +73,15 @@ export class Roles {
           (other.hasTopic === undefined || (exists ? mirror !== 'mirror' || hasConsumers || isVisited : hadApplication))
         );
       };
+      const own = view.of(name);
+      // A cursor that moves without consumers was probably skipped, and a crash would take the counters that show it.
+      const isUnattended = own.histories.size > 0 && !own.hasConsumers;
       return {
         isCounted:
-          active !== view || view.of(name).role?.mirror !== undefined || this.groupOf(view, name).some(needsEvidence),
+          isUnattended ||
+          active !== view ||
+          own.role?.mirror !== undefined ||
+          this.groupOf(view, name).some(needsEvidence),
         wasSynced: this.views.some((one) => one.hasTopic === undefined || one.of(name).role !== undefined),
         isUndecided: !this.of(view, name)?.term && this.views.some((one) => one !== view && one.of(name).exists),
         hasOtherWriter: active !== view && active.failure === undefined && !this.options.leads(active.cluster),
@@ -128,8 +134,9 @@ function keyOf({ cluster }: ClusterView, name: string): string {
 }
 
 function candidateOf(view: ClusterView, name: string): Candidate {
-  const { cluster, exists, role, hasConsumers, isAcknowledging, usedAtMs } = view.of(name);
+  const { cluster, exists, hasExisted, role, hasConsumers, isAcknowledging, usedAtMs } = view.of(name);
   const isUnreachable = view.failure !== undefined || view.hasTopic === undefined;
-  const state = isUnreachable ? 'unreachable' : exists ? 'present' : 'absent';
+  const missing = hasExisted ? 'deleted' : 'absent';
+  const state = isUnreachable ? 'unreachable' : exists ? 'present' : missing;
   return { cluster, state, role, hasConsumers, isAcknowledging, usedAtMs };
 }

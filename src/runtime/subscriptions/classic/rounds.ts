@@ -125,7 +125,8 @@ export class Rounds {
     const isQuiet = (rounds: number) =>
       quiet.rounds > rounds && quiet.rounds % QUIET.checkEvery > 0 && quiet.state === stateOf();
     quiet.rounds++;
-    if (isQuiet(QUIET.unasked) && wanted.every((name) => from.of(name).hasConsumers)) {
+    const awaitsCopies = () => roles.views.some((one) => one.hasUnsent(to));
+    if (isQuiet(QUIET.unasked) && !awaitsCopies() && wanted.every((name) => from.of(name).hasConsumers)) {
       await roles.refresh(from);
       if (isQuiet(QUIET.unasked)) return this.keepLines(wanted, atMs);
     }
