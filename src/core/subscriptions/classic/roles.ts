@@ -30,7 +30,7 @@ export interface Role extends Activation {
 /** A subscription on one cluster. */
 export interface Candidate {
   readonly cluster: string;
-  /** `deleted` is like `absent`, for one that this process has seen. It may have been that of the application. */
+  /** A `deleted` one is absent, but this process has seen it. It may have been that of the application. */
   readonly state: 'present' | 'absent' | 'deleted' | 'unreachable';
   readonly role: Activation | undefined;
   readonly hasConsumers: boolean;
