@@ -47,7 +47,7 @@ export function buffersChecksum(buffers: EntryBuffers): number {
   const { head, payload } = buffers;
   try {
     const { metadata, metadataEnd } = parseEntry(head);
-    if (metadataEnd === head.length) return checksumOf({ bytes: payload, metadataEnd: 0, metadata });
+    if (metadataEnd === head.length) return payloadChecksum(payload, 0, metadata);
   } catch {
     // The buffers are not divided at the end of the metadata.
   }
@@ -65,11 +65,11 @@ export function publishTimeOf(bytes: Uint8Array): number {
 }
 
 /** Leaves out the headers, which a broker may add or remove. Stored cursors and dedup windows contain the result. */
-export function checksumOf({
-  bytes,
-  metadataEnd: start,
-  metadata,
-}: Pick<Entry, 'bytes' | 'metadataEnd' | 'metadata'>): number {
+export function checksumOf({ bytes, metadataEnd, metadata }: Entry): number {
+  return payloadChecksum(bytes, metadataEnd, metadata);
+}
+
+function payloadChecksum(bytes: Uint8Array, start: number, metadata: Entry['metadata']): number {
   const end = bytes.length;
   const middle = Math.min(end, start + SAMPLE_BYTES);
   const sample = crc32c(bytes, Math.max(middle, end - SAMPLE_BYTES), end, crc32c(bytes, start, middle));
