@@ -118,7 +118,11 @@ export async function runMoveStory(story: MoveStory): Promise<MoveVerdict> {
         }),
         destination.consume({ ...one, quietMs: QUIET_MS, atLeast: stored.length - consumed.length }),
       ]);
-      return [one.type, judge(one, { stored, firstLater: before.next, onSource: consumed, left, arrived })] as const;
+      const deliveries = { stored, firstLater: before.next, onSource: consumed, left, arrived };
+      const verdict = judge(one, deliveries);
+      if (verdict.doubled > 0)
+        console.error([one.type, ...describeDoubled(deliveries), output, isthmus.log].join('\n'));
+      return [one.type, verdict] as const;
     });
     const subscriptions = Object.fromEntries(await Promise.all(verdicts));
     const producersStoppedMs = after.firstAtMs - before.lastAtMs;
@@ -144,6 +148,16 @@ export interface Deliveries {
   readonly left: readonly Received[];
   /** The messages that the destination has delivered. */
   readonly arrived: readonly Received[];
+}
+
+/** Shows who has doubled a message: a producer on either topic, the move, or the transfer of a subscription. */
+function describeDoubled({ stored, firstLater, onSource, left, arrived }: Deliveries): readonly string[] {
+  return [...new Set(arrived.map(({ number }) => number))].flatMap((number) => {
+    const timesIn = (all: readonly Received[]) => all.filter((one) => one.number === number).length;
+    if (timesIn(arrived) === 1 && (number >= firstLater || timesIn(left) > 0)) return [];
+    const sent = `${stored.includes(number) ? 'confirmed' : 'unconfirmed'}; the destination's own begin at ${firstLater}`;
+    return `message ${number} (${sent}): consumed ${timesIn(onSource)}, left on the source ${timesIn(left)}, arrived ${timesIn(arrived)}`;
+  });
 }
 
 export function judge({ type }: Pick<ClassicConsumerSettings, 'type'>, deliveries: Deliveries): SubscriptionVerdict {
