@@ -65,8 +65,8 @@ export function publishTimeOf(bytes: Uint8Array): number {
 }
 
 /** Leaves out the headers, which a broker may add or remove. Stored cursors and dedup windows contain the result. */
-export function checksumOf({ bytes, metadataEnd, metadata }: Entry): number {
-  return payloadChecksum(bytes, metadataEnd, metadata);
+export function checksumOf(entry: Entry): number {
+  return payloadChecksum(entry.bytes, entry.metadataEnd, entry.metadata);
 }
 
 function payloadChecksum(bytes: Uint8Array, start: number, metadata: Entry['metadata']): number {
