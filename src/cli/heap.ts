@@ -14,7 +14,7 @@ const BUSY = { fraction: 0.5, roomBytes: 512 * 1024 * 1024 };
 /** V8 shrinks the heap 8 s after the work has ended, at the earliest. The growth must be that of an idle process by then. */
 const LOOK_MS = 3_000;
 /**
- * While many entries pass, they cause the full collections, and the heap never needs its room. V8 compacts only nearly empty pages,
+ * While many entries pass, they cause the full collections, and the heap never reaches its limit. V8 compacts only nearly empty pages,
  * so a heap that grows meanwhile stays half empty. A large heap is left so, because the remedy can make its pauses longer.
  */
 const COMPACTION = { entryBytes: 64 * 1024 * 1024, unusedBytes: 32 * 1024 * 1024, maxLiveBytes: 512 * 1024 * 1024 };

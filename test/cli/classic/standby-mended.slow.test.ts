@@ -260,27 +260,32 @@ story(
   },
 );
 
+/** East's backlog is cleared, gets a new message, and comes back in a crash. Each step follows a wait of some seconds. */
+async function clearAndCrash({ east, west, run }: Stage, seconds: Record<'clear' | 'publish' | 'crash', number>) {
+  run();
+  east.publish('m', 2);
+  await wait(seconds.clear);
+  // The broker stores only the first change of a second.
+  east.subscriptions[0]?.store();
+  east.clear();
+  await wait(seconds.publish);
+  east.publish('new', 1);
+  await wait(seconds.crash);
+  east.broker.end('killed');
+  west.connect();
+  west.consume();
+  await wait(20);
+  east.broker.start();
+  await wait(20);
+}
+
 story(
   'a cleared backlog that a crash of the active cluster brings back is not cleared again',
   { east: { checkMs: 3_000_000 } },
-  async ({ east, west, run }) => {
-    east.connect();
-    run();
-    east.publish('m', 2);
-    await wait(20);
-    // The broker stores only the first change of a second.
-    east.subscriptions[0]?.store();
-    east.clear();
-    await wait(7);
-    east.publish('new', 1);
-    await wait(15);
-    east.broker.end('killed');
-    west.connect();
-    west.consume();
-    await wait(20);
-    east.broker.start();
-    await wait(20);
-    expect(east.open).toEqual(['m0', 'm1']);
+  async (stage) => {
+    stage.east.connect();
+    await clearAndCrash(stage, { clear: 20, publish: 7, crash: 15 });
+    expect(stage.east.open).toEqual(['m0', 'm1']);
   },
 );
 
@@ -488,22 +493,9 @@ for (const seconds of [20, 26]) {
   story(
     `a backlog that is cleared after ${seconds} s, just before a crash, is not cleared again`,
     { east: { checkMs: 3_000_000 } },
-    async ({ east, west, run }) => {
-      run();
-      east.publish('m', 2);
-      await wait(seconds);
-      east.subscriptions[0]?.store();
-      east.clear();
-      await wait(4);
-      east.publish('new', 1);
-      await wait(0.5);
-      east.broker.end('killed');
-      west.connect();
-      west.consume();
-      await wait(20);
-      east.broker.start();
-      await wait(20);
-      expect(east.open).toEqual(['m0', 'm1']);
+    async (stage) => {
+      await clearAndCrash(stage, { clear: seconds, publish: 4, crash: 0.5 });
+      expect(stage.east.open).toEqual(['m0', 'm1']);
     },
   );
 }
