@@ -515,3 +515,19 @@ story(
     expect([east.subscriptions, east.open]).toEqual([[], ['m0', 'm1']]);
   },
 );
+
+story(
+  'an old message of a one-way standby does not make a long history the backlog of a new mirror',
+  { isOneWay: true },
+  async (stage) => {
+    const { east, west, run } = stage;
+    west.publish('own', 1);
+    east.publish('old', 1_200);
+    await wait(5);
+    east.consume();
+    run();
+    while (west.subscriptions.length === 0) await wait(0.01);
+    await wait(0.02);
+    expect(west.open.length).toBe(0);
+  },
+);

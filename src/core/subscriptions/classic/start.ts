@@ -9,11 +9,13 @@ import {
   entriesIn,
   openOn,
   type Reading,
+  readRanges,
   SAMPLE_ENTRIES,
   sample,
 } from './twins.js';
 
-const SAMPLES = 10;
+/** A longer history must not become the backlog of a new mirror, because it could fill a quota for as long as it is read. */
+const SHORT_HISTORY_ENTRIES = 1_000;
 
 /** The search reads the backlog of the source, which must cost less than it saves. */
 export function isWorthSearching(source: ClassicSide, destination: ClassicSide): boolean {
@@ -50,14 +52,13 @@ export function* startOfMirror(
   }
 }
 
-/** Looks for messages of some origins up to a position. It reads evenly spaced samples, so it can miss rare ones in a long history. */
-export function* hasOrigin(side: ClassicSide, through: SourcePosition, origins: readonly string[]): Reading<boolean> {
+/** True if the history up to a position is short, and may have a message of one of the origins. */
+export function* isShortWithOrigin(
+  side: ClassicSide,
+  through: SourcePosition,
+  origins: readonly string[],
+): Reading<boolean> {
   const older = allBefore(side, through, 0);
-  const entries = origins.length === 0 ? 0 : entriesIn(side, older);
-  const step = Math.max(SAMPLE_ENTRIES, Math.ceil((entries - SAMPLE_ENTRIES) / (SAMPLES - 1)));
-  for (let left = entries; left > 0; left -= step) {
-    const found = yield* sample(side, withoutRanges(older, allBefore(side, through, left)));
-    if (found.some(({ cluster }) => origins.includes(cluster))) return true;
-  }
-  return false;
+  if (origins.length === 0 || entriesIn(side, older) > SHORT_HISTORY_ENTRIES) return false;
+  return (yield* readRanges(side, older, (one) => one === undefined || !origins.includes(one.cluster))) !== undefined;
 }

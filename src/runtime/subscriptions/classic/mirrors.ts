@@ -2,7 +2,7 @@
 import type { SourcePosition } from '../../../core/entry/index.js';
 import {
   type Activation,
-  hasOrigin,
+  isShortWithOrigin,
   isWorthSearching,
   openRuns,
   prefixOf,
@@ -50,7 +50,7 @@ export async function createMissing(
   return lacking.length > 0;
 }
 
-/** A new mirror begins at the first entry if the destination has old messages of a cluster that does not replicate to the source. */
+/** A new mirror begins at the first entry if a short history has messages of a cluster that does not replicate to the source. */
 async function startOfNew(
   direction: StandbyDirection,
   name: string,
@@ -64,7 +64,7 @@ async function startOfNew(
   const start = await searchStart(direction, name, id, snapshot);
   if (start === undefined) return undefined;
   const unsent = [...earlier.keys()].filter((origin) => !earlier.get(origin)?.get(id)?.replicated.has(from.cluster));
-  const [hasUnsent] = await runReadings([to.topic], id, [hasOrigin(destination, start, unsent)], options);
+  const [hasUnsent] = await runReadings([to.topic], id, [isShortWithOrigin(destination, start, unsent)], options);
   return hasUnsent ? undefined : start;
 }
 
