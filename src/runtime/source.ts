@@ -46,25 +46,22 @@ interface Idleness extends Has<'waitsAfter'>, MayHave<'whileIdle'> {
 }
 
 type MethodName = Exclude<keyof EntrySource, 'cluster' | 'segmentHash' | 'notes'>;
+type Method<Name extends MethodName> = NonNullable<EntrySource[Name]>;
 
+/** Looks each member up when it is used, because a host may add or wrap one after it has created the replicator. */
 export function withCapabilities(port: EntrySource): Source {
-  /** Looks the method up at each call, because a host may wrap it after it has created the replicator. */
-  function method<Name extends MethodName>(name: Name): EntrySource[Name] {
-    const call = (...args: unknown[]): unknown => Reflect.apply(port[name] as () => unknown, port, args);
-    return (port[name] ? call : undefined) as EntrySource[Name];
+  function method<Name extends MethodName>(name: Name, neutral?: Method<Name>): Method<Name> {
+    const call = (...args: unknown[]): unknown => Reflect.apply((port[name] ?? neutral) as () => unknown, port, args);
+    return call as Method<Name>;
   }
-  const claim = method('claim');
-  const holds = method('holds');
-  const deletedUpTo = method('deletedUpTo');
-  const discardRules = method('discardRules');
+  const optional = <Name extends MethodName>(name: Name) => (port[name] ? method(name) : undefined);
   return {
     cluster: port.cluster,
-    // A host may know the hash only when it has read a layout.
     get segmentHash() {
       return port.segmentHash;
     },
-    identity: method('identity') ?? (async () => undefined),
-    prepare: method('prepare') ?? (async () => undefined),
+    identity: method('identity', async () => undefined),
+    prepare: method('prepare', async () => undefined),
     layouts: method('layouts'),
     release: method('release'),
     read: method('read'),
@@ -72,19 +69,37 @@ export function withCapabilities(port: EntrySource): Source {
     acknowledge: method('acknowledge'),
     acknowledged: method('acknowledged'),
     backlog: method('backlog'),
-    claims: claim && { claim, startAtEnd: method('startAtEnd'), readAhead: method('readAhead') },
-    history: holds && { holds },
-    retention: deletedUpTo && { deletedUpTo, entryAt: method('entryAt') },
-    notes: port.notes,
-    limits: discardRules && { discardRules },
-    markers: { hasOnlyMarkers: method('hasOnlyMarkers'), watchMarkers: method('watchMarkers') },
+    get claims() {
+      const claim = optional('claim');
+      return claim && { claim, startAtEnd: optional('startAtEnd'), readAhead: optional('readAhead') };
+    },
+    get history() {
+      const holds = optional('holds');
+      return holds && { holds };
+    },
+    get retention() {
+      const deletedUpTo = optional('deletedUpTo');
+      return deletedUpTo && { deletedUpTo, entryAt: optional('entryAt') };
+    },
+    get notes() {
+      return port.notes;
+    },
+    get limits() {
+      const discardRules = optional('discardRules');
+      return discardRules && { discardRules };
+    },
+    get markers() {
+      return { hasOnlyMarkers: optional('hasOnlyMarkers'), watchMarkers: optional('watchMarkers') };
+    },
     idleness: {
-      whileIdle: method('whileIdle'),
-      waitsAfter: method('waitsAfter') ?? (async () => true),
-      emptyAtMs: method('emptyAtMs') ?? (() => undefined),
-      lastReadable: method('lastReadable') ?? (async () => undefined),
-      hasBacklogRoom: method('hasBacklogRoom') ?? (() => false),
-      renewSubscription: method('renewSubscription') ?? (async () => true),
+      get whileIdle() {
+        return optional('whileIdle');
+      },
+      waitsAfter: method('waitsAfter', async () => true),
+      emptyAtMs: method('emptyAtMs', () => undefined),
+      lastReadable: method('lastReadable', async () => undefined),
+      hasBacklogRoom: method('hasBacklogRoom', () => false),
+      renewSubscription: method('renewSubscription', async () => true),
     },
   };
 }

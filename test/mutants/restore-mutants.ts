@@ -113,8 +113,8 @@ export const TESTED_RESTORE_MUTANTS: readonly TestedMutant[] = [
   {
     what: 'restore: a source that keeps its acknowledged entries is treated as one that deletes them',
     file: 'runtime/source.ts',
-    from: 'retention: deletedUpTo &&',
-    to: 'retention: undefined &&',
+    from: 'return deletedUpTo &&',
+    to: 'return undefined &&',
     test: 'runtime/source.test.ts',
   },
   {

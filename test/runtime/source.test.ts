@@ -35,3 +35,14 @@ it('a host can implement its source as a class, and replace a method later', asy
   port.backlog = async () => 0;
   expect(await source.backlog(1)).toBe(0);
 });
+
+it('a host can add optional members later', async () => {
+  const port = {};
+  const source = withCapabilities(port as EntrySource);
+  const methods = ['claim', 'holds', 'deletedUpTo', 'discardRules', 'hasOnlyMarkers', 'whileIdle', 'waitsAfter'];
+  Object.assign(port, Object.fromEntries(methods.map((name) => [name, async () => false])), { notes: {} });
+  const { notes, markers, idleness } = source;
+  expect(CAPABILITIES.filter((name) => source[name] === undefined)).toEqual([]);
+  expect([notes, markers.hasOnlyMarkers, idleness.whileIdle]).not.toContain(undefined);
+  expect(await idleness.waitsAfter(0, undefined)).toBe(false);
+});
