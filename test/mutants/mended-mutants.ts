@@ -434,4 +434,20 @@ export const MENDED_MUTANTS: readonly TestedMutant[] = [
     test: 'cli/classic/standby-mended.slow.test.ts',
     title: 'two unused subscriptions',
   },
+  {
+    what: 'mended: a forgotten fence is not opened again at once',
+    file: 'adapters/pulsar/move/fence-producer.ts',
+    from: 'signal))) continue;',
+    to: 'signal))) break;',
+    test: 'adapters/pulsar/move/fence-producer.test.ts',
+    title: 'before a client returns',
+  },
+  {
+    what: 'mended: a client returns between two trials of a fence',
+    file: 'adapters/pulsar/move/fence-producer.ts',
+    from: '[10, 20, 30, 40, 50, 250,',
+    to: '[10, 40, 100, 250,',
+    test: 'adapters/pulsar/move/fence-producer.test.ts',
+    title: 'before a client returns',
+  },
 ];

@@ -35,6 +35,7 @@ const TERMINATED = new Refusal(CODE.topicTerminated, 'Managed ledger was already
 export class Producers {
   private readonly connected = new Map<string, Producer>();
   private waiting: Producer[] = [];
+  private isLockForgotten = false;
   private readonly writes: Write[] = [];
   /** The highest sequence id of each name. A load takes that in the metadata of the name's last entry, even a lower one. */
   private readonly sequenceIds = new Map<string, bigint>();
@@ -56,7 +57,12 @@ export class Producers {
   }
 
   get isLocked(): boolean {
-    return this.all.some(({ access }) => access !== ACCESS.shared);
+    return !this.isLockForgotten && this.all.some(({ access }) => access !== ACCESS.shared);
+  }
+
+  /** What Pulsar 4.0 does when it removes a fenced producer that had a write in flight. The exclusive one stays connected. */
+  forgetLock(): void {
+    this.isLockForgotten = true;
   }
 
   lastSequenceId(name: string): bigint {
@@ -94,7 +100,10 @@ export class Producers {
       return new Refusal(CODE.producerBusy, `Producer with name '${name}' is already connected to topic`);
     }
     this.connected.set(name, producer);
-    if (access !== ACCESS.shared) stored.epoch = epoch ?? (stored.epoch ?? -1) + 1;
+    if (access !== ACCESS.shared) {
+      stored.epoch = epoch ?? (stored.epoch ?? -1) + 1;
+      this.isLockForgotten = false;
+    }
     producer.onReady(stored.epoch);
     return undefined;
   }

@@ -1,7 +1,7 @@
 /**
  * Locks all other producers out of one partition or segment. A broker removes the producers that it has fenced a moment later, and
  * then forgets that the new one is exclusive (seen on 4.0.8). So the fence is tried with an ordinary producer for some seconds,
- * and is opened again if that one gets in.
+ * and is opened again at once if that one gets in.
  */
 import { deferred, randomId, sleepOrAbort, systemClock, withSignals } from '../../../platform/index.js';
 import {
@@ -14,8 +14,11 @@ import {
 } from '../protocol/index.js';
 import { openLink } from '../remote/index.js';
 
-/** The pauses before each trial, in milliseconds. A broker removes a producer when its last send is stored. */
-const TRIALS_MS = [10, 40, 100, 250, 600, 1_500, 3_000];
+/**
+ * The pauses before each trial, in milliseconds. A broker removes a producer when its last send is stored, or its connection closes.
+ * In the second case the client returns after 100 ms and repeats that send, so the first pauses are well below that.
+ */
+const TRIALS_MS = [10, 20, 30, 40, 50, 250, 600, 1_500, 3_000];
 
 export function fenceNamePrefix(subscriptionPrefix: string): string {
   return `${subscriptionPrefix}.fence.`;
@@ -28,7 +31,7 @@ export interface FencePlace {
 }
 
 /**
- * Holds a fence until it has given way or the signal aborts, and then closes it. Rejects if it cannot be opened. A terminated topic
+ * Holds a fence until the broker closes it or the signal aborts, and then closes it. Rejects if it cannot be opened. A terminated topic
  * counts as fenced. `onHeld` gets the name of the producer when it has passed the trials.
  */
 export function holdFence(place: FencePlace, given: AbortSignal, onHeld: (name: string) => void): Promise<void> {
@@ -36,17 +39,21 @@ export function holdFence(place: FencePlace, given: AbortSignal, onHeld: (name: 
   return withSignals([given, closed.signal], async (signal) => {
     // A terminated topic remembers a fence that it has refused, and then refuses all producers as busy instead of terminated.
     if (isTerminated(await tryToProduce(place))) return void (await aborted(signal));
-    const name = `${fenceNamePrefix(place.subscriptionPrefix)}${randomId()}`;
-    const fence = await open(place, { name, access: 'exclusiveWithFencing' }, () => closed.abort());
-    if ('type' in fence) {
-      if (isTerminated(fence)) return void (await aborted(signal));
-      throw new Error(`${place.topic}: ${reasonOf(fence)}`);
-    }
-    if (await passesTrials(place, signal)) {
+    let held: Producer | undefined;
+    while (!signal.aborted) {
+      const name = `${fenceNamePrefix(place.subscriptionPrefix)}${randomId()}`;
+      const fence = await open(place, { name, access: 'exclusiveWithFencing' }, () => closed.abort());
+      await held?.close();
+      if ('type' in fence) {
+        if (isTerminated(fence)) return void (await aborted(signal));
+        throw new Error(`${place.topic}: ${reasonOf(fence)}`);
+      }
+      held = fence;
+      if (!(await passesTrials(place, signal))) continue;
       onHeld(name);
       await aborted(signal);
     }
-    if (!closed.signal.aborted) await fence.close();
+    await held?.close();
   });
 }
 
