@@ -501,7 +501,8 @@ export const MUTANTS: readonly Mutant[] = [
     file: 'core/replication/recovery/read-back.ts',
     from: 'return this.table.get(segmentId) === undefined && this.isInRange(segmentId);',
     to: 'return false;',
-    breaks: ['reading'],
+    // If the search finds copies of a parent, the lane gets no checkpoint, and the product's own assertion objects first.
+    breaks: ['reading', 'error'],
     seeds: 100,
     options: READ_BACK,
   },

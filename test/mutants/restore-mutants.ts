@@ -80,12 +80,13 @@ export const RESTORE_MUTANTS: readonly Mutant[] = [
     from: 'if (!this.continues(source.cluster, this.sourceLayout, layout)) return;',
     to: '',
   }),
-  withRestores('readBack', {
-    what: 'restore: a gap at the start of the entries that are sent again is no loss',
+  {
+    what: 'restore: a gap at the start of the entries that are sent again is no certain loss',
     file: 'runtime/step-backs/gaps.ts',
     from: 'isResent || isOwed(place)',
     to: 'isOwed(place)',
-  }),
+    test: 'runtime/step-backs/gaps.test.ts',
+  },
   withRestores('readBack', {
     what: 'restore: a shared segment starts before its drained parent is checked for new entries',
     file: 'runtime/replicator/topic-replicator.ts',
