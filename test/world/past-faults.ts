@@ -14,6 +14,8 @@ export interface PastFault {
    * known; the fault is then searched only if the command names it.
    */
   readonly seed?: number;
+  /** How many seeds a search tries, if so few plans fit that the usual number is not enough. */
+  readonly seeds?: number;
   /** False for a plan that lacks the features or the kinds of happenings that the fault needs. Its world is not run. */
   needs(plan: Plan): boolean;
 }
@@ -22,13 +24,6 @@ const STOPS: readonly Rule[] = ['progress: stuck', 'progress: problem stays', 'l
 const destroys = ({ happenings }: Plan) => happenings.some(({ kind }) => kind in LOSSES);
 const hasOn = ({ happenings }: Plan, kind: string, cluster: string) =>
   happenings.some((one) => one.kind === kind && one.cluster === cluster);
-/** True if one of the kinds `inner` happens during one of the kinds `outer`. */
-const hasWithin = ({ happenings }: Plan, outer: readonly string[], inner: readonly string[]) =>
-  happenings.some(
-    ({ kind, atMs, ms }) =>
-      outer.includes(kind) &&
-      happenings.some((one) => inner.includes(one.kind) && one.atMs > atMs && one.atMs < atMs + ms),
-  );
 const PROCESS_ENDS = ['stopAllProcesses', 'killProcess', 'stopProcess', 'loseHost'];
 const NEW_LEDGERS = ['unloadTopic', 'killBroker', 'stopBroker'];
 const retains = ({ mix }: Plan) => mix.policies.retention?.retentionTimeInMinutes !== 0;
@@ -46,15 +41,10 @@ export const PAST_FAULTS: readonly PastFault[] = [
     what: 'a sleeping topic hides a loss',
     mutants: ['supervisor: sleep: a topic rests before its reader has judged the gap'],
     rules: ['truth: silent loss'],
-    seed: 57_598,
+    seed: 76_483,
+    seeds: 300_000,
     needs: (plan) =>
-      sleeps(plan) &&
-      !sendsAtEnd(plan.seed) &&
-      isStory(plan.seed) &&
-      !retains(plan) &&
-      has(plan, 'lastingTimeToLive', 'evictingQuota') &&
-      hasWithin(plan, PROCESS_ENDS, ['produce']) &&
-      hasWithin(plan, PROCESS_ENDS, NEW_LEDGERS),
+      sleeps(plan) && !sendsAtEnd(plan.seed) && isStory(plan.seed) && !retains(plan) && has(plan, 'unseenExpiry'),
   },
   {
     what: 'a sleeping topic does not notice that its subscription is gone',
@@ -71,7 +61,7 @@ export const PAST_FAULTS: readonly PastFault[] = [
       'adapter: a connection on which a request keeps failing is not replaced',
     ],
     rules: STOPS,
-    seed: 147,
+    seed: 248,
     needs: (plan) =>
       plan.happenings.some(({ kind, trigger }) => kind.startsWith('unload') && trigger === 'subscribe') &&
       !destroys(plan),

@@ -12,7 +12,8 @@ import { THRESHOLD_CHANGES, useThresholds } from './thresholds.js';
 
 const text = { type: 'string' } as const;
 const { values, positionals } = parseArgs({ allowPositionals: true, options: { first: text, seeds: text } });
-const seeds = integer('seeds', values.seeds ?? '3000');
+const USUAL_SEEDS = 3_000;
+const givenSeeds = values.seeds === undefined ? undefined : integer('seeds', values.seeds);
 const given = values.first === undefined ? undefined : integer('first', values.first);
 const isNamed = ({ what }: { readonly what: string }) => positionals.every((part) => what.includes(part));
 const past = PAST_FAULTS.filter((fault) => (positionals.length === 0 ? fault.seed !== undefined : isNamed(fault)));
@@ -38,6 +39,7 @@ async function findPast(fault: PastFault, mended: Worlds): Promise<void> {
   await find({
     what: fault.what,
     first: given ?? fault.seed ?? 1,
+    seeds: givenSeeds ?? fault.seeds ?? USUAL_SEEDS,
     fits: (seed) => fault.needs(faulty.drawPlan(seed)),
     async run(seed, hasFault) {
       const { violations } = await (hasFault ? faulty : mended).runWorld(faulty.drawPlan(seed));
@@ -50,6 +52,7 @@ function findPlanted(fault: PlantedFault, worlds: Worlds): Promise<void> {
   return find({
     what: fault.what,
     first: given ?? FIRST_SHRINKING_SEED,
+    seeds: givenSeeds ?? USUAL_SEEDS,
     fits: (seed) => fault.needs?.(worlds.drawPlan(seed)) ?? true,
     async run(seed, hasFault) {
       useThresholds(seed);
@@ -62,11 +65,12 @@ function findPlanted(fault: PlantedFault, worlds: Worlds): Promise<void> {
 interface Search {
   readonly what: string;
   readonly first: number;
+  readonly seeds: number;
   fits(seed: number): boolean;
   run(seed: number, hasFault: boolean): Promise<Violation | undefined>;
 }
 
-async function find({ what, first, fits, run }: Search): Promise<void> {
+async function find({ what, first, seeds, fits, run }: Search): Promise<void> {
   console.log(what);
   let ran = 0;
   for (let seed = first; seed < first + seeds; seed++) {

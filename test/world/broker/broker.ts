@@ -20,6 +20,8 @@ export interface BrokerSettings {
   readonly stallShare?: number;
   /** The longest time that a seal needs to close its ledger. Without it, no request can come between the steps of a seal. */
   readonly sealMs?: number;
+  /** The share of new readers that get their answer only after seconds, as when a ledger has to be opened first. */
+  readonly slowReaderShare?: number;
   /** If false, the broker's own settings cannot be read. */
   readonly hasSuperUser: boolean;
   /** If true, each client needs a token, and its role needs rights. */

@@ -60,10 +60,14 @@ export class ConsumerCommands {
     subscription.add(consumer, type);
     this.consumers.set(consumerId, { topic, subscription, consumer });
     // The answer follows in a later task, so a close can overtake it.
-    broker.soon(() => {
+    const answer = () => {
       isAnswered = true;
       connection.write({ success: { requestId } });
-    });
+    };
+    const { slowReaderShare } = broker.settings;
+    const isSlow = slowReaderShare !== undefined && !subscription.isDurable && broker.dice.chance(slowReaderShare);
+    if (isSlow) broker.later(broker.dice.span(2_000, 6_000), answer);
+    else broker.soon(answer);
   }
 
   flow({ consumerId, messagePermits }: Body<'flow'>): void {

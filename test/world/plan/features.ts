@@ -17,6 +17,8 @@ const FEATURES = {
   stalls: { share: 0.25 },
   /** A seal takes up to seconds, and the application has writes in flight during it. */
   slowSeals: { share: 0.6 },
+  /** Some readers take seconds to open, so a topic can look idle before its first read. */
+  slowReaders: { share: 0.4, fits: ({ sleepAfterMs }) => sleepAfterMs !== undefined },
   compression: { share: 0.2 },
   schemas: { share: 0.4 },
   /** The schema of `a` was once deleted, so its numbers do not begin at 0. */
@@ -86,6 +88,7 @@ export function withFeatures(seed: number, mix: Mix): Mix {
       ...{ hasTokens: has('tokens'), hasTopicPolicies: has('topicPolicies') },
       ...(has('stalls') && { stallShare: 0.03 }),
       ...(has('slowSeals') && { sealMs: 3_000 }),
+      ...(has('slowReaders') && { slowReaderShare: 0.15 }),
       // Only a super-user may list the tenants, or create one.
       ...((has('byPolicy') || has('newNamespace')) && { hasSuperUser: true }),
     },

@@ -1,9 +1,10 @@
 /** The faults that can delete messages. Each one tells the judges that a loss has a cause. */
 import { BY_OPERATOR } from '../broker/subscription.js';
 import { EVICTION } from '../broker/topic.js';
+import type { World } from '../world.js';
 import { liftBlocks } from './faults.js';
 import { uses } from './features.js';
-import type { Kind } from './happening.js';
+import type { Happening, Kind } from './happening.js';
 import { type Mix, NAMESPACE } from './mix.js';
 import { sourcesOf } from './work.js';
 
@@ -41,6 +42,13 @@ function policy(share: number, name: string, values: readonly unknown[]): Kind {
   };
 }
 
+function inSteps(world: World, whole: Happening, steps: readonly [afterMs: number, kind: string, ms: number][]): void {
+  for (const [afterMs, kind, ms] of steps) {
+    world.calmAtMs = Math.max(world.calmAtMs, world.loop.nowMs + afterMs);
+    world.loop.after(afterMs, () => world.happen({ ...whole, kind, ms }));
+  }
+}
+
 const FOR_A_WHILE = { ms: [30_000, 300_000], asFrame: 0.2 } as const;
 
 export const LOSSES = {
@@ -59,15 +67,29 @@ export const LOSSES = {
       const isExpiry = happening.choice % 2 === 0;
       const stopMs = isExpiry ? 0 : 120_000;
       const struckMs = stopMs + 80_000 + world.mix.broker.checkMs;
-      const steps = [
+      inSteps(world, happening, [
         [0, isExpiry ? 'expireSubscriptions' : 'timeToLive', struckMs],
         [stopMs, 'stopAllProcesses', struckMs - stopMs + 20_000],
         [stopMs + 15_000, 'produce', 100],
         [struckMs + 1_000, 'unloadAll', 0],
         [struckMs + 5_000, 'produce', 100],
-      ] as const;
-      for (const [afterMs, kind, ms] of steps)
-        world.loop.after(afterMs, () => world.happen({ ...happening, kind, ms }));
+      ]);
+    },
+  },
+  /** The last messages of a quiet topic expire while isthmus is stopped. After the unloads, only a reader finds the gap. */
+  unseenExpiry: {
+    ...ON_PURE_SOURCES,
+    share: 0.5,
+    fits: (mix) => uses(mix, 'slowReaders') && ON_PURE_SOURCES.fits(mix),
+    apply(world, happening) {
+      const struckMs = 140_000 + world.mix.broker.checkMs;
+      inSteps(world, happening, [
+        [120_000, 'stopAllProcesses', struckMs - 100_000],
+        [130_000, 'lastingTimeToLive', 0],
+        [135_000, 'produce', 100],
+        [struckMs + 1_000, 'unloadTopic', 100],
+        [struckMs + 5_000, 'unloadTopic', 100],
+      ]);
     },
   },
   deleteSubscription: {
