@@ -79,6 +79,7 @@ async function live(world: World, { mix, happenings }: Plan): Promise<void> {
   while (loop.nowMs < lastAtMs + JUDGE_MS) await observe(world);
   world.waiting = [];
   while (loop.nowMs < world.calmAtMs + RESTART_MS || world.operator.running > 0) await observe(world);
+  for (const broker of world.brokers) broker.slowReaderShare = undefined;
   if (sendsAtEnd(loop.seed)) sendToEachSegment();
   if (mix.move !== undefined) await cutOver(world);
   if (world.violations.has('progress: cut-over')) return;
@@ -198,6 +199,8 @@ async function observe(world: World): Promise<Statuses> {
   const healthy: SupervisorStatus[] = [];
   const all: SupervisorStatus[] = [];
   await world.loop.run(JUDGE_MS);
+  // The messages come first, because the judge of a status needs to know their duplicates.
+  world.report(judgeMessages(world));
   for (const program of world.programs) {
     program.askStatus((status) => {
       world.report(judgeStatus(world, program.name, status));
@@ -207,7 +210,7 @@ async function observe(world: World): Promise<Statuses> {
     });
   }
   await world.loop.run(0);
-  world.report([...judgeMessages(world), ...judgePauses(world)]);
+  world.report(judgePauses(world));
   for (const problem of healthy.flatMap((one) => one.problems)) world.maintenance.followRemedy(problem);
   return { healthy, all };
 }

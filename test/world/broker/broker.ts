@@ -82,6 +82,8 @@ export class Broker implements Server {
   isUp = true;
   /** Until this time, the broker refuses half of the requests that a client may repeat. */
   overloadedUntilMs = 0;
+  /** Begins as in the settings. A world ends it together with the other faults. */
+  slowReaderShare: number | undefined;
   /** The paths whose last deletion was refused for that reason. */
   readonly refusedDeletions = new Set<string>();
   /** Each request for one of these paths gets the status 503. */
@@ -104,6 +106,7 @@ export class Broker implements Server {
     readonly observer: Observer = {},
   ) {
     this.dice = new Dice(loop.seed, `broker ${name}`);
+    this.slowReaderShare = settings.slowReaderShare;
     loop.after(this.dice.int(0, settings.checkMs), () => {
       loop.every(settings.checkMs, () => this.isUp && keepHouse(this));
     });

@@ -64,7 +64,7 @@ export class ConsumerCommands {
       isAnswered = true;
       connection.write({ success: { requestId } });
     };
-    const { slowReaderShare } = broker.settings;
+    const { slowReaderShare } = broker;
     const isSlow = slowReaderShare !== undefined && !subscription.isDurable && broker.dice.chance(slowReaderShare);
     if (isSlow) broker.later(broker.dice.span(2_000, 6_000), answer);
     else broker.soon(answer);
