@@ -80,13 +80,6 @@ export const RESTORE_MUTANTS: readonly Mutant[] = [
     from: 'if (!this.continues(source.cluster, this.sourceLayout, layout)) return;',
     to: '',
   }),
-  {
-    what: 'restore: a gap at the start of the entries that are sent again is no certain loss',
-    file: 'runtime/step-backs/gaps.ts',
-    from: 'isResent || isOwed(place)',
-    to: 'isOwed(place)',
-    test: 'runtime/step-backs/gaps.test.ts',
-  },
   withRestores('readBack', {
     what: 'restore: a shared segment starts before its drained parent is checked for new entries',
     file: 'runtime/replicator/topic-replicator.ts',
@@ -229,5 +222,12 @@ export const TESTED_RESTORE_MUTANTS: readonly TestedMutant[] = [
     from: '? LOST : answer',
     to: '? answer : answer',
     test: 'runtime/step-backs/witnessed-producers.test.ts',
+  },
+  {
+    what: 'restore: a gap at the start of the entries that are sent again is no certain loss',
+    file: 'runtime/step-backs/gaps.ts',
+    from: 'isResent || isOwed(place)',
+    to: 'isOwed(place)',
+    test: 'runtime/step-backs/gaps.test.ts',
   },
 ];

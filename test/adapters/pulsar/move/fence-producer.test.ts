@@ -8,6 +8,8 @@ const TOPIC = 'persistent://shop/eu/orders';
 /** Pulsar's clients wait 100 ms before they connect again, less a tenth at random. */
 const RETURN_MS = 90;
 
+const wait = (ms: number) => systemClock.sleep(ms, new AbortController().signal);
+
 it.each([1, 20, 70, 110, 150])('a fence that is forgotten after %i ms holds again before a client returns', (afterMs) =>
   onModel(async (broker) => {
     const { producers } = broker.createTopic(TOPIC);
@@ -16,13 +18,13 @@ it.each([1, 20, 70, 110, 150])('a fence that is forgotten after %i ms holds agai
     const names: string[] = [];
     const place = { client, topic: TOPIC, subscriptionPrefix: 'isthmus' };
     const holding = holdFence(place, lifting.signal, (name) => names.push(name));
-    while (!producers.isLocked) await systemClock.sleep(1);
-    await systemClock.sleep(afterMs);
+    while (!producers.isLocked) await wait(1);
+    await wait(afterMs);
     producers.forgetLock();
-    await systemClock.sleep(RETURN_MS);
+    await wait(RETURN_MS);
     expect(producers.isLocked).toBe(true);
 
-    await systemClock.sleep(10_000);
+    await wait(10_000);
     expect(names).toEqual(producers.all.map(({ name }) => name));
     lifting.abort();
     await holding;
