@@ -450,4 +450,28 @@ export const MENDED_MUTANTS: readonly TestedMutant[] = [
     test: 'adapters/pulsar/move/fence-producer.test.ts',
     title: 'before a client returns',
   },
+  {
+    what: 'mended: the failure of a claim stays while another process has the segment',
+    file: 'runtime/replicator/claims.ts',
+    from: 'hasFailed = true;',
+    to: '',
+    test: 'runtime/replicator/claim-failures.test.ts',
+    title: 'is over when',
+  },
+  {
+    what: 'mended: a claim that always times out seems to recover each time',
+    file: 'runtime/replicator/claims.ts',
+    from: '2 * recoveryMs',
+    to: 'recoveryMs',
+    test: 'runtime/replicator/claim-failures.test.ts',
+    title: 'stays if each',
+  },
+  {
+    what: 'mended: the failure of a claim stays after its segment is drained',
+    file: 'runtime/replicator/topic-replicator.ts',
+    from: 'if (!this.tasks.signal.aborted) recovered();',
+    to: '',
+    test: 'runtime/replicator/claim-failures.test.ts',
+    title: 'has drained the segment',
+  },
 ];

@@ -17,7 +17,16 @@ import {
   stepBack,
   withStepBack,
 } from '../../core/replication/index.js';
-import { ABORTED, Backoff, orAborted, orUndefined, RETRY, timeOfDay, withSignals } from '../../platform/index.js';
+import {
+  ABORTED,
+  after,
+  Backoff,
+  orAborted,
+  orUndefined,
+  RETRY,
+  timeOfDay,
+  withSignals,
+} from '../../platform/index.js';
 import type { Clock, CursorRecord, CursorStore, Random, SegmentClaim } from '../../ports/index.js';
 import { loadAsWritten, storeClaim } from '../recovery/sessions.js';
 import type { SegmentDriver } from '../segment/driver.js';
@@ -48,17 +57,18 @@ export interface ClaimHost {
   begin(segment: Segment, record: CursorRecord): SegmentDriver;
   /** Is called after this process has released the segment. */
   end(segment: Segment): void;
-  /** Repeats a task until it succeeds or the signal aborts, and reports why it fails. */
-  retry<T>(what: string, signal: AbortSignal, work: () => Promise<T>): Promise<T>;
+  /** Repeats a task until it succeeds or the signal aborts, and reports why it fails until then, or until it calls `recovered`. */
+  retry<T>(what: string, signal: AbortSignal, work: (recovered: () => void) => Promise<T>): Promise<T>;
 }
 
 const CLAIM_PAUSE_MS = 1_000;
+const RECOVERY_MS = { least: 10_000, most: 160_000 };
 
 /** Claims a segment and replicates it, claiming again if the claim ends. Stops on abort, or when the segment drains or fails. */
 export async function shareSegment(segment: Segment, host: ClaimHost, signal: AbortSignal): Promise<void> {
-  const { source, clock } = host;
+  const { clock } = host;
   for (;;) {
-    const claim = await host.retry('the claims', signal, async () => source.claims?.claim(segment.segmentId, signal));
+    const claim = await awaitClaim(segment, host, signal);
     if (claim === undefined) return;
     try {
       if (await replicateClaimed(segment, claim, host, signal)) return;
@@ -72,6 +82,30 @@ export async function shareSegment(segment: Segment, host: ClaimHost, signal: Ab
     host.end(segment);
     await clock.sleep(CLAIM_PAUSE_MS, signal);
   }
+}
+
+/**
+ * A claim waits for as long as another process has the segment. So a failure is over when the next call has waited for some time.
+ * That time doubles whenever a failure follows nevertheless, so that a call which always ends in a timeout stays reported.
+ */
+function awaitClaim({ segmentId }: Segment, host: ClaimHost, signal: AbortSignal): Promise<SegmentClaim | undefined> {
+  let recoveryMs = RECOVERY_MS.least;
+  let hasFailed = false;
+  return host.retry('the claims', signal, async (recovered) => {
+    const onWaited = () => {
+      recoveryMs = Math.min(2 * recoveryMs, RECOVERY_MS.most);
+      recovered();
+    };
+    const cancel = hasFailed ? after(host.clock, recoveryMs, onWaited) : undefined;
+    try {
+      return await host.source.claims?.claim(segmentId, signal);
+    } catch (error) {
+      hasFailed = true;
+      throw error;
+    } finally {
+      cancel?.();
+    }
+  });
 }
 
 /** Replicates a segment while this process has the claim on it. Returns true if the segment is finished or has failed. */

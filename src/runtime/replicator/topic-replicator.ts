@@ -353,10 +353,10 @@ export class TopicReplicator implements Run {
       const to = show(remote.cluster);
       return this.refuse(`clusters ${from} and ${to} have the same topic: they are one cluster`);
     }
-    await this.retry('the remote layout', signal, async () => {
+    await this.retry('the remote layout', signal, async (recovered) => {
       for await (const layout of this.ports.remote.layouts(signal)) {
         if (!this.continues(this.ports.remote.cluster, this.remoteLayout, layout)) return;
-        this.failures.delete('the remote layout');
+        recovered();
         if (this.routing === undefined) this.useRemote(layout);
         else if (!this.route(this.routing.see({ remote: layout }))) return;
       }
@@ -418,10 +418,10 @@ export class TopicReplicator implements Run {
         orUndefined(async () => source.prepare()),
       );
     await this.ownership.load(startsAtEnd, signal);
-    await this.retry('the source layout', signal, async () => {
+    await this.retry('the source layout', signal, async (recovered) => {
       for await (const layout of source.layouts(signal)) {
         if (!this.continues(source.cluster, this.sourceLayout, layout)) return;
-        this.failures.delete('the source layout');
+        recovered();
         if (this.routing !== undefined && !this.route(this.routing.see({ source: layout }))) return;
         this.sourceLayout = layout;
         this.firstNew.of(this.records, layout);
@@ -510,15 +510,23 @@ export class TopicReplicator implements Run {
   }
 
   /** Repeats a task until it succeeds or the signal aborts, and reports why it fails. */
-  private async retry<T>(what: string, signal: AbortSignal, work: () => Promise<T>): Promise<T> {
+  private async retry<T>(what: string, signal: AbortSignal, work: (recovered: () => void) => Promise<T>): Promise<T> {
     const failed = (error: unknown) => {
       if (!this.failures.has(what)) this.context.failed(undefined, error);
       for (const driver of this.segments.values()) driver.checker.doubt();
       this.failures.set(what, `${what}: ${messageOf(error)}`);
     };
-    const result = await retry(work, RETRY.call, { clock: this.clock, random: this.host.random, signal, failed });
-    this.failures.delete(what);
-    return result;
+    const recovered = () => void this.failures.delete(what);
+    const options = { clock: this.clock, random: this.host.random, signal, failed };
+    try {
+      const result = await retry(() => work(recovered), RETRY.call, options);
+      recovered();
+      return result;
+    } catch (error) {
+      // A task that is no longer needed blocks nothing. A replicator that has stopped keeps its last failure.
+      if (!this.tasks.signal.aborted) recovered();
+      throw error;
+    }
   }
 
   private run(segmentId: number | undefined, task: Promise<void>): void {
