@@ -62,8 +62,8 @@ function hasCause(world: World, direction: Direction, where: string, code: strin
   const sinceMs = (record.soundAtMs.get(where) ?? 0) - OVERDUE_MS;
   // The audit compares each message once, and can come to it late.
   if (record.effectsOf(direction).some(({ atMs }) => atMs > sinceMs || code === 'copiesDiffer')) return true;
-  // The judge of messages decides whether a second copy is excused. To report one is right.
-  if (code === 'copiesDiffer' && text.includes('too many') && hasDuplicate(world, direction)) return true;
+  // The judge of messages decides whether a second copy is excused. To report one is right, also as a copy out of order.
+  if (code === 'copiesDiffer' && /too many|out of order/.test(text) && hasDuplicate(world, direction)) return true;
   if (code === 'copiesDiffer' && uses(mix, 'startsAtEnd')) return true;
   if (code === 'copiesDiffer') return record.resets.some((one) => isAt(one, direction) && one.startAt === 'latest');
   // The manual: a reset to the end that fails halfway has deleted the subscription.

@@ -71,7 +71,7 @@ export class ConsumerJudge {
         if (!this.watchedSinceMs.has(record)) this.watchedSinceMs.set(record, world.loop.nowMs);
         const place = `${topic} ${home.name} ${standby.name}`;
         const isOverdue = (kind: string, { partition, entry }: Stored) => {
-          const key = `${kind} ${place} ${partition} ${entry.position}`;
+          const key = `${kind} ${place} ${record.losses} ${partition} ${entry.position}`;
           const sinceMs = this.since.get(key) ?? world.loop.nowMs;
           since.set(key, sinceMs);
           return world.loop.nowMs - sinceMs > FOLLOW_MS + application.lagEntries * ENTRY_MS;

@@ -13,6 +13,8 @@ export const isOfIsthmus = (by: string): boolean => by.startsWith('isthmus');
 type Licence = 'created' | 'declared';
 
 export class SubscriptionRecord {
+  /** How often the subscription was deleted or replaced. The time to follow begins anew for each one. */
+  losses = 0;
   /** By payload: the last acknowledgement. */
   readonly acknowledged = new Map<string, { readonly by: string; readonly atMs: number }>();
   /** By payload: when that last happened. `dropped`: it has left the backlog, and neither a consumer nor isthmus has taken it out. */
@@ -115,6 +117,7 @@ export class SubscriptionRecord {
 
   /** The subscription is deleted, or replaced by that of a backup, which has the licence of its time. */
   onLost(licence?: Licence): void {
+    this.losses++;
     this.wasDeclared ||= this.licence === 'declared';
     this.licence = this.isDeclaredBySetting ? 'declared' : licence;
     this.mirrorSinceMs = undefined;
