@@ -3,13 +3,14 @@ import { type Clock, createLayout, createReplicator, type Replicator, type Store
 import { MemoryTopic } from 'isthmus/adapters/memory';
 import { joinBuffers, type OuterFields, parseEntry, type Segment, type SourcePosition } from 'isthmus/core';
 import { countMessages, type Entry } from '../../../src/core/entry/index.js';
-import { deferred, orAborted, sharedAbortController } from '../../../src/platform/index.js';
+import { sharedAbortController } from '../../../src/platform/index.js';
 import type { AuditedTopic, AuditPorts, AuditStore, RepairPorts } from '../../../src/ports/index.js';
 import { type VerifyEvent, verifyDirection } from '../../../src/runtime/audit/index.js';
 import type { VerifyOptions } from '../../../src/runtime/audit/verify.js';
 import { Timeline } from '../../../src/simulator/timeline.js';
 import { codecs } from '../../support/codecs.js';
 import { FIVE_MIB, keysIn, single } from '../../support/rebatch.js';
+import { sleepOn } from '../../support/timeline-sleep.js';
 
 export interface StageOptions {
   /** The number of segments on a and on b. */
@@ -28,10 +29,7 @@ export class Stage {
   readonly timeline = new Timeline(true);
   readonly clock: Clock = {
     now: () => this.timeline.clock.nowMs,
-    sleep: (ms, signal) => {
-      const { promise, resolve } = deferred<void>();
-      return orAborted(promise, signal).finally(this.timeline.clock.schedule(Math.ceil(ms), resolve));
-    },
+    sleep: (ms, signal) => sleepOn(this.timeline, ms, signal),
   };
   readonly a: MemoryTopic;
   b: MemoryTopic;

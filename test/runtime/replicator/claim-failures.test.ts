@@ -1,4 +1,4 @@
-/** What the status shows after a call has failed, while another process has the segment. */
+/** The status after a call has failed, while another process has the segment. */
 import { createLayout, createReplicator } from 'isthmus';
 import { MemoryTopic } from 'isthmus/adapters/memory';
 import { splitSegment } from 'isthmus/core';
@@ -6,6 +6,7 @@ import { expect, it } from 'vitest';
 import { deferred, orAborted } from '../../../src/platform/index.js';
 import type { Clock, SegmentClaim } from '../../../src/ports/index.js';
 import { Timeline } from '../../../src/simulator/timeline.js';
+import { sleepOn } from '../../support/timeline-sleep.js';
 
 const taken = () => deferred<SegmentClaim>().promise;
 
@@ -13,8 +14,8 @@ type Claim = (segmentId: number) => Promise<SegmentClaim>;
 
 function clusters() {
   const timeline = new Timeline(true);
-  const wait = (ms: number) => new Promise<void>((resolve) => timeline.clock.schedule(Math.ceil(ms), resolve));
-  const clock: Clock = { now: () => timeline.clock.nowMs, sleep: (ms, signal) => orAborted(wait(ms), signal) };
+  const wait = (ms: number) => sleepOn(timeline, ms);
+  const clock: Clock = { now: () => timeline.clock.nowMs, sleep: (ms, signal) => sleepOn(timeline, ms, signal) };
   const layout = createLayout({ segments: 1, buckets: 1, nowMs: 1 });
   const a = new MemoryTopic({ cluster: 'a', layout });
   const b = new MemoryTopic({ cluster: 'b', layout });

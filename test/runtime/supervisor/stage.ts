@@ -12,8 +12,9 @@ import {
   writeEntry,
 } from 'isthmus';
 import { MemoryTopic } from 'isthmus/adapters/memory';
-import { deferred, getOrCreate, orAborted } from '../../../src/platform/index.js';
+import { getOrCreate, orAborted } from '../../../src/platform/index.js';
 import { Timeline } from '../../../src/simulator/timeline.js';
+import { sleepOn } from '../../support/timeline-sleep.js';
 
 export class TestCluster {
   readonly topics = new Map<string, MemoryTopic>();
@@ -92,10 +93,7 @@ export function virtualTime() {
   const timeline = new Timeline(true);
   const clock: Clock = {
     now: () => timeline.clock.nowMs,
-    sleep(ms, signal) {
-      const { promise, resolve } = deferred<void>();
-      return orAborted(promise, signal).finally(timeline.clock.schedule(Math.ceil(ms), resolve));
-    },
+    sleep: (ms, signal) => sleepOn(timeline, ms, signal),
   };
   return { timeline, clock };
 }

@@ -60,7 +60,7 @@ export class Producers {
     return !this.isLockForgotten && this.all.some(({ access }) => access !== ACCESS.shared);
   }
 
-  /** What Pulsar 4.0 does when it removes a fenced producer that had a write in flight. The exclusive one stays connected. */
+  /** Pulsar 4.0 does this when it removes a fenced producer that had a write in flight. The exclusive one stays connected. */
   forgetLock(): void {
     this.isLockForgotten = true;
   }

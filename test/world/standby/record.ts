@@ -13,7 +13,7 @@ export const isOfIsthmus = (by: string): boolean => by.startsWith('isthmus');
 type Licence = 'created' | 'declared';
 
 export class SubscriptionRecord {
-  /** How often the subscription was deleted or replaced. The time to follow begins anew for each one. */
+  /** How often the subscription was deleted or replaced. Each time, the follower's deadline restarts. */
   losses = 0;
   /** By payload: the last acknowledgement. */
   readonly acknowledged = new Map<string, { readonly by: string; readonly atMs: number }>();

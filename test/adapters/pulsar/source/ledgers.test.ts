@@ -26,10 +26,11 @@ import {
   type SourceLoss,
   UNREADABLE_LIMITS,
 } from '../../../../src/core/replication/index.js';
-import { deferred, Notifier, orAborted } from '../../../../src/platform/index.js';
+import { Notifier } from '../../../../src/platform/index.js';
 import { Timeline } from '../../../../src/simulator/timeline.js';
 import { cases } from '../../../support/cases.js';
 import { classicLayout } from '../../../support/moves.js';
+import { sleepOn } from '../../../support/timeline-sleep.js';
 import { ModelBroker } from '../model-broker.js';
 
 const TTL = 'a time to live';
@@ -56,10 +57,7 @@ class World {
   private running: { readonly replicator: Replicator; stop(): Promise<void> } | undefined;
   private readonly clock: Clock = {
     now: () => this.timeline.clock.nowMs,
-    sleep: (ms, signal) => {
-      const { promise, resolve } = deferred<void>();
-      return orAborted(promise, signal).finally(this.timeline.clock.schedule(Math.ceil(ms), resolve));
-    },
+    sleep: (ms, signal) => sleepOn(this.timeline, ms, signal),
   };
 
   /** The restores of the last `backUp`. */
