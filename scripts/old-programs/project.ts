@@ -10,6 +10,9 @@ const MODULES = fileURLToPath(new URL('../../node_modules', import.meta.url));
 const PACKAGES = [
   '@types/node',
   '@types/better-sqlite3',
+  '@nats-io/jetstream',
+  '@nats-io/kv',
+  '@nats-io/transport-node',
   '@opentelemetry/api',
   'fast-check',
   'lmdb',
@@ -26,6 +29,7 @@ const LEFT_OUT: Readonly<Record<Release, readonly string[]>> = {
   '851e82d6': ['pulsar-demo', 'playground'],
   '8bb6baa4': ['pulsar-demo', 'playground'],
   '10d153bc': ['pulsar-demo', 'playground'],
+  dca5fb83: ['pulsar-demo', 'playground'],
 };
 
 /** Writes the README and the examples of a release into a folder of `project`, and returns that folder. */
