@@ -1,7 +1,7 @@
 /**
  * Installs the dependencies if they are missing or older than package-lock.json, otherwise does nothing. Arguments name
  * additional packages (`name@version`). These may have to be compiled, so only the scripts that need them install them. npm runs
- * this script before `test`, `demo`, `bench` and others, so that they work in a fresh clone. It runs on Node without any
+ * this script before `test`, the demos and the playground, so that they work in a fresh clone. It runs on Node without any
  * dependency.
  */
 import { spawnSync } from 'node:child_process';

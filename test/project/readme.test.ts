@@ -13,7 +13,7 @@ it('the files and folders that the pages name exist', () => {
   const named = PAGES.flatMap(
     (page) => proseOf(page).match(/(?<=`)(?:docs|src|examples|test|scripts|deploy|api)\/[\w./-]+(?=`)/g) ?? [],
   );
-  const folders = firstColumnOf('CONTRIBUTING.md', 'in `src`').map((folder) => `src/${folder}`);
+  const folders = firstColumnOf('docs/internals/architecture.md', 'in `src`').map((folder) => `src/${folder}`);
   expect(folders.length).toBeGreaterThan(10);
   // `npm run docs` writes docs/api.
   expect([...named, ...folders].filter((path) => path !== 'docs/api' && !existsSync(join(root, path)))).toEqual([]);

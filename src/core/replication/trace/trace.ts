@@ -1,6 +1,6 @@
 /**
  * Writes everything that happens during the replication of one segment as text, called a transcript. Tests can replay it, see
- * CONTRIBUTING.md. It contains no payloads, and only the first digits of the hashes of keys.
+ * docs/internals/testing.md. It contains no payloads, and only the first digits of the hashes of keys.
  */
 
 import { type Entry, parseEntry, type SourcePosition } from '../../entry/index.js';

@@ -1,4 +1,4 @@
-/** Formats positions, entries, send results and effects for transcripts: text logs of a replicator. See CONTRIBUTING.md. */
+/** Formats positions, entries, send results and effects for transcripts: text logs of a replicator. */
 
 import {
   type Codecs,
