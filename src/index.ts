@@ -38,6 +38,7 @@ export {
   type ProblemPlace,
   type ProblemSeverity,
   problemPlaceText,
+  type StandbyStatus,
 } from './core/health/index.js';
 export {
   type Codecs,

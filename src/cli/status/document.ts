@@ -14,6 +14,7 @@ import {
   type ObstacleFacts,
   type Problem,
   remedyForStop,
+  type StandbyStatus,
   type StoppedPlace,
 } from '../../core/health/index.js';
 import type {
@@ -68,7 +69,7 @@ export interface DirectionView {
 }
 
 /** The failover status of a subscription that applications consume on the cluster `from`. */
-export interface SubscriptionLine extends FailoverEffect {
+export interface SubscriptionLine extends FailoverEffect, StandbyStatus {
   readonly subscription: string;
   /** The active cluster. */
   readonly from: string;
@@ -80,6 +81,8 @@ export interface SubscriptionLine extends FailoverEffect {
   readonly ageMs?: number | undefined;
   /** The error that prevents isthmus from estimating how many messages a failover would redeliver. */
   readonly failure?: string | undefined;
+  /** The command of `advice`, quoted for a shell. */
+  readonly commandLine?: string;
 }
 
 export interface TopicView {
@@ -255,10 +258,13 @@ const CLASSIC: Convergence = { state: 'unknown', reason: CLASSIC_TEXT };
 const ASLEEP: Convergence = { state: 'unknown', reason: 'asleep' };
 
 function topicLine(
-  { topic, isAsleep, isClassic, move, subscriptions = [], listedSubscriptions, clusters, directions }: TopicView,
+  { topic, isAsleep, isClassic, move, subscriptions: lines = [], listedSubscriptions, clusters, directions }: TopicView,
   process: string,
   suggest: Suggest,
 ): TopicLine {
+  const subscriptions = lines.map((one) =>
+    one.advice?.command ? { ...one, commandLine: suggest(one.advice.command) } : one,
+  );
   if (isClassic) return { topic, isClassic, subscriptions, convergence: CLASSIC, clusters: [], directions: [] };
   if (isAsleep) return { topic, isAsleep, subscriptions, convergence: ASLEEP, clusters: [], directions: [] };
   return {

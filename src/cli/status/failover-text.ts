@@ -1,7 +1,9 @@
 /** Says what a failover would do, to one subscription or to many. */
 import { type FailoverEffect, messagesText } from '../../core/health/index.js';
+import type { Suggest } from '../suggest.js';
 import type { SubscriptionLine, TopicLine } from './document.js';
 import { grouped } from './grouped.js';
+import { remedyText } from './remedy.js';
 import { duration, plural } from './words.js';
 
 type Effect = FailoverEffect & Pick<SubscriptionLine, 'repeats'>;
@@ -41,10 +43,20 @@ function effectText({ misses, recoveryPointMs, repeats, skips, isEstimate }: Eff
   return `would miss ${missed}${age}, repeat ${text(repeats)} and skip ${text(skips, isEstimate)}`;
 }
 
-export function* subscriptionLines(line: SubscriptionLine): Iterable<string> {
-  const { subscription, from, to, failure } = line;
+export function* subscriptionLines(line: SubscriptionLine, suggest: Suggest): Iterable<string> {
+  const { subscription, from, to, failure, state, advice } = line;
   yield `  subscription ${subscription} (active: ${from}): a failover to ${to} ${effectText(line)}`;
-  if (failure !== undefined) yield `    not up to date: ${failure}`;
+  const isHeld = state !== undefined && state !== 'mirror';
+  if (state !== undefined) yield `    standby ${to}: ${state}${isHeld && failure ? ` (${failure})` : ''}`;
+  if (!isHeld && failure !== undefined) yield `    not up to date: ${failure}`;
+  if (advice !== undefined) yield `    ${remedyText(advice, suggest)}`;
+}
+
+/** A mirror is no problem, so a table would hide its advice. One example stands for all with the same one. */
+export function* mirrorAdviceLines(lines: readonly SubscriptionLine[], suggest: Suggest): Iterable<string> {
+  const advised = lines.flatMap(({ state, advice }) => (state === 'mirror' && advice) || []);
+  for (const same of grouped(advised, ({ remedy }) => remedy))
+    yield `${plural(same.length, 'subscription')}: ${remedyText(same[0], suggest)}${same.length > 1 ? ' and so on' : ''}`;
 }
 
 /** One line for each pair of an active cluster and a standby. */
@@ -63,6 +75,7 @@ export function failoverCells(lines: readonly SubscriptionLine[]): Readonly<Reco
     count === undefined ? '?' : `${isAbout && count > 0 ? '~' : ''}${count.toLocaleString('en-US')}`;
   return {
     ACTIVE: [...new Set(lines.map(({ from }) => from))].sort().join(', '),
+    STANDBY: [...new Set(lines.map(({ state = '?' }) => state))].sort().join(', '),
     MISS: cell(misses, isEstimate),
     RPO: recoveryPointMs === undefined ? '?' : duration(recoveryPointMs),
     REPEAT: cell(repeats),

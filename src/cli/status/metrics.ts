@@ -31,6 +31,11 @@ const PROGRAM_METRICS = {
     'Always 1. The attribute `version` is the version of isthmus that this process runs.',
   ],
   obstacles: ['gauge', '{obstacle}', 'Clusters and topics that cannot be replicated yet. The status has the reasons.'],
+  'subscription.standby': [
+    'gauge',
+    '{standby}',
+    'Always 1. The attribute `state` says whether remote_cluster is a `mirror` of the active cluster, is `waiting`, or has `stopped`.',
+  ],
   'subscription.repeats': [
     'gauge',
     '{message}',
@@ -74,9 +79,10 @@ export function metricsText(observed: ObservedProgram): () => string {
     observe('version', 1, { version: VERSION });
     for (const where of observed.obstacles?.() ?? []) observe('obstacles', 1, { where });
     for (const line of observed.subscriptions?.() ?? []) {
-      const { topic, subscription, from, to, misses, recoveryPointMs, repeats, skips, failure } = line;
+      const { topic, subscription, from, to, misses, recoveryPointMs, repeats, skips, failure, state } = line;
       const count = failure === undefined ? repeats : undefined;
       const attributes = { topic, subscription, cluster: from, remote_cluster: to };
+      if (state !== undefined) observe('subscription.standby', 1, { ...attributes, state });
       observe('subscription.repeats', count ?? Number.POSITIVE_INFINITY, attributes);
       if (misses !== undefined) observe('subscription.misses', misses, attributes);
       if (recoveryPointMs !== undefined) observe('subscription.recovery_point', recoveryPointMs / 1_000, attributes);

@@ -129,6 +129,7 @@ const COLUMNS = [
   'LAG',
   'BACKLOG',
   'ACTIVE',
+  'STANDBY',
   'MISS',
   'RPO',
   'REPEAT',

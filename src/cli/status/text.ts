@@ -4,7 +4,7 @@ import { type Suggest, suggester } from '../suggest.js';
 import { catchUpLines } from './catch-up.js';
 import type { Convergence } from './compare.js';
 import type { ClusterLine, DirectionLine, DirectionSegment, StatusDocument } from './document.js';
-import { failoverLines, subscriptionLines, unsyncedOf } from './failover-text.js';
+import { failoverLines, mirrorAdviceLines, subscriptionLines, unsyncedOf } from './failover-text.js';
 import { grouped } from './grouped.js';
 import { problemLines, summaryLine, type TopicRow, tableLines, topicRows, verifiedText } from './overview-text.js';
 import { CLASSIC_TEXT, duration, plural, printable, timeText } from './words.js';
@@ -24,6 +24,7 @@ export interface TextOptions {
 export function statusText(status: StatusDocument, options: TextOptions = {}): string {
   const { isDetailed = false, isShort = false, suggest = suggester() } = options;
   const rows = topicRows(status);
+  const subscriptions = status.topics.flatMap((topic) => topic.subscriptions);
   return [
     summaryLine(status),
     ...catchUpLines(status),
@@ -38,16 +39,17 @@ export function statusText(status: StatusDocument, options: TextOptions = {}): s
     ...(rows.length > MAX_PARAGRAPHS
       ? [
           '',
-          ...failoverLines(status.topics.flatMap(({ subscriptions }) => subscriptions)),
+          ...failoverLines(subscriptions),
+          ...mirrorAdviceLines(subscriptions, suggest),
           ...tableLines(rows, suggest, isShort, status.totals),
         ]
-      : rows.flatMap((row) => ['', ...topicLines(row, isDetailed)])),
+      : rows.flatMap((row) => ['', ...topicLines(row, isDetailed, suggest)])),
   ]
     .map(printable)
     .join('\n');
 }
 
-function* topicLines({ topic, line, lags, audits }: TopicRow, isDetailed: boolean): Iterable<string> {
+function* topicLines({ topic, line, lags, audits }: TopicRow, isDetailed: boolean, suggest: Suggest): Iterable<string> {
   const { subscriptions = [], convergence, clusters = [], directions = [] } = line ?? {};
   const absent = lags.length === 0 && audits.length > 0 ? CLASSIC_TEXT : 'has not started';
   yield `${topic}: ${convergence === undefined ? absent : layoutsText(convergence, line?.isAsleep ?? line?.isClassic ?? line?.move !== undefined)}`;
@@ -68,7 +70,7 @@ function* topicLines({ topic, line, lags, audits }: TopicRow, isDetailed: boolea
     yield `  ${arrowOf(audit)}  verified up to: ${verifiedText([audit])}`;
   if (line?.isClassic && subscriptions.length + audits.length === 0)
     yield '  no subscription is synced yet: that begins when its active cluster is known, and the standby has the topic';
-  for (const subscription of subscriptions) yield* subscriptionLines(subscription);
+  for (const subscription of subscriptions) yield* subscriptionLines(subscription, suggest);
   for (const name of unsyncedOf(line)) yield `  subscription ${name}: not synced until its active cluster is known`;
   for (const cluster of clusters) yield* clusterLines(cluster, isDetailed);
 }

@@ -292,10 +292,25 @@ export const PROBLEM_KINDS = Object.freeze({
    */
   layoutUnknown: warning('check that both clusters answer, and that each has a leader', EFFECT),
   /**
+   * A standby has stopped or waits, so it gets no acknowledgements, and its backlog has reached 80 % of a quota. A full quota stops
+   * the replication to that cluster, and can then block the producers of the active cluster.
+   * Do: Run the command that the status names, or raise the quota on the standby.
+   */
+  standbyNearQuota: critical('make the standby a mirror again, or raise its backlog quota'),
+  /**
+   * A consumer has acknowledged on the standby of a subscription, or a former active cluster has kept its backlog. isthmus
+   * acknowledges nothing between these two clusters until you choose, and the backlog of the unused one grows.
+   * Do: If the consumers have moved, run `isthmus switch`. If it was a drill, run `isthmus resync`. If both regions need every
+   * message, take the subscription out of `subscriptions`.
+   */
+  syncingStopped: warning('run isthmus switch if the consumers have moved, or isthmus resync after a drill', {
+    afterMs: 10_000,
+  }),
+  /**
    * For a minute, the acknowledgements of a subscription under `subscriptions` have not been synced, or its standby has lacked
    * unacknowledged messages that no replicator will send. A failover would redeliver more messages, or miss or skip some.
-   * Do: Follow the remedy in the status. All clusters of the topic must answer, and only one may have consumers. A scalable topic must
-   * be replicated in both directions; a classic topic need not. For skipped messages, rewind the standby's subscription. For missing
+   * Do: Follow the remedy in the status. All clusters of the topic must answer, and the standby must be a mirror. A scalable topic must
+   * be replicated in both directions; a classic topic need not. For skipped messages, run `isthmus resync`. For missing
    * ones, run `isthmus verify TOPIC --repair`. Both also end when the consumers have processed those messages.
    */
   failoverAtRisk: warning('check that all clusters of the topic answer, and that only one has consumers', EFFECT),

@@ -2,7 +2,7 @@
 import type { ControllerStatus } from '../convergence/index.js';
 import type { SegmentReport, SourceLoss, StepBack } from '../replication/index.js';
 import type { ObstacleFacts } from './findings.js';
-import type { Condition, DirectionAudit, DirectionLag, FailoverEffect, Health } from './types.js';
+import type { Condition, DirectionAudit, DirectionLag, FailoverEffect, Health, StandbyStatus } from './types.js';
 
 export interface HealthFacts {
   /** The time of day, in milliseconds since the epoch. */
@@ -72,7 +72,7 @@ export type SegmentLoss = LossFacts & Pick<SourceLoss, 'from' | 'to'>;
 
 export type StepBackFacts = StepBack & { readonly segmentId: number };
 
-export interface SubscriptionFacts extends FailoverEffect {
+export interface SubscriptionFacts extends FailoverEffect, StandbyStatus {
   readonly subscription: string;
   readonly from: string;
   readonly to: string;

@@ -35,12 +35,18 @@ export function withRecoveryPoints<Topic extends Measured>(
 }
 
 export function* failoverConditions({ topic, isClassic = false, subscriptions }: TopicFacts): Iterable<Condition> {
-  for (const { subscription, from, to, failure, skips = 0, isEstimate } of subscriptions) {
+  for (const { subscription, from, to, failure, skips = 0, isEstimate, ...standby } of subscriptions) {
     const place = { topic, from, to, subscription };
-    if (skips > 0) {
+    const { state = 'mirror', advice, isNearQuota } = standby;
+    if (state !== 'mirror' && failure !== undefined) {
+      const code = isNearQuota ? 'standbyNearQuota' : state === 'stopped' ? 'syncingStopped' : 'failoverAtRisk';
+      const cause = isNearQuota ? `the backlog on ${to} is near a quota: ${failure}` : failure;
+      yield { code, place, cause, ...advice };
+    } else if (skips > 0) {
       const cause = `a failover would skip ${messagesText(skips, isEstimate)}: unacknowledged on ${from}, but acknowledged on ${to}`;
-      const remedy = `rewind the subscription on ${to}, or let the consumers on ${from} process its backlog before a failover`;
-      yield { code: 'failoverAtRisk', place, cause, remedy };
+      const remedy = `let the consumers on ${from} process its backlog before a failover, or rewind the subscription on ${to}`;
+      const command = ['resync', topic, subscription, '--from', from, '--to', to];
+      yield { code: 'failoverAtRisk', place, cause, remedy, command };
     } else if (failure !== undefined) {
       yield { code: 'failoverAtRisk', place, cause: failure, ...(isClassic ? classicRemedy(place) : SCALABLE_REMEDY) };
     }

@@ -99,6 +99,16 @@ export interface FailoverEffect {
   readonly isEstimate?: boolean | undefined;
 }
 
+/** Whether the standby of a subscription gets its acknowledgements. */
+export interface StandbyStatus {
+  /** Only a `mirror` gets them. `waiting` can end by itself, and `stopped` ends only with a command. */
+  readonly state?: 'mirror' | 'waiting' | 'stopped' | undefined;
+  /** What to do. A mirror has it only if the setting `active` names another cluster than the stored role. */
+  readonly advice?: { readonly remedy: string; readonly command?: readonly string[] } | undefined;
+  /** True if the standby is no mirror, and its backlog is near a quota. */
+  readonly isNearQuota?: boolean | undefined;
+}
+
 /** The state of the continuous comparison of one direction. */
 export interface DirectionAudit {
   readonly topic: string;

@@ -61,5 +61,7 @@ export {
   withoutRanges,
 } from './position-ranges.js';
 export * from './segment-progress.js';
+export * from './standby-advice.js';
+export * from './standby-rule.js';
 export type { Stretch } from './stretches.js';
 export * from './switch/unacknowledged.js';

@@ -60,6 +60,7 @@ export function fiftyClassicTopics(): StatusView {
     to: 'west',
     misses: 0,
     recoveryPointMs: 0,
+    state: 'mirror' as const,
     repeats: 3,
     skips: 0,
   };

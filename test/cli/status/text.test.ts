@@ -127,9 +127,9 @@ it('the short status of classic topics has only their columns, the worst first, 
   expect(parts[0]).toBe('1 problem, 1 critical; 50 directions: 1 behind, 49 up to date; 48 of 50 subscriptions synced');
   expect(parts.at(-1)).toBe(`\
 a failover of 50 subscriptions from east to west would miss about 12,400 messages (recovery point 1 min 35 s), repeat 150 and skip an unknown number
-STATE              LAG         BACKLOG  ACTIVE  MISS     RPO         REPEAT  SKIP  TOPIC
-replicatorStalled  1 min 35 s  1,240    east    ~12,400  1 min 35 s  3       0     shop/eu/orders-7
-at risk            0 s         0        east    0        0 s         3       100   shop/eu/orders-31
-not checked        0 s         0        east    0        0 s         3       ?     shop/eu/orders-40
+STATE              LAG         BACKLOG  ACTIVE  STANDBY  MISS     RPO         REPEAT  SKIP  TOPIC
+replicatorStalled  1 min 35 s  1,240    east    mirror   ~12,400  1 min 35 s  3       0     shop/eu/orders-7
+at risk            0 s         0        east    mirror   0        0 s         3       100   shop/eu/orders-31
+not checked        0 s         0        east    mirror   0        0 s         3       ?     shop/eu/orders-40
 47 topics up to date. To list everything: isthmus status --all`);
 });

@@ -248,6 +248,7 @@ export const everyMetric = metricsText({
       subscription: 'billing',
       from: 'a',
       to: 'c',
+      state: 'mirror',
       repeats: 214,
       misses: 7,
       recoveryPointMs: 2_500,

@@ -1,6 +1,7 @@
 // What a failover would do. An unknown number is NaN, so that a sum with it is unknown too.
 const repeatsOf = ({ repeats, failure }) => (failure === undefined ? repeats : undefined);
 const activeText = (lines) => [...new Set(lines.map(({ from }) => from))].sort().join(', ');
+const standbyText = (lines) => [...new Set(lines.map(({ state = 'unknown' }) => state))].sort().join(', ');
 const unsyncedOf = ({ listedSubscriptions = [], subscriptions = [] } = {}) => listedSubscriptions.filter((name) => !subscriptions.some(({ subscription }) => subscription === name));
 
 // Consumers fail over to one standby, so the worst of those counts.
@@ -48,8 +49,8 @@ function plainTable(label, head, rows) {
 }
 
 function subscriptionTable({ subscriptions }) {
-  const rows = subscriptions.map((line) => [line.subscription, `${line.from} → ${line.to}`, ...Object.values(EFFECTS).map((textOf) => textOf(line))]);
-  return plainTable('what a failover would do', ['Subscription', 'Failover', ...Object.keys(EFFECTS)], rows);
+  const rows = subscriptions.map((line) => [line.subscription, `${line.from} → ${line.to}`, line.state ? chip(line.state, line.state === 'mirror' ? 'good' : 'warn') : 'unknown', ...Object.values(EFFECTS).map((textOf) => textOf(line))]);
+  return plainTable('what a failover would do', ['Subscription', 'Failover', 'Standby', ...Object.keys(EFFECTS)], rows);
 }
 
 // The directions of a classic topic.

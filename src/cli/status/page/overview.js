@@ -129,6 +129,7 @@ const COLUMNS = [
   { name: 'Lag over time', kind: 'extra', applies: (row) => !isSynced(row), cell: trendCell },
   { name: 'Backlog', kind: 'num extra', cell: ({ lags }) => backlogText(lags) },
   { name: 'Active', kind: 'extra', applies: isSynced, cell: ({ subscriptions }) => activeText(subscriptions) || '–' },
+  { name: 'Standby', kind: 'extra', applies: isSynced, cell: ({ subscriptions }) => standbyText(subscriptions) || '–' },
   ...Object.entries(EFFECTS).map(([name, textOf]) => ({ name, kind: 'num extra', applies: isSynced, cell: (row) => (isSynced(row) ? textOf(totalEffect(row.subscriptions)) : '–') })),
   { name: 'Layouts', kind: 'extra', applies: isCopied, cell: ({ line }) => (!isCopied({ line }) ? '–' : line.isAsleep ? 'asleep' : line.move ? `move: ${line.move.stage}` : layoutsText(line.convergence)) },
   { name: 'Verified up to', kind: 'extra', applies: ({ audits }) => audits.length > 0, cell: ({ audits }) => verifiedText(audits) },

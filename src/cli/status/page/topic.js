@@ -105,8 +105,9 @@ function band(convergence) {
 function remarks(line) {
   const { subscriptions, convergence, clusters, isClassic } = line;
   const notes = clusters.flatMap(({ cluster, notes }) => notes.map((note) => `${cluster}: ${note}`));
-  for (const { subscription, to, failure } of subscriptions) {
+  for (const { subscription, to, failure, advice, commandLine } of subscriptions) {
     if (failure !== undefined) notes.push(`subscription ${subscription} on ${to} is not up to date: ${failure}`);
+    if (advice !== undefined) notes.push([`subscription ${subscription} on ${to}. `, remedyOf(advice.remedy, commandLine)]);
   }
   for (const name of unsyncedOf(line)) notes.push(`subscription ${name} is not synced until its active cluster is known`);
   if (convergence.state === 'unknown' && !isClassic) notes.unshift(convergence.reason);

@@ -3,7 +3,7 @@
  * how far they are. If the roles allow it, it also advances the standby's own subscription, so that the standby can delete consumed messages.
  */
 import { messageOf } from '../../../core/errors.js';
-import type { FailoverEffect } from '../../../core/health/index.js';
+import type { FailoverEffect, StandbyStatus } from '../../../core/health/index.js';
 import {
   orAborted,
   orUndefined,
@@ -36,7 +36,7 @@ export interface SubscriptionFollowerOptions {
 }
 
 /** The status of one subscription. */
-export interface FollowedSubscription extends FailoverEffect {
+export interface FollowedSubscription extends FailoverEffect, StandbyStatus {
   readonly subscription: string;
   readonly from: string;
   readonly to: string;
