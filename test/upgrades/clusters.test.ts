@@ -2,23 +2,33 @@
 import { readFileSync } from 'node:fs';
 import { deserialize } from 'node:v8';
 import { gunzipSync } from 'node:zlib';
-import { createSupervisor, type SupervisorSettings } from 'isthmus';
-import { pulsarCluster } from 'isthmus/adapters/pulsar';
+import { createSupervisor, defaultCodecs, type SupervisorSettings } from 'isthmus';
+import { createPulsarClient, pulsarCluster, StateTopic } from 'isthmus/adapters/pulsar';
 import { describe, expect, it } from 'vitest';
-import { RELEASES } from '../../scripts/releases.js';
+import { RELEASES, type Release } from '../../scripts/releases.js';
+import { main } from '../../src/cli/commands.js';
+import { systemClock } from '../../src/platform/index.js';
 import type { Broker } from '../world/broker/broker.js';
-import { onModels } from '../world/on-model.js';
+import { toMessageId } from '../world/broker/position.js';
+import { addressesOf, onModels } from '../world/on-model.js';
 import {
   CLASSIC,
   CLUSTERS,
+  command,
   consume,
+  DEPLOYMENTS,
+  type Deployment,
   publish,
   type Sample,
   SCALABLE_SETTINGS,
+  settingsOf,
   start,
   TOPIC,
+  topicOn,
   wait,
 } from './sample-clusters.js';
+
+await defaultCodecs();
 
 type Name = keyof typeof CLUSTERS;
 
@@ -27,20 +37,25 @@ const runClassic = (settings: NonNullable<SupervisorSettings['classicTopics']>[s
   run({ topics: {}, classicTopics: { [TOPIC]: settings } });
 const storedOn = ({ disk }: Broker) => disk.history.flatMap(({ entry }) => entry.payloads);
 
-describe.each(RELEASES.slice(4))('the clusters of release %s', { timeout: 60_000 }, (release) => {
-  function onSample(story: string, script: (brokers: Record<Name, Broker>) => Promise<void>, restored?: Name) {
-    const file = readFileSync(new URL(`../fixtures/releases/${release}/clusters.v8.gz`, import.meta.url));
-    const { atMs, disks, backups }: Sample = deserialize(gunzipSync(file))[story];
-    return onModels(CLUSTERS, async (brokers) => {
-      await wait((atMs - Date.now()) / 1_000);
-      for (const name of ['east', 'west'] as const)
-        Object.assign(brokers[name].disk, (name === restored ? backups : disks)?.[name]);
-      await script(brokers);
-    });
-  }
+function onSample(
+  release: Release,
+  story: string,
+  script: (brokers: Record<Name, Broker>) => Promise<void>,
+  restored?: Name,
+) {
+  const file = readFileSync(new URL(`../fixtures/releases/${release}/clusters.v8.gz`, import.meta.url));
+  const { atMs, disks, backups }: Sample = deserialize(gunzipSync(file))[story];
+  return onModels(CLUSTERS, async (brokers) => {
+    await wait((atMs - Date.now()) / 1_000);
+    for (const name of ['east', 'west'] as const)
+      Object.assign(brokers[name].disk, (name === restored ? backups : disks)?.[name]);
+    await script(brokers);
+  });
+}
 
+describe.each(RELEASES.slice(4))('the clusters of release %s', { timeout: 60_000 }, (release) => {
   it('replication continues after a pruned segment, without a report', () =>
-    onSample('pruned', async ({ east, west }) => {
+    onSample(release, 'pruned', async ({ east, west }) => {
       publish(east.controller.segmentsOf(TOPIC)[0], 'three');
       const program = run(SCALABLE_SETTINGS);
       await wait(120);
@@ -49,6 +64,7 @@ describe.each(RELEASES.slice(4))('the clusters of release %s', { timeout: 60_000
 
   it('the cursor of a pruned segment prevents second copies when a backup brings the segment back', () =>
     onSample(
+      release,
       'pruned',
       async ({ east, west }) => {
         publish(east.controller.segmentsOf(TOPIC)[0], 'three');
@@ -61,6 +77,7 @@ describe.each(RELEASES.slice(4))('the clusters of release %s', { timeout: 60_000
 
   it('the notes on the source show the loss when the destination gets a backup without cursors', () =>
     onSample(
+      release,
       'pruned',
       async () => {
         const program = run(SCALABLE_SETTINGS);
@@ -73,7 +90,7 @@ describe.each(RELEASES.slice(4))('the clusters of release %s', { timeout: 60_000
     ));
 
   it('the audit of a classic topic goes on counting, with the messages from the time of the upgrade', () =>
-    onSample('audited', async ({ east }) => {
+    onSample(release, 'audited', async ({ east }) => {
       publish(east.topic(CLASSIC), 'three');
       await wait(30);
       const program = runClassic({ audit: true });
@@ -84,7 +101,7 @@ describe.each(RELEASES.slice(4))('the clusters of release %s', { timeout: 60_000
     }));
 
   it('a backlog that was cleared on the standby is not carried back after a failover', () =>
-    onSample('unproven', async ({ east, west }) => {
+    onSample(release, 'unproven', async ({ east, west }) => {
       runClassic({ subscriptions: ['billing'] });
       consume(west);
       await wait(30);
@@ -96,7 +113,7 @@ describe.each(RELEASES.slice(4))('the clusters of release %s', { timeout: 60_000
     }));
 
   it('the standby goes on following, and keeps a message that the restored source has forgotten', () =>
-    onSample('forgotten', async ({ east, west }) => {
+    onSample(release, 'forgotten', async ({ east, west }) => {
       runClassic({ subscriptions: ['billing'] });
       consume(east);
       await wait(30);
@@ -105,5 +122,110 @@ describe.each(RELEASES.slice(4))('the clusters of release %s', { timeout: 60_000
       const received = consume(west);
       await wait(1);
       expect(received).toEqual(['forgotten']);
+    }));
+});
+
+describe.each(RELEASES.slice(5))('the clusters of release %s', { timeout: 60_000 }, (release) => {
+  const NO_MIRROR = 'a scalable topic whose standby is no mirror';
+  const CLASSIC_NO_MIRROR = 'a classic topic whose standby is no mirror';
+  const mirrors = Object.entries<Deployment>(DEPLOYMENTS).filter(([story]) => !story.endsWith('no mirror'));
+
+  /** Starts today's program, and lets a consumer of the active cluster process `open` and `new`. It stays connected. */
+  async function goOn(brokers: Record<Name, Broker>, deployment: Deployment) {
+    const [active, standby] = [
+      brokers[deployment.consumers],
+      brokers[deployment.consumers === 'east' ? 'west' : 'east'],
+    ];
+    const program = run(settingsOf(deployment));
+    await wait(30);
+    const processed = consume(active, 2);
+    await wait(30);
+    publish(topicOn(active), 'new');
+    await wait(60);
+    expect(processed).toEqual(['open', 'new']);
+    return { program, active, standby };
+  }
+
+  /** What a further consumer gets on a cluster. */
+  async function receivedOn(broker: Broker): Promise<readonly string[]> {
+    const received = consume(broker);
+    await wait(1);
+    return received;
+  }
+
+  it.each(mirrors)('on %s, a consumer on the standby gets only what is unprocessed', (story, deployment) =>
+    onSample(release, story, async (brokers) => {
+      const { program, active, standby } = await goOn(brokers, deployment);
+      publish(topicOn(active), 'unprocessed');
+      await wait(60);
+      await program.stop();
+      expect([await receivedOn(standby), await receivedOn(active)]).toEqual([['unprocessed'], ['unprocessed']]);
+    }),
+  );
+
+  // No consumer has processed a cleared message, so only the stored roles allow its acknowledgement.
+  it.each(mirrors)('on %s, the mirror gets a cleared backlog, although the setting is gone', (story, deployment) =>
+    onSample(release, story, async (brokers) => {
+      const { program, active, standby } = await goOn(brokers, { ...deployment, active: undefined });
+      publish(topicOn(active), 'cleared');
+      await wait(10);
+      topicOn(active)?.subscriptions.get('billing')?.clear();
+      await wait(10);
+      publish(topicOn(active), 'unprocessed');
+      await wait(60);
+      await program.stop();
+      expect([await receivedOn(standby), await receivedOn(active)]).toEqual([['unprocessed'], ['unprocessed']]);
+    }),
+  );
+
+  it(`on ${CLASSIC_NO_MIRROR}, the standby gets the acknowledgements of a running consumer`, () =>
+    onSample(release, CLASSIC_NO_MIRROR, async (brokers) => {
+      const { program, active, standby } = await goOn(brokers, DEPLOYMENTS[CLASSIC_NO_MIRROR]);
+      publish(topicOn(active), 'unprocessed');
+      await wait(60);
+      await program.stop();
+      // Only a mirror is promised the backlog that a Shared consumer has processed right after it connected.
+      const later = (await receivedOn(standby)).filter((payload) => payload !== 'open');
+      expect([later, await receivedOn(active)]).toEqual([['unprocessed'], ['unprocessed']]);
+    }));
+
+  it(`on ${NO_MIRROR}, a failover delivers only what is unprocessed`, () =>
+    onSample(release, NO_MIRROR, async (brokers) => {
+      const { program, active, standby } = await goOn(brokers, DEPLOYMENTS[NO_MIRROR]);
+      publish(topicOn(active), 'unprocessed');
+      await wait(60);
+      await program.stop();
+      active.end('killed');
+      await command(main, `switch ${TOPIC} billing --lost east --to west`, settingsOf(DEPLOYMENTS[NO_MIRROR]));
+      expect(await receivedOn(standby)).toEqual(['unprocessed']);
+    }));
+
+  it('the cursors have the positions of the shared records, and replication continues after them', () =>
+    onSample(release, 'shared', async ({ east, west }) => {
+      const segments = east.controller.segmentsOf(TOPIC);
+      const client = createPulsarClient({ serviceUrls: [addressesOf('west').serviceUrl] });
+      const state = new StateTopic({ client, topic: 'persistent://public/isthmus/state', clock: systemClock });
+      const cursors = await state.cursors({ topic: TOPIC, remote: 'east>west' }).load();
+      await state.close();
+      for (const [segmentId, { ledgers }] of segments.entries())
+        expect(cursors.get(segmentId)?.settled).toMatchObject(toMessageId(ledgers.entries.at(-1)?.position ?? 0));
+
+      for (const [i, segment] of segments.entries()) publish(segment, `${i}.new`);
+      const program = run(SCALABLE_SETTINGS);
+      await wait(120);
+      expect(storedOn(west)).toHaveLength(16 * 11);
+      expect([storedOn(west).sort(), program.status().problems]).toEqual([storedOn(east).sort(), []]);
+    }));
+
+  it('a repaired copy counts as the message: it is not sent again, and the standby gets its acknowledgement', () =>
+    onSample(release, 'repaired', async ({ east, west }) => {
+      const settings = settingsOf({ isClassic: true, active: 'east', consumers: 'east' });
+      await command(main, `verify ${TOPIC} --repair`, settings);
+      expect(storedOn(west)).toEqual(['before', 'after', 'lost']);
+      run(settings);
+      await wait(30);
+      const processed = consume(east, 2);
+      await wait(60);
+      expect([processed, await receivedOn(west)]).toEqual([['before', 'lost'], ['after']]);
     }));
 });

@@ -1,4 +1,7 @@
 /** Two clusters of the simulated Pulsar, on which a release writes samples, and today's code continues with them. */
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import type { createSupervisor, Supervisor, SupervisorSettings } from 'isthmus';
 import type { pulsarCluster } from 'isthmus/adapters/pulsar';
 import { CODECS } from '../world/actors/product.js';
@@ -14,6 +17,31 @@ export const CLUSTERS = { east: {}, west: {} };
 export const SCALABLE_SETTINGS: SupervisorSettings = {
   topics: { [TOPIC]: { directions: [['east', 'west']], convergeLayouts: false } },
 };
+
+/** Deployments that sync `billing`. `active` is the setting. The consumers began on east, and run on `consumers` in the end. */
+export const DEPLOYMENTS = {
+  'a classic topic whose standby the release has created': { isClassic: true, isCreated: true, consumers: 'east' },
+  'a classic topic with the setting active': { isClassic: true, active: 'east', consumers: 'east' },
+  'a classic topic after a switch': { isClassic: true, consumers: 'west' },
+  'a classic topic after a switch away from the setting': { isClassic: true, active: 'east', consumers: 'west' },
+  'a classic topic whose standby is no mirror': { isClassic: true, consumers: 'east' },
+  'a scalable topic with the setting active': { active: 'east', consumers: 'east' },
+  'a scalable topic after a switch': { consumers: 'west' },
+  'a scalable topic after a switch away from the setting': { active: 'east', consumers: 'west' },
+  'a scalable topic whose standby is no mirror': { consumers: 'east' },
+} as const satisfies Record<string, Deployment>;
+
+export interface Deployment {
+  readonly isClassic?: boolean;
+  readonly isCreated?: boolean;
+  readonly active?: string | undefined;
+  readonly consumers: keyof typeof CLUSTERS;
+}
+
+export function settingsOf({ isClassic, active }: Deployment): SupervisorSettings {
+  const topics = { [TOPIC]: { subscriptions: ['billing'], ...(active && { active }) } };
+  return isClassic ? { topics: {}, classicTopics: topics } : { topics };
+}
 
 export interface Sample {
   readonly atMs: number;
@@ -38,6 +66,28 @@ export function start(sdk: Sdk, process: string, settings: SupervisorSettings): 
   return supervisor;
 }
 
+type Main = (args: string[], print: Record<'log' | 'error', (line: string) => void>) => Promise<number>;
+
+/** Runs a command of the program, and throws if it fails. The codecs must be loaded, because that needs the real disk. */
+export async function command(main: Main, line: string, settings: SupervisorSettings): Promise<void> {
+  const clusters = Object.keys(CLUSTERS).map((name) => {
+    const { serviceUrl, adminUrl } = addressesOf(name);
+    return [name, { serviceUrls: serviceUrl, adminUrls: adminUrl }];
+  });
+  const folder = mkdtempSync(join(tmpdir(), 'isthmus-sample-'));
+  const file = join(folder, 'isthmus.json');
+  writeFileSync(file, JSON.stringify({ clusters: Object.fromEntries(clusters), ...settings }));
+  const said: string[] = [];
+  const say = (text: string) => void said.push(text);
+  const code = await main([...line.split(' '), '--config', file], { log: say, error: say }).finally(() =>
+    rmSync(folder, { recursive: true }),
+  );
+  if (code !== 0) throw new Error(`${line} exits with ${code}: ${said.join('\n')}`);
+}
+
+/** The classic topic, or the first segment of the scalable one. */
+export const topicOn = (broker: Broker) => broker.controller.segmentsOf(TOPIC)[0] ?? broker.topic(CLASSIC);
+
 export function publish(topic: Topic | undefined, ...payloads: readonly string[]): void {
   for (const payload of payloads) {
     const outer = { producerName: payload, sequenceId: 0, publishedAtMs: Date.now() };
@@ -47,7 +97,7 @@ export function publish(topic: Topic | undefined, ...payloads: readonly string[]
 
 /** Connects a consumer to `billing`. It acknowledges each message that it gets, and adds it to the returned list. */
 export function consume(broker: Broker, permits = 100): readonly string[] {
-  const subscription = broker.topic(CLASSIC)?.subscriptions.get('billing');
+  const subscription = topicOn(broker)?.subscriptions.get('billing');
   if (subscription === undefined) throw new Error(`${broker.name} lacks the subscription`);
   const received: string[] = [];
   subscription.add(

@@ -1,9 +1,12 @@
 /** Continues with two storages that a release has filled. test/fixtures/releases/write-storage.mjs says what they contain. */
-import type { BrokerStorage } from 'isthmus';
+import { type BrokerStorage, createReplicator, SubscriptionFollower } from 'isthmus';
 import { expect, onTestFinished } from 'vitest';
-import type { Release } from '../../scripts/releases.js';
+import { RELEASES, type Release } from '../../scripts/releases.js';
 import { byKey, drain, numbered, upTo } from '../support/storage.js';
 import { storagePair } from '../support/storage-pair.js';
+import { type Broker, replicate, sync } from './sample-topics.js';
+
+const TODAY = { createReplicator, SubscriptionFollower };
 
 /** Produces, consumes and replicates. Returns the broker of east, while replication still runs. */
 export async function continueSample(release: Release, eastStorage: BrokerStorage, westStorage: BrokerStorage) {
@@ -15,6 +18,11 @@ export async function continueSample(release: Release, eastStorage: BrokerStorag
     expect(byKey(await drain(await named.subscribe('billing')))).toEqual(upTo(40));
     await east.broker.deleteTopic('named');
   }
+  if (RELEASES.indexOf(release) >= 5) {
+    await continueAfterMerge(east.broker, west.broker);
+    await continueSyncing(east.broker, west.broker);
+    for (const { broker } of [east, west]) for (const name of ['merged', 'synced']) await broker.deleteTopic(name);
+  }
   const topic = east.broker.openTopic('orders');
   for (const sequence of [3, 4]) await topic.producer('app').send(numbered(sequence * 50 - 50, 50), { sequence });
   expect(byKey(await drain(await topic.subscribe('billing')))).toEqual(byKey(upTo(200).slice(50)));
@@ -24,4 +32,31 @@ export async function continueSample(release: Release, eastStorage: BrokerStorag
   await expect.poll(async () => numbers.push(...(await drain(arrived)))).toBeGreaterThanOrEqual(200);
   expect(byKey(numbers)).toEqual(byKey(upTo(200)));
   return { broker: east.broker, stop };
+}
+
+/** The floors keep the replicator from sending the earlier messages again. */
+async function continueAfterMerge(east: Broker, west: Broker): Promise<void> {
+  await east.openTopic('merged').producer('app').send(numbered(50, 1));
+  const replicator = replicate(TODAY, 'merged', east, west);
+  await replicator.untilReplicated().finally(() => replicator.stop());
+  expect(await drain(await west.openTopic('merged').subscribe('arrived'))).toEqual([50]);
+}
+
+/** The stored roles make west a mirror, without the setting `active`. */
+async function continueSyncing(east: Broker, west: Broker): Promise<void> {
+  const [topic, copy] = [east.openTopic('synced'), west.openTopic('synced')];
+  const [billing, standby] = [await topic.subscribe('billing'), await copy.subscribe('billing')];
+  await topic.producer('app').send(numbered(100, 50));
+  const replicator = replicate(TODAY, 'synced', east, west);
+  await replicator.untilReplicated().finally(() => replicator.stop());
+  expect(await standby.backlog()).toBeGreaterThan(0);
+  const stop = sync(TODAY, east, west);
+  await drain(billing);
+  // A consumer counts as connected while it waits for a message.
+  const backlog = () => billing.receive(AbortSignal.timeout(50)).catch(() => standby.backlog());
+  try {
+    await expect.poll(backlog, { timeout: 20_000 }).toBe(0);
+  } finally {
+    await stop();
+  }
 }

@@ -129,6 +129,18 @@ it.each(RELEASES.slice(3))('the evidence and the reports in a cursor of release 
   expect(parseCursor(json(release, 'cursor-evidence.json'))).toEqual(CURSOR_WITH_EVIDENCE);
 });
 
+it.each(RELEASES.slice(5))(
+  'the floors and the incomplete messages in dedup snapshots of release %s are read whole',
+  (release) => {
+    const { sealed, merged } = json(release, 'dedup-floors.json') as Record<string, unknown>;
+    const range = { start: 0, end: 0x7fff };
+    const floors = [{ range, watermark: at('7:5'), incomplete: [at('7:3')], checksum: 9 }];
+    expect(DedupWindow.restore(merged).watermark('app')).toEqual(at('7:1'));
+    expect(DedupWindow.restore(merged).floors('app')).toEqual(floors);
+    expect(DedupWindow.inherit([{ window: DedupWindow.restore(sealed), range }]).floors('app')).toEqual(floors);
+  },
+);
+
 it.each(RELEASES.slice(2))('the progress of an audit of release %s is read whole', (release) => {
   expect(parseAuditProgress(json(release, 'audit.json'))).toMatchObject({
     ...{ sinceMs: CREATED_MS, upToMs: CREATED_MS + 9, compared: 50, notCompared: 3 },
