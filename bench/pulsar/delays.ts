@@ -1,7 +1,7 @@
 /** Measures how long messages wait: at the start of a process, in steady operation, at a takeover and after a split. */
 
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Options } from './options.js';
+import type { ContestOptions } from './contest.js';
 import type { ReplicatorOptions } from './replicator-process.js';
 import { rest } from './rest.js';
 import type { Testbed } from './testbed.js';
@@ -38,7 +38,7 @@ const WATCHED_ROUND_TRIPS = 30;
 export async function measureDelays(
   bed: Testbed,
   roundTripMs: number,
-  { rounds, otherPrograms }: Pick<Options, 'rounds' | 'otherPrograms'>,
+  { rounds, otherPrograms }: Pick<ContestOptions, 'rounds' | 'otherPrograms'>,
   say: (text: string) => void,
 ): Promise<readonly DelayResult[]> {
   await bed.network.setRoundTrip(roundTripMs);
