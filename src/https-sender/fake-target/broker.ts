@@ -15,7 +15,7 @@ export interface TargetHead {
 /** Decompresses one zstd frame to at most `maxBytes`; throws for anything else. */
 export type OpenZstd = (body: Uint8Array, maxBytes: number) => Uint8Array;
 
-/** The maximum size of a request body in bytes, both before and after decompression. */
+/** The default of `maxBodyBytes`. */
 const MAX_BODY_BYTES = 16 * 1024 * 1024;
 const ANYBODY: TargetUser = { password: '', isAdmin: true, mayProduce: true };
 
@@ -112,10 +112,11 @@ export class TargetBroker {
     if (headers['content-type'] !== 'application/json') return errorAnswer(415, 'content type required');
     const encoding = this.settings.readsEncodings ? headers['content-encoding'] : undefined;
     if (encoding !== undefined && encoding !== 'zstd') return errorAnswer(415, 'unsupported content encoding');
-    if (sent.length > MAX_BODY_BYTES) return errorAnswer(413, 'request body too large');
+    const { maxBodyBytes = MAX_BODY_BYTES } = this.settings;
+    if (sent.length > maxBodyBytes) return errorAnswer(413, 'request body too large');
     let body = sent;
     try {
-      if (encoding === 'zstd') body = this.openZstd(sent, MAX_BODY_BYTES);
+      if (encoding === 'zstd') body = this.openZstd(sent, maxBodyBytes);
     } catch {
       return errorAnswer(400, 'invalid json: the body does not decode');
     }

@@ -40,6 +40,8 @@ export interface TargetSettings {
   /** True if the fake server has the endpoint that lists child topics. A child topic receives copies of its parent's messages. */
   hasListing: boolean;
   maxMessages: number;
+  /** The largest request body in bytes, before and after decompression. Default: 16 MiB. Server version 3.1 has 1 MiB. */
+  maxBodyBytes?: number | undefined;
   /** True if the server accepts zstd request bodies. If false, it ignores Content-Encoding, as before server version 3.2. */
   readsEncodings: boolean;
   /** True if the fake server reports topic IDs and remotes when it lists child topics, like server version 3.2 and later. */

@@ -117,6 +117,17 @@ describe('the records of a replication link', () => {
     ]);
   });
 
+  it('a body limit of 1 MiB, as in Narad 3.1, lets a binary payload of 780 KB pass, and blocks one of 790 KB', async () => {
+    const stage = await Stage.start({
+      target: { settings: { maxMessages: 100, maxBodyBytes: 1024 * 1024, readsEncodings: false } },
+    });
+    stage.parents.append(0, ...[780_000, 790_000].map((bytes) => `a=${'x'.repeat(bytes)}`));
+    stage.link();
+    await until(() => stage.state() === 'record_too_large');
+    expect(stage.sender.status().links[0]?.summary.blockedAt).toMatchObject({ offset: 1 });
+    expect(stage.stored().map((payload) => payload.length)).toEqual([780_000]);
+  });
+
   it('B64 (one request too large): only the records of a failed request are sent again', async () => {
     const stage = await Stage.start({ target: { settings: { maxMessages: 100 } } });
     stage.parents.append(0, ...Array.from({ length: 1_000 }, (_, i) => `k${i % 2}=${i}`));

@@ -48,7 +48,7 @@ function shown({ status, headers, body }: TargetAnswer): string {
 const messages = (...texts: string[]) => `{"messages":[${texts.join(',')}]}`;
 const times = (count: number, text: string) => Array<string>(count).fill(text);
 const small = (settings: object) => (broker: TargetBroker) => void Object.assign(broker.settings, settings);
-const RELEASE_3_1 = small({ maxMessages: 100, readsEncodings: false, servesIds: false });
+const RELEASE_3_1 = small({ maxMessages: 100, maxBodyBytes: MIB, readsEncodings: false, servesIds: false });
 
 describe('batches for the fake target server', () => {
   const rows: [what: string, given: Ask, expected: string, change?: (broker: TargetBroker) => void][] = [
@@ -99,6 +99,7 @@ describe('batches for the fake target server', () => {
     ['an unknown field of a message', { body: messages('{"x":1}') }, NO_BATCH],
     ['a key that is a number', { body: messages('{"key":1}') }, NO_BATCH],
     ['a body that is too large', { body: ' '.repeat(16 * MIB + 1) }, '413 request body too large'],
+    ['a body above 1 MiB on release 3.1', { body: ' '.repeat(MIB + 1) }, '413 request body too large', RELEASE_3_1],
     [
       'a payload that is too large',
       { body: messages('{"payload":1}', `{"payload":"${'x'.repeat(MIB)}"}`) },
