@@ -234,6 +234,21 @@ const TABLE = {
     details: 'Stop them first. Without SUBSCRIPTION, it switches all subscriptions that the configuration lists.',
     examples: ['switch shop/eu/orders billing --from east --to west', 'switch --all --lost east --to west'],
   },
+  resync: {
+    group: 'Move applications',
+    takes: ['TOPIC', '[SUBSCRIPTION]'],
+    options: ['from', 'cluster', 'to', 'dry-run', 'yes'],
+    meanings: {
+      from: { help: 'the active cluster, which is only read' },
+      cluster: { help: 'the same as --from' },
+      to: { help: 'the standby' },
+      yes: { help: 'do not ask if no stored role names the active cluster' },
+    },
+    summary: 'make a standby a mirror again, for example after a drill',
+    details:
+      'Stop the consumers on the standby first. It rewinds what they have consumed. Without SUBSCRIPTION, it takes all subscriptions that the configuration lists.',
+    examples: ['resync shop/eu/orders billing --from east --to west', 'resync --all --from east --to west --dry-run'],
+  },
   cutover: {
     group: 'Move applications',
     takes: ['TOPIC', '[TOPIC...]'],

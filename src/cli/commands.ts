@@ -12,7 +12,7 @@ import { operate } from './operate/index.js';
 import { jsonLines, type Print } from './output.js';
 import { run } from './run.js';
 import { statusCommand } from './status-command.js';
-import { switchCommand } from './switch-command.js';
+import { resyncCommand, switchCommand } from './switch-command.js';
 import { harmless, processTerminal } from './terminal.js';
 import { VERSION } from './version.js';
 
@@ -31,6 +31,7 @@ const HANDLERS: Record<CommandName, (invocation: Invocation) => number | Promise
   reset: onClusters(operate),
   end: onClusters(operate),
   switch: onClusters(switchCommand),
+  resync: onClusters(resyncCommand),
   cutover: onClusters(operate),
 };
 

@@ -7,6 +7,7 @@ import {
   classicNames,
   declareStandby,
   LACKS_POSITIONS,
+  replaceLostCluster,
   switchClassic as switchSubscription,
 } from '../runtime/index.js';
 import { isUnrelatedTopic } from '../runtime/operations/index.js';
@@ -50,9 +51,10 @@ export async function classicTargets(call: Call, config: Config, cluster: Cluste
   };
 }
 
-/** Without a name in the call or in the configuration, a dry run takes all subscriptions. */
+/** Without a name in the call or in the configuration, the dry run of a switch takes all subscriptions. */
 export async function classicSubscriptions(move: ClassicMove, topic: string): Promise<readonly string[]> {
-  const { subscription, lost, 'dry-run': isDryRun } = move.call;
+  const { command, subscription, lost } = move.call;
+  const isDryRun = move.call['dry-run'] && command === 'switch';
   const listed = classicSettingsFor(move.config.classicTopics ?? new Map(), topic)?.subscriptions ?? [];
   const names = subscription === undefined ? listed : [subscription];
   if (!move.isMany || (names.length === 0 && !isDryRun) || (names.length > 0 && lost !== undefined)) return names;
@@ -71,6 +73,20 @@ export async function classicSubscriptions(move: ClassicMove, topic: string): Pr
 /** The subscriptions of a pattern need not exist on each of its topics. Those of a topic's own entry must. */
 function isDeclared({ config }: ClassicMove, topic: string, subscription: string): boolean {
   return config.classicTopics?.get(topic)?.subscriptions?.includes(subscription) === true;
+}
+
+export function commandOptions(move: ClassicMove, topic: string, subscription: string, report: Report) {
+  const { source, destination, clusters, config } = move;
+  const others = [...clusters.values()].filter((one) => one !== source && one !== destination);
+  return {
+    from: source.followedTopic(topic),
+    to: destination.followedTopic(topic),
+    others: others.map((one) => one.followedTopic(topic)),
+    subscription,
+    isDryRun: report.isDryRun,
+    active: classicSettingsFor(config.classicTopics ?? new Map(), topic)?.active,
+    ...{ onWaiting: report.progress, clock: systemClock, signal: sharedAbortController().signal },
+  };
 }
 
 export function switchClassic(
@@ -105,6 +121,14 @@ async function switchOne(
       throw new NotApplicable(`not on ${to.cluster}. If ${from.cluster} had it, create it at the earliest position`);
     if (there === undefined)
       throw new Error(`${to.cluster} does not have ${where}. Create it there at the earliest position`);
+    if (
+      await replaceLostCluster({ ...commandOptions(move, topic, subscription, report), confirm: async () => false })
+    ) {
+      const role = `${to.cluster} ${isDryRun ? 'would become' : 'is now'} the active cluster of ${where}`;
+      log(`${role}. It was no mirror, so its consumers get all that is unacknowledged there`);
+      report.add({ from: from.cluster, to: to.cluster, needsNoCommand: false });
+      return 'done';
+    }
     log(`${where} needs no command: its consumers continue on ${to.cluster} from the position that it has there`);
     report.add({ from: from.cluster, to: to.cluster, needsNoCommand: true });
     return 'unchanged';
@@ -116,19 +140,10 @@ async function switchOne(
   }
   if (all === undefined) return refuseAbsent(move, topic);
   const settings = await destination.admin.brokerConfiguration();
-  const others = [...move.clusters.values()].filter((one) => one !== source && one !== destination);
   const given = {
-    ...{
-      from,
-      to,
-      others: others.map((one) => one.followedTopic(topic)),
-      subscription,
-      isDryRun,
-      isForced: call.force,
-    },
-    active: classicSettingsFor(move.config.classicTopics ?? new Map(), topic)?.active,
+    ...commandOptions(move, topic, subscription, report),
+    isForced: call.force,
     storedRanges: storedRanges(settings.type === 'ok' ? settings.value : undefined),
-    ...{ onWaiting: report.progress, clock: systemClock, signal: sharedAbortController().signal },
   };
   const doubt = (messages: number, on: string, other: string) =>
     `${plural(messages, 'message')} of ${where} would be acknowledged on ${on} without evidence that a consumer has processed them on ${other}`;
@@ -204,7 +219,11 @@ async function receiversOf({ source }: ClassicMove, topic: string): Promise<read
 }
 
 /** Says why a switch does not apply to a topic that is local, or belongs to other clusters of the configuration. */
-async function whyUnrelated(move: ClassicMove, topic: string, subscription: string): Promise<string | undefined> {
+export async function whyUnrelated(
+  move: ClassicMove,
+  topic: string,
+  subscription: string,
+): Promise<string | undefined> {
   const { call, clusters, source, destination } = move;
   const pair = new Map([source, destination].map(({ name, classicTopics }) => [name, classicTopics]));
   const receivers = await receiversOf(move, topic);

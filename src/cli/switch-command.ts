@@ -1,4 +1,4 @@
-/** The command `switch`: finds the subscriptions that a call names, and moves each. */
+/** The commands `switch` and `resync`: finds the subscriptions that a call names, and works on each. */
 import { directionsTo, topicsOn } from '../adapters/pulsar/cluster/index.js';
 import { messageOf } from '../core/errors.js';
 import { ConcurrencyLimit } from '../platform/index.js';
@@ -8,6 +8,7 @@ import type { Cluster } from './cluster.js';
 import { type Config, clustersOf, followsPolicies, settingsFor } from './config/index.js';
 import type { Invocation } from './invocation.js';
 import { type Job, type Report, runJobs } from './jobs.js';
+import { resyncClassic } from './resync-classic.js';
 import { plural } from './status/index.js';
 import { declareOnly, replaceLost, switchConsumers } from './switch.js';
 import { switchBrief } from './switch-brief.js';
@@ -22,18 +23,67 @@ const AT_ONCE = 8;
 /** After this time without an answer of the source, the command says how to do without it. */
 const PATIENCE_MS = 2_000;
 
+type Run = (move: Move, topic: string, subscription: string, report: Report) => ReturnType<Job['run']>;
+
 export async function switchCommand(
   invocation: Invocation,
   config: Config,
   clusters: ReadonlyMap<string, Cluster>,
 ): Promise<number> {
+  const { lost, to = '', force, 'dry-run': isDryRun } = invocation.call;
+  const found = await findJobs({ invocation, config, clusters }, { classic: switchClassic, scalable: moveOne });
+  if (found === undefined) return 1;
+  const { batch, isAllClassic, reaching } = found;
+  const isForecast = isDryRun && isAllClassic;
+  const code = await runJobs(
+    {
+      ...batch,
+      destroys: force && lost === undefined ? 'notDelivered' : undefined,
+      totals: {
+        ...(isForecast ? {} : { repeats: (sum: number) => `up to ${plural(sum, 'message')} repeated on ${to}` }),
+        missing: (sum) => `a failover now would miss ${plural(sum, 'message')}`,
+        repeated: (sum) => `repeat ${plural(sum, 'message')}`,
+        skipped: (sum) => `skip ${plural(sum, 'message')}`,
+        ...(force ? { notDelivered: (sum: number) => `${plural(sum, 'message')} not delivered there` } : {}),
+      },
+      brief: briefOf(batch.jobs.length, invocation.print, switchBrief(to, isDryRun)),
+      ifNoneApplies: `no subscription can continue on ${to}`,
+    },
+    invocation,
+  );
+  if (code !== 0) await reaching;
+  return code;
+}
+
+export async function resyncCommand(
+  invocation: Invocation,
+  config: Config,
+  clusters: ReadonlyMap<string, Cluster>,
+): Promise<number> {
+  const { to = '' } = invocation.call;
+  const scalable = () => Promise.reject(new Error('it is no classic topic'));
+  const found = await findJobs({ invocation, config, clusters }, { classic: resyncClassic, scalable });
+  if (found === undefined) return 1;
+  const totals = {
+    rewound: (sum: number) => `${plural(sum, 'message')} rewound`,
+    missing: (sum: number) => `${plural(sum, 'message')} missing on ${to}`,
+  };
+  return runJobs({ ...found.batch, totals, ifNoneApplies: `no subscription has a standby on ${to}` }, invocation);
+}
+
+/** Undefined if the source does not answer. */
+async function findJobs(
+  { invocation, config, clusters }: Pick<Move, 'invocation' | 'config' | 'clusters'>,
+  runs: Readonly<Record<'classic' | 'scalable', Run>>,
+) {
   const { call } = invocation;
-  const { subscription, cluster: from, lost, to = '', force } = call;
+  const { command, subscription, cluster: from, lost, to = '' } = call;
   const [source, destination] = [clusters.get(from ?? lost ?? ''), clusters.get(to)];
   const isOne = (from === undefined) !== (lost === undefined);
   if (source === undefined || destination === undefined || source === destination || !isOne) {
     const names = [...clusters.keys()].join(', ');
-    throw new UsageError(`isthmus switch: --from or --lost, and --to, are two of the clusters ${names}`, 'switch');
+    const flags = command === 'switch' ? '--from or --lost, and --to,' : '--from and --to';
+    throw new UsageError(`isthmus ${command}: ${flags} are two of the clusters ${names}`, command);
   }
   const ends = { invocation, call, config, clusters, source, destination };
   const there = await targetsOn(ends, destination);
@@ -42,7 +92,7 @@ export async function switchCommand(
   const move = { ...ends, isMany: isManyTopics || !subscription };
   const reaching = lost === undefined && first !== undefined ? reaches(move, first) : true;
   // One subscription is tried again for a while. For many, those times would add up.
-  if (move.isMany && !(await reaching)) return 1;
+  if (move.isMany && !(await reaching)) return undefined;
   const asksSource = lost === undefined && (isManyTopics || there.classic.length === 0);
   const targets = asksSource ? [there, await targetsOn(ends, source)] : [there];
   const classic = new Set(targets.flatMap((one) => one.classic));
@@ -52,7 +102,7 @@ export async function switchCommand(
   const topics = misnamed.length > 0 ? [] : namedAmong(call, known);
   const limit = new ConcurrencyLimit(AT_ONCE);
   const jobs = topics.map(async (topic): Promise<readonly Job[]> => {
-    const [list, run] = classic.has(topic) ? [classicSubscriptions, switchClassic] : [subscriptionsOf, moveOne];
+    const [list, run] = classic.has(topic) ? [classicSubscriptions, runs.classic] : [subscriptionsOf, runs.scalable];
     try {
       const names = await limit.run(() => list(move, topic, isManyTopics));
       return names.map((one) => ({ topic, subscription: one, run: (report) => run(move, topic, one, report) }));
@@ -62,29 +112,14 @@ export async function switchCommand(
     }
   });
   const found = (await Promise.all(jobs)).flat();
-  const isForecast = call['dry-run'] && topics.every((topic) => classic.has(topic));
-  const code = await runJobs(
-    {
-      jobs: found,
-      unit: 'subscription',
-      isPattern: move.isMany,
-      atOnce: AT_ONCE,
-      destroys: force && lost === undefined ? 'notDelivered' : undefined,
-      totals: {
-        ...(isForecast ? {} : { repeats: (sum: number) => `up to ${plural(sum, 'message')} repeated on ${to}` }),
-        missing: (sum) => `a failover now would miss ${plural(sum, 'message')}`,
-        repeated: (sum) => `repeat ${plural(sum, 'message')}`,
-        skipped: (sum) => `skip ${plural(sum, 'message')}`,
-        ...(force ? { notDelivered: (sum: number) => `${plural(sum, 'message')} not delivered there` } : {}),
-      },
-      leftOut: found.length + leftOut.length === 0 ? [whyNone(move, topics, known)] : leftOut,
-      brief: briefOf(found.length, invocation.print, switchBrief(to, call['dry-run'])),
-      ifNoneApplies: `no subscription can continue on ${to}`,
-    },
-    invocation,
-  );
-  if (code !== 0) await reaching;
-  return code;
+  const batch = {
+    jobs: found,
+    unit: 'subscription',
+    isPattern: move.isMany,
+    atOnce: AT_ONCE,
+    leftOut: found.length + leftOut.length === 0 ? [whyNone(move, topics, known)] : leftOut,
+  } as const;
+  return { batch, isAllClassic: topics.every((topic) => classic.has(topic)), reaching };
 }
 
 type Ends = Omit<Move, 'isMany'>;
@@ -124,8 +159,8 @@ async function reaches({ invocation: { call, print }, source, destination }: Mov
   const names = [call.all ? '--all' : (call.topic ?? ''), ...(call.subscription ? [call.subscription] : [])];
   const options = ['--lost', source.name, '--to', destination.name, ...(call['dry-run'] ? ['--dry-run'] : [])];
   const failover = call.suggest(['switch', ...names, ...options], isPatternGiven);
-  const warn = (what: string) =>
-    print.error(`${source.name} ${what}. If it is lost, fail over without it: ${failover}`);
+  const remedy = call.command === 'switch' ? `. If it is lost, fail over without it: ${failover}` : '';
+  const warn = (what: string) => print.error(`${source.name} ${what}${remedy}`);
   const timer = setTimeout(() => warn('has not answered yet'), PATIENCE_MS).unref();
   const answer = await source.admin.scalableLayout(topic).finally(() => clearTimeout(timer));
   if (answer.type === 'unavailable') warn(`does not answer: ${answer.reason}`);

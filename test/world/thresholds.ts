@@ -209,13 +209,6 @@ export const STANDBY_THRESHOLDS: readonly Threshold[] = [
     mark: { at: 'length > MANY_RANGES' },
   },
   {
-    what: 'a round remembers only a part of a read',
-    file: 'runtime/subscriptions/classic/remembered-reads.ts',
-    text: 'const MAX_BYTES = 128 * 1024',
-    small: [100, 500],
-    mark: { at: 'bytes <= MAX_BYTES', when: 'bytes > MAX_BYTES' },
-  },
-  {
     what: 'a read of the follower is long',
     file: 'adapters/pulsar/reading/repeated-reads.ts',
     text: 'const SHORT_ENTRIES = 50n',

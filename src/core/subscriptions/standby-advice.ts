@@ -51,6 +51,7 @@ function waitText(reason: Wait, { from, to }: StandbySituation): string {
     contested: 'for a decision, because consumers have used another standby',
     idle: `until consumers acknowledge on ${from}`,
     outOfSight: `until consumers acknowledge on ${from}, because others may have used ${to} unobserved`,
+    unconfirmed: `until consumers acknowledge on ${from}, or the setting active names it`,
     uncompared: `until the backlogs of ${from} and ${to} are compared`,
     unproven: `for a decision, because nothing shows that consumers have processed all that is acknowledged on ${from}`,
   };
@@ -63,7 +64,7 @@ function waitAdvice(reason: Wait, situation: StandbySituation): Advice {
   const { subscription, from, to, isStored } = situation;
   if (reason === 'unanswered' || reason === 'uncompared') return { remedy: 'check that both clusters answer' };
   if (reason === 'contested') return { remedy: 'settle that standby first' };
-  if (reason === 'unproven') return { remedy: `if the application runs on ${from}, set active to ${from}` };
+  if (reason === 'unproven' || reason === 'unconfirmed') return { remedy: `if the application runs on ${from}, set active to ${from}` };
   if (reason === 'orphaned' && isStored)
     return {
       remedy: `create it on ${from}. If no application needs ${subscription} any more, unsubscribe it on ${to}`,

@@ -26,6 +26,10 @@ export interface ClusterFacts {
   readonly consumers: 'none' | 'seen' | 'acknowledged' | 'acknowledging';
   /** True if the cursor of a mirror may have moved unobserved, and the counters that would show a consumer have begun anew. */
   readonly isOutOfSight?: boolean | undefined;
+  /** True for a mirror that was created while no setting and no consumer confirmed the active cluster. */
+  readonly isGuess?: boolean | undefined;
+  /** For a cluster that lacks the subscription: false if a new one would begin at the first entry. */
+  readonly hasHistory?: boolean | undefined;
   /** True if a replaced cluster is known to have loaded the topic since it was lost. */
   readonly isReloaded?: boolean | undefined;
   /**
@@ -46,7 +50,7 @@ export interface RoleFacts {
 /**
  * - `unanswered`: one of the two clusters cannot be read. `orphaned`: the active cluster lacks the subscription.
  * - `visited`: the standby shows a trace of consumers. `contested`: another standby does, and no role is stored yet.
- * - `idle`, `outOfSight`: no consumer acknowledges on the active cluster.
+ * - `idle`, `outOfSight`: no consumer acknowledges on the active cluster. `unconfirmed`: none ever has, and no setting names it.
  * - `uncompared`, `unproven`: see `difference`.
  */
 export type Wait =
@@ -56,11 +60,13 @@ export type Wait =
   | 'contested'
   | 'idle'
   | 'outOfSight'
+  | 'unconfirmed'
   | 'uncompared'
   | 'unproven';
 
+/** A mirror with `isGuess` keeps the messages for a failover, but gets no acknowledgement. */
 export type StandbyVerdict =
-  | { readonly state: 'mirror' }
+  | { readonly state: 'mirror'; readonly isGuess?: true }
   | { readonly state: 'waiting'; readonly reason: Wait }
   | { readonly state: 'stopped'; readonly reason: Stop };
 
@@ -74,10 +80,12 @@ export interface RoleDecision {
 }
 
 const MIRROR = { state: 'mirror' } as const;
+const GUESS = { state: 'mirror', isGuess: true } as const;
 const waiting = (reason: Wait) => ({ state: 'waiting', reason }) as const;
 const stopped = (reason: Stop) => ({ state: 'stopped', reason }) as const;
 
-const isUsed = ({ role, consumers }: ClusterFacts) =>
+/** True if consumers have acknowledged there, or may have. */
+export const isUsed = ({ role, consumers }: ClusterFacts) =>
   role === 'used' || consumers === 'acknowledged' || consumers === 'acknowledging';
 const hasTrace = (one: ClusterFacts) => isUsed(one) || one.consumers === 'seen';
 
@@ -87,17 +95,18 @@ export function decideRoles(facts: RoleFacts): RoleDecision {
   const successor = clusters.find(
     ({ role, consumers }) => isLost && role === 'mirror' && consumers === 'acknowledging',
   );
-  const active = successor?.cluster ?? stored ?? setting ?? onlyWithConsumers(clusters);
+  const active = successor?.cluster ?? stored ?? setting ?? onlyCandidate(clusters);
   const source = clusters.find(({ cluster }) => cluster === active);
   const standbys = clusters.filter((one) => one !== source);
   const verdicts = standbys.map((one) => [one.cluster, verdictOf(one, source, standbys, facts)] as const);
   return { active, ...(successor && stored !== undefined && { replaced: stored }), standbys: new Map(verdicts) };
 }
 
-function onlyWithConsumers(clusters: readonly ClusterFacts[]): string | undefined {
+/** The only cluster on which consumers have acknowledged, or else the only one with the subscription. */
+function onlyCandidate(clusters: readonly ClusterFacts[]): string | undefined {
   const used = clusters.filter(isUsed);
   const [only, other] = used.length > 0 ? used : clusters.filter(({ presence }) => presence !== 'absent');
-  return only !== undefined && other === undefined && hasTrace(only) ? only.cluster : undefined;
+  return other === undefined && only?.presence === 'present' ? only.cluster : undefined;
 }
 
 function verdictOf(
@@ -110,6 +119,9 @@ function verdictOf(
   if (isUsed(one)) return stopped('used');
   if (one.role === 'kept') return stopped('kept');
   const isConsumed = active?.consumers === 'acknowledging';
+  const isConfirmed = active !== undefined && (active.cluster === setting || isUsed(active));
+  if (one.role === 'mirror' && one.isGuess && !isConfirmed)
+    return (one.difference ?? 'none') === 'none' ? GUESS : waiting('unconfirmed');
   if (one.role === 'mirror')
     return !one.isOutOfSight || isConsumed || one.difference === 'none' ? MIRROR : waiting('outOfSight');
   const isReplaced = one.role === 'replaced' && one.presence === 'present';
@@ -119,9 +131,11 @@ function verdictOf(
   if (hasTrace(one)) return waiting('visited');
   if (stored === undefined && standbys.some(hasTrace)) return waiting('contested');
   if (one.presence === 'absent') {
+    if (stored !== undefined) return MIRROR;
     // The first mirror stores the active cluster. A wrong setting must not do that while the application has another cluster.
-    const isSure = stored !== undefined || isConsumed || standbys.every(({ presence }) => presence !== 'present');
-    return isSure ? MIRROR : waiting('idle');
+    if (!isConsumed && standbys.some(({ presence }) => presence === 'present')) return waiting('idle');
+    if (isConfirmed) return MIRROR;
+    return hasTrace(active) || one.hasHistory === false ? GUESS : waiting('unconfirmed');
   }
   if (!isReplaced && !isConsumed) return waiting('idle');
   if (!isReplaced && (stored ?? setting) !== undefined) return MIRROR;
@@ -130,9 +144,10 @@ function verdictOf(
   return isReplaced ? stopped('kept') : waiting('unproven');
 }
 
-function unreadVerdict({ role }: ClusterFacts): StandbyVerdict {
+function unreadVerdict({ role, isGuess }: ClusterFacts): StandbyVerdict {
   if (role === 'used' || role === 'kept') return stopped(role);
-  return role === 'mirror' ? MIRROR : waiting('unanswered');
+  if (role !== 'mirror') return waiting('unanswered');
+  return isGuess ? GUESS : MIRROR;
 }
 
 /**
@@ -142,6 +157,6 @@ function unreadVerdict({ role }: ClusterFacts): StandbyVerdict {
 export function maySwitchUnasked(isActive: boolean | undefined, to: ClusterFacts): boolean {
   if (to.difference === 'none') return true;
   if (isActive === false || isUsed(to) || to.role === 'kept') return false;
-  if (isActive && (to.presence === 'absent' || (to.role === 'mirror' && !to.isOutOfSight))) return true;
+  if (isActive && (to.presence === 'absent' || (to.role === 'mirror' && !to.isOutOfSight && !to.isGuess))) return true;
   return to.difference === 'processed' && (isActive === true || !hasTrace(to));
 }

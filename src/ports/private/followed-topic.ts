@@ -18,8 +18,6 @@ export interface ClassicPartition extends PartitionCursors {
   readonly newestLedger: bigint;
   /** The entries that were stored since the topic was loaded. */
   readonly added: number;
-  /** By subscription: the broker has given no later entry to a consumer. */
-  readonly readUpTo: ReadonlyMap<string, SourcePosition | undefined>;
   createdAtMs(): Promise<number>;
 }
 
@@ -37,8 +35,14 @@ export interface FollowedTopic {
   store(subscription: string, partition: number, stored: Stored): Promise<void>;
   /** Creates a subscription that begins after a position. It leaves one that exists as it is. */
   create(subscription: string, partition: number, after: SourcePosition | undefined, stored: Stored): Promise<void>;
+  /** Leaves all entries after a position unacknowledged, and all others acknowledged. It disconnects the consumers. */
+  rewind(subscription: string, partition: number, after: SourcePosition | undefined): Promise<void>;
+  /** Asks the whole cluster, and not this topic. True if none of its brokers answers within some seconds. Never rejects. */
+  isLost(): Promise<boolean>;
   /** Deletes a subscription in all partitions. Rejects if a consumer is connected. */
   remove(subscription: string): Promise<void>;
+  /** True if a backlog quota applies, or if that cannot be read. */
+  hasQuota(): Promise<boolean>;
   /** True if the brokers are too old to write the source position into their copies. */
   lacksPositions(): Promise<boolean>;
   /** After how long the namespace deletes a subscription without a consumer. Infinite for never; undefined if that is unknown. */
@@ -60,12 +64,11 @@ export interface FollowedTopic {
   /**
    * Locks consumers out while it acknowledges, and rejects if one is connected. A missing subscription is created at the first
    * entry. With `brief`, it holds the lock for one round trip, and does not know whether the acknowledgements are stored.
-   * `shared` is like `brief`, but admits Shared consumers, and takes no cumulative acknowledgement.
    */
   acknowledge(
     subscription: string,
     partition: number,
     acknowledgements: Iterable<Acknowledgement>,
-    way: 'brief' | 'shared' | 'stored',
+    way: 'brief' | 'stored',
   ): Promise<void>;
 }

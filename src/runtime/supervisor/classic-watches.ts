@@ -22,6 +22,18 @@ const AT_ONCE = 8;
 const isWatched = ({ audit = false, subscriptions = [] }: ClassicTopicSettings = {}) =>
   audit || subscriptions.length > 0;
 
+/** `used` has the clusters on which consumers have acknowledged. */
+function undecided(place: Condition['place'], used: readonly string[]): Condition {
+  if (used.length === 0) {
+    const cause = 'syncing waits, because nothing shows on which cluster the consumers run';
+    return { code: 'failoverAtRisk', place, cause, remedy: 'name that cluster in the setting active' };
+  }
+  const cause = `syncing has stopped, because consumers have acknowledged on ${used.join(' and on ')}`;
+  const remedy =
+    'if both regions need every message, take it out of subscriptions. Otherwise name the cluster of the application in the setting active';
+  return { code: 'syncingStopped', place, cause, remedy };
+}
+
 export class ClassicWatches {
   private readonly watches = new Map<string, RecoveryWatch>();
   private readonly turns = new Map<string, ConcurrencyLimit>();
@@ -145,14 +157,9 @@ export class ClassicWatches {
         const having = roles?.views.filter((view) => view.of(subscription).exists) ?? [];
         const isRead = roles?.views.every(({ hasTopic, failure }) => hasTopic !== undefined && failure === undefined);
         if (having.length > 0 || !isRead) possible.add(subscription);
-        if (!isRead || having.length === 0 || having.some((view) => roles?.of(view, subscription))) continue;
-        const cause = 'its acknowledgements are not synced, because nothing shows on which cluster its consumers run';
-        yield {
-          code: 'failoverAtRisk',
-          place: { topic, subscription },
-          cause,
-          remedy: 'name that cluster in the setting active',
-        };
+        if (!isRead || having.length === 0 || having.some((view) => roles?.activeOf(view, subscription))) continue;
+        const used = having.filter((view) => view.of(subscription).role?.stop).map(({ cluster }) => cluster);
+        yield undecided({ topic, subscription }, used);
       }
     }
     for (const subscription of [...listed].filter((name) => !possible.has(name))) {

@@ -4,7 +4,7 @@ import { parseCall } from '../../../src/cli/arguments.js';
 import { Cluster } from '../../../src/cli/cluster.js';
 import { type Config, parseConfig } from '../../../src/cli/config/index.js';
 import { Program } from '../../../src/cli/program.js';
-import { switchCommand } from '../../../src/cli/switch-command.js';
+import { resyncCommand, switchCommand } from '../../../src/cli/switch-command.js';
 import { type ClassicTopicSettings, createSupervisor, type Supervisor } from '../../../src/index.js';
 import { CODECS } from '../../world/actors/product.js';
 import type { Broker, BrokerSettings } from '../../world/broker/broker.js';
@@ -114,7 +114,7 @@ export interface Stage {
   run(settings?: ClassicTopicSettings): Supervisor;
   /** Like `run`, with the status and the metrics of the command line. */
   program(log?: string[]): Program;
-  /** Runs `isthmus switch` with a file that has only the clusters, or also the setting `active`. */
+  /** Runs `isthmus switch`, or a line that begins with `resync`, with a file that has only the clusters, or also the setting `active`. */
   command(line: string, active?: string): Promise<{ code: number; said: string[] }>;
 }
 
@@ -169,8 +169,9 @@ export function onStage(options: StageOptions, script: (stage: Stage) => Promise
       async command(line, active) {
         const entries = active ? new Map([['geo/shop/*', { subscriptions: ['billing'], active }]]) : undefined;
         const [said, plain] = [[] as string[], { ...config, classicTopics: entries }];
-        const invocation = invocationOf(parseCall(`switch ${line}`.split(' '), {}), said);
-        return { code: await switchCommand(invocation, plain, connect(plain)), said };
+        const isResync = line.startsWith('resync ');
+        const invocation = invocationOf(parseCall((isResync ? line : `switch ${line}`).split(' '), {}), said);
+        return { code: await (isResync ? resyncCommand : switchCommand)(invocation, plain, connect(plain)), said };
       },
     });
   });

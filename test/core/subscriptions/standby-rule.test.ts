@@ -26,6 +26,8 @@ function factsOf(cluster: string, text: string): ClusterFacts {
     role: among(WORDS.role),
     consumers: among(WORDS.consumers) ?? 'none',
     isOutOfSight: words.includes('outOfSight'),
+    isGuess: words.includes('guess'),
+    hasHistory: words.includes('empty') ? false : undefined,
     isReloaded: words.includes('reloaded'),
     difference: Object.entries(DIFFERENCES).find(([word]) => words.includes(word))?.[1],
   };
@@ -39,8 +41,10 @@ const TABLE: Record<string, readonly Row[]> = {
   'a standby that lacks the subscription': [
     ['is created as a mirror of the stored cluster', 'a', '', ', absent', 'a | b: mirror'],
     ['is created as a mirror of the named cluster', '', 'a', ', absent', 'a | b: mirror'],
-    ['is created as a mirror of the only cluster with the subscription and consumers', '', '', 'seen, absent', 'a | b: mirror'],
-    ['waits if the only subscription has had no consumer', '', '', ', absent', '? | a: waiting idle | b: waiting idle'],
+    ['is created as a mirror of the only cluster whose consumers have acknowledged', '', '', 'acknowledged, absent', 'a | b: mirror'],
+    ['is created by guess if the only subscription has consumers', '', '', 'seen, absent', 'a | b: mirror by guess'],
+    ['is created by guess if the only subscription is unused', '', '', ', absent empty', 'a | b: mirror by guess'],
+    ['waits if that guess would leave a history out', '', '', ', absent', 'a | b: waiting unconfirmed'],
     ['waits while a silent cluster may have the application', '', '', 'seen, absent, lost', '? | a: waiting idle | b: waiting idle | c: waiting unanswered'],
     ['is created although a third cluster is silent, if the setting names the active one', '', 'a', ', absent, lost', 'a | b: mirror | c: waiting unanswered'],
     ['waits while the setting may be wrong about two others', '', 'a', ', absent, ', 'a | b: waiting idle | c: waiting idle'],
@@ -88,6 +92,15 @@ const TABLE: Record<string, readonly Row[]> = {
     ['goes on after it was out of sight when consumers acknowledge', 'a', '', 'acknowledging, mirror outOfSight', 'a | b: mirror'],
     ['goes on after it was out of sight if it has the same backlog', 'a', '', ', mirror outOfSight equal', 'a | b: mirror'],
   ],
+  'a mirror by guess': [
+    ['stays one while it has the same backlog', 'a', '', 'seen, mirror guess equal', 'a | b: mirror by guess'],
+    ['stays one while it is silent', 'a', '', 'acknowledging, mirror guess lost', 'a | b: mirror by guess'],
+    ['waits when the other cluster drops messages', 'a', '', 'seen, mirror guess unproven', 'a | b: waiting unconfirmed'],
+    ['is confirmed by consumers', 'a', '', 'acknowledged, mirror guess unproven', 'a | b: mirror'],
+    ['is confirmed by the setting', 'a', 'a', ', mirror guess unproven', 'a | b: mirror'],
+    ['is not confirmed by a setting that names another cluster', 'a', 'b', ', mirror guess', 'a | b: mirror by guess'],
+    ['stops when a consumer acknowledges', 'a', '', ', mirror guess acknowledging', 'a | b: stopped used'],
+  ],
   'a stop': [
     ['outlasts the trace of its consumers', 'a', 'a', 'acknowledging, used equal', 'a | b: stopped used'],
     ['outlasts an outage of the standby', 'a', '', 'acknowledging, kept lost', 'a | b: stopped kept'],
@@ -124,7 +137,7 @@ describe.each(Object.entries(TABLE))('%s', (_, rows) => {
       setting: setting || undefined,
       clusters: clusters.split(',').map((text, i) => factsOf('abc'.charAt(i), text)),
     });
-    const states = Array.from(standbys, ([cluster, verdict]) => `${cluster}: ${Object.values(verdict).join(' ')}`);
+    const states = Array.from(standbys, ([cluster, verdict]) => `${cluster}: ${Object.values(verdict).join(' ').replace('true', 'by guess')}`);
     expect([replaced ? `${active} replaces ${replaced}` : active, ...states].join(' | ')).toBe(expected);
   });
 });
@@ -175,6 +188,7 @@ it.each([
   ['to a waiting standby, without evidence', true, 'unproven', false],
   ['to a mirror that was out of sight, without evidence', true, 'mirror outOfSight unproven', false],
   ['to a mirror on which consumers have acknowledged', true, 'mirror acknowledged processed', false],
+  ['to a mirror by guess, without evidence', true, 'mirror guess unproven', false],
   ['to a stopped standby', true, 'used processed', false],
   ['to a former active cluster', true, 'kept processed', false],
   ['from a standby', false, 'mirror processed', false],

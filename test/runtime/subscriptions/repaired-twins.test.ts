@@ -18,20 +18,19 @@ function gap(from: Log, to: Log, lost: number, later: number): Stored[] {
 }
 
 it.each([
-  ['a mirror', 'everything', false],
-  ['a mirror whose follower restarts', 'everything', true],
-  ['a standby that is no mirror', 'processed', false],
+  ['a mirror', false],
+  ['a mirror whose follower restarts', true],
 ] as const)(
   'on %s, exactly the processed repaired copies are acknowledged, also after a long backlog',
-  async (_, grant, restarts) => {
+  async (_, restarts) => {
     const [east, west] = threeLogs();
-    let round = follower(east, west, grant);
+    let round = follower(east, west);
     await round();
     const lost = gap(east, west, 10, 2_000);
     east.consume(lost.slice(0, 4));
     await round();
     east.repair(west, lost);
-    if (restarts) round = follower(east, west, grant);
+    if (restarts) round = follower(east, west);
     expect(await round()).toMatchObject({ messages: 4, skips: false });
     east.consume(lost.slice(6));
     west.reads = 0;

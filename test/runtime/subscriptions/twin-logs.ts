@@ -12,7 +12,6 @@ import {
 } from '../../../src/core/entry/index.js';
 import { UNUSED } from '../../../src/core/subscriptions/classic/usage.js';
 import {
-  type Grant,
   type PositionRanges,
   type Stored as Properties,
   rangeOfEntry,
@@ -147,7 +146,6 @@ export class Log implements FollowedTopic {
           oldestLedger: deleted.ledgerId + 1n,
           newestLedger: this.next.ledgerId,
           added: this.added,
-          readUpTo: new Map(),
           createdAtMs: async () => 0,
         },
       ],
@@ -159,6 +157,9 @@ export class Log implements FollowedTopic {
   }
 
   readonly create = () => expect.unreachable();
+  readonly rewind = () => expect.unreachable();
+  readonly isLost = () => expect.unreachable();
+  readonly hasQuota = () => expect.unreachable();
   readonly remove = () => expect.unreachable();
   readonly lacksPositions = async () => false;
   readonly expiryMs = () => expect.unreachable();
@@ -199,7 +200,7 @@ export function threeLogs(): readonly [east: Log, west: Log, north: Log] {
 }
 
 /** Returns a function that makes one round of a follower. */
-export function follower(from: Log, to: Log, grant: Grant = 'everything') {
+export function follower(from: Log, to: Log) {
   const { signal } = new AbortController();
   const options = {
     signal,
@@ -209,17 +210,11 @@ export function follower(from: Log, to: Log, grant: Grant = 'everything') {
     subscriptions: [SUBSCRIPTION],
   };
   const direction = new StandbyDirection(new ClusterView(from, options), new ClusterView(to, options), options);
-  const needs = () => ({
-    isCounted: grant === 'processed',
-    hasOtherWriter: false,
-    isUndecided: false,
-    wasSynced: false,
-  });
   return async () => {
-    await direction.survey([SUBSCRIPTION], await direction.snapshot((view) => view.refresh(needs), []));
-    const all = direction.plan(SUBSCRIPTION, grant);
+    await direction.survey([SUBSCRIPTION], await direction.snapshot((view) => view.refresh(() => true), []));
+    const all = direction.plan(SUBSCRIPTION);
     await direction.to.acknowledge(all, 'brief');
-    await direction.storeMarks(SUBSCRIPTION, all, ['forgotten', 'lost', 'unproven']);
+    await direction.storeMarks(SUBSCRIPTION, all, ['forgotten', 'lost']);
     return all[0];
   };
 }

@@ -30,15 +30,8 @@ function acknowledge(entries: readonly Stored[]): void {
 }
 
 describe('a follower of twins', () => {
-  it.each([
-    ['a mirror all consumed messages, and a lost one only if its copy may have been deleted', 'everything'],
-    [
-      'another subscription only consumed messages, and all of them unless a deletion or a restart hides them',
-      'processed',
-    ],
-  ] as const)(
-    'gives %s',
-    async (_, grant) => {
+  it('gives a mirror all consumed messages, and a lost one only if its copy may have been deleted',
+    async () => {
       const course = fc.asyncProperty(fc.array(step, { minLength: 10, maxLength: 60 }), async (steps) => {
         const logs = threeLogs();
         const [east, west] = logs;
@@ -49,12 +42,12 @@ describe('a follower of twins', () => {
         };
         const lost = new Set<number | undefined>();
         let isHidden = false;
-        let round = follower(east, west, grant);
+        let round = follower(east, west);
         await round();
         await round();
         const check = async () => {
           await round();
-          const mayGo = ({ id }: Stored) => consumed.has(id) || (grant === 'everything' && isHidden && lost.has(id));
+          const mayGo = ({ id }: Stored) => consumed.has(id) || (isHidden && lost.has(id));
           expect(west.entries.filter((one) => one.isAcknowledged && !mayGo(one)).map(({ id }) => id)).toEqual([]);
         };
         for (const { kind, cluster, other, count, stepMs } of steps) {
@@ -71,14 +64,13 @@ describe('a follower of twins', () => {
           if (kind === 'begin' && log === west) log.openTransaction ??= log.entries.at(-1);
           if (kind === 'commit') log.openTransaction = undefined;
           if (kind === 'trim') east.trim();
-          if (kind === 'restart') round = follower(east, west, grant);
+          if (kind === 'restart') round = follower(east, west);
           if (kind === 'round') await check();
         }
         west.openTransaction = undefined;
         for (const from of logs) for (const to of logs) from.send(to);
         consume(east.open.slice(1));
         await check();
-        if (grant === 'processed' && isHidden) return;
         const kept = new Set(east.entries.flatMap(({ id, isAcknowledged }) => (isAcknowledged ? [id] : [])));
         const open = new Set(east.open.map(({ id }) => id));
         const isProven = ({ id, origin }: Stored) =>
@@ -166,46 +158,17 @@ describe('a follower of twins', () => {
     expect(await round()).toMatchObject({ messages: 0, isBlocked: false, skips: false });
   });
 
-  it('never carries back what the standby has stored, dropped and deleted between two rounds', async () => {
+  it('acknowledges the copies that the source has deleted unread', async () => {
     const [east, west] = threeLogs();
     const round = follower(east, west);
-    await round();
-    west.publish(1);
-    west.send(east);
-    acknowledge(west.open);
-    west.roll();
-    west.trim();
-    await round();
-    await follower(west, east, 'processed')();
-    expect(east.open).toHaveLength(1);
-  });
-
-  it('counts the messages whose copies the source had acknowledged as a standby as doubted', async () => {
-    const [east, west, north] = threeLogs();
-    west.publish(4);
-    for (const log of [east, north]) west.send(log);
-    acknowledge(west.open.slice(0, 3));
-    await follower(west, east)();
-    await follower(west, east)();
-    expect(await follower(east, north, 'processed')()).toMatchObject({ messages: 0, doubted: 3 });
-  });
-
-  it.each([
-    ['everything', { messages: 5, doubted: 0, unproven: 0 }],
-    ['processed', { messages: 0, doubted: 5, unproven: 0 }],
-  ] as const)('with the grant %s, copies that the source has deleted unread give %o', async (grant, counts) => {
-    const [east, west] = threeLogs();
-    const round = follower(east, west, grant);
     west.publish(5);
     west.send(east);
-    expect(await round()).toMatchObject({ messages: 0, doubted: 0, unproven: 0 });
+    expect(await round()).toMatchObject({ messages: 0, unproven: 0 });
     east.consume(east.open);
     east.roll();
     east.trim();
     west.publish(2);
-    expect(await round()).toMatchObject(counts);
-    acknowledge(west.open);
-    expect(await round()).toMatchObject({ doubted: 0, unproven: 0 });
+    expect(await round()).toMatchObject({ messages: 5, unproven: 0 });
   });
 
   it('finds deleted copies although the source begins with late copies of a third cluster', async () => {
@@ -250,15 +213,5 @@ describe('a follower of twins', () => {
     await round();
     await follower(east, west)();
     expect(west.open).toEqual([west.entries[1]]);
-  });
-
-  it('reads the entries of the source once for a standby that is no mirror', async () => {
-    const [east, west] = threeLogs();
-    const round = follower(east, west, 'processed');
-    await round();
-    east.publish(40);
-    east.send(west);
-    east.consume(east.open);
-    expect([(await round())?.messages, east.reads]).toEqual([40, 40]);
   });
 });

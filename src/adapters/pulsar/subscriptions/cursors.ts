@@ -44,14 +44,10 @@ export function parseCursors(value: unknown): Cursors {
 
 /** The other facts of statistics that `parseCursors` has accepted. A missing one gets the value that proves the least. */
 export function parseProgress(value: unknown): Omit<ClassicPartition, keyof Cursors | 'createdAtMs'> {
-  const { ledgers, entriesAddedCounter, cursors } = objectOf(value);
+  const { ledgers, entriesAddedCounter } = objectOf(value);
   const idAt = (index: number) => BigInt(checkInteger('ledgerId', objectOf([ledgers].flat().at(index)).ledgerId));
-  const readUpTo = Object.entries(objectOf(cursors)).map(([name, one]) => {
-    const { ledgerId, entryId } = positionIn(objectOf(one).readPosition ?? '0:0');
-    return [decoded(name), boundAt({ ledgerId, entryId: entryId - 1n })] as const;
-  });
   const added = typeof entriesAddedCounter === 'number' ? entriesAddedCounter : Number.POSITIVE_INFINITY;
-  return { oldestLedger: idAt(0), newestLedger: idAt(-1), added, readUpTo: new Map(readUpTo) };
+  return { oldestLedger: idAt(0), newestLedger: idAt(-1), added };
 }
 
 /** The name of a durable cursor is encoded like a field of a form. That of a reader is not. */

@@ -23,11 +23,11 @@ import { allOf, type ClassicSource, positionFact, publishedBefore, type Reading,
 
 /**
  * The state of a twin on the source.
- * - `processed`: a consumer has acknowledged it. `doubted`: it is acknowledged or deleted, without evidence of a consumer.
+ * - `acknowledged`: it is acknowledged, or deleted.
  * - `open`: it is unacknowledged, or has not arrived. `passed`: it is open or not read yet, and later entries are acknowledged.
  * - `unproven`: it is not found. `unnamed`: a copy lacks its position. `forgotten`: the source was restored, and no longer has it.
  */
-export type TwinState = 'processed' | 'doubted' | 'open' | 'passed' | 'unproven' | 'unnamed' | 'forgotten';
+export type TwinState = 'acknowledged' | 'open' | 'passed' | 'unproven' | 'unnamed' | 'forgotten';
 
 /** If `isNew` is set, the next `gather` reads the twin if necessary. With the other two, a deletion proves nothing; see `Marks`. */
 type Doubts = Readonly<Record<'isNew' | 'mayBeForgotten' | 'mayBeLost', boolean>>;
@@ -47,12 +47,11 @@ export class TwinEvidence {
   readonly passed = new Map<string, SourcePosition>();
   readonly deleted: DeletedCopies;
   private readonly acknowledged = new EntrySet(PRECISION_MS);
-  private readonly processed = new EntrySet(PRECISION_MS);
   /** The acknowledged entries that need not be read. */
   private read: PositionRanges;
   /** The positions of the source that the last read has delivered. */
   private delivered: Range[] = [];
-  /** The sets have all acknowledged copies that were published from then on. */
+  /** The set has all acknowledged copies that were published from then on. */
   private sinceMs = Number.POSITIVE_INFINITY;
   /** The originals and the oldest copy that `stateOf` has lacked. */
   private wanted: { originals?: Bounds; copyMs?: number } = {};
@@ -98,7 +97,6 @@ export class TwinEvidence {
       }
       const { cluster, position } = identity;
       this.acknowledged.add(identity);
-      if (rangeAt(source.processed, at) !== undefined) this.processed.add(identity);
       this.highest.set(cluster, later(position, this.highest.get(cluster) ?? position));
       if (hasReached(prefixOf(source.acknowledged), at) && !isRepaired(entry)) this.passed.set(cluster, position);
       const ranges = found.get(cluster) ?? [];
@@ -122,13 +120,11 @@ export class TwinEvidence {
     this.fresh.clear();
     this.delivered = [];
     this.isOutdated = false;
-    for (const set of [this.acknowledged, this.processed])
-      this.sinceMs = Math.max(this.sinceMs, set.trim(BLOCKS.kept) + 1);
+    this.sinceMs = Math.max(this.sinceMs, this.acknowledged.trim(BLOCKS.kept) + 1);
   }
 
   stateOf(twin: Identity, doubts: Doubts): TwinState {
-    if (this.processed.has(twin)) return 'processed';
-    if (this.acknowledged.has(twin)) return 'doubted';
+    if (this.acknowledged.has(twin)) return 'acknowledged';
     return twin.cluster === this.source.cluster ? this.ofOriginal(twin, doubts) : this.ofCopy(twin, doubts);
   }
 
@@ -139,8 +135,7 @@ export class TwinEvidence {
     const segment = entry === 'deleted' && publishTimeMs < source.createdAtMs ? 'replaced' : 'same';
     const { answer } = continuity('position', { segment, entry });
     if (answer !== 'continues') return answer === 'wentBack' ? 'forgotten' : 'unproven';
-    if (entry === 'deleted' && mayBeForgotten) return 'unproven';
-    if (entry === 'deleted') return rangeAt(source.processed, position) ? 'processed' : 'doubted';
+    if (entry === 'deleted') return mayBeForgotten ? 'unproven' : 'acknowledged';
     if (isNew && rangeAt(source.acknowledged, position) !== undefined) {
       const [first, last] = this.wanted.originals ?? [position, position];
       this.wanted.originals = [isAfter(first, position) ? position : first, later(last, position)];
@@ -158,6 +153,6 @@ export class TwinEvidence {
     const isDeleted = place === 'deleted' && !mayBeForgotten && !mayBeLost;
     if (!isDeleted) return 'unproven';
     this.isPostponed ||= this.hasUnread;
-    return this.hasUnread ? 'open' : 'doubted';
+    return this.hasUnread ? 'open' : 'acknowledged';
   }
 }

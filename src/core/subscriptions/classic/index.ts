@@ -1,12 +1,12 @@
 /**
  * Syncs acknowledgements between classic topics that Pulsar's own replicator copies.
  *
- * - roles.ts: which cluster is active, and which subscriptions are its mirrors.
- * - cursor-history.ts: who has moved a cursor, as far as the broker's counters show it.
+ * - watched-subscription.ts: the facts of one cluster for the rule of syncing, and the roles that store its decisions.
  * - transfer.ts: which entries of a standby have a twin that the source has acknowledged.
  */
 export * from './backlogs.js';
 export * from './cursor-history.js';
+export * from './idle-backoff.js';
 export * from './roles.js';
 export * from './start.js';
 export * from './transfer.js';
@@ -24,5 +24,5 @@ export {
   readRanges,
   sample,
 } from './twins.js';
-export { UNUSED, type Usage } from './usage.js';
+export { isProcessed, UNUSED, type Usage } from './usage.js';
 export * from './watched-subscription.js';

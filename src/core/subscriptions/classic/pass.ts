@@ -47,8 +47,7 @@ export class Tally {
 export type Judge = (twin: Identity | undefined, entry: Entry, at: SourcePosition, isNew: boolean) => TwinState;
 
 export class StandbyPass {
-  readonly processed = new Tally();
-  readonly doubted = new Tally();
+  readonly acknowledged = new Tally();
   /** The entries whose twins are not found, although consumers may have processed them. */
   readonly unproven = new Tally();
   /** Positions at which readers get nothing. A marker there would keep the mark-delete position from advancing. */
@@ -64,32 +63,28 @@ export class StandbyPass {
 
   /** Forgets the entries that the standby has acknowledged. */
   drop(acknowledged: PositionRanges): void {
-    for (const tally of [this.processed, this.doubted, this.unproven]) tally.settle(acknowledged);
+    for (const tally of [this.acknowledged, this.unproven]) tally.settle(acknowledged);
     this.hidden = withoutRanges(this.hidden, acknowledged);
   }
 
   *run(standby: ClassicSide, evidence: TwinEvidence, judge: Judge): Reading<void> {
     const { seen, index, latest } = this;
     const open = withoutRanges(openOn(standby), this.decided);
-    index.keepOnly(unionOf(open, this.doubted.ranges));
+    index.keepOnly(open);
     const unseen = withoutRanges(open, seen ? [[undefined, seen]] : []);
     const changed = commonRanges(open, index.rangesWith(evidence.isOutdated ? 'all' : evidence.fresh));
-    // The source can store a message twice. Its consumers may process the second copy after the first one has expired.
-    const doubted = commonRanges(this.doubted.ranges, index.rangesWith(evidence.fresh));
     const visited: Range[] = [];
     let openInARow = 0;
     let isAhead = false;
-    const stoppedAt = yield* readRanges(standby, unionOf(changed, [...doubted, ...unseen]), (twin, entry, at) => {
+    const stoppedAt = yield* readRanges(standby, unionOf(changed, unseen), (twin, entry, at) => {
       const isNew = isAfter(at, seen);
       const state = judge(twin, entry, at, isNew);
-      if (state !== 'processed' && rangeAt(doubted, at) !== undefined) return true;
-      const isDecided = state === 'processed' || state === 'doubted';
-      if (state !== 'open' && state !== 'passed') this[isDecided ? state : 'unproven'].add(at, entry);
+      if (state !== 'open' && state !== 'passed') this[state === 'acknowledged' ? state : 'unproven'].add(at, entry);
       if (!isNew) return true;
       appendRange(visited, rangeOfEntry(at));
       if (twin !== undefined) {
         latest.set(twin.cluster, later(latest.get(twin.cluster) ?? twin.position, twin.position));
-        if (state !== 'processed') index.add(at, twin);
+        if (state !== 'acknowledged') index.add(at, twin);
       }
       openInARow = state === 'open' ? openInARow + 1 : 0;
       isAhead =
@@ -102,8 +97,7 @@ export class StandbyPass {
     const covered = commonRanges(unseen, this.seen ? [[undefined, this.seen]] : []);
     this.hidden = unionOf(this.hidden, withoutRanges(covered, visited));
     yield* this.judgeRepaired(standby, withoutRanges(unseen, covered), evidence, judge);
-    this.processed.settle();
-    this.doubted.settle(this.processed.ranges);
+    this.acknowledged.settle();
     this.unproven.settle(this.decided);
   }
 
@@ -125,12 +119,12 @@ export class StandbyPass {
     const due = unionOf(unjudged, repaired.rangesWith(evidence.isOutdated ? 'all' : evidence.fresh));
     yield* readRanges(standby, commonRanges(due, unseen), (twin, entry, at) => {
       const state = judge(twin, entry, at, rangeAt(unjudged, at) !== undefined);
-      if (state === 'processed' || state === 'doubted') this[state].add(at, entry);
+      if (state === 'acknowledged') this.acknowledged.add(at, entry);
       return true;
     });
   }
 
   private get decided(): PositionRanges {
-    return unionOf(this.hidden, [...this.processed.ranges, ...this.doubted.ranges]);
+    return unionOf(this.hidden, this.acknowledged.ranges);
   }
 }

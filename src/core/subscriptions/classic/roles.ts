@@ -1,15 +1,18 @@
 /**
- * The roles of one subscription on the clusters of a topic. Each standby stores its role with its subscription, so that neither a
+ * The stored roles of one subscription of a classic topic. Each standby stores its role with its subscription, so that neither a
  * restart nor a second process changes it.
  */
+import type { SourcePosition } from '../../entry/index.js';
+import type { Stop } from '../standby-rule.js';
+import type { CursorReading } from './cursor-history.js';
 import type { Usage } from './usage.js';
 
 export interface Activation {
   /** The cluster on which the consumers run. */
   readonly active: string;
-  /** Rises with each change, and the highest term holds. 0 is a guess, which is never stored and has no mirrors. */
+  /** Rises with each change, and the highest term holds. */
   readonly term: number;
-  /** The last value of the setting `active` that was applied. Each value is applied once, so that it does not undo a failover. */
+  /** The setting `active` at that time. A process of version 0.5.0 would apply its own value if this differs. */
   readonly setting?: string | undefined;
 }
 
@@ -19,32 +22,25 @@ export interface MirrorCheck {
   readonly departed: number;
 }
 
-/** Stored with each partition of a subscription. */
+/** The cluster that was lost in a failover, with the last reading of its partition, if there was one. */
+export interface Replaced {
+  readonly cluster: string;
+  readonly newestLedger?: bigint | undefined;
+  /** Its last acknowledgement. A crash forgets the latest ones, which the mirror has already got. */
+  readonly acknowledged?: SourcePosition | undefined;
+}
+
+/** Stored with each partition of a subscription. The term is 0 for a stop from before any cluster was active. */
 export interface Role extends Activation {
   /** Present on a mirror. */
   readonly mirror?: MirrorCheck | undefined;
   /** True for a mirror that isthmus has created. */
   readonly isCreated?: boolean | undefined;
-}
-
-/** A subscription on one cluster. */
-export interface Candidate {
-  readonly cluster: string;
-  /** A `deleted` one is absent, but this process has seen it. It may have been that of the application. */
-  readonly state: 'present' | 'absent' | 'deleted' | 'unreachable';
-  readonly role: Activation | undefined;
-  readonly hasConsumers: boolean;
-  /** True if a connected consumer has acknowledged. */
-  readonly isAcknowledging: boolean;
-  /** When consumers were last seen to have acknowledged; 0 if that was before the first reading. */
-  readonly usedAtMs: number | undefined;
-}
-
-export interface KnownActivation extends Activation {
-  /** When this process has learnt of it. */
-  readonly sinceMs: number;
-  /** True if this process has seen its own setting in a stored role. */
-  readonly isSettingStored: boolean;
+  /** See `ClusterFacts`. */
+  readonly isGuess?: boolean | undefined;
+  readonly stop?: Stop | undefined;
+  /** Present on a cluster that a failover has made the active one. */
+  readonly replaced?: Replaced | undefined;
 }
 
 export function latestOf<One extends Activation>(all: readonly (One | undefined)[]): One | undefined {
@@ -52,71 +48,42 @@ export function latestOf<One extends Activation>(all: readonly (One | undefined)
   return all.reduce((best, one) => (one && (!best || isLater(one, best)) ? one : best), undefined);
 }
 
-/** Undefined if nothing shows where the consumers run. A connection alone never changes an activation. */
-export function chooseActive(
-  known: KnownActivation | undefined,
-  candidates: readonly Candidate[],
-  setting: string | undefined,
-  nowMs: number,
-): KnownActivation | undefined {
-  const latest = latestOf([known?.term ? known : undefined, ...candidates.map(({ role }) => role)]);
-  const stored = latestOf(candidates.map(({ role }) => role))?.setting;
-  const isSettingStored = known?.isSettingStored || (stored !== undefined && stored === setting);
-  const next = (active: string) => ({
-    active,
-    term: (latest?.term ?? 0) + 1,
-    setting: latest?.setting,
-    sinceMs: nowMs,
-    isSettingStored,
-  });
-  // A process whose setting is outdated must not take turns with one that has the new value.
-  const isNew = !isSettingStored && setting !== undefined && setting !== latest?.setting;
-  if (isNew) return { ...next(setting), setting };
-  const present = candidates.filter(({ state }) => state === 'present');
-  if (latest === undefined) {
-    const first =
-      onlyOf(candidates.filter(({ state }) => state !== 'absent')) ??
-      present.find(({ isAcknowledging }) => isAcknowledging) ??
-      onlyOf(present.filter(({ usedAtMs }) => usedAtMs !== undefined));
-    if (first?.state === 'present') return next(first.cluster);
-    const guess = present.find(({ hasConsumers }) => hasConsumers);
-    return guess && { ...next(guess.cluster), term: 0 };
-  }
-  const { active, term } = latest;
-  const current = { ...next(active), term, sinceMs: latest === known ? known.sinceMs : nowMs };
-  const holder = present.find(({ cluster }) => cluster === active);
-  if (holder?.isAcknowledging) return current;
-  const lastMs = Math.max(current.sinceMs, holder?.usedAtMs ?? 0);
-  const successor = present.find(({ usedAtMs = 0 }) => usedAtMs > lastMs);
-  return successor === undefined ? current : next(successor.cluster);
+/** The activation that holds among some roles. */
+export function activationOf<One extends Activation>(all: readonly (One | undefined)[]): One | undefined {
+  return latestOf(all.filter((one) => one?.term));
 }
 
-function onlyOf<One>(all: readonly One[]): One | undefined {
-  return all.length === 1 ? all[0] : undefined;
+/** A command skips a term, so that it outranks a failover which a cut-off process stores at the same time. */
+export function nextActivation(
+  latest: Activation | undefined,
+  { active, setting = latest?.setting }: Omit<Activation, 'term'>,
+  by: 'follower' | 'command',
+): Activation {
+  return { active, setting, term: (latest?.term ?? 0) + (by === 'command' ? 2 : 1) };
 }
 
 /**
- * `used`: a consumer may have acknowledged, so the mirror has ended. `unsure`: the cursor may have moved, and the counters that would
- * show a consumer may have begun anew.
+ * `used`: a consumer may have acknowledged, and has left. `unsure`: the cursor may have moved, and the counters that would show a
+ * consumer may have begun anew.
  */
-export type MirrorState = 'mirror' | 'unsure' | 'used';
+export type MirrorSight = 'sure' | 'unsure' | 'used';
 
 /** Judges a partition of a mirror. `isDisturbed` is false if only this process has acknowledged since the last check. */
-export function mirrorState(
+export function mirrorSight(
   checked: MirrorCheck | undefined,
-  now: { readonly usage: Usage; readonly newestLedger: bigint | undefined; readonly isDisturbed: boolean },
-): MirrorState {
-  const { departed, acknowledgedAtMs } = now.usage;
-  if (acknowledgedAtMs > 0) return 'used';
-  if (!now.isDisturbed) return 'mirror';
-  if (departed > 0 && departed !== checked?.departed) return 'used';
-  return checked !== undefined && checked.newestLedger === now.newestLedger ? 'mirror' : 'unsure';
+  now: Pick<Usage, 'departed'> & { readonly newestLedger: bigint | undefined; readonly isDisturbed: boolean },
+): MirrorSight {
+  if (!now.isDisturbed) return 'sure';
+  if (now.departed > 0 && now.departed !== checked?.departed) return 'used';
+  return checked !== undefined && checked.newestLedger === now.newestLedger ? 'sure' : 'unsure';
 }
 
-/** Settles `unsure`. No application has moved to the mirror if it works on the active cluster, or if both have the same backlog. */
-export function isStillMirror(
-  active: Pick<Candidate, 'isAcknowledging'>,
-  plans: readonly { readonly doubted: number; readonly skips: boolean }[],
+/** A full ledger is followed by a new one too, but only a load restarts the count of added entries. */
+export function isReloaded(
+  { newestLedger: before }: Replaced,
+  { newestLedger, ledgers, added }: Pick<CursorReading, 'newestLedger' | 'ledgers' | 'added'>,
 ): boolean {
-  return active.isAcknowledging || (plans.length > 0 && plans.every(({ doubted, skips }) => doubted === 0 && !skips));
+  if (before === undefined || before === newestLedger) return false;
+  const newer = ledgers.filter(({ ledgerId }) => ledgerId > before);
+  return added <= newer.reduce((sum, { entryId }) => sum + Number(entryId) + 1, 0);
 }

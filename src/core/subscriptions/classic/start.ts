@@ -14,7 +14,7 @@ import {
   sample,
 } from './twins.js';
 
-/** A longer history must not become the backlog of a new mirror, because it could fill a quota for as long as it is read. */
+/** A history of up to this many entries is read before a mirror begins after it. */
 const SHORT_HISTORY_ENTRIES = 1_000;
 
 /** The search reads the backlog of the source, which must cost less than it saves. */
@@ -52,13 +52,21 @@ export function* startOfMirror(
   }
 }
 
-/** True if the history up to a position is short, and may have a message of one of the origins. */
-export function* isShortWithOrigin(
-  side: ClassicSide,
-  through: SourcePosition,
-  origins: readonly string[],
-): Reading<boolean> {
-  const older = allBefore(side, through, 0);
-  if (origins.length === 0 || entriesIn(side, older) > SHORT_HISTORY_ENTRIES) return false;
-  return (yield* readRanges(side, older, (one) => one === undefined || !origins.includes(one.cluster))) !== undefined;
+/**
+ * Moves the start of a new mirror back before the first message that the source may never have got. `unsent` has the clusters that do
+ * not replicate to the source. Without such a cluster, a long history is not read, because only a fault leaves a message out.
+ */
+export function* startBeforeOthers(
+  destination: ClassicSide,
+  start: SourcePosition,
+  source: string,
+  unsent: readonly string[],
+): Reading<SourcePosition | undefined> {
+  const older = allBefore(destination, start, 0);
+  const isShort = entriesIn(destination, older) <= SHORT_HISTORY_ENTRIES;
+  if (!isShort && unsent.length === 0) return start;
+  const first = yield* readRanges(destination, older, (_, { metadata: { replicatedFrom = destination.cluster } }) =>
+    isShort ? replicatedFrom === source : !unsent.includes(replicatedFrom),
+  );
+  return first === undefined ? start : prefixOf(allBefore(destination, first, 1));
 }

@@ -3,7 +3,6 @@
  * that is kept here only saves reads.
  */
 import { hasReached, isAfter, later, type SourcePosition } from '../../entry/index.js';
-import type { Grant } from '../authority.js';
 import { SegmentPlan } from '../plan.js';
 import {
   commonRanges,
@@ -18,9 +17,8 @@ import {
 } from '../position-ranges.js';
 import type { Acknowledgement } from '../segment-progress.js';
 import { hasPassedOpen } from './backlogs.js';
-import type { CursorHistory } from './cursor-history.js';
 import { TwinEvidence } from './evidence.js';
-import { type Judge, StandbyPass } from './pass.js';
+import { type Judge, StandbyPass, Tally } from './pass.js';
 import {
   type ClassicSide,
   type ClassicSource,
@@ -30,8 +28,13 @@ import {
   openOn,
   type Reading,
 } from './twins.js';
+import type { Unsynced } from './usage.js';
 
-export type ClassicDestination = ClassicSide & Pick<CursorHistory, 'rewound' | 'unstored'> & { readonly marks: Marks };
+export interface ClassicDestination extends ClassicSide {
+  readonly marks: Marks;
+  /** On a cluster that a failover has replaced: it had acknowledged up to here, and isthmus had carried that to the source. */
+  readonly synced?: SourcePosition | undefined;
+}
 
 export interface ClassicPlan {
   readonly acknowledgements: () => Iterable<Acknowledgement>;
@@ -39,9 +42,9 @@ export interface ClassicPlan {
   readonly added: PositionRanges;
   readonly entries: number;
   readonly messages: number;
-  /** The messages that stay, because the source has acknowledged them without evidence of a consumer, or after a rewind. */
-  readonly doubted: number;
-  /** An upper bound on the other messages that stay although consumers may have processed them. */
+  /** The part of those messages that isthmus has not itself acknowledged on the source. */
+  readonly unsynced: Unsynced;
+  /** An upper bound on the messages that stay although consumers may have processed them. */
   readonly unproven: number;
   /** The number of separate ranges that the destination then has after its first unacknowledged entry. */
   readonly ranges: number;
@@ -60,6 +63,8 @@ export interface ClassicPlan {
 export class ClassicTransfer {
   private readonly evidence: TwinEvidence;
   private readonly pass = new StandbyPass();
+  private readonly unsynced = new Tally();
+  private publishedAtMs = 0;
   private lacksPositions = false;
   private isBlocked = false;
   private skips = false;
@@ -106,6 +111,7 @@ export class ClassicTransfer {
     const { seen } = pass;
     this.marks = laterMarks(this.marks, destination.marks);
     pass.drop(destination.acknowledged);
+    this.unsynced.settle(destination.acknowledged);
     yield* this.judgeTwins(pass.stop !== 'ahead');
     yield* this.followRepairs();
     evidence.deleted.settle(evidence.passed, pass.latest);
@@ -125,6 +131,7 @@ export class ClassicTransfer {
     for (let isDue = hasUnjudged; (yield* evidence.gather()) || isDue; isDue = false) {
       yield* pass.run(destination, evidence, this.judge);
       evidence.settle();
+      this.unsynced.settle();
     }
   }
 
@@ -147,35 +154,33 @@ export class ClassicTransfer {
   }
 
   /** The result of the last survey. The next survey expects that the last plan was applied. */
-  plan(grant: Grant): ClassicPlan {
-    const { destination, pass } = this;
+  plan(): ClassicPlan {
+    const { source, destination, pass, publishedAtMs } = this;
     const { ledgers, acknowledged } = destination;
-    const isAll = grant === 'everything';
-    const granted = isAll ? [pass.processed, pass.doubted] : [pass.processed];
-    const twins = unionOf(
-      granted.flatMap(({ ranges }) => ranges),
-      [],
-    );
+    const twins = pass.acknowledged.ranges;
     const added = unionOf(twins, pass.hidden);
     this.expected = unionOf(acknowledged, added);
     const runs = runsIn(added, ledgers).map(rangeOfRun);
-    // A cumulative acknowledgement would undo a rewind that an operator makes during this round.
-    const upTo = isAll ? runs.findLast(([, last]) => hasReached(prefixOf(this.expected), last))?.[1] : undefined;
+    const upTo = runs.findLast(([, last]) => hasReached(prefixOf(this.expected), last))?.[1];
     const plan = new SegmentPlan(ledgers, acknowledged, unionOf(upTo ? [[undefined, upTo]] : [], runs));
     const [first] = openRuns(acknowledged, ledgers);
     return {
       acknowledgements: () => plan.acknowledgements(),
       added: runs.length > 0 ? added : [],
       entries: entriesIn(destination, twins),
-      messages: granted.reduce((sum, tally) => sum + tally.messagesOn(destination), 0),
-      doubted: isAll ? 0 : pass.doubted.messagesOn(destination),
+      messages: pass.acknowledged.messagesOn(destination),
+      unsynced: {
+        messages: this.unsynced.messagesOn(destination),
+        publishedAtMs,
+        hasGaps: source.acknowledged.length > 1,
+      },
       unproven: pass.unproven.messagesOn(destination),
       ranges: this.expected.filter(([after]) => after !== undefined).length,
       lacksPositions: this.lacksPositions,
       skips: this.skips,
       isBlocked: this.isBlocked,
       isStill: first !== undefined && !rangeAt(added, { ledgerId: first.ledgerId, entryId: first.first }),
-      marks: laterMarks(this.marks, isAll ? { lost: this.lastLost() } : { unproven: prefixOf(acknowledged) }),
+      marks: laterMarks(this.marks, { lost: this.lastLost() }),
     };
   }
 
@@ -188,9 +193,9 @@ export class ClassicTransfer {
     return last && rangeOfRun(last)[1];
   }
 
-  private readonly judge: Judge = (twin, { metadata }, at, isNew) => {
+  private readonly judge: Judge = (twin, entry, at, isNew) => {
     const { source, destination, marks } = this;
-    const { replicatedFrom = destination.cluster, replicateTo } = metadata;
+    const { replicatedFrom = destination.cluster, replicateTo, publishTimeMs } = entry.metadata;
     if (replicatedFrom !== source.cluster && replicateTo.length > 0 && !replicateTo.includes(source.cluster))
       return 'passed';
     const doubts = { isNew, mayBeForgotten: hasReached(marks.forgotten, at), mayBeLost: hasReached(marks.lost, at) };
@@ -201,16 +206,14 @@ export class ClassicTransfer {
     // Later copies may be forgotten too, although new entries have got the positions of their originals.
     if ((state === 'forgotten' || wasOld) && isAfter(at, marks.forgotten))
       this.marks = { ...marks, forgotten: destination.ledgers.at(-1) };
-    if (state !== 'processed' && state !== 'doubted') return state;
-    if (rangeAt(destination.unstored, at) !== undefined) return 'processed';
-    return rangeAt(destination.rewound, at) !== undefined || hasReached(marks.unproven, at) ? 'doubted' : state;
+    if (state === 'acknowledged' && isAfter(at, destination.synced)) {
+      this.unsynced.add(at, entry);
+      this.publishedAtMs = Math.max(this.publishedAtMs, publishTimeMs);
+    }
+    return state;
   };
 }
 
 export function laterMarks(a: Marks, b: Marks): Marks {
-  return {
-    unproven: later(a.unproven, b.unproven),
-    forgotten: later(a.forgotten, b.forgotten),
-    lost: later(a.lost, b.lost),
-  };
+  return { forgotten: later(a.forgotten, b.forgotten), lost: later(a.lost, b.lost) };
 }

@@ -27,8 +27,6 @@ import {
 
 /** Positions that are stored with a subscription, because its cursor does not show them. */
 export interface Marks {
-  /** A standby that is no mirror had acknowledged all up to here. An unacknowledged entry before it was rewound. */
-  readonly unproven?: SourcePosition | undefined;
   /** Up to here, there are copies whose originals are forgotten or wrongly named. A deleted original proves nothing for them. */
   readonly forgotten?: SourcePosition | undefined;
   /** Up to here, there are messages that never reached the active cluster. A deleted ledger proves nothing for them. */
@@ -49,8 +47,6 @@ export interface ClassicSource extends ClassicSide {
   readonly createdAtMs: number;
   /** The first ledger that is not deleted. It can be empty. */
   readonly oldestLedger: bigint;
-  /** The acknowledgements that consumers have made. */
-  readonly processed: PositionRanges;
   /** By origin: how far its replicator to this cluster was, before this cluster was read. */
   readonly sent: ReadonlyMap<string, SourcePosition | undefined>;
   /** How far the replicator from this cluster to the destination is. */

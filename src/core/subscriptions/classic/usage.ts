@@ -2,8 +2,6 @@
 export interface Usage {
   /** True if a consumer of an application is connected. */
   readonly hasConsumers: boolean;
-  /** True if the last consumers had the type Shared. */
-  readonly isShared: boolean;
   /** The messages that consumers have got, with redeliveries. */
   readonly delivered: number;
   /** The part of `delivered` that went to consumers which have left since. */
@@ -22,7 +20,6 @@ export interface Usage {
 
 export const UNUSED: Usage = {
   hasConsumers: false,
-  isShared: false,
   delivered: 0,
   departed: 0,
   expired: 0,
@@ -31,3 +28,26 @@ export const UNUSED: Usage = {
   backlog: 0,
   published: 0,
 };
+
+/** Some messages that only the source has acknowledged. */
+export interface Unsynced {
+  readonly messages: number;
+  /** The latest of their publish times. */
+  readonly publishedAtMs: number;
+  /** True if the source has acknowledgements after its mark-delete position. The broker keeps no time for those. */
+  readonly hasGaps: boolean;
+}
+
+/** A producer whose clock is further ahead than this only causes a question. */
+const CLOCK_SKEW_MS = 1_000;
+
+/** True if the source's consumers account for these messages. It only decides whether a person is asked. */
+export function isProcessed({ messages, publishedAtMs, hasGaps }: Unsynced, usage: Usage): boolean {
+  const isInTime = hasGaps || publishedAtMs <= Math.max(usage.acknowledgedAtMs, usage.advancedAtMs) + CLOCK_SKEW_MS;
+  return messages === 0 || (messages <= usage.delivered && usage.expired === 0 && isInTime);
+}
+
+/** True if a consumer has come, acknowledged and left between two readings. */
+export function hasAcknowledgedBetween(before: Usage, now: Usage): boolean {
+  return now.departed > before.departed && now.advancedAtMs > before.advancedAtMs && now.expired === before.expired;
+}

@@ -1,8 +1,9 @@
-/** All that a process knows about one subscription on one cluster, and the roles that its partitions have to store. */
-import { type Circumstances, CursorHistory, type CursorReading } from './cursor-history.js';
-import { type Activation, latestOf, type MirrorState, mirrorState, type Role } from './roles.js';
-import { type ClassicSide, keepsLedgers, type Marks, type Reading } from './twins.js';
-import type { Usage } from './usage.js';
+/** All that a process knows about one subscription on one cluster: the facts for the rule, and the roles that its partitions store. */
+import type { ClusterFacts, Stop } from '../standby-rule.js';
+import { CursorHistory, type CursorReading } from './cursor-history.js';
+import { type Activation, isReloaded, latestOf, type MirrorSight, mirrorSight, type Role } from './roles.js';
+import type { ClassicSide, Marks } from './twins.js';
+import { hasAcknowledgedBetween, type Usage } from './usage.js';
 
 /** What is stored with a subscription in one partition. */
 export interface Stored {
@@ -15,34 +16,36 @@ export interface Stored {
 /** By partition, for those that have the subscription. */
 export type ClassicSubscription = ReadonlyMap<number, Stored & { readonly usage: Usage }>;
 
+/** `replaces`: the cluster becomes the active one in place of a lost one. */
+export type RoleKind = 'active' | 'mirror' | 'guess' | Stop | { readonly replaces: WatchedSubscription };
+
+/** A consumer that has acknowledged and left counts as running for this long. */
+const RECENT_MS = 10_000;
+
 export function hasConsumers(subscription: ClassicSubscription | undefined): boolean {
   return [...(subscription?.values() ?? [])].some(({ usage }) => usage.hasConsumers);
 }
 
 /** Each round asks for these many times, and they change only with the statistics. */
 function summaryOf(shown: ClassicSubscription) {
-  const partitions = [...shown.values()];
-  const roles = partitions.map(({ role }) => role);
+  const usages = Array.from(shown.values(), ({ usage }) => usage);
+  const roles = Array.from(shown.values(), ({ role }) => role);
   const latest = latestOf(roles);
   return {
     shown,
     hasConsumers: hasConsumers(shown),
-    hasServed: partitions.some(({ usage }) => usage.hasConsumers || usage.delivered > 0),
-    isVisited: partitions.some(({ role, usage }) => usage.delivered !== role?.mirror?.departed),
-    isAcknowledging: partitions.some(({ usage }) => usage.acknowledgedAtMs > 0),
-    role: roles.find((role) => role?.term === latest?.term && role?.mirror === undefined) ?? latest,
+    hasDelivered: usages.some(({ delivered }) => delivered > 0),
+    hasAdvanced: usages.some(({ delivered, advancedAtMs }) => delivered > 0 && advancedAtMs > 0),
+    isAcknowledging: usages.some(({ acknowledgedAtMs }) => acknowledgedAtMs > 0),
+    role: roles.find((role) => role?.term === latest?.term && role?.stop !== undefined) ?? latest,
   };
 }
 
 export class WatchedSubscription {
   readonly histories = new Map<number, CursorHistory>();
-  /** See `Candidate`. */
-  usedAtMs: number | undefined;
-  /** True if this has been the active cluster or has had consumers, and is no mirror since. An application may only be stopped here. */
-  hadApplication = false;
-  hasExisted = false;
-  /** The term of a mirror on which a consumer has acknowledged. Its broker can lose the counters before the end is stored. */
-  private usedInTerm: number | undefined;
+  /** The strongest sign of consumers on this standby in a term. Its broker can lose the counters, or the subscription. */
+  private trace: { readonly term: number; readonly consumers: 'seen' | 'acknowledged' } | undefined;
+  private leftAtMs = Number.NEGATIVE_INFINITY;
   private summary = summaryOf(new Map());
 
   constructor(readonly cluster: string) {}
@@ -54,6 +57,7 @@ export class WatchedSubscription {
 
   set shown(shown: ClassicSubscription) {
     this.summary = summaryOf(shown);
+    if ((this.role?.term ?? 0) > (this.trace?.term ?? 0)) this.trace = undefined;
   }
 
   get exists(): boolean {
@@ -64,45 +68,49 @@ export class WatchedSubscription {
     return this.summary.hasConsumers;
   }
 
-  /** True if consumers have got messages from a mirror since its last check. The next reading of its cursor can end it. */
-  get isVisited(): boolean {
-    return this.summary.isVisited;
-  }
-
+  /** True if a connected consumer has acknowledged. */
   get isAcknowledging(): boolean {
     return this.summary.isAcknowledging;
   }
 
-  /** A new partition has the role of the others. If one partition has stored the end of a mirror, that holds for all. */
+  /** A new partition has the role of the others. If one partition has stored a stop, that holds for all. */
   get role(): Role | undefined {
     return this.summary.role;
   }
 
   /** Undefined unless the stored role is that of a mirror. */
-  get mirror(): MirrorState | undefined {
+  get sight(): MirrorSight | undefined {
     if (this.role?.mirror === undefined) return undefined;
-    if (this.wasUsed) return 'used';
-    let worst: MirrorState = 'mirror';
+    let worst: MirrorSight = 'sure';
     for (const [partition, { role, usage }] of this.shown) {
       const { isDisturbed = true, last } = this.histories.get(partition) ?? {};
-      const state = mirrorState(role?.mirror, { usage, isDisturbed, newestLedger: last?.newestLedger });
-      if (state === 'used') return state;
-      if (state === 'unsure') worst = state;
+      const now = { departed: usage.departed, isDisturbed, newestLedger: last?.newestLedger };
+      const sight = mirrorSight(role?.mirror, now);
+      if (sight === 'used') return sight;
+      if (sight === 'unsure') worst = sight;
     }
     return worst;
   }
 
-  private get wasUsed(): boolean {
-    return this.usedInTerm !== undefined && this.usedInTerm === this.role?.term;
+  show(shown: ClassicSubscription | undefined, atMs: number): void {
+    for (const [partition, { usage }] of shown ?? []) {
+      const before = this.shown.get(partition)?.usage;
+      if (before !== undefined && hasAcknowledgedBetween(before, usage)) this.leftAtMs = atMs;
+    }
+    this.shown = shown ?? new Map();
+    if (this.role?.mirror !== undefined && this.isAcknowledging) this.remember('acknowledged');
   }
 
-  show(shown: ClassicSubscription | undefined, atMs: number): void {
-    this.shown = shown ?? new Map();
-    this.hasExisted ||= this.exists;
-    if (this.isAcknowledging) this.usedAtMs = atMs;
-    this.hadApplication ||= this.role?.mirror === undefined && this.summary.hasServed;
-    if (this.role?.mirror === undefined) this.usedInTerm = undefined;
-    else if (this.isAcknowledging) this.usedInTerm = this.role.term;
+  /** Remembers the consumers of this standby, until a command gives it a new role. A look at a mirror leaves no trace. */
+  remember(consumers: ClusterFacts['consumers']): void {
+    const term = this.role?.term ?? 0;
+    if (consumers === 'acknowledged' || consumers === 'acknowledging') this.trace = { term, consumers: 'acknowledged' };
+    else if (consumers === 'seen' && this.role?.mirror === undefined) this.trace ??= { term, consumers };
+  }
+
+  /** The consumers of the active cluster are those of the application. */
+  forgetConsumers(): void {
+    this.trace = undefined;
   }
 
   /** `now` is undefined if the partition lacks the subscription. */
@@ -111,80 +119,77 @@ export class WatchedSubscription {
     return history === undefined ? now !== undefined : now === undefined || history.hasMoved(now);
   }
 
-  *add(
-    partition: number,
-    cursor: CursorReading,
-    circumstances: Omit<Circumstances, 'counted' | 'isStandby'> & {
-      readonly isCounted: boolean;
-      readonly wasSynced: boolean;
-      /** True if several clusters have the subscription, and none is known to be active. */
-      readonly isUndecided?: boolean | undefined;
-      readonly atMs: number;
-    },
-  ): Reading<void> {
-    const known = this.histories.get(partition);
-    // After a restore, the same positions can name other entries.
-    const history = known?.last && keepsLedgers(known.last, cursor) ? known : new CursorHistory();
-    const isFirst = history !== known;
-    const stored = this.shown.get(partition);
-    // The earlier acknowledgements of a standby include those of isthmus.
-    const wasStandby = this.role !== undefined || stored?.marks.unproven !== undefined;
-    // Over a long time, unacknowledged deliveries can hide a skip. Only the very first start takes that risk.
-    const isUnaccountable = isFirst && (wasStandby || circumstances.wasSynced);
-    const counted = circumstances.isCounted && !isUnaccountable ? stored?.usage : undefined;
-    const isStandby =
-      this.role === undefined ? !isFirst && circumstances.isUndecided === true : this.role.active !== this.cluster;
-    const { hasOtherWriter, isAfterOutage } = circumstances;
-    const isUsed = yield* history.add(cursor, { hasOtherWriter, isAfterOutage, counted, isStandby });
-    this.histories.set(partition, history);
-    if (isUsed && this.mirror !== 'mirror') this.usedAtMs = isFirst ? (this.usedAtMs ?? 0) : circumstances.atMs;
+  add(partition: number, cursor: CursorReading | undefined): void {
+    const history = this.histories.get(partition);
+    if (cursor === undefined) this.histories.delete(partition);
+    else if (history === undefined) this.histories.set(partition, new CursorHistory(cursor));
+    else history.add(cursor);
   }
 
   /** Notes that no consumer has acknowledged up to the last readings. */
   confirmMirror(): void {
-    this.hadApplication = false;
     for (const history of this.histories.values()) history.isDisturbed = false;
   }
 
-  /** True if the setting `active` makes this subscription a mirror, and that is not stored yet. */
-  isDeclaredBy({ active, setting }: Activation): boolean {
-    return setting === active && active !== this.cluster && this.role?.setting !== setting;
+  /** True if `active` has taken over from this cluster in a failover, and this one has got no role since. */
+  isReplacedBy({ role }: WatchedSubscription): boolean {
+    return role?.replaced?.cluster === this.cluster && (this.role?.term ?? 0) < role.term;
   }
 
-  /** The roles that differ from the stored ones. With `hasOtherWriter`, a moved cursor is no sign of a consumer. */
-  newRoles(activation: Activation, { hasOtherWriter }: Pick<Circumstances, 'hasOtherWriter'>): Map<number, Role> {
-    const { role, mirror } = this;
-    const isActive = activation.active === this.cluster;
-    // The subscription of a cluster that has always been active is never written to.
-    if (activation.term === 0 || activation.term < (role?.term ?? 0) || (isActive && role === undefined))
-      return new Map();
-    const hasEnded = isActive || this.isAcknowledging;
-    if (!hasEnded && this.isDeclaredBy(activation)) return this.rolesFor(activation, 'declared');
-    const isKept = !hasEnded && !this.wasUsed && mirror !== undefined && (mirror !== 'used' || hasOtherWriter);
-    return this.rolesFor(activation, !isKept ? 'own' : mirror === 'mirror' && !hasOtherWriter ? 'checked' : 'kept');
+  /** Only with `nowMs`, a consumer that has just left counts as running. With `hasOtherWriter`, a mirror's cursor shows no consumer. */
+  facts(active?: WatchedSubscription, nowMs = Number.POSITIVE_INFINITY, hasOtherWriter = false): ClusterFacts {
+    const isReplaced = active !== undefined && this.isReplacedBy(active);
+    const sight = isReplaced ? undefined : this.sight;
+    const hasReloaded = ([partition, { last }]: readonly [number, CursorHistory]) => {
+      const replaced = active?.shown.get(partition)?.role?.replaced;
+      return replaced !== undefined && isReloaded(replaced, last);
+    };
+    return {
+      cluster: this.cluster,
+      presence: this.exists ? 'present' : 'absent',
+      role: isReplaced ? 'replaced' : (this.role?.stop ?? (sight && 'mirror')),
+      consumers: this.consumersAt(nowMs, hasOtherWriter && sight ? 'sure' : sight),
+      isGuess: this.role?.isGuess,
+      isOutOfSight: sight === 'unsure',
+      isReloaded: isReplaced && [...this.histories].some(hasReloaded),
+    };
   }
 
-  /** `own` is no mirror. The other kinds differ in the counters that they store. Leaves out the roles that are stored already. */
-  rolesFor({ active, term, setting }: Activation, kind: 'own' | 'declared' | 'checked' | 'kept'): Map<number, Role> {
-    const isCreated = kind === 'own' ? undefined : this.role?.isCreated;
+  private consumersAt(nowMs: number, sight: MirrorSight | undefined): ClusterFacts['consumers'] {
+    const { hasConsumers, hasDelivered, hasAdvanced, isAcknowledging } = this.summary;
+    const isMirror = sight !== undefined;
+    if (isAcknowledging || (!isMirror && nowMs - this.leftAtMs < RECENT_MS)) return 'acknowledging';
+    if (this.trace?.consumers === 'acknowledged' || (isMirror ? sight === 'used' : hasAdvanced)) return 'acknowledged';
+    return hasConsumers || this.trace !== undefined || (!isMirror && hasDelivered) ? 'seen' : 'none';
+  }
+
+  /** The roles of the partitions, without those that are stored already. */
+  rolesFor({ active, term, setting }: Activation, kind: RoleKind): Map<number, Role> {
     const roles = new Map<number, Role>();
-    for (const [partition, { role, usage }] of this.shown) {
-      const last = this.histories.get(partition)?.last;
-      const isChecked = usage.departed === role?.mirror?.departed;
-      const checks = {
-        own: undefined,
-        declared: last && { newestLedger: last.newestLedger, departed: usage.departed },
-        // Only the stored counters, and those from before the cursor was read, are known to be harmless.
-        checked: last && {
-          newestLedger: last.newestLedger,
-          departed: isChecked ? usage.departed : last.usage.departed,
-        },
-        kept: role?.mirror,
-      };
-      const wanted = { active, term, setting, isCreated, mirror: checks[kind] };
-      if ((kind === 'own' || wanted.mirror !== undefined) && !isSame(wanted, role)) roles.set(partition, wanted);
+    for (const [partition, { role }] of this.shown) {
+      const own = this.partOf(partition, kind);
+      const wanted = own && { active, term, setting, ...own };
+      if (wanted !== undefined && !isSame(wanted, role)) roles.set(partition, wanted);
     }
     return roles;
+  }
+
+  /** Undefined for a partition of a mirror whose cursor was not read yet. */
+  private partOf(partition: number, kind: RoleKind): Partial<Role> | undefined {
+    if (kind === 'active') return {};
+    if (kind === 'used' || kind === 'kept') return { stop: kind };
+    if (typeof kind === 'object') {
+      const { cluster, histories } = kind.replaces;
+      const { newestLedger, acknowledged } = histories.get(partition)?.last ?? {};
+      return { replaced: { cluster, newestLedger, acknowledged: acknowledged?.at(-1)?.[1] } };
+    }
+    const { last } = this.histories.get(partition) ?? {};
+    const { role, usage } = this.shown.get(partition) ?? {};
+    if (last === undefined || usage === undefined) return undefined;
+    // Only the stored counter, and that from before the cursor was read, are known to be harmless.
+    const { departed } = usage.departed === role?.mirror?.departed ? usage : last;
+    const mirror = { newestLedger: last.newestLedger, departed };
+ return { mirror, isCreated: this.role?.isCreated, isGuess: kind === 'guess' || undefined };
   }
 }
 
@@ -192,7 +197,8 @@ function isSame(a: Role, b: Role | undefined): boolean {
   return (
     a.active === b?.active &&
     a.term === b.term &&
-    a.setting === b.setting &&
+    a.stop === b.stop &&
+    a.isGuess === b.isGuess &&
     a.mirror?.newestLedger === b.mirror?.newestLedger &&
     a.mirror?.departed === b.mirror?.departed
   );

@@ -7,14 +7,12 @@ import {
   commonRanges,
   openRuns,
   type Stored,
-  UNUSED,
   unionOf,
   WatchedSubscription,
 } from '../../../core/subscriptions/index.js';
 import { allEnded, type ConcurrencyLimit, getOrCreate, Sequence } from '../../../platform/index.js';
 import type { ClassicPartition, Clock, FollowedTopic } from '../../../ports/index.js';
-import { type ReadOptions, runReadings } from './reads.js';
-import { RememberedReads } from './remembered-reads.js';
+import type { ReadOptions } from './reads.js';
 
 export interface ViewOptions extends ReadOptions {
   readonly subscriptions: readonly string[];
@@ -23,19 +21,14 @@ export interface ViewOptions extends ReadOptions {
   readonly turns: ConcurrencyLimit;
 }
 
-/**
- * `isCounted`: it matters whether consumers have made the new acknowledgements of a subscription. `wasSynced`: a cluster may have
- * stored a role for it. `isUndecided`: any cluster that has it may be the active one.
- */
-export type Needs = (
-  name: string,
-) => Readonly<Record<'isCounted' | 'hasOtherWriter' | 'wasSynced' | 'isUndecided', boolean>>;
+/** True if it matters who has moved the cursor of a subscription. */
+export type NeedsCounters = (name: string) => boolean;
 
 export type Partitions = ReadonlyMap<number, ClassicPartition>;
 
 /** Cursors with more ranges cost more than the statistics, which then show whether anything has changed. */
 const MANY_RANGES = 500;
-const TIMES = { reusedMs: 120_000, outageMs: 30_000 };
+const REUSED_MS = 120_000;
 
 export function sideOf(cluster: string, name: string, partition: ClassicPartition | undefined): ClassicSide {
   const { ledgers = [], deleted = [] } = partition ?? {};
@@ -51,7 +44,6 @@ export function sideOf(cluster: string, name: string, partition: ClassicPartitio
 
 export class ClusterView {
   readonly cluster: string;
-  readonly reads: RememberedReads;
   /** Undefined until the cluster has answered. */
   hasTopic: boolean | undefined;
   partitions: Partitions | undefined;
@@ -66,11 +58,16 @@ export class ClusterView {
   changes = 0;
   lookedAtMs = Number.NEGATIVE_INFINITY;
   private readonly watched = new Map<string, WatchedSubscription>();
-  /** A reading must not overlap an acknowledgement, which would then look like a rewind. */
+  /** A reading must not overlap an acknowledgement, which would then look like that of a consumer. */
   private readonly steps = new Sequence();
   /** Orders the requests for statistics and the changes of properties, so that a late answer replaces nothing newer. */
   private readonly requests = { begun: 0, shown: 0 };
-  private last = { isBusy: true, counters: '', readAtMs: 0, checkedAtMs: Number.POSITIVE_INFINITY };
+  private last = {
+    counters: '',
+    readAtMs: 0,
+    shownAtMs: Number.NEGATIVE_INFINITY,
+    checkedAtMs: Number.POSITIVE_INFINITY,
+  };
   private wasDown = false;
   /** By partition and subscription: when a consumer of ours was last connected. */
   private readonly touchedAtMs = new Map<string, number>();
@@ -80,12 +77,16 @@ export class ClusterView {
     private readonly options: ViewOptions,
   ) {
     this.cluster = topic.cluster;
-    this.reads = new RememberedReads(topic);
   }
 
   /** When the last reading of the cursors has ended. */
   get checkedAtMs(): number {
     return this.last.checkedAtMs;
+  }
+
+  /** Both the cursors and the statistics were requested at this time or later. */
+  get currentAtMs(): number {
+    return Math.min(this.askedAtMs, this.last.shownAtMs);
   }
 
   of(name: string): WatchedSubscription {
@@ -113,12 +114,13 @@ export class ClusterView {
     const all = await this.noting(this.topic.subscriptions(this.tolerating([])));
     if (request < this.requests.shown) return;
     this.requests.shown = request;
+    this.last.shownAtMs = atMs;
     this.hasTopic = all !== undefined;
     for (const name of this.options.subscriptions) this.of(name).show(all?.get(name), atMs);
   }
 
-  /** Reads the cursors, and works out who has moved them. */
-  refresh(needs: Needs): Promise<Partitions> {
+  /** Reads the cursors, and then the statistics if others have moved one that needs them. */
+  refresh(needs: NeedsCounters): Promise<Partitions> {
     return this.steps.run(async () => {
       this.lacksPositions = await this.noting(this.topic.lacksPositions());
       const askedAtMs = this.options.clock.now();
@@ -133,18 +135,12 @@ export class ClusterView {
   }
 
   acknowledge(
-    plans: readonly (Pick<ClassicPlan, 'acknowledgements' | 'added'> & {
-      name: string;
-      partition: number;
-      isShared?: boolean;
-    })[],
+    plans: readonly (Pick<ClassicPlan, 'acknowledgements' | 'added'> & { name: string; partition: number })[],
     way: 'brief' | 'stored',
   ) {
-    const send = async ({ name, partition, acknowledgements, added, isShared }: (typeof plans)[number]) => {
-      const history = this.of(name).histories.get(partition);
-      history?.wrote([]);
-      await this.topic.acknowledge(name, partition, acknowledgements(), isShared && way === 'brief' ? 'shared' : way);
-      history?.wrote(added);
+    const send = async ({ name, partition, acknowledgements, added }: (typeof plans)[number]) => {
+      await this.topic.acknowledge(name, partition, acknowledgements(), way);
+      this.of(name).histories.get(partition)?.wrote(added);
       this.touchedAtMs.set(`${partition} ${name}`, this.options.clock.now());
     };
     return this.steps.run(() => allEnded(plans.filter(({ added }) => added.length > 0).map(send)));
@@ -190,58 +186,35 @@ export class ClusterView {
     });
   }
 
-  private async read(needs: Needs, mustLook = false): Promise<Partitions> {
+  private async read(needs: NeedsCounters): Promise<Partitions> {
     const { subscriptions, clock } = this.options;
     const isLarge = [...(this.partitions?.values() ?? [])].some(({ acknowledged }) =>
       [...acknowledged.values()].some(({ length }) => length > MANY_RANGES),
     );
-    const looks = mustLook || isLarge || this.last.isBusy || this.wasDown || !this.hasTopic;
+    const looks = isLarge || this.wasDown || !this.hasTopic;
     if (looks) await this.look();
     const before = new Map(subscriptions.map((name) => [name, this.of(name).shown]));
     const counters = looks
       ? JSON.stringify([...before.values()].map((one) => [...one.values()].map(({ usage }) => usage)))
       : '';
     const atMs = clock.now();
-    const isSame =
-      isLarge && !this.wasDown && counters === this.last.counters && atMs - this.last.readAtMs < TIMES.reusedMs;
+    const isSame = isLarge && !this.wasDown && counters === this.last.counters && atMs - this.last.readAtMs < REUSED_MS;
     if (isSame && this.partitions !== undefined) return this.partitions;
     const omissions: string[] = [];
     const partitions: Partitions = this.hasTopic ? await this.topic.partitions(this.tolerating(omissions)) : new Map();
     this.omission = omissions[0];
     const moved = subscriptions.filter((name) => this.hasMoved(name, partitions));
-    const isBusy = moved.some((name) => needs(name).isCounted || this.isOutdated(name, partitions));
-    // The counters must enclose the reading closely, or a consumer's earlier acknowledgement would vouch for a later skip.
-    if (isBusy && !looks) return this.read(needs, true);
-    if (isBusy) await this.look();
-    const isAfterOutage = this.wasDown || atMs - this.last.checkedAtMs > TIMES.outageMs;
-    const all = subscriptions.map((name) => {
-      const { isCounted, hasOtherWriter, wasSynced, isUndecided } = needs(name);
-      return {
-        name,
-        circumstances: { isCounted: isCounted && isBusy, hasOtherWriter, wasSynced, isUndecided, isAfterOutage, atMs },
-      };
-    });
-    const readingsOf = (id: number, partition: ClassicPartition) =>
-      all.flatMap(({ name, circumstances }) => {
-        if (!partition.acknowledged.has(name)) {
-          this.of(name).histories.delete(id);
-          return [];
-        }
-        const { newestLedger, added } = partition;
-        const { cluster, ledgers, acknowledged } = sideOf(this.cluster, name, partition);
-        const usage = before.get(name)?.get(id)?.usage ?? UNUSED;
-        const readUpTo = partition.readUpTo.get(name);
-        const cursor = { cluster, ledgers, acknowledged, newestLedger, added, usage, readUpTo };
-        return [this.of(name).add(id, cursor, circumstances)];
-      });
+    if (moved.some((name) => needs(name) || this.isOutdated(name, partitions))) await this.look();
+    for (const [id, partition] of partitions) {
+      const { newestLedger, added } = partition;
+      for (const name of subscriptions) {
+        const departed = before.get(name)?.get(id)?.usage.departed ?? 0;
+        const cursor = { newestLedger, added, departed, ...sideOf(this.cluster, name, partition) };
+        this.of(name).add(id, partition.acknowledged.has(name) ? cursor : undefined);
+      }
+    }
     if (moved.length > 0 || endsOf(partitions) !== endsOf(this.partitions)) this.changes++;
-    const reader = this.reads.recording();
-    await allEnded(
-      Array.from(partitions, ([id, one]) =>
-        this.options.turns.run(() => runReadings([reader], id, readingsOf(id, one), this.options)),
-      ),
-    );
-    this.last = { ...this.last, isBusy, counters, readAtMs: atMs };
+    this.last = { ...this.last, counters, readAtMs: atMs };
     return partitions;
   }
 

@@ -4,17 +4,19 @@ import { IsthmusError } from '../../../core/errors.js';
 import {
   type ClassicPlan,
   ClassicTransfer,
-  type Grant,
+  type ClusterFacts,
+  isProcessed,
   laterMarks,
   type Marks,
   prefixOf,
+  UNUSED,
 } from '../../../core/subscriptions/index.js';
 import { allEnded } from '../../../platform/index.js';
 import type { ClassicPartition } from '../../../ports/index.js';
 import { type ClusterView, type Partitions, sideOf, type ViewOptions } from './cluster-view.js';
 import { runReadings } from './reads.js';
 
-export type Planned = ClassicPlan & { readonly name: string; readonly partition: number; readonly isShared: boolean };
+export type Planned = ClassicPlan & { readonly name: string; readonly partition: number };
 
 /** The partitions of the source, and by cluster those of the others, which were read before. */
 export interface Snapshot {
@@ -71,19 +73,19 @@ export class StandbyDirection {
       const facts = { sent, replicated, oldestLedger: here.oldestLedger, createdAtMs: await here.createdAtMs() };
       const transfers = new Map<string, ClassicTransfer>();
       for (const name of names.filter((one) => there !== undefined && here.acknowledged.has(one))) {
-        const { processed = [] } = from.of(name).histories.get(id) ?? {};
-        const { rewound = [], unstored = [] } = to.of(name).histories.get(id) ?? {};
+        const isReplaced = to.of(name).isReplacedBy(from.of(name));
+        const synced = isReplaced ? from.of(name).shown.get(id)?.role?.replaced?.acknowledged : undefined;
         const { marks = {} } = to.of(name).shown.get(id) ?? {};
         // The spreads come last, because V8 creates a new hidden class each time that a literal begins with one and adds to it.
-        const source = { processed, oldClusters, ...facts, ...sideOf(from.cluster, name, here) };
-        const destination = { rewound, unstored, marks, oldClusters, ...sideOf(to.cluster, name, there) };
+        const source = { oldClusters, ...facts, ...sideOf(from.cluster, name, here) };
+        const destination = { synced, marks, oldClusters, ...sideOf(to.cluster, name, there) };
         transfers.set(
           name,
           before.get(id)?.get(name)?.with(source, destination) ?? new ClassicTransfer(source, destination),
         );
       }
       await runReadings(
-        [from.reads, to.topic],
+        [from.topic, to.topic],
         id,
         Array.from(transfers.values(), (one) => one.survey()),
         options,
@@ -94,13 +96,22 @@ export class StandbyDirection {
   }
 
   /** The plans of the last survey. */
-  plan(name: string, grant: Grant): readonly Planned[] {
+  plan(name: string): readonly Planned[] {
     return [...this.transfers].flatMap(([partition, transfers]) => {
-      const plan = transfers.get(name)?.plan(grant);
-      // What consumers have processed needs no lock, so Shared consumers that arrive meanwhile need not be refused.
-      const isShared = grant === 'processed' && this.from.of(name).shown.get(partition)?.usage.isShared === true;
-      return plan === undefined ? [] : { name, partition, isShared, ...plan };
+      const plan = transfers.get(name)?.plan();
+      return plan === undefined ? [] : { name, partition, ...plan };
     });
+  }
+
+  /** Judges some plans by the counters of the source, which must be newer. `unsynced` is the number of messages that they decide on. */
+  differenceOf(
+    name: string,
+    plans: readonly Planned[],
+  ): Pick<ClusterFacts, 'difference'> & { readonly unsynced: number } {
+    const { shown } = this.from.of(name);
+    const unsynced = plans.reduce((sum, one) => sum + one.unsynced.messages, 0);
+    const isProven = plans.every((one) => isProcessed(one.unsynced, shown.get(one.partition)?.usage ?? UNUSED));
+    return { difference: unsynced === 0 ? 'none' : isProven ? 'processed' : 'unproven', unsynced };
   }
 
   /** Stores the marks of the partitions in which one of `kinds` has advanced. */

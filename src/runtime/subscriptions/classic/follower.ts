@@ -63,7 +63,7 @@ export class ClassicFollower {
   }
 
   lines(): readonly FollowedSubscription[] {
-    return this.directions.flatMap((one) => one.lines());
+    return this.directions.flatMap((one) => one.lines.all());
   }
 
   private pause(ms: number): Promise<unknown> {
@@ -76,7 +76,7 @@ export class ClassicFollower {
     const offset = this.options.random.next() * LOOK_EVERY;
     await this.pause((offset % 1) * ROUND_MS);
     if (this.stopping.signal.aborted) return;
-    // The stored roles decide whether the first reading has to count deliveries.
+    // The first readings are compared with the stored roles.
     await Promise.race([Promise.allSettled(views.map((view) => view.look())), this.pause(2 * ROUND_MS)]);
     for (const view of views) {
       void this.watch(view, Math.floor(offset));
@@ -97,7 +97,10 @@ export class ClassicFollower {
       const isAttended = view.failure === undefined && own.some(attends);
       // Consumers on a standby hold its acknowledgements up, so their next step must be noticed soon.
       const isBlocked = this.roles.views.some((one) =>
-        subscriptions.some((name) => one.of(name).hasConsumers && this.roles.activeOf(one, name) !== one),
+        subscriptions.some((name) => {
+          const { hasConsumers, role } = one.of(name);
+          return hasConsumers && role?.stop === undefined && this.roles.activeOf(one, name) !== one;
+        }),
       );
       const isLookDue = count % LOOK_EVERY === 0 || (isLeading && isBlocked);
       const looking = isLookDue ? view.look().catch(ignore) : undefined;

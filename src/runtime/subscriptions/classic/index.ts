@@ -6,4 +6,5 @@ export { ClassicFollower } from './follower.js';
 export { removeMirrors } from './mirrors.js';
 export { runReadings } from './reads.js';
 export { LACKS_POSITIONS } from './reasons.js';
-export { declareStandby, switchClassic } from './switch.js';
+export { resyncClassic } from './resync.js';
+export { declareStandby, replaceLostCluster, switchClassic } from './switch.js';

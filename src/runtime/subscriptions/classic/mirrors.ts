@@ -2,11 +2,12 @@
 import type { SourcePosition } from '../../../core/entry/index.js';
 import {
   type Activation,
-  isShortWithOrigin,
+  isUsed,
   isWorthSearching,
   openRuns,
   prefixOf,
   type Role,
+  startBeforeOthers,
   startOfMirror,
   WatchedSubscription,
 } from '../../../core/subscriptions/index.js';
@@ -17,31 +18,29 @@ import type { Snapshot, StandbyDirection } from './direction.js';
 import { runReadings } from './reads.js';
 
 /**
- * Creates a subscription in the partitions of the destination that lack it. It is a mirror, unless its other partitions are none,
- * or it replaces that of an application. With `searched`, a mirror begins after the messages that are only retained.
- * Returns false if no partition has lacked it.
+ * Creates a mirror in the partitions of the destination that lack the subscription. With `searched`, it begins after the messages
+ * that are only retained. Returns false if no partition has lacked it.
  */
 export async function createMissing(
   direction: StandbyDirection,
   name: string,
-  { active, term, setting }: Activation,
+  { active, term, setting, isGuess }: Activation & Pick<Role, 'isGuess'>,
   snapshot: Snapshot,
   start: 'earliest' | 'searched',
 ): Promise<boolean> {
   const { from, to, options } = direction;
   const { sources, earlier } = snapshot;
   const standby = to.of(name);
-  const isMirror = standby.exists ? standby.role?.mirror !== undefined : !standby.hadApplication;
-  const isCreated = standby.exists ? standby.role?.isCreated : isMirror;
+  const isCreated = !standby.exists || standby.role?.isCreated;
   const lacking = [...(earlier.get(to.cluster) ?? [])].filter(
     ([id, { acknowledged }]) => !acknowledged.has(name) && sources.get(id)?.acknowledged.has(name),
   );
   const create = async ([id, there]: (typeof lacking)[number]) => {
-    const after = isMirror && start === 'searched' ? await startOfNew(direction, name, id, snapshot) : undefined;
-    const mirror = isMirror ? { newestLedger: there.newestLedger, departed: 0 } : undefined;
+    const after = start === 'searched' ? await startOfNew(direction, name, id, snapshot) : undefined;
+    const mirror = { newestLedger: there.newestLedger, departed: 0 };
     const properties = from.of(name).shown.get(id)?.properties;
     await to.topic.create(name, id, after, {
-      role: { active, term, setting, mirror, isCreated },
+      role: { active, term, setting, mirror, isCreated, isGuess },
       marks: {},
       properties,
     });
@@ -50,7 +49,6 @@ export async function createMissing(
   return lacking.length > 0;
 }
 
-/** A new mirror begins at the first entry if a short history has messages of a cluster that does not replicate to the source. */
 async function startOfNew(
   direction: StandbyDirection,
   name: string,
@@ -64,8 +62,9 @@ async function startOfNew(
   const start = await searchStart(direction, name, id, snapshot);
   if (start === undefined) return undefined;
   const unsent = [...earlier.keys()].filter((origin) => !earlier.get(origin)?.get(id)?.replicated.has(from.cluster));
-  const [hasUnsent] = await runReadings([to.topic], id, [isShortWithOrigin(destination, start, unsent)], options);
-  return hasUnsent ? undefined : start;
+  // A long history could fill a quota at once, and a mirror gives such messages up for a quota anyway.
+  const kept = unsent.length > 0 && (await to.topic.hasQuota()) ? [] : unsent;
+  return (await runReadings([to.topic], id, [startBeforeOthers(destination, start, from.cluster, kept)], options))[0];
 }
 
 /** Returns a position of the destination up to which the source needs no message. */
@@ -107,7 +106,7 @@ export async function removeMirrors(
   const unused = [...((await topic.subscriptions()) ?? [])].filter(([name, shown]) => {
     const one = new WatchedSubscription(topic.cluster);
     one.show(shown, 0);
-    return !isKept(name) && one.role?.isCreated && one.mirror !== 'used' && !one.hasConsumers;
+    return !isKept(name) && one.role?.isCreated && !isUsed(one.facts()) && !one.hasConsumers;
   });
   const names = unused.map(([name]) => name).sort();
   if (!isDryRun) await allEnded(names.map((name) => topic.remove(name)));

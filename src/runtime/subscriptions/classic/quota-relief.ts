@@ -19,7 +19,10 @@ export interface ReliefOptions {
 /** A search reads the backlog of the active cluster, so one that has freed nothing is not repeated soon. */
 const FUTILE_MS = 60_000;
 
+const isNearQuota = (backlog: AuditBacklog) => quotaStep(backlog) === 'giveWay';
+
 export class QuotaRelief {
+  private readonly looksDueMs = new Map<string, number>();
   private readonly known = new Map<string, { readonly dueMs: number; readonly isFull: boolean }>();
 
   constructor(
@@ -30,19 +33,33 @@ export class QuotaRelief {
   /** Call this after the plans of a snapshot were applied. Returns true if messages that consumers need nearly fill the quota. */
   async run(name: string, plans: readonly Planned[], snapshot: Snapshot): Promise<boolean> {
     const { to } = this.direction;
-    const { clock, backlogsOf } = this.options;
-    const { mirror, role } = to.of(name);
+    const { clock } = this.options;
     const held = plans.filter(({ isStill }) => isStill);
     if (held.length === 0) return false;
     const known = this.known.get(name);
     if (known !== undefined && clock.now() < known.dueMs) return known.isFull;
-    const backlogs = (await backlogsOf(to.cluster, name)).filter(({ subscription }) => subscription === name);
-    const isNear = backlogs.some((one) => quotaStep(one) === 'giveWay');
-    const entries = isNear && mirror === 'mirror' && role?.isCreated ? await this.giveUp(held, snapshot) : 0;
+    const backlogs = await this.backlogsOf(name);
+    const isNear = backlogs.some(isNearQuota);
+    const entries = isNear && to.of(name).role?.isCreated ? await this.giveUp(held, snapshot) : 0;
     if (entries > 0) this.options.onGivenUp(name, this.direction.from.cluster, to.cluster, entries);
     const isFull = isNear && entries === 0;
     this.known.set(name, { dueMs: clock.now() + (isFull ? FUTILE_MS : nextQuotaLookMs(backlogs)), isFull });
     return isFull;
+  }
+
+  /** For a standby that is no mirror. Undefined if no look is due. */
+  async isNear(name: string): Promise<boolean | undefined> {
+    const { clock } = this.options;
+    if (clock.now() < (this.looksDueMs.get(name) ?? Number.NEGATIVE_INFINITY)) return undefined;
+    this.looksDueMs.set(name, clock.now() + FUTILE_MS);
+    const backlogs = await this.backlogsOf(name);
+    this.looksDueMs.set(name, clock.now() + nextQuotaLookMs(backlogs));
+    return backlogs.some(isNearQuota);
+  }
+
+  private async backlogsOf(name: string): Promise<readonly AuditBacklog[]> {
+    const all = await this.options.backlogsOf(this.direction.to.cluster, name);
+    return all.filter(({ subscription }) => subscription === name);
   }
 
   private async giveUp(plans: readonly Planned[], snapshot: Snapshot): Promise<number> {

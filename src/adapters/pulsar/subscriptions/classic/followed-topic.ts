@@ -1,6 +1,7 @@
 /** The subscriptions of a classic topic that Pulsar's own replicator copies. All requests need only the right to consume. */
 import { z } from 'zod';
-import { lacksPosition } from '../../../../core/comparison/index.js';
+import { hasQuota, lacksPosition } from '../../../../core/comparison/index.js';
+import type { SourcePosition } from '../../../../core/entry/index.js';
 import { namespaceOf } from '../../../../core/selection/index.js';
 import type { Stored, Usage } from '../../../../core/subscriptions/index.js';
 import { getOrCreate, systemClock } from '../../../../platform/index.js';
@@ -12,6 +13,7 @@ import {
   isAbsent,
   objectOf,
   persistentPath,
+  quotaOf,
   subscriptionInPath,
   TOO_LARGE,
   withOmitted,
@@ -28,7 +30,6 @@ import { parseStored, propertiesOf } from './stored-properties.js';
 
 const COUNTER = z.number().catch(0);
 const SUBSCRIPTION = z.object({
-  type: z.string().nullish(),
   consumers: z
     .array(z.object({ clientVersion: z.string().nullish(), msgOutCounter: COUNTER, lastAckedTimestamp: COUNTER }))
     .nullish(),
@@ -109,10 +110,7 @@ export class PulsarFollowedTopic implements FollowedTopic {
     const topic = this.nameOf(partition);
     const place = `${subscription} of ${topic} on ${this.cluster}`;
     const events = { onEntry: () => undefined, onClosed: () => undefined };
-    const result = await this.options.client.subscribe(
-      { topic, subscription, durable: true, isShared: way === 'shared' },
-      events,
-    );
+    const result = await this.options.client.subscribe({ topic, subscription, durable: true }, events);
     if (result.type !== 'subscribed') throw new Error(`${place}: ${reasonOf(result)}`);
     const { consumer } = result;
     try {
@@ -138,8 +136,7 @@ export class PulsarFollowedTopic implements FollowedTopic {
 
   /** One request creates the subscription with its role, so that the role cannot end up on the subscription of an application. */
   async create(...[subscription, partition, after, stored]: Parameters<FollowedTopic['create']>): Promise<void> {
-    const first = after && { ledgerId: Number(after.ledgerId), entryId: Number(after.entryId) + 1 };
-    const body = { ...EARLIEST, ...first, properties: propertiesOf(this.cluster, stored) };
+    const body = { ...startAfter(after), properties: propertiesOf(this.cluster, stored) };
     const answer = await this.options.admin.done('PUT', pathOf(this.nameOf(partition), subscription), {
       body,
       as: 'data',
@@ -147,9 +144,25 @@ export class PulsarFollowedTopic implements FollowedTopic {
     if (answer.type !== 'conflict') required(answer, `${subscription} on ${this.cluster}`);
   }
 
+  async rewind(...[subscription, partition, after]: Parameters<FollowedTopic['rewind']>): Promise<void> {
+    const path = `${pathOf(this.nameOf(partition), subscription)}/resetcursor`;
+    const answer = await this.options.admin.done('POST', path, { body: startAfter(after), as: 'data' });
+    required(answer, `${subscription} on ${this.cluster}`);
+  }
+
+  isLost(): Promise<boolean> {
+    return this.options.admin.isSilent();
+  }
+
   async remove(subscription: string): Promise<void> {
     const answer = await this.options.admin.done('DELETE', pathOf(this.topic, subscription), { as: 'data' });
     if (answer.type !== 'notFound') required(answer, `${subscription} on ${this.cluster}`);
+  }
+
+  async hasQuota(): Promise<boolean> {
+    const { admin } = this.options;
+    const [first = {}] = required(await admin.classic.statistics(this.topic), this.cluster).partitions.values();
+    return quotaOf(admin, this.topic, first).then(hasQuota, () => true);
   }
 
   async lacksPositions(): Promise<boolean> {
@@ -192,6 +205,10 @@ export class PulsarFollowedTopic implements FollowedTopic {
   }
 }
 
+function startAfter(after: SourcePosition | undefined): object {
+  return { ...EARLIEST, ...(after && { ledgerId: Number(after.ledgerId), entryId: Number(after.entryId) + 1 }) };
+}
+
 function pathOf(topic: string, subscription: string): string {
   return `${persistentPath(topic)}/subscription/${subscriptionInPath(subscription)}`;
 }
@@ -200,7 +217,6 @@ function usageOf(one: z.output<typeof SUBSCRIPTION>, published: number): Usage {
   const consumers = (one.consumers ?? []).filter(({ clientVersion }) => clientVersion !== CLIENT_VERSION);
   return {
     hasConsumers: consumers.length > 0,
-    isShared: one.type === 'Shared',
     delivered: one.msgOutCounter,
     departed: consumers.reduce((rest, { msgOutCounter }) => rest - msgOutCounter, one.msgOutCounter),
     expired: one.totalMsgExpired,

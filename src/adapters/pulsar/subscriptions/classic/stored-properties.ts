@@ -4,8 +4,9 @@ import { entryKey, parseSourcePosition } from '../../../../core/entry/index.js';
 import type { Role, Stored } from '../../../../core/subscriptions/index.js';
 
 const ROLE = 'isthmus.role';
-const MARKS = ['unproven', 'forgotten', 'lost'] as const;
-const OWN = [ROLE, ...MARKS.map((mark) => `isthmus.${mark}`)];
+const MARKS = ['forgotten', 'lost'] as const;
+/** Version 0.5.0 has stored `isthmus.unproven`. The next write drops it. */
+const OWN = [ROLE, 'isthmus.unproven', ...MARKS.map((mark) => `isthmus.${mark}`)];
 /** A broker keeps these itself, for example for delayed messages, and refuses a write that has one. */
 const RESERVED = '#pulsar.internal.';
 const VERSION = 1;
@@ -14,10 +15,19 @@ const STORED_ROLE = z.object({
   version: z.literal(VERSION),
   cluster: z.string(),
   active: z.string(),
-  term: z.int().positive(),
+  term: z.int().nonnegative(),
   setting: z.string().optional(),
   mirror: z.object({ newestLedger: z.coerce.bigint(), departed: z.number() }).optional(),
   isCreated: z.boolean().optional(),
+  isGuess: z.boolean().optional(),
+  stop: z.enum(['used', 'kept']).optional(),
+  replaced: z
+    .object({
+      cluster: z.string(),
+      newestLedger: z.coerce.bigint().optional(),
+      acknowledged: z.string().transform(parseSourcePosition).optional(),
+    })
+    .optional(),
 });
 
 export function parseStored(cluster: string, all: Readonly<Record<string, string>>): Stored {
@@ -45,9 +55,15 @@ function parseRole(here: string, text: string | undefined): Role | undefined {
 
 export function propertiesOf(cluster: string, { role, marks, properties }: Stored): object {
   const mirror = role?.mirror && { ...role.mirror, newestLedger: String(role.mirror.newestLedger) };
+  const { newestLedger, acknowledged } = role?.replaced ?? {};
+  const replaced = role?.replaced && {
+    ...role.replaced,
+    newestLedger: newestLedger?.toString(),
+    acknowledged: acknowledged && entryKey(acknowledged),
+  };
   return {
     ...properties,
     ...Object.fromEntries(MARKS.map((mark) => [`isthmus.${mark}`, marks[mark] && entryKey(marks[mark])])),
-    [ROLE]: role && JSON.stringify({ version: VERSION, cluster, ...role, mirror }),
+    [ROLE]: role && JSON.stringify({ version: VERSION, cluster, ...role, mirror, replaced }),
   };
 }
