@@ -19,7 +19,7 @@ describe('a wrong call', () => {
     ['constructor', `there is no command constructor: use ${NAMES.join(', ')}`],
     ['stauts', 'there is no command stauts. Did you mean status?'],
     ['Pause x', 'there is no command Pause. Did you mean pause?'],
-    ['res x', 'there is no command res. Did you mean resume or reset?'],
+    ['res x', 'there is no command res. Did you mean resume or reset or resync?'],
     ['help swich', 'there is no command swich. Did you mean switch?'],
     ['version', 'there is no command version. Did you mean --version?'],
     ['--confg a.yaml check', 'there is no option --confg. Did you mean --config?'],

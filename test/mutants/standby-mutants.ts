@@ -5,10 +5,10 @@ const test = 'world/standby/standby.test.ts';
 
 export const STANDBY_MUTANTS: readonly TestedMutant[] = [
   {
-    what: 'standby world: what a standby has dropped flows back',
-    file: 'core/subscriptions/authority.ts',
-    from: 'isConfirmed || (isMirror && isFromActive)',
-    to: 'true',
+    what: 'standby world: a standby stays a mirror although its consumers acknowledge',
+    file: 'core/subscriptions/standby-rule.ts',
+    from: "if (isUsed(one)) return stopped('used');",
+    to: '',
     test,
   },
   {

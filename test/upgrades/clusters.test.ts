@@ -100,7 +100,7 @@ describe.each(RELEASES.slice(4))('the clusters of release %s', { timeout: 60_000
       expect(problems).toEqual([]);
     }));
 
-  it('a backlog that was cleared on the standby is not carried back after a failover', () =>
+  it('a backlog that was cleared on the standby is not carried back when consumers run there', () =>
     onSample(release, 'unproven', async ({ east, west }) => {
       runClassic({ subscriptions: ['billing'] });
       consume(west);
@@ -109,7 +109,7 @@ describe.each(RELEASES.slice(4))('the clusters of release %s', { timeout: 60_000
       await wait(30);
       const received = consume(east);
       await wait(1);
-      expect(received).toEqual(['cleared']);
+      expect(received).toEqual(['cleared', 'new']);
     }));
 
   it('the standby goes on following, and keeps a message that the restored source has forgotten', () =>

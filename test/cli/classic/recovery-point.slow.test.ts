@@ -133,7 +133,7 @@ it('messages that the replicator has dropped count as missed until they are cons
   }));
 
 it.for([100, 3_500])(
-  'a standby that has cleared %i messages shows them as skipped, and stays a problem after the failover',
+  'a standby that has cleared %i messages shows them as skipped, and stays a problem after the consumers have moved',
   (count) =>
     onStage(
       { partitions: 0, east: { entriesPerLedger: 50_000 }, west: { entriesPerLedger: 50_000 } },
@@ -152,7 +152,7 @@ it.for([100, 3_500])(
         await wait(20);
         west.consume();
         await wait(90);
-        expect(problemsOf(program)).toEqual([expect.stringContaining('They may never have been processed')]);
+        expect(problemsOf(program)).toEqual([expect.stringContaining('syncing has stopped')]);
         expect(program.status().problems[0]?.remedy).not.toContain('both directions');
       },
     ),

@@ -139,9 +139,10 @@ it("the properties of an application are written back, and those of the broker's
   const stored = parseStored('west', {
     team: 'billing',
     '#pulsar.internal.delayed.bucket_1_2': '7',
+    'isthmus.lost': '3:4',
     'isthmus.unproven': '3:4',
   });
-  expect(propertiesOf('west', stored)).toEqual({ team: 'billing', 'isthmus.unproven': '3:4' });
+  expect(propertiesOf('west', stored)).toEqual({ team: 'billing', 'isthmus.lost': '3:4' });
 });
 
 it('a role counts only on its own cluster, and only in a known version', () => {

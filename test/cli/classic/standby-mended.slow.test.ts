@@ -51,7 +51,7 @@ story('a line has a failure until it has a number', { west: { workMs: 100 } }, a
 story(
   'a mirror loses a deleted copy although only older, late copies are left',
   { hasNorth: true, retains: false },
-  async ({ east, west, north, run, network }) => {
+  async ({ east, west, north, run, network, command }) => {
     west.subscribe();
     await wait(1);
     const unblock = routeBetween(network, 'west', 'east').block();
@@ -63,28 +63,10 @@ story(
     for (const partition of east.partitions) partition.roll();
     unblock();
     await wait(5);
+    await command(`resync ${TO_WEST} --yes`);
     run({ active: 'east' });
     await wait(20);
     expect(west.open).toEqual(['late0']);
-  },
-);
-
-story(
-  'consumers that move are followed within two rounds, at whatever moment they move',
-  {},
-  async ({ east, west, run }) => {
-    const program = run();
-    await wait(20);
-    for (let i = 0; i < 10; i++) {
-      const [from, to] = i % 2 === 0 ? [west, east] : [east, west];
-      from.disconnect();
-      to.publish(`m${i}-`, 1);
-      to.connect();
-      to.consume();
-      await wait(6.5);
-      expect([i, lineOf(program)?.from, from.open]).toEqual([i, to.broker.name, []]);
-      await wait(10);
-    }
   },
 );
 
@@ -127,25 +109,6 @@ story(
     expect([lineOf(program)?.from, west.open]).toEqual(['west', ['m0', 'm1']]);
   },
 );
-
-story('deliveries are counted in the round in which a mirror ends', {}, async ({ east, west, run, command }) => {
-  run();
-  for (let i = 0; i < 3; i++) {
-    await wait(20.5);
-    east.disconnect();
-    east.publish(`first${i}-`, 1);
-    west.connect();
-    await wait(20);
-    west.consume();
-    west.disconnect();
-    east.publish(`second${i}-`, 1);
-    east.connect();
-    east.consume();
-    await wait(15);
-    expect(west.open).toEqual([]);
-    await command(`${TOPIC} billing --from west --to east --yes`);
-  }
-});
 
 story('a used mirror has ended although its broker dies before that is stored', {}, async ({ east, west, run }) => {
   const { broker } = west;
@@ -198,28 +161,7 @@ story(
     await wait(20);
     west.clear();
     await wait(20);
-    expect([east.subscriptions.length, east.open]).toEqual([1, ['m1', 'm2']]);
-  },
-);
-
-story(
-  'deliveries without an acknowledgement do not hide a skip from a restarted follower',
-  {},
-  async ({ east, west, run }) => {
-    west.subscribe();
-    east.publish('old', 1);
-    east.consume();
-    const program = run();
-    await wait(20);
-    await program.stop();
-    east.publish('skipped', 1);
-    east.clear();
-    east.publish('m', 2);
-    east.connect();
-    east.consume('m1');
-    run();
-    await wait(30);
-    expect(west.open).toContain('skipped0');
+    expect([east.subscriptions, east.open]).toEqual([[], ['m0', 'm1', 'm2']]);
   },
 );
 
@@ -241,54 +183,6 @@ story(
   },
 );
 
-story(
-  'a processed copy does not count as deleted while the evidence is read in parts',
-  {},
-  async ({ east, west, run }) => {
-    // Each publish time needs its own block of evidence.
-    for (let i = 0; i < 3_500; i++) west.publish(`own${i}-`, 1, { publishedAtMs: Date.now() + 60_000 + 2_000 * i });
-    await wait(5);
-    east.consume();
-    run();
-    await wait(30);
-    east.publish('m', 1);
-    await wait(1);
-    west.connect();
-    west.consume();
-    await wait(30);
-    expect(east.open).toEqual([]);
-  },
-);
-
-/** East's backlog is cleared, gets a new message, and comes back in a crash. Each step follows a wait of some seconds. */
-async function clearAndCrash({ east, west, run }: Stage, seconds: Record<'clear' | 'publish' | 'crash', number>) {
-  run();
-  east.publish('m', 2);
-  await wait(seconds.clear);
-  // The broker stores only the first change of a second.
-  east.subscriptions[0]?.store();
-  east.clear();
-  await wait(seconds.publish);
-  east.publish('new', 1);
-  await wait(seconds.crash);
-  east.broker.end('killed');
-  west.connect();
-  west.consume();
-  await wait(20);
-  east.broker.start();
-  await wait(20);
-}
-
-story(
-  'a cleared backlog that a crash of the active cluster brings back is not cleared again',
-  { east: { checkMs: 3_000_000 } },
-  async (stage) => {
-    stage.east.connect();
-    await clearAndCrash(stage, { clear: 20, publish: 7, crash: 15 });
-    expect(stage.east.open).toEqual(['m0', 'm1']);
-  },
-);
-
 story('the deleted subscription of an application does not come back as a mirror', {}, async ({ east, west, run }) => {
   east.publish('m', 2);
   await east.look();
@@ -304,60 +198,8 @@ story('the deleted subscription of an application does not come back as a mirror
   west.disconnect();
   for (const partition of east.partitions) partition.unsubscribe('billing');
   await wait(20);
-  expect([east.subscriptions.length, east.open]).toEqual([1, ['m0', 'm1']]);
+  expect([east.subscriptions, east.open]).toEqual([[], ['m0', 'm1', 'new0']]);
 });
-
-for (const seconds of [20, 24, 28]) {
-  story(
-    `an uncounted acknowledgement after ${seconds} s does not vouch for a later skip`,
-    {},
-    async ({ east, west, run }) => {
-      east.connect();
-      run();
-      await wait(seconds);
-      east.publish('old', 1);
-      east.consume();
-      await wait(3.5);
-      east.publish('m', 2);
-      await wait(0.1);
-      east.disconnect();
-      east.clear();
-      // The mirror ends, so the next round counts the deliveries of the active cluster again.
-      west.connect();
-      west.consume('m1');
-      await wait(10);
-      west.disconnect();
-      east.publish('new', 1);
-      east.connect();
-      east.consume();
-      await wait(20);
-      expect(west.open).toEqual(['m1']);
-    },
-  );
-}
-
-story(
-  'a message whose first copy was skipped is synced when its second copy is processed',
-  {},
-  async ({ east, west, run }) => {
-    west.subscribe();
-    east.publish('old', 1);
-    east.connect();
-    east.consume();
-    run();
-    await wait(20);
-    west.publish('m', 1);
-    await wait(1);
-    for (const partition of east.partitions)
-      for (const copy of partition.ledgers.entries.slice(-1)) partition.append(copy);
-    east.subscriptions[0]?.skip(1);
-    await wait(10);
-    expect(west.open).toEqual(['m0']);
-    east.consume();
-    await wait(10);
-    expect(west.open).toEqual([]);
-  },
-);
 
 story('a switch asks before it creates the subscription of the active cluster again', {}, async (stage) => {
   const { east, west, run, command } = stage;
@@ -420,7 +262,9 @@ story(
   'the status names a skip that comes after an unacknowledged message of the standby',
   {},
   async ({ east, west, run }) => {
-    west.subscribe();
+    const first = run({ active: 'east' });
+    await wait(20);
+    await first.stop();
     east.publish('m', 2);
     await wait(1);
     for (const { ledgers, subscriptions } of west.partitions)
@@ -489,19 +333,8 @@ for (const seconds of [100, 105, 110]) {
   );
 }
 
-for (const seconds of [20, 26]) {
-  story(
-    `a backlog that is cleared after ${seconds} s, just before a crash, is not cleared again`,
-    { east: { checkMs: 3_000_000 } },
-    async (stage) => {
-      await clearAndCrash(stage, { clear: seconds, publish: 4, crash: 0.5 });
-      expect(stage.east.open).toEqual(['m0', 'm1']);
-    },
-  );
-}
-
 story(
-  'the deletion of one of two unused subscriptions does not make the other one active',
+  'after the deletion of one of two unused subscriptions, it does not get what the other one drops',
   {},
   async ({ east, west, run }) => {
     west.subscribe();
@@ -512,15 +345,44 @@ story(
     await wait(20);
     west.clear();
     await wait(20);
-    expect([east.subscriptions, east.open]).toEqual([[], ['m0', 'm1']]);
+    expect(east.open).toEqual(['m0', 'm1']);
   },
 );
 
 story(
-  'an old message of a one-way standby does not make a long history the backlog of a new mirror',
+  'a new mirror keeps an old message of a one-way standby before a long history',
   { isOneWay: true },
   async (stage) => {
     const { east, west, run } = stage;
+    east.publish('first', 10);
+    await wait(1);
+    west.publish('own', 1);
+    east.publish('old', 1_200);
+    await wait(5);
+    east.consume();
+    run();
+    await wait(30);
+    expect([west.subscriptions.length, west.open]).toEqual([1, ['own0']]);
+  },
+);
+
+story('a new mirror keeps an old message that its producer has kept from the active cluster', {}, async (stage) => {
+  const { east, west, run } = stage;
+  west.publish('own', 1, { replicateTo: ['west'] });
+  east.publish('old', 250);
+  await wait(5);
+  east.consume();
+  run();
+  await wait(30);
+  expect([west.subscriptions.length, west.open]).toEqual([1, ['own0']]);
+});
+
+story(
+  'under a quota, an old message of a one-way standby does not make a long history the backlog of a new mirror',
+  { isOneWay: true },
+  async (stage) => {
+    const { east, west, run } = stage;
+    west.setPolicies({ backlogQuota: { limitSize: 10_000, limitTime: -1, policy: 'producer_request_hold' } });
     west.publish('own', 1);
     east.publish('old', 1_200);
     await wait(5);
@@ -531,3 +393,16 @@ story(
     expect(west.open.length).toBe(0);
   },
 );
+
+story('a copy does not count as deleted while the acknowledged entries are read in parts', {}, async (stage) => {
+  const { east, west, run } = stage;
+  west.subscribe();
+  // Each publish time needs its own block of evidence.
+  for (let i = 0; i < 3_500; i++) west.publish(`own${i}-`, 1, { publishedAtMs: Date.now() + 60_000 + 2_000 * i });
+  await wait(5);
+  east.connect();
+  east.consume('own3000-0');
+  run({ active: 'east' });
+  await wait(30);
+  expect(west.open).toEqual(['own3000-0']);
+});

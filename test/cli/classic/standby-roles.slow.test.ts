@@ -75,21 +75,6 @@ describe('the backlog of a stopped application stays', () => {
   );
 
   story(
-    'except what a console consumer has processed, if the standby is cleared in the next round',
-    {},
-    async (stage) => {
-      const { east, west } = stage;
-      await stopWithBacklog(stage);
-      west.connect();
-      west.consume('m2', 'm3');
-      while (east.open.length === 4) await wait(0.1);
-      west.clear();
-      await wait(30);
-      expect(east.open).toEqual(['m2', 'm3']);
-    },
-  );
-
-  story(
     'if a console consumer acknowledges a part and leaves, and the standby is cleared at once',
     {},
     async (stage) => {
@@ -97,7 +82,7 @@ describe('the backlog of a stopped application stays', () => {
       stage.west.consume('m2', 'm3');
       stage.west.clear();
       await wait(30);
-      expect([stage.east.open, lineOf(program)?.failure]).toEqual([FOUR, expect.stringContaining('without evidence')]);
+      expect([stage.east.open, lineOf(program)?.state]).toEqual([FOUR, 'stopped']);
     },
   );
 
@@ -110,24 +95,6 @@ describe('the backlog of a stopped application stays', () => {
     await wait(30);
     expect([west.open, east.open]).toEqual([['m2', 'm3'], FOUR]);
   });
-
-  story(
-    'if the standby is cleared under a consumer that has acknowledged a part, and is seen only once',
-    PLAIN,
-    async (stage) => {
-      const { east, west } = stage;
-      await stopWithBacklog(stage);
-      west.connect();
-      west.consume('m2', 'm3');
-      west.clear();
-      const roleOf = () =>
-        Object.values(west.partitions[0]?.stored.subscriptionProperties?.get('billing') ?? {}).join();
-      while (!roleOf().includes('"active":"west"')) await wait(0.001);
-      west.disconnect();
-      await wait(30);
-      expect(east.open).toEqual(FOUR);
-    },
-  );
 
   story('if a switch has its clusters swapped, until that is confirmed', {}, async ({ east, west, command }) => {
     east.publish('m', 4);
@@ -249,98 +216,6 @@ describe('a mirror', () => {
   });
 });
 
-describe('a subscription that is no mirror', () => {
-  const REMEDIES: Record<string, (stage: Stage, program: Supervisor) => Promise<unknown>> = {
-    'the switch that the status names': ({ command }) => command(`${SETTLE} --yes`),
-    'the setting active': ({ run }, program) => program.stop().then(() => run({ active: 'east' })),
-  };
-  for (const [remedy, apply] of Object.entries(REMEDIES)) {
-    story(`gets only what consumers have processed, until ${remedy} declares it one`, {}, async (stage) => {
-      const { east, west } = stage;
-      west.subscribe();
-      const program = await stopWithBacklog(stage);
-      east.clear();
-      await wait(7);
-      east.connect();
-      east.publish('new', 2);
-      east.consume();
-      await wait(10);
-      expect(west.open).toEqual(FOUR);
-      expect(lineOf(program)).toMatchObject({
-        repeats: 4,
-        failure: expect.stringContaining(`isthmus switch ${SETTLE}`),
-      });
-      await apply(stage, program);
-      east.publish('later', 2);
-      east.clear();
-      await wait(25);
-      expect(west.open).toEqual([]);
-    });
-  }
-
-  for (const isDown of [false, true]) {
-    story(`keeps an operator's rewind${isDown ? ' from while isthmus was down' : ''}`, {}, async (stage) => {
-      stage.west.subscribe();
-      const program = await stopWithBacklog(stage);
-      if (isDown) await wait(40).then(() => program.stop());
-      for (const one of stage.west.subscriptions) one.seek(0);
-      if (isDown) stage.run();
-      await wait(20);
-      stage.east.consume();
-      await wait(30);
-      expect(stage.west.open).toEqual(['old0', 'old1']);
-    });
-  }
-
-  story(
-    'gets back the last acknowledgements that its killed broker had not stored',
-    { east: { checkMs: 3_000_000 } },
-    async (stage) => {
-      const { east, west } = stage;
-      const program = await stopWithBacklog(stage);
-      east.connect();
-      // The broker stores only the first acknowledgement of a second, until its next flush.
-      east.consume();
-      east.publish('new', 2);
-      await wait(4);
-      east.broker.end('killed');
-      west.connect();
-      west.consume();
-      await wait(20);
-      east.broker.start();
-      expect(east.open).toEqual(['m2', 'm3', 'new0', 'new1']);
-      await wait(20);
-      expect([east.open, lineOf(program)]).toMatchObject([[], { from: 'west', failure: undefined }]);
-    },
-  );
-});
-
-story('a standby that is no mirror is not locked against Shared consumers', {}, async (stage) => {
-  stage.west.subscribe();
-  await stopWithBacklog(stage);
-  expect([stage.west.open, stage.west.subscriptions.map(({ type }) => type)]).toEqual([FOUR, ['Shared', 'Shared']]);
-});
-
-story(
-  'a skip that a crash has undone is not made again',
-  { partitions: 0, west: { checkMs: 3_000_000 } },
-  async (stage) => {
-    const { east, west } = stage;
-    west.subscribe();
-    await stopWithBacklog(stage);
-    east.clear();
-    // The broker stores only the first change of a second.
-    west.subscriptions[0]?.store();
-    west.clear();
-    await wait(7);
-    west.broker.end('killed');
-    await wait(10);
-    west.broker.start();
-    await wait(20);
-    expect(west.open).toEqual(FOUR);
-  },
-);
-
 story(
   'a switch asks for cleared messages that were delivered seconds after the last acknowledgement',
   {},
@@ -357,58 +232,3 @@ story(
     ]);
   },
 );
-
-story('a mirror whose counters may hide a consumer still gets what consumers process', {}, async (stage) => {
-  const { east, west } = stage;
-  await stopWithBacklog(stage);
-  west.subscriptions[0]?.skip(1);
-  west.unload();
-  await wait(10);
-  east.consume('m3');
-  await wait(7);
-  expect(west.open).toEqual(['m3']);
-});
-
-story('a failback needs no confirmation if isthmus has watched the consumers', {}, async (stage) => {
-  const { east, west, command } = stage;
-  await stopWithBacklog(stage);
-  west.connect();
-  west.consume('m2', 'm3');
-  while (east.open.length === 4) await wait(0.1);
-  west.consume('m3');
-  west.disconnect();
-  expect([(await command(SETTLE)).code, east.open]).toEqual([0, ['m3']]);
-});
-
-story(
-  "another process's acknowledgement does not use up the delivery of a message that is held",
-  PLAIN,
-  async (stage) => {
-    const { east, west } = stage;
-    await stopWithBacklog(stage);
-    await west.look();
-    await wait(20);
-    west.subscriptions[0]?.acknowledge(west.partitions[0]?.ledgers.last ?? 0, 'isthmus');
-    west.connect();
-    west.consume('m0');
-    await wait(20);
-    west.consume();
-    await wait(20);
-    expect(east.open).toEqual(['m1', 'm2', 'm3']);
-  },
-);
-
-story('the log has one line for each change of the active cluster', {}, async ({ east, west, program }) => {
-  const log: string[] = [];
-  program(log);
-  east.publish('m', 4);
-  await wait(20);
-  await west.look(20);
-  await wait(20);
-  west.consume();
-  await wait(20);
-  const changes = log.flatMap(
-    (line) => /the active cluster of the subscription billing is now (\w+)/.exec(line)?.[1] ?? [],
-  );
-  expect(changes).toEqual(['east', 'west']);
-});

@@ -88,16 +88,6 @@ describe('the follower', { timeout: 60_000 }, () => {
     },
   );
 
-  following('reverses soon when the consumers move while both clusters run', {}, async ({ east, west }) => {
-    east.publish('m', 6);
-    await wait(14);
-    east.disconnect();
-    west.connect();
-    west.consume('m0', 'm1');
-    await wait(10);
-    expect(east.open).toEqual(['m0', 'm1']);
-  });
-
   following('follows the last acknowledgements of consumers that have stopped', {}, async ({ east, west }) => {
     east.publish('m', 4);
     east.consume();
@@ -137,7 +127,7 @@ describe('the follower', { timeout: 60_000 }, () => {
       west.publish('w', 2);
       west.consume();
       await wait(30);
-      expect(east.open).toEqual(['m0', 'm1', 'm2', 'm3']);
+      expect(east.open).toEqual(['m0', 'm1', 'm2', 'm3', 'w0', 'w1']);
     },
   );
 
@@ -146,7 +136,9 @@ describe('the follower', { timeout: 60_000 }, () => {
       east.publish('m', 2);
       await wait(1);
       west.subscribe('latest');
+      east.publish('old', 2);
       east.connect();
+      east.consume('m0', 'm1');
       const program = run();
       await wait(20);
       expect(linesOf(program)).toMatchObject([{ failure: SKIPS }]);
@@ -331,6 +323,8 @@ it(
       expect([text(), metric()]).toEqual([expect.stringContaining('no subscription is synced yet'), undefined]);
 
       east.connect();
+      east.publish('first', 2);
+      east.consume();
       await wait(20);
       east.publish('e', 2);
       await wait(1);
@@ -340,12 +334,14 @@ it(
       expect(text()).toContain('(active: east): a failover to west would miss 0 messages, repeat 2 and skip 0');
       const labels = `topic="${TOPIC}",subscription="billing",cluster="east",remote_cluster="west",namespace="geo/shop"`;
       expect(metric()).toEqual([labels, '2']);
+      expect(text()).toContain('\n    standby west: mirror');
+      expect(program.metrics()).toMatch(/^isthmus_subscription_standby\{.*state="mirror".*\} 1$/m);
       const table = () => {
         const status = program.status();
         const topics = status.topics.flatMap((one) => [...'abcdef'].map((topic) => ({ ...one, topic })));
         return statusText({ ...status, topics });
       };
-      expect(table()).toMatch(/ east +0 +0 s +2 +0 +a$/m);
+      expect(table()).toMatch(/ east +mirror +0 +0 s +2 +0 +a$/m);
 
       west.broker.end('killed');
       await wait(30);
@@ -492,16 +488,32 @@ describe('isthmus switch', { timeout: 60_000 }, () => {
       ]);
     }));
 
-  it('says without the lost cluster that a failover needs no command', () =>
-    onStage({}, async ({ east, west, command }) => {
+  it('says without the lost cluster that a failover to a mirror needs no command', () =>
+    onStage({}, async ({ east, run, command }) => {
+      run();
+      await wait(20);
       east.broker.end('killed');
-      expect((await command(`${TOPIC} billing --lost east --to west`)).said.at(-1)).toContain(
-        'west does not have billing',
-      );
-      west.subscribe();
       expect(await command(`${TOPIC} billing --lost east --to west`)).toEqual({
         code: 0,
         said: [expect.stringContaining('needs no command')],
       });
+    }));
+
+  it('makes a standby that is no mirror the active cluster without the lost one', () =>
+    onStage({}, async ({ east, west, run, command }) => {
+      east.publish('m', 2);
+      await wait(1);
+      east.broker.end('killed');
+      const lost = () => command(`${TOPIC} billing --lost east --to west`);
+      expect((await lost()).said.at(-1)).toContain('west does not have billing');
+      west.subscribe();
+      expect(await lost()).toEqual({ code: 0, said: [expect.stringContaining('west is now the active cluster')] });
+      expect(await lost()).toEqual({ code: 0, said: [expect.stringContaining('needs no command')] });
+      west.connect();
+      west.consume();
+      east.broker.start();
+      const program = run({ active: 'east' });
+      await wait(30);
+      expect([east.open, linesOf(program)]).toMatchObject([['m0', 'm1'], [{ from: 'west', state: 'stopped' }]]);
     }));
 });
