@@ -27,10 +27,18 @@ export const NOTES: readonly string[] = [
   ...pagesIn('src'),
   ...pagesIn('scripts/chaos'),
   'api/README.md',
+  'bench/pulsar/README.md',
   'test/field-reports.md',
 ];
 
-export const PAGES: readonly string[] = ['README.md', 'CONTRIBUTING.md', 'CHANGELOG.md', ...DOCS, ...FORWARDING];
+export const PAGES: readonly string[] = [
+  'README.md',
+  'CONTRIBUTING.md',
+  'CHANGELOG.md',
+  'SECURITY.md',
+  ...DOCS,
+  ...FORWARDING,
+];
 
 /** A fenced block of a page. */
 export interface Block {

@@ -5,14 +5,20 @@ import { read } from './manual.js';
 
 const page = read('docs/operating/limits.md');
 
-it('the table of policies has one row for each case on real brokers that has a consequence, with the same results', () => {
+it('the table of policies has one row for each case on real brokers that is refused, with the same results', () => {
   const rows = page.matchAll(/^\| (`[^|]+)\| (works|advice|refused) +\| (works|advice|refused) +\|/gm);
   const table = Array.from(rows, ([, names = '', source, destination]) => {
     const fields = Array.from(names.matchAll(/(?:^|, )`(\w+)`/g), ([, field]) => field);
     return { fields, source, destination };
   });
-  const cases = POLICY_CASES.filter(({ source, destination }) => source !== 'works' || destination !== 'works');
+  const cases = POLICY_CASES.filter(({ source, destination }) => source === 'refused' || destination === 'refused');
   expect(table).toEqual(cases.map(({ fields, source, destination }) => ({ fields, source, destination })));
+});
+
+it('the policies that get advice in the manual are those that get it on real brokers', () => {
+  const [, list = ''] = /`check` gives advice:(.+?)\n\n/s.exec(page) ?? [];
+  const cases = POLICY_CASES.filter(({ source, destination }) => source === 'advice' || destination === 'advice');
+  expect(new Set(list.match(/(?<=`)\w+(?=`)/g))).toEqual(new Set(cases.flatMap(({ fields }) => fields)));
 });
 
 it('the manual names the policy of every case on real brokers', () => {
