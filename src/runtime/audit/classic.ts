@@ -27,6 +27,11 @@ export interface ClassicDirection {
   readonly destination: ReplicatedTopics;
 }
 
+export interface ClassicResult extends VerifyResult {
+  /** Set if the only doubt is that the source stores no message. */
+  readonly doubtCode?: 'emptySource' | undefined;
+}
+
 /** Rejects if the copies cannot have the name `from`, or if the destination lacks the topic. */
 export async function classicPorts(
   { topic, from, to, source, destination }: ClassicDirection,
@@ -64,22 +69,23 @@ export async function verifyClassic(
   ports: ComparedPorts,
   options: VerifyOptions,
   spool?: Spool,
-): Promise<VerifyResult> {
+): Promise<ClassicResult> {
+  let isEmpty = false;
   const created = async (side: 'source' | 'destination') =>
     createdAtMsOf(await new TopicReader(ports[side], options).layout());
   const [source, destination] = await Promise.all([created('source'), created('destination')]);
   const { result, bookmark } = await verifyAfter((await spool?.around(ports, options)) ?? ports, options, undefined, {
-    findDoubt: async (_, { compared, notCompared }) =>
-      compared === 0 && notCompared.every(({ reason }) => reason === 'gone')
-        ? noMessageText(ports.source.cluster)
-        : undefined,
+    async findDoubt(_, { compared, notCompared }) {
+      isEmpty = compared === 0 && notCompared.every(({ reason }) => reason === 'gone');
+      return isEmpty ? noMessageText(ports.source.cluster) : undefined;
+    },
   });
   const reasons = await Promise.all([
     whyBroken(ports.source, { createdAtMs: source, witnesses: bookmark.source }, options),
     whyBroken(ports.destination, { createdAtMs: destination, witnesses: bookmark.destination }, options),
   ]);
   for (const reason of reasons) if (reason !== undefined) throw new Error(`${reason}. Repeat the command`);
-  return result;
+  return isEmpty ? { ...result, doubtCode: 'emptySource' } : result;
 }
 
 export function noMessageText(cluster: string): string {

@@ -7,5 +7,5 @@ export { operationsOnPorts } from './on-ports.js';
 export { resetDirection } from './reset.js';
 export type * from './types.js';
 export { isUnrelatedTopic } from './unrelated-topic.js';
-export { type Verification, verifyReplicated, verifyStored } from './verify.js';
-export { coveredBy, type DirectionVerdict, verifyClassicTopic } from './verify-classic.js';
+export { type Verification, verifyStored } from './verify.js';
+export { coveredBy, type DirectionVerdict, verifyClassicTopic, verifyReplicated } from './verify-classic.js';

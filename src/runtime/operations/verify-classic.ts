@@ -2,11 +2,17 @@
 import { type Coverage, coverageOf, type ExpectedDirection } from '../../core/comparison/index.js';
 import { messageOf } from '../../core/errors.js';
 import type { ReplicatedTopics } from '../../ports/index.js';
-import { type ClassicDirection, noMessageText } from '../audit/classic.js';
+import {
+  type ClassicDirection,
+  type ClassicResult,
+  classicPorts,
+  noMessageText,
+  verifyClassic,
+} from '../audit/classic.js';
 import type { VerifyResult } from '../audit/verify.js';
 import { expectedOf, type FoundClassic } from '../classic-topics.js';
 import { sampleOrigins } from './sample-origins.js';
-import { type Verification, withRate } from './verify.js';
+import { PATIENCE_MS, STALL_MS, type Verification, withRate } from './verify.js';
 import { type KeyCounts, verifyCompacted } from './verify-compacted.js';
 
 type Pair = Pick<ClassicDirection, 'from' | 'to'>;
@@ -28,7 +34,7 @@ export interface ClassicVerification {
   /** For the reads beside the comparisons. */
   readonly reading: Verification;
   isNamed(pair: Pair): boolean;
-  compare(direction: ClassicDirection, senders: readonly string[], hasReplicator: boolean): Promise<VerifyResult>;
+  compare(direction: ClassicDirection, senders: readonly string[], hasReplicator: boolean): Promise<ClassicResult>;
 }
 
 /** Leaves out a direction that does not apply, unless its source has messages that no replicator carries. Never rejects. */
@@ -71,6 +77,21 @@ export async function* verifyClassicTopic(given: ClassicVerification): AsyncIter
   }
 }
 
+/**
+ * Compares a direction that the brokers replicate themselves. A message that their time to live has dropped counts as missing,
+ * because a role that only consumes cannot read that policy.
+ */
+export async function verifyReplicated(
+  direction: ClassicDirection,
+  senders: readonly string[],
+  verification: Verification,
+): Promise<ClassicResult> {
+  const { spool, ...options } = withRate(verification);
+  const ports = await classicPorts(direction, options);
+  const waits = { patienceMs: PATIENCE_MS, maxStallMs: STALL_MS };
+  return verifyClassic(ports, { ...options, ...waits, senders, ttlMs: 0 }, spool);
+}
+
 /** The directions that count for the verdict. A topic without any is not replicated. */
 export function coveredBy(verdicts: readonly DirectionVerdict[]): readonly Coverage[] {
   return verdicts.flatMap(({ result, coverage }) =>
@@ -83,9 +104,9 @@ async function verifyDirection(expected: ExpectedDirection, options: ClassicVeri
   const { found, needsMessages } = options;
   const stopped = expected.type === 'stopped' ? expected : undefined;
   try {
-    const compared = await compareAll(expected, options);
+    const { doubtCode, ...compared } = await compareAll(expected, options);
     const wasUsed = found.facts.get(from)?.wasWritten || compared.notCompared.length > 0;
-    const isEmpty = compared.result === 'cannotTell' && compared.doubt === noMessageText(from);
+    const isEmpty = compared.result === 'cannotTell' && doubtCode === 'emptySource';
     // Old copies are all that is left of a setup that has become one-way on purpose.
     const isOneWay = stopped?.sign === 'copies' && found.facts.get(to)?.cursors.has(from);
     const isInDoubt = stopped !== undefined && !isOneWay;
@@ -109,28 +130,29 @@ async function verifyDirection(expected: ExpectedDirection, options: ClassicVeri
 async function compareAll(
   { from, to, type }: ExpectedDirection,
   { topic, clusters, found, reading, compare }: ClassicVerification,
-): Promise<NonNullable<DirectionVerdict['result']>> {
+): Promise<ClassicResult & { readonly compactedKeys?: KeyCounts }> {
   const [ports, destination] = [from, to].map((name) => clusters.get(name)) as [ReplicatedTopics, ReplicatedTopics];
   const direction = { topic, from, to, destination, source: type === 'stopped' ? withCursorAtEnd(ports, to) : ports };
   const senders = found.directions.flatMap((one) => (one.to === to ? one.from : []));
   const ofLog = await compare(direction, senders, type === 'replicated');
   const partitions = found.facts.get(from)?.compacted ?? [];
   if (partitions.length === 0) return ofLog;
-  const doubting = (why: string): VerifyResult => ({
+  const doubting = (why: string): ClassicResult => ({
     ...ofLog,
+    doubtCode: undefined,
     result: ofLog.result === 'different' ? 'different' : 'cannotTell',
     doubt: `the compacted view was not compared in full: ${why}`,
   });
   const compactedKeys = await verifyCompacted(direction, partitions, reading).catch(messageOf);
   if (typeof compactedKeys === 'string') return doubting(compactedKeys);
   const { compared, missing, unread } = compactedKeys;
-  const isOnlyView = compared > 0 && ofLog.result === 'cannotTell' && ofLog.doubt === noMessageText(from);
+  const isOnlyView = compared > 0 && ofLog.result === 'cannotTell' && ofLog.doubtCode === 'emptySource';
   const known = isOnlyView ? withoutDoubt(ofLog) : ofLog;
   const result = unread > 0 ? doubting('it has batches that cannot be opened, or too many keys') : known;
   return { ...result, compactedKeys, ...(missing > 0 && { result: 'different' }) };
 }
 
-function withoutDoubt({ doubt: _, ...counts }: VerifyResult): VerifyResult {
+function withoutDoubt({ doubt: _, doubtCode: __, ...counts }: ClassicResult): VerifyResult {
   return { ...counts, result: 'equal' };
 }
 

@@ -5,7 +5,6 @@ import { IsthmusError } from '../../core/errors.js';
 import { messageTtlSeconds, type Selection, settingsFor } from '../../core/selection/index.js';
 import type { Clock, DirectionOperations, NamedDirection } from '../../ports/index.js';
 import { clearDifferences } from '../audit/auditor.js';
-import { type ClassicDirection, classicPorts, verifyClassic } from '../audit/classic.js';
 import { timeOfDay } from '../audit/compare.js';
 import { untilAllowed } from '../audit/reader.js';
 import type { Spool } from '../audit/spool.js';
@@ -13,9 +12,9 @@ import { type VerifyOptions, type VerifyResult, verifyDirection } from '../audit
 import { SharedLimit } from '../shared-limit.js';
 
 /** How long a comparison waits for messages that a running process has not replicated yet. */
-const PATIENCE_MS = 30_000;
+export const PATIENCE_MS = 30_000;
 /** If it is unknown whether a process runs, a cursor that rests for this time ends that wait. */
-const STALL_MS = 5_000;
+export const STALL_MS = 5_000;
 
 export interface Verification
   extends Pick<VerifyOptions, 'sinceMs' | 'onEvent' | 'onDiffering' | 'onStep' | 'onProgress' | 'onNote' | 'pace'> {
@@ -42,21 +41,6 @@ export function withRate({ bytesPerSecond, ...verification }: Verification): Ver
       if (!spool?.replayed.has(page)) await untilAllowed(limit, page, signal);
     },
   };
-}
-
-/**
- * Compares a direction that the brokers replicate themselves. A message that their time to live has dropped counts as missing,
- * because a role that only consumes cannot read that policy.
- */
-export async function verifyReplicated(
-  direction: ClassicDirection,
-  senders: readonly string[],
-  verification: Verification,
-): Promise<VerifyResult> {
-  const { spool, ...options } = withRate(verification);
-  const ports = await classicPorts(direction, options);
-  const waits = { patienceMs: PATIENCE_MS, maxStallMs: STALL_MS };
-  return verifyClassic(ports, { ...options, ...waits, senders, ttlMs: 0 }, spool);
 }
 
 /** `selection` needs the policies of the source. `isCleared` says that the audit no longer reports its earlier differences. */

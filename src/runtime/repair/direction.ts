@@ -5,10 +5,10 @@ import { messageOf } from '../../core/errors.js';
 import { describeMessages, type MissingMessage } from '../../core/repair/index.js';
 import { ConcurrencyLimit, getOrCreate } from '../../platform/index.js';
 import type { ClassicRepairPorts } from '../../ports/index.js';
-import { type ClassicDirection, keepersOf } from '../audit/classic.js';
+import { type ClassicDirection, type ClassicResult, keepersOf } from '../audit/classic.js';
 import type { DifferingEntry } from '../audit/compare.js';
 import type { ReaderOptions } from '../audit/reader.js';
-import { type VerifyResult, withVerdict } from '../audit/verify.js';
+import { withVerdict } from '../audit/verify.js';
 import { AuditedGaps, type GapState } from './audited-gaps.js';
 import { addTo, PartitionRepair, type RepairCounts } from './partition.js';
 
@@ -24,7 +24,7 @@ export interface RepairOptions extends ReaderOptions {
   readonly sinceMs: number | undefined;
 }
 
-export interface RepairResult extends VerifyResult {
+export interface RepairResult extends ClassicResult {
   readonly missingMessages?: readonly MissingMessage[];
   /** The number of messages in the gaps of the audit that the source has deleted, in full or in part. */
   readonly lost?: number;
@@ -40,7 +40,7 @@ export interface RepairResult extends VerifyResult {
 type Comparer = (more: {
   audited: AuditEvidence | undefined;
   onDiffering(entry: DifferingEntry): void;
-}) => Promise<VerifyResult>;
+}) => Promise<ClassicResult>;
 
 const PARTITIONS_AT_ONCE = 8;
 const CHANGED = 'the destination has a copy with another content, and consumers would get both';
@@ -101,6 +101,7 @@ export async function verifyAndRepair(
       repaired: isDryRun ? 0 : counts.sent,
       ...(doubts.length > 0 && { doubt: doubts.join('; ') }),
     }),
+    ...(doubts.length > 1 && { doubtCode: undefined }),
     missingMessages: named.slice(0, maxNamed),
     lost,
     ...(ports && {
