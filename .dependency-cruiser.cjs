@@ -20,12 +20,24 @@ const CORE = {
     'core/comparison',
     'core/forms',
   ],
-  'core/repair': ['core/entry', 'core/replication', 'core/comparison', 'core/subscriptions'],
   'core/topic-creation': [],
   'core/selection': ['core/ring'],
   'core/inventory': ['core/selection'],
   'core/health': ['core/entry', 'core/replication', 'core/convergence'],
-  'core/recovery-point': ['core/entry', 'core/subscriptions', 'core/health'],
+  'core/recovery-point': [],
+};
+
+/** The classic topics. Only the published supervisor, the program and three folders of the Pulsar adapter import them. */
+const CLASSIC_BASE = ['core', 'ports', 'platform', 'runtime', 'classic/decide', 'classic/ports'];
+const CLASSIC = {
+  'classic/decide': ['core'],
+  'classic/ports': ['core', 'ports', 'classic/decide'],
+  'classic/topics': CLASSIC_BASE,
+  'classic/sync': [...CLASSIC_BASE, 'classic/topics'],
+  'classic/verify': [...CLASSIC_BASE, 'classic/topics'],
+  'classic/repair': [...CLASSIC_BASE, 'classic/topics', 'classic/verify'],
+  'classic/recovery-point': [...CLASSIC_BASE, 'classic/topics', 'classic/sync'],
+  classic: CLASSIC_BASE,
 };
 
 /** The entry points of the five modules. They only list names of the core. */
@@ -48,26 +60,40 @@ const PULSAR = {
   source: ['topic', 'reading'],
   remote: ['topic', 'reading'],
   subscriptions: ['topic', 'reading'],
-  connection: ['layout', 'source', 'remote', 'subscriptions'],
+  classic: ['remote', 'subscriptions'],
+  connection: ['layout', 'source', 'classic'],
   move: ['connection'],
   check: ['move'],
   cluster: ['check'],
 };
+const SEES_CLASSIC = {
+  classic: ['classic/ports', 'classic/decide'],
+  connection: ['classic/ports'],
+  cluster: ['classic/ports'],
+};
 const below = (part) => PULSAR[part].flatMap((lower) => [lower, ...below(lower)]);
 const PULSAR_FOLDERS = Object.keys(PULSAR).map((part) => [
   `adapters/pulsar/${part}`,
-  ['core', 'ports', 'platform', ...new Set(below(part).map((lower) => `adapters/pulsar/${lower}`))],
+  [
+    'core',
+    'ports',
+    'platform',
+    ...(SEES_CLASSIC[part] ?? []),
+    ...new Set(below(part).map((lower) => `adapters/pulsar/${lower}`)),
+  ],
 ]);
 
 const FOLDERS = {
   ...CORE,
   ...Object.fromEntries(PULSAR_FOLDERS),
   ...MODULES,
+  ...CLASSIC,
   ports: ['core'],
   platform: ['core', 'ports'],
   runtime: ['core', 'ports', 'platform'],
+  supervisor: ['runtime', 'classic'],
   'lmdb-folder': ['platform'],
-  adapters: ['core', 'ports', 'platform', 'lmdb-folder'],
+  adapters: ['core', 'ports', 'platform', 'lmdb-folder', ...SEES_CLASSIC.classic],
   testing: ['core', 'ports', 'runtime'],
   simulator: ['core', 'ports', 'platform', 'runtime', 'adapters/memory', 'testing'],
   'https-sender/address-filter': [],
@@ -87,12 +113,18 @@ const FOLDERS = {
   ],
   'https-sender/fake-target': ['https-sender/machine', 'platform'],
   'https-sender/testing': ['https-sender', 'core/entry', 'ports', 'testing'],
-  cli: ['core', 'ports', 'platform', 'runtime', 'adapters'],
+  cli: ['core', 'ports', 'platform', 'runtime', 'classic', 'supervisor', 'adapters'],
   compat: ['core', 'ports', 'platform', 'runtime', 'adapters', 'testing', 'simulator', 'https-sender'],
 };
 
 /** Folders that decide: they read no clock, no random source, no network and no disk. biome.json forbids them the globals. */
-const DECIDING = [...Object.keys(CORE), 'https-sender/machine'];
+const DECIDING = [...Object.keys(CORE), 'classic/decide', 'https-sender/machine'];
+
+/** The folders that implement or use the private ports. */
+const WITH_PRIVATE_PORTS = ['ports', 'runtime', 'cli', 'simulator', 'adapters/pulsar', 'adapters/storage'];
+
+/** The commands that build on another one. All others share code only through the files outside `cli/commands`. */
+const COMMANDS = { 'accept-loss': 'verify', end: 'verify', cutover: 'check' };
 
 /** Small files that every folder may import. */
 const BASICS = '^src/core/(errors|backoff|poll-quota)\\.ts$';
@@ -147,6 +179,51 @@ module.exports = {
       to: { path: '^src/adapters/', pathNot: '^src/adapters/$1/' },
     },
     {
+      name: 'classic-on-pulsar',
+      comment: 'Of the adapters, only these folders know the classic topics.',
+      severity: 'error',
+      from: {
+        path: '^src/adapters/',
+        pathNot: inside(Object.keys(SEES_CLASSIC).map((part) => `adapters/pulsar/${part}`)),
+      },
+      to: { path: '^src/classic/' },
+    },
+    {
+      name: 'private-ports',
+      comment: 'No host implements a private port, so neither an entry point nor a published suite may name one.',
+      severity: 'error',
+      from: { path: '^(src|examples)/', pathNot: inside(WITH_PRIVATE_PORTS) },
+      to: { path: '^src/ports/private/' },
+    },
+    {
+      name: 'private-ports-not-exported',
+      comment: 'The index of the ports has only those that hosts implement.',
+      severity: 'error',
+      from: { path: '^src/ports/index\\.ts$' },
+      to: { path: '^src/ports/private/' },
+    },
+    {
+      name: 'commands-on-top',
+      comment: 'Only commands.ts calls a command.',
+      severity: 'error',
+      from: { path: '^src/cli/', pathNot: '^src/cli/commands(/|\\.ts$)' },
+      to: { path: '^src/cli/commands/' },
+    },
+    {
+      name: 'commands-apart',
+      comment: 'A command does not import another one.',
+      severity: 'error',
+      from: { path: '^src/cli/commands/([^/]+)/', pathNot: `^src/cli/commands/(${Object.keys(COMMANDS).join('|')})/` },
+      to: { path: '^src/cli/commands/', pathNot: '^src/cli/commands/$1/' },
+    },
+    ...Object.entries(COMMANDS).map(([command, other]) => ({
+      name: `imports-of-the-command-${command}`,
+      comment: `Of the other commands, ${command} may import only ${other}.`,
+      severity: 'error',
+      from: { path: `^src/cli/commands/${command}/` },
+      to: { path: '^src/cli/commands/', pathNot: `^src/cli/commands/(${command}|${other})/` },
+    })),
+    {
       name: 'tests-apart',
       comment: 'Only tests use what lies among the tests. Shared helpers for real brokers are in scripts/real-brokers.',
       severity: 'error',
@@ -157,8 +234,8 @@ module.exports = {
       name: 'ports-are-types',
       comment: 'Ports are interfaces, so they import types only.',
       severity: 'error',
-      from: { path: '^src/(https-sender/)?ports/' },
-      to: { pathNot: '^src/(https-sender/)?ports/', dependencyTypesNot: ['type-only'] },
+      from: { path: '^src/(https-sender/|classic/)?ports/' },
+      to: { pathNot: '^src/(https-sender/|classic/)?ports/', dependencyTypesNot: ['type-only'] },
     },
     {
       name: 'core-is-portable',

@@ -20,9 +20,9 @@ const SLOW = [
   'test/**/{broken-*,arbitraries}.test.ts',
   // Tests with child processes, disks or real time.
   'test/adapters/{lmdb/*,http/listener,http/slow-link}.test.ts',
-  'test/cli/{commands,heap,reload}.test.ts',
+  'test/cli/{commands,heap,commands/run/reload}.test.ts',
   // Commands on whole simulated clusters.
-  'test/cli/{health,operate/operate,suggested,switch,operate/verify}.test.ts',
+  'test/cli/{health,suggested,commands/{operate,switch/switch,verify/verify}}.test.ts',
   // Tests with very many cases, messages or topics.
   'test/**/{fuzz,many-topics,comparison,host-conventions}.test.ts',
   'test/adapters/pulsar/{source/ledgers,layout/layouts}.test.ts',

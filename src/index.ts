@@ -131,7 +131,6 @@ export type {
   OpenedMove,
   OpenResult,
   OperationResult,
-  PatternCount,
   PeerChannel,
   PlacedFinding,
   PlannedMove,
@@ -178,7 +177,6 @@ export {
   createExchangeHandler,
   createLayoutController,
   createReplicator,
-  createSupervisor,
   createTopicCreator,
   cutOver,
   type DirectionChoice,
@@ -196,6 +194,7 @@ export {
   type ObservedReplication,
   type Obstacle,
   observeReplication,
+  type PatternCount,
   type Place,
   type PlannedTransfer,
   type ProducerPermit,
@@ -240,3 +239,4 @@ export {
   type VerifyEvent,
   type VerifyResult,
 } from './runtime/index.js';
+export { createSupervisor } from './supervisor/index.js';

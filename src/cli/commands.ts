@@ -1,18 +1,18 @@
 /** Finds the function for a command line, and turns what it returns or throws into an exit code. */
 import { messageOf } from '../core/errors.js';
 import { parseCall, UsageError } from './arguments.js';
-import { checkCommand } from './check-command.js';
 import type { Cluster } from './cluster.js';
 import type { CommandName } from './command-table.js';
+import { checkCommand } from './commands/check/check-command.js';
+import { helpDocument, helpText } from './commands/help/help.js';
+import { init } from './commands/init/init.js';
+import { operate } from './commands/operate.js';
+import { run } from './commands/run/run.js';
+import { statusCommand } from './commands/status/status-command.js';
+import { resyncCommand, switchCommand } from './commands/switch/switch-command.js';
 import { type Config, ConfigError, translateCall } from './config/index.js';
-import { helpDocument, helpText } from './help.js';
-import { init } from './init.js';
 import { type Invocation, openClusters, readConfig, withClusters } from './invocation.js';
-import { operate } from './operate/index.js';
 import { jsonLines, type Print } from './output.js';
-import { run } from './run.js';
-import { statusCommand } from './status-command.js';
-import { resyncCommand, switchCommand } from './switch-command.js';
 import { harmless, processTerminal } from './terminal.js';
 import { VERSION } from './version.js';
 

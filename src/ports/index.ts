@@ -1,4 +1,4 @@
-/** The interfaces that an application or a broker implements to use isthmus, one in each file. No host implements those in `private`. */
+/** The interfaces that an application or a broker implements to use isthmus, one in each file. It leaves out those in `private`. */
 export type {
   CursorRecord,
   RemoteFailure,
@@ -29,7 +29,6 @@ export type * from './load-source.js';
 export type * from './locked-subscription.js';
 export type * from './peer-channel.js';
 export type * from './planned-move.js';
-export type * from './private/index.js';
 export type * from './random.js';
 export type * from './remote-topic.js';
 export type * from './schema-translator.js';

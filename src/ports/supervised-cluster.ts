@@ -16,8 +16,6 @@ import type { MeetProcesses, WatchIdle } from './idle-watch.js';
 import type { LoadSource } from './load-source.js';
 import type { ExchangeHandler, PeerChannel } from './peer-channel.js';
 import type { BrokerScaling } from './private/broker-scaling.js';
-import type { ClassicTopics } from './private/classic-topics.js';
-import type { FollowedTopic } from './private/followed-topic.js';
 import type { Operations } from './private/operations.js';
 import type { RemoteTopic } from './remote-topic.js';
 import type { SchemaTranslator } from './schema-translator.js';
@@ -94,10 +92,6 @@ export interface SupervisedCluster {
   listTopics?(namespace: string): Promise<readonly string[]>;
   /** Needed for the setting `createTopics`. */
   readonly topicAdmin?: TopicAdmin;
-  /** @internal Needed for the setting `classicTopics`. */
-  readonly classicTopics?: ClassicTopics;
-  /** @internal Needed for `subscriptions` under `classicTopics`. Also called before `prepare`. */
-  followedTopic?(topic: string): FollowedTopic;
   /** Needed for the setting `subscriptions`. Also called for a topic that the cluster lacks, and before `prepare`. */
   subscriptions?(topic: string): SubscriptionCluster;
   /** @internal Replaces the operations that are built from the ports of a topic. Undefined if a cluster is of another kind. */

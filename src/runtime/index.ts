@@ -3,15 +3,8 @@
  * entries of a topic, `createLayoutController` for its layout, the status and metrics of both, and
  * `createSupervisor` for many topics.
  */
+export type { PatternCount } from '../ports/private/index.js';
 export type { VerifyEvent, VerifyResult } from './audit/index.js';
-export {
-  classicNames,
-  expectedOf,
-  type FoundClassic,
-  findClassic,
-  type ReplicatedTopic,
-  replicationOf,
-} from './classic-topics.js';
 export { answerOf, ClusterAdmin, type ConnectAdmin, topicShape } from './cluster-admin.js';
 export * from './cutover/index.js';
 export * from './exchange.js';
@@ -23,7 +16,6 @@ export * from './replicator-run.js';
 export type { SegmentStatus } from './segment/driver.js';
 export * from './shared-limit.js';
 export * from './subscriptions/index.js';
-export { createSupervisor } from './supervisor/index.js';
 export type * from './supervisor/types.js';
 export * from './topic-creator.js';
 export * from './topic-status.js';

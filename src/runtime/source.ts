@@ -3,7 +3,8 @@
  * ones it has: a member that selects an algorithm becomes a capability, and one that has a neutral answer gets it as its default.
  */
 import type { SourcePosition } from '../core/entry/index.js';
-import type { EntrySource, NoteStore, StoredEntry } from '../ports/index.js';
+import type { EntrySource, StoredEntry } from '../ports/index.js';
+import type { NoteStore } from '../ports/private/index.js';
 
 // `EntrySource` describes each member. The published declarations lack its private ones, so their signatures are repeated here.
 type Has<Name extends keyof EntrySource> = { readonly [One in Name]-?: NonNullable<EntrySource[One]> };

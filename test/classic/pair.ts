@@ -1,5 +1,10 @@
 /** A classic topic on the clusters `a` and `b` as plain lists, behind the ports of a comparison and a repair. */
 
+import type { RepairFacts } from '../../src/classic/decide/repair/index.js';
+import type { ClassicRepairPorts, ReplicatedTopics } from '../../src/classic/ports/index.js';
+import type { RepairOptions } from '../../src/classic/repair/direction.js';
+import { verifyAndRepair } from '../../src/classic/repair/index.js';
+import { verifyReplicated } from '../../src/classic/verify/verify-classic.js';
 import { type AuditProgress, formatAuditProgress, type Gap } from '../../src/core/comparison/index.js';
 import {
   encodeMessage,
@@ -12,20 +17,8 @@ import {
   type SourcePosition,
 } from '../../src/core/entry/index.js';
 import type { Segment } from '../../src/core/layout/index.js';
-import type { RepairFacts } from '../../src/core/repair/index.js';
-import type {
-  AuditedTopic,
-  AuditStore,
-  ClassicRepairPorts,
-  Clock,
-  ReplicatedTopics,
-  SendResult,
-  StoredEntry,
-} from '../../src/ports/index.js';
+import type { AuditedTopic, AuditStore, Clock, SendResult, StoredEntry } from '../../src/ports/index.js';
 import { loadProgress } from '../../src/runtime/audit/findings.js';
-import { verifyReplicated } from '../../src/runtime/operations/index.js';
-import type { RepairOptions } from '../../src/runtime/repair/direction.js';
-import { verifyAndRepair } from '../../src/runtime/repair/index.js';
 import { legacyLayout } from '../../src/simulator/cluster/classic-layouts.js';
 
 export const TOPIC = 't/n/x';
@@ -159,7 +152,7 @@ export class Pair {
     },
   };
   readonly signal = new AbortController().signal;
-  /** The answer to the send with this number. A send is stored if it says `stored` or `unknown`. */
+  /** The answer to the send with this number. A send is stored if it says `stored` or `ambiguous`. */
   answer: (send: number) => SendResult = () => ({ type: 'stored' });
   sends = 0;
   /** The producers that were opened, and those that are not closed. */
@@ -179,7 +172,7 @@ export class Pair {
           close: async () => void this.producers.open--,
           send: ({ buffers }) => {
             const result = this.answer(this.sends++);
-            if (result.type === 'stored' || result.type === 'unknown') log.append(joinBuffers(buffers));
+            if (result.type === 'stored' || result.type === 'ambiguous') log.append(joinBuffers(buffers));
             queueMicrotask(() => onResult(result));
           },
         },

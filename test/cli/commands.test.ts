@@ -5,7 +5,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, it, onTestFinished } from 'vitest';
-import { summaryOf } from '../../src/cli/check-findings.js';
+import { summaryOf } from '../../src/cli/commands/check/check-findings.js';
 import { main } from '../../src/cli/commands.js';
 import { loadConfig } from '../../src/cli/config/index.js';
 import { serveModel } from '../adapters/pulsar/model-server.js';

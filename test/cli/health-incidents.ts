@@ -1,5 +1,5 @@
 /** Incidents on simulated clusters, seen as an operator sees them: through the status, the metrics and the log of the program. */
-import { eventLine } from '../../src/cli/event-text.js';
+import { eventLine } from '../../src/cli/commands/run/event-text.js';
 import { metricsText } from '../../src/cli/status/index.js';
 import { suggester } from '../../src/cli/suggest.js';
 import type { ProblemCode } from '../../src/core/health/index.js';

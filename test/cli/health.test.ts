@@ -1,6 +1,7 @@
 /** What the status, the metrics and the log say while replication is held up. `npm run test:long deploy` adds the alerts. */
 import { describe, expect, it } from 'vitest';
-import { commandLine, eventLine } from '../../src/cli/event-text.js';
+import { commandLine, eventLine } from '../../src/cli/commands/run/event-text.js';
+import { failsOn } from '../../src/cli/commands/status/status-command.js';
 import { jsonLines, textLog } from '../../src/cli/output.js';
 import {
   joinStatus,
@@ -9,7 +10,6 @@ import {
   statusDocument,
   statusOf,
 } from '../../src/cli/status/index.js';
-import { failsOn } from '../../src/cli/status-command.js';
 import { suggester } from '../../src/cli/suggest.js';
 import { type Condition, type DirectionLag, problemOf } from '../../src/core/health/index.js';
 import { HealthWorld } from '../world/simulator/health/world.js';

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { storeOf } from '../../src/adapters/pulsar/cluster/index.js';
 import type { PulsarAdmin, StateTopic } from '../../src/adapters/pulsar/index.js';
 import { parseCall } from '../../src/cli/arguments.js';
-import { narrowed } from '../../src/cli/check-narrowed.js';
+import { narrowed } from '../../src/cli/commands/check/check-narrowed.js';
 import { answerOperators, type CommandNotice } from '../../src/cli/operator-requests.js';
 import { readStatus } from '../../src/cli/processes.js';
 import { statusDocument } from '../../src/cli/status/index.js';
@@ -18,7 +18,7 @@ import {
   joined,
   topicsOf,
   useClusters,
-} from './operate/operating.js';
+} from './commands/operating.js';
 import { replicator, segment, statusView } from './status/view.js';
 
 useClusters();

@@ -13,7 +13,7 @@ import { suggester } from '../../src/cli/suggest.js';
 import { commandFor, remedyForStop } from '../../src/core/health/remedies.js';
 import { STOP_REASONS, type StopReason } from '../../src/core/index.js';
 import { throughShell } from './calls.js';
-import { brokers, called, clustersOf, configOf, connect, joined, topicsOf, useClusters } from './operate/operating.js';
+import { brokers, called, clustersOf, configOf, connect, joined, topicsOf, useClusters } from './commands/operating.js';
 import { replicator, segment } from './status/view.js';
 
 useClusters();

@@ -191,17 +191,17 @@ export const TESTED_MOVE_MUTANTS: readonly TestedMutant[] = [
   },
   {
     what: 'cut-over: consumers keep running with --redirect',
-    file: 'cli/operate/cutover-address.ts',
+    file: 'cli/commands/cutover/cutover-address.ts',
     from: 'confirm: canAsk ? ({ size })',
     to: 'switchAddress: async () => undefined, confirm: canAsk ? ({ size })',
-    test: 'cli/operate/cutover-address.test.ts',
+    test: 'cli/commands/cutover/cutover-address.test.ts',
   },
   {
     what: 'cut-over: the brokers go on redirecting consumers, which then skip their receiver queue',
     file: 'adapters/pulsar/move/redirection.ts',
     from: 'body: false',
     to: 'body: true',
-    test: 'cli/operate/cutover-redirect.test.ts',
+    test: 'cli/commands/cutover/cutover-redirect.test.ts',
   },
 ];
 

@@ -38,12 +38,12 @@ const MARKS: Marks = {
 
 /** The same for the worlds with Pulsar's own replicator. */
 const STANDBY_MARKS: Marks = {
-  'core/subscriptions/classic/transfer.ts': {
+  'classic/decide/sync/transfer.ts': {
     'a standby has lost ledgers': '!keepsLedgers(this.destination, destination)',
     'a followed cursor has moved back':
       '!keeps(source, this.source.acknowledged) || !keeps(destination, this.expected)',
   },
-  'core/subscriptions/classic/evidence.ts': {
+  'classic/decide/sync/evidence.ts': {
     'the follower reads old originals again': 'originals !== undefined',
     'the follower searches for old copies': 'copyMs !== undefined',
     'the active cluster has deleted a copy': "place === 'deleted'",

@@ -46,7 +46,7 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
   },
   {
     what: 'planted: the follower stops within a backlog, and takes the unread rest for markers',
-    file: 'core/subscriptions/classic/pass.ts',
+    file: 'classic/decide/sync/pass.ts',
     from: 'withoutRanges(covered, visited)',
     to: 'withoutRanges(isAhead ? unseen : covered, visited)',
     isStandby: true,

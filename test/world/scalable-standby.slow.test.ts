@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import { PulsarConnection, supervisedCluster } from '../../src/adapters/pulsar/cluster/index.js';
 import { DirectionRecords } from '../../src/adapters/pulsar/cluster/stored-direction.js';
-import { declareOnly, replaceLost, switchConsumers } from '../../src/cli/switch.js';
+import { declareOnly, replaceLost, switchConsumers } from '../../src/cli/commands/switch/switch.js';
 import { createSupervisor, joinBuffers, systemClock, type TopicSettings, writeEntry } from '../../src/index.js';
 import { CODECS } from './actors/product.js';
 import type { Broker } from './broker/broker.js';

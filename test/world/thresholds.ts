@@ -149,35 +149,35 @@ export const STANDBY_THRESHOLDS: readonly Threshold[] = [
   },
   {
     what: 'a pass of the follower stops within a backlog',
-    file: 'core/subscriptions/classic/twins.ts',
+    file: 'classic/decide/sync/twins.ts',
     text: 'const SAMPLE_ENTRIES = 100',
     small: [8, 16],
-    mark: { file: 'core/subscriptions/classic/pass.ts', at: '!isAhead', when: 'isAhead' },
+    mark: { file: 'classic/decide/sync/pass.ts', at: '!isAhead', when: 'isAhead' },
   },
   {
     what: 'the follower skips entries with a new reader',
-    file: 'core/subscriptions/classic/twins.ts',
+    file: 'classic/decide/sync/twins.ts',
     text: 'const MIN_SKIPPED = 500',
     small: [2, 10],
     mark: { at: 'spans.push({ after: positionBefore(start), through })', when: 'span !== undefined' },
   },
   {
     what: 'the index of a standby needs a further stretch',
-    file: 'core/subscriptions/classic/open-index.ts',
+    file: 'classic/decide/sync/open-index.ts',
     text: 'const STRETCH_ENTRIES = 32',
     small: [1, 3],
     mark: { at: 'stretch.entries >= STRETCH_ENTRIES' },
   },
   {
     what: 'the index of a standby joins stretches',
-    file: 'core/subscriptions/classic/open-index.ts',
+    file: 'classic/decide/sync/open-index.ts',
     text: 'const MAX_STRETCHES = 128',
     small: [2, 4],
     mark: { at: 'this.stretches.length >= MAX_STRETCHES' },
   },
   {
     what: 'the evidence has too many blocks for one pass',
-    file: 'core/subscriptions/classic/evidence.ts',
+    file: 'classic/decide/sync/evidence.ts',
     text: 'read: 1_000',
     // Eight blocks stay from the pass before.
     small: [24, 40],
@@ -185,7 +185,7 @@ export const STANDBY_THRESHOLDS: readonly Threshold[] = [
   },
   {
     what: 'the evidence has too many ranges for one pass',
-    file: 'core/subscriptions/classic/evidence.ts',
+    file: 'classic/decide/sync/evidence.ts',
     text: 'const MAX_RANGES = 20_000',
     // Markers split a topic into hundreds of ranges, and all passes must fit into the time that the judges give a round.
     small: [30, 60],
@@ -203,7 +203,7 @@ export const STANDBY_THRESHOLDS: readonly Threshold[] = [
   },
   {
     what: 'the follower spares a cursor with many ranges',
-    file: 'runtime/subscriptions/classic/cluster-view.ts',
+    file: 'classic/sync/cluster-view.ts',
     text: 'const MANY_RANGES = 500',
     small: [1, 2],
     mark: { at: 'length > MANY_RANGES' },

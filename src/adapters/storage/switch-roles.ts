@@ -1,5 +1,5 @@
 /** The roles of a topic's subscriptions. A storage has no clear, skip or expiry. To rewind, an operator subscribes anew. */
-import type { SubscriptionRoles } from '../../ports/index.js';
+import type { SubscriptionRoles } from '../../ports/private/index.js';
 import type { Key } from './format.js';
 import type { Transaction } from './records.js';
 import type { TopicStore } from './topic-store.js';

@@ -8,9 +8,10 @@ import {
   storeOf,
 } from '../../adapters/pulsar/cluster/index.js';
 import type { StateTopic, StoreName } from '../../adapters/pulsar/index.js';
+import type { ClassicTopics, FollowedTopic } from '../../classic/ports/index.js';
 import { messageOf } from '../../core/errors.js';
 import { getOrCreate } from '../../platform/index.js';
-import type { ClassicTopics, DirectionOperations, FollowedTopic, NamedDirection } from '../../ports/index.js';
+import type { DirectionOperations, NamedDirection } from '../../ports/private/index.js';
 import type { Call } from '../arguments.js';
 import type { Config } from '../config/index.js';
 import type { CommandNotice, NoticeRequest } from '../operator-requests.js';

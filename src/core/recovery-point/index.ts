@@ -1,12 +1,2 @@
-/**
- * Measures what a failover would miss and skip.
- *
- * - replicator-meter.ts: how far Pulsar's own replicator is behind, and whether it stands still.
- * - dropped.ts: the messages that it has passed, and that consumers would still not get on the standby.
- * - backlog-balance.ts: both for a scalable topic.
- */
+/** Measures what a failover of a scalable topic would miss and skip. `classic/decide` does that for classic topics. */
 export * from './backlog-balance.js';
-export * from './dropped.js';
-export type { Amount, MeteredPartition } from './partition-meter.js';
-export * from './replicator-meter.js';
-export * from './stall-reason.js';

@@ -16,7 +16,7 @@
  *      was established. A segment that lacks the subscription counts as unread. The message is not in that backlog.
  *    - Cut-over of a move (cutover/moved-position.ts): the cursor of the subscription lists the original as acknowledged, or the
  *      broker leaves it out of the locked backlog (cutover/backlog-search.ts).
- *    - Topics that the brokers replicate themselves (classic/evidence.ts): the cursor lists a twin as acknowledged. Reading that
+ *    - Topics that the brokers replicate themselves (src/classic/decide/sync): the cursor lists a twin as acknowledged. Reading that
  *      twin proves fact 1 too.
  *    - Failover (failover/standby-tracker.ts): a snapshot of the source is taken after fact 1 was established. In every segment, the
  *      subscription has acknowledged all entries of that snapshot.
@@ -34,13 +34,13 @@
 export { ackSetOf, isUnacknowledged } from './ack-set.js';
 export * from './arrivals.js';
 export * from './authority.js';
-export * from './classic/index.js';
 export * from './cluster-roles.js';
 export * from './cutover/backlog-search.js';
 export * from './cutover/moved-position.js';
 export * from './cutover/partition-pass.js';
 export * from './cutover/source-cursor.js';
 export type { Identity } from './entry-set.js';
+export { BacklogSet, EntrySet } from './entry-set.js';
 export * from './failover/cuts.js';
 export * from './failover/standby-position.js';
 export * from './failover/standby-tracker.js';
@@ -57,6 +57,8 @@ export {
   type Range,
   rangeAt,
   rangeOfEntry,
+  rangeOfRun,
+  runsIn,
   unionOf,
   withoutRanges,
 } from './position-ranges.js';
@@ -64,4 +66,5 @@ export * from './segment-progress.js';
 export * from './standby-advice.js';
 export * from './standby-rule.js';
 export type { Stretch } from './stretches.js';
+export { type Bounds } from './stretches.js';
 export * from './switch/unacknowledged.js';

@@ -1,7 +1,16 @@
 /** Compares the messages of a topic with their copies on another cluster, once or continuously, and sends missing ones again. */
-export { Auditor, type AuditSettings, clearDifferences } from './auditor.js';
-export { classicAuditPorts, classicIdleCheck, directionOfKeeper, keepersOf } from './classic.js';
+export { Auditor, type AuditorOptions, type AuditSettings, clearDifferences, type KeepingPorts } from './auditor.js';
+export { createdAtMsOf, whyBroken } from './bookmark.js';
 export type { CompareStep } from './compare.js';
-export { QuotaGuard } from './quota-guard.js';
+export { type ComparedPorts, type DifferingEntry, timeOfDay } from './compare.js';
+export { changeFindings, describeFindings, type Findings, loadProgress } from './findings.js';
+export { type ReaderOptions, TopicReader } from './reader.js';
 export { type Spool, withSpool } from './spool.js';
-export { type VerifyEvent, type VerifyResult, verifyDirection } from './verify.js';
+export {
+  type VerifyEvent,
+  type VerifyOptions,
+  type VerifyResult,
+  verifyAfter,
+  verifyDirection,
+  withVerdict,
+} from './verify.js';

@@ -7,7 +7,8 @@ import { hasReached, type SegmentPlace, type SourcePosition } from '../../core/e
 import { messageOf } from '../../core/errors.js';
 import type { Segment } from '../../core/layout/index.js';
 import { allEnded, type ScratchBlock, ScratchFile } from '../../platform/index.js';
-import type { AuditedTopic, NamedDirection, StoredEntry } from '../../ports/index.js';
+import type { AuditedTopic, StoredEntry } from '../../ports/index.js';
+import type { NamedDirection } from '../../ports/private/index.js';
 import type { ComparedPorts } from './compare.js';
 import { Progress } from './progress.js';
 import { TopicReader } from './reader.js';

@@ -1,5 +1,6 @@
 /** A way to treat the clients of applications. The steps of a cut-over and of an undo know only this interface. */
-import type { Clock, ClusterEnd, SwitchAddress } from '../../ports/index.js';
+import type { Clock } from '../../ports/index.js';
+import type { ClusterEnd, SwitchAddress } from '../../ports/private/index.js';
 import type { LoadedMember, MemberRun } from './members.js';
 
 export interface ClientOptions {

@@ -13,7 +13,7 @@ import {
   unionOf,
 } from '../../core/subscriptions/index.js';
 import { allEnded, ConcurrencyLimit, getOrCreate } from '../../platform/index.js';
-import type { Backlogs, CountedTopic, HeldSubscription, Ledgers } from '../../ports/index.js';
+import type { Backlogs, CountedTopic, HeldSubscription, Ledgers } from '../../ports/private/index.js';
 import { type Found, searchBacklog } from './search-backlog.js';
 
 /** How many backlogs are searched at once. Each can have 1,000 messages in memory. */

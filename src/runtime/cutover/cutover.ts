@@ -10,7 +10,8 @@
 import { IsthmusError } from '../../core/errors.js';
 import type { InventoryItem } from '../../core/inventory/index.js';
 import { allEnded, sharedAbortController, systemClock, withSignals } from '../../platform/index.js';
-import type { CutoverPorts, GroupMember } from '../../ports/index.js';
+import type { CutoverPorts } from '../../ports/index.js';
+import type { GroupMember } from '../../ports/private/index.js';
 import { treatmentOf } from './clients.js';
 import { catchUp, compare, drain, FENCED_PATIENCE_MS } from './drain.js';
 import { abandon, release } from './ending.js';

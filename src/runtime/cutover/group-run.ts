@@ -1,7 +1,8 @@
 /** The state that the phases of a group share. */
 import type { InventoryItem } from '../../core/inventory/index.js';
 import { withSignals } from '../../platform/index.js';
-import type { Clock, GroupRecord } from '../../ports/index.js';
+import type { Clock } from '../../ports/index.js';
+import type { GroupRecord } from '../../ports/private/index.js';
 import type { ClientOptions, ClientTreatment } from './client-treatment.js';
 import { AT_ONCE, isCutOver, isUnfinished, type LoadedMember, listed, type MemberRun, storeAll } from './members.js';
 import { CutoverRun } from './run.js';

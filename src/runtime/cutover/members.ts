@@ -2,7 +2,8 @@
 import { IsthmusError, messageOf } from '../../core/errors.js';
 import type { InventoryItem } from '../../core/inventory/index.js';
 import { ConcurrencyLimit } from '../../platform/index.js';
-import type { ClientCounts, CutoverRecord, GroupMember, GroupRecord, VerifyMarks } from '../../ports/index.js';
+import type { CutoverRecord, VerifyMarks } from '../../ports/index.js';
+import type { ClientCounts, GroupMember, GroupRecord } from '../../ports/private/index.js';
 import type { CutoverRun } from './run.js';
 import type { CutoverResult } from './types.js';
 

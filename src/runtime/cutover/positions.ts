@@ -1,7 +1,7 @@
 /** Works out the positions of all subscriptions from their cursors, with one read of the destination. */
 import type { MovedPosition, SourceCursor } from '../../core/subscriptions/index.js';
 import { allEnded, ConcurrencyLimit } from '../../platform/index.js';
-import type { HeldSubscription } from '../../ports/index.js';
+import type { HeldSubscription } from '../../ports/private/index.js';
 import { Progress } from '../audit/progress.js';
 import { SLICE_ENTRIES } from '../audit/verify.js';
 import { applyPlan } from '../subscriptions/apply-plan.js';

@@ -2,15 +2,8 @@
 import { describeDifferences, isInDoubt } from '../../core/comparison/index.js';
 import { IsthmusError } from '../../core/errors.js';
 import { type InventoryItem, whyStopped } from '../../core/inventory/index.js';
-import type {
-  Clock,
-  CursorRecord,
-  CutoverPorts,
-  MovedSubscription,
-  MovePositions,
-  TopicPositions,
-  VerifyMarks,
-} from '../../ports/index.js';
+import type { Clock, CursorRecord, CutoverPorts, MovedSubscription, VerifyMarks } from '../../ports/index.js';
+import type { MovePositions, TopicPositions } from '../../ports/private/index.js';
 import { type Bookmark, checkStepBack, whyOutdated, withWitnesses } from '../audit/bookmark.js';
 import { ProgressStore } from '../audit/progress-store.js';
 import type { TopicReader } from '../audit/reader.js';

@@ -4,7 +4,8 @@
  */
 import { IsthmusError, messageOf } from '../../core/errors.js';
 import { refusingClients, whyStopped } from '../../core/inventory/index.js';
-import type { Clock, ClusterEnd, SwitchAddress } from '../../ports/index.js';
+import type { Clock } from '../../ports/index.js';
+import type { ClusterEnd, SwitchAddress } from '../../ports/private/index.js';
 import type { ClientOptions, ClientTreatment, StoppedGroup } from './client-treatment.js';
 import { type LoadedMember, listed, type MemberRun, onAll } from './members.js';
 

@@ -2,7 +2,8 @@
 import { hasReached, parseEntry } from '../../core/entry/index.js';
 import { IsthmusError, messageOf } from '../../core/errors.js';
 import { systemClock, withSignals } from '../../platform/index.js';
-import type { CutoverPorts, CutoverRecord, CutoverStage, GroupMember, VerifyMarks } from '../../ports/index.js';
+import type { CutoverPorts, CutoverRecord, CutoverStage, VerifyMarks } from '../../ports/index.js';
+import type { GroupMember } from '../../ports/private/index.js';
 import { type ReaderOptions, TopicReader } from '../audit/reader.js';
 import type { ClientOptions, ClientTreatment } from './client-treatment.js';
 import { treatmentOf } from './clients.js';

@@ -2,7 +2,8 @@
 import { settingsFor, type TopicSettings } from '../../core/selection/index.js';
 import { decideCreation, policyFromConfig, splitPartitionName } from '../../core/topic-creation/index.js';
 import { ConcurrencyLimit } from '../../platform/index.js';
-import type { Finding, PlacedFinding, Survey, TopicAdmin } from '../../ports/index.js';
+import type { Finding, PlacedFinding, TopicAdmin } from '../../ports/index.js';
+import type { Survey } from '../../ports/private/index.js';
 import { topicShape } from '../cluster-admin.js';
 import { explainCreation } from '../supervisor/creation-obstacles.js';
 import { nameOf, scalableOnly } from '../supervisor/topic-creation.js';

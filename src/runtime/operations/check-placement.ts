@@ -1,7 +1,8 @@
 /** Finds the directions whose entries cross a link twice, because no process runs beside their source. */
 import { detourOf } from '../../core/routing/index.js';
 import { settingsFor } from '../../core/selection/index.js';
-import type { PlacedFinding, Survey } from '../../ports/index.js';
+import type { PlacedFinding } from '../../ports/index.js';
+import type { Survey } from '../../ports/private/index.js';
 
 /** `places` has the setting `nearCluster` of each process that has it. Each direction is reported once for all topics. */
 export function placementFindings(

@@ -19,15 +19,8 @@ import {
   withSignals,
   withTimeLimit,
 } from '../../platform/index.js';
-import type {
-  CheckedClusters,
-  Clock,
-  Finding,
-  PlacedFinding,
-  SupervisedCluster,
-  SupervisedTopic,
-  Survey,
-} from '../../ports/index.js';
+import type { Clock, Finding, PlacedFinding, SupervisedCluster, SupervisedTopic } from '../../ports/index.js';
+import type { CheckedClusters, Survey } from '../../ports/private/index.js';
 import { currentLayout } from '../replicator/until-replicated.js';
 import { withTopic } from './with-topic.js';
 

@@ -1,7 +1,8 @@
 /** Finds the entries of the settings that do not select what they seem to. */
 import { missingDirections } from '../../core/routing/index.js';
 import { isPattern, matches, settingsFor } from '../../core/selection/index.js';
-import type { PatternCount, PlacedFinding, Survey } from '../../ports/index.js';
+import type { PlacedFinding } from '../../ports/index.js';
+import type { PatternCount, Survey } from '../../ports/private/index.js';
 
 export function patternCounts({ selection, selected }: Survey): readonly PatternCount[] {
   return [...selection.topics.keys()]

@@ -1,7 +1,7 @@
 /** Does what a supervisor will do, as far as that changes nothing. Each finding names the place, the problem and the remedy. */
 import type { Selection } from '../../core/selection/index.js';
-import type { ClassicTopics, Operations, SupervisedCluster } from '../../ports/index.js';
-import { checkClassic } from '../supervisor/classic-survey.js';
+import type { SupervisedCluster } from '../../ports/index.js';
+import type { Operations } from '../../ports/private/index.js';
 import { coverageOfCheck } from './check-coverage.js';
 import { creationFindings } from './check-creation.js';
 import { placementFindings } from './check-placement.js';
@@ -9,24 +9,23 @@ import { directionFindings, idleTopicFindings, patternCounts, patternFindings } 
 import type { CheckResult } from './types.js';
 
 export interface CheckContext {
-  readonly clusters: ReadonlyMap<
-    string,
-    Pick<SupervisedCluster, 'topicAdmin'> & { readonly classicTopics?: ClassicTopics }
-  >;
+  readonly clusters: ReadonlyMap<string, Pick<SupervisedCluster, 'topicAdmin'>>;
   readonly nearCluster: string | undefined;
+  /** Checks the topics of the supervisor's job, on the clusters that can be used. */
+  checkJob(
+    selection: Selection,
+    usable: readonly string[],
+  ): Promise<Pick<CheckResult, 'findings' | 'patterns'> & { readonly topics: Iterable<string> }>;
 }
 
 export async function check(operations: Operations, selection: Selection, context: CheckContext): Promise<CheckResult> {
   const found = await operations.check(selection);
   const { usable, isListed, selected, nearClusters = [], moved } = found;
   const admins = new Map(usable.map((name) => [name, context.clusters.get(name)?.topicAdmin]));
-  const ports = [...context.clusters].flatMap(([name, { classicTopics }]) =>
-    classicTopics && usable.includes(name) ? [[name, classicTopics] as const] : [],
-  );
-  const classic = await checkClassic(selection.classicTopics ?? new Map(), new Map(ports));
+  const job = await context.checkJob(selection, usable);
   const findings = [
     ...found.findings,
-    ...classic.findings,
+    ...job.findings,
     ...(await creationFindings(found, admins)),
     ...directionFindings(found),
     ...(isListed ? [...patternFindings(found), ...idleTopicFindings(found)] : []),
@@ -35,8 +34,8 @@ export async function check(operations: Operations, selection: Selection, contex
   return {
     isReady: coverageOfCheck(findings, selected).isReady,
     findings,
-    patterns: [...(isListed ? patternCounts(found) : []), ...(moved?.patterns ?? []), ...classic.patterns],
-    selected: [...new Set([...selected, ...classic.topics])],
+    patterns: [...(isListed ? patternCounts(found) : []), ...(moved?.patterns ?? []), ...job.patterns],
+    selected: [...new Set([...selected, ...job.topics])],
     moves: moved?.moves ?? [],
   };
 }

@@ -2,7 +2,7 @@
 import { IsthmusError, show } from '../../core/errors.js';
 import { moveOf, type Selection, settingsFor } from '../../core/selection/index.js';
 import { orUndefined } from '../../platform/index.js';
-import type { DirectionOperations, NamedDirection } from '../../ports/index.js';
+import type { DirectionOperations, NamedDirection } from '../../ports/private/index.js';
 import { changed } from './reset.js';
 import type { ChangedDirection } from './types.js';
 

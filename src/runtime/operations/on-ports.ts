@@ -7,14 +7,11 @@ import type {
   AuditPorts,
   Clock,
   CursorStore,
-  KeptBacklog,
-  NamedDirection,
-  Operations,
   RepairPorts,
-  StoredDirection,
   SupervisedCluster,
   SupervisedTopic,
 } from '../../ports/index.js';
+import type { KeptBacklog, NamedDirection, Operations, StoredDirection } from '../../ports/private/index.js';
 import { currentLayout } from '../replicator/until-replicated.js';
 import { type Source, withCapabilities } from '../source.js';
 import { checkOnPorts } from './check-ports.js';

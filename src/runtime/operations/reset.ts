@@ -1,5 +1,5 @@
 /** Forgets what was sent in a direction, while its replicators are halted. */
-import type { DirectionOperations, KeptBacklog, NamedDirection } from '../../ports/index.js';
+import type { DirectionOperations, KeptBacklog, NamedDirection } from '../../ports/private/index.js';
 import type { ChangedDirection } from './types.js';
 
 export function changed({ from, to, as }: NamedDirection, backlog: KeptBacklog): ChangedDirection {

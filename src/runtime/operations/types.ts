@@ -1,5 +1,7 @@
 /** The results of the operations. */
-import type { PatternCount, PlacedFinding, PlannedMove } from '../../ports/index.js';
+
+import type { PlacedFinding, PlannedMove } from '../../ports/index.js';
+import type { PatternCount } from '../../ports/private/index.js';
 
 /** A direction that was reset or ended, or would be after a dry run. */
 export interface ChangedDirection {

@@ -3,12 +3,12 @@
  *
  * - `switch`: both clusters run, and the consumers are stopped.
  * - `failover`: a follower prepares for the loss of a cluster while the consumers run.
- * - `classic`: the follower and the switch for topics that the brokers replicate themselves.
  *
- * The fourth way is the cut-over of a move, in runtime/cutover. core/subscriptions states the invariant that all of them keep.
+ * The other two ways are the cut-over of a move, in runtime/cutover, and the syncing of classic topics, in classic/sync.
+ * core/subscriptions states the invariant that all of them keep.
  */
 export type { SubscriptionTopic } from './arrival.js';
-export * from './classic/index.js';
+export { eachOnce, withAttempts } from './attempts.js';
 export { type FailoverOptions, type FailoverResult, failOverSubscription } from './failover/failover.js';
 export {
   type FollowedSubscription,

@@ -84,12 +84,12 @@ export class HealthMonitor {
   /** Judges the present facts. Before the start and after the stop, there is nothing to judge. */
   status(page: TopicPage = {}): SupervisorStatus {
     const facts = this.facts();
-    const topics = [...this.topics.all().map((topic) => topic.status()), ...this.topics.classic.watches.statuses()];
-    const audits = [...topics.flatMap((topic) => topic.audits ?? []), ...this.topics.classic.audits.statuses];
+    const topics = [...this.topics.all().map((topic) => topic.status()), ...this.topics.job.topics()];
+    const audits = [...topics.flatMap((topic) => topic.audits ?? []), ...this.topics.job.audits()];
     if (!this.isRunning || this.context.stopping.aborted) return { problems: [], lags: [], audits, topics, ...facts };
     const directions = topics.flatMap((topic) => this.directionsOf(topic));
     const problems = this.judge(facts, topics, directions);
-    const lags = [...directions.flatMap(({ lag }) => lag ?? []), ...this.topics.classic.watches.lags()];
+    const lags = [...directions.flatMap(({ lag }) => lag ?? []), ...this.topics.job.lags()];
     const status = { problems, ...this.catchUps, lags, audits, topics: withRecoveryPoints(topics, lags), ...facts };
     const asleep = this.topics.sleeping?.page(page);
     if (asleep === undefined) return status;
@@ -109,7 +109,7 @@ export class HealthMonitor {
     const { clock, stopping } = this.context;
     const { judgements } = this;
     const nowMs = timeOfDay(clock);
-    const topics = [...this.topics.classic.watches.statuses()];
+    const topics = [...this.topics.job.topics()];
     const directions: DirectionFacts[] = [];
     for (const [i, topic] of this.topics.all().entries()) {
       if ((i + 1) % SLICE_TOPICS === 0) await sleepOrAbort(clock, 1, stopping);
@@ -152,9 +152,7 @@ export class HealthMonitor {
       });
     for (const cluster of ready.values()) add(() => cluster.conditions?.(selection));
     for (const topic of this.topics.moved.byName.values()) add(() => topic.conditions());
-    add(() => this.topics.classic.conditions);
-    add(() => this.topics.classic.audits.conditions);
-    add(() => this.topics.classic.watches.conditions());
+    add(() => this.topics.job.conditions());
     add(() => this.topics.sleeping?.conditions());
     add(() => this.hostConditions?.());
     return conditions;

@@ -2,9 +2,17 @@
 import { IsthmusError, show } from '../../core/errors.js';
 import { followsPolicies, moveOf, type Selection, settingsFor } from '../../core/selection/index.js';
 import { after, pollUntil, withSignals } from '../../platform/index.js';
-import type { NamedDirection, Operations, SupervisedCluster } from '../../ports/index.js';
+import type { SupervisedCluster } from '../../ports/index.js';
+import type { NamedDirection, Operations } from '../../ports/private/index.js';
 import { withSpool } from '../audit/index.js';
-import { check, endTopic, operationsOnPorts, resetDirection, verifyStored } from '../operations/index.js';
+import {
+  type CheckContext,
+  check,
+  endTopic,
+  operationsOnPorts,
+  resetDirection,
+  verifyStored,
+} from '../operations/index.js';
 import { acceptLosses } from '../replicator/reports.js';
 import type { Context } from './context.js';
 import { checkCluster } from './settings.js';
@@ -16,7 +24,7 @@ const LEAD_MS = 20_000;
 /** A replicator of this process stays halted until the reset ends, so this is only an upper bound. */
 const HALT_MS = 24 * 3_600_000;
 
-export interface OperatorHost {
+export interface OperatorHost extends Pick<CheckContext, 'checkJob'> {
   isStarted(): boolean;
   leads(cluster: string): boolean;
 }
@@ -191,7 +199,11 @@ export function operatorOf(context: Context, topics: Topics, host: OperatorHost)
 
     check: (options = {}) =>
       operate(options, (operations) =>
-        check(operations, topics.selection, { clusters, nearCluster: context.options.nearCluster }),
+        check(operations, topics.selection, {
+          clusters,
+          nearCluster: context.options.nearCluster,
+          checkJob: host.checkJob,
+        }),
       ),
   };
 }

@@ -2,7 +2,8 @@
 import { DEFAULT_CAPS, DEFAULT_THRESHOLDS, lastingMerges } from '../../core/convergence/index.js';
 import { messageOf } from '../../core/errors.js';
 import { orUndefined } from '../../platform/index.js';
-import type { BrokerScaling, Clock, ScalingLimits, SupervisedCluster, SupervisedTopic } from '../../ports/index.js';
+import type { Clock, SupervisedCluster, SupervisedTopic } from '../../ports/index.js';
+import type { BrokerScaling, ScalingLimits } from '../../ports/private/index.js';
 
 export interface ScalingPlan {
   readonly topic: SupervisedTopic;

@@ -70,8 +70,6 @@ function classicOf({ classicTopics: given = {} }: SupervisorSettings, clusters: 
     if (active !== undefined) checkCluster(`${entry}: active`, active, clusters);
     const conflict = classicConflict(entries, entry);
     if (conflict !== undefined) refuse(`${entry}: ${conflict}`);
-    if ([...clusters.values()].filter((one) => one.classicTopics).length < 2)
-      refuse(`${entry}: classicTopics needs two Pulsar clusters`);
   }
   return entries;
 }

@@ -7,7 +7,7 @@ import type { Codecs } from '../../core/entry/index.js';
 import { checkInteger, IsthmusError, messageOf } from '../../core/errors.js';
 import { PollQuota } from '../../core/poll-quota.js';
 import { DEFAULT_MEMORY_BYTES, MemoryBudget } from '../../core/replication/index.js';
-import { followsPolicies } from '../../core/selection/index.js';
+import { followsPolicies, type Selection } from '../../core/selection/index.js';
 import {
   defaultCodecs,
   EventStream,
@@ -25,6 +25,7 @@ import { SharedLimit } from '../shared-limit.js';
 import { admissionsOf } from './admission.js';
 import { type Context, reportFailure } from './context.js';
 import { HealthMonitor, type SupervisorFacts } from './health.js';
+import type { JobKind } from './job.js';
 import { competeFor, type Leadership } from './leadership.js';
 import { Step } from './obstacles.js';
 import { operatorOf } from './operate.js';
@@ -46,19 +47,10 @@ import type {
 } from './types.js';
 import { untilTopicReplicated } from './until-replicated.js';
 
-/**
- * Creates a supervisor, which replicates many topics between clusters: it runs their replicators and layout controllers, and
- * reports problems. It does nothing until it is started. Throws `invalidArgument` for invalid clusters or settings.
- *
- * @example
- * ```ts
- * const supervisor = createSupervisor({ clusters: [east, west] }, { topics: { orders: {} } });
- * supervisor.start();
- * for await (const event of supervisor) if (event.type === 'problem') console.log(event.change, event.problem);
- * ```
- */
-export function createSupervisor(ports: SupervisorPorts, options: SupervisorOptions): Supervisor {
-  return new RunningSupervisor(ports, options);
+type JobOn = (clusters: ReadonlyMap<string, SupervisedCluster>) => JobKind;
+
+export function supervisorWith(ports: SupervisorPorts, options: SupervisorOptions, jobOn: JobOn): Supervisor {
+  return new RunningSupervisor(ports, options, jobOn);
 }
 
 /** How long a request waits for its topic to wake. */
@@ -73,6 +65,7 @@ class RunningSupervisor implements Supervisor {
   readonly end: Supervisor['end'];
   readonly check: Supervisor['check'];
   private readonly clusters: ReadonlyMap<string, SupervisedCluster>;
+  private readonly jobKind: JobKind;
   private readonly context: Context;
   private readonly topics: Topics;
   private readonly monitor: HealthMonitor;
@@ -86,9 +79,14 @@ class RunningSupervisor implements Supervisor {
   private isStarted = false;
   private stopped: Promise<void> | undefined;
 
-  constructor({ clusters, clock = systemClock, random = systemRandom }: SupervisorPorts, options: SupervisorOptions) {
+  constructor(
+    { clusters, clock = systemClock, random = systemRandom }: SupervisorPorts,
+    options: SupervisorOptions,
+    jobOn: JobOn,
+  ) {
     this.clusters = clustersByName(clusters, options.moves === undefined ? 2 : 1);
-    const selection = selectionOf(options, this.clusters);
+    this.jobKind = jobOn(this.clusters);
+    const selection = this.selectionOf(options);
     if (options.nearCluster !== undefined) checkCluster('nearCluster', options.nearCluster, this.clusters);
     checkSleep(options.sleepAfterMs, clusters);
     const memory = new MemoryBudget(checkInteger('memoryBytes', options.memoryBytes ?? DEFAULT_MEMORY_BYTES, 1));
@@ -121,9 +119,10 @@ class RunningSupervisor implements Supervisor {
         this.monitor.notice(event);
       },
     };
-    this.topics = new Topics(this.context, selection, (cluster) => this.leaderships.get(cluster));
+    this.topics = new Topics(this.context, selection, (cluster) => this.leaderships.get(cluster), this.jobKind);
     this.monitor = new HealthMonitor(this.context, this.topics, () => this.facts(), options.conditions);
     const { verify, acceptLosses, reset, end, check } = operatorOf(this.context, this.topics, {
+      checkJob: this.jobKind.check,
       isStarted: () => this.isStarted,
       leads: (cluster) => this.leaderships.get(cluster)?.holds() === true,
     });
@@ -136,7 +135,7 @@ class RunningSupervisor implements Supervisor {
     void this.monitor.run();
     void this.topics.table.run();
     this.topics.moved.refresh();
-    void this.topics.classic.run();
+    void this.topics.job.run();
     for (const cluster of this.clusters.values()) {
       void reportFailure(this.context, { cluster: cluster.name }, () => this.supervise(cluster));
     }
@@ -169,7 +168,7 @@ class RunningSupervisor implements Supervisor {
     const onChange = (leadership: Leadership | undefined) => {
       if (leadership === undefined) this.leaderships.delete(name);
       else this.leaderships.set(name, leadership);
-      this.topics.classic.refresh();
+      this.topics.job.refresh();
       return Promise.all([
         this.topics.table.stopped(),
         ...this.topics.all().map((topic) => topic.leadershipChanged(cluster)),
@@ -201,12 +200,18 @@ class RunningSupervisor implements Supervisor {
   }
 
   change(settings: SupervisorSettings): void {
-    const selection = selectionOf(settings, this.clusters);
+    const selection = this.selectionOf(settings);
     if (this.stopping.signal.aborted) return;
     this.limitRates(settings);
     this.topics.select({ ...selection, policies: this.topics.selection.policies });
     this.searchAll();
     for (const reader of this.policyReaders) reader.refresh();
+  }
+
+  private selectionOf(settings: SupervisorSettings): Selection {
+    const selection = selectionOf(settings, this.clusters);
+    this.jobKind.checkSettings(selection);
+    return selection;
   }
 
   private limitRates({ rates = {} }: SupervisorSettings): void {

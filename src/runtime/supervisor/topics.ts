@@ -3,8 +3,8 @@ import { placeText } from '../../core/health/index.js';
 import { isPattern, messageTtlSeconds, namedTopics, type Selection, settingsFor } from '../../core/selection/index.js';
 import { after, getOrCreate } from '../../platform/index.js';
 import type { SupervisedCluster } from '../../ports/index.js';
-import { ClassicCreation } from './classic-creation.js';
 import type { Context } from './context.js';
+import type { Job, JobKind } from './job.js';
 import type { Leadership } from './leadership.js';
 import { MovedTopics } from './moves.js';
 import { Retention } from './retention.js';
@@ -21,7 +21,7 @@ export class Topics {
   readonly table: TopicTable;
   readonly sleeping: SleepReport | undefined;
   readonly moved: MovedTopics;
-  readonly classic: ClassicCreation;
+  readonly job: Job;
   readonly creation: TopicCreation;
   /** The clusters that have passed their checks. Only they have searches, and are members of topics. */
   readonly ready = new Map<string, SupervisedCluster>();
@@ -34,10 +34,11 @@ export class Topics {
     private readonly context: Context,
     private current: Selection,
     readonly leadership: (cluster: string) => Leadership | undefined,
+    jobKind: JobKind,
   ) {
     this.moved = new MovedTopics(context, { ready: this.ready, selection: () => this.current, leadership });
     const leads = (cluster: string) => leadership(cluster)?.holds() === true;
-    this.classic = new ClassicCreation(context, { ready: this.ready, selection: () => this.current, leads });
+    this.job = jobKind.create(context, { ready: this.ready, selection: () => this.current, leads });
     this.table = new TopicTable(context, {
       ready: this.ready,
       byName: this.byName,
@@ -106,7 +107,7 @@ export class Topics {
     for (const topic of [...this.table.rows.keys()]) this.stopIfGone(topic);
     this.creation.refresh();
     this.moved.refresh();
-    this.classic.refresh();
+    this.job.refresh();
   }
 
   /** Starts to find the selected topics on a cluster that is ready. Replaces the search before. */

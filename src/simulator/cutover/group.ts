@@ -1,5 +1,7 @@
 /** The moves that are cut over together. Each has a world of its own, and all share one clock and one address of their clients. */
-import type { ClusterEnd, CutoverRecord, GroupMember, GroupRecord, SwitchAddress } from '../../ports/index.js';
+
+import type { CutoverRecord } from '../../ports/index.js';
+import type { ClusterEnd, GroupMember, GroupRecord, SwitchAddress } from '../../ports/private/index.js';
 import { MoveWorld } from '../moves/world.js';
 import type { ReplicationWorld } from '../worlds/replication-world.js';
 import type { Command } from './command.js';

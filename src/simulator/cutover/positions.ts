@@ -1,7 +1,8 @@
 /** The cursors of the subscriptions of a simulated move, and the store of its preparation. */
 import { isLegacy } from '../../core/layout/index.js';
 import { type PartitionCursors, unionOf } from '../../core/subscriptions/index.js';
-import type { CutoverPorts, TopicPositions } from '../../ports/index.js';
+import type { CutoverPorts } from '../../ports/index.js';
+import type { TopicPositions } from '../../ports/private/index.js';
 import type { Subscription } from '../cluster/subscription.js';
 import type { End } from './application.js';
 import type { Command } from './command.js';

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
+import { replicationOf } from '../../../src/classic/topics/classic-topics.js';
+import type { ClassicVerification } from '../../../src/classic/verify/verify-classic.js';
+import { type DirectionVerdict, verifyClassicTopic } from '../../../src/classic/verify/verify-classic.js';
 import { encodeFields, joinBuffers } from '../../../src/core/entry/index.js';
-import { replicationOf } from '../../../src/runtime/index.js';
-import { type DirectionVerdict, verifyClassicTopic } from '../../../src/runtime/operations/index.js';
-import type { ClassicVerification } from '../../../src/runtime/operations/verify-classic.js';
 import { gapOf, message, NOW_MS, Pair, TOPIC } from '../pair.js';
 
 /** The verdict on the direction from `a` to `b`. */
@@ -34,7 +34,12 @@ const encrypted = joinBuffers(
   encodeFields([{ payload: new Uint8Array(1), partitionKey: 'hidden', sequenceId: 0n }], {
     compression: 'none',
     codecs: {},
-    outer: { producerName: 'app', publishTimeMs: NOW_MS, encryptionKeys: [{ key: 'k', value: new Uint8Array(1) }] },
+    outer: {
+      producerName: 'app',
+      sequenceId: 0n,
+      publishTimeMs: NOW_MS,
+      encryptionKeys: [{ key: 'k', value: new Uint8Array(1) }],
+    },
   }),
 );
 

@@ -1,7 +1,7 @@
 /** The tables of the program: commands, settings and metrics. */
 import { COMMANDS, EXIT_CODES, formOf, isCommand, OPTIONS, type Option } from '../../../src/cli/command-table.js';
+import { flagText } from '../../../src/cli/commands/help/help.js';
 import { referenceTables } from '../../../src/cli/config/index.js';
-import { flagText } from '../../../src/cli/help.js';
 import { everyMetric } from '../../cli/status/view.js';
 import { code, table } from './markdown.js';
 

@@ -1,7 +1,8 @@
 /** A group whose clients keep running, with a kill at each change that a command makes. The simulator adds load and other faults. */
 import { describe, expect, it } from 'vitest';
 import type { InventoryItem } from '../../../src/core/inventory/index.js';
-import type { CutoverPorts, CutoverRecord, GroupMember, GroupRecord, SwitchAddress } from '../../../src/ports/index.js';
+import type { CutoverPorts, CutoverRecord } from '../../../src/ports/index.js';
+import type { GroupMember, GroupRecord, SwitchAddress } from '../../../src/ports/private/index.js';
 import { cutOverGroup, type GroupOptions, undoGroup } from '../../../src/runtime/index.js';
 import { codecs } from '../../support/codecs.js';
 import { Stage } from '../audit/stage.js';

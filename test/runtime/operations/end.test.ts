@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import type { Selection } from '../../../src/core/selection/index.js';
-import type { DirectionOperations } from '../../../src/ports/index.js';
+import type { DirectionOperations } from '../../../src/ports/private/index.js';
 import { endTopic } from '../../../src/runtime/operations/end.js';
 
 it.for([

@@ -2,7 +2,7 @@
 import { splitSegment } from 'isthmus/core';
 import { expect, it } from 'vitest';
 import { DEFAULT_THRESHOLDS } from '../../../src/core/convergence/index.js';
-import type { ScalingLimits } from '../../../src/ports/index.js';
+import type { ScalingLimits } from '../../../src/ports/private/index.js';
 import { supervise, TestCluster } from './stage.js';
 
 const MINUTES = 60_000;

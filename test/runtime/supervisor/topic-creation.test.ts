@@ -1,7 +1,7 @@
 /** Creation of missing topics, on clusters in memory. */
 
 import { afterEach, describe, expect, it } from 'vitest';
-import { eventLine } from '../../../src/cli/event-text.js';
+import { eventLine } from '../../../src/cli/commands/run/event-text.js';
 import { metricsText } from '../../../src/cli/status/index.js';
 import { suggester } from '../../../src/cli/suggest.js';
 import { CREATION_REASONS, decideCreation } from '../../../src/core/topic-creation/index.js';

@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, it, type TestContext } from 'vitest';
 import { startStatusServer, statusDocument } from '../../../src/cli/status/index.js';
-import { onStage, wait } from '../../cli/classic/standby-stage.js';
+import { onStage, wait } from '../../classic/sync/standby-stage.js';
 import { INCIDENTS, play } from '../../cli/health-incidents.js';
 import { everyMetric, statusView } from '../../cli/status/view.js';
 import { expectAlerts } from '../../support/promtool.js';

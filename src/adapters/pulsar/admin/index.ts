@@ -1,6 +1,6 @@
 /** A client for the parts of Pulsar's admin REST API that replication needs. It returns failures instead of throwing them. */
 export { type AdminReply, type AutoScalePolicy, PulsarAdmin } from './admin.js';
-export { isAbsent, isOfOtherCluster, objectOf, reader, resultOf, texts } from './answers.js';
+export { byName, isAbsent, isOfOtherCluster, objectOf, reader, resultOf, texts } from './answers.js';
 export { EARLIEST, isClassic, subscriptionInPath } from './classic.js';
 export { COMPACTION, durableOnly } from './durable.js';
 export { TOO_LARGE } from './exchange.js';
@@ -44,14 +44,13 @@ export {
 export { PollTurns } from './poll-turns.js';
 export { backlogsIn, quotaOf, readQuota } from './quotas.js';
 export { dispatchRateOf, trafficIn } from './rates.js';
-export { classicTopics } from './replicated-classic.js';
 export { RequestPace } from './request-pace.js';
 export { isSound, restoreAndSubscribe, restoreSegments } from './restore.js';
 export { type NamespaceRules, namespaceRules, rulesOf } from './rules.js';
 export { hasConsumer, partitionIn, subscriptionsOf, unreportedOf } from './statistics.js';
 export { blockingSegment, wouldBlock } from './subscribing.js';
 export { TerminatedWatch } from './terminated-watch.js';
-export { pulsarTopicAdmin } from './topic-admin.js';
+export { callFor, partitionsIn, pulsarTopicAdmin } from './topic-admin.js';
 export {
   appliedPolicies,
   appliedRetention,

@@ -7,7 +7,8 @@ import {
   settingsFor,
   watchedNamespaces,
 } from '../../../core/selection/index.js';
-import type { CheckedClusters, PlacedFinding, PoliciesRead } from '../../../ports/index.js';
+import type { PlacedFinding, PoliciesRead } from '../../../ports/index.js';
+import type { CheckedClusters } from '../../../ports/private/index.js';
 import { nameObstacle } from '../admin/index.js';
 import type { PulsarConnection } from '../connection/index.js';
 import {

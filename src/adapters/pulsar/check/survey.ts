@@ -1,7 +1,8 @@
 /** Lists the scalable topics of the clusters. */
 import { type Selection, selectedAmong } from '../../../core/selection/index.js';
 import { getOrCreate } from '../../../platform/index.js';
-import type { PlacedFinding, Survey } from '../../../ports/index.js';
+import type { PlacedFinding } from '../../../ports/index.js';
+import type { Survey } from '../../../ports/private/index.js';
 import { isAbsent } from '../admin/index.js';
 import type { PulsarConnection } from '../connection/index.js';
 import { notChecked } from './not-checked.js';

@@ -2,10 +2,10 @@
 import { namespaceOf } from '../../../core/selection/index.js';
 import { allEnded } from '../../../platform/index.js';
 import type { Known } from '../admin/index.js';
+import { SubscriptionExpiries } from '../classic/index.js';
 import type { PulsarConnection } from '../connection/index.js';
 import { isTaken, reasonOf } from '../protocol/index.js';
 import { askConsumer } from '../reading/index.js';
-import { SubscriptionExpiries } from '../subscriptions/index.js';
 import { required, subscriptionsOf } from '../topic/index.js';
 
 const POLICIES_MS = 60_000;

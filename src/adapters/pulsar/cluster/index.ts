@@ -10,7 +10,6 @@ export {
   checkRights,
   checkTopicOn,
   checkUrlsByTopic,
-  classicRepairPorts,
   isConfiguredMove,
   namesOf,
   PulsarConnection,

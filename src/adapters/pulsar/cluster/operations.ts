@@ -3,7 +3,7 @@
 import { IsthmusError, messageOf } from '../../../core/errors.js';
 import { moveOf, type Selection } from '../../../core/selection/index.js';
 import { orUndefined, pollUntil, sharedAbortController, systemClock } from '../../../platform/index.js';
-import type { DirectionOperations, NamedDirection, Operations, StoredDirection } from '../../../ports/index.js';
+import type { DirectionOperations, NamedDirection, Operations, StoredDirection } from '../../../ports/private/index.js';
 import { checkClusters } from '../check/index.js';
 import type { PulsarConnection } from '../connection/index.js';
 import { auditPorts, repairPorts } from '../connection/index.js';

@@ -2,7 +2,8 @@
 
 import { resetChanges } from '../../../core/replication/index.js';
 import { orUndefined, systemTimer } from '../../../platform/index.js';
-import type { CursorRecord, KeptBacklog } from '../../../ports/index.js';
+import type { CursorRecord } from '../../../ports/index.js';
+import type { KeptBacklog } from '../../../ports/private/index.js';
 import type { PulsarAdmin } from '../admin/index.js';
 import { isClassic } from '../admin/index.js';
 import type { PulsarConnection } from '../connection/index.js';

@@ -1,4 +1,5 @@
 /** A Pulsar cluster as the supervisor uses it. */
+import type { ClassicCluster } from '../../../classic/ports/index.js';
 import { type Caps, DEFAULT_CAPS } from '../../../core/convergence/index.js';
 import { replicates } from '../../../core/selection/index.js';
 import { deferred, orAborted, systemClock, timeOfDay } from '../../../platform/index.js';
@@ -51,7 +52,7 @@ const CONNECTIONS = new WeakMap<object, PulsarConnection>();
 export function supervisedCluster(connection: PulsarConnection, caps: Caps = DEFAULT_CAPS): SupervisedCluster {
   const { name, client, admin, state, topicAdmin, stateNamespace, subscriptionPrefix } = connection;
   const idle = new IdleWatches(connection);
-  const cluster: SupervisedCluster = {
+  const cluster: SupervisedCluster & ClassicCluster = {
     name,
     caps,
     topicAdmin,

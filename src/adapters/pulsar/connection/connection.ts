@@ -1,8 +1,17 @@
 /** The connections to a cluster: to its brokers, its admin REST API and its state topic. */
 
+import type { ClassicTopics, FollowedTopic } from '../../../classic/ports/index.js';
 import { systemClock } from '../../../platform/index.js';
-import type { ClassicTopics, FollowedTopic, TopicAdmin } from '../../../ports/index.js';
-import { classicTopics, PulsarAdmin, pulsarTopicAdmin, RequestPace, TerminatedWatch } from '../admin/index.js';
+import type { TopicAdmin } from '../../../ports/index.js';
+import { PulsarAdmin, pulsarTopicAdmin, RequestPace, TerminatedWatch } from '../admin/index.js';
+import type { ComparisonReads } from '../classic/index.js';
+import {
+  BrokerVersion,
+  classicTopics,
+  PulsarFollowedTopic,
+  replicatedTopics,
+  SubscriptionExpiries,
+} from '../classic/index.js';
 import { withOwnScaling } from '../layout/index.js';
 import {
   createPulsarClient,
@@ -12,9 +21,9 @@ import {
 } from '../protocol/index.js';
 import type { Emptiness } from '../reading/index.js';
 import { StateTopic } from '../state/index.js';
-import { BrokerVersion, PulsarFollowedTopic, SubscriptionExpiries } from '../subscriptions/index.js';
+import { auditedTopic } from './audited.js';
 import { askBrokerName } from './names.js';
-import { replicatedTopics } from './replicated.js';
+import { readPaceOf } from './read-paces.js';
 import { adminWithRoles, clientWithRoles } from './roles.js';
 
 /** The name, the addresses and the credentials of a Pulsar cluster. */
@@ -91,7 +100,11 @@ export class PulsarConnection {
     this.terminated = new TerminatedWatch(this.admin, systemClock, (topic) => this.state.tellTerminated(topic));
     this.client.onTopicEnded?.((topic) => this.terminated.segmentEnded(topic));
     this.state.onTerminated((topic) => this.terminated.suspect(topic));
-    this.classicTopics = { ...classicTopics(this.admin), ...replicatedTopics(this) };
+    const reads: ComparisonReads = {
+      topic: (named) => auditedTopic(this, named),
+      pace: (...place) => readPaceOf(this.admin, ...place),
+    };
+    this.classicTopics = { ...classicTopics(this.admin), ...replicatedTopics(this, reads) };
   }
 
   /** Returns the name that the brokers have for their cluster. Rejects if they do not answer, or if the state topic is missing. */

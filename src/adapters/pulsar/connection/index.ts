@@ -2,7 +2,6 @@
 
 export { type AuditedCluster, auditedTopic, auditPorts, repairPorts } from './audited.js';
 export { checkAccess, checkAnswers, checkBrokersOf, checkCluster, checkTopicOn, stateRights } from './checks.js';
-export { classicRepairPorts } from './classic-repair.js';
 export { isConfiguredMove } from './conditions.js';
 export { backlogsOf, connectTopics, type OpenTopic } from './connect.js';
 export { PulsarConnection, type PulsarConnectionOptions } from './connection.js';

@@ -1,6 +1,6 @@
 /** Reads the policy and the loads of automatic scaling from the statistics of a scalable topic. */
 import { DEFAULT_THRESHOLDS, type ThresholdSettings } from '../../../core/convergence/index.js';
-import type { ScalingReport } from '../../../ports/index.js';
+import type { ScalingReport } from '../../../ports/private/index.js';
 import { limitOf, objectOf, type Values, valuesOf } from '../admin/index.js';
 
 export interface ScalingStatistics extends Omit<ScalingReport, 'settings'> {

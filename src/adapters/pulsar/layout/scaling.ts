@@ -5,7 +5,8 @@
 import { isDeepStrictEqual } from 'node:util';
 import { checkVersion } from '../../../core/errors.js';
 import { namespaceOf } from '../../../core/selection/index.js';
-import type { BrokerScaling, ScalingLimits, ScalingReport, TopicAdmin } from '../../../ports/index.js';
+import type { TopicAdmin } from '../../../ports/index.js';
+import type { BrokerScaling, ScalingLimits, ScalingReport } from '../../../ports/private/index.js';
 import {
   type AutoScalePolicy,
   objectOf,

@@ -22,7 +22,8 @@ import {
   settingsFor,
 } from '../../../core/selection/index.js';
 import { ConcurrencyLimit, getOrCreate } from '../../../platform/index.js';
-import type { Finding, PatternCount, PlacedFinding, PlannedMove } from '../../../ports/index.js';
+import type { Finding, PlacedFinding, PlannedMove } from '../../../ports/index.js';
+import type { PatternCount } from '../../../ports/private/index.js';
 import { plainName } from '../admin/index.js';
 import { namesMissingRight, type PulsarConnection } from '../connection/index.js';
 import { SERVER_ERROR } from '../protocol/index.js';

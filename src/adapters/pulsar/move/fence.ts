@@ -6,7 +6,8 @@
 import { messageOf } from '../../../core/errors.js';
 import type { Condition } from '../../../core/health/index.js';
 import { Notifier, sharedAbortController, systemClock } from '../../../platform/index.js';
-import type { CutoverStage, GroupRecord, MoveContext } from '../../../ports/index.js';
+import type { CutoverStage, MoveContext } from '../../../ports/index.js';
+import type { GroupRecord } from '../../../ports/private/index.js';
 import type { OpenTopic } from '../connection/index.js';
 import type { NamedDirection } from '../topic/index.js';
 import { SegmentTopics } from '../topic/index.js';

@@ -18,7 +18,8 @@ import {
   text,
   versioned,
 } from '../../../core/forms/index.js';
-import type { CutoverRecord, GroupRecord } from '../../../ports/index.js';
+import type { CutoverRecord } from '../../../ports/index.js';
+import type { GroupRecord } from '../../../ports/private/index.js';
 import type { StateTopic, StoreName } from '../state/index.js';
 import { type FoundTopic, partitionsOf } from './topics.js';
 

@@ -1,12 +1,17 @@
 /** Reads ranges of one topic again and again. A short range keeps its reader for the next one, because a new reader costs more. */
 import { isAfter, type SourcePosition } from '../../../core/entry/index.js';
 import { backgroundTimer, withSignals, withTimeLimit } from '../../../platform/index.js';
-import type { FollowedTopic, StoredEntry } from '../../../ports/index.js';
+import type { StoredEntry } from '../../../ports/index.js';
 import type { ProbePlace } from './evidence.js';
 import { Feed } from './feed.js';
 import { type ReadBackWait, readBack } from './range.js';
 
-type Range = Parameters<FollowedTopic['read']>[1];
+interface Range {
+  readonly after: SourcePosition | undefined;
+  readonly through: SourcePosition;
+  /** Called if an open transaction holds entries back. The read then ends. */
+  readonly onHeldBack?: (() => void) | undefined;
+}
 
 const SHORT_ENTRIES = 50n;
 /** A kept reader prefetches 32 KB. */

@@ -1,8 +1,7 @@
 /** Reads the ledgers and the acknowledgements of a partition from its internal statistics. */
 import type { SourcePosition } from '../../../core/entry/index.js';
 import { checkInteger, show } from '../../../core/errors.js';
-import { type PositionRanges, unionOf } from '../../../core/subscriptions/index.js';
-import type { ClassicPartition } from '../../../ports/index.js';
+import { type PartitionCursors, type PositionRanges, unionOf } from '../../../core/subscriptions/index.js';
 import { objectOf } from '../admin/index.js';
 import type { EntryPosition } from '../protocol/index.js';
 import { boundAt } from '../reading/index.js';
@@ -10,10 +9,14 @@ import { boundAt } from '../reading/index.js';
 /** The default of the brokers' setting `replicatorPrefix`, with the dot before the name of the destination. */
 const REPLICATOR = 'pulsar.repl.';
 
-/** `floor` is the position before the newest ledger. */
-type Cursors = Pick<ClassicPartition, 'ledgers' | 'acknowledged' | 'replicated' | 'deleted'> & {
+interface Cursors extends Pick<PartitionCursors, 'ledgers' | 'acknowledged'> {
+  /** By destination cluster: the entries that the brokers' replicator has passed. */
+  readonly replicated: PartitionCursors['acknowledged'];
+  /** The positions before the first entry. */
+  readonly deleted: PositionRanges;
+  /** The position before the newest ledger. */
   readonly floor: SourcePosition | undefined;
-};
+}
 
 /** Throws for anything unknown, because a ledger that is not listed counts as consumed. */
 export function parseCursors(value: unknown): Cursors {
@@ -43,7 +46,7 @@ export function parseCursors(value: unknown): Cursors {
 }
 
 /** The other facts of statistics that `parseCursors` has accepted. A missing one gets the value that proves the least. */
-export function parseProgress(value: unknown): Omit<ClassicPartition, keyof Cursors | 'createdAtMs'> {
+export function parseProgress(value: unknown) {
   const { ledgers, entriesAddedCounter } = objectOf(value);
   const idAt = (index: number) => BigInt(checkInteger('ledgerId', objectOf([ledgers].flat().at(index)).ledgerId));
   const added = typeof entriesAddedCounter === 'number' ? entriesAddedCounter : Number.POSITIVE_INFINITY;

@@ -4,7 +4,7 @@
  */
 import { namespaceOf } from '../../../core/selection/index.js';
 import { allEnded, getOrCreate, systemClock } from '../../../platform/index.js';
-import type { SubscriptionRoles } from '../../../ports/index.js';
+import type { SubscriptionRoles } from '../../../ports/private/index.js';
 import { limitsOf, type PulsarAdmin, plainName, readNamespace } from '../admin/index.js';
 import { CLIENT_VERSION, isTaken, reasonOf } from '../protocol/index.js';
 import { askConsumer } from '../reading/index.js';

@@ -9,7 +9,7 @@ import { clientsIn, readAttributes } from '../../../../src/adapters/pulsar/move/
 import { retryTopicsOf } from '../../../../src/adapters/pulsar/move/inventory/retry-topics.js';
 import { InventoryWatch } from '../../../../src/adapters/pulsar/move/inventory/watch.js';
 import { discardRulesOf } from '../../../../src/adapters/pulsar/source/discard-rules.js';
-import { verdictOf } from '../../../../src/cli/check-moves.js';
+import { verdictOf } from '../../../../src/cli/commands/check/check-moves.js';
 import { whyStopped } from '../../../../src/core/inventory/index.js';
 import { serve } from '../../../support/http.js';
 

@@ -1,7 +1,8 @@
 /** A simulated process that runs a supervisor. */
 import { messageOf } from '../../../../src/core/errors.js';
-import { createSupervisor, type Supervisor, type SupervisorSettings } from '../../../../src/runtime/index.js';
+import { type Supervisor, type SupervisorSettings } from '../../../../src/runtime/index.js';
 import { Outage } from '../../../../src/simulator/process.js';
+import { createSupervisor } from '../../../../src/supervisor/index.js';
 import { Agent } from './agent.js';
 import type { SimulatedCluster } from './cluster.js';
 import { clusterPorts } from './cluster-ports.js';

@@ -1,0 +1,90 @@
+/** What a repair of a classic topic asks and sends. It needs the permissions `consume` on both clusters and `produce` on the destination. */
+import { z } from 'zod';
+import type { ClassicRepairPorts } from '../../../classic/ports/index.js';
+import type { Segment } from '../../../core/layout/index.js';
+import { namespaceOf } from '../../../core/selection/index.js';
+import { systemClock } from '../../../platform/index.js';
+import {
+  COMPACTION,
+  type PulsarAdmin,
+  persistentPath,
+  policyNamed,
+  quotaOf,
+  reader,
+  readNamespace,
+  resultOf,
+  topicPolicies,
+} from '../admin/index.js';
+import { openProducer } from '../remote/index.js';
+import { parseCursors } from '../subscriptions/index.js';
+import { schemaTranslator, segmentTopic } from '../topic/index.js';
+import type { ClassicConnection } from './classic-connection.js';
+
+type Cluster = Pick<ClassicConnection, 'name' | 'client' | 'admin'>;
+
+const SEND_TIMEOUT_MS = 60_000;
+const REPLICATOR = z.object({ connected: z.boolean(), replicationDelayInSeconds: z.number() });
+const replicatorsIn = reader(z.object({ replication: z.record(z.string(), REPLICATOR) }));
+const backlogIn = reader(z.object({ backlogSize: z.number() }));
+
+/** `prefix` is that of our own subscriptions. */
+export function classicRepairPorts(from: Cluster, to: Cluster, topic: string, prefix: string): ClassicRepairPorts {
+  const name = `persistent://${topic}`;
+  const read = async <T>({ admin }: Cluster, partition: Segment, what: string, parse: (value: unknown) => T) =>
+    resultOf(await admin.read(`${persistentPath(segmentTopic(topic, partition))}/${what}`, parse));
+  const anyPartition = async () => segmentTopic(topic, resultOf(await to.admin.layout(name)).active[0] as Segment);
+  return {
+    schemas: schemaTranslator({ client: from.client, topic: name }, { client: to.client, topic: anyPartition }),
+    async facts(partition) {
+      const [here, there, statistics, threshold = 0, ttlSeconds] = await Promise.all([
+        read(from, partition, 'internalStats', parseCursors),
+        read(to, partition, 'internalStats', parseCursors),
+        read(to, partition, 'stats', (value) => value),
+        appliedLimit(to.admin, topic, 'compactionThreshold'),
+        appliedLimit(to.admin, topic, 'messageTTL'),
+      ]);
+      const isShared = (cursor: string) =>
+        there.acknowledged.has(cursor) && ![`${prefix}.`, 'pulsar.', COMPACTION].some((own) => cursor.startsWith(own));
+      return {
+        isCompacted: threshold > 0 || [here, there].some(({ acknowledged }) => acknowledged.has(COMPACTION)),
+        quota: await quotaOf(to.admin, name, statistics),
+        backlogBytes: backlogIn(statistics).backlogSize,
+        ttlMs: ttlSeconds && ttlSeconds * 1_000,
+        acknowledged: new Map([...here.acknowledged].filter(([cursor]) => isShared(cursor))),
+      };
+    },
+    async replicator(partition) {
+      const found = (await read(from, partition, 'stats', replicatorsIn)).replication[to.name];
+      // Brokers round the age down.
+      return found && { isConnected: found.connected, oldestMs: (found.replicationDelayInSeconds + 1) * 1_000 };
+    },
+    open(partition, onResult) {
+      const place = {
+        client: to.client,
+        topic: segmentTopic(topic, partition),
+        // A broker admits one producer of a name. It has no prefix, so that repairs with different settings exclude each other too.
+        name: `isthmus.repair.${from.name}`,
+        barrierOrigin: from.name,
+        clock: systemClock,
+        sendTimeoutMs: SEND_TIMEOUT_MS,
+        maxEntryBytes: (bytes: number) => bytes,
+        onClosing: () => undefined,
+      };
+      return openProducer(place, onResult);
+    },
+  };
+}
+
+/** The value of the topic, the namespace or the brokers. 0 if none is set, and undefined if one may be hidden from the role. */
+async function appliedLimit(admin: PulsarAdmin, topic: string, name: string): Promise<number | undefined> {
+  const policy = policyNamed(name);
+  const own = await topicPolicies(admin, topic, [policy]);
+  const inherited = await readNamespace(
+    admin,
+    namespaceOf(topic),
+    (policies, settings) => policies?.[policy.key ?? name] ?? (settings && (policy.ofBroker?.(settings) ?? 0)),
+  );
+  const value = (own.type === 'unauthorized' ? undefined : resultOf(own).get(name)) ?? resultOf(inherited);
+  if (Number(value) > 0) return Number(value);
+  return value === undefined || own.type === 'unauthorized' ? undefined : 0;
+}

@@ -1,0 +1,131 @@
+/** Reads what Pulsar's own replicator has copied of classic topics. A role that may consume is enough for all but the audit's store. */
+import { z } from 'zod';
+import type { ReplicatedTopics, Replication } from '../../../classic/ports/index.js';
+import { hasReached, LAST_ID, type SourcePosition } from '../../../core/entry/index.js';
+import type { Segment } from '../../../core/layout/index.js';
+import { prefixOf } from '../../../core/subscriptions/index.js';
+import { splitPartitionName } from '../../../core/topic-creation/index.js';
+import { getOrCreate } from '../../../platform/index.js';
+import { isAbsent, persistentPath, plainName, resultOf, SYSTEM_TOPIC, texts } from '../admin/index.js';
+import { reasonOf, SERVER_ERROR } from '../protocol/index.js';
+import { boundAt, lastOfLedger } from '../reading/index.js';
+import { parseCursors } from '../subscriptions/index.js';
+import { segmentTopic, storeOf } from '../topic/index.js';
+import { auditBacklogs, giveWay } from './audit-backlogs.js';
+import type { ClassicConnection as Cluster, ComparisonReads } from './classic-connection.js';
+import { compactedView } from './compacted-view.js';
+
+const CONTENT = z.object({
+  entriesAddedCounter: z.number().catch(0),
+  compactedLedger: z.object({ entries: z.number() }).nullish(),
+});
+
+export function replicatedTopics(cluster: Cluster, reads: ComparisonReads): ReplicatedTopics {
+  const { admin, subscriptionPrefix } = cluster;
+  const auditPrefix = `${subscriptionPrefix}.audit.`;
+  return {
+    async names(namespace) {
+      const stored = await admin.persistentTopics(namespace);
+      const names = isAbsent(stored) ? [] : resultOf(stored).filter((one) => one.startsWith('persistent:'));
+      const topics = names.map(plainName).map((name) => splitPartitionName(name)?.base ?? name);
+      return [...new Set(topics)].filter((topic) => !SYSTEM_TOPIC.test(topic));
+    },
+    replication: (topic) => replicationOf(cluster, topic, auditPrefix),
+    async storedCursors(topic) {
+      const stored = await admin.classic.storedCursors(`persistent://${topic}`);
+      return isAbsent(stored) ? undefined : resultOf(stored);
+    },
+    compactedView: (topic) => compactedView(cluster, reads, topic, `${subscriptionPrefix}.verify`),
+    async brokers() {
+      const [version, clusters] = await Promise.all([admin.version(), admin.read('clusters', texts)]);
+      return {
+        version: version.type === 'ok' ? version.value.replaceAll('"', '').trim() : undefined,
+        clusters: clusters.type === 'ok' ? clusters.value : undefined,
+      };
+    },
+    audited(topic) {
+      const audited = reads.topic({ topic: `persistent://${topic}`, name: `${subscriptionPrefix}.verify` });
+      // Brokers create a partition when it is first used, and delete an idle one.
+      const ifAbsent = (segment: Segment, place: SourcePosition | undefined) => async (error: unknown) => {
+        if ((await admin.persistentStats(segmentTopic(topic, segment))).type === 'notFound') return place;
+        throw error;
+      };
+      return {
+        ...audited,
+        end: (segment) => audited.end(segment).catch(ifAbsent(segment, undefined)),
+        deletedUpTo: (segment) =>
+          audited.deletedUpTo(segment).catch(ifAbsent(segment, { ledgerId: LAST_ID, entryId: LAST_ID })),
+      };
+    },
+    auditStore: (topic, from) => cluster.state.audit(storeOf(`persistent://${topic}`, from, cluster.name)),
+    keep: (topic, name, segment, after) => keep(cluster, segmentTopic(topic, segment), auditPrefix + name, after),
+    auditBacklogs: (topic, otherPrefix) => auditBacklogs(admin, topic, otherPrefix ?? auditPrefix),
+    giveWay: (backlog) => giveWay(admin, backlog),
+    async release(topic, name, known) {
+      if (!known?.subscriptions.has(auditPrefix + name)) return false;
+      for (const segment of known.layout.segments.values()) {
+        const deleted = await admin.deletePersistentSubscription(segmentTopic(topic, segment), auditPrefix + name);
+        if (deleted.type !== 'notFound') resultOf(deleted);
+      }
+      return true;
+    },
+  };
+}
+
+async function replicationOf({ admin }: Cluster, topic: string, auditPrefix: string): Promise<Replication | undefined> {
+  const found = await admin.layout(`persistent://${topic}`);
+  if (isAbsent(found)) return undefined;
+  const layout = resultOf(found);
+  const cursors = new Map<string, Map<number, SourcePosition | undefined>>();
+  const floors = new Map<number, SourcePosition | undefined>();
+  const ends = new Map<number, SourcePosition | undefined>();
+  const keepers = new Map<string, number>();
+  const subscriptions = new Set<string>();
+  const compacted: Segment[] = [];
+  let wasWritten = false;
+  const reads = Array.from(layout.segments.values(), async (segment) => {
+    const path = `${persistentPath(segmentTopic(topic, segment))}/internalStats`;
+    const read = await admin.read(path, (value) => ({ ...parseCursors(value), ...CONTENT.parse(value) }));
+    if (read.type === 'notFound') return;
+    const { floor, ledgers, acknowledged, replicated, compactedLedger, entriesAddedCounter } = resultOf(read);
+    if ((compactedLedger?.entries ?? 0) > 0) compacted.push(segment);
+    wasWritten ||= entriesAddedCounter > 0;
+    floors.set(segment.segmentId, floor);
+    ends.set(segment.segmentId, ledgers.at(-1));
+    for (const name of acknowledged.keys()) {
+      subscriptions.add(name);
+      const keeper = name.slice(auditPrefix.length);
+      if (name.startsWith(auditPrefix)) keepers.set(keeper, (keepers.get(keeper) ?? 0) + 1);
+    }
+    for (const [to, passed] of replicated)
+      getOrCreate(cursors, to, () => new Map()).set(segment.segmentId, prefixOf(passed));
+  });
+  await Promise.all(reads);
+  return { layout, cursors, floors, ends, keepers, subscriptions, compacted, wasWritten };
+}
+
+async function keep({ client }: Cluster, topic: string, subscription: string, after: SourcePosition | undefined) {
+  // Only an entry can be acknowledged, and `after` can be the end of a ledger that does not exist.
+  const upTo =
+    after?.entryId === LAST_ID
+      ? await lastOfLedger({ client, topic, readerName: subscription }, after.ledgerId)
+      : after;
+  const ignore = () => undefined;
+  // At the first entry, all that the topic retains would count against its backlog quota.
+  const options = { topic, subscription, durable: true, startsAtEnd: true } as const;
+  const opened = await client.subscribe(options, { onEntry: ignore, onClosed: ignore });
+  if (opened.type === 'refused' && opened.code === SERVER_ERROR.topicNotFound) return undefined;
+  if (opened.type !== 'subscribed') throw new Error(`${subscription} of ${topic}: ${reasonOf(opened)}`);
+  try {
+    const stands = await opened.consumer.lastMessageId();
+    const stood = stands.type === 'answered' ? boundAt(stands.markDelete) : undefined;
+    if (upTo === undefined || !hasReached(after, upTo)) return stood;
+    // Brokers refuse a position that is acknowledged already.
+    if (hasReached(stood, upTo)) return stood;
+    const answer = await opened.consumer.ackAnswered('cumulative', [upTo]);
+    if (answer.type !== 'answered') throw new Error(`${subscription} of ${topic}: ${reasonOf(answer)}`);
+    return stood;
+  } finally {
+    await opened.consumer.close();
+  }
+}

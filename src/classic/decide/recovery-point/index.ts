@@ -1,0 +1,10 @@
+/**
+ * Measures what a failover of a classic topic would miss and skip.
+ *
+ * - replicator-meter.ts: how far Pulsar's own replicator is behind, and whether it stands still.
+ * - dropped.ts: the messages that it has passed, and that consumers would still not get on the standby.
+ */
+export * from './dropped.js';
+export type { Amount, MeteredPartition } from './partition-meter.js';
+export * from './replicator-meter.js';
+export * from './stall-reason.js';

@@ -1,0 +1,48 @@
+/** Whether others than this process have moved the cursor of one subscription in one partition. It is kept only in memory. */
+import { type PositionRanges, unionOf, withoutRanges } from '../../../core/subscriptions/index.js';
+import { type ClassicSide, entriesIn, keepsLedgers } from './twins.js';
+
+export interface CursorReading extends ClassicSide {
+  /** A broker begins a new ledger when it loads a topic. */
+  readonly newestLedger: bigint;
+  /** The entries that were stored since the topic was loaded. */
+  readonly added: number;
+  /** The counter `departed`, from before the cursor was read. */
+  readonly departed: number;
+}
+
+export class CursorHistory {
+  /** True if others than this process may have acknowledged since the last check of the role. */
+  isDisturbed = true;
+  /** The last reading, with our acknowledgements since. */
+  private known: PositionRanges;
+
+  constructor(public last: CursorReading) {
+    this.known = last.acknowledged;
+  }
+
+  /** True if others than this process have moved the cursor since the last reading, in either direction. */
+  hasMoved(now: ClassicSide): boolean {
+    return this.hasAdvanced(now) || entriesIn(now, withoutRanges(this.known, now.acknowledged)) > 0;
+  }
+
+  /** Notes the acknowledgements of this process. */
+  wrote(ranges: PositionRanges): void {
+    this.known = unionOf(this.known, ranges);
+  }
+
+  add(now: CursorReading): void {
+    this.isDisturbed ||= this.hasAdvanced(now);
+    this.known = now.acknowledged;
+    this.last = now;
+  }
+
+  private hasAdvanced(now: ClassicSide): boolean {
+    // After a restore, the same positions can name other entries.
+    if (!keepsLedgers(this.last, now)) return true;
+    const fresh = withoutRanges(now.acknowledged, this.known);
+    // A position also moves over the gap between two ledgers, but entries may have come and gone there.
+    const hasDeleted = now.ledgers[0]?.ledgerId !== (this.last.ledgers[0]?.ledgerId ?? -1n);
+    return hasDeleted ? fresh.length > 0 : entriesIn(now, fresh) > 0;
+  }
+}

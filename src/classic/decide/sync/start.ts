@@ -1,0 +1,72 @@
+/** Finds where a new mirror begins, so that the follower need not read the messages that the clusters only retain. */
+import { earliest, hasReached, positionBefore, type SourcePosition } from '../../../core/entry/index.js';
+import { prefixOf, withoutRanges } from '../../../core/subscriptions/index.js';
+import { firstOpenOf } from './backlogs.js';
+import {
+  allBefore,
+  allOf,
+  type ClassicSide,
+  entriesIn,
+  openOn,
+  type Reading,
+  readRanges,
+  SAMPLE_ENTRIES,
+  sample,
+} from './twins.js';
+
+/** A history of up to this many entries is read before a mirror begins after it. */
+const SHORT_HISTORY_ENTRIES = 1_000;
+
+/** The search reads the backlog of the source, which must cost less than it saves. */
+export function isWorthSearching(source: ClassicSide, destination: ClassicSide): boolean {
+  return entriesIn(destination, allOf(destination)) > 2 * entriesIn(source, openOn(source)) + SAMPLE_ENTRIES;
+}
+
+/**
+ * Returns a position of the destination up to which the source needs no message; undefined for the first entry. `lagging` has the
+ * clusters whose replicators have not sent everything to the source, each with how far it is. The source's facts must be the newest.
+ */
+export function* startOfMirror(
+  source: ClassicSide,
+  destination: ClassicSide,
+  lagging: ReadonlyMap<string, SourcePosition | undefined>,
+): Reading<SourcePosition | undefined> {
+  const backlog = entriesIn(source, openOn(source));
+  const firstOpen = yield* firstOpenOf(source);
+  if (firstOpen === undefined) return undefined;
+  const limits = new Map(lagging);
+  for (const [origin, position] of firstOpen) {
+    const before = positionBefore(position);
+    limits.set(origin, limits.has(origin) ? earliest(limits.get(origin), before) : before);
+  }
+  const end = limits.has(destination.cluster) ? limits.get(destination.cluster) : destination.ledgers.at(-1);
+  limits.delete(destination.cluster);
+  for (let count = 0; ; count = Math.max(1, 2 * count, backlog + 1)) {
+    const older = allBefore(destination, end, count);
+    if (older.length === 0 || limits.size === 0) return prefixOf(older);
+    // The copies of one origin keep their order, so one within its limit vouches for all before it.
+    const next = yield* sample(destination, withoutRanges(allOf(destination), older));
+    const isWithin = ([origin, limit]: readonly [string, SourcePosition | undefined]) =>
+      next.some(({ cluster, position }) => cluster === origin && hasReached(limit, position));
+    if ([...limits].every(isWithin)) return prefixOf(older);
+  }
+}
+
+/**
+ * Moves the start of a new mirror back before the first message that the source may never have got. `unsent` has the clusters that do
+ * not replicate to the source. Without such a cluster, a long history is not read, because only a fault leaves a message out.
+ */
+export function* startBeforeOthers(
+  destination: ClassicSide,
+  start: SourcePosition,
+  source: string,
+  unsent: readonly string[],
+): Reading<SourcePosition | undefined> {
+  const older = allBefore(destination, start, 0);
+  const isShort = entriesIn(destination, older) <= SHORT_HISTORY_ENTRIES;
+  if (!isShort && unsent.length === 0) return start;
+  const first = yield* readRanges(destination, older, (_, { metadata: { replicatedFrom = destination.cluster } }) =>
+    isShort ? replicatedFrom === source : !unsent.includes(replicatedFrom),
+  );
+  return first === undefined ? start : prefixOf(allBefore(destination, first, 1));
+}

@@ -1,0 +1,12 @@
+/**
+ * Disaster recovery of the classic topics that Pulsar's own replicator copies. `core` and `runtime` never import this folder: the
+ * supervisor hosts it as one job.
+ *
+ * - `decide`: the pure decisions.
+ * - `ports`: what it needs of a cluster. `adapters/pulsar/classic` implements them.
+ * - `topics`: finds the topics and their directions, and creates missing ones.
+ * - `sync`, `verify`, `repair`, `recovery-point`: the steps of each feature.
+ */
+
+export { type ClassicEndStep, type ClassicRemains, classicRemains, endClassic } from './end-classic.js';
+export { classicJob } from './job.js';

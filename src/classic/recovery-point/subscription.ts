@@ -1,0 +1,140 @@
+/** Works out what a failover of one subscription would miss and skip. It reads entries only if the standby seems to lack some. */
+import { type Condition, commandFor, type FailoverEffect, messagesText } from '../../core/health/index.js';
+import { commonRanges, type PositionRanges } from '../../core/subscriptions/index.js';
+import { timeOfDay } from '../../platform/index.js';
+import {
+  type Amount,
+  addedLosses,
+  allOf,
+  type BacklogPair,
+  type Dropped,
+  deficitOf,
+  effectOf,
+  entriesIn,
+  findDropped,
+  type Losses,
+  lossesOf,
+  NO_LOSSES,
+  openOn,
+} from '../decide/index.js';
+import { type Partitions, sideOf } from '../sync/index.js';
+import type { ReplicatorWatch } from './direction.js';
+import type { WatchOptions } from './site.js';
+
+/** The least time between two searches, and the longest while the standby lacks no more entries than at the last one. */
+const SEARCH_MS = { least: 55_000, most: 600_000 };
+
+interface Search {
+  readonly dropped: Dropped;
+  readonly deficit: number;
+  readonly isSkipping: boolean;
+  readonly atMs: number;
+}
+
+export class SubscriptionWatch {
+  effect: FailoverEffect = {};
+  private losses: Losses | undefined;
+  private isSkipping = false;
+  /** Both by partition. */
+  private readonly searches = new Map<number, Search>();
+  private due = new Map<number, { readonly deficit: number; readonly sent: PositionRanges }>();
+
+  constructor(
+    private readonly name: string,
+    private readonly direction: ReplicatorWatch,
+    private readonly options: WatchOptions,
+  ) {}
+
+  get isSearchDue(): boolean {
+    const { from, to } = this.direction;
+    return this.due.size > 0 && !from.view?.lacksPositions && !to.view?.lacksPositions;
+  }
+
+  /** `partitions` are those that the meter has got last. `isSkipping` is what the follower has found. */
+  update(partitions: Partitions, isSkipping: boolean): void {
+    const { name } = this;
+    const { from, to, meter } = this.direction;
+    const standby = to.shared?.partitions;
+    const waiting: Amount[] = [];
+    let losses: Losses | undefined = NO_LOSSES;
+    this.isSkipping = isSkipping;
+    this.due = new Map();
+    for (const [id, here] of partitions) {
+      const partition = meter.partitions.get(id);
+      if (partition === undefined || !here.acknowledged.has(name)) continue;
+      const source = sideOf(from.cluster, name, here);
+      const batchSize = (from.view?.of(name).shown.get(id)?.usage.published ?? 0) / here.added;
+      waiting.push(partition.amount(source.acknowledged, Number.isFinite(batchSize) ? Math.max(1, batchSize) : 1));
+      const sent = partition.passed === undefined ? allOf(source) : partition.passedBefore;
+      // The replicator's first cursor can be newer than those of the standby.
+      const isTooEarly = sent.length === 0;
+      if (entriesIn(source, commonRanges(openOn(source), partition.passed ?? sent)) === 0) this.searches.delete(id);
+      else if (isTooEarly || !standby?.has(id)) losses = undefined;
+      else {
+        const pair = { source, standby: sideOf(to.cluster, name, standby.get(id)), sent };
+        losses = addedLosses(losses, this.lossesIn(id, pair, partition.passed));
+      }
+    }
+    this.losses = losses;
+    this.effect = effectOf(waiting, losses, timeOfDay(this.options.clock));
+  }
+
+  async search(): Promise<void> {
+    const { name, due, isSkipping } = this;
+    const { from, to } = this.direction;
+    // In this order, neither a copy on its way nor an acknowledgement that is synced meanwhile looks like a loss.
+    const standby = await to.fetch();
+    const after = await from.fetch();
+    for (const [id, { deficit, sent }] of due) {
+      const pair = {
+        source: sideOf(from.cluster, name, after.partitions.get(id)),
+        standby: sideOf(to.cluster, name, standby.partitions.get(id)),
+        sent,
+      };
+      const dropped = await from.read(id, findDropped(pair), to);
+      if (dropped !== undefined) this.searches.set(id, { dropped, deficit, isSkipping, atMs: after.atMs });
+    }
+  }
+
+  *conditions(): Iterable<Condition> {
+    const { meter } = this.direction;
+    const { from, to } = meter.place;
+    const { messages, isEstimate } = (this.losses ?? NO_LOSSES).missed;
+    if (messages === 0) return;
+    const place = { ...meter.place, subscription: this.name };
+    const cause = `a failover would miss ${messagesText(Math.round(messages), isEstimate)} that ${to} does not have, and that Pulsar will not send`;
+    const remedy = `let the consumers on ${from} process them before a failover`;
+    const repair = {
+      remedy: `${remedy}. If the replicator has lost them, send them again`,
+      command: [...commandFor('verify', place), '--repair'],
+    };
+    yield {
+      code: 'failoverAtRisk',
+      place,
+      cause,
+      ...(meter.isExpected ? repair : { remedy: `${remedy}, and replicate the topic to ${to}` }),
+    };
+  }
+
+  private lossesIn(id: number, pair: BacklogPair, passed: PositionRanges | undefined): Losses | undefined {
+    const isUnreplicated = passed === undefined;
+    const { isSkipping } = this;
+    const deficit = deficitOf(pair);
+    const last = this.searches.get(id);
+    const losses = last && lossesOf(last.dropped, pair);
+    // New messages can make up the deficit, so only another search ends a finding.
+    const hasLosses = losses !== undefined && losses !== NO_LOSSES;
+    if (deficit <= 0 && !isSkipping && !isUnreplicated && !hasLosses) return NO_LOSSES;
+    // A backlog whose beginning lacks nothing would only be read again.
+    const isWorse =
+      last === undefined || (deficit > last.deficit && last.dropped.isComplete) || (isSkipping && !last.isSkipping);
+    const ageMs = this.options.clock.now() - (last?.atMs ?? Number.NEGATIVE_INFINITY);
+    const isChanged =
+      isWorse ||
+      isUnreplicated ||
+      (last.dropped.entries.length > 0 && (deficit !== last.deficit || isSkipping !== last.isSkipping));
+    if (ageMs >= (isChanged ? SEARCH_MS.least : SEARCH_MS.most))
+      this.due.set(id, { deficit, sent: passed ?? pair.sent });
+    return isWorse && !hasLosses ? undefined : losses;
+  }
+}

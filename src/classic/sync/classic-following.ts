@@ -1,0 +1,73 @@
+/** Runs a follower for each topic of `classicTopics` that has `subscriptions`. The leader of the active cluster follows. */
+import { classicSettingsFor, type Selection } from '../../core/selection/index.js';
+import { ConcurrencyLimit, getOrCreate } from '../../platform/index.js';
+import type { Context } from '../topics/index.js';
+import { ClassicFollower } from './follower.js';
+
+const PARTITIONS_AT_ONCE = 128;
+
+export class ClassicFollowing {
+  private readonly followers = new Map<string, ClassicFollower>();
+  private readonly turns = new Map<string, ConcurrencyLimit>();
+
+  constructor(
+    private readonly context: Context,
+    private readonly leads: (cluster: string) => boolean,
+  ) {}
+
+  of(topic: string): ClassicFollower | undefined {
+    return this.followers.get(topic);
+  }
+
+  /** Adds the topics that were found. A follower knows what consumers have processed, so it outlives a failure of the search. */
+  follow({ classicTopics = new Map() }: Pick<Selection, 'classicTopics'>, found: Iterable<string> = []): void {
+    const { clock, random, clusters, stopping, emit } = this.context;
+    const turns = (...pair: string[]) =>
+      getOrCreate(this.turns, `${pair}`, () => new ConcurrencyLimit(PARTITIONS_AT_ONCE));
+    for (const topic of new Set([...this.followers.keys(), ...found])) {
+      const { subscriptions = [], active } = stopping.aborted ? {} : (classicSettingsFor(classicTopics, topic) ?? {});
+      const running = this.followers.get(topic);
+      if (running?.follows(subscriptions, active)) continue;
+      running?.stop();
+      this.followers.delete(topic);
+      if (subscriptions.length === 0 || running?.isGone) continue;
+      const topics = [...clusters.values()].flatMap((cluster) => cluster.followedTopic?.(topic) ?? []);
+      const onBegun = (name: string, from: string, to: string) =>
+        emit({
+          type: 'notice',
+          place: { topic, from, to },
+          message: `syncing acknowledgements: the subscription ${name} follows its consumers`,
+        });
+      const onActive = (name: string, cluster: string) =>
+        emit({
+          type: 'notice',
+          place: { topic },
+          message: `the active cluster of the subscription ${name} is now ${cluster}`,
+        });
+      const onGivenUp = (name: string, from: string, to: string, entries: number) => {
+        const message = `to stay below a backlog quota, the subscription ${name} on ${to} has given up entries that ${from} does not have: ${entries}`;
+        emit({ type: 'notice', place: { topic, from, to }, message });
+      };
+      const backlogsOf = async (cluster: string, prefix: string) =>
+        (await clusters.get(cluster)?.classicTopics?.auditBacklogs(topic, prefix)) ?? [];
+      const { leads } = this;
+      this.followers.set(
+        topic,
+        new ClassicFollower({
+          topic,
+          topics,
+          subscriptions,
+          active,
+          leads,
+          turns,
+          onBegun,
+          onActive,
+          onGivenUp,
+          backlogsOf,
+          clock,
+          random,
+        }),
+      );
+    }
+  }
+}

@@ -1,0 +1,135 @@
+/**
+ * Syncs the acknowledgements of one classic topic that Pulsar's own replicator copies: every few seconds, from the active cluster of
+ * each subscription to the others. Each cluster is polled separately, so that a lost one does not delay the others.
+ */
+import { allEnded, type ConcurrencyLimit, sharedAbortController, sleepOrAbort } from '../../platform/index.js';
+import type { Random } from '../../ports/index.js';
+import type { FollowedSubscription } from '../../runtime/subscriptions/index.js';
+import type { FollowedTopic } from '../ports/index.js';
+import { ClusterView } from './cluster-view.js';
+import { StandbyDirection } from './direction.js';
+import { Roles, type RolesOptions } from './roles.js';
+import { ROUND_MS, Rounds, type RoundsOptions } from './rounds.js';
+
+export interface ClassicFollowerOptions extends RolesOptions, RoundsOptions {
+  readonly topics: readonly FollowedTopic[];
+  /** Limits the partitions that are read at once on one cluster, or in one direction. */
+  readonly turns: (...clusters: string[]) => ConcurrencyLimit;
+  readonly random: Random;
+}
+
+/** Statistics cost a broker much, so in a steady state only one of this many rounds asks for them. */
+const LOOK_EVERY = 5;
+/** The shortest expiry of Pulsar is a minute. A namespace without one can have topics with their own. */
+const TOUCH = { shortestMs: 25_000, longestMs: 600_000, shareOfExpiry: 0.4 };
+
+/** The view or the line of the status keeps the failure, and the next round tries again. */
+const ignore = () => undefined;
+
+export class ClassicFollower {
+  readonly roles: Roles;
+  private readonly directions: readonly Rounds[];
+  private readonly stopping = sharedAbortController();
+
+  constructor(private readonly options: ClassicFollowerOptions) {
+    const { topics, turns } = options;
+    const reading = { signal: this.stopping.signal, isImpatient: true };
+    const views = topics.map((one) => new ClusterView(one, { ...options, ...reading, turns: turns(one.cluster) }));
+    this.roles = new Roles(views, options);
+    this.directions = views.flatMap((from) =>
+      views
+        .filter((to) => to !== from)
+        .map((to) => new StandbyDirection(from, to, { ...reading, turns: turns(from.cluster, to.cluster) }))
+        .map((direction) => new Rounds(direction, this.roles, options)),
+    );
+    void this.start();
+  }
+
+  /** True if all clusters have said that they lack the topic. */
+  get isGone(): boolean {
+    return this.roles.views.every(({ hasTopic, failure }) => hasTopic === false && failure === undefined);
+  }
+
+  follows(subscriptions: readonly string[], active: string | undefined): boolean {
+    const { options } = this;
+    return (
+      !this.isGone &&
+      active === options.active &&
+      JSON.stringify(subscriptions) === JSON.stringify(options.subscriptions)
+    );
+  }
+
+  stop(): void {
+    this.stopping.abort();
+  }
+
+  lines(): readonly FollowedSubscription[] {
+    return this.directions.flatMap((one) => one.lines.all());
+  }
+
+  private pause(ms: number): Promise<unknown> {
+    return sleepOrAbort(this.options.clock, ms, this.stopping.signal);
+  }
+
+  private async start(): Promise<void> {
+    const { views } = this.roles;
+    // Neither the rounds of many topics nor their requests for statistics may come together.
+    const offset = this.options.random.next() * LOOK_EVERY;
+    await this.pause((offset % 1) * ROUND_MS);
+    if (this.stopping.signal.aborted) return;
+    // The first readings are compared with the stored roles.
+    await Promise.race([Promise.allSettled(views.map((view) => view.look())), this.pause(2 * ROUND_MS)]);
+    for (const view of views) {
+      void this.watch(view, Math.floor(offset));
+      void this.preventExpiry(view);
+    }
+  }
+
+  private async watch(view: ClusterView, first: number): Promise<void> {
+    const { clock, leads, subscriptions } = this.options;
+    const own = this.directions.filter(({ direction }) => direction.from === view || direction.to === view);
+    for (let count = first; !this.stopping.signal.aborted; count++) {
+      const next = this.pause(ROUND_MS);
+      const isLeading = this.roles.views.some(({ cluster }) => leads(cluster));
+      // A slow round counts too for a while, because more requests would slow busy brokers further.
+      const isRecent = clock.now() - view.checkedAtMs < LOOK_EVERY * ROUND_MS;
+      const attends = ({ attendedAtMs, isRunning }: Rounds) =>
+        clock.now() - attendedAtMs < 1.5 * ROUND_MS || (isRunning && isRecent);
+      const isAttended = view.failure === undefined && own.some(attends);
+      // Consumers on a standby hold its acknowledgements up, so their next step must be noticed soon.
+      const isBlocked = this.roles.views.some((one) =>
+        subscriptions.some((name) => {
+          const { hasConsumers, role } = one.of(name);
+          return hasConsumers && role?.stop === undefined && this.roles.activeOf(one, name) !== one;
+        }),
+      );
+      const isLookDue = count % LOOK_EVERY === 0 || (isLeading && isBlocked);
+      const looking = isLookDue ? view.look().catch(ignore) : undefined;
+      if (isLeading && isBlocked) await looking;
+      if (isLeading && (isBlocked || !isAttended)) await Promise.all([looking, this.roles.refresh(view).catch(ignore)]);
+      for (const one of own) if (one.direction.from === view) void one.start();
+      await Promise.all([next, looking]);
+    }
+  }
+
+  /** A broker deletes a subscription that has had no consumer for a while, and then its messages. So a consumer connects briefly. */
+  private async preventExpiry(view: ClusterView): Promise<void> {
+    const { clock, leads, subscriptions } = this.options;
+    const isIdleStandby = (name: string) => {
+      const active = this.roles.activeOf(view, name) ?? view;
+      const isNeeded = active.failure !== undefined || active.of(name).exists;
+      return active !== view && isNeeded && view.of(name).exists && !view.of(name).hasConsumers;
+    };
+    const startMs = clock.now();
+    const touch = async (names: readonly string[]) => {
+      const expiryMs = (await view.topic.expiryMs()) ?? 0;
+      const everyMs = Math.min(TOUCH.longestMs, Math.max(TOUCH.shortestMs, TOUCH.shareOfExpiry * expiryMs));
+      if (Number.isFinite(expiryMs) || clock.now() - startMs >= everyMs)
+        await allEnded(names.map((name) => view.touch(name, everyMs)));
+    };
+    for (; !this.stopping.signal.aborted; await this.pause(ROUND_MS)) {
+      const names = leads(view.cluster) && view.failure === undefined ? subscriptions.filter(isIdleStandby) : [];
+      if (names.length > 0) await touch(names).catch(ignore);
+    }
+  }
+}

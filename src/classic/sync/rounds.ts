@@ -1,0 +1,182 @@
+/** The rounds of the follower in one direction: each creates missing mirrors, compares the clusters, and acknowledges on mirrors. */
+import { messageOf } from '../../core/errors.js';
+import { IdleBackoff } from '../decide/index.js';
+import { type Planned, type Snapshot, type StandbyDirection, sumOf } from './direction.js';
+import { createMissing } from './mirrors.js';
+import { QuotaRelief, type ReliefOptions } from './quota-relief.js';
+import { quotaReason, reasonOf } from './reasons.js';
+import type { Roles } from './roles.js';
+import { LATE_MS, type LinesOptions, StandbyLines } from './standby-lines.js';
+
+export interface RoundsOptions extends ReliefOptions, LinesOptions {
+  readonly subscriptions: readonly string[];
+  /** Called when a subscription begins to follow in a direction. */
+  readonly onBegun: (subscription: string, from: string, to: string) => void;
+}
+
+export const ROUND_MS = 3_000;
+/** Each write of marks goes to the standby's metadata store. */
+const MARKS_MS = 30_000;
+
+export class Rounds {
+  /** When a round has last looked after both clusters. */
+  attendedAtMs = Number.NEGATIVE_INFINITY;
+  isRunning = false;
+  readonly lines: StandbyLines;
+  /** The running round, and those that wait for it. */
+  private due = 0;
+  private readonly backoff = new IdleBackoff();
+  private readonly relief: QuotaRelief;
+  /** By subscription: when the last round has ended that acknowledged something. */
+  private readonly flowedAtMs = new Map<string, number>();
+  private markedAtMs = Number.NEGATIVE_INFINITY;
+
+  constructor(
+    readonly direction: StandbyDirection,
+    private readonly roles: Roles,
+    private readonly options: RoundsOptions,
+  ) {
+    this.lines = new StandbyLines(direction, roles, options);
+    this.relief = new QuotaRelief(direction, options);
+  }
+
+  /** A round that is due while another one runs begins after it. */
+  async start(): Promise<void> {
+    const { direction, lines, options } = this;
+    if (this.due++ > 0) return;
+    for (; this.due > 0 && !direction.options.signal.aborted; this.due = Math.min(1, this.due - 1)) {
+      const atMs = options.clock.now();
+      const names = options.subscriptions.filter((name) => lines.workOn(name) !== undefined);
+      if (lines.isEmpty) direction.reset();
+      if (names.length < options.subscriptions.length) void this.watchQuotas();
+      if (names.length === 0) this.backoff.wake();
+      else await this.run(names, atMs);
+    }
+  }
+
+  private async run(names: readonly string[], atMs: number): Promise<void> {
+    this.isRunning = true;
+    await this.round(names, atMs).catch((error: unknown) => {
+      this.backoff.wake();
+      this.flowedAtMs.clear();
+      for (const name of names) this.lines.note(name, { failure: messageOf(error) });
+    });
+    this.isRunning = false;
+  }
+
+  private async round(wanted: readonly string[], atMs: number): Promise<void> {
+    const { direction, roles, lines, backoff } = this;
+    const { from, to } = direction;
+    const others = roles.views.filter((one) => one !== from && one !== to);
+    const stateOf = () => [from.changes, to.changes, ...wanted.map((name) => `${name} ${lines.workOn(name)}`)].join();
+    backoff.beginRound();
+    const awaitsCopies = () => roles.views.some((one) => one.hasUnsent(to));
+    if (backoff.maySkip('standby', stateOf()) && !awaitsCopies() && wanted.every((one) => from.of(one).hasConsumers)) {
+      await roles.refresh(from);
+      if (backoff.maySkip('standby', stateOf())) return this.keepLines(wanted, atMs);
+    }
+    let snapshot = await direction.snapshot(roles.refresh, others);
+    if (backoff.maySkip('plan', stateOf())) return this.keepLines(wanted, atMs);
+    this.attendedAtMs = this.options.clock.now();
+    let isCreated = false;
+    for (const name of wanted) {
+      const work = lines.workOn(name);
+      if (work !== 'acknowledge' && work !== 'keep') continue;
+      const role = { ...roles.activationFor(from, name, from.cluster), isGuess: work === 'keep' || undefined };
+      if (await createMissing(direction, name, role, snapshot, 'searched')) isCreated = true;
+    }
+    if (isCreated) snapshot = await direction.snapshot(roles.refresh, others);
+    backoff.planned(stateOf());
+    const names = wanted.filter((name) => lines.workOn(name) !== undefined);
+    await direction.survey(names, snapshot);
+    await this.compare(names.filter((name) => (lines.workOn(name) ?? 'acknowledge') !== 'acknowledge'));
+    for (const name of names.filter((one) => lines.workOn(one) === 'keep'))
+      await this.report(name, direction.plan(name), { atMs });
+    await this.acknowledge(names, snapshot, atMs);
+  }
+
+  private keepLines(names: readonly string[], atMs: number): void {
+    this.attendedAtMs = this.options.clock.now();
+    for (const name of names) if (this.lines.of(name) !== undefined) this.lines.note(name, { atMs });
+  }
+
+  /** Gives the rule the difference that it waits for. */
+  private async compare(names: readonly string[]): Promise<void> {
+    const { direction, roles } = this;
+    if (names.length === 0) return;
+    // The deliveries have to include those of the last acknowledgement that was read.
+    await direction.from.look();
+    for (const name of names) {
+      const plans = direction.plan(name);
+      if (plans.length < direction.from.of(name).shown.size) continue;
+      const { difference } = direction.differenceOf(name, plans);
+      const isAhead =
+        direction.to.of(name).sight === 'unsure' && difference === 'none' && plans.some(({ skips }) => skips);
+      await roles.settle(direction.to, name, isAhead ? 'processed' : difference);
+    }
+    void this.watchQuotas();
+  }
+
+  private async acknowledge(names: readonly string[], snapshot: Snapshot, atMs: number): Promise<void> {
+    const { direction, roles, lines } = this;
+    const { to } = direction;
+    const { clock } = this.options;
+    // A role that could not be stored would not outlast this process.
+    const isMirror = (name: string) => lines.workOn(name) === 'acknowledge' && to.of(name).sight === 'sure';
+    const all = new Map(names.filter(isMirror).map((name) => [name, direction.plan(name)]));
+    // A switch changes roles, which only the statistics show. It needs stopped consumers, so a steady flow can do without them.
+    const isFlowing = (name: string) => atMs - (this.flowedAtMs.get(name) ?? Number.NEGATIVE_INFINITY) < 1.5 * ROUND_MS;
+    const resumes = [...all].some(([name, plans]) => sumOf(plans, 'entries') > 0 && !isFlowing(name));
+    const isOld = clock.now() - atMs > LATE_MS;
+    if (isOld) await roles.refresh(to);
+    if (isOld || (resumes && to.lookedAtMs < atMs)) await to.look();
+    for (const [name, plans] of all) {
+      if (to.of(name).hasConsumers && plans.some(({ added }) => added.length > 0)) lines.holdUp(name);
+      if (!isMirror(name)) all.delete(name);
+    }
+    const isMarkDue = atMs - this.markedAtMs >= MARKS_MS;
+    if (isMarkDue) this.markedAtMs = atMs;
+    await to.acknowledge([...all.values()].flat(), 'brief').finally(async () => {
+      for (const [name, plans] of all)
+        await direction.storeMarks(name, plans, isMarkDue ? ['forgotten', 'lost'] : ['forgotten']);
+    });
+    for (const [name, plans] of all) await this.report(name, plans, { atMs, snapshot });
+    for (const name of names.filter((one) => !all.has(one))) {
+      const failure = roles.failureOf(to, name);
+      if (failure !== undefined && lines.of(name) !== undefined) lines.note(name, { failure });
+    }
+  }
+
+  /** `snapshot` is that of plans which were applied. */
+  private async report(
+    name: string,
+    plans: readonly Planned[],
+    { atMs, snapshot }: { readonly atMs: number; readonly snapshot?: Snapshot },
+  ): Promise<void> {
+    const { from, to } = this.direction;
+    const place = { from: from.cluster, to: to.cluster };
+    const quota =
+      snapshot &&
+      (await this.relief
+        .run(name, plans, snapshot)
+        .then((isFull) => (isFull ? quotaReason(place) : undefined), messageOf));
+    const failure = this.roles.failureOf(to, name) ?? reasonOf(plans, from.of(name).shown.size, place) ?? quota;
+    if (sumOf(plans, 'entries') > 0) {
+      this.flowedAtMs.set(name, this.options.clock.now());
+      this.backoff.wake();
+    }
+    if (this.lines.of(name)?.repeats === undefined) this.options.onBegun(name, from.cluster, to.cluster);
+    const repeats = sumOf(plans, 'messages') + sumOf(plans, 'unproven');
+    this.lines.note(name, { atMs, repeats, failure, isSkipping: plans.some(({ skips }) => skips) });
+  }
+
+  /** A standby that waits or has stopped collects a backlog. If its quota cannot be read, the last answer stays. */
+  private async watchQuotas(): Promise<void> {
+    const { lines, relief } = this;
+    const isHeld = (name: string) => (lines.of(name)?.state ?? 'mirror') !== 'mirror';
+    for (const name of this.options.subscriptions.filter(isHeld)) {
+      const isNearQuota = await relief.isNear(name).catch(() => undefined);
+      if (isNearQuota !== undefined && isHeld(name)) lines.note(name, { isNearQuota });
+    }
+  }
+}

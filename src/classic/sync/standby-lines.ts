@@ -1,0 +1,120 @@
+/** Says which subscriptions of one direction a round may work on, and keeps their lines of the status. */
+import { standbyReport } from '../../core/subscriptions/index.js';
+import type { Clock } from '../../ports/index.js';
+import type { FollowedSubscription } from '../../runtime/subscriptions/index.js';
+import type { StandbyDirection } from './direction.js';
+import { areLinked, type Roles } from './roles.js';
+
+export interface LinesOptions {
+  readonly topic: string;
+  /** The setting `active`. */
+  readonly active: string | undefined;
+  readonly leads: (cluster: string) => boolean;
+  readonly clock: Clock;
+}
+
+/** A round that takes longer makes the last number too low. */
+export const LATE_MS = 30_000;
+
+type Line = Partial<Omit<FollowedSubscription, 'subscription' | 'from' | 'to' | 'ageMs'>> & { readonly atMs: number };
+
+/** `compare`: the rule needs the difference of the two clusters. `keep`: the same for a mirror by guess, which has its figures. */
+export type Work = 'acknowledge' | 'keep' | 'compare';
+
+export class StandbyLines {
+  private readonly known = new Map<string, Line>();
+  /** The subscriptions whose acknowledgements wait until the consumers of the standby leave. */
+  private readonly heldUp = new Set<string>();
+
+  constructor(
+    private readonly direction: StandbyDirection,
+    private readonly roles: Roles,
+    private readonly options: LinesOptions,
+  ) {}
+
+  get isEmpty(): boolean {
+    return this.known.size === 0;
+  }
+
+  of(name: string): Line | undefined {
+    return this.known.get(name);
+  }
+
+  all(): readonly FollowedSubscription[] {
+    const { from, to } = this.direction;
+    return [...this.known].flatMap(([subscription, { atMs, repeats, failure, ...rest }]) => {
+      const ageMs = this.options.clock.now() - atMs;
+      const late = ageMs > LATE_MS ? `${to.cluster} has not caught up for more than ${LATE_MS / 1_000} s` : undefined;
+      const line = { subscription, from: from.cluster, to: to.cluster, repeats, ageMs, ...rest };
+      const unread = rest.state === 'stopped' ? undefined : (from.failure ?? from.omission);
+      return this.isWanted(subscription) ? { ...line, failure: unread ?? failure ?? late } : [];
+    });
+  }
+
+  note(name: string, change: Partial<Line>): void {
+    this.known.set(name, { atMs: this.options.clock.now(), ...this.known.get(name), ...change });
+  }
+
+  holdUp(name: string): void {
+    this.heldUp.add(name);
+  }
+
+  /** Applies the rule with the latest facts, and notes why a subscription cannot follow now. */
+  workOn(name: string): Work | undefined {
+    const { from, to } = this.direction;
+    const verdict = this.roles.verdictOf(to, name);
+    if (!this.isWanted(name)) {
+      this.known.delete(name);
+      return undefined;
+    }
+    if (!this.known.has(name)) this.note(name, { failure: 'the first round has not ended yet' });
+    const failure = from.failure ?? to.failure;
+    // The round finds out why the clusters do not share the topic.
+    if (verdict === undefined || !this.roles.isShared(from, to, name)) return this.unless(name, failure, 'compare');
+    const { state, advice, failure: held } = standbyReport(verdict, this.situationOf(name));
+    const isMirror = verdict.state === 'mirror';
+    if (isMirror && this.of(name)?.state !== state) this.note(name, { failure: 'the first round has not ended yet' });
+    this.note(name, isMirror ? { state, advice, isNearQuota: undefined } : { state, advice, repeats: undefined });
+    if (isMirror) return this.unless(name, failure ?? this.obstacleOf(name), verdict.isGuess ? 'keep' : 'acknowledge');
+    this.note(name, { failure: state === 'stopped' ? held : (failure ?? held), isSkipping: undefined });
+    const isCompared = ['uncompared', 'unproven', 'outOfSight', 'unconfirmed'].includes(verdict.reason);
+    return isCompared && failure === undefined && from.of(name).exists && to.of(name).exists ? 'compare' : undefined;
+  }
+
+  private unless(name: string, failure: string | undefined, work: Work): Work | undefined {
+    if (failure === undefined) return work;
+    this.note(name, { failure });
+    return undefined;
+  }
+
+  private isWanted(name: string): boolean {
+    const { from, to } = this.direction;
+    if (this.roles.activeOf(from, name) !== from || !this.options.leads(from.cluster)) return false;
+    // Of three clusters, two need not replicate with each other.
+    const isUnrelated = this.roles.views.length > 2 && from.hasTopic && from.partitions && !areLinked(from, to);
+    const isPossible = to.failure !== undefined || (to.hasTopic === true && !isUnrelated);
+    return isPossible && (from.of(name).exists || to.of(name).exists);
+  }
+
+  private obstacleOf(name: string): string | undefined {
+    const { from, to } = this.direction;
+    if (!from.of(name).exists)
+      return `the active cluster ${from.cluster} lacks the subscription, so its backlog on ${to.cluster} grows. If no application needs ${name} any more, unsubscribe it on ${to.cluster} too`;
+    if (!to.of(name).hasConsumers) this.heldUp.delete(name);
+    else if (from.of(name).hasConsumers || this.heldUp.has(name)) {
+      const where = from.of(name).hasConsumers ? `${from.cluster} and on` : 'the standby';
+      return `consumers are connected on ${where} ${to.cluster}`;
+    }
+    return undefined;
+  }
+
+  private situationOf(name: string) {
+    const { from, to } = this.direction;
+    const { topic, active: setting } = this.options;
+    return {
+      ...{ topic, subscription: name, from: from.cluster, to: to.cluster, setting },
+      isStored: this.roles.stored(from, name) !== undefined,
+      isConnected: { from: from.of(name).hasConsumers, to: to.of(name).hasConsumers },
+    };
+  }
+}

@@ -1,0 +1,128 @@
+/** The planned switch for a topic that the brokers replicate themselves, and what a failover would do now. */
+import { IsthmusError } from '../../core/errors.js';
+import { maySwitchUnasked } from '../../core/subscriptions/index.js';
+import { allEnded } from '../../platform/index.js';
+import type { SwitchResult } from '../../runtime/subscriptions/index.js';
+import { type Attempt, attempts, type CommandOptions } from './attempt.js';
+import { sumOf } from './direction.js';
+import { createMissing } from './mirrors.js';
+
+export interface ClassicSwitchOptions extends CommandOptions {
+  readonly isForced: boolean;
+  /** See `SubscriptionCluster.storedRanges`. */
+  readonly storedRanges: number;
+}
+
+export interface ClassicSwitchResult extends SwitchResult {
+  /** The messages that consumers would lack or get again if they had continued on `to` without the switch. */
+  readonly failover: { readonly missing: number; readonly repeated: number; readonly skipped: number };
+  /** The missing and skipped messages, without those that have arrived while a dry run waited for the replicators. */
+  readonly lost: number;
+  /** The messages that need a confirmation. */
+  readonly withoutEvidence: number;
+  readonly lacksPositions: boolean;
+}
+
+/** Carries the acknowledgements, makes `to` the active cluster, and `from` its mirror. */
+export function switchClassic(options: ClassicSwitchOptions): Promise<ClassicSwitchResult> {
+  let hasBegun = false;
+  return attempts(options, async (attempt) => {
+    const result = await trySwitch(attempt, options, () => {
+      hasBegun = true;
+    });
+    if (result.isApplied || !hasBegun) return result;
+    const what = `the switch was interrupted after it had begun to acknowledge on ${options.to.cluster}, and the backlogs have changed since`;
+    throw new IsthmusError('invalidOperation', `${what}. Run it again`);
+  });
+}
+
+async function trySwitch(
+  attempt: Attempt,
+  { isDryRun, isForced, storedRanges }: ClassicSwitchOptions,
+  onBegun: () => void,
+): Promise<ClassicSwitchResult> {
+  const { from, to, name } = attempt;
+  const { differences, stillMissing } = await attempt.compare(await attempt.refuseRunning(from, to), !isDryRun);
+  const missing = sumOf(differences, 'missing');
+  const skipped = sumOf(differences, 'skipped');
+  const { direction, snapshot, plans, difference, unsynced } = await attempt.survey(from, to);
+  const facts = { ...to.of(name).facts(from.of(name)), difference };
+  const withoutEvidence = maySwitchUnasked(isFromActive(attempt), facts) ? 0 : unsynced;
+  const isPossible = !isDryRun && (missing + skipped === 0 || isForced);
+  const isApplied = isPossible && (withoutEvidence === 0 || (await attempt.options.confirm(withoutEvidence)));
+  if (isApplied) {
+    // The question can have taken any time.
+    if (withoutEvidence > 0) await attempt.refuseRunning(from, to);
+    onBegun();
+    if (await createMissing(direction, name, attempt.next(from), snapshot, 'earliest')) await to.look();
+    await to.acknowledge(plans, 'stored');
+    await direction.storeMarks(name, plans, ['forgotten']);
+    // A mirror would lose the messages that a forced switch leaves behind.
+    await turn(attempt, skipped + missing > 0 ? 'kept' : 'mirror');
+  }
+  const messages = sumOf(plans, 'messages');
+  const unproven = sumOf(plans, 'unproven');
+  const unstoredRanges = Math.max(...plans.map(({ ranges }) => ranges)) - storedRanges;
+  return {
+    ...{ isApplied, acknowledged: sumOf(plans, 'entries'), divided: 0, unproven, notDelivered: missing + skipped },
+    remaining: Math.max(0, sumOf(differences, 'open') - messages),
+    ...(unstoredRanges > 0 && { unstoredRanges }),
+    failover: { missing, repeated: messages + unproven, skipped },
+    lost: stillMissing + skipped,
+    withoutEvidence,
+    lacksPositions: plans.some(({ lacksPositions }) => lacksPositions),
+  };
+}
+
+/** Without a stored role, only the cluster that alone has the subscription can count as active, as it does for the follower. */
+function isFromActive({ from, to, name, stored, options }: Attempt): boolean | undefined {
+  if (stored !== undefined) return stored.active === from.cluster;
+  const isUsed = from.of(name).facts().consumers !== 'none';
+  const isNamed = options.active === undefined ? isUsed : options.active === from.cluster;
+  return (!to.of(name).exists && isNamed) || undefined;
+}
+
+/** The old cluster comes first. Otherwise a follower could take its last acknowledgements for consumers that have come back. */
+async function turn(attempt: Attempt, left: 'mirror' | 'kept'): Promise<void> {
+  const activation = attempt.next(attempt.to);
+  await attempt.store(attempt.from, activation, left);
+  await attempt.store(attempt.to, activation, 'active');
+}
+
+/**
+ * For consumers that already run on `to`: makes `from` their mirror, if that is confirmed. Returns the messages that this has
+ * acknowledged there; undefined if nothing was changed.
+ */
+export function declareStandby(options: CommandOptions): Promise<number | undefined> {
+  return attempts(options, async (attempt) => {
+    const { from, to, name } = attempt;
+    await allEnded([from.look(), to.look()]);
+    const isStored = attempt.stored?.active === to.cluster;
+    // A consumer that only looks must not turn the application's cluster into a standby.
+    const isActive = to.of(name).isAcknowledging || isStored;
+    if (!isActive || !from.of(name).exists || from.of(name).hasConsumers) return undefined;
+    const { plans, unsynced } = await attempt.survey(to, from);
+    if (
+      (isStored && from.of(name).sight === 'sure' && !from.of(name).role?.isGuess) ||
+      !(await attempt.options.confirm(unsynced))
+    )
+      return undefined;
+    await from.acknowledge(plans, 'stored');
+    await turn(attempt, 'mirror');
+    return sumOf(plans, 'messages');
+  });
+}
+
+/**
+ * Makes `to` the active cluster without contacting `from`. Returns false if that needs no command, because `to` is active already,
+ * or is a mirror, which becomes active with its first acknowledgement.
+ */
+export function replaceLostCluster(options: CommandOptions): Promise<boolean> {
+  return attempts(options, async (attempt) => {
+    const { from, to, name } = attempt;
+    await to.look();
+    if (attempt.stored?.active === to.cluster || to.of(name).role?.mirror !== undefined) return false;
+    if (!options.isDryRun) await attempt.store(to, attempt.next(to), { replaces: from.of(name) });
+    return true;
+  });
+}

@@ -1,9 +1,0 @@
-/** Checks the configured clusters through the library. */
-import { allOperations, type PulsarConnection } from '../adapters/pulsar/cluster/index.js';
-import { type CheckResult, check as checkSelection } from '../runtime/operations/index.js';
-import type { Config } from './config/index.js';
-
-export function check(config: Config, clusters: ReadonlyMap<string, PulsarConnection>): Promise<CheckResult> {
-  const operations = allOperations(clusters, config.subscriptionPrefix);
-  return checkSelection(operations, config, { clusters, nearCluster: config.nearCluster });
-}

@@ -1,0 +1,76 @@
+/** `accept-loss` of the classic topics that have an audit. */
+
+import { AuditedGaps } from '../../../classic/repair/index.js';
+import { classicNames } from '../../../classic/topics/index.js';
+import { messagesIn } from '../../../core/comparison/index.js';
+import { classicSettingsFor } from '../../../core/selection/index.js';
+import { systemClock } from '../../../platform/index.js';
+import type { Job } from '../../jobs.js';
+import { Operator } from '../../operate/operator.js';
+import type { Session } from '../../operate/session.js';
+import { plural } from '../../status/index.js';
+import { namedAmong } from '../../targets.js';
+import type { ClassicJobs } from '../verify/verify-classic.js';
+
+export async function classicLossJobs(session: Session): Promise<ClassicJobs> {
+  const entries = session.config.classicTopics ?? new Map();
+  const { topics, failures } = await classicNames(session.classicClusters, entries.keys());
+  const audited = namedAmong(session.call, topics).filter((topic) => classicSettingsFor(entries, topic)?.audit);
+  return {
+    jobs: audited.map((topic) => ({ topic, run: (report) => acceptTopic(new Operator(session, topic, report)) })),
+    leftOut: Array.from(failures, ([cluster, why]) => `classic topics on ${cluster} are left out: ${why}`),
+  };
+}
+
+async function acceptTopic(operator: Operator): ReturnType<Job['run']> {
+  const { session, operation, signal } = operator;
+  const { topic } = operation;
+  const accepted: boolean[] = [];
+  for (const [from, source] of session.classicClusters) {
+    for (const [to, destination] of session.classicClusters) {
+      if (from === to || (operation.cluster ?? from) !== from || (operation.to ?? to) !== to) continue;
+      const audit = await AuditedGaps.load({ topic, from, to, source, destination }, { clock: systemClock, signal });
+      if (audit.description !== undefined) accepted.push(await accept(operator, { from, to }, audit));
+    }
+  }
+  if (accepted.length > 0) return accepted.includes(false) ? 'failed' : 'done';
+  operator.log(`${topic}: there is no loss to accept`);
+  return 'unchanged';
+}
+
+/** Messages that can still be repaired are deleted afterwards, so that needs a confirmation. Returns false without it. */
+async function accept(
+  operator: Operator,
+  pair: { readonly from: string; readonly to: string },
+  audit: AuditedGaps,
+): Promise<boolean> {
+  const {
+    isDryRun,
+    output,
+    operation: { topic },
+  } = operator;
+  const { from, to } = pair;
+  const report = audit.description;
+  const kept = messagesIn((await audit.withStates()).filter(({ state }) => state !== 'deleted'));
+  const has = `${from} still has ${plural(kept, 'message')} that ${to} lacks`;
+  if (
+    kept > 0 &&
+    !isDryRun &&
+    !(await output.confirm(`${topic}: ${has}. Give up the repair, and let ${from} delete them?`))
+  ) {
+    const repair = operator.suggest(['verify', topic, '--cluster', from, '--to', to, '--repair']);
+    operator.report(pair, `not accepted: ${has}. Add --yes to give them up, or send them again: ${repair}`, {
+      report,
+      kept,
+      isChanged: false,
+    });
+    return false;
+  }
+  if (!isDryRun) {
+    await audit.accept();
+    operator.session.announce(operator.cluster(to).state, { command: 'accept-loss', topic, from, to });
+  }
+  const effect = kept > 0 ? `; ${from} may then delete ${plural(kept, 'missing message')}` : '';
+  operator.report(pair, `${isDryRun ? 'would accept' : 'accepted'}: ${report}${effect}`, { report, kept });
+  return true;
+}

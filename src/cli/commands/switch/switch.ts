@@ -1,0 +1,173 @@
+/** Lets the consumers of one subscription continue on another cluster, and says what they will get there. */
+import { RANGES_SETTING } from '../../../adapters/pulsar/admin/index.js';
+import { subscriptionsOf } from '../../../adapters/pulsar/cluster/index.js';
+import { pulsarSubscriptions } from '../../../adapters/pulsar/index.js';
+import { defaultCodecs } from '../../../platform/index.js';
+import {
+  declareMirror,
+  failOverSubscription,
+  loadRoles,
+  type SwitchResult,
+  switchSubscription,
+} from '../../../runtime/index.js';
+import type { Cluster } from '../../cluster.js';
+import type { Direction } from '../../config/index.js';
+import type { Facts } from '../../jobs.js';
+import { plural } from '../../status/index.js';
+
+export type TopicCluster = Pick<Cluster, 'name' | 'admin' | 'client' | 'state'>;
+
+interface CommandOptions {
+  /** The name of the topic, `tenant/namespace/name`. */
+  readonly topic: string;
+  readonly subscription: string;
+  readonly subscriptionPrefix: string;
+  readonly to: TopicCluster;
+  /** If true, the command only prints what it would do. */
+  readonly isDryRun: boolean;
+  readonly log: (text: string) => void;
+  /** Prints why the command takes long; default `log`. */
+  readonly progress?: (text: string) => void;
+  /** Asks the operator. Without it, the answer is no. */
+  readonly confirm?: (question: string) => Promise<boolean>;
+}
+
+export interface SwitchOptions extends CommandOptions {
+  readonly from: TopicCluster;
+  /** The clusters between which the topic may be replicated. */
+  readonly clusters: readonly TopicCluster[];
+  /** The directions of the topic. If the policies of the clusters decide them, they are found from the subscriptions. */
+  readonly directions: readonly Direction[] | undefined;
+  /** If true, `isthmus switch` proceeds even if consumers will miss some messages. */
+  readonly isForced: boolean;
+}
+
+/** Moves a subscription to another cluster. Unless forced, rejects without changes if consumers would miss messages. */
+export async function switchConsumers(options: SwitchOptions): Promise<Facts> {
+  const { subscription, isDryRun, isForced, log } = options;
+  const [from, to] = [options.from.name, options.to.name];
+  const clusters = new Map(options.clusters.map((cluster) => [cluster.name, portOf(cluster, options)]));
+  const directions = options.directions ?? (await startedDirections(options));
+  const doubt = doubtOf(options, from);
+  const result = await switchSubscription({
+    topic: { cluster: (name) => clusters.get(name), directions: () => directions },
+    subscription,
+    from,
+    to,
+    codecs: await defaultCodecs(),
+    isDryRun,
+    isForced,
+    onWaiting: options.progress ?? log,
+    confirm: doubt.confirm,
+  });
+  const { withoutEvidence, isApplied, notDelivered } = result;
+  if (withoutEvidence !== undefined && !isApplied && (notDelivered === 0 || isForced)) doubt.report(withoutEvidence);
+  return { ...describeSwitch(result, { ...options, from, to }), ...(withoutEvidence && { withoutEvidence }) };
+}
+
+/** The question before messages are acknowledged without evidence, and the report if that has not happened. */
+function doubtOf({ topic, subscription, to, isDryRun, log, confirm }: CommandOptions, from: string) {
+  const text = (messages: number) =>
+    `${plural(messages, 'message')} of ${subscription} of ${topic} would be acknowledged on ${to.name} without evidence that a consumer has processed them on ${from}`;
+  return {
+    confirm: async (messages: number) => (await confirm?.(`${text(messages)}. Continue?`)) === true,
+    report(messages: number) {
+      if (isDryRun) return log(`a switch would ask first: ${text(messages)}`);
+      throw new Error(`${text(messages)}. Nothing was changed. If the application has run on ${from}, add --yes`);
+    },
+  };
+}
+
+/** For consumers that run on `to` already: makes `from` its mirror. Returns false if it is one, or if the operator does not agree. */
+export async function declareOnly(options: CommandOptions & Pick<SwitchOptions, 'from'>): Promise<boolean> {
+  const { topic, subscription, isDryRun, log } = options;
+  const from = portOf(options.from, options);
+  const to = portOf(options.to, options);
+  const { active, mirrors } = await loadRoles([from, to], subscription);
+  if (active === to.cluster && mirrors.includes(from.cluster)) return false;
+  const entries = [...(await from.observe(subscription)).values()].reduce((sum, { backlog }) => sum + backlog, 0);
+  const question = `${from.cluster} would become the standby of ${to.cluster}, and up to ${entries} entries of ${subscription} of ${topic} would be acknowledged on ${from.cluster} without evidence that a consumer has processed them`;
+  if (isDryRun || !(await options.confirm?.(`${question}. Continue?`))) {
+    log(`with --yes, ${question}`);
+    return false;
+  }
+  await declareMirror([to, from], subscription, from.cluster);
+  log(`${subscription} of ${topic} on ${from.cluster} is now a mirror of ${to.cluster}`);
+  return true;
+}
+
+type Described = Pick<SwitchOptions, 'topic' | 'subscription' | 'isDryRun' | 'isForced' | 'log'>;
+
+/** Prints the result of a switch. Throws if the switch was refused. */
+export function describeSwitch(
+  { acknowledged, divided, remaining, unproven, notDelivered, unstoredRanges }: SwitchResult,
+  { topic, subscription, from, to, isDryRun, isForced, log }: Described & Record<'from' | 'to', string>,
+): Facts {
+  const where = `${subscription} of ${topic}`;
+  if (notDelivered > 0) {
+    const lost = `${plural(notDelivered, 'message')} that ${where} has not acknowledged on ${from} will be missed on ${to}, because they are acknowledged or deleted there, or were never replicated`;
+    if (!isForced) throw new Error(`${lost}. Nothing was changed. To continue without them, add --force`);
+    log(lost);
+  }
+  const verb = isDryRun ? 'would be' : 'are';
+  log(`${acknowledged} entries and parts of ${divided} batches ${verb} acknowledged for ${where} on ${to}`);
+  log(`consumers on ${to} ${isDryRun ? 'would continue' : 'continue'} with ${remaining} messages`);
+  if (unproven > 0)
+    log(`up to ${unproven} of them may be repeats: nothing proves that they were acknowledged on ${from}`);
+  if (unstoredRanges !== undefined) {
+    const why = `the acknowledgements have ${plural(unstoredRanges, 'range')} more than the brokers of ${to} store (${RANGES_SETTING})`;
+    log(`${why}. Their messages are redelivered if the topic is unloaded before the consumers have closed the gaps`);
+  }
+  const facts = { from, to, acknowledged, divided, remaining, repeats: unproven, notDelivered };
+  return unstoredRanges === undefined ? facts : { ...facts, unstoredRanges };
+}
+
+/** The directions whose replicator has created its subscription. */
+async function startedDirections({
+  topic,
+  clusters,
+  subscriptionPrefix,
+}: SwitchOptions): Promise<readonly Direction[]> {
+  const directions: Direction[] = [];
+  for (const { name: from, admin } of clusters) {
+    const found = await admin.subscriptions(topic);
+    if (found.type === 'notFound') continue;
+    if (found.type !== 'ok') throw new Error(`${from}: ${found.reason}`);
+    for (const { name: to } of clusters) {
+      if (found.value.has(subscriptionsOf(subscriptionPrefix, from, to).subscription)) directions.push([from, to]);
+    }
+  }
+  return directions;
+}
+
+/** Fails a subscription over from the cluster `lost`, which is not contacted. */
+export async function replaceLost(options: CommandOptions & { readonly lost: string }): Promise<Facts> {
+  const { topic, subscription, lost, isDryRun, log } = options;
+  const to = options.to.name;
+  const doubt = doubtOf(options, lost);
+  const result = await failOverSubscription({
+    confirm: doubt.confirm,
+    subscription,
+    lost,
+    to: portOf(options.to, options),
+    isDryRun,
+    onWaiting: options.progress ?? log,
+  });
+  if (result === undefined) {
+    const reason = `${to} does not know what ${subscription} has acknowledged on ${lost}`;
+    throw new Error(`${reason}. Its consumers can start on ${to}, and get everything that is unacknowledged there`);
+  }
+  if (result.unconfirmed !== undefined) doubt.report(result.unconfirmed);
+  const at = new Date(result.atMs).toISOString();
+  log(`${subscription} of ${topic} ${isDryRun ? 'would continue' : 'continues'} on ${to} with its state of ${at}`);
+  if (!result.hasEvidence)
+    log(`that state proves no acknowledgement, so consumers get everything that is unacknowledged on ${to}`);
+  log(
+    `up to ${plural(result.repeats, 'message')} will be redelivered, and so will those that were acknowledged on ${lost} after that time`,
+  );
+  return { from: lost, to, ...result };
+}
+
+function portOf({ name: cluster, client, admin, state }: TopicCluster, { topic, subscriptionPrefix }: CommandOptions) {
+  return pulsarSubscriptions({ cluster, client, admin, state, topic, subscriptionPrefix });
+}

@@ -1,0 +1,32 @@
+/** The audit of a classic topic before its first comparison. */
+import { createSupervisor } from 'isthmus';
+import { expect, it } from 'vitest';
+import { supervisedCluster } from '../../../src/adapters/pulsar/cluster/index.js';
+import { defaultCodecs } from '../../../src/platform/index.js';
+import { NAMESPACE, onStage, pass } from '../stage.js';
+
+it('the audit begins again if its source is restored before anything was compared', () =>
+  onStage({}, async (stage) => {
+    await stage.write('a', 1);
+    const { name, stored } = stage.topic('a');
+    const backup = structuredClone(stored);
+    await stage.write('a', 3);
+    const clusters = ['a', 'b'].map((one) => supervisedCluster(stage.connect(one)));
+    const settings = { topics: {}, classicTopics: { [`${NAMESPACE}/*`]: { audit: true } } };
+    const supervisor = createSupervisor(
+      { clusters },
+      { ...settings, defaults: { auditIntervalSeconds: 10 }, codecs: await defaultCodecs() },
+    );
+    supervisor.start();
+    while (!stage.topic('a').subscriptions.has('isthmus.audit.to-b')) await pass(500);
+    await pass(1_000);
+    stage.broker('a').unload(name);
+    stage.broker('a').disk.topics.set(name, backup);
+    const restoredAtMs = Date.now();
+    await pass(60_000);
+    await stage.write('a', 2);
+    await pass(30_000);
+    const [audit] = supervisor.status().audits;
+    expect(audit?.failure).toBeUndefined();
+    expect(audit?.verifiedSinceMs).toBeGreaterThan(restoredAtMs);
+  }));
