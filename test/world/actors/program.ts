@@ -1,6 +1,6 @@
 /** One instance of `isthmus run`, under a service manager that starts it again. */
 import { answerOperators } from '../../../src/cli/operator-requests.js';
-import type { Supervisor, SupervisorStatus } from '../../../src/index.js';
+import type { Supervisor, SupervisorSettings, SupervisorStatus } from '../../../src/index.js';
 import { type Loop, Process } from '../machine/loop.js';
 import type { Connections, Product } from './product.js';
 
@@ -19,7 +19,9 @@ export class Program {
 
   constructor(
     private readonly loop: Loop,
-    private readonly product: Pick<Product, 'connect' | 'supervisor' | 'settings'>,
+    private readonly product: Pick<Product, 'connect' | 'supervisor'> & {
+      settings(process: string): SupervisorSettings;
+    },
     readonly name: string,
   ) {}
 
@@ -78,7 +80,7 @@ export class Program {
   /** Applies the present configuration. */
   reload(): void {
     const { process, supervisor } = this;
-    process?.after(0, () => supervisor?.change(this.product.settings()));
+    process?.after(0, () => supervisor?.change(this.product.settings(this.name)));
   }
 
   /** Logs the events, and answers the commands of operators as the program does. */

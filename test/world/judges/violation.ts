@@ -16,7 +16,7 @@ export type Rule =
   | 'harm: message'
   | 'harm: producers'
   | 'consumers: unprocessed'
-  | 'consumers: rewind undone'
+  | 'consumers: not stopped'
   | 'consumers: switched without a message'
   | 'standby: repeats'
   | 'standby: marker stays'

@@ -32,14 +32,14 @@ export class Client implements Consumer {
     readonly subscription: Subscription,
   ) {
     this.address = `application ${world.loop.nowMs}`;
-    world.recordOf(partition).hadConsumers = true;
+    if (subscription.name === BILLING) world.recordOf(partition).onConnected();
     subscription.add(this, world.mix.type);
     this.flow(world.mix.receiverQueue);
   }
 
   onEntry(entry: Entry): void {
     this.queue.push(entry);
-    if (this.subscription.name === BILLING) this.world.recordOf(this.partition).onDelivered(entry);
+    if (this.subscription.name === BILLING) this.world.recordOf(this.partition).onDelivered();
   }
 
   onEndOfTopic(): void {
@@ -70,13 +70,13 @@ export class Client implements Consumer {
         const bit = 1n << BigInt(i);
         if ((one.open & bit) === 0n || waits(payload)) continue;
         one.open &= ~bit;
-        if (subscription.name === BILLING) world.recordOf(this.partition).processed.set(payload, world.loop.nowMs);
+        if (subscription.name === BILLING) world.recordOf(this.partition).processed.add(payload);
       }
       if (isCumulative && one.open !== 0n) return;
       if (one.open === before) continue;
       if (one.open === 0n) taken.delete(position);
       this.hasAcknowledged = true;
-      if (subscription.name === BILLING) world.recordOf(this.partition).onUsed();
+      if (subscription.name === BILLING) world.recordOf(this.partition).onUsed(this.partition, one.open === 0n);
       if (isCumulative) subscription.acknowledgeUpTo(position, this);
       else subscription.acknowledge(position, this, one.open);
     }

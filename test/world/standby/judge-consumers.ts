@@ -5,7 +5,6 @@ import { showPosition } from '../broker/position.js';
 import type { Consumer } from '../broker/subscription.js';
 import { BILLING } from '../plan/mix.js';
 import type { Application } from './application.js';
-import { CLIENT } from './client.js';
 import { countOf, historyOf, idOf, messagesOn, partitionsOf, type Stored, storedOn } from './disks.js';
 import { isOfIsthmus, type SubscriptionRecord } from './record.js';
 import type { World } from './world.js';
@@ -14,9 +13,6 @@ import type { World } from './world.js';
 const FOLLOW_MS = 10_000;
 /** A round can read each entry of a lag three times, and a slow route carries about 700 in a second. */
 const ENTRY_MS = 5;
-/** The longest time between two readings of a cursor. */
-export const ROUND_MS = 6_000;
-/** The manual: after an idle minute, isthmus asks a standby only every 15 s. */
 const IDLE_MS = { after: 60_000, lookEvery: 15_000 };
 /** How long isthmus may hold a subscription: when all is calm, and until a broker has dropped a silent connection. */
 const HOLD_MS = { calm: 2_000, disturbed: 65_000 };
@@ -46,7 +42,7 @@ export class ConsumerJudge {
       world.loop.nowMs - Math.max(this.watchedSinceMs.get(record) ?? world.loop.nowMs, world.policyAtMs);
     if (watchedMs > 60_000)
       world.report('standby: expired', `${record.topic} loses its subscription on ${record.broker.name}`);
-    record.onLost(record.licence);
+    record.onLost();
   }
 
   /** Call this once in a second. */
@@ -57,10 +53,7 @@ export class ConsumerJudge {
     for (const application of world.applications) {
       const { topic, home } = application;
       const isWatched =
-        world.mix.follows &&
-        application.isActive &&
-        !this.hasLeftIdle(application) &&
-        world.loop.nowMs >= world.calmAtMs;
+        world.mix.follows && application.isActive && this.hasSettled(application) && world.loop.nowMs >= world.calmAtMs;
       for (const standby of world.brokers) {
         const record = world.record(standby, topic);
         this.judgeHolds(standby, topic);
@@ -97,7 +90,12 @@ export class ConsumerJudge {
     );
     for (const [place, { repeats, skips }] of this.overdue) {
       const line = lines.find(({ topic, from, to }) => `${topic} ${from} ${to}` === place);
-      if (line?.failure !== undefined) world.count('status:failure');
+      const [topic, home] = place.split(' ');
+      // The consumers run on a standby, or no cluster is active. Then no line is about this direction.
+      const own = lines.filter((one) => one.topic === topic);
+      const isElsewhere = own.some(({ to, failure }) => to === home && failure !== undefined);
+      const isUndecided = own.length === 0 && world.active(topic ?? '') === undefined;
+      if (line?.failure !== undefined || isElsewhere || isUndecided) world.count('status:failure');
       else if (skips > 0)
         world.report('truth: green', `a failover of ${place} would skip ${skips}, and no line says so`);
       else if (repeats > 0 && (line === undefined || (line.repeats ?? repeats) < repeats))
@@ -105,7 +103,7 @@ export class ConsumerJudge {
     }
   }
 
-  /** When all is consumed and calm, each standby has a line. It has a failure only if copies lack their positions. */
+  /** When all is consumed and calm, each standby is a mirror with a line. It has a failure only if copies lack their positions. */
   *unsettled(statuses: readonly SupervisorStatus[]): Iterable<string> {
     const { world } = this;
     const lacks = world.mix.clusters.some((name) => world.lacksPositions(name));
@@ -117,6 +115,7 @@ export class ConsumerJudge {
       for (const standby of world.mix.clusters.filter((name) => world.areRelated(home.name, name))) {
         const line = lines.find(({ from, to }) => from === home.name && to === standby);
         if (line === undefined) yield `no line shows ${topic} from ${home.name} to ${standby}`;
+        else if (line.state !== 'mirror') yield `${topic} to ${standby} is ${line.state}: ${line.failure}`;
         else if (line.failure !== undefined && !lacks && isConsumed) yield `${topic} to ${standby}: ${line.failure}`;
       }
     }
@@ -131,15 +130,15 @@ export class ConsumerJudge {
     );
     const had = new Map(historyOf(home, topic).map((entry) => [idOf(entry), entry]));
     const all = storedOn(standby, topic, BILLING);
-    const source = this.world.record(home, topic);
     const record = this.world.record(standby, topic);
+    const isMirror = record.isMirror && this.world.active(topic) === home;
     return all.flatMap((one, i) => {
       if (!one.isOpen) return [];
       if (one.entry.isMarker) {
         const next = all.find((later, k) => k > i && later.partition === one.partition && !later.entry.isMarker);
         const by = next?.isOpen === false && record.acknowledged.get(next.id);
         return by && isOfIsthmus(by.by) && by.atMs >= this.world.calmAtMs
-          ? { ...one, isTraceable: true, isOwed: true }
+          ? { ...one, isTraceable: true, isOwed: isMirror }
           : [];
       }
       const twin = had.get(one.id);
@@ -148,9 +147,7 @@ export class ConsumerJudge {
       const isDeletedCopy = twin.origin !== undefined && !stored?.has(one.id);
       const isTraceable =
         !lacksPosition && this.world.setbacks.every(({ atMs }) => one.entry.publishedAtMs > atMs && !isDeletedCopy);
-      const isProven =
-        stored?.has(one.id) === true && this.isAccounted(source, one) && !record.acknowledged.has(one.id);
-      return { ...one, isTraceable, isOwed: isTraceable && (record.mirrorSinceMs !== undefined || isProven) };
+      return { ...one, isTraceable, isOwed: isTraceable && isMirror };
     });
   }
 
@@ -167,20 +164,10 @@ export class ConsumerJudge {
     );
   }
 
-  /** True if a consumer has acknowledged the entry in a calm time, and nothing else has happened to its subscription in that round. */
-  private isAccounted({ acknowledged, upsetAtMs, syncedAtMs }: SubscriptionRecord, { entry }: Stored): boolean {
-    // One process cannot tell the acknowledgements of another from those of a consumer.
-    const sinceMs = Math.max(this.world.calmAtMs, this.world.programs.length > 1 ? syncedAtMs + 2 * ROUND_MS : 0);
-    return entry.payloads.every((payload) => {
-      const { by, atMs = 0 } = acknowledged.get(payload) ?? {};
-      return by === CLIENT && atMs >= sinceMs && upsetAtMs.every((one) => Math.abs(one - atMs) > ROUND_MS);
-    });
-  }
-
-  /** True just after the consumers have left a cluster on which nothing happens. */
-  private hasLeftIdle({ former, topic, sinceMs }: Application): boolean {
-    if (former === undefined || this.world.loop.nowMs - sinceMs > IDLE_MS.lookEvery) return false;
-    return former.disk.history.every((one) => one.topic !== topic || one.atMs < sinceMs - IDLE_MS.after);
+  /** False just after the consumers have left a cluster. After an idle minute, isthmus asks a standby only every 15 s. */
+  private hasSettled({ former, topic, sinceMs }: Application): boolean {
+    if (former === undefined || this.world.loop.nowMs - sinceMs > IDLE_MS.lookEvery) return true;
+    return former.disk.history.some((one) => one.topic === topic && one.atMs >= sinceMs - IDLE_MS.after);
   }
 
   private judgeHolds(broker: Broker, topic: string): void {

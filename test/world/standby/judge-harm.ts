@@ -1,5 +1,6 @@
 /** The judge of harm: with isthmus, an application gets the messages that it would get without, and can send as it could without. */
 import type { Topic } from '../broker/topic.js';
+import { BILLING } from '../plan/mix.js';
 import { partitionsOf } from './disks.js';
 import type { SubscriptionRecord } from './record.js';
 import type { World } from './world.js';
@@ -12,20 +13,18 @@ export class HarmJudge {
 
   constructor(private readonly world: World) {}
 
-  /** Judges an acknowledgement of isthmus. The application has stayed if it was on its cluster before the message left any backlog. */
+  /** Judges an acknowledgement of isthmus. It is harm if an application on that cluster would have got the message. */
   judgeAcknowledgement(record: SubscriptionRecord, payload: string): void {
     const { world } = this;
-    const { broker, topic, others } = record;
-    const { home, sinceMs, former } = world.application(topic);
-    // An application that has just come to a mirror has left its cluster, until it acknowledges on the new one.
-    const isAtHome =
-      home === broker &&
-      (former === undefined || record.licence === undefined || (record.usedAtMs.at(-1) ?? 0) >= sinceMs);
-    const hasStayed = isAtHome && others.every(({ dropped }) => (dropped.get(payload) ?? sinceMs) >= sinceMs);
-    if (!hasStayed || record.isDeclared) return;
-    if (others.some(({ processed }) => processed.has(payload))) return;
+    const { broker, topic } = record;
+    const { home, former } = world.application(topic);
+    if ((home !== broker && record.regions === 0) || record.commands > 0) return;
     // The application has got the message. A broker that crashes can lose its acknowledgement.
     if (record.processed.has(payload) && !record.rewound.has(payload)) return;
+    // An application that comes to a mirror has no claim until it has acknowledged there.
+    const hasAlwaysBeenHere = home === broker && former === undefined && !record.wasGivenUp;
+    if (!record.isKnownToBeUsed && (!hasAlwaysBeenHere || isMistakenForStandby(world, record)))
+      return world.count(`excused:${hasAlwaysBeenHere ? 'never seen' : 'not seen yet'}`);
     world.report('harm: message', `isthmus takes ${payload} of ${topic} from the application on ${broker.name}`);
   }
 
@@ -50,6 +49,18 @@ export class HarmJudge {
       }
     }
   }
+}
+
+/**
+ * True if the brokers show the same as for an application that runs elsewhere: isthmus could never see a consumer here, and another
+ * cluster has consumers, or has the only subscription and is named by the setting.
+ */
+function isMistakenForStandby(world: World, { broker, topic, others, isCreated }: SubscriptionRecord): boolean {
+  const hasTrace = partitionsOf(broker, topic).some(
+    ({ subscriptions }) => subscriptions.get(BILLING)?.counted.messagesOut,
+  );
+  const isNamed = ({ broker }: SubscriptionRecord) => world.product.named.has(broker.name);
+  return !hasTrace && others.some((other) => other.wasUsed || (isCreated && isNamed(other)));
 }
 
 /** Asks the quota again without the subscriptions of isthmus. */

@@ -1,4 +1,4 @@
-/** The judge of `switch`. Each function looks at the clusters before the command, and returns the judge of its result. */
+/** The judges of `switch` and `resync`. Each function looks at the clusters before the command, and returns the judge of its result. */
 import { BILLING } from '../plan/mix.js';
 import type { Application } from './application.js';
 import { countOf, messagesOn, type Stored } from './disks.js';
@@ -73,7 +73,7 @@ export function watchSwitch(world: World, application: Application, to: string, 
     world.count(`switch:${isApplied ? 'applied' : isDeclined ? 'declined' : 'refused'}`);
     if (world.disturbances.length > length || !world.brokers.every(({ isUp }) => isUp)) return;
     // People or policies have moved a cursor while the command ran.
-    if ([home, world.broker(to)].some((one) => (world.record(one, topic).upsetAtMs.at(-1) ?? 0) > startMs)) return;
+    if ([home, world.broker(to)].some((one) => world.record(one, topic).upsetAtMs > startMs)) return;
     const where = `${topic} from ${home.name} to ${to}`;
     const lacked = lacking();
     const lost = lacked.find(({ id }) => before.lacking.has(id));
@@ -84,5 +84,17 @@ export function watchSwitch(world: World, application: Application, to: string, 
     const repeats = isApplied ? world.consumers.repeatsOn(world.broker(to), application) : [];
     const left = repeats.find(({ isTraceable, id, entry }) => isTraceable && !entry.isMarker && before.repeats.has(id));
     if (left !== undefined) world.report('standby: repeats', `the switch of ${where} leaves ${left.id} open`);
+  };
+}
+
+/** After a resync, a failover would skip nothing. */
+export function watchResync(world: World, topic: string, from: string, to: string) {
+  const [startMs, { length }] = [world.loop.nowMs, world.disturbances];
+  return () => {
+    const isUpset = [from, to].some((name) => world.record(world.broker(name), topic).upsetAtMs > startMs);
+    if (isUpset || world.disturbances.length > length || !world.brokers.every(({ isUp }) => isUp)) return;
+    const [skipped] = failoverOf(world, topic, from, to).skipped;
+    if (skipped !== undefined && hasPositions(world))
+      world.report('consumers: switched without a message', `the resync of ${topic} on ${to} leaves out ${skipped.id}`);
   };
 }

@@ -5,6 +5,7 @@ import { cursorName } from '../broker/replicator.js';
 import { BY_OPERATOR } from '../broker/subscription.js';
 import { chosen, type Happening } from '../plan/happening.js';
 import { partitionsOf } from './disks.js';
+import { DRILLS } from './drills.js';
 import { PEOPLE } from './people.js';
 import type { Mix } from './plan.js';
 import type { World } from './world.js';
@@ -193,11 +194,7 @@ export const SETBACKS: Readonly<Record<string, Kind>> = {
     disturbs: true,
     apply(world, { ms, choice }, broker) {
       const backup = structuredClone(broker.disk);
-      const licences = world.records.flatMap((one) => (one.broker === broker ? [[one, one.licence] as const] : []));
-      world.loop.after(ms, () => {
-        world.replaceDisk(broker, backup, 2_000 + (choice % 20_000));
-        for (const [record, licence] of licences) record.onLost(licence);
-      });
+      world.loop.after(ms, () => world.replaceDisk(broker, backup, 2_000 + (choice % 20_000)));
     },
   },
   /** The cluster starts on an empty storage, so its ledger ids begin again. */
@@ -216,4 +213,11 @@ export const SETBACKS: Readonly<Record<string, Kind>> = {
   },
 };
 
-export const KINDS: Readonly<Record<string, Kind>> = { ...WORK, ...PEOPLE, ...FAULTS, ...OF_REPLICATOR, ...SETBACKS };
+export const KINDS: Readonly<Record<string, Kind>> = {
+  ...WORK,
+  ...PEOPLE,
+  ...DRILLS,
+  ...FAULTS,
+  ...OF_REPLICATOR,
+  ...SETBACKS,
+};

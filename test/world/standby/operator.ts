@@ -1,7 +1,7 @@
 /** The commands of the operator. Each is a process of its own, and a judge gets its result. */
 
 import type { FollowedTopic } from '../../../src/classic/ports/index.js';
-import { declareStandby, switchClassic } from '../../../src/classic/sync/index.js';
+import { declareStandby, resyncClassic, switchClassic } from '../../../src/classic/sync/index.js';
 import { findClassic } from '../../../src/classic/topics/classic-topics.js';
 import {
   coveredBy,
@@ -18,7 +18,7 @@ import { show } from '../actors/program.js';
 import { BILLING } from '../plan/mix.js';
 import type { Application } from './application.js';
 import { partitionsOf } from './disks.js';
-import { watchDryRun, watchSwitch } from './judge-switches.js';
+import { watchDryRun, watchResync, watchSwitch } from './judge-switches.js';
 import { READER } from './product.js';
 import type { SubscriptionRecord } from './record.js';
 import type { World } from './world.js';
@@ -89,10 +89,47 @@ export class Operator extends Commands<World> {
     });
   }
 
-  /** The switch that the status names when acknowledgements lack evidence. The consumers go on. */
-  declareStandby({ topic, home }: Application, standby: string): void {
-    this.world.count('switch:settles doubts');
-    this.runSwitch(topic, [standby, home.name], { isForced: false, confirms: true });
+  /** Runs the command that the status names. The consumers go on. */
+  follow([command, topic = '', , , from = '', , to = '']: readonly string[]): void {
+    const { world } = this;
+    const { home } = world.application(topic);
+    world.count(`advice:${command}`);
+    if (home.name !== (command === 'switch' ? to : from))
+      world.report(
+        'truth: false alarm',
+        `the application runs on ${home.name}, and the status advises ${command} from ${from} to ${to}`,
+      );
+    else if (command === 'switch') this.runSwitch(topic, [from, to], { isForced: false, confirms: true });
+    else this.resync(topic, [from, to], true);
+  }
+
+  /** Without `confirms`, the clusters may be swapped. The command rightly refuses that, and consumers on the standby. */
+  resync(topic: string, names: readonly [string, string], confirms: boolean): void {
+    const { world } = this;
+    const [from, to] = names.map((name) => world.record(world.broker(name), topic));
+    if (from === undefined || to === undefined || !world.areRelated(...names)) return;
+    const judge = watchResync(world, topic, ...names);
+    let name = '';
+    const work = (process: string) => {
+      name = process;
+      world.loop.trace(() => `${name} begins for ${topic} from ${names.join(' to ')}`);
+      world.readOnly.set(process, names[0]);
+      return resyncClassic(this.optionsOf(process, topic, names, { confirm: async () => confirms }));
+    };
+    if (confirms) to.commands++;
+    this.run(
+      'resync',
+      work,
+      (result) => {
+        if (confirms) to.commands--;
+        world.count(`resync:${result?.outcome ?? 'refused'}`);
+        if (!world.writers.has(name)) return;
+        if (confirms) to.giveUp();
+        to.isMirror = result?.outcome === 'done' && to.visitors === 0 && world.application(topic).home !== to.broker;
+        if (result?.outcome === 'done') judge();
+      },
+      this.patienceMs,
+    );
   }
 
   /** The clusters are swapped, and the subscription may be mistyped. The operator notices that only if the command asks. */
@@ -123,10 +160,12 @@ export class Operator extends Commands<World> {
     const startMs = world.loop.nowMs;
     const mayRefuse = this.watchRefusals(from, to);
     const isRunning = !world.application(topic).isStopped;
+    // For consumers that run already, the command acknowledges on the cluster that they have left.
+    const asked = isRunning ? from : to;
     let name = '';
     let wasAsked = false;
     const confirm = async () => {
-      if (confirms && !wasAsked && !isRunning) to.confirmed++;
+      if (confirms && !wasAsked) asked.commands++;
       wasAsked = true;
       return confirms;
     };
@@ -138,18 +177,20 @@ export class Operator extends Commands<World> {
         ? { isApplied: (await declareStandby(options)) !== undefined, notDelivered: 0 }
         : switchClassic(options);
     };
-    from.declaring++;
+    // The command makes its source a mirror before it ends.
+    const isMeant = flags.subscription === undefined;
+    if (isMeant) from.commands++;
     this.run('switch', work, (result, error) => {
       const hasWritten = world.writers.has(name);
-      from.declaring--;
-      if (confirms && wasAsked && !isRunning) to.confirmed--;
+      if (isMeant) from.commands--;
+      if (confirms && wasAsked) asked.commands--;
       if (hasWritten) {
-        from.licence = 'declared';
-        to.mirrorSinceMs = undefined;
+        if (isMeant || world.application(topic).home !== from.broker) from.giveUp();
+        to.isMirror = false;
+        world.setActive(topic, result?.isApplied && isMeant ? to.broker : undefined);
       }
       // A switch that leaves messages behind makes no mirror.
-      if (result?.isApplied && result.notDelivered === 0 && !mayRefuse()) from.becomeMirror('declared');
-      if (result?.isApplied) to.licence = undefined;
+      if (result?.isApplied) from.isMirror = result.notDelivered === 0 && !mayRefuse();
       if (hasWritten && (result?.isApplied === false || (flags.subscription ?? BILLING) !== BILLING))
         world.report('commands: a refused one changes', `${name} ends with ${show(error ?? result)}`);
       if (result === undefined && flags.subscription === undefined && !mayRefuse())
@@ -165,7 +206,7 @@ export class Operator extends Commands<World> {
       from.visitors + to.visitors > 0 ||
       partitionsOf(from.broker, from.topic).some(({ subscriptions }) => !subscriptions.has(BILLING));
     const wasUnfit = isUnfit();
-    return () => wasUnfit || isUnfit() || [from, to].some(({ upsetAtMs }) => (upsetAtMs.at(-1) ?? 0) > startMs);
+    return () => wasUnfit || isUnfit() || [from, to].some(({ upsetAtMs }) => upsetAtMs > startMs);
   }
 
   private get patienceMs(): number {
@@ -183,7 +224,7 @@ export class Operator extends Commands<World> {
     ];
     return {
       ...{ from, to, others: all.filter((one) => one !== from && one !== to), subscription: BILLING },
-      active: this.world.mix.active,
+      active: this.world.product.activeOf(process),
       confirm: async () => false,
       ...{ isDryRun: false, isForced: false, storedRanges: 10_000, onWaiting: () => undefined, ...running(), ...flags },
     };

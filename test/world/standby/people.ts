@@ -50,7 +50,7 @@ const rewind: Act = (world, happening, broker) => {
     if (start === undefined) continue;
     subscription?.seek(start);
     for (const { position, payloads } of entries)
-      for (const payload of position >= start ? payloads : []) record.rewound.set(payload, world.loop.nowMs);
+      for (const payload of position >= start ? payloads : []) record.rewound.add(payload);
     record.onUpset();
     world.changes++;
   }

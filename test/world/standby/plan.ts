@@ -19,6 +19,7 @@ export interface Mix {
   /** The settings under `classicTopics`. */
   readonly follows: boolean;
   readonly audit: boolean;
+  /** The application begins on `a`, so another value is wrong. */
   readonly active: string | undefined;
   readonly type: SubscriptionType;
   readonly isCumulative: boolean;
@@ -56,7 +57,9 @@ const TRIGGERS = ['subscribe', 'ack', 'rest'] as const;
 
 /** Each kind has its own dice. Half of the seeds have few disturbances, so that the judges of calm times have work. */
 export function drawPlan(seed: number): Plan {
-  const mix = drawMix(new Dice(seed, 'standby mix'));
+  const drawn = drawMix(new Dice(seed, 'standby mix'));
+  const file = new Dice(seed, 'standby file');
+  const mix = { ...drawn, active: drawn.follows && file.chance(0.35) ? file.pick(['a', 'a', 'b']) : drawn.active };
   const manner = new Dice(seed, 'standby manner');
   const [lengthMs, unrest] = [manner.span(40_000, 240_000), manner.pick([0.25, 1])];
   const happenings = Object.entries(KINDS).flatMap(([kind, { share, most = 3, ms, disturbs, isSudden, fits }]) => {

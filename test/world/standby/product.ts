@@ -11,7 +11,24 @@ import type { Mix } from './plan.js';
 export const READER = 'reader';
 
 export class Product {
-  constructor(private readonly mix: Mix) {}
+  /** The clusters that the setting `active` of any file has named. */
+  readonly named = new Set<string | undefined>();
+  /** By process: the setting `active`, if its file is not the first one. */
+  private readonly files = new Map<string, string | undefined>();
+
+  constructor(private readonly mix: Mix) {
+    this.named.add(mix.active);
+  }
+
+  activeOf(process: string): string | undefined {
+    return this.files.has(process) ? this.files.get(process) : this.mix.active;
+  }
+
+  /** It takes effect with the next start or reload of the process. */
+  editFile(process: string, active: string | undefined): void {
+    this.files.set(process, active);
+    this.named.add(active);
+  }
 
   connect(process: string, role = ADMIN): Connections {
     const { clusters, broker } = this.mix;
@@ -27,11 +44,12 @@ export class Product {
 
   supervisor(process: string, connections = this.connect(process)): Supervisor {
     const clusters = Array.from(connections.values(), (one) => supervisedCluster(one));
-    return createSupervisor({ clusters }, { codecs: CODECS, ...this.settings() });
+    return createSupervisor({ clusters }, { codecs: CODECS, ...this.settings(process) });
   }
 
-  settings(): SupervisorSettings {
-    const { follows, audit, active } = this.mix;
+  settings(process = ''): SupervisorSettings {
+    const { follows, audit } = this.mix;
+    const active = follows ? this.activeOf(process) : undefined;
     return {
       topics: {},
       classicTopics: {

@@ -1,59 +1,58 @@
 /** What has really happened to the followed subscription of one topic on one cluster. The judges compare isthmus with it. */
 import type { Broker } from '../broker/broker.js';
-import type { Entry } from '../broker/disk.js';
 import type { Topic } from '../broker/topic.js';
-import { BILLING } from '../plan/mix.js';
 import { CLIENT } from './client.js';
 import { partitionsOf } from './disks.js';
 import type { World } from './world.js';
 
 export const isOfIsthmus = (by: string): boolean => by.startsWith('isthmus');
 
-/** Why a subscription may get everything. */
-type Licence = 'created' | 'declared';
+/** The longest time between two readings of a cursor. */
+export const ROUND_MS = 6_000;
+/** The longest time between two readings of the counters. */
+const NOTICE_MS = 20_000;
+
+/** Consumers have acknowledged since the last command or failover that could make this subscription a mirror. */
+interface Use {
+  /** The loaded partitions whose counters show them, each since when. */
+  readonly partitions: Map<Topic, number>;
+  /** True once isthmus has had the time to read those counters. */
+  isNoticed: boolean;
+}
 
 export class SubscriptionRecord {
   /** How often the subscription was deleted or replaced. Each time, the follower's deadline restarts. */
   losses = 0;
   /** By payload: the last acknowledgement. */
   readonly acknowledged = new Map<string, { readonly by: string; readonly atMs: number }>();
-  /** By payload: when that last happened. `dropped`: it has left the backlog, and neither a consumer nor isthmus has taken it out. */
-  readonly delivered = new Map<string, number>();
-  readonly processed = new Map<string, number>();
-  readonly dropped = new Map<string, number>();
-  /** A subscription that is created again drops its messages a second time. */
-  readonly firstDropped = new Map<string, number>();
-  readonly rewound = new Map<string, number>();
-  /** When consumers have acknowledged. */
-  readonly usedAtMs: number[] = [];
-  /** When a person or a policy has moved, deleted or created the subscription, or a consumer has left it. */
-  readonly upsetAtMs: number[] = [];
-  /** When isthmus has last acknowledged. */
-  syncedAtMs = 0;
-  /** Set while isthmus may treat the subscription as a mirror. */
-  licence: Licence | undefined;
+  readonly processed = new Set<string>();
+  readonly rewound = new Set<string>();
+  /** When a person or a policy has last moved, deleted or created the subscription, or a consumer has left it. */
+  upsetAtMs = 0;
+  use: Use | undefined;
+  wasUsed = false;
   /** True if isthmus has ever created the subscription. */
   isCreated = false;
   hadConsumers = false;
-  /** The loaded partitions on which a consumer has last ended a mirror. */
-  ended: { readonly atMs: number; readonly partitions: readonly Topic[] } | undefined;
-  /** Set while isthmus must treat it as one: no consumer can have acknowledged since. */
-  mirrorSinceMs: number | undefined;
-  /** The confirmed switches to this cluster that are running. */
-  confirmed = 0;
-  /** The switches from this cluster that are running. */
-  declaring = 0;
-  /** The consumers of people that are connected. */
+  /** True once a command or a failover has let it become a mirror. */
+  wasGivenUp = false;
+  /** True while isthmus must treat it as a mirror of the active cluster: no consumer can have acknowledged since it became one. */
+  isMirror = false;
+  /** The running commands that may acknowledge here whatever its consumers have done. */
+  commands = 0;
+  /** The consumers of people that are connected, and among them those of a second region. */
   visitors = 0;
-  /** An operator declares a cluster, so that also holds for the subscription that isthmus creates in place of a deleted one. */
-  private wasDeclared = false;
+  regions = 0;
+  /** When this cluster was last lost to isthmus while consumers began to acknowledge on another one. */
+  private lostAtMs: number | undefined;
+  private loaded = { partitions: [] as readonly Topic[], atMs: 0 };
 
   constructor(
     private readonly world: World,
     readonly broker: Broker,
     readonly topic: string,
   ) {
-    if (this.isDeclaredBySetting) this.becomeMirror('declared');
+    this.isMirror = world.mix.isPrepared && world.mix.active === 'a' && broker.name !== 'a';
   }
 
   /** The same subscription on the other clusters. */
@@ -61,67 +60,86 @@ export class SubscriptionRecord {
     return this.world.records.filter((one) => one.topic === this.topic && one !== this);
   }
 
-  /** True if an operator has said that the subscription may get everything. */
-  get isDeclared(): boolean {
-    return this.licence === 'declared' || this.confirmed + this.declaring > 0;
+  /** True if isthmus must know that consumers have acknowledged here. A round that is under way cannot. */
+  get isKnownToBeUsed(): boolean {
+    const { use, world } = this;
+    const isShown = ([partition, sinceMs]: readonly [Topic, number]) =>
+      this.isLoaded(partition) && world.loop.nowMs - sinceMs > ROUND_MS && !world.wasHeldUp(this.broker, sinceMs);
+    return use !== undefined && (use.isNoticed || [...use.partitions].some(isShown));
   }
 
-  private get isDeclaredBySetting(): boolean {
-    const { active } = this.world.mix;
-    return active !== undefined && active !== this.broker.name;
+  /** Call this once in a second, and before a judgement. */
+  observe(): void {
+    const { world, broker, use, loaded } = this;
+    const { nowMs } = world.loop;
+    const partitions = [...broker.loaded.values()].filter(({ name }) => name.includes(this.topic));
+    if (partitions.some((one) => !loaded.partitions.includes(one))) this.loaded = { partitions, atMs: nowMs };
+    const isRead = ([partition, sinceMs]: readonly [Topic, number]) =>
+      this.isLoaded(partition) && nowMs - Math.max(sinceMs, world.calmAtMs) > NOTICE_MS;
+    if (use !== undefined && world.mix.follows) use.isNoticed ||= [...use.partitions].some(isRead);
+    if (world.isLost(broker) && this.others.some((other) => other.use?.isNoticed === false)) this.lostAtMs = nowMs;
+    // A real failover: the cluster was lost while the consumers began elsewhere, and has loaded the topic anew.
+    if (this.lostAtMs === undefined || this.loaded.atMs < world.unrestSinceMs(this.lostAtMs)) return;
+    this.lostAtMs = undefined;
+    if (![...(use?.partitions.keys() ?? [])].some((one) => this.isLoaded(one) && partitions.length === 1))
+      this.giveUp();
   }
 
-  becomeMirror(licence: Licence): void {
-    this.isCreated ||= licence === 'created';
-    if (this.licence !== 'declared') this.licence = this.wasDeclared ? 'declared' : licence;
-    // A subscription that replaces that of an application is no mirror.
-    if (licence === 'declared' || !this.hadConsumers) this.mirrorSinceMs = this.world.loop.nowMs;
+  /** A command or a real failover allows the subscription to become a mirror. */
+  giveUp(): void {
+    this.use = undefined;
+    this.wasGivenUp = true;
+  }
+
+  onCreated(): void {
+    this.isCreated = true;
+    // A subscription that replaces that of an application may stay stopped.
+    this.isMirror = !this.hadConsumers;
   }
 
   onAcknowledged(payloads: readonly string[], by: string): void {
-    const atMs = this.world.loop.nowMs;
-    const isDrop = by !== CLIENT && !isOfIsthmus(by);
-    if (isDrop) this.onUpset();
-    if (isOfIsthmus(by)) this.syncedAtMs = atMs;
+    if (by !== CLIENT && !isOfIsthmus(by)) this.onUpset();
     for (const payload of payloads) {
-      this.acknowledged.set(payload, { by, atMs });
-      if (isDrop && !this.firstDropped.has(payload)) this.firstDropped.set(payload, atMs);
-      if (isDrop) this.dropped.set(payload, atMs);
-      else if (by === CLIENT) this.rewound.delete(payload);
+      this.acknowledged.set(payload, { by, atMs: this.world.loop.nowMs });
+      if (by === CLIENT) this.rewound.delete(payload);
     }
   }
 
-  onDelivered({ payloads }: Entry): void {
-    for (const payload of payloads) this.delivered.set(payload, this.world.loop.nowMs);
-    this.mirrorSinceMs = undefined;
+  /** A trace of consumers on one standby can keep all from becoming mirrors. */
+  onConnected(): void {
+    this.hadConsumers = true;
+    if (this.world.active(this.topic) === this.broker) return;
+    for (const one of [this, ...this.others]) one.isMirror &&= one.isCreated || one.wasGivenUp;
   }
 
-  /** The setting `active` takes effect when isthmus first sees a subscription, so an earlier consumer does not undo it. */
-  onUsed(): void {
-    const { nowMs } = this.world.loop;
-    if (this.usedAtMs.at(-1) === nowMs) return;
-    this.usedAtMs.push(nowMs);
-    const partitions = partitionsOf(this.broker, this.topic);
-    if (this.licence !== undefined) this.ended = { atMs: nowMs, partitions };
-    const hasRole = partitions.some(({ stored }) =>
-      Object.hasOwn(stored.subscriptionProperties?.get(BILLING) ?? {}, 'isthmus.role'),
-    );
-    this.wasDeclared = false;
-    if (hasRole || !this.isDeclaredBySetting) this.licence = undefined;
-    this.mirrorSinceMs = undefined;
+  onDelivered(): void {
+    this.isMirror = false;
+  }
+
+  /** `isWhole` is false if a part of a batch is acknowledged, which moves no cursor. */
+  onUsed(partition: Topic, isWhole: boolean): void {
+    const { world } = this;
+    this.wasUsed = true;
+    this.use ??= { partitions: new Map(), isNoticed: false };
+    if (isWhole && !this.use.partitions.has(partition)) this.use.partitions.set(partition, world.loop.nowMs);
+    if (world.active(this.topic) !== this.broker) world.setActive(this.topic, undefined);
+    for (const other of this.others) other.observe();
   }
 
   onUpset(): void {
-    if (this.upsetAtMs.at(-1) !== this.world.loop.nowMs) this.upsetAtMs.push(this.world.loop.nowMs);
+    this.upsetAtMs = this.world.loop.nowMs;
   }
 
-  /** The subscription is deleted, or replaced by that of a backup, which has the licence of its time. */
-  onLost(licence?: Licence): void {
+  /** The subscription is deleted, or replaced by that of a backup. Its stored role goes with it. */
+  onLost(): void {
     this.losses++;
-    this.wasDeclared ||= this.licence === 'declared';
-    this.licence = this.isDeclaredBySetting ? 'declared' : licence;
-    this.mirrorSinceMs = undefined;
+    this.use = undefined;
+    this.isMirror = false;
     this.rewound.clear();
     this.onUpset();
+  }
+
+  private isLoaded(partition: Topic): boolean {
+    return partitionsOf(this.broker, this.topic).includes(partition);
   }
 }

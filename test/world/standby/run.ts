@@ -63,11 +63,21 @@ async function live(world: World, { mix, happenings }: Plan): Promise<void> {
     application.send();
   }
   await pass(VISIT_MS);
-  for (const { topic, subscriptions } of (await observe(world)).flatMap(({ topics }) => topics)) {
-    for (const { to, failure } of subscriptions) {
-      if (failure?.includes('isthmus switch')) operator.declareStandby(world.application(topic), to);
-      await until(() => operator.running === 0);
-    }
+  // The operator names the cluster of the application in each file, and runs the commands that the status names.
+  for (const program of world.programs) {
+    world.product.editFile(program.name, 'a');
+    program.reload();
+  }
+  for (let count = 0; mix.follows && count < 2 * mix.clusters.length * mix.topics.length; count++) {
+    await pass(VISIT_MS);
+    const lines = (await observe(world)).flatMap(({ topics }) => topics).flatMap(({ subscriptions }) => subscriptions);
+    // Of three clusters, a stopped standby can still follow a cluster that the consumers have left.
+    const held = lines
+      .filter(({ state }) => state !== 'mirror')
+      .sort((x, y) => Number(y.to === 'a') - Number(x.to === 'a'));
+    if (held.length === 0) break;
+    if (held[0]?.advice?.command !== undefined) operator.follow(held[0].advice.command);
+    await until(() => operator.running === 0);
   }
   await settle(world);
   for (const topic of mix.topics) operator.verify(topic);
@@ -95,6 +105,7 @@ async function observe(world: World): Promise<readonly SupervisorStatus[]> {
   for (const program of world.programs) program.askStatus((status) => statuses.push(status));
   await world.loop.run(0);
   world.noteFullQuotas();
+  for (const record of world.records) record.observe();
   world.harm.observe();
   world.consumers.observe();
   world.consumers.judgeStatus(statuses);

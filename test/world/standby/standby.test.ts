@@ -8,7 +8,14 @@ const SEEDS = [2, 5, 8, 23, 25, 31, 67, 68, 100, 7_020, 14_492];
 /** The events that these seeds must have, so that the judges have something to judge. */
 const EVENTS = [
   ...['application:fails over', 'application:comes back', 'switch:applied', 'switch:refused'],
-  ...['isthmus:acknowledges what is processed', 'isthmus:mirrors a drop', 'switch:declined', 'switch:settles doubts'],
+  ...[
+    'isthmus:acknowledges what is processed',
+    'isthmus:mirrors a drop',
+    'switch:declined',
+    'advice:switch',
+    'advice:resync',
+  ],
+  ...['drill', 'secondRegion', 'cutOff', 'editFile', 'resync:done', 'resync:refused'],
   ...['quota:full', 'broker:expired', 'broker:subscriptionExpired', 'dryRun:skipped', 'dryRun:missing'],
   ...['verify:equal', 'verify:different', 'audit:differs', 'check:names an old broker'],
   ...['verify:healthy', 'verify:loss without a replicator', 'audit:without a replicator'],

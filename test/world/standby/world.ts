@@ -22,7 +22,7 @@ import { Operator } from './operator.js';
 import type { Mix } from './plan.js';
 import { retentionOf } from './policies.js';
 import { Product, READER } from './product.js';
-import { isOfIsthmus, SubscriptionRecord } from './record.js';
+import { isOfIsthmus, ROUND_MS, SubscriptionRecord } from './record.js';
 
 /** After a disturbance has ended, a broker may need a minute to drop a silent leader, and the next one has to find the topics. */
 const RECOVER_MS = 90_000;
@@ -70,6 +70,9 @@ export class World {
   policyAtMs = 0;
   /** Until then, people are at work. */
   busyUntilMs = 0;
+  /** By process: a cluster on which it must change nothing. */
+  readonly readOnly = new Map<string, string>();
+  private readonly actives = new Map<string, Broker | undefined>();
   private readonly upAtMs = new Map<Broker, number>();
   private isPersonSubscribing = false;
 
@@ -84,6 +87,7 @@ export class World {
     this.records = this.brokers.flatMap((broker) =>
       mix.topics.map((topic) => new SubscriptionRecord(this, broker, topic)),
     );
+    if ((mix.active ?? 'a') === 'a') for (const topic of mix.topics) this.setActive(topic, this.broker('a'));
     introduce(this.brokers, this.network);
     for (const broker of this.brokers) this.furnish(broker);
     this.programs = mix.processes.map((name) => new Program(loop, this.product, name));
@@ -114,6 +118,34 @@ export class World {
   reachesAtMs(broker: Broker): number {
     const own = this.disturbances.filter(({ cluster = broker.name }) => cluster === broker.name);
     return Math.max((this.upAtMs.get(broker) ?? 0) + RECOVER_MS, ...own.map(({ calmAtMs }) => calmAtMs));
+  }
+
+  /** The cluster that isthmus must take for the active one. Undefined since people or faults have made that unclear. */
+  active(topic: string): Broker | undefined {
+    return this.actives.get(topic);
+  }
+
+  setActive(topic: string, broker: Broker | undefined): void {
+    this.actives.set(topic, broker);
+  }
+
+  /** True if a process of isthmus may get no answer from a whole cluster. */
+  isLost(broker: Broker): boolean {
+    const isCutOff = this.mix.processes.some((process) => this.network.route(process, broker.name).isBlocked);
+    return !broker.isUp || isCutOff || this.loop.nowMs < broker.overloadedUntilMs;
+  }
+
+  /** When the disturbances began from which isthmus had not recovered at some time. */
+  unrestSinceMs(atMs: number): number {
+    return Math.min(atMs, ...this.disturbances.flatMap((one) => (one.calmAtMs >= atMs ? one.atMs : []))) - ROUND_MS;
+  }
+
+  /** True if a fault can have delayed an acknowledgement that isthmus has planned for a cluster at about that time. */
+  wasHeldUp({ name }: Broker, atMs: number): boolean {
+    const { nowMs } = this.loop;
+    const isNear = (one: World['disturbances'][number]) =>
+      Math.abs(one.atMs - atMs) <= ROUND_MS && nowMs <= one.calmAtMs - RECOVER_MS + ROUND_MS;
+    return this.disturbances.some((one) => (one.cluster ?? name) === name && isNear(one));
   }
 
   /** A later step of a person. The world does not calm down before it. */
@@ -218,6 +250,7 @@ export class World {
     this.disturb(broker.name, downMs);
     this.setbacks.push({ cluster: broker.name, atMs: this.loop.nowMs });
     for (const topic of this.mix.topics) this.record(broker, topic).onLost();
+    this.actives.clear();
     this.interrupt(broker, 'killed', downMs, () => Object.assign(broker, { disk: backup ?? emptyDisk() }));
   }
 
@@ -279,6 +312,7 @@ export class World {
     const record = this.recordOf({ broker, name });
     this.changes++;
     broker.trace(() => `takes ${payloads.join(' ')} out of the backlog of ${name}, for ${by}`);
+    if (isOfIsthmus(by)) record.observe();
     for (const payload of isOfIsthmus(by) ? payloads : []) {
       this.harm.judgeAcknowledgement(record, payload);
       judgeAuthority(this, record, payload);
@@ -290,7 +324,7 @@ export class World {
   private onSubscribed(broker: Broker, topic: string): void {
     const by = this.isPersonSubscribing ? BY_OPERATOR : 'isthmus';
     const record = this.recordOf({ broker, name: topic });
-    if (isOfIsthmus(by)) record.becomeMirror('created');
+    if (isOfIsthmus(by)) record.onCreated();
     else record.onUpset();
     this.changes++;
     this.loop.after(0, () => {
@@ -328,7 +362,8 @@ export class World {
   private onStep(cluster: string, { step, topic, process, isDurable }: Step): void {
     const changes = step === 'rest' || step === 'producer' || (step === 'subscribe' && isDurable);
     if (changes && process !== undefined) this.writers.add(process.name);
-    if (changes && /^(verify|dryRun)/.test(process?.name ?? ''))
+    const name = process?.name ?? '';
+    if (changes && (/^(verify|dryRun)/.test(name) || this.readOnly.get(name) === cluster))
       this.report('commands: a reading one changes', `${process?.name} makes the step "${step}" on ${cluster}`);
     const index = this.waiting.findIndex(({ trigger }) => trigger === step);
     const waiting = this.waiting[index];
