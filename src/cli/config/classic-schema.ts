@@ -22,8 +22,8 @@ export function classicSchema(clusters: readonly string[], warn: Warn) {
     }),
     active: optional(one(clusterName(clusters)), {
       about:
-        'The cluster on which their consumers run. The subscriptions of the other clusters become its mirrors, and get all its acknowledgements',
-      absent: 'only a subscription that isthmus has created is a mirror',
+        'The cluster on which their consumers run at first. The subscriptions of the other clusters become its mirrors. Once a role is stored, only a switch or a failover changes it',
+      absent: 'the only cluster on which consumers acknowledge',
     }),
     audit: optional(one(FLAG), {
       about:

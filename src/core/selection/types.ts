@@ -72,7 +72,7 @@ export interface ClassicTopicSettings {
   readonly onPartitionMismatch?: 'stop' | 'expand';
   /** The subscriptions whose positions follow on the other clusters, so that their consumers can fail over. Default: none. */
   readonly subscriptions?: readonly string[];
-  /** The cluster on which their consumers run. It makes the subscriptions of the other clusters mirrors. Default: none. */
+  /** The cluster on which their consumers run at first. A stored role is stronger. Default: the only cluster whose consumers acknowledge. */
   readonly active?: string;
   /** If true, the messages are compared with their copies continuously, and kept until then. Default: false. */
   readonly audit?: boolean;

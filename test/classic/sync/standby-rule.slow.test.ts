@@ -48,6 +48,12 @@ describe('both regions consume under one name', () => {
       await work(west, east);
       let program = run(settings);
       await wait(30);
+      expect((await program.check()).findings).toContainEqual(
+        expect.objectContaining({
+          severity: 'fault',
+          what: expect.stringContaining('acknowledge on east and on west'),
+        }),
+      );
       for (const [away, there] of [
         [west, east],
         [east, west],
@@ -112,6 +118,7 @@ describe('a drill', () => {
     const changes = 'a mirror of east, with 4 messages rewound and 2 messages acknowledged there';
     expect((await command(`${RESYNC} --dry-run`)).said).toEqual([expect.stringContaining(`would become ${changes}`)]);
     expect([west.open, lineOf(program)?.state]).toEqual([['new0', 'new1'], 'stopped']);
+    expect((await program.check()).findings.map(({ what }) => what).join()).toContain('has stopped on west');
     expect(await command(RESYNC)).toEqual({ code: 0, said: [expect.stringContaining(`is now ${changes}`)] });
     expect(west.open).toEqual(FOUR);
     east.consume('m3');

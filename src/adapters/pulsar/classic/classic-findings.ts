@@ -56,7 +56,7 @@ export function classicFindings(facts: ClassicFacts): readonly PlacedFinding[] {
     ];
     return at({ topic, cluster: site.cluster }, notes);
   });
-  return [...ofSites, ...at({ topic }, activeNotes(facts, sources))];
+  return [...ofSites, ...at({ topic }, [...activeNotes(facts, sources), ...stopNotes(facts)])];
 }
 
 function* wrongName({ cluster, rules }: Site): Iterable<Note> {
@@ -201,8 +201,26 @@ function* activeNotes(
       .filter(({ mirrorOf }) => mirrorOf === undefined);
     if (plain.length > 1)
       yield risk(
-        `the standby of ${name} is no mirror, so expired and skipped messages stay in its backlog`,
+        `the standby of ${name} is no mirror, and gets no acknowledgements until the active cluster is certain`,
         'set active to the cluster of its consumers',
+      );
+  }
+}
+
+function* stopNotes({ settings: { subscriptions = [] }, sites }: ClassicFacts): Iterable<Note> {
+  for (const name of subscriptions) {
+    const where = (fact: 'isConsumed' | 'isStopped') =>
+      sites.flatMap(({ cluster, use }) => (use?.subscriptions.get(name)?.[fact] ? cluster : []));
+    const [consumed, stopped] = [where('isConsumed'), where('isStopped')];
+    if (consumed.length > 1)
+      yield note('fault', 'syncingStopped')(
+        `consumers of ${name} acknowledge on ${consumed.join(' and on ')}, so it cannot be synced`,
+        'if each region needs every message, take it out of subscriptions. Otherwise stop those on the standby',
+      );
+    else if (stopped.length > 0)
+      yield note('advice', 'syncingStopped')(
+        `the syncing of ${name} has stopped on ${stopped.join(' and on ')}`,
+        'run isthmus switch if the consumers have moved, or isthmus resync after a drill',
       );
   }
 }

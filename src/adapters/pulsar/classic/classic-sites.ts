@@ -19,7 +19,7 @@ import {
 import { CLIENT_VERSION, reasonOf } from '../protocol/index.js';
 import { LATEST, newReaderName } from '../reading/index.js';
 import type { ClassicConnection } from './classic-connection.js';
-import { parseStored } from './stored-properties.js';
+import { parseSubscription } from './followed-topic.js';
 
 export interface Site {
   readonly cluster: string;
@@ -31,9 +31,16 @@ export interface Site {
   readonly use?: Use;
 }
 
+interface SubscriptionUse {
+  readonly mirrorOf: string | undefined;
+  readonly isStopped: boolean;
+  /** True if a connected consumer has acknowledged. */
+  readonly isConsumed: boolean;
+}
+
 export interface Use {
   /** The durable subscriptions of any partition. */
-  readonly subscriptions: ReadonlyMap<string, { readonly mirrorOf: string | undefined }>;
+  readonly subscriptions: ReadonlyMap<string, SubscriptionUse>;
   /** The most that a partition has, without those of isthmus. */
   readonly taken: Readonly<Record<'consumers' | 'subscriptions', number>>;
   /** The clusters to which a partition has a replicator. */
@@ -82,14 +89,18 @@ export class Sites {
   async use(topic: string): Promise<Use> {
     const { name: cluster, admin, subscriptionPrefix } = this.connection;
     const { partitions, isWhole } = resultOf(await admin.classic.statistics(`persistent://${topic}`));
-    const subscriptions = new Map<string, { mirrorOf: string | undefined }>();
+    const subscriptions = new Map<string, SubscriptionUse>();
     const taken = { consumers: 0, subscriptions: 0 };
     for (const statistics of partitions.values()) {
       const all = [...partitionIn(statistics).subscriptions].filter(([name]) => name !== COMPACTION);
       for (const [name] of all.filter(([, { isDurable }]) => isDurable !== false)) {
-        const properties = valuesOf(valuesOf(valuesOf(statistics.subscriptions)[name]).subscriptionProperties);
-        const { role } = parseStored(cluster, properties as Record<string, string>);
-        subscriptions.set(name, { mirrorOf: role?.mirror ? role.active : subscriptions.get(name)?.mirrorOf });
+        const { role, usage } = parseSubscription(cluster, valuesOf(statistics.subscriptions)[name], statistics);
+        const known = subscriptions.get(name);
+        subscriptions.set(name, {
+          mirrorOf: role?.mirror ? role.active : known?.mirrorOf,
+          isStopped: known?.isStopped || role?.stop !== undefined,
+          isConsumed: known?.isConsumed || usage.acknowledgedAtMs > 0,
+        });
       }
       const others = all.filter(([name]) => !name.startsWith(`${subscriptionPrefix}.`));
       const consumers = all

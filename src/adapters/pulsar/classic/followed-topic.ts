@@ -69,10 +69,7 @@ export class PulsarFollowedTopic implements FollowedTopic {
     for (const [partition, statistics] of required(read, this.cluster).partitions) {
       for (const [name, given] of Object.entries(objectOf(statistics.subscriptions ?? {}))) {
         if (objectOf(given).isDurable === false || name === COMPACTION) continue;
-        const one = SUBSCRIPTION.parse(given);
-        const stored = parseStored(this.cluster, one.subscriptionProperties ?? {});
-        const usage = usageOf(one, COUNTER.parse(statistics.msgInCounter));
-        getOrCreate(found, name, () => new Map()).set(partition, { usage, ...stored });
+        getOrCreate(found, name, () => new Map()).set(partition, parseSubscription(this.cluster, given, statistics));
       }
     }
     return found;
@@ -210,6 +207,17 @@ function startAfter(after: SourcePosition | undefined): object {
 
 function pathOf(topic: string, subscription: string): string {
   return `${persistentPath(topic)}/subscription/${subscriptionInPath(subscription)}`;
+}
+
+/** `given` is one subscription in the statistics of a partition. */
+export function parseSubscription(
+  cluster: string,
+  given: unknown,
+  partition: { readonly msgInCounter?: unknown },
+): Stored & { readonly usage: Usage } {
+  const one = SUBSCRIPTION.parse(given);
+  const usage = usageOf(one, COUNTER.parse(partition.msgInCounter));
+  return { usage, ...parseStored(cluster, one.subscriptionProperties ?? {}) };
 }
 
 function usageOf(one: z.output<typeof SUBSCRIPTION>, published: number): Usage {
