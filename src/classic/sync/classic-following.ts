@@ -8,6 +8,8 @@ const PARTITIONS_AT_ONCE = 128;
 
 export class ClassicFollowing {
   private readonly followers = new Map<string, ClassicFollower>();
+  /** By topic: the setting `active`. */
+  private readonly settings = new Map<string, string | undefined>();
   private readonly turns = new Map<string, ConcurrencyLimit>();
 
   constructor(
@@ -19,7 +21,7 @@ export class ClassicFollowing {
     return this.followers.get(topic);
   }
 
-  /** Adds the topics that were found. A follower knows what consumers have processed, so it outlives a failure of the search. */
+  /** Adds the topics that were found. A follower remembers consumers, so it outlives a failure of the search, and a change of `active`. */
   follow({ classicTopics = new Map() }: Pick<Selection, 'classicTopics'>, found: Iterable<string> = []): void {
     const { clock, random, clusters, stopping, emit } = this.context;
     const turns = (...pair: string[]) =>
@@ -27,10 +29,14 @@ export class ClassicFollowing {
     for (const topic of new Set([...this.followers.keys(), ...found])) {
       const { subscriptions = [], active } = stopping.aborted ? {} : (classicSettingsFor(classicTopics, topic) ?? {});
       const running = this.followers.get(topic);
-      if (running?.follows(subscriptions, active)) continue;
+      this.settings.set(topic, active);
+      if (running?.follows(subscriptions)) continue;
       running?.stop();
       this.followers.delete(topic);
-      if (subscriptions.length === 0 || running?.isGone) continue;
+      if (subscriptions.length === 0 || running?.isGone) {
+        this.settings.delete(topic);
+        continue;
+      }
       const topics = [...clusters.values()].flatMap((cluster) => cluster.followedTopic?.(topic) ?? []);
       const onBegun = (name: string, from: string, to: string) =>
         emit({
@@ -57,7 +63,7 @@ export class ClassicFollowing {
           topic,
           topics,
           subscriptions,
-          active,
+          active: () => this.settings.get(topic),
           leads,
           turns,
           onBegun,

@@ -50,13 +50,8 @@ export class ClassicFollower {
     return this.roles.views.every(({ hasTopic, failure }) => hasTopic === false && failure === undefined);
   }
 
-  follows(subscriptions: readonly string[], active: string | undefined): boolean {
-    const { options } = this;
-    return (
-      !this.isGone &&
-      active === options.active &&
-      JSON.stringify(subscriptions) === JSON.stringify(options.subscriptions)
-    );
+  follows(subscriptions: readonly string[]): boolean {
+    return !this.isGone && JSON.stringify(subscriptions) === JSON.stringify(this.options.subscriptions);
   }
 
   stop(): void {

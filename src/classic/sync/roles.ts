@@ -13,8 +13,8 @@ import { storeRoles } from './mirrors.js';
 
 export interface RolesOptions {
   readonly subscriptions: readonly string[];
-  /** The setting `active`. */
-  readonly active: string | undefined;
+  /** The present value of the setting `active`. */
+  readonly active: () => string | undefined;
   /** False if another process follows from this cluster. This only saves work: several followers are safe. */
   readonly leads: (cluster: string) => boolean;
   /** Called when the active cluster of a subscription is first stored, and when it changes. */
@@ -107,7 +107,7 @@ export class Roles {
   }
 
   private next(latest: Activation | undefined, active: string): Activation {
-    return nextActivation(latest, { active, setting: this.options.active }, 'follower');
+    return nextActivation(latest, { active, setting: this.options.active() }, 'follower');
   }
 
   private newRoles(view: ClusterView, name: string, findings: Findings): Iterable<readonly [number, Role]> {
@@ -131,8 +131,8 @@ export class Roles {
 
   /** Undefined while the clusters have not been heard. */
   private decide(view: ClusterView, name: string, findings: Findings = {}): RoleDecision | undefined {
-    const { clock, active } = this.options;
-    const nowMs = clock.now();
+    const active = this.options.active();
+    const nowMs = this.options.clock.now();
     this.firstAtMs ??= nowMs;
     const isHeard = this.views.every(({ partitions, failure }) => (partitions ?? failure) !== undefined);
     if (!isHeard && nowMs - this.firstAtMs < PATIENCE_MS) return undefined;

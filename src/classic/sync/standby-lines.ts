@@ -7,8 +7,7 @@ import { areLinked, type Roles } from './roles.js';
 
 export interface LinesOptions {
   readonly topic: string;
-  /** The setting `active`. */
-  readonly active: string | undefined;
+  readonly active: () => string | undefined;
   readonly leads: (cluster: string) => boolean;
   readonly clock: Clock;
 }
@@ -110,9 +109,9 @@ export class StandbyLines {
 
   private situationOf(name: string) {
     const { from, to } = this.direction;
-    const { topic, active: setting } = this.options;
+    const { topic, active } = this.options;
     return {
-      ...{ topic, subscription: name, from: from.cluster, to: to.cluster, setting },
+      ...{ topic, subscription: name, from: from.cluster, to: to.cluster, setting: active() },
       isStored: this.roles.stored(from, name) !== undefined,
       isConnected: { from: from.of(name).hasConsumers, to: to.of(name).hasConsumers },
     };

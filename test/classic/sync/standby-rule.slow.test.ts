@@ -289,6 +289,15 @@ describe('a wrong or old file', () => {
     expect(east.open).toEqual(FOUR);
   });
 
+  story('is corrected in a running process without a gap in the status', {}, async ({ run }) => {
+    const program = run({ active: 'west' });
+    await wait(30);
+    program.change({ topics: {}, classicTopics: { 'geo/shop/*': { subscriptions: ['billing'], ...EAST } } });
+    expect(lineOf(program)).toMatchObject({ state: 'waiting' });
+    await wait(10);
+    expect(lineOf(program)).toMatchObject({ from: 'east', state: 'mirror' });
+  });
+
   story('does not advise to unsubscribe the only subscription', {}, async ({ run }) => {
     const program = run({ active: 'west' });
     await wait(30);

@@ -95,7 +95,9 @@ export class ConsumerJudge {
       const own = lines.filter((one) => one.topic === topic);
       const isElsewhere = own.some(({ to, failure }) => to === home && failure !== undefined);
       const isUndecided = own.length === 0 && world.active(topic ?? '') === undefined;
-      if (line?.failure !== undefined || isElsewhere || isUndecided) world.count('status:failure');
+      // A switch hands the line to the leader of another cluster, which learns that from its next statistics.
+      const isHandedOver = line === undefined && world.loop.nowMs - world.switchedAtMs <= IDLE_MS.lookEvery;
+      if (line?.failure !== undefined || isElsewhere || isUndecided || isHandedOver) world.count('status:failure');
       else if (skips > 0)
         world.report('truth: green', `a failover of ${place} would skip ${skips}, and no line says so`);
       else if (repeats > 0 && (line === undefined || (line.repeats ?? repeats) < repeats))

@@ -187,6 +187,7 @@ export class Operator extends Commands<World> {
       if (hasWritten) {
         if (isMeant || world.application(topic).home !== from.broker) from.giveUp();
         to.isMirror = false;
+        world.switchedAtMs = world.loop.nowMs;
         world.setActive(topic, result?.isApplied && isMeant ? to.broker : undefined);
       }
       // A switch that leaves messages behind makes no mirror.

@@ -68,6 +68,7 @@ export class World {
   changes = 0;
   /** When a policy was last changed. */
   policyAtMs = 0;
+  switchedAtMs = 0;
   /** Until then, people are at work. */
   busyUntilMs = 0;
   /** By process: a cluster on which it must change nothing. */
