@@ -2,8 +2,9 @@
 import { supervisedCluster } from '../../../src/adapters/pulsar/cluster/index.js';
 import { parseCall } from '../../../src/cli/arguments.js';
 import { Cluster } from '../../../src/cli/cluster.js';
+import { resyncCommand } from '../../../src/cli/commands/resync/resync-command.js';
 import { Program } from '../../../src/cli/commands/run/program.js';
-import { resyncCommand, switchCommand } from '../../../src/cli/commands/switch/switch-command.js';
+import { switchCommand } from '../../../src/cli/commands/switch/switch-command.js';
 import { type Config, parseConfig } from '../../../src/cli/config/index.js';
 import { type ClassicTopicSettings, createSupervisor, type Supervisor } from '../../../src/index.js';
 import { invocationOf } from '../../cli/calls.js';

@@ -1,9 +1,9 @@
 /** `resync` for one subscription of a classic topic. */
 
 import { resyncClassic as resync } from '../../../classic/sync/index.js';
+import { type ClassicMove, commandOptions, whyUnrelated } from '../../classic-subscriptions.js';
 import { type Job, NotApplicable, type Report } from '../../jobs.js';
 import { plural } from '../../status/index.js';
-import { type ClassicMove, commandOptions, whyUnrelated } from './switch-classic.js';
 
 export async function resyncClassic(
   move: ClassicMove,

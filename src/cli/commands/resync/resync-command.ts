@@ -1,0 +1,23 @@
+import type { Cluster } from '../../cluster.js';
+import type { Config } from '../../config/index.js';
+import type { Invocation } from '../../invocation.js';
+import { runJobs } from '../../jobs.js';
+import { plural } from '../../status/index.js';
+import { findJobs } from '../../subscription-jobs.js';
+import { resyncClassic } from './resync-classic.js';
+
+export async function resyncCommand(
+  invocation: Invocation,
+  config: Config,
+  clusters: ReadonlyMap<string, Cluster>,
+): Promise<number> {
+  const { to = '' } = invocation.call;
+  const scalable = () => Promise.reject(new Error('it is no classic topic'));
+  const found = await findJobs({ invocation, config, clusters }, { classic: resyncClassic, scalable });
+  if (found === undefined) return 1;
+  const totals = {
+    rewound: (sum: number) => `${plural(sum, 'message')} rewound`,
+    missing: (sum: number) => `${plural(sum, 'message')} missing on ${to}`,
+  };
+  return runJobs({ ...found.batch, totals, ifNoneApplies: `no subscription has a standby on ${to}` }, invocation);
+}
