@@ -106,21 +106,21 @@ const CHANGES = [
     file: 'classic/decide/sync/deleted-copies.ts',
     from: "this.repaired.has(twin) === 'no'",
     to: 'true',
-    test: 'classic/sync/repaired-twins.test.ts',
+    test: 'classic/decide/sync/repaired-twins.test.ts',
   },
   {
     what: 'a repaired copy vouches for the entries before it',
     file: 'classic/decide/sync/twins.ts',
     from: 'withRepaired || !isRepaired(entry)',
     to: 'true',
-    test: 'classic/sync/repaired-twins.test.ts',
+    test: 'classic/decide/sync/repaired-twins.test.ts',
   },
   {
     what: 'the follower does not search a standby for repaired copies',
     file: 'classic/decide/sync/transfer.ts',
     from: 'yield* this.followRepairs();',
     to: '',
-    test: 'classic/sync/repaired-twins.test.ts',
+    test: 'classic/decide/sync/repaired-twins.test.ts',
   },
 ];
 

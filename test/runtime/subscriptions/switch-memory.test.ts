@@ -8,7 +8,7 @@ import { SegmentPlan, Unacknowledged } from '../../../src/core/subscriptions/ind
 import { systemClock } from '../../../src/platform/index.js';
 import type { DeliveredEntry, LockedSubscription } from '../../../src/ports/index.js';
 import { planTransfer } from '../../../src/runtime/index.js';
-import { SUBSCRIPTION, threeLogs } from '../../classic/sync/twin-logs.js';
+import { SUBSCRIPTION, threeLogs } from '../../classic/decide/sync/twin-logs.js';
 import { retainedBy } from '../../support/retained.js';
 
 const SHORT = 24_000;

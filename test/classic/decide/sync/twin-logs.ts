@@ -1,10 +1,10 @@
 /** One partition on clusters that copy it themselves, as plain lists. It is fast enough for random courses and long backlogs. */
 import { expect } from 'vitest';
-import { type Stored as Properties } from '../../../src/classic/decide/index.js';
-import { UNUSED } from '../../../src/classic/decide/sync/usage.js';
-import type { FollowedTopic } from '../../../src/classic/ports/index.js';
-import { ClusterView } from '../../../src/classic/sync/cluster-view.js';
-import { StandbyDirection } from '../../../src/classic/sync/direction.js';
+import type { Stored as Properties } from '../../../../src/classic/decide/index.js';
+import { UNUSED } from '../../../../src/classic/decide/sync/usage.js';
+import type { FollowedTopic } from '../../../../src/classic/ports/index.js';
+import { ClusterView } from '../../../../src/classic/sync/cluster-view.js';
+import { StandbyDirection } from '../../../../src/classic/sync/direction.js';
 import {
   encodeMessage,
   hasReached,
@@ -14,9 +14,9 @@ import {
   repairedCopy,
   restamp,
   type SourcePosition,
-} from '../../../src/core/entry/index.js';
-import { type PositionRanges, rangeOfEntry, unionOf } from '../../../src/core/subscriptions/index.js';
-import { ConcurrencyLimit, systemClock } from '../../../src/platform/index.js';
+} from '../../../../src/core/entry/index.js';
+import { type PositionRanges, rangeOfEntry, unionOf } from '../../../../src/core/subscriptions/index.js';
+import { ConcurrencyLimit, systemClock } from '../../../../src/platform/index.js';
 
 export const SUBSCRIPTION = 'billing';
 

@@ -1,10 +1,10 @@
 /** The follower of a classic topic concludes from the order of copies, which a repair breaks. */
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { startOfMirror } from '../../../src/classic/decide/index.js';
-import { sideOf } from '../../../src/classic/sync/cluster-view.js';
-import { runReadings } from '../../../src/classic/sync/reads.js';
-import { cases } from '../../support/cases.js';
+import { startOfMirror } from '../../../../src/classic/decide/index.js';
+import { sideOf } from '../../../../src/classic/sync/cluster-view.js';
+import { runReadings } from '../../../../src/classic/sync/reads.js';
+import { cases } from '../../../support/cases.js';
 import { follower, type Log, type Stored, SUBSCRIPTION, threeLogs } from './twin-logs.js';
 
 const idsOf = (entries: readonly Stored[]) => entries.map(({ id }) => id).sort();
