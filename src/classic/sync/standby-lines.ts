@@ -75,7 +75,8 @@ export class StandbyLines {
     if (isMirror && this.of(name)?.state !== state) this.note(name, { failure: 'the first round has not ended yet' });
     this.note(name, isMirror ? { state, advice, isNearQuota: undefined } : { state, advice, repeats: undefined });
     if (isMirror) return this.unless(name, failure ?? this.obstacleOf(name), verdict.isGuess ? 'keep' : 'acknowledge');
-    this.note(name, { failure: state === 'stopped' ? held : (failure ?? held), isSkipping: undefined });
+    // Its growing backlog would hide what the consumers of a stopped standby have taken, so that is searched for.
+    this.note(name, { failure: state === 'stopped' ? held : (failure ?? held), isSkipping: state === 'stopped' });
     const isCompared = ['uncompared', 'unproven', 'outOfSight', 'unconfirmed'].includes(verdict.reason);
     return isCompared && failure === undefined && from.of(name).exists && to.of(name).exists ? 'compare' : undefined;
   }

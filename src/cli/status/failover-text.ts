@@ -46,9 +46,8 @@ function effectText({ misses, recoveryPointMs, repeats, skips, isEstimate }: Eff
 export function* subscriptionLines(line: SubscriptionLine, suggest: Suggest): Iterable<string> {
   const { subscription, from, to, failure, state, advice } = line;
   yield `  subscription ${subscription} (active: ${from}): a failover to ${to} ${effectText(line)}`;
-  const isHeld = state !== undefined && state !== 'mirror';
-  if (state !== undefined) yield `    standby ${to}: ${state}${isHeld && failure ? ` (${failure})` : ''}`;
-  if (!isHeld && failure !== undefined) yield `    not up to date: ${failure}`;
+  if (state !== undefined) yield `    standby ${to}: ${state}`;
+  if (failure !== undefined) yield `    not up to date: ${failure}`;
   if (advice !== undefined) yield `    ${remedyText(advice, suggest)}`;
 }
 

@@ -64,7 +64,8 @@ function waitAdvice(reason: Wait, situation: StandbySituation): Advice {
   const { subscription, from, to, isStored } = situation;
   if (reason === 'unanswered' || reason === 'uncompared') return { remedy: 'check that both clusters answer' };
   if (reason === 'contested') return { remedy: 'settle that standby first' };
-  if (reason === 'unproven' || reason === 'unconfirmed') return { remedy: `if the application runs on ${from}, set active to ${from}` };
+  if (reason === 'unproven' || reason === 'unconfirmed')
+    return { remedy: `if the application runs on ${from}, set active to ${from}` };
   if (reason === 'orphaned' && isStored)
     return {
       remedy: `create it on ${from}. If no application needs ${subscription} any more, unsubscribe it on ${to}`,
@@ -77,6 +78,9 @@ function waitAdvice(reason: Wait, situation: StandbySituation): Advice {
 function choiceOf(situation: StandbySituation): Advice {
   const { from, to, isStored, isConnected } = situation;
   const moved = isStored ? `switch to ${to}` : `set active to ${to}`;
+  // Only the setting speaks for `from` then, and a resync would take the backlog of `to`.
+  if (!isStored && !isConnected.from)
+    return { remedy: `if the application runs on ${to}, ${moved}. Otherwise start its consumers on ${from}` };
   const both = 'If both regions need every message, take it out of subscriptions';
   if (isStored && isConnected.to && !isConnected.from) {
     const remedy = `if this is a drill, stop its consumers and resync. ${both}. If the application has moved to ${to}, switch`;

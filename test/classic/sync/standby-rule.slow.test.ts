@@ -103,6 +103,19 @@ describe('a drill', () => {
     expect(program.metrics()).toMatch(/^isthmus_subscription_standby\{.*state="stopped".*\} 1$/m);
   });
 
+  story('never shows that a failover would skip nothing', {}, async (stage) => {
+    const { east } = stage;
+    const program = await inSync(stage);
+    await wait(30);
+    await drill(stage);
+    expect(lineOf(program)?.skips).not.toBe(0);
+    stage.west.disconnect();
+    east.publish('new', 10);
+    east.consume(...FOUR);
+    await wait(90);
+    expect(lineOf(program)).toMatchObject({ misses: 0, skips: 4 });
+  });
+
   story('ends with resync, which rewinds the standby and writes nothing on the active cluster', {}, async (stage) => {
     const { east, west, command } = stage;
     const program = await inSync(stage);

@@ -137,7 +137,10 @@ describe.each(Object.entries(TABLE))('%s', (_, rows) => {
       setting: setting || undefined,
       clusters: clusters.split(',').map((text, i) => factsOf('abc'.charAt(i), text)),
     });
-    const states = Array.from(standbys, ([cluster, verdict]) => `${cluster}: ${Object.values(verdict).join(' ').replace('true', 'by guess')}`);
+    const states = Array.from(
+      standbys,
+      ([cluster, verdict]) => `${cluster}: ${Object.values(verdict).join(' ').replace('true', 'by guess')}`,
+    );
     expect([replaced ? `${active} replaces ${replaced}` : active, ...states].join(' | ')).toBe(expected);
   });
 });
@@ -216,7 +219,8 @@ describe('the report of a standby', () => {
     ['a drill that runs', USED, connected(true, true), 'resync east west'],
     ['a stop without consumers', USED, {}, 'resync east west'],
     ['consumers that have moved', USED, connected(false, true), 'switch east west'],
-    ['a wrong setting', USED, { ...connected(false, true), isStored: false }, 'resync east west'],
+    ['a wrong setting', USED, { ...connected(false, true), isStored: false }, undefined],
+    ['a drill before the first mirror', USED, { ...connected(true, false), isStored: false }, 'resync east west'],
     ['a standby with a trace', waits('visited'), {}, 'resync east west'],
     ['a standby whose active cluster is silent', waits('unanswered'), {}, undefined],
     ['a standby whose active cluster lacks the subscription', waits('orphaned'), {}, undefined],
