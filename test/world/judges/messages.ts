@@ -37,7 +37,7 @@ export function* judgeMessages(world: World): Iterable<Violation> {
           if (!isExcused && !world.record.duplicates.has(`${name} ${topic} ${payload} ${atMs}`)) {
             yield { rule, text: `${topic} on ${name} has ${payload} twice` };
           }
-          world.record.duplicates.add(`${name} ${topic} ${payload} ${atMs}`);
+          world.record.duplicates.set(`${name} ${topic} ${payload} ${atMs}`, direction);
           continue;
         }
         const isLate = before !== undefined && before.number > message.number;

@@ -57,7 +57,7 @@ export class Record {
   /** `SUBSCRIPTION PAYLOAD` for each acknowledgement of isthmus on a source, which follows a stored cursor. */
   readonly passed = new Set<string>();
   /** The duplicates that are judged. A later deletion must not change their rule. */
-  readonly duplicates = new Set<string>();
+  readonly duplicates = new Map<string, Direction>();
   readonly verdicts: (Direction & { readonly result: string; readonly lacksOnlyAfterLoss: boolean })[] = [];
   /** By topic. `firstAtMs` is the start of the first attempt. */
   readonly cutovers = new Map<string, { readonly firstAtMs: number; isDone?: true }>();

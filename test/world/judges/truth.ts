@@ -62,8 +62,8 @@ function hasCause(world: World, direction: Direction, where: string, code: strin
   const sinceMs = (record.soundAtMs.get(where) ?? 0) - OVERDUE_MS;
   // The audit compares each message once, and can come to it late.
   if (record.effectsOf(direction).some(({ atMs }) => atMs > sinceMs || code === 'copiesDiffer')) return true;
-  // The judge of messages decides whether a second copy is excused. To report one is right, also as a copy out of order.
-  if (code === 'copiesDiffer' && /too many|out of order/.test(text) && hasDuplicate(world, direction)) return true;
+  // The judge of messages decides whether a second copy is excused. To report one is right.
+  if (code === 'copiesDiffer' && isDueToDuplicates(text, duplicatesIn(world, direction))) return true;
   if (code === 'copiesDiffer' && uses(mix, 'startsAtEnd')) return true;
   if (code === 'copiesDiffer') return record.resets.some((one) => isAt(one, direction) && one.startAt === 'latest');
   // The manual: a reset to the end that fails halfway has deleted the subscription.
@@ -76,8 +76,15 @@ function hasCause(world: World, direction: Direction, where: string, code: strin
   return (hasLimit && LIMIT.test(text)) || (!mix.broker.hasSuperUser && text.includes('its limits cannot be read'));
 }
 
-function hasDuplicate({ record }: World, { topic, to }: Direction): boolean {
-  return [...record.duplicates].some((one) => one.startsWith(`${to} ${topic} `));
+function duplicatesIn({ record }: World, direction: Direction): number {
+  return [...record.duplicates.values()].filter((one) => isAt(one, direction)).length;
+}
+
+/** The audit may call a second copy too many or out of order. Each such copy explains one of each, and no more. */
+export function isDueToDuplicates(report: string, duplicates: number): boolean {
+  const found = report.matchAll(/([\d,]+) (?:messages? too many|cop(?:y|ies) out of order)/g);
+  const counts = Array.from(found, ([, count = '']) => Number(count.replaceAll(',', '')));
+  return counts.length > 0 && counts.every((count) => count <= duplicates);
 }
 
 /** `verify` may find a difference only after a fault that can delete messages. */
@@ -88,7 +95,7 @@ export function* judgeVerdicts(world: World): Iterable<Violation> {
     if (uses(mix, 'startsAtEnd')) continue;
     if (record.resets.some((one) => isAt(one, verdict) && one.startAt !== 'earliest')) continue;
     // The judge of messages decides whether a second copy is excused. It is out of order, and can make deleted ones seem missing.
-    if (hasDuplicate(world, verdict)) continue;
+    if (duplicatesIn(world, verdict) > 0) continue;
     // The manual: after a reported loss, even a possible one, deleted copies of earlier messages count as missing.
     if (verdict.lacksOnlyAfterLoss) continue;
     if (verdict.result !== 'different' || record.effectsOf(verdict).length > 0) continue;
