@@ -110,7 +110,49 @@ const ADAPTER_CHANGES = [
   },
 ];
 
+const ROLES = 'core/subscriptions/cluster-roles.ts';
+
+/** Errors in how the rule of syncing gets its facts, and in who obeys it. */
+const ROLE_CHANGES = [
+  {
+    what: 'a standby that is no mirror is advanced',
+    file: 'runtime/subscriptions/failover/follower-session.ts',
+    from: 'if (!followed.watch.allows.advance) return;',
+    to: '',
+    title: 'regions that both consume',
+  },
+  {
+    what: 'a stop is not stored',
+    file: ROLES,
+    from: '...used.map(({ cluster }) => cluster), ',
+    to: '',
+    title: 'without a switch stop the syncing',
+  },
+  {
+    what: 'the setting active overrules a stored role',
+    file: 'runtime/subscriptions/failover/role-watch.ts',
+    from: 'stored: before.active,',
+    to: 'stored: setting ?? before.active,',
+    title: 'no setting is stronger',
+  },
+  {
+    what: 'the acknowledgements on a mirror while no follower runs are excused',
+    file: ROLES,
+    from: 'last === (stored ?? last)',
+    to: 'last === (before ?? last)',
+    title: 'while no follower runs',
+  },
+  {
+    what: 'a resync does not rewind the standby',
+    file: 'runtime/subscriptions/failover/resync.ts',
+    from: 'await to.roles?.rewind(subscription);',
+    to: '',
+    title: 'a resync ends it',
+  },
+];
+
 export const SWITCHING_MUTANTS = [
+  ...ROLE_CHANGES.map((change) => ({ ...change, test: 'adapters/storage/standby.test.ts' })),
   {
     what: 'the creation time of a topic is forgotten with its first segment',
     file: 'runtime/replicator/deleted-segments.ts',

@@ -3,7 +3,14 @@ import { describe, expect, it } from 'vitest';
 import { PulsarConnection, supervisedCluster } from '../../src/adapters/pulsar/cluster/index.js';
 import { DirectionRecords } from '../../src/adapters/pulsar/cluster/stored-direction.js';
 import { declareOnly, replaceLost, switchConsumers } from '../../src/cli/commands/switch/switch.js';
-import { createSupervisor, joinBuffers, systemClock, type TopicSettings, writeEntry } from '../../src/index.js';
+import {
+  createSupervisor,
+  joinBuffers,
+  resyncSubscription,
+  systemClock,
+  type TopicSettings,
+  writeEntry,
+} from '../../src/index.js';
 import { CODECS } from './actors/product.js';
 import type { Broker } from './broker/broker.js';
 import { type Scalable, segmentName } from './broker/disk.js';
@@ -33,6 +40,7 @@ function siteOf(broker: Broker) {
   const { serviceUrl, adminUrl } = addressesOf(name);
   return {
     name,
+    broker,
     connect: (process: string) =>
       new PulsarConnection({ name, process, serviceUrls: [serviceUrl], adminUrls: [adminUrl] }),
     backlog: () => subscription() && unacknowledged().length,
@@ -59,6 +67,14 @@ function siteOf(broker: Broker) {
     skip: () => void subscription().skip(1_000),
     expire: () => subscription().expireUpTo(last(1_000)),
     rewind: () => subscription().seek(topic().ledgers.entries[0]?.position ?? 0),
+    /** Sets a quota of which the backlog is that share. */
+    setQuota(share: number) {
+      const limitSize = Math.round(topic().quotas.backlogBytes / share);
+      disk.namespaces.set(NAMESPACE, {
+        ...disk.namespaces.get(NAMESPACE),
+        backlogQuota: { limitSize, limitTime: -1, policy: 'producer_exception' },
+      });
+    },
     expireSubscriptions: () =>
       disk.namespaces.set(NAMESPACE, { ...disk.namespaces.get(NAMESPACE), subscriptionExpirationTime: 1 }),
   };
@@ -96,9 +112,23 @@ function stageOf(brokers: Record<'east' | 'west', Broker>) {
       })();
       await wait(25);
     },
+    async restart(settings: Partial<TopicSettings>) {
+      await this.stop();
+      await this.start(settings);
+    },
     switchFrom: (site: Site, { yes = false, isDryRun = false } = {}) =>
       switchConsumers({ ...command(site, yes), isDryRun }),
     lose: (site: Site, yes = false) => replaceLost({ ...command(site, yes), lost: site.name }),
+    resync(active: Site, more = {}) {
+      const { from, to } = command(active, false);
+      const [source, standby] = [from, to].map((one) => supervisedCluster(one).subscriptions?.(TOPIC));
+      return source && standby && resyncSubscription({ subscription: APP, from: source, to: standby, ...more });
+    },
+    /** Stores the roles as release 0.5.0 has. */
+    async store(roles: object) {
+      const record = { version: 1, declaredAtMs: 0, moves: 0, mirrors: [], used: [], ...roles };
+      for (const site of [east, west]) await site.connect('old').state.writeRoles(TOPIC, APP, record);
+    },
     declareStandby: (site: Site, yes: boolean) => declareOnly(command(site, yes)),
   };
 }
@@ -175,20 +205,42 @@ describe.each([{}, ACTIVE])('with the settings %j', (settings) => {
       expect(west.backlog()).toBe(10);
     },
   );
+});
 
-  story(
-    'a failover needs no confirmation, and its repetition does not undo a rewind',
-    settings,
-    async ({ east, west, lose }) => {
-      await east.consume(10);
-      await lose(east);
-      expect(west.backlog()).toBe(0);
-      west.rewind();
-      await wait();
-      await expect(lose(east)).rejects.toThrow('10 messages');
-      expect(west.backlog()).toBe(10);
-    },
-  );
+story(
+  'a failover to a mirror needs no confirmation, and its repetition does not undo a rewind',
+  ACTIVE,
+  async (stage) => {
+    const { east, west, lose } = stage;
+    await east.consume(10, () => wait(20));
+    expect(west.backlog()).toBe(10);
+    await lose(east);
+    expect(west.backlog()).toBe(0);
+    west.rewind();
+    await wait();
+    await expect(lose(east)).rejects.toThrow('10 messages');
+    expect(west.backlog()).toBe(10);
+  },
+);
+
+story('a failover to a standby that waits needs a confirmation, and its refusal leaves no trace', {}, async (stage) => {
+  const { east, west, lose } = stage;
+  await east.consume(10);
+  await expect(lose(east)).rejects.toThrow('10 messages');
+  expect(west.backlog()).toBe(10);
+  await stage.restart(ACTIVE);
+  await east.send(1);
+  await east.consume(1);
+  expect(west.backlog()).toBe(0);
+});
+
+story('a record that is older than a stop needs a confirmation', ACTIVE, async (stage) => {
+  const { east, west, lose } = stage;
+  await east.consume(10, () => wait(20));
+  await stage.stop();
+  await stage.store({ active: 'east', used: ['east', 'west'] });
+  await expect(lose(east)).rejects.toThrow('10 messages');
+  expect(west.backlog()).toBe(10);
 });
 
 describe.each([{ subscriptions: [] }, {}, ACTIVE])('a planned switch with the settings %j', (settings) => {
@@ -221,37 +273,142 @@ describe.each([{ subscriptions: [] }, {}, ACTIVE])('a planned switch with the se
 
 story('the status names the setting that a standby needs, and the setting lets it follow', {}, async (stage) => {
   const { east, west, lines } = stage;
-  await east.consume(10);
-  expect(west.backlog()).toBe(10);
-  expect(lines()).toMatchObject([{ from: 'east', repeats: 0, failure: expect.stringContaining('Set `active`') }]);
-  await stage.stop();
-  await stage.start(ACTIVE);
-  await east.consume(0);
-  expect(west.backlog()).toBe(0);
-  expect(lines()).toMatchObject([{ from: 'east', failure: undefined }]);
-});
-
-story('a look changes no role, and a mirror gets a cleared backlog', ACTIVE, async ({ east, west, lines, notices }) => {
-  await west.consume(0);
-  expect(lines()).toMatchObject([{ from: 'east', failure: undefined }]);
-  east.clear();
-  await east.consume(0);
-  expect([west.backlog(), notices]).toEqual([0, []]);
-});
-
-story('an acknowledgement on a mirror ends that role until the switch that the status names', ACTIVE, async (stage) => {
-  const { east, west, lines, notices, declareStandby } = stage;
-  await west.consume(1);
   await east.consume(10, async () => {
     await wait();
-    const failure = expect.stringContaining(`isthmus switch ${TOPIC} app --from west --to east`);
-    expect(lines()).toMatchObject([{ from: 'east', failure }]);
-    expect([await declareStandby(west, false), west.backlog()]).toEqual([false, 9]);
-    await declareStandby(west, true);
+    const advice = { remedy: expect.stringContaining('set active to east') };
+    expect(lines()).toMatchObject([{ from: 'east', repeats: 0, state: 'waiting', advice }]);
+  });
+  expect(west.backlog()).toBe(10);
+  await stage.restart(ACTIVE);
+  await east.send(1);
+  await east.consume(1);
+  expect(west.backlog()).toBe(0);
+  expect(lines()).toMatchObject([{ from: 'east', state: 'mirror', failure: undefined }]);
+});
+
+story('a look changes no role, and a mirror gets a cleared backlog', ACTIVE, async ({ east, west, lines }) => {
+  await east.consume(1);
+  await west.consume(0);
+  expect(lines()).toMatchObject([{ from: 'east', state: 'mirror', failure: undefined }]);
+  east.clear();
+  await east.consume(0);
+  expect(west.backlog()).toBe(0);
+});
+
+describe.each([{}, ACTIVE])('with the settings %j', (settings) => {
+  story('regions that both consume miss nothing when each is deployed in turn', settings, async (stage) => {
+    const { east, west, problems } = stage;
+    await Promise.all([east.consume(10), west.consume(10)]);
+    for (const [running, away] of [
+      [east, west],
+      [west, east],
+    ] as const) {
+      await stage.restart(settings);
+      await east.send(10);
+      await running.consume(10);
+      expect(away.backlog()).toBe(10);
+      await away.consume(10);
+    }
+    expect(problems()).toContainEqual(expect.objectContaining({ code: 'syncingStopped' }));
+  });
+});
+
+story('a drill takes nothing from an application that restarts, and `resync` ends it', ACTIVE, async (stage) => {
+  const { east, west, lines, problems, notices, resync } = stage;
+  await east.consume(10);
+  await east.send(8);
+  await west.consume(8, async () => {
+    await wait();
+    await expect(resync(east)).rejects.toThrow('Stop them first');
+  });
+  await stage.restart(ACTIVE);
+  await east.consume(3);
+  expect([east.backlog(), west.backlog(), lines()]).toMatchObject([5, 0, [{ from: 'east', state: 'stopped' }]]);
+  const command = ['resync', TOPIC, APP, '--from', 'east', '--to', 'west'];
+  expect(problems()).toMatchObject([{ code: 'syncingStopped', command }]);
+  await expect(resync(west)).rejects.toThrow('the active cluster of app is east');
+  expect([await resync(east, { isDryRun: true }), west.backlog()]).toEqual([{ isApplied: false, lacking: 5 }, 0]);
+  expect(await resync(east)).toEqual({ isApplied: true, lacking: 0 });
+  expect(west.backlog()).toBe(8);
+  await east.consume(5);
+  expect([west.backlog(), lines(), problems()]).toMatchObject([0, [{ state: 'mirror' }], []]);
+  expect(notices).toEqual(['the active cluster of the subscription app is now east']);
+});
+
+story('`resync` asks if no role is stored', {}, async ({ east, west, resync }) => {
+  west.clear();
+  expect([await resync(east), west.backlog()]).toMatchObject([{ isApplied: false, withoutEvidence: 0 }, 0]);
+  expect([await resync(east, { confirm: async () => true }), west.backlog()]).toMatchObject([{ isApplied: true }, 10]);
+});
+
+story('a wrong setting takes nothing from a job that is between its runs', { active: 'west' }, async (stage) => {
+  const { east, west, lines } = stage;
+  west.clear();
+  await west.consume(0);
+  expect([east.backlog(), lines()]).toMatchObject([10, [{ from: 'west', state: 'waiting' }]]);
+  await east.consume(1);
+  await east.send(1);
+  await west.consume(1);
+  expect([east.backlog(), lines()]).toMatchObject([10, [{ from: 'west', state: 'stopped' }]]);
+});
+
+story('no file is stronger than a switch, whichever value it had before', ACTIVE, async (stage) => {
+  const { east, west, lines } = stage;
+  await east.consume(1);
+  await stage.switchFrom(east);
+  for (const active of ['west', 'east']) await stage.restart({ active });
+  east.clear();
+  await east.consume(0);
+  const advice = { command: ['switch', TOPIC, APP, '--from', 'west', '--to', 'east'] };
+  expect([west.backlog(), lines()]).toMatchObject([9, [{ from: 'west', state: 'mirror', advice }]]);
+});
+
+story('consumers that start on a mirror while the active cluster is lost make it active', ACTIVE, async (stage) => {
+  const { east, west, lines, resync } = stage;
+  await east.consume(10);
+  await east.send(8);
+  east.broker.end('stopped');
+  await west.consume(8, () => wait(120));
+  east.broker.start();
+  await west.consume(0, () => wait(150));
+  const failure = expect.stringContaining('east was the active cluster');
+  expect([east.backlog(), lines()]).toMatchObject([8, [{ from: 'west', state: 'stopped', failure }]]);
+  await resync(west);
+  await west.consume(0);
+  expect(east.backlog()).toBe(0);
+});
+
+story('a switch after the consumers have moved makes the old cluster a mirror', ACTIVE, async (stage) => {
+  const { east, west, lines, declareStandby } = stage;
+  await east.consume(10);
+  await east.send(9);
+  await west.consume(9, async () => {
+    await wait();
+    const advice = { command: ['switch', TOPIC, APP, '--from', 'east', '--to', 'west'] };
+    expect(lines()).toMatchObject([{ from: 'east', state: 'stopped', advice }]);
+    expect([await declareStandby(east, false), east.backlog()]).toEqual([false, 9]);
+    await declareStandby(east, true);
     await wait();
   });
-  expect(west.backlog()).toBe(0);
-  expect(notices).toEqual(['west', 'east'].map((name) => `the active cluster of the subscription app is now ${name}`));
+  expect([east.backlog(), lines()]).toMatchObject([0, [{ from: 'west', state: 'mirror' }]]);
+});
+
+story('a mirror of release 0.5.0 stays one', { subscriptions: [] }, async (stage) => {
+  await stage.store({ declaredAtMs: 1, active: 'east', mirrors: ['west'], used: ['east'], setting: 'east' });
+  await stage.restart(ACTIVE);
+  stage.east.clear();
+  await stage.east.consume(0);
+  expect([stage.west.backlog(), stage.problems()]).toEqual([0, []]);
+});
+
+story('a standby that is no mirror becomes critical at 80 % of its quota', ACTIVE, async ({ west, problems }) => {
+  const codesAt = async (share: number) => {
+    west.setQuota(share);
+    await wait();
+    return problems()?.map(({ code }) => code);
+  };
+  expect(await codesAt(0.7)).not.toContain('standbyNearQuota');
+  expect(await codesAt(0.9)).toContain('standbyNearQuota');
 });
 
 story(
@@ -260,8 +417,7 @@ story(
   async (stage) => {
     const { east, west, lines } = stage;
     await stage.switchFrom(east);
-    await stage.stop();
-    await stage.start(ACTIVE);
+    await stage.restart(ACTIVE);
     await west.consume(10);
     expect([east.backlog(), lines()]).toMatchObject([0, [{ from: 'west', failure: undefined }]]);
     await stage.stop();
@@ -288,20 +444,18 @@ story("the status says so if the standby's subscription has expired while isthmu
   expect(stage.lines()).toMatchObject([{ from: 'east', failure: expect.stringContaining('may have expired') }]);
 });
 
-story('consumers that stay on the old cluster after a switch keep it active, and can fail over', {}, async (stage) => {
+story('consumers that stay on the old cluster after a switch stop the syncing', {}, async (stage) => {
   const { east, west, lines } = stage;
   await stage.switchFrom(east);
   await east.consume(10);
-  expect(lines()).toMatchObject([{ from: 'east', repeats: 0 }]);
-  await stage.lose(east);
-  expect(west.backlog()).toBe(0);
+  expect([west.backlog(), lines()]).toMatchObject([10, [{ from: 'west', state: 'stopped' }]]);
+  await expect(stage.lose(east)).rejects.toThrow('10 messages');
 });
 
 story('a setting that is first applied after a switch does not make the new cluster a mirror', {}, async (stage) => {
   const { east, west } = stage;
   await stage.switchFrom(east);
-  await stage.stop();
-  await stage.start(ACTIVE);
+  await stage.restart(ACTIVE);
   east.clear();
   await east.consume(0);
   expect(west.backlog()).toBe(10);
@@ -312,6 +466,7 @@ story(
   { active: 'east' },
   async (stage) => {
     const { east, west, lines, direction, problems } = stage;
+    await stage.resync(east, { confirm: async () => true });
     await wait(60);
     expect(lines()).toMatchObject([{ misses: 0, recoveryPointMs: 0, skips: 0 }]);
     direction()?.pause();

@@ -1,10 +1,10 @@
 /** Deletes a topic in two parts: one transaction ends it, and many short ones delete its entries and records. */
 import { parseLayout } from '../../core/layout/index.js';
-import { BROKER, type BrokerRecord } from './format.js';
+import { aheadKey, BROKER, type BrokerRecord } from './format.js';
 import { seal } from './layouts.js';
 import type { Transaction } from './records.js';
 import { clearOutdatedSequences } from './sequences.js';
-import { aheadKey, subscriptionKeys } from './subscription.js';
+import { subscriptionKeys } from './subscription.js';
 import type { TopicStore } from './topic-store.js';
 import { trimLog, updateIf } from './trim.js';
 

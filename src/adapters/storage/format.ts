@@ -77,6 +77,9 @@ export const BROKER: Key<BrokerRecord> = 'broker';
 /** A counter that rises after other records have changed. Only brokers with many topics write it. */
 export const CHANGES: Key<number> = 'changes';
 
+/** The record of what a switch has acknowledged after the position of a subscription. */
+export const aheadKey = (subscription: string): string => `${subscription}/ahead`;
+
 export const isLeaseKey = (key: string): boolean => key.startsWith('lease/');
 
 export const leaseKey = (name: string): Key<LeaseRecord> => `lease/${encodeName('lease', name)}`;

@@ -1,11 +1,8 @@
 /** Stores how far a consumer or a replicator has acknowledged each segment. */
 import { show } from '../../core/errors.js';
-import type { Key, SubscriptionKind, SubscriptionRecord, TopicRecord } from './format.js';
+import { aheadKey, type Key, type SubscriptionKind, type SubscriptionRecord, type TopicRecord } from './format.js';
 import { hasDeleted, noteRemoval, rolesKey } from './switch-roles.js';
 import type { TopicStore } from './topic-store.js';
-
-/** The record of what a switch has acknowledged after the position of a subscription. */
-export const aheadKey = (subscription: string): string => `${subscription}/ahead`;
 
 export function subscriptionKeys({ keys }: TopicStore, record: TopicRecord): Key<SubscriptionRecord>[] {
   return (['consumers', 'remotes'] as const).flatMap((kind) =>

@@ -5,9 +5,8 @@
 import { countMessages, type Message } from '../../core/entry/index.js';
 import { isUnacknowledged, SegmentProgress } from '../../core/subscriptions/index.js';
 import type { StoredEntry } from '../../ports/index.js';
-import type { Key, SubscriptionRecord } from './format.js';
+import { aheadKey, type Key, type SubscriptionRecord } from './format.js';
 import type { Records, Values } from './records.js';
-import { aheadKey } from './subscription.js';
 
 /** A run of wholly acknowledged entries, or one batch with the hexadecimal bitmap of its unacknowledged messages. */
 type Acknowledged = readonly [first: number, count: number] | readonly [index: number, words: readonly string[]];

@@ -2,6 +2,7 @@
 import type { SubscriptionRoles } from '../../ports/private/index.js';
 import type { Key } from './format.js';
 import type { Transaction } from './records.js';
+import { aheadKeyOf } from './switch-progress.js';
 import type { TopicStore } from './topic-store.js';
 
 /** An element outlasts its subscription, so that a new one of that name is known as rewound. */
@@ -38,6 +39,20 @@ export function subscriptionRoles(topic: TopicStore): SubscriptionRoles {
           transaction.put(key, [...all.filter((one) => one !== own), { ...own, name, roles }]);
         },
       ),
+    answers: () =>
+      topic.records.read([key]).then(
+        () => true,
+        () => false,
+      ),
+    async rewind(name) {
+      const own = topic.keys.subscription('consumers', name);
+      await topic.records.update([own, aheadKeyOf(own)], (transaction) => {
+        const stored = transaction.get(own);
+        if (stored === undefined) return;
+        transaction.put(own, { ...stored, next: {} });
+        transaction.put(aheadKeyOf(own), { generation: stored.generation, segments: {}, next: {} });
+      });
+    },
     provenance: async (name) => ({
       isProcessed: (await subscription(name))?.startedLate !== true,
       isRewound: (await stored(name))?.wasRemoved === true,

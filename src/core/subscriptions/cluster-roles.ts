@@ -1,20 +1,29 @@
 /**
- * The roles of the clusters for one subscription of a scalable topic. Each cluster stores a copy, and the copies are joined when
- * they are read. Only an operator makes a mirror. Only an operator or an acknowledgement changes a role; a connection does not.
+ * The stored roles of the clusters for one subscription of a scalable topic, and the facts that they give to the rule of syncing
+ * (standby-rule.ts). Each cluster stores a copy, and the copies are joined when they are read.
  */
 import { integer, list, optional, record, text, versioned } from '../forms/index.js';
-import { grantOf } from './authority.js';
+import { type ClusterFacts, maySwitchUnasked, type RoleDecision } from './standby-rule.js';
+
+interface Baseline {
+  readonly cluster: string;
+  readonly lastAcknowledgement: number;
+}
 
 export interface ClusterRoles {
-  /** The time of the operator's latest declaration; 0 without one. It replaces all that was observed before it. */
+  /** The time of the latest command; 0 without one. It replaces all that was observed before it, so no follower sets it. */
   readonly declaredAtMs: number;
-  /** How often consumers have changed the active cluster since then. */
+  /** The number of failovers since then. */
   readonly moves: number;
   readonly active: string | undefined;
   readonly mirrors: readonly string[];
-  /** The clusters that are no mirrors, and on which consumers have acknowledged, or run according to the setting. */
+  /** The clusters on which consumers have acknowledged, or that were active earlier. Syncing to such a standby has stopped. */
   readonly used: readonly string[];
-  /** The value of the setting `active` that was applied last. A restart must not apply it again after a switch. */
+  /** The one of them that was active before the present one. */
+  readonly replaced?: string | undefined;
+  /** For each mirror that remembers its consumers: what it showed when it became one. */
+  readonly baselines?: readonly Baseline[] | undefined;
+  /** Only release 0.5.0 reads it. It would let any other value of the setting `active` overrule the roles. */
   readonly setting: string | undefined;
 }
 
@@ -36,46 +45,52 @@ export const CLUSTER_ROLES = versioned(
     active: optional(text),
     mirrors: list(text),
     used: list(text),
+    replaced: optional(text),
+    baselines: optional(list(record({ cluster: text, lastAcknowledgement: integer }))),
     setting: optional(text),
   }),
 );
 
-const namesOf = (names: readonly string[], without: readonly string[] = []) =>
-  [...new Set(names)].filter((name) => !without.includes(name)).sort();
+const namesOf = (names: readonly (string | undefined)[], without: readonly string[] = []) =>
+  [...new Set(names)].flatMap((name) => (name === undefined || without.includes(name) ? [] : name)).sort();
+
+/** No used cluster stays a mirror. Of two baselines, the lower one holds, because it excuses fewer acknowledgements. */
+function tidied(roles: ClusterRoles): ClusterRoles {
+  const used = namesOf(roles.used);
+  const mirrors = namesOf(roles.mirrors, used);
+  const all = roles.baselines?.toSorted((a, b) => a.lastAcknowledgement - b.lastAcknowledgement) ?? [];
+  const baselines = mirrors.flatMap((name) => all.find(({ cluster }) => cluster === name) ?? []);
+  return { ...roles, used, mirrors, baselines: baselines.length > 0 ? baselines : undefined };
+}
 
 export function joinRoles(a: ClusterRoles, b: ClusterRoles): ClusterRoles {
   if (a.declaredAtMs !== b.declaredAtMs) return a.declaredAtMs > b.declaredAtMs ? a : b;
   const isFirst = a.moves === b.moves ? (a.active ?? '') >= (b.active ?? '') : a.moves > b.moves;
-  const used = namesOf([...a.used, ...b.used]);
-  return { ...(isFirst ? a : b), used, mirrors: namesOf([...a.mirrors, ...b.mirrors], used) };
+  return tidied({
+    ...(isFirst ? a : b),
+    used: [...a.used, ...b.used],
+    mirrors: [...a.mirrors, ...b.mirrors],
+    baselines: [...(a.baselines ?? []), ...(b.baselines ?? [])],
+  });
 }
 
-/** An operator has named the active cluster and some standbys. */
-export function declareRoles(roles: ClusterRoles, active: string, standbys: readonly string[], nowMs: number) {
-  const mirrors = namesOf([...roles.mirrors, ...standbys], [active]);
-  const declaredAtMs = Math.max(Math.floor(nowMs), roles.declaredAtMs + 1);
-  return { ...roles, declaredAtMs, moves: 0, active, mirrors, used: namesOf(roles.used, mirrors) };
-}
-
-/** Applies the setting `active`, unless it had this value the last time. */
-export function withSetting(roles: ClusterRoles, setting: string, clusters: readonly string[], nowMs: number) {
-  if (setting === roles.setting) return roles;
-  const { active = setting } = roles;
-  // The first value may be older than the switch, because it is applied only while two clusters answer.
-  if (roles.setting === undefined && roles.declaredAtMs > 0 && active !== setting)
-    return { ...declareRoles(roles, active, namesOf(clusters, roles.used), nowMs), setting };
-  return { ...declareRoles(roles, setting, clusters, nowMs), used: [setting], setting };
-}
-
-/** Consumers have acknowledged on a cluster. It becomes the active one, unless that one is among the `busy` clusters. */
-export function afterAcknowledgement(roles: ClusterRoles, cluster: string, busy: readonly string[]): ClusterRoles {
-  const stays = roles.active === cluster || busy.some((name) => name === roles.active);
-  return {
+/** A command has named the active cluster and a mirror. The baseline of a lost cluster is taken when it is back. */
+export function declareRoles(
+  roles: ClusterRoles,
+  { active, mirror, baseline }: { active: string; mirror: string; baseline: number | undefined },
+  nowMs: number,
+): ClusterRoles {
+  const others = roles.baselines?.filter(({ cluster }) => cluster !== mirror) ?? [];
+  return tidied({
     ...roles,
-    ...(!stays && { active: cluster, moves: roles.moves + 1 }),
-    mirrors: namesOf(roles.mirrors, [cluster]),
-    used: namesOf([...roles.used, cluster]),
-  };
+    declaredAtMs: Math.max(Math.floor(nowMs), roles.declaredAtMs + 1),
+    moves: 0,
+    active,
+    mirrors: namesOf([...roles.mirrors, mirror], [active]),
+    used: namesOf([...roles.used, roles.active === active ? undefined : roles.active], [mirror]),
+    replaced: [roles.active, roles.replaced].find((name) => name !== active && name !== mirror),
+    baselines: baseline === undefined ? others : [...others, { cluster: mirror, lastAcknowledgement: baseline }],
+  });
 }
 
 /** What a cluster knows about the acknowledgements of a subscription. */
@@ -86,31 +101,74 @@ export interface Provenance {
   readonly isRewound: boolean;
 }
 
-export interface RolesOfTransfer {
-  readonly roles: ClusterRoles;
-  readonly from: Provenance & { readonly cluster: string };
-  readonly to: Provenance & { readonly cluster: string };
+/** What a cluster shows of a subscription. The port `SubscriptionRoles` explains the members. */
+export interface Sighting extends Provenance {
+  readonly cluster: string;
+  readonly isConnected: boolean;
+  readonly hadConsumers: boolean;
+  readonly lastAcknowledgement: number;
+  readonly remembersConsumers: boolean;
 }
 
-/** True if `to` may get all acknowledgements of `from` without a command. It gets all or none, because no fact tells them apart. */
-export function mayFollow({ roles, from, to }: RolesOfTransfer): boolean {
-  const isMirror = roles.mirrors.includes(to.cluster);
-  const grant = grantOf({ isMirror, isFromActive: roles.active === from.cluster, isConfirmed: false });
-  return grant === 'everything' || (from.isProcessed && !to.isRewound);
+export function roleOf({ mirrors, used, replaced }: ClusterRoles, cluster: string): ClusterFacts['role'] {
+  if (mirrors.includes(cluster)) return 'mirror';
+  if (!used.includes(cluster)) return undefined;
+  return cluster === replaced ? 'replaced' : 'used';
+}
+
+/** `before` is the `lastAcknowledgement` of the previous look. No cluster shows a reload, so a replaced one always stops. */
+export function factsOf(roles: ClusterRoles, sighting: Sighting, before?: number): ClusterFacts {
+  const { cluster, isConnected, hadConsumers, lastAcknowledgement: last } = sighting;
+  const role = roleOf(roles, cluster);
+  const stored = roles.baselines?.find((one) => one.cluster === cluster)?.lastAcknowledgement;
+  const isExcused = role === 'mirror' && sighting.remembersConsumers && last === (stored ?? last);
+  const facts = { cluster, presence: 'present', role } as const;
+  if (last === 0 || isExcused) return { ...facts, consumers: isConnected || hadConsumers ? 'seen' : 'none' };
+  return { ...facts, consumers: isConnected || last !== (before ?? last) ? 'acknowledging' : 'acknowledged' };
+}
+
+/** True if consumers account for all that only `from` has acknowledged. */
+export const isAccountedFor = (from: Provenance, to: Provenance): boolean => from.isProcessed && !to.isRewound;
+
+/** The roles to store after a decision of the rule. */
+export function afterDecision(
+  roles: ClusterRoles,
+  { active, replaced, standbys }: RoleDecision,
+  { sightings, setting }: { readonly sightings: readonly Sighting[]; readonly setting: string | undefined },
+): ClusterRoles {
+  const mirrors = [...standbys].flatMap(([cluster, { state }]) => (state === 'mirror' ? cluster : []));
+  const isStored = roles.active !== undefined || mirrors.length > 0;
+  // The active cluster is noted too, so that a later setting that names another one finds it used.
+  const used = sightings.filter((one) => factsOf(roles, one).consumers.startsWith('acknowledg'));
+  const baselines = sightings
+    .filter((one) => one.remembersConsumers && !roles.baselines?.some(({ cluster }) => cluster === one.cluster))
+    .map(({ cluster, lastAcknowledgement }) => ({ cluster, lastAcknowledgement }));
+  return tidied({
+    ...roles,
+    ...(isStored && { active, setting: roles.setting ?? setting }),
+    ...(replaced !== undefined && { replaced, moves: roles.moves + 1 }),
+    mirrors: [...roles.mirrors, ...mirrors],
+    used: namesOf([...roles.used, ...used.map(({ cluster }) => cluster), replaced]),
+    baselines: [...(roles.baselines ?? []), ...baselines],
+  });
 }
 
 /**
- * True if a switch needs no confirmation. The command says that the consumers were on `from`, so it is enough that the facts agree.
- * `hadConsumers` is the only such fact for a subscription without roles.
+ * True if a planned switch that acknowledges messages needs no confirmation. The command says that the consumers were on `from`,
+ * so a trace of them there is evidence enough.
  */
-export function maySwitch(transfer: RolesOfTransfer, hadConsumers: boolean): boolean {
-  const { roles, from, to } = transfer;
-  const isFromActive = roles.active === undefined ? hadConsumers : roles.active === from.cluster;
-  return mayFollow(transfer) || (isFromActive && !roles.used.includes(to.cluster) && !to.isRewound);
+export function maySwitch(roles: ClusterRoles, from: Sighting, to: Sighting): boolean {
+  const isProcessed = from.isProcessed || from.hadConsumers || roles.used.includes(from.cluster);
+  const difference = isAccountedFor({ ...from, isProcessed }, to) ? 'processed' : 'unproven';
+  const facts = factsOf(roles, to);
+  const role = facts.role === 'replaced' ? 'kept' : facts.role;
+  const isActive = roles.active === undefined ? undefined : roles.active === from.cluster;
+  return maySwitchUnasked(isActive, { ...facts, role, difference });
 }
 
-/** False if `to` has become the declared active cluster, or was rewound, so that an earlier record from `lost` may be outdated. */
-export function mayFailOver(roles: ClusterRoles, lost: string, to: RolesOfTransfer['to']): boolean {
-  const isReversed = roles.active === to.cluster && roles.mirrors.includes(lost);
-  return roles.mirrors.includes(to.cluster) || !(isReversed || to.isRewound);
+/** False if the roles contradict a record from `lost` that was not in doubt when it was written. */
+export function mayFailOver(roles: ClusterRoles, lost: string, to: Sighting): boolean {
+  // Without roles, the record is from a cluster that stores none, or from a release before 0.5.0.
+  if (roles.active === undefined) return !to.isRewound && !roles.used.includes(to.cluster);
+  return maySwitchUnasked(roles.active === lost, { ...factsOf(roles, to), difference: 'unproven' });
 }

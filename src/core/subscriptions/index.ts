@@ -33,7 +33,6 @@
  */
 export { ackSetOf, isUnacknowledged } from './ack-set.js';
 export * from './arrivals.js';
-export * from './authority.js';
 export * from './cluster-roles.js';
 export * from './cutover/backlog-search.js';
 export * from './cutover/moved-position.js';
@@ -65,6 +64,5 @@ export {
 export * from './segment-progress.js';
 export * from './standby-advice.js';
 export * from './standby-rule.js';
-export type { Stretch } from './stretches.js';
-export { type Bounds } from './stretches.js';
+export type { Bounds, Stretch } from './stretches.js';
 export * from './switch/unacknowledged.js';

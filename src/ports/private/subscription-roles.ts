@@ -5,6 +5,8 @@ export interface SubscriptionRoles {
   /** The stored JSON; undefined if there is none. */
   load(subscription: string): Promise<unknown>;
   write(subscription: string, roles: object): Promise<void>;
+  /** False if the whole cluster does not answer. */
+  answers(): Promise<boolean>;
   provenance(subscription: string): Promise<Provenance>;
   /** A number that grows when a consumer of an application acknowledges. It is 0 if the cluster remembers no such event. */
   lastAcknowledgement(subscription: string): Promise<number>;
@@ -12,6 +14,10 @@ export interface SubscriptionRoles {
   readonly remembersConsumers: boolean;
   /** False if the cluster remembers no consumer. A lock counts as a consumer until `touch`, if the cluster has that. */
   hadConsumers(subscription: string): Promise<boolean>;
+  /** Makes all messages that the cluster still has unacknowledged. */
+  rewind(subscription: string): Promise<void>;
+  /** True if the backlog has reached 80 % of a quota. False if the cluster does not show one of them. */
+  isNearQuota?(subscription: string): Promise<boolean>;
   /** Connects to an idle subscription for a moment, in a way that `hadConsumers` takes for no consumer. */
   touch?(subscription: string): Promise<void>;
   /** Prevents the expiry of an idle subscription for a minute. Rejects if it may have expired already. */

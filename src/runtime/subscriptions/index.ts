@@ -15,6 +15,7 @@ export {
   SubscriptionFollower,
   type SubscriptionFollowerOptions,
 } from './failover/follower.js';
+export { type ResyncOptions, type ResyncResult, resyncSubscription } from './failover/resync.js';
 export { declareMirror, loadRoles } from './stored-roles.js';
 export { type SwitchOptions, type SwitchResult, switchSubscription } from './switch/switch.js';
 export {

@@ -5,7 +5,7 @@ import {
   declareRoles,
   joinRoles,
   NO_ROLES,
-  type RolesOfTransfer,
+  type Sighting,
 } from '../../core/subscriptions/index.js';
 import { systemClock } from '../../platform/index.js';
 import type { Clock, SubscriptionCluster } from '../../ports/index.js';
@@ -21,24 +21,52 @@ export function isSameRoles(a: ClusterRoles, b: ClusterRoles): boolean {
 
 /** Reads the copy again first, because a switch may have replaced it. */
 export async function storeRoles(cluster: SubscriptionCluster, subscription: string, roles: ClusterRoles) {
-  const joined = joinRoles(roles, await loadRoles([cluster], subscription));
-  await cluster.roles?.write(subscription, CLUSTER_ROLES.format(joined));
+  const stored = await loadRoles([cluster], subscription);
+  const joined = joinRoles(roles, stored);
+  if (!isSameRoles(joined, stored)) await cluster.roles?.write(subscription, CLUSTER_ROLES.format(joined));
 }
 
-/** Stores on `clusters` that the first of them is the active one, and that `standby` is its mirror. */
-export async function declareMirror(
-  clusters: readonly [SubscriptionCluster, ...SubscriptionCluster[]],
-  subscription: string,
-  standby: string,
-  clock: Clock = systemClock,
-): Promise<void> {
+interface Declaration {
+  readonly subscription: string;
+  readonly active: SubscriptionCluster;
+  /** A lost cluster is only named. */
+  readonly mirror: SubscriptionCluster | string;
+  /** If true, nothing is written on the active cluster. A follower copies the roles there. */
+  readonly sparesActive?: boolean;
+  readonly clock?: Clock | undefined;
+}
+
+/** Stores the roles that a command has named. */
+export async function declareMirror(declaration: Declaration): Promise<void> {
+  const { subscription, active, mirror, sparesActive = false, clock = systemClock } = declaration;
+  const [name, standby] = typeof mirror === 'string' ? [mirror] : [mirror.cluster, mirror];
+  const clusters = standby === undefined ? [active] : [active, standby];
+  const baseline = standby?.roles?.remembersConsumers
+    ? await standby.roles.lastAcknowledgement(subscription)
+    : undefined;
   const before = await loadRoles(clusters, subscription);
-  const roles = declareRoles(before, clusters[0].cluster, [standby], clock.timeOfDay?.() ?? clock.now());
-  for (const cluster of clusters) await cluster.roles?.write(subscription, CLUSTER_ROLES.format(roles));
+  const named = { active: active.cluster, mirror: name, baseline };
+  const roles = CLUSTER_ROLES.format(declareRoles(before, named, clock.timeOfDay?.() ?? clock.now()));
+  for (const cluster of clusters.slice(sparesActive ? 1 : 0)) await cluster.roles?.write(subscription, roles);
 }
 
 /** A host without roles promises that `observe` and its backlog show only what may be carried. */
-export async function sideOf(side: SubscriptionCluster, name: string): Promise<RolesOfTransfer['to']> {
-  const { cluster, roles } = side;
-  return { cluster, ...((await roles?.provenance(name)) ?? { isProcessed: true, isRewound: false }) };
+export async function sightingOf(
+  { cluster, roles }: SubscriptionCluster,
+  subscription: string,
+  known: Pick<Sighting, 'isConnected' | 'hadConsumers'>,
+): Promise<Sighting> {
+  return {
+    cluster,
+    ...known,
+    ...((await roles?.provenance(subscription)) ?? { isProcessed: true, isRewound: false }),
+    lastAcknowledgement: (await roles?.lastAcknowledgement(subscription)) ?? 0,
+    remembersConsumers: roles?.remembersConsumers ?? false,
+  };
+}
+
+/** Returns what ends a command that has locked the subscription. Otherwise its lock would later count as a trace of consumers. */
+export async function traceOf({ roles }: SubscriptionCluster, subscription: string) {
+  const hadConsumers = (await roles?.hadConsumers(subscription)) ?? false;
+  return { hadConsumers, hideLock: async () => void (hadConsumers || (await roles?.touch?.(subscription))) };
 }

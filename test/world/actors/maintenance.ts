@@ -57,8 +57,7 @@ export class Maintenance {
     const { directions, mix, record } = this.world;
     const direction = directions.find((one) => isAt(place, one));
     if (direction === undefined) return;
-    if (code === 'failoverAtRisk' && cause.includes('not declared a standby'))
-      this.world.operator.declareStandby(direction);
+    if (code === 'syncingStopped') this.world.operator.settleStop(direction);
     const isTooSmall = uses(mix, 'smallDestination') && direction.from === 'a' && direction.to === 'b';
     if (code === 'entryHeld' && isTooSmall) this.skip(direction);
     // The manual: a process that a full quota refuses lets the pin pass its copies, which the next process then cannot find.

@@ -20,14 +20,16 @@ export class Operator extends Commands<World> {
   /** The topics whose consumer has started on a cluster without a successful switch from its last one. */
   private readonly strayed = new Set<string>();
 
-  /** Runs the switch that the status names for a standby that is no mirror, but only if the operator has caused that. */
-  declareStandby({ topic, from, to }: Record<'topic' | 'from' | 'to', string>): void {
+  /** Declares the roles that a stopped standby asks for, but only if the operator has caused the stop. */
+  settleStop({ topic, from, to }: Record<'topic' | 'from' | 'to', string>): void {
     const { product, consumers } = this.world;
-    if (!this.strayed.has(topic) || this.running > 0 || consumers.get(topic)?.broker.name !== from) return;
+    const home = consumers.get(topic)?.broker.name;
+    if (!this.strayed.has(topic) || this.running > 0 || (home !== from && home !== to)) return;
     const declare = async (process: string) => {
-      const connection = product.connect(process).get(from);
+      const connection = product.connect(process).get(home);
       const active = connection && supervisedCluster(connection).subscriptions?.(topic);
-      if (active !== undefined) await declareMirror([active], BILLING, to);
+      if (active !== undefined)
+        await declareMirror({ subscription: BILLING, active, mirror: home === from ? to : from });
     };
     this.run('declare', declare, () => undefined);
   }

@@ -77,6 +77,16 @@ export const TOPIC_ROUTES: readonly Route[] = [
       return DONE;
     }),
   ),
+  // The model knows only the time 0, which is before each entry.
+  route(
+    'POST scalable/TOPIC/subscriptions/*/seek',
+    ofTopic(500, ({ broker, name, more: [subscription = ''], query }, layout) => {
+      if (query.get('timestamp') !== '0') return failure(501, 'the model seeks only to the start');
+      for (const segment of layout.segments.values())
+        broker.topic(segmentName(name, segment))?.subscriptions.get(subscription)?.seek(-1);
+      return DONE;
+    }),
+  ),
   route(
     'GET scalable/TOPIC/autoScalePolicy',
     ofTopic(404, (_, layout) => ok(layout.autoScalePolicy)),

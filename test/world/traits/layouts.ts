@@ -43,6 +43,34 @@ export const LAYOUT_TRAITS: Readonly<Record<string, (lab: Lab) => Promise<void>>
     await lab.survey('after a load', 's', last);
   },
 
+  async 'a seek to the time 0 rewinds sealed and active segments, and leaves no trace of a consumer'(lab) {
+    await lab.create(['s', 'holds']);
+    await lab.write('one', 'two');
+    const seek = async (name: string) => {
+      const { status } = await lab.rest('POST', `${lab.path}/subscriptions/${name}/seek?timestamp=0`);
+      const { backlogSize, subscriptions } = (await lab.rest('GET', `${lab.path}/segments/0/stats`)).json;
+      lab.see(`seek of ${name}`, [status, await lab.backlogs(), subscriptions.holds.type, backlogSize > 0]);
+    };
+    const consume = async (topic: string, position = FIRST) => {
+      const consumer = await lab.consumer({ subscription: 's', durable: true }, topic);
+      await consumer.ack('cumulative', position);
+      await consumer.close();
+      lab.see('consumed', await lab.backlogs());
+    };
+    const [last] = await lab.write('three');
+    await consume(lab.segment, last);
+    await seek('s');
+    await consume(lab.segment, last);
+    await lab.rest('POST', `${lab.path}/split/0`);
+    const child = `segment://${lab.topic}/0000-7fff-1`;
+    const producer = await lab.producer({ topic: child });
+    await consume(child, await producer.send('four'));
+    await producer.close();
+    await seek('s');
+    await lab.reload();
+    for (const name of ['s', 'holds', 'unknown']) await seek(name);
+  },
+
   async 'a segment that is sealed after a load ends in an empty ledger'(lab) {
     await lab.create(['s', 'holds']);
     const [last] = await lab.write('one');

@@ -103,7 +103,7 @@ export function undeclaredStandbys({
   selected,
 }: ClusterSurvey): Promise<readonly PlacedFinding[]> {
   const states = [...clusters.values()].flatMap(({ state }) => (state.isConnected ? state : []));
-  const isDeclared = (roles: unknown) => roles !== undefined && CLUSTER_ROLES.parse(roles).declaredAtMs > 0;
+  const isDeclared = (roles: unknown) => roles !== undefined && CLUSTER_ROLES.parse(roles).active !== undefined;
   return each(selected, async (topic) => {
     const { subscriptions, active } = settingsFor(selection, topic);
     if (active !== undefined || subscriptions.length === 0) return [];

@@ -93,6 +93,8 @@ function parseSegment(value: unknown, subscription: string) {
     type: found.type,
     consumers,
     backlog: checkInteger('msgBacklog', found.msgBacklog),
+    bytes: found.backlogSize,
+    ageSeconds: found.oldestBacklogMessageAgeSeconds,
     connection: isAlone ? `${consumer.consumerName} ${consumer.address} ${consumer.connectedSince}` : undefined,
   };
 }

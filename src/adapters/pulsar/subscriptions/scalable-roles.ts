@@ -5,7 +5,14 @@
 import { namespaceOf } from '../../../core/selection/index.js';
 import { allEnded, getOrCreate, systemClock } from '../../../platform/index.js';
 import type { SubscriptionRoles } from '../../../ports/private/index.js';
-import { limitsOf, type PulsarAdmin, plainName, readNamespace } from '../admin/index.js';
+import {
+  limitsOf,
+  type NamespaceLimits,
+  type PulsarAdmin,
+  plainName,
+  readNamespace,
+  topicPath,
+} from '../admin/index.js';
 import { CLIENT_VERSION, isTaken, reasonOf } from '../protocol/index.js';
 import { askConsumer } from '../reading/index.js';
 import type { StateTopic } from '../state/index.js';
@@ -15,6 +22,7 @@ import { segmentTopicsOf } from './segments.js';
 /** The types with which stream and queue consumers connect to a segment. `touch` has the remaining one. */
 const CONSUMER_TYPES: readonly unknown[] = ['Exclusive', 'Shared', 'Key_Shared'];
 const POLICIES_MS = 20_000;
+const NEAR_QUOTA = 0.8;
 
 export function scalableRoles(
   options: Omit<PulsarSubscriptionOptions, 'subscription'>,
@@ -26,6 +34,12 @@ export function scalableRoles(
   return {
     load: async (subscription) => (await state.loadRoles(topic)).get(subscription),
     write: (subscription, roles) => state.writeRoles(topic, subscription, roles),
+    answers: async () => (await options.admin.version()).type !== 'unavailable',
+    async rewind(subscription) {
+      const path = `scalable/${topicPath(topic)}/subscriptions/${encodeURIComponent(subscription)}/seek?timestamp=0`;
+      const answer = await options.admin.done('POST', path, { as: 'data' });
+      if (answer.type !== 'ok') throw new Error(`${options.cluster} has not rewound ${subscription}: ${answer.reason}`);
+    },
     provenance: async () => ({ isProcessed: false, isRewound: false }),
     async lastAcknowledgement(subscription) {
       const { consumers, backlogs } = await statisticsOf({ ...options, subscription });
@@ -41,9 +55,17 @@ export function scalableRoles(
       const { backlogs } = await statisticsOf({ ...options, subscription });
       return (await segments(subscription, backlogs.keys())).some((one) => CONSUMER_TYPES.includes(one?.type));
     },
+    async isNearQuota(subscription) {
+      const quota = (await limitsIn(options.admin, namespaceOf(topic)))?.backlogQuota;
+      if (quota === undefined || quota === 'unknown') return false;
+      const isNear = (value: unknown, limit: number) => limit > 0 && Number(value) >= NEAR_QUOTA * limit;
+      const { backlogs } = await statisticsOf({ ...options, subscription });
+      const found = await segments(subscription, backlogs.keys());
+      return found.some((one) => isNear(one?.bytes, quota.bytes) || isNear(one?.ageSeconds, quota.seconds));
+    },
     touch: async (subscription) => void (await touch({ ...options, subscription })),
     async keep(subscription) {
-      const minutes = await expiryMinutes(options.admin, namespaceOf(topic));
+      const minutes = (await limitsIn(options.admin, namespaceOf(topic)))?.subscriptionExpirationMinutes ?? 'unknown';
       if (minutes === 0) return;
       const [lacking] = (await touch({ ...options, subscription })).uncovered;
       if (lacking === undefined || minutes === 'unknown') return;
@@ -67,17 +89,17 @@ async function touch(options: PulsarSubscriptionOptions) {
   return statistics;
 }
 
-type Expiry = Promise<number | 'unknown'>;
+type Limits = Promise<NamespaceLimits | undefined>;
 /** By namespace. A port lives only for one call, so the client of the cluster holds them. */
-const EXPIRIES = new WeakMap<PulsarAdmin, Map<string, { readonly atMs: number; readonly minutes: Expiry }>>();
+const LIMITS = new WeakMap<PulsarAdmin, Map<string, { readonly atMs: number; readonly limits: Limits }>>();
 
-function expiryMinutes(admin: PulsarAdmin, namespace: string): Expiry {
-  const all = getOrCreate(EXPIRIES, admin, () => new Map());
+function limitsIn(admin: PulsarAdmin, namespace: string): Limits {
+  const all = getOrCreate(LIMITS, admin, () => new Map());
   const known = all.get(namespace);
-  if (known !== undefined && systemClock.now() - known.atMs < POLICIES_MS) return known.minutes;
-  const minutes: Expiry = readNamespace(admin, namespace, limitsOf).then((limits) =>
-    limits.type === 'ok' ? limits.value.subscriptionExpirationMinutes : 'unknown',
+  if (known !== undefined && systemClock.now() - known.atMs < POLICIES_MS) return known.limits;
+  const limits = readNamespace(admin, namespace, limitsOf).then((read) =>
+    read.type === 'ok' ? read.value : undefined,
   );
-  all.set(namespace, { atMs: systemClock.now(), minutes });
-  return minutes;
+  all.set(namespace, { atMs: systemClock.now(), limits });
+  return limits;
 }

@@ -5,6 +5,7 @@ import { runJobs } from '../../jobs.js';
 import { plural } from '../../status/index.js';
 import { findJobs } from '../../subscription-jobs.js';
 import { resyncClassic } from './resync-classic.js';
+import { resyncScalable } from './resync-scalable.js';
 
 export async function resyncCommand(
   invocation: Invocation,
@@ -12,8 +13,7 @@ export async function resyncCommand(
   clusters: ReadonlyMap<string, Cluster>,
 ): Promise<number> {
   const { to = '' } = invocation.call;
-  const scalable = () => Promise.reject(new Error('it is no classic topic'));
-  const found = await findJobs({ invocation, config, clusters }, { classic: resyncClassic, scalable });
+  const found = await findJobs({ invocation, config, clusters }, { classic: resyncClassic, scalable: resyncScalable });
   if (found === undefined) return 1;
   const totals = {
     rewound: (sum: number) => `${plural(sum, 'message')} rewound`,

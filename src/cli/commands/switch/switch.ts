@@ -91,7 +91,7 @@ export async function declareOnly(options: CommandOptions & Pick<SwitchOptions, 
     log(`with --yes, ${question}`);
     return false;
   }
-  await declareMirror([to, from], subscription, from.cluster);
+  await declareMirror({ subscription, active: to, mirror: from });
   log(`${subscription} of ${topic} on ${from.cluster} is now a mirror of ${to.cluster}`);
   return true;
 }

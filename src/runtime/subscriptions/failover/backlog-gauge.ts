@@ -63,10 +63,10 @@ export class BacklogGauge {
     }
     const source = clusterOf(topic, from);
     const { ended } = this.syncs;
-    const active = await this.backlogsOn(source);
+    const active = await backlogsOn(source, this.subscription);
     const isEmpty = totalOf(active) === 0;
     const waiting = isEmpty ? active : await unreplicated();
-    const standby = isEmpty ? active : await orUndefined(() => this.backlogsOn(clusterOf(topic, to)));
+    const standby = isEmpty ? active : await orUndefined(() => backlogsOn(clusterOf(topic, to), this.subscription));
     if (waiting === undefined) return;
     const isUndisturbed = isEmpty || this.syncs.begun === ended;
     const { missed, skipped } = this.balance.add({
@@ -80,11 +80,6 @@ export class BacklogGauge {
     const skips = isUndisturbed ? skipped && messagesIn(skipped) : this.effect.skips;
     const effect = { misses: messagesIn(missed), skips, ...(isEstimate && { isEstimate }) };
     this.last = { effect, atMs: clock.now() };
-  }
-
-  private async backlogsOn(cluster: SubscriptionCluster): Promise<Backlogs> {
-    if (cluster.backlogs !== undefined) return cluster.backlogs(this.subscription);
-    return new Map(Array.from(await cluster.observe(this.subscription), ([id, { backlog }]) => [id, backlog]));
   }
 
   /** Brokers count entries, so the size of a batch is taken from the last entries of the newest segment that has some. */
@@ -103,4 +98,9 @@ export class BacklogGauge {
     const mean = sizes.reduce((sum, size) => sum + size, 0) / sizes.length;
     this.batches = { messages: mean || this.batches.messages, atMs: clock.now() };
   }
+}
+
+export async function backlogsOn(cluster: SubscriptionCluster, subscription: string): Promise<Backlogs> {
+  if (cluster.backlogs !== undefined) return cluster.backlogs(subscription);
+  return new Map(Array.from(await cluster.observe(subscription), ([id, { backlog }]) => [id, backlog]));
 }

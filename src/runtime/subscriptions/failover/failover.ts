@@ -14,7 +14,7 @@ import type { Clock, DeliveredEntry, SubscriptionCluster } from '../../../ports/
 import { applyPlan } from '../apply-plan.js';
 import { eachOnce, withAttempts, withLock } from '../attempts.js';
 import { layoutOf } from '../layout.js';
-import { declareMirror, loadRoles, sideOf } from '../stored-roles.js';
+import { declareMirror, loadRoles, sightingOf, traceOf } from '../stored-roles.js';
 
 /** The options of `failOverSubscription`. */
 export interface FailoverOptions {
@@ -71,14 +71,20 @@ export async function failOverSubscription(options: FailoverOptions): Promise<Fa
     repeats: kept + (bound === undefined ? remaining : bound + unproven),
     hasEvidence: standby !== undefined,
   });
-  const fitsRoles = async () => mayFailOver(await loadRoles([to], subscription), lost, await sideOf(to, subscription));
+  const fitsRoles = async () => {
+    const roles = await loadRoles([to], subscription);
+    return mayFailOver(roles, lost, await sightingOf(to, subscription, { isConnected: false, hadConsumers: false }));
+  };
+  const { hideLock } = await repeated(() => traceOf(to, subscription));
+  const count = () => repeated(() => advanceStandby({ ...advance, isDryRun: true }).finally(hideLock));
   if (standby !== undefined && (standby.isInDoubt || !(await repeated(fitsRoles)))) {
-    const { messages, ...counts } = await repeated(() => advanceStandby({ ...advance, isDryRun: true }));
+    const { messages, ...counts } = await count();
     if (messages > 0 && (isDryRun || !(await options.confirm?.(messages))))
       return { ...resultOf(counts, messages), unconfirmed: messages };
   }
+  if (isDryRun) return resultOf(await count());
   const counts = await repeated(() => advanceStandby(advance));
-  if (!isDryRun) await repeated(() => declareMirror([to], subscription, lost, clock));
+  await repeated(() => declareMirror({ subscription, active: to, mirror: lost, clock }));
   return resultOf(counts);
 }
 

@@ -19,7 +19,7 @@ import type { RoleWatch } from './role-watch.js';
 
 /** The steps that can fail independently. */
 const STEPS = ['session', 'consumers', 'observe', 'candidate', 'advance'] as const;
-export type FollowerStep = (typeof STEPS)[number] | 'roles';
+export type FollowerStep = (typeof STEPS)[number] | 'roles' | 'rule';
 
 interface SessionOptions {
   readonly topic: SubscriptionTopic;
@@ -198,7 +198,7 @@ export class FollowerSession {
     const counted = this.counter.tallies;
     const observed = await this.from.observe(followed.name);
     // Consumers may acknowledge and leave between two regular looks.
-    if (!followed.watch.allows.failover) await followed.watch.look();
+    if (followed.watch.awaitsConsumers) await followed.watch.look();
     followed.hasBacklog = [...observed.values()].some(({ backlog }) => backlog > 0);
     followed.observedAtMs = atMs;
     return () => followed.tracker.observe(layout, counted, observed);

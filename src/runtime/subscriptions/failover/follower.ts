@@ -1,6 +1,6 @@
 /**
  * Prepares the failover of subscriptions from one cluster to a standby. While consumers are connected, it stores on the standby
- * how far they are. If the roles allow it, it also advances the standby's own subscription, so that the standby can delete consumed messages.
+ * how far they are. If the standby is a mirror, it also advances its subscription, so that the standby can delete consumed messages.
  */
 import { messageOf } from '../../../core/errors.js';
 import type { FailoverEffect, StandbyStatus } from '../../../core/health/index.js';
@@ -66,7 +66,7 @@ export class SubscriptionFollower {
 
   /**
    * Replaces the list of subscriptions. None is followed if the topic is replicated with `startAt: latest`. `active` names the
-   * cluster of the consumers, and declares the others standbys, once for each value.
+   * cluster of the consumers until the clusters have stored their roles.
    */
   change(subscriptions: readonly string[], startAt: 'earliest' | 'latest' = 'earliest', active?: string): void {
     const settings = JSON.stringify([subscriptions, startAt, active]);
@@ -105,13 +105,13 @@ export class SubscriptionFollower {
     return this.watches.flatMap((watch) => {
       const { subscription, gauge } = watch;
       const record = store?.peek(subscription);
-      const failures = [...(this.failures.get(subscription) ?? [])];
-      // A standby that is not declared can stay so for long, and must not hide another failure.
-      const [, failure] = failures.find(([step]) => step !== 'roles') ?? failures[0] ?? [];
+      const [, fault] = [...(this.failures.get(subscription) ?? [])].find(([step]) => step !== 'rule') ?? [];
+      const standby = withFault(watch.standby, fault);
+      const { failure } = standby;
       if (!this.isActive(watch) && failure === undefined) return [];
       const repeats = record?.evidence === undefined ? undefined : record.repeats;
       const ageMs = record && (this.clock.timeOfDay?.() ?? this.clock.now()) - record.atMs;
-      return { subscription, from, to, repeats, ageMs, failure, ...gauge.effect };
+      return { subscription, from, to, repeats, ageMs, ...standby, failure, ...gauge.effect };
     });
   }
 
@@ -133,7 +133,9 @@ export class SubscriptionFollower {
   private async tend(watch: RoleWatch, signal: AbortSignal): Promise<void> {
     while (!signal.aborted) {
       const reason = await orAborted(watch.tend(), signal).catch(messageOf);
-      if (!signal.aborted) this.setFailure(watch.subscription, 'roles', reason);
+      if (signal.aborted) return;
+      this.setFailure(watch.subscription, 'roles', reason);
+      this.setFailure(watch.subscription, 'rule', watch.standby?.failure);
       await sleepOrAbort(this.clock, CONSUMERS_POLL_MS, signal);
     }
   }
@@ -163,4 +165,11 @@ export class SubscriptionFollower {
     failures?.set(step, reason);
     if (isNew) this.options.onFailure?.(subscription, reason);
   }
+}
+
+/** A standby can wait or stay stopped for long, and must not hide another failure. */
+function withFault(standby: RoleWatch['standby'], fault: string | undefined): StandbyStatus & { failure?: string } {
+  if (fault === undefined) return standby ?? {};
+  if (standby?.state === 'stopped') return { ...standby, failure: `${standby.failure}; ${fault}` };
+  return { ...standby, ...(standby?.state === 'waiting' && { advice: undefined }), failure: fault };
 }

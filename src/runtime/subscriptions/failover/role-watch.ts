@@ -1,20 +1,23 @@
-/** Watches the consumers of one subscription on the two clusters of a follower, and keeps the stored roles up to date. */
+/** Applies the rule of syncing to one subscription on the two clusters of a follower, and stores what it decides. */
 import { messageOf } from '../../../core/errors.js';
 import {
-  afterAcknowledgement,
+  afterDecision,
   type ClusterRoles,
-  joinRoles,
-  mayFollow,
+  decideRoles,
+  isAccountedFor,
   maySwitch,
   NO_ROLES,
-  withSetting,
+  roleOf,
+  type StandbyReport,
+  type StandbyVerdict,
+  standbyReport,
 } from '../../../core/subscriptions/index.js';
-import { allEnded, Sequence } from '../../../platform/index.js';
+import { allEnded, orUndefined, Sequence } from '../../../platform/index.js';
 import type { SubscriptionCluster } from '../../../ports/index.js';
 import { clusterOf } from '../arrival.js';
-import { isSameRoles, loadRoles, sideOf, storeRoles } from '../stored-roles.js';
-import { switchAdvice } from '../switch-advice.js';
+import { isSameRoles, loadRoles, sightingOf, storeRoles } from '../stored-roles.js';
 import { BacklogGauge, type GaugeOptions } from './backlog-gauge.js';
+import { type RoleSurvey, surveyRoles } from './role-facts.js';
 
 interface WatchOptions extends GaugeOptions {
   readonly topicName?: string;
@@ -29,13 +32,14 @@ const KEEP_MS = 25_000;
 export class RoleWatch {
   /** Whether the standby may be advanced, and whether a failover needs no confirmation, as of the last look. */
   allows = { advance: false, failover: false };
+  /** The cluster that the rule takes for the active one. */
+  active: string | undefined;
+  /** The state of `to`; undefined while the consumers belong on another cluster than `from`. */
+  standby: (StandbyReport & { readonly isNearQuota?: boolean }) | undefined;
   readonly gauge: BacklogGauge;
   private roles: ClusterRoles | undefined;
-  /** Undefined once it is applied. Otherwise two processes with different settings would take turns. */
-  private setting: string | undefined;
-  /** The last acknowledgement that was seen on each cluster since the latest declaration. */
-  private readonly seen = new Map<string, number>();
-  private hasConsumers = false;
+  private survey: RoleSurvey | undefined;
+  private isNearQuota = false;
   private keptAtMs = Number.NEGATIVE_INFINITY;
   private readonly looks = new Sequence();
 
@@ -43,40 +47,41 @@ export class RoleWatch {
     readonly subscription: string,
     private readonly options: WatchOptions,
   ) {
-    this.setting = options.setting;
     this.gauge = new BacklogGauge(subscription, options);
   }
 
-  get active(): string | undefined {
-    return this.roles?.active;
+  /** True if an acknowledgement on `from` would be news. */
+  get awaitsConsumers(): boolean {
+    return !this.allows.failover && this.roles?.used.includes(this.options.from) !== true;
   }
 
-  /** Rejects if a cluster does not answer, after it has noted what happens on the other one. */
+  /** Rejects if one of the two clusters does not answer, after it has noted what happens on the other one. */
   look(): Promise<void> {
-    return this.looks.run(() => this.lookNow());
+    return this.looks.run(() => (this.withoutRoles === undefined ? this.decide() : this.trustHost()));
   }
 
-  /** Looks, and keeps the standby's subscription from expiring. Returns why the standby is not advanced, if `from` has the consumers. */
+  /** Looks, and keeps the standby's subscription from expiring. Returns a failure that concerns this direction. */
   async tend(): Promise<string | undefined> {
-    const { from, to, clock } = this.options;
-    const [, standby] = this.pair;
-    if ((await standby.failoversFrom(from).isWriter?.()) === false) {
-      await this.looks.run(async () => this.take(await loadRoles([standby], this.subscription)));
+    const { from, to, clock, setting } = this.options;
+    const { subscription, withoutRoles } = this;
+    const [source, standby] = this.pair;
+    // If the standby is lost, this may be the only follower that sees the other cluster.
+    if ((await orUndefined(async () => standby.failoversFrom(from).isWriter?.())) === false) {
+      if (withoutRoles === undefined) await this.looks.run(() => this.readStored());
       return undefined;
     }
     const failure = await this.look().then(() => undefined, messageOf);
-    const without = this.setting && this.pair.find(({ roles }) => roles === undefined);
-    if (without) return `the setting active has no effect, because ${without.cluster} stores no roles`;
-    if (this.active === undefined ? !this.hasConsumers : this.active !== from) return undefined;
+    if (setting && withoutRoles) return `the setting active has no effect, because ${withoutRoles} stores no roles`;
+    const isOwn = withoutRoles ? standby.roles && (await source.consumers(subscription)) > 0 : this.standby;
+    if (!isOwn) return undefined;
     if (clock.now() - this.keptAtMs >= KEEP_MS) {
-      await standby.roles?.keep?.(this.subscription);
+      // The connection of `keep` would erase the trace for which a standby waits.
+      const isVisited = this.survey?.sightings.some((one) => one.cluster === to && one.hadConsumers);
+      if (!isVisited) await standby.roles?.keep?.(subscription);
+      this.isNearQuota = !this.allows.advance && (await standby.roles?.isNearQuota?.(subscription)) === true;
       this.keptAtMs = clock.now();
     }
-    if (failure !== undefined || this.allows.advance) return failure;
-    const remedy = this.roles?.declaredAtMs
-      ? `If the application belongs on ${from}, ${switchAdvice(this.options.topicName ?? 'TOPIC', this.subscription, to, from)}`
-      : "Set `active` to the application's cluster in the settings of the topic";
-    return `the backlog on ${to} grows: it is not declared a standby, and nothing is acknowledged there without evidence. ${remedy}`;
+    return failure;
   }
 
   private get pair(): readonly [SubscriptionCluster, SubscriptionCluster] {
@@ -84,59 +89,76 @@ export class RoleWatch {
     return [clusterOf(topic, from), clusterOf(topic, to)];
   }
 
-  private async lookNow(): Promise<void> {
+  private get withoutRoles(): string | undefined {
+    return this.pair.find(({ roles }) => roles === undefined)?.cluster;
+  }
+
+  private async decide(): Promise<void> {
     const { subscription, pair } = this;
-    if (pair.some(({ roles }) => roles !== undefined)) await this.update();
-    const [from, to] = await Promise.all([sideOf(pair[0], subscription), sideOf(pair[1], subscription)]);
-    const transfer = { roles: this.roles ?? NO_ROLES, from, to };
-    this.allows = { advance: mayFollow(transfer), failover: maySwitch(transfer, false) };
+    const { topic, from, to, signal } = this.options;
+    const names = new Set(topic.directions().flat());
+    const setting = [...names].find((name) => name === this.options.setting);
+    const others = [...names].flatMap((name) => (name === from || name === to ? [] : (topic.cluster(name) ?? [])));
+    const survey = await surveyRoles(subscription, { pair, others }, this.survey);
+    const { roles: before, clusters, copies, sightings, errors } = survey;
+    const decision = decideRoles({ stored: before.active, setting, clusters });
+    const roles = afterDecision(before, decision, { sightings, setting });
+    signal.throwIfAborted();
+    const outdated = [...copies].filter(([, copy]) => !isSameRoles(copy, roles));
+    this.survey = { ...survey, roles, isUnstored: true };
+    const verdict = decision.standbys.get(to);
+    const isMirror = decision.active === from && verdict?.state === 'mirror';
+    this.allows = { advance: false, failover: isMirror && this.allows.failover };
+    this.show(roles, decision.active, verdict);
+    await allEnded(outdated.map(([port]) => storeRoles(port, subscription, roles)));
+    this.survey = { ...survey, roles };
+    const failed = [from, to].find((name) => errors.has(name));
+    this.allows = { advance: isMirror && failed === undefined, failover: isMirror };
+    if (failed !== undefined) throw errors.get(failed);
   }
 
-  /** The roles are read before the acknowledgements, so that none from before a switch counts against that switch. */
-  private async update(): Promise<void> {
-    const { subscription, options, pair } = this;
-    const reads = pair.map(async (port) => ({
-      port,
-      copy: await loadRoles([port], subscription),
-      isBusy: (await port.consumers(subscription)) > 0,
-    }));
-    const sides = (await Promise.allSettled(reads)).flatMap((one) => (one.status === 'fulfilled' ? one.value : []));
-    const isComplete = sides.length === pair.length;
-    const clusters = options.topic.directions().flat();
-    let roles = sides.map(({ copy }) => copy).reduce(joinRoles, (!isComplete && this.roles) || NO_ROLES);
-    const { setting } = this;
-    const applies = isComplete && setting !== undefined && clusters.includes(setting) && pair.every((one) => one.roles);
-    if (applies) roles = withSetting(roles, setting, clusters, options.clock.timeOfDay?.() ?? options.clock.now());
-    if (roles.declaredAtMs !== this.roles?.declaredAtMs) this.seen.clear();
-    // If a third cluster is active, the followers of that cluster find out whether it has consumers.
-    const busy = clusters.filter((name) => name !== options.from && name !== options.to);
-    for (const { port, isBusy } of sides) if (isBusy) busy.push(port.cluster);
-    this.hasConsumers = busy.includes(options.from);
-    const seen = new Map<string, number>();
-    for (const { port } of sides) {
-      const last = (await port.roles?.lastAcknowledgement(subscription)) ?? 0;
-      const mayBeOld = port.roles?.remembersConsumers && (roles.declaredAtMs > 0 || roles.used.includes(port.cluster));
-      if (last > (this.seen.get(port.cluster) ?? (mayBeOld ? last : 0)))
-        roles = afterAcknowledgement(roles, port.cluster, busy);
-      seen.set(port.cluster, last);
-    }
-    options.signal.throwIfAborted();
-    const outdated = sides.filter(({ copy }) => !isSameRoles(copy, roles));
-    await allEnded(outdated.map(({ port }) => storeRoles(port, subscription, roles)));
-    for (const [cluster, last] of seen) this.seen.set(cluster, last);
-    if (applies) this.setting = undefined;
-    if (sides.length > 0) this.take(roles);
-    await Promise.all(reads);
+  /** Another process decides. It alone knows what a standby waits for. */
+  private async readStored(): Promise<void> {
+    const { to } = this.options;
+    const roles = await loadRoles([this.pair[1]], this.subscription);
+    const role = roleOf(roles, to);
+    const stop = { state: 'stopped', reason: role === 'replaced' ? 'kept' : 'used' } as const;
+    this.survey = undefined;
+    this.show(roles, roles.active, roles.active && role ? (role === 'mirror' ? { state: role } : stop) : undefined);
   }
 
-  /** Of all followers of the topic, only that of the first direction with the new active cluster reports the change. */
-  private take(roles: ClusterRoles): void {
-    const { topic, from, to, onActive } = this.options;
-    const { active } = roles;
-    const isChange = this.roles !== undefined && active !== this.active;
+  /** The rule needs the consumers of both clusters. A host that cannot show them promises that only consumers acknowledge. */
+  private async trustHost(): Promise<void> {
+    const { subscription, pair } = this;
+    const roles = await loadRoles(pair, subscription);
+    const hadConsumers = (await pair[0].roles?.hadConsumers(subscription)) ?? false;
+    const from = await sightingOf(pair[0], subscription, { isConnected: false, hadConsumers });
+    const to = await sightingOf(pair[1], subscription, { isConnected: false, hadConsumers: false });
+    const advance = (roles.active === from.cluster && roles.mirrors.includes(to.cluster)) || isAccountedFor(from, to);
+    this.allows = { advance, failover: advance || maySwitch(NO_ROLES, from, to) };
+    const failure = `the backlog on ${to.cluster} grows: it is no mirror, and nothing is acknowledged there without evidence`;
+    const advice = {
+      remedy: `if the application belongs on ${from.cluster}, switch from ${to.cluster} to ${from.cluster}`,
+    };
+    this.standby = !advance && hadConsumers ? { state: 'waiting', failure, advice } : undefined;
+  }
+
+  private show(roles: ClusterRoles, active: string | undefined, verdict: StandbyVerdict | undefined): void {
+    const { subscription, isNearQuota } = this;
+    const { topic, topicName = 'TOPIC', from, to, setting, onActive } = this.options;
+    const isOn = (name: string) =>
+      this.survey?.sightings.some((one) => one.cluster === name && one.isConnected) === true;
+    const isOwn = active === undefined ? isOn(from) || roles.used.includes(from) : active === from;
+    const situation = { topic: topicName, subscription, from, to, setting, isStored: roles.active === from };
+    const report =
+      isOwn && verdict && standbyReport(verdict, { ...situation, isConnected: { from: isOn(from), to: isOn(to) } });
+    this.standby = report ? { ...report, ...(isNearQuota && report.state !== 'mirror' && { isNearQuota }) } : undefined;
+    this.active = active;
+    const isChange = this.roles !== undefined && roles.active !== this.roles.active;
     this.roles = roles;
-    if (!isChange || active === undefined) return;
-    const first = topic.directions().find((direction) => direction.includes(active));
-    if (first?.[0] === from && first[1] === to) onActive?.(this.subscription, active);
+    if (!isChange || roles.active === undefined) return;
+    // Of all followers of the topic, only that of the first direction with the new active cluster reports the change.
+    const first = topic.directions().find((direction) => direction.some((name) => name === roles.active));
+    if (first?.[0] === from && first[1] === to) onActive?.(subscription, roles.active);
   }
 }

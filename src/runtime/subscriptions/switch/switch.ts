@@ -2,13 +2,13 @@
 import type { Codecs } from '../../../core/entry/index.js';
 import { IsthmusError, show } from '../../../core/errors.js';
 import { isReplaced } from '../../../core/replication/index.js';
-import { mayHaveDeletedUnread, maySwitch } from '../../../core/subscriptions/index.js';
+import { isAccountedFor, mayHaveDeletedUnread, maySwitch } from '../../../core/subscriptions/index.js';
 import { allEnded, systemClock, withSignals } from '../../../platform/index.js';
 import type { Clock } from '../../../ports/index.js';
 import { clusterOf, type SubscriptionTopic, waitForArrivals } from '../arrival.js';
 import { eachOnce, withAttempts, withLock } from '../attempts.js';
 import { layoutOf } from '../layout.js';
-import { declareMirror, loadRoles, sideOf } from '../stored-roles.js';
+import { declareMirror, loadRoles, sightingOf, traceOf } from '../stored-roles.js';
 import { type PlannedTransfer, planCountedTransfer } from './transfer.js';
 
 /** The options of `switchSubscription`. */
@@ -80,10 +80,9 @@ function pass(options: SwitchOptions, isConfirmed: boolean): Promise<SwitchResul
   return withSignals(given === undefined ? [] : [given], async (signal) => {
     report(signal).catch(() => undefined);
     const repeated = <T>(task: () => Promise<T>) => withAttempts(task, { clock, signal }, onStep);
-    const had = await repeated(() => Promise.all(clusters.map(({ roles }) => roles?.hadConsumers(subscription))));
-    const facts = { isConfirmed, hadConsumers: had[0] === true };
-    // Otherwise the next switch would take the locks of this one for consumers.
-    const hideLocks = () => allEnded(clusters.map(async ({ roles }, i) => had[i] || roles?.touch?.(subscription)));
+    const traces = await repeated(() => Promise.all(clusters.map((one) => traceOf(one, subscription))));
+    const facts = { isConfirmed, hadConsumers: traces[0]?.hadConsumers === true };
+    const hideLocks = () => allEnded(traces.map(({ hideLock }) => hideLock()));
     const result = await repeated(() => attempt({ ...options, clock, signal, onWaiting: onStep }, facts)).catch(
       async (error: unknown) => {
         await hideLocks().catch(() => undefined);
@@ -122,8 +121,12 @@ async function attempt(
         onReading: (cluster) => onWaiting(`reading the backlog of ${subscription} on ${cluster}`),
       });
       const roles = await loadRoles([source, destination], subscription);
-      const sides = { from: await sideOf(source, subscription), to: await sideOf(destination, subscription) };
-      const isInDoubt = messages > 0 && !maySwitch({ roles, ...sides }, hadConsumers);
+      const old = await sightingOf(source, subscription, { isConnected: false, hadConsumers });
+      // A trace on the destination does not count, because a switch that was killed leaves one.
+      const next = await sightingOf(destination, subscription, { isConnected: false, hadConsumers: false });
+      // A host without roles promises that only consumers acknowledge.
+      const isTrusted = (source.roles === undefined || destination.roles === undefined) && isAccountedFor(old, next);
+      const isInDoubt = messages > 0 && !isTrusted && !maySwitch(roles, old, next);
       const counts = { ...planned, ...(isInDoubt && { withoutEvidence: messages }) };
       if (isDryRun || (counts.notDelivered > 0 && !isForced) || (isInDoubt && !isConfirmed))
         return { ...counts, isApplied: false };
@@ -132,7 +135,7 @@ async function attempt(
       await source.failoversFrom(to.cluster).write(subscription, undefined);
       await destination.failoversFrom(from.cluster).write(subscription, undefined);
       await apply();
-      await declareMirror([destination, source], subscription, from.cluster, options.clock);
+      await declareMirror({ subscription, active: destination, mirror: source, clock: options.clock });
       return { ...counts, isApplied: true };
     }),
   );

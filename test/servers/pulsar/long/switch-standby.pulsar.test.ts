@@ -1,4 +1,4 @@
-/** People look at the standby of a scalable topic, clear it and swap the clusters, with Pulsar's own consumers. */
+/** People run a drill on the standby of a scalable topic, clear it and swap the clusters, with Pulsar's own consumers. */
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import type { ReplicatorProcess } from '../../../../scripts/real-brokers/replicator.js';
 import { rest } from '../../../../scripts/real-brokers/rest.js';
@@ -46,29 +46,44 @@ it.concurrent('a switch with swapped clusters is refused each time, and the righ
   expect(await move('--from', 'a', '--to', 'b')).toMatchObject({ code: 0 });
 }, 400_000);
 
-it.concurrent('a consumer and a clear on the standby take nothing from the primary, and a switch makes it a mirror again', async () => {
+it.concurrent('a drill takes nothing from an application that restarts, and `resync` makes the standby a mirror again', async () => {
   const { a, b } = stage;
-  const { topic, replicator, move, clear, consumer } = await filled('cleared', FOLLOWED);
-  const visitor = await consumer(b);
-  await visitor.read({ count: 5 });
-  await untilFailure(replicator, 'the backlog on a grows');
-  await clear(b);
+  const { topic, replicator, move, consumer } = await filled('drill', FOLLOWED);
+  const resync = (...flags: string[]) => replicator.call('resync', topic, APP, ...flags);
+  const backlogOn = async (side: Side) => (await backlogsOf(side, topic, APP)).get(0);
+  const application = await consumer(a);
+  await application.read({ count: 100 });
+  await waitFor('b follows', async () => (await backlogOn(b)) === 0, 120_000);
+  await application.close();
+  await write(a, topic, { count: 100, seed: 2, ratePerSecond: 200 });
+  const drill = await consumer(b);
+  expect((await drill.read({ count: 100 })).messages).toHaveLength(100);
+  await untilFailure(replicator, 'syncing has stopped');
   await waitFor(
     'a failover from b is prepared',
     async () => (await move('--lost', 'b', '--to', 'a', '--dry-run')).output.includes('would ask first: 100'),
     120_000,
   );
-  await visitor.close();
+  expect(await resync('--from', 'a', '--to', 'b')).toMatchObject({
+    code: 1,
+    output: expect.stringContaining('Stop them first'),
+  });
+  await drill.close();
   expect(await move('--lost', 'b', '--to', 'a')).toEqual(REFUSED);
-  await write(a, topic, { count: 10, seed: 2 });
-  expect((await (await consumer(a)).read({ count: 110 })).messages).toHaveLength(110);
-  await untilFailure(replicator, '--from b --to a');
-  expect(await move('--from', 'b', '--to', 'a', '--yes')).toEqual({
+  expect(await resync('--from', 'b', '--to', 'a')).toMatchObject({
+    code: 1,
+    output: expect.stringContaining('of app is a'),
+  });
+  expect(await resync('--from', 'a', '--to', 'b')).toEqual({
     code: 0,
     output: expect.stringContaining('now a mirror'),
   });
-  await waitFor('b follows', async () => ((await backlogsOf(b, topic, APP)).get(0) ?? 1) === 0, 120_000);
-  expect(replicator.log).toContain('the active cluster of the subscription app is now b');
+  expect(await move('--from', 'a', '--to', 'b', '--dry-run')).toMatchObject({
+    code: 0,
+    output: expect.stringContaining('would continue with 100 messages'),
+  });
+  expect((await (await consumer(a)).read({ count: 100 })).messages).toHaveLength(100);
+  await waitFor('b follows again', async () => (await backlogOn(b)) === 0, 120_000);
 }, 400_000);
 
 it.concurrent("an expiry of subscriptions spares the standby's", async () => {

@@ -30,7 +30,7 @@ async function replicate(on: Stage, topic: string): Promise<ReplicatorProcess> {
     expectOk(await admin.putSubscription(topic, 'stream', 'STREAM'));
     expectOk(await admin.putSubscription(topic, 'queue', 'QUEUE'));
   }
-  return on.replicate(topic, { defaults: { subscriptions: SUBSCRIPTIONS } });
+  return on.replicate(topic, { defaults: { subscriptions: SUBSCRIPTIONS, active: 'a' } });
 }
 
 /** Connects a consumer to each of the subscriptions. */

@@ -1,0 +1,86 @@
+/** Ends a stop of the syncing: makes a standby a mirror again, and gives it back what its consumers have taken. */
+import { IsthmusError, show } from '../../../core/errors.js';
+import { totalOf } from '../../../core/recovery-point/index.js';
+import { parseStandbyPosition } from '../../../core/subscriptions/index.js';
+import { systemClock } from '../../../platform/index.js';
+import type { Clock, SubscriptionCluster } from '../../../ports/index.js';
+import { eachOnce, withAttempts } from '../attempts.js';
+import { declareMirror, loadRoles } from '../stored-roles.js';
+import { backlogsOn } from './backlog-gauge.js';
+import { advanceStandby } from './failover.js';
+
+/** The options of `resyncSubscription`. */
+export interface ResyncOptions {
+  readonly subscription: string;
+  /** The active cluster. Nothing is written there, and its consumers may run. */
+  readonly from: SubscriptionCluster;
+  /** The standby. */
+  readonly to: SubscriptionCluster;
+  /** If true, nothing is changed. */
+  readonly isDryRun?: boolean;
+  /** Asked if no stored role names `from` as the active cluster, with the backlog of `to` in entries. Default: the answer is no. */
+  readonly confirm?: (entries: number) => Promise<boolean>;
+  /** Called with a sentence for operators when a step has failed and is repeated. */
+  readonly onWaiting?: (reason: string) => void;
+  readonly clock?: Clock;
+  readonly signal?: AbortSignal;
+}
+
+/** What `resyncSubscription` has done. */
+export interface ResyncResult {
+  /** False after a dry run, or if it was not confirmed. Nothing was changed then. */
+  readonly isApplied: boolean;
+  /** The number of entries that need `confirm`. Absent if a stored role names `from`. */
+  readonly withoutEvidence?: number;
+  /**
+   * By how many entries the backlog of `to` is shorter than that of `from`. After a rewind, `to` has deleted them, or has not got
+   * them yet. Repeats in the backlog of `to` can hide some.
+   */
+  readonly lacking: number;
+}
+
+/**
+ * Makes `to` a mirror of `from`, and rewinds it to what is proven to be consumed on `from`. Rejects with `invalidOperation` if
+ * consumers are connected on `to`, or if another cluster than `from` is active. Safe to repeat.
+ */
+export async function resyncSubscription(options: ResyncOptions): Promise<ResyncResult> {
+  const { subscription, from, to, clock = systemClock, signal = new AbortController().signal } = options;
+  if (from.cluster === to.cluster)
+    throw new IsthmusError('invalidArgument', `from and to are both ${show(to.cluster)}: two clusters are needed`);
+  const onRetry = eachOnce(options.onWaiting);
+  const repeated = <T>(task: () => Promise<T>) => withAttempts(task, { clock, signal }, onRetry);
+  const compare = async () => {
+    const active = totalOf(await backlogsOn(from, subscription));
+    const standby = totalOf(await backlogsOn(to, subscription));
+    return { standby, lacking: Math.max(0, active - standby) };
+  };
+  const isStored = await repeated(() => checkResync(options));
+  const before = await repeated(compare);
+  const doubt = isStored ? {} : { withoutEvidence: before.standby };
+  if (options.isDryRun || !(isStored || (await options.confirm?.(before.standby))))
+    return { isApplied: false, ...doubt, lacking: before.lacking };
+  await repeated(async () => {
+    await checkResync(options);
+    const standby = parseStandbyPosition((await to.failoversFrom(from.cluster).load()).get(subscription)?.evidence);
+    await to.roles?.rewind(subscription);
+    // The rewind brings back all that a retention has kept, which could fill a quota before a follower advances the mirror.
+    await advanceStandby({ subscription, source: from.cluster, to, standby, signal });
+    await checkResync(options);
+    await declareMirror({ subscription, active: from, mirror: to, sparesActive: true, clock });
+  });
+  return { isApplied: true, ...doubt, lacking: (await repeated(compare)).lacking };
+}
+
+/** Returns true if a stored role names `from`. */
+async function checkResync({ subscription, from, to }: ResyncOptions): Promise<boolean> {
+  const refusal = (why: string) => new IsthmusError('invalidOperation', why);
+  if (to.roles === undefined) throw refusal(`${to.cluster} stores no roles, so only a switch makes it a mirror`);
+  const { active } = await loadRoles([from, to], subscription);
+  if (active !== undefined && active !== from.cluster)
+    throw refusal(
+      `the active cluster of ${subscription} is ${active}, not ${from.cluster}. Only a switch changes that`,
+    );
+  if ((await to.consumers(subscription)) > 0)
+    throw refusal(`applications consume ${subscription} on ${to.cluster}. Stop them first`);
+  return active !== undefined;
+}

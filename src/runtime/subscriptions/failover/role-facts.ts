@@ -1,0 +1,75 @@
+/** Asks the clusters of a topic for the facts from which the rule of syncing decides. */
+import {
+  type ClusterFacts,
+  type ClusterRoles,
+  factsOf,
+  isAccountedFor,
+  joinRoles,
+  NO_ROLES,
+  roleOf,
+  type Sighting,
+} from '../../../core/subscriptions/index.js';
+import type { SubscriptionCluster } from '../../../ports/index.js';
+import { loadRoles, sightingOf } from '../stored-roles.js';
+
+/** One look at a subscription. */
+export interface RoleSurvey {
+  readonly roles: ClusterRoles;
+  /** The copy of each cluster that has answered. */
+  readonly copies: ReadonlyMap<SubscriptionCluster, ClusterRoles>;
+  readonly sightings: readonly Sighting[];
+  readonly clusters: readonly ClusterFacts[];
+  /** Why a cluster could not be read. */
+  readonly errors: ReadonlyMap<string, unknown>;
+  /** True if no cluster may have `roles` yet. The next look keeps them, because the consumers that caused a stop may have left. */
+  readonly isUnstored?: boolean;
+}
+
+/**
+ * The `others` are asked only until an active cluster is stored. After that, each pair is decided by itself. The roles are read
+ * before the consumers, so that no acknowledgement from before a switch counts against that switch.
+ */
+export async function surveyRoles(
+  subscription: string,
+  { pair, others }: Record<'pair' | 'others', readonly SubscriptionCluster[]>,
+  previous: RoleSurvey | undefined,
+): Promise<RoleSurvey> {
+  const errors = new Map<string, unknown>();
+  const ask = async <T>(ports: readonly SubscriptionCluster[], read: (port: SubscriptionCluster) => Promise<T>) => {
+    const answers = ports.map((port) =>
+      read(port).then(
+        (answer) => [[port, answer] as const],
+        (error: unknown) => void errors.set(port.cluster, error),
+      ),
+    );
+    return (await Promise.all(answers)).flatMap((answer) => answer ?? []);
+  };
+  const load = (ports: readonly SubscriptionCluster[]) => ask(ports, (port) => loadRoles([port], subscription));
+  const copies = new Map(await load(pair));
+  const kept = (errors.size > 0 || previous?.isUnstored) && previous?.roles;
+  const joined = () => [...copies.values()].reduce(joinRoles, kept || NO_ROLES);
+  const asked = joined().active === undefined ? others : [];
+  for (const [port, copy] of await load(asked)) copies.set(port, copy);
+  const roles = joined();
+  const seen = await ask([...copies.keys()], async (port) => {
+    const isConnected = (await port.consumers(subscription)) > 0;
+    const isOpen = !isConnected && port.cluster !== roles.active && roleOf(roles, port.cluster) === undefined;
+    const hadConsumers = isOpen && (await port.roles?.hadConsumers(subscription)) === true;
+    return sightingOf(port, subscription, { isConnected, hadConsumers });
+  });
+  const sightings = seen.map(([, sighting]) => sighting);
+  const clusters = [...pair, ...asked].map(async (port): Promise<ClusterFacts> => {
+    const { cluster } = port;
+    const own = sightings.find((one) => one.cluster === cluster);
+    if (own === undefined) {
+      const isLost = cluster === roles.active && !copies.has(port) && (await port.roles?.answers()) === false;
+      return { cluster, presence: isLost ? 'lost' : 'unknown', role: roleOf(roles, cluster), consumers: 'none' };
+    }
+    const before = previous?.sightings.find((one) => one.cluster === cluster)?.lastAcknowledgement;
+    // The rule uses the difference only if one cluster has all the consumers.
+    const source = sightings.find((one) => one !== own && one.lastAcknowledgement > 0);
+    const difference = source && (isAccountedFor(source, own) ? 'processed' : 'unproven');
+    return { ...factsOf(roles, own, before), difference };
+  });
+  return { roles, copies, sightings, clusters: await Promise.all(clusters), errors };
+}

@@ -1,0 +1,60 @@
+/** The stored roles of a scalable topic's subscription, when several processes and releases write them. */
+import { expect, it } from 'vitest';
+import {
+  afterDecision,
+  CLUSTER_ROLES,
+  type ClusterRoles,
+  decideRoles,
+  declareRoles,
+  factsOf,
+  joinRoles,
+  NO_ROLES,
+  roleOf,
+} from '../../../src/core/subscriptions/index.js';
+
+/** A follower finds consumers that acknowledge on one of the clusters a, b and c. */
+function look(roles: ClusterRoles, consumed: string, setting?: string, lost?: string): ClusterRoles {
+  const sightings = ['a', 'b', 'c']
+    .filter((cluster) => cluster !== lost)
+    .map((cluster) => ({
+      ...{ cluster, isConnected: cluster === consumed, lastAcknowledgement: Number(cluster === consumed) },
+      ...{ hadConsumers: false, remembersConsumers: false, isProcessed: false, isRewound: false },
+    }));
+  const silent = lost === undefined ? [] : [{ cluster: lost, presence: 'lost', consumers: 'none' } as const];
+  const clusters = [...sightings.map((one) => factsOf(roles, one)), ...silent];
+  return afterDecision(roles, decideRoles({ stored: roles.active, setting, clusters }), { sightings, setting });
+}
+
+const switched = (roles: ClusterRoles, mirror: string, active: string) =>
+  declareRoles(roles, { active, mirror, baseline: undefined }, 0);
+const summary = (roles: ClusterRoles) =>
+  ['a', 'b', 'c'].map((name) => (name === roles.active ? 'active' : (roleOf(roles, name) ?? 'none'))).join(' ');
+const FIRST = look(NO_ROLES, 'a', 'a');
+
+it.each([
+  ['a setting stores no active cluster without a mirror', look(NO_ROLES, 'a', 'b'), 'used none none'],
+  ['a setting makes the first mirrors', FIRST, 'active mirror mirror'],
+  ['a consumer stops its own mirror', look(FIRST, 'b'), 'active used mirror'],
+  ['a failover stops the lost cluster', look(FIRST, 'b', 'a', 'a'), 'replaced active mirror'],
+  ['a switch keeps the other mirrors', switched(FIRST, 'a', 'b'), 'mirror active mirror'],
+  ['a switch between two standbys stops the active cluster', switched(FIRST, 'c', 'b'), 'replaced active mirror'],
+])('%s', (_, roles, expected) => {
+  expect(summary(roles)).toBe(expected);
+  expect(summary(CLUSTER_ROLES.parse(CLUSTER_ROLES.format(roles)))).toBe(expected);
+});
+
+it.each([
+  ['first mirrors', look(NO_ROLES, 'a', 'a'), switched(NO_ROLES, 'a', 'b')],
+  ['a stop', look(FIRST, 'b'), switched(FIRST, 'a', 'b')],
+  ['a failover', look(FIRST, 'c', 'a', 'a'), switched(FIRST, 'a', 'b')],
+])('a process that stores %s from an old view does not undo a switch', (_, old, declared) => {
+  expect([joinRoles(old, declared), joinRoles(declared, old)]).toEqual([declared, declared]);
+});
+
+it('two processes that make first mirrors by opposite settings leave neither of those clusters a mirror', () => {
+  expect(joinRoles(FIRST, look(NO_ROLES, 'b', 'b')).mirrors).toEqual(['c']);
+});
+
+it('a failover keeps the setting that release 0.5.0 would otherwise apply again', () => {
+  expect(CLUSTER_ROLES.format(look(FIRST, 'b', 'a', 'a'))).toMatchObject({ version: 1, active: 'b', setting: 'a' });
+});
