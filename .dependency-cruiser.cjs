@@ -8,6 +8,7 @@ const CORE = {
   'core/forms': ['core/entry'],
   'core/layout': ['core/ring'],
   'core/dedup': ['core/ring', 'core/entry'],
+  'core/forwarding': ['core/ring'],
   'core/routing': ['core/ring', 'core/entry', 'core/layout', 'core/dedup'],
   'core/convergence': ['core/ring', 'core/layout'],
   'core/replication': ['core/ring', 'core/entry', 'core/layout', 'core/dedup', 'core/routing', 'core/forms'],
@@ -40,13 +41,14 @@ const CLASSIC = {
   classic: CLASSIC_BASE,
 };
 
-/** The entry points of the five modules. They only list names of the core. */
+/** The entry points of the five modules and of forwarding. They only list names of the core. */
 const MODULES = {
   'join-lattice': ['core/ring', 'core/layout'],
   'fit-checks': ['core/ring', 'core/entry', 'core/routing'],
   're-batcher': ['core/ring', 'core/entry', 'core/routing'],
   'dedup-keys': ['core/entry', 'core/dedup'],
   'merge-rule': ['core/layout', 'core/convergence'],
+  forwarding: ['core/ring', 'core/forwarding'],
 };
 
 /** The layers within the Pulsar adapter. Each may import those of its line, and what they may import. */

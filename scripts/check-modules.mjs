@@ -1,5 +1,5 @@
 /**
- * Checks the five modules in a project that has installed the packed package: `node scripts/check-modules.mjs PROJECT`. Each is
+ * Checks the pure modules in a project that has installed the packed package: `node scripts/check-modules.mjs PROJECT`. Each is
  * bundled for browsers, and its example must print the same without Node as with it. Prints the size of each bundle.
  */
 import { execFileSync } from 'node:child_process';
@@ -10,7 +10,14 @@ import { gzipSync } from 'node:zlib';
 import { build } from 'vite';
 
 /** The most kilobytes of each minified bundle. A module that exceeds them has probably pulled in code that it does not use. */
-const LIMITS = { 'join-lattice': 6, 'fit-checks': 36, 're-batcher': 40, 'dedup-keys': 12, 'merge-rule': 14 };
+const LIMITS = {
+  'join-lattice': 6,
+  'fit-checks': 36,
+  're-batcher': 40,
+  'dedup-keys': 12,
+  'merge-rule': 14,
+  forwarding: 12,
+};
 
 const project = resolve(process.argv[2]);
 cpSync(join(project, 'node_modules/isthmus/examples/modules'), join(project, 'modules'), { recursive: true });

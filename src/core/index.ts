@@ -3,7 +3,8 @@
  * clock, random numbers, the network or a disk. The code does not need Node, so it also runs in browsers.
  *
  * Begin with the five modules, which have small entry points of their own: `isthmus/join-lattice`, `isthmus/fit-checks`,
- * `isthmus/re-batcher`, `isthmus/dedup-keys` and `isthmus/merge-rule`. This one has their names too, and all other pure logic.
+ * `isthmus/re-batcher`, `isthmus/dedup-keys` and `isthmus/merge-rule`. This one has their names too, and the other pure logic
+ * of replication. Forwarding is only in `isthmus/forwarding`.
  *
  * @packageDocumentation
  */

@@ -53,7 +53,7 @@ it('each function of the five modules, and each that the front page of the refer
   const lacking = shown
     .filter(
       ({ name, entryPoint }) =>
-        linked.has(name) || /join-lattice|fit-checks|re-batcher|dedup-keys|merge-rule/.test(entryPoint),
+        linked.has(name) || /join-lattice|fit-checks|re-batcher|dedup-keys|merge-rule|forwarding/.test(entryPoint),
     )
     .filter(
       ({ symbol }) =>

@@ -16,7 +16,7 @@ import {
 } from '../../platform/index.js';
 import type { RemoteTopic, Send, SendResult } from '../../ports/index.js';
 import type { TopicStore } from './topic-store.js';
-import { keptWindow } from './window-size.js';
+import { withWindow } from './window-size.js';
 
 /** The producers that are open, by broker. Between processes, the dedup window keeps an entry from being stored twice. */
 const OPEN = new WeakMap<object, Set<string>>();
@@ -93,8 +93,7 @@ function store(topic: TopicStore, lane: Lane, sends: readonly Send[]): Promise<r
     if (!isSame || segment.sealed) return sends.map(() => (isSame ? SEALED : RECREATED));
     const copies = sends.map((send) => ({ ...send, bytes: joinBuffers(send.buffers) }));
     const { entries, window, results } = admit(DedupWindow.restore(segment.window), lane.name, copies, maxEntryBytes);
-    const kept = keptWindow(window, segment.window, topic.records.limits);
-    topic.append(transaction, lane.segmentId, { ...segment, window: kept }, entries);
+    topic.append(transaction, lane.segmentId, withWindow(segment, window, topic.records), entries);
     return results;
   });
 }

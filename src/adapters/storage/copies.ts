@@ -1,7 +1,7 @@
 /** Stores the entries that other clusters send, together with the dedup window of their segment. */
 import type { CopyStore } from '../../ports/index.js';
 import type { TopicStore } from './topic-store.js';
-import { keptWindow } from './window-size.js';
+import { withWindow } from './window-size.js';
 
 export function copyStore(topic: TopicStore): Required<CopyStore> {
   const { keys, records } = topic;
@@ -10,12 +10,7 @@ export function copyStore(topic: TopicStore): Required<CopyStore> {
       const segment = transaction.get(keys.segment(segmentId));
       if (segment === undefined || segment.sealed) return 'sealed';
       const { entries, window } = decide(segment.window);
-      topic.append(
-        transaction,
-        segmentId,
-        { ...segment, window: keptWindow(window, segment.window, topic.records.limits) },
-        entries,
-      );
+      topic.append(transaction, segmentId, withWindow(segment, window, records), entries);
       return 'stored';
     });
   return {

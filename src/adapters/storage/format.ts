@@ -46,6 +46,8 @@ export interface LogRecord {
 export interface SegmentRecord extends OfTopic, LogRecord {
   readonly sealed: boolean;
   readonly window: DedupSnapshot;
+  /** For each old source of the window that will be forgotten: a time since which it has stored nothing. */
+  readonly idleSinceMs?: Readonly<Record<string, number>> | undefined;
   /** As in the layout. A storage that has gone back in time can give the id of this segment to another one. */
   readonly createdAtMs?: number | undefined;
   /** A random number that each append replaces. While it and `end` stay the same, the log has the same entries. */

@@ -5,7 +5,7 @@ import type { Layout, Segment } from '../../core/layout/index.js';
 import type { AtomicSegmentHost, CommitResult, LayoutStore } from '../../ports/index.js';
 import type { Transaction } from './records.js';
 import type { TopicState, TopicStore } from './topic-store.js';
-import { withinBytes } from './window-size.js';
+import { inheritedIdleTimes, withinBytes } from './window-size.js';
 
 export function layoutHost(topic: TopicStore): { readonly store: LayoutStore; readonly segments: AtomicSegmentHost } {
   const { keys, records } = topic;
@@ -88,6 +88,7 @@ export function putSegments(
       end: 0,
       sealed: false,
       window: inheritedWindow(parentIds, layout, windowOf).snapshot(),
+      idleSinceMs: inheritedIdleTimes(parentIds.flatMap((id) => transaction.get(keys.segment(id)) ?? [])),
       createdAtMs,
     };
     transaction.put(keys.segment(segmentId), { ...segment, sealed: segment.sealed || state === 'sealed' });

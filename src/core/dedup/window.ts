@@ -119,9 +119,7 @@ export class DedupWindow {
     producer: string,
     { position, previous, lowestHash = 0, completeTo, incomplete, sourceRange, checksum }: Offer,
   ): OfferAnswer {
-    if (typeof producer !== 'string') {
-      throw new IsthmusError('invalidArgument', `producer is ${show(producer)}: must be a text, as from producerKey`);
-    }
+    checkProducer(producer);
     checkPosition(position);
     if (previous !== undefined) checkPosition(previous);
     if (completeTo !== undefined && completeTo !== null) checkPosition(completeTo);
@@ -176,6 +174,15 @@ export class DedupWindow {
    */
   floors(producer: string): readonly DedupFloor[] {
     return this.producers.get(producer)?.floors ?? [];
+  }
+
+  /**
+   * Removes all that the window knows of a producer, and returns false if it knew nothing. An entry that the producer repeats
+   * afterwards is stored again.
+   */
+  forget(producer: string): boolean {
+    checkProducer(producer);
+    return this.producers.delete(producer);
   }
 
   /** Returns the dedup state as plain JSON, for all producers or only for the given one. */
@@ -295,6 +302,11 @@ export function inheritedWindow(
     return { window: windowOf(id) ?? new DedupWindow(), range: layout.segments.get(id)?.range ?? FULL_RANGE };
   });
   return DedupWindow.inherit(parents);
+}
+
+function checkProducer(producer: string): void {
+  if (typeof producer === 'string') return;
+  throw new IsthmusError('invalidArgument', `producer is ${show(producer)}: must be a text, as from producerKey`);
 }
 
 function checkIncomplete(incomplete: readonly SourcePosition[], completeTo: Offer['completeTo']): void {

@@ -127,7 +127,8 @@ describe('a record', () => {
   });
 
   it('does not grow with the segments that a source has replaced, and keeps those that are not replaced', async () => {
-    const copies = (await (await brokerOn(memoryStorage())).createTopic('orders')).copyStore();
+    const clock = new HandClock();
+    const copies = (await (await brokerOn(memoryStorage(), { clock })).createTopic('orders')).copyStore();
     const [low, high] = createLayout({ segments: 2, nowMs: 0 }).active.map(({ range }) => range);
     const keyOf = (segmentId: number, cluster = 'west') =>
       producerKey(cluster, { segmentId, createdAtMs: segmentId + 1 });
@@ -143,13 +144,16 @@ describe('a record', () => {
         return { entries: [], window: window.snapshot() };
       });
     }
+    clock.aheadMs = 3_600_000;
+    await copies.update?.(0, (window) => ({ entries: [], window }));
     const { producers, sourceRanges, checksums } = (await copies.segment(0))?.window ?? {};
     const kept = [keyOf(0, 'north'), keyOf(0), ...upTo(129).map((i) => keyOf(11 + i))];
     expect([producers, sourceRanges, checksums].map((part) => Object.keys(part ?? {}))).toEqual([kept, kept, kept]);
   });
 
   it('does not grow with the floors of replaced source segments', async () => {
-    const copies = (await (await brokerOn(memoryStorage())).createTopic('orders')).copyStore();
+    const clock = new HandClock();
+    const copies = (await (await brokerOn(memoryStorage(), { clock })).createTopic('orders')).copyStore();
     const keys = upTo(140).map((segmentId) => producerKey('west', { segmentId, createdAtMs: segmentId + 1 }));
     const each = <T>(value: T) => Object.fromEntries(keys.map((key) => [key, value]));
     const window = DedupWindow.restore({
@@ -157,6 +161,8 @@ describe('a record', () => {
       sourceRanges: each(FULL_RANGE),
       floors: each([{ range: FULL_RANGE, watermark: '7:2' }]),
     });
+    await copies.store(0, [], window.snapshot());
+    clock.aheadMs = 3_600_000;
     await copies.store(0, [], window.snapshot());
     expect(Object.keys((await copies.segment(0))?.window.floors ?? {})).toEqual(keys.slice(11));
   });

@@ -327,3 +327,12 @@ describe('dedup windows after a split or a merge (R13 inherited dedup)', () => {
     );
   });
 });
+
+it('a window forgets one producer on request, and then accepts its entries again', () => {
+  const window = windowAfter('7:2');
+  offer(window, '7:2', 'other');
+  expect([window.forget(P), window.forget(P)]).toEqual([true, false]);
+  expect(window.snapshot()).toEqual({ producers: { other: '7:2' } });
+  expect([offer(window, '7:2'), offer(window, '7:2', 'other')]).toEqual(['accept', 'duplicate']);
+  expect(refusal(() => window.forget(5 as never))).toBe('invalidArgument');
+});

@@ -1,166 +1,103 @@
 /** The replicator for plain records, between two streams in memory that are split, merged and interrupted at random. */
-import { createHash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import fc from 'fast-check';
-import { cutRange, FULL_RANGE } from 'isthmus/core';
-import { DedupWindow, type Offer } from 'isthmus/dedup-keys';
-import { type Cell, equalShapes, formatShape, type Shape } from 'isthmus/join-lattice';
+import { contains } from 'isthmus/core';
 import { expect, it } from 'vitest';
-import { follow, replicate, type Shard, type Stream } from '../../../examples/guide/record-replicator.js';
+import { follow } from '../../../examples/guide/follow-shape.js';
+import { replicate } from '../../../examples/guide/record-replicator.js';
 import { cases } from '../../support/cases.js';
-
-interface Order {
-  readonly customer: string;
-  readonly number: number;
-}
-
-interface OwnShard extends Shard<Order> {
-  isSealed: boolean;
-  readonly batches: (readonly Order[])[];
-}
+import { OrderStore } from '../../support/forwarding-store.js';
 
 class Crash extends Error {}
 
-function shapeOf(boundaries: readonly number[], entryBucketSplits: readonly number[] = []): Shape {
-  return { cells: cutRange(FULL_RANGE, boundaries).map((range) => ({ range, entryBucketSplits })) };
-}
-
-class Orders implements Stream<Order> {
-  readonly shards: OwnShard[] = [];
-  /** Runs before and after each write. */
-  interrupt: () => void = () => undefined;
-
-  constructor(
-    readonly cluster: string,
-    shape: Shape,
-  ) {
-    this.change(shape);
-  }
-
-  get active(): OwnShard[] {
-    return this.shards.filter(({ isSealed }) => !isSealed).sort((a, b) => a.range.start - b.range.start);
-  }
-
-  hashesOf({ customer }: Order) {
-    const digest = createHash('md5').update(customer).digest();
-    return { segmentHash: digest.readUint16BE(0), bucketHash: digest.readUint16BE(2) };
-  }
-
-  belongsTo({ range }: Cell, order: Order): boolean {
-    const { segmentHash } = this.hashesOf(order);
-    return range.start <= segmentHash && segmentHash <= range.end;
-  }
-
-  produce(orders: readonly Order[]): void {
-    for (const shard of this.active) {
-      const own = orders.filter((order) => this.belongsTo(shard, order));
-      if (own.length > 0) shard.batches.push(own);
-    }
-  }
-
-  async store(segmentId: number, producer: string, offer: Offer, orders: readonly Order[]): Promise<string> {
-    this.interrupt();
-    const shard = this.shards[segmentId];
-    if (shard?.isSealed !== false) return 'sealed';
-    const answer = shard.window.offer(producer, offer);
-    if (answer.type === 'accept') {
-      shard.batches.push(orders);
-      answer.commit();
-    }
-    this.interrupt();
-    return answer.type;
-  }
-
-  async reshape(shape: Shape): Promise<void> {
-    this.change(shape);
-  }
-
-  change({ cells }: Shape): void {
-    const isSame = (a: Cell, b: Cell) => equalShapes({ cells: [a] }, { cells: [b] });
-    const before = this.active;
-    for (const shard of before) shard.isSealed = !cells.some((cell) => isSame(cell, shard));
-    for (const { range, entryBucketSplits } of cells.filter((cell) => !before.some((shard) => isSame(cell, shard)))) {
-      const parents = before.filter((shard) => shard.range.start <= range.end && range.start <= shard.range.end);
-      const state = { isSealed: false, batches: [], window: DedupWindow.inherit(parents) };
-      this.shards.push({ segmentId: this.shards.length, createdAtMs: 1, range, entryBucketSplits, ...state });
-    }
+function produce(stream: OrderStore, first: number, count: number): void {
+  const orders = Array.from({ length: count }, (_, i) => ({ key: `c${((first + i) * 7) % 23}`, id: first + i }));
+  for (const { range, batches } of stream.active) {
+    const own = orders.filter((order) => contains(range, stream.hashOf(order)));
+    if (own.length > 0) batches.push(own);
   }
 }
 
-/** The numbers of each customer's orders, as a consumer gets them that reads parents first. */
-function consumed({ shards }: Orders): Map<string, number[]> {
-  const numbers = new Map<string, number[]>();
-  for (const { customer, number } of shards.flatMap(({ batches }) => batches.flat())) {
-    numbers.set(customer, [...(numbers.get(customer) ?? []), number]);
-  }
-  return numbers;
+/** The ids of each customer's orders, as a consumer gets them that reads parents first. */
+function consumed({ shards }: OrderStore): Map<string, number[]> {
+  const ids = new Map<string, number[]>();
+  for (const { key, id } of shards.flatMap(({ batches }) => batches.flat()))
+    ids.set(key, [...(ids.get(key) ?? []), id]);
+  return ids;
 }
 
-const ordersFrom = (first: number, count: number) =>
-  Array.from({ length: count }, (_, i) => ({ customer: `c${((first + i) * 7) % 23}`, number: first + i }));
+function reshape(from: OrderStore, to: OrderStore): number[] {
+  const shapeOf = ({ active }: OrderStore) => ({
+    cells: active.map(({ range }) => ({ range, entryBucketSplits: [] })),
+  });
+  const boundaries = follow(shapeOf(from), shapeOf(to))
+    .cells.slice(1)
+    .map(({ range }) => range.start);
+  to.change(boundaries);
+  return boundaries;
+}
 
 const boundaries = fc.subarray([0x4000, 0x5555, 0x8000, 0xc000]);
-const shapes = fc.tuple(boundaries, boundaries).map(([segments, buckets]) => shapeOf(segments, buckets));
 const event = fc.oneof(
-  { weight: 6, arbitrary: fc.constant('nothing') },
-  fc.constantFrom('crash', 'produce'),
-  fc.record({ side: fc.constantFrom('east', 'west'), shape: shapes }),
+  { weight: 3, arbitrary: fc.constant('nothing') },
+  fc.constantFrom('crash', 'crash', 'produce'),
+  fc.record({ side: fc.constantFrom('east', 'west'), boundaries }),
 );
-const round = fc.record({ events: fc.array(event, { maxLength: 12 }), forgets: fc.boolean(), follows: fc.boolean() });
+const round = fc.record({
+  events: fc.array(event, { maxLength: 24, size: 'max' }),
+  forgets: fc.boolean(),
+  follows: fc.boolean(),
+});
 
-it('each record arrives once, in its shard and bucket and in the order of its key, despite crashes and new layouts', async () => {
+it('each record arrives once, in its shard and in the order of its key, despite crashes and new layouts', async () => {
   const rounds = fc.array(round, { minLength: 4, maxLength: 10 });
-  const property = fc.asyncProperty(shapes, shapes, rounds, async (first, second, all) => {
-    const sides = { east: new Orders('east', first), west: new Orders('west', second) };
+  const property = fc.asyncProperty(boundaries, boundaries, rounds, async (first, second, all) => {
+    const sides = { east: new OrderStore(first), west: new OrderStore(second) };
     const { east, west } = sides;
-    const cursors = new Map<number, number>();
+    const cursors = new Map<string, number>();
     let count = 0;
-    const produce = () => east.produce(ordersFrom(10 * count++, 10));
     for (const { events, forgets, follows } of all) {
       const coming = [...events];
-      west.interrupt = () => {
+      west.step = () => {
         const next = coming.shift();
         if (next === 'crash') throw new Crash();
-        if (next === 'produce') produce();
-        if (typeof next === 'object') sides[next.side].change(next.shape);
+        if (next === 'produce') produce(east, 10 * count++, 10);
+        if (typeof next === 'object' && next.side === 'east') east.change(next.boundaries);
+        if (typeof next === 'object' && next.side === 'west') void west.locked(() => west.change(next.boundaries));
+        return undefined;
       };
-      produce();
+      produce(east, 10 * count++, 10);
       if (forgets) cursors.clear();
-      if (follows) await follow(east, west);
-      await replicate(east, west, cursors).catch((error: Error) => {
-        if (!(error instanceof Crash)) expect(error.message).toMatch(/answers sealed$/);
+      if (follows) reshape(east, west);
+      await replicate(east.shards, west, cursors).catch((error: Error) => {
+        if (!(error instanceof Crash)) expect(error.message).toMatch(/is sealed$/);
       });
     }
-    west.interrupt = () => undefined;
-    await replicate(east, west, cursors);
+    west.step = () => undefined;
+    await replicate(east.shards, west, cursors);
     expect(consumed(west)).toEqual(consumed(east));
-    for (const shard of west.shards) {
-      const bucketOf = (order: Order) =>
-        shard.entryBucketSplits.filter((at) => at <= west.hashesOf(order).bucketHash).length;
-      expect(shard.batches.flat().filter((order) => !west.belongsTo(shard, order))).toEqual([]);
-      expect(shard.batches.filter((batch) => new Set(batch.map(bucketOf)).size !== 1)).toEqual([]);
+    for (const { range, batches } of west.shards) {
+      expect(batches.flat().filter((order) => !contains(range, west.hashOf(order)))).toEqual([]);
     }
   });
   await fc.assert(property, { numRuns: cases(200) });
 });
 
 it('the destination follows a split and a merge, and then gets each batch unopened', async () => {
-  const [east, west] = [new Orders('east', shapeOf([0x4000, 0x8000])), new Orders('west', shapeOf([0x8000]))];
-  await follow(east, west);
-  expect(formatShape({ cells: west.active })).toBe('0/1 4000/1 8000/1');
-  east.produce(ordersFrom(0, 23));
-  await replicate(east, west, new Map());
-  for (const [i, { batches }] of west.active.entries())
-    expect(batches[0]).toBe(east.active[i]?.batches[0] ?? 'a batch');
-  east.change(shapeOf([0x8000]));
-  await follow(east, west);
-  expect(formatShape({ cells: west.active })).toBe('0/1 8000/1');
+  const [east, west] = [new OrderStore([0x4000, 0x8000]), new OrderStore([0x8000])];
+  expect(reshape(east, west)).toEqual([0x4000, 0x8000]);
+  produce(east, 0, 23);
+  const hashOf = () => expect.unreachable('a batch was opened');
+  await replicate(east.shards, { hashOf, layout: () => west.layout(), store: (offer) => west.store(offer) }, new Map());
+  expect(west.active.map(({ batches }) => batches)).toEqual(east.active.map(({ batches }) => batches));
+  east.change([0x8000]);
+  expect(reshape(east, west)).toEqual([0x8000]);
 });
 
-const MODULES = ['dedup-keys', 'fit-checks', 'join-lattice', 'merge-rule', 're-batcher'];
+const MODULES = ['dedup-keys', 'fit-checks', 'forwarding', 'join-lattice', 'merge-rule', 're-batcher'];
 
 it.each([
-  ['guide/record-replicator', MODULES] as const,
+  ['guide/record-replicator', ['forwarding']] as const,
   ...MODULES.map((name) => [`modules/${name}`, [name]] as const),
 ])('the example %s imports only %s', (example, modules) => {
   const code = readFileSync(new URL(`../../../examples/${example}.ts`, import.meta.url), 'utf8');

@@ -1,0 +1,89 @@
+/** The storing side: decides which records of an offer are new. */
+import { checkInteger, IsthmusError, show } from '../errors.js';
+import { checkRange, contains, coverTogether, type HashRange, overlaps } from '../ring/index.js';
+import { type BatchOffer, checkBatch, checkPartitions, type HashOf, placeOf } from './batch.js';
+import { type Floor, floorsOf, formatFloors, type SourceWindow } from './window.js';
+
+/** What to do with an offer. Write `records` and `window` in one transaction, and then return `answer` to the forwarder. */
+export interface Admission<Item, Whole extends Iterable<Item> = readonly Item[]> {
+  /** The new records, in their order; undefined if there are none. If all are new, this is the object of the offer. */
+  readonly records: Whole | readonly Item[] | undefined;
+  /** Replaces the window of this source in this segment, also if no record is new. */
+  readonly window: SourceWindow;
+  /** `overtaken` if the segment already has a later batch of the source. */
+  readonly answer: 'stored' | 'overtaken';
+}
+
+/**
+ * Decides which records of an offer are new. Call it inside the transaction that stores them, after you have locked the segment
+ * and seen that it is not sealed. `window` is undefined if the segment has none of this source. The records are opened only if an
+ * earlier segment has stored some of them. Throws `invalidArgument` or `invalidState`, and changes nothing.
+ *
+ * @example
+ * ```ts
+ * const windows = new Map<string, SourceWindow>();
+ * const log: string[] = [];
+ * function store(offer: BatchOffer<string>) {
+ *   const host = { hashOf: (key: string) => hashKey(key) >>> 16, nowMs: Date.now() };
+ *   const { records = [], window, answer } = admitOffer(offer, windows.get(offer.source), host);
+ *   log.push(...records);
+ *   windows.set(offer.source, window);
+ *   return answer;
+ * }
+ * ```
+ */
+export function admitOffer<Item, Whole extends Iterable<Item> = readonly Item[]>(
+  offer: BatchOffer<Item, Whole>,
+  window: SourceWindow | undefined,
+  host: {
+    /** The same function as that of the `Destination`. */
+    readonly hashOf: (record: Item) => number | undefined;
+    /** The time of day, in whole milliseconds. It only sets `seenAtMs`. */
+    readonly nowMs: number;
+  },
+): Admission<Item, Whole> {
+  checkBatch(offer);
+  const { source, position, range, partitions } = offer;
+  checkRange(range, 'the range of an offer', 'invalidArgument');
+  if (partitions !== undefined)
+    checkInteger('the partition of an offer', range.end, 0, checkPartitions(partitions) - 1);
+  checkInteger('nowMs', host?.nowMs);
+  if (typeof host.hashOf !== 'function') {
+    throw new IsthmusError('invalidArgument', `hashOf is ${show(host.hashOf)}: must be a function`);
+  }
+  if (window !== undefined && window?.source !== source) {
+    const rule = `must be that of the source ${show(source)}, or undefined`;
+    throw new IsthmusError('invalidArgument', `the window is ${show(window)}: ${rule}`);
+  }
+  const reached = window === undefined ? [] : floorsOf(window).filter((floor) => floor.position >= position);
+  const later = reached.filter((floor) => floor.position > position);
+  const isKnown = isCovered(range, reached, partitions);
+  const floors = isKnown ? reached : [...later, { start: range.start, end: range.end, position, partitions }];
+  return {
+    records: isKnown ? undefined : newRecords(offer, reached, host.hashOf),
+    window: { source, floors: formatFloors(floors), seenAtMs: Math.max(host.nowMs, window?.seenAtMs ?? 0) },
+    answer: later.length > 0 ? 'overtaken' : 'stored',
+  };
+}
+
+function isCovered(range: HashRange, floors: readonly Floor[], partitions: number | undefined): boolean {
+  const comparable = floors.filter((floor) => floor.partitions === partitions);
+  return comparable.length > 0 && coverTogether(comparable, range);
+}
+
+/** `floors` are those that have reached the position of the offer. */
+function newRecords<Item, Whole extends Iterable<Item>>(
+  { records, range, sourceRange = range, partitions }: BatchOffer<Item, Whole>,
+  floors: readonly Floor[],
+  hashOf: HashOf<Item>,
+): Whole | readonly Item[] | undefined {
+  const own = { start: Math.max(range.start, sourceRange.start), end: Math.min(range.end, sourceRange.end) };
+  if (floors.every((floor) => floor.partitions === partitions && !overlaps(floor, own))) return records;
+  if (isCovered(own, floors, partitions)) return undefined;
+  // Each floor is read with its own number of partitions, so that added partitions never hide a new record.
+  const fresh = Array.from<Item>(records).filter((record) => {
+    const hash = hashOf(record);
+    return !floors.some((floor) => contains(floor, placeOf(hash, floor.partitions, own.start)));
+  });
+  return fresh.length === 0 ? undefined : fresh;
+}

@@ -1,0 +1,132 @@
+/** The sending side: offers the parts of a batch to their segments, and repeats those that are not confirmed. */
+import { IsthmusError, show } from '../errors.js';
+import type { HashRange } from '../ring/index.js';
+import { type BatchOffer, checkBatch, type SourceBatch } from './batch.js';
+import { divide, type Targets, targetsOf } from './divide.js';
+
+/** The store to which batches are forwarded. `testForwardingStore` of `isthmus/testing` checks yours. */
+export interface Destination<Item, Whole extends Iterable<Item> = readonly Item[]> {
+  /**
+   * The hash of a record's key, which must never change. For ranges it is 0..65535. For partitions it is any safe integer of 0 or
+   * more, and is taken modulo their number. With undefined, the record goes to the start of `sourceRange`, or to 0.
+   */
+  readonly hashOf: (record: Item) => number | undefined;
+  /**
+   * The segments that take writes, in any order, or the number of fixed partitions. The ranges cover 0..65535 exactly once, and an
+   * id is never used again. It is called for the first batch, and after a store has failed or was sealed.
+   */
+  layout(): Promise<
+    readonly { readonly segmentId: number; readonly range: HashRange }[] | { readonly partitions: number }
+  >;
+  /**
+   * In one transaction: returns `sealed` if the segment is sealed or deleted, and otherwise does what `admitOffer` says. It
+   * resolves only when the write is durable. The offers of one batch come at the same time.
+   */
+  store(offer: BatchOffer<Item, Whole>): Promise<'stored' | 'overtaken' | 'sealed'>;
+}
+
+/** The result of forwarding one batch. */
+export type Forwarded =
+  /** The destination has each record once, from this call or an earlier one. The source may send its next batch. */
+  | { readonly type: 'stored' }
+  /**
+   * A segment already has a later batch of this source, and takes this one for a repetition. For a source that reads again from an
+   * old cursor, that is as good as `stored`. Any other source has broken the order or reused a name, and must be told.
+   */
+  | { readonly type: 'overtaken' }
+  /** Some records may be missing. Forward the same batch again after a pause, in any process, and no later one before that. */
+  | { readonly type: 'interrupted'; readonly cause: unknown };
+
+/** A forwarder has no clock, so it repeats at once, and only so often. */
+const ATTEMPTS = 3;
+
+/**
+ * Returns a function that forwards one batch: unopened if it fits into one segment, and otherwise divided. It tries up to three
+ * times. A source must wait for the result before it sends its next batch; different sources need not wait for each other. The
+ * function keeps only a copy of the layout, so any process can repeat a batch. It rejects with `invalidArgument` or
+ * `invalidLayout`.
+ *
+ * @example
+ * ```ts
+ * async function push(destination: Destination<string>) {
+ *   const forward = createForwarder(destination);
+ *   const result = await forward({ source: 'till-7', position: 0, records: ['anna', 'ben'] });
+ *   if (result.type === 'interrupted') console.error('send it again', result.cause);
+ * }
+ * ```
+ */
+export function createForwarder<Item, Whole extends Iterable<Item> = readonly Item[]>(
+  destination: Destination<Item, Whole>,
+): (batch: SourceBatch<Item, Whole>) => Promise<Forwarded> {
+  for (const name of ['hashOf', 'layout', 'store'] as const) {
+    if (typeof destination?.[name] === 'function') continue;
+    throw new IsthmusError(
+      'invalidArgument',
+      `destination.${name} is ${show(destination?.[name])}: must be a function`,
+    );
+  }
+  const hashOf = (record: Item) => destination.hashOf(record);
+  let known: Targets | undefined;
+  /** The positions that are being forwarded, by source. */
+  const running = new Map<string, number[]>();
+
+  async function deliver(batch: SourceBatch<Item, Whole | readonly Item[]>): Promise<Forwarded> {
+    const confirmed = new Set<number>();
+    let [isOvertaken, cause]: [boolean, unknown] = [false, undefined];
+    for (let attempt = 0; attempt < ATTEMPTS; attempt++) {
+      if (known === undefined) {
+        const [layout] = await Promise.allSettled([(async () => destination.layout())()]);
+        if (layout.status === 'rejected') {
+          cause = layout.reason;
+          continue;
+        }
+        known = targetsOf(layout.value);
+      }
+      // The number of a partition means other keys after partitions were added, so only ranges can be left out.
+      if (known.partitions !== undefined) confirmed.clear();
+      const offers = divide(batch, known, hashOf).filter(({ segmentId }) => !confirmed.has(segmentId));
+      const results = await Promise.allSettled(offers.map(async (offer) => destination.store(offer)));
+      for (const [i, result] of results.entries()) {
+        const { segmentId } = offers[i] as BatchOffer<Item, Whole>;
+        if (result.status === 'rejected') cause = result.reason;
+        else if (checkAnswer(result.value) === 'sealed') cause = new Error(`segment ${segmentId} is sealed`);
+        else {
+          confirmed.add(segmentId);
+          isOvertaken ||= result.value === 'overtaken';
+        }
+      }
+      if (offers.every(({ segmentId }) => confirmed.has(segmentId)))
+        return { type: isOvertaken ? 'overtaken' : 'stored' };
+      known = undefined;
+    }
+    return { type: 'interrupted', cause };
+  }
+
+  return async (batch) => {
+    checkBatch(batch);
+    const { source, position } = batch;
+    const records = Array.isArray(batch.records) ? (batch.records.slice() as Item[]) : batch.records;
+    if (Array.isArray(records) && records.length === 0) return { type: 'stored' };
+    const positions = running.get(source) ?? [];
+    const earlier = positions.find((other) => other < position);
+    if (earlier !== undefined) {
+      const rule = `batch ${position} must wait for its result`;
+      return { type: 'interrupted', cause: new Error(`batch ${earlier} of ${show(source)} is under way: ${rule}`) };
+    }
+    positions.push(position);
+    running.set(source, positions);
+    try {
+      const sourceRange = batch.sourceRange && { start: batch.sourceRange.start, end: batch.sourceRange.end };
+      return await deliver({ source, position, records, sourceRange });
+    } finally {
+      positions.splice(positions.indexOf(position), 1);
+      if (positions.length === 0) running.delete(source);
+    }
+  };
+}
+
+function checkAnswer(answer: unknown): unknown {
+  if (answer === 'stored' || answer === 'overtaken' || answer === 'sealed') return answer;
+  const rule = 'must be `sealed`, or the `answer` of admitOffer';
+  throw new IsthmusError('invalidArgument', `the result of destination.store is ${show(answer)}: ${rule}`);
+}
