@@ -2,7 +2,7 @@
  * Installs the built package into an empty folder, as a user would, and checks it. The program must run with only the
  * dependencies of the package. Every entry point must have valid types, export exactly the declared values, and be loadable with
  * `require`. If several entry points export a value, it must be the same object in all of them. The types of isthmus/core must
- * need no other package. Links in the documentation must lead to files of the package.
+ * need no other package, and no declaration file may be unused. Links in the documentation must lead to files of the package.
  */
 import { execFileSync, spawnSync } from 'node:child_process';
 import {
@@ -120,7 +120,17 @@ function typeCheck(offered) {
   ]);
   const files = ['consumer.ts', 'consumer.cts'];
   for (const file of files) writeFileSync(join(project, file), lines.join('\n'));
-  compile(files, { types: ['node'], module: 'Node16' });
+  checkAllNeeded(compile(files, { types: ['node'], module: 'Node16', listFiles: true }));
+}
+
+/** `listing` has the files that tsc has read for all entry points. */
+function checkAllNeeded(listing) {
+  const shipped = readdirSync(join(project, 'node_modules', name), { recursive: true })
+    .filter((file) => file.endsWith('.d.ts'))
+    .map((file) => file.replaceAll('\\', '/'));
+  const unused = shipped.filter((file) => !listing.includes(`node_modules/${name}/${file}`));
+  if (unused.length > 0) throw new Error(`no entry point needs these declaration files: ${unused.join(', ')}`);
+  console.log(`${shipped.length} declaration files`);
 }
 
 /** Checks that a project for a browser can use isthmus/core without @types/node. */
@@ -143,7 +153,7 @@ function compile(files, options) {
     ...options,
   };
   writeFileSync(join(project, 'tsconfig.json'), JSON.stringify({ compilerOptions, files }));
-  execFileSync(process.execPath, [tsc, '-p', project], { encoding: 'utf8' });
+  return execFileSync(process.execPath, [tsc, '-p', project], { encoding: 'utf8' });
 }
 
 function checkSame(offered) {

@@ -1,5 +1,5 @@
 /**
- * The last step of the build: makes editors list the deprecated names after all others. TypeScript does that only if the
+ * A step of the build: makes editors list the deprecated names after all others. TypeScript does that only if the
  * declaration itself is deprecated, and ignores a tag in an export list. So this step moves those tags in the `.d.ts` files:
  *
  * - If no entry point offers the declaration under a present name, the declaration gets the tag.
