@@ -11,8 +11,6 @@ const DIST = join(ROOT, 'dist');
 const files = new Map<string, ts.SourceFile>();
 /** The statements, and the names in lists of imports and exports, that stay. */
 const needed = new Set<ts.Node>();
-/** The imports of a whole module that stay for some of its names. */
-const partlyNeeded = new Set<ts.Node>();
 
 for (const { module } of entryPointsOf(ROOT)) needAll(load(join(DIST, `${module}.d.ts`)));
 const used = new Set([...needed].map((node) => node.getSourceFile()));
@@ -103,22 +101,7 @@ function need(node: ts.Node): void {
   else needUsed(node);
 }
 
-/** Of `import * as all`, the name `all.one` needs only `one`. Returns false for any other name. */
-function needMember({ left, right }: ts.QualifiedName): boolean {
-  const statement = left
-    .getSourceFile()
-    .statements.filter(ts.isImportDeclaration)
-    .find(({ importClause }) => {
-      const bindings = importClause?.namedBindings;
-      return bindings !== undefined && ts.isNamespaceImport(bindings) && bindings.name.text === left.getText();
-    });
-  if (statement === undefined || !needExport(targetOf(statement.moduleSpecifier), right.text)) return false;
-  partlyNeeded.add(statement);
-  return true;
-}
-
 function needUsed(node: ts.Node): void {
-  if (ts.isQualifiedName(node) && needMember(node)) return;
   if (ts.isIdentifier(node)) needLocal(node.getSourceFile(), node.text);
   if (ts.isImportTypeNode(node) && ts.isLiteralTypeNode(node.argument)) {
     const [target, name] = [targetOf(node.argument.literal), node.qualifier?.getFirstToken() ?? node.qualifier];
@@ -130,7 +113,7 @@ function needUsed(node: ts.Node): void {
 
 function prunedText(statement: ts.Statement): string {
   const list = listOf(statement);
-  if (list === undefined) return needed.has(statement) || partlyNeeded.has(statement) ? statement.getFullText() : '';
+  if (list === undefined) return needed.has(statement) ? statement.getFullText() : '';
   const names = list.elements.filter((element) => needed.has(element));
   // An empty `export {}` says that the declarations without `export` are private.
   if (names.length === list.elements.length) return statement.getFullText();

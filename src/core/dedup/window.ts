@@ -119,7 +119,9 @@ export class DedupWindow {
     producer: string,
     { position, previous, lowestHash = 0, completeTo, incomplete, sourceRange, checksum }: Offer,
   ): OfferAnswer {
-    checkProducer(producer);
+    if (typeof producer !== 'string') {
+      throw new IsthmusError('invalidArgument', `producer is ${show(producer)}: must be a text, as from producerKey`);
+    }
     checkPosition(position);
     if (previous !== undefined) checkPosition(previous);
     if (completeTo !== undefined && completeTo !== null) checkPosition(completeTo);
@@ -181,7 +183,6 @@ export class DedupWindow {
    * afterwards is stored again.
    */
   forget(producer: string): boolean {
-    checkProducer(producer);
     return this.producers.delete(producer);
   }
 
@@ -302,11 +303,6 @@ export function inheritedWindow(
     return { window: windowOf(id) ?? new DedupWindow(), range: layout.segments.get(id)?.range ?? FULL_RANGE };
   });
   return DedupWindow.inherit(parents);
-}
-
-function checkProducer(producer: string): void {
-  if (typeof producer === 'string') return;
-  throw new IsthmusError('invalidArgument', `producer is ${show(producer)}: must be a text, as from producerKey`);
 }
 
 function checkIncomplete(incomplete: readonly SourcePosition[], completeTo: Offer['completeTo']): void {

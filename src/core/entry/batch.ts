@@ -216,7 +216,7 @@ export class BatchMessage {
     const reader = this.table.fields(this.index);
     let time: number | undefined;
     while (reader.next()) {
-      if (reader.field === Inner.eventTime) time = Number(toUint64(reader.high, reader.low));
+      if (reader.field === Inner.eventTime) time = (reader.high >>> 0) * 2 ** 32 + (reader.low >>> 0);
     }
     return time;
   }

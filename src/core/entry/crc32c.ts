@@ -17,7 +17,7 @@ export function useNativeCrc32c(crc: Crc32c): void {
   nativeCrc32c = crc;
 }
 
-const SLICES = buildSlices();
+const SLICES = /* @__PURE__ */ buildSlices();
 
 function buildSlices(): Int32Array {
   const slices = new Int32Array(8 * 256);

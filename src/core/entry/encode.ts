@@ -7,7 +7,7 @@ import { Inner, Outer } from './fields.js';
 import { keyValue } from './keyvalue.js';
 import { type CompressionType, compressionCode, type Stamp } from './metadata.js';
 import { type EntryBuffers, frameEntry } from './restamp.js';
-import { copyBytes, WireWriter, writeUint32 } from './wire.js';
+import { copyBytes, shortAscii, WireWriter, writeUint32 } from './wire.js';
 
 /** The entry metadata that a producer sets, excluding batch fields. The `metadata` of a parsed `Entry` also fits this type. */
 export interface OuterFields {
@@ -106,7 +106,8 @@ function recordsOf(messages: readonly MessageFields[]): Uint8Array {
 function writeInner(writer: WireWriter, fields: MessageFields): void {
   checkPayload(fields.payload);
   for (const [key, value] of fields.properties ?? []) writer.bytesField(Inner.properties, keyValue(key, value));
-  if (fields.partitionKey !== undefined) writer.bytesField(Inner.partitionKey, keyBytes(fields.partitionKey));
+  const key = fields.partitionKey;
+  if (key !== undefined) writer.bytesField(Inner.partitionKey, shortAscii(key) ?? keyBytes(key));
   writer.uint64(Inner.payloadSize, fields.payload.length);
   if (fields.compactedOut !== undefined) writer.uint32(Inner.compactedOut, Number(fields.compactedOut));
   if (fields.eventTimeMs !== undefined) writer.uint64(Inner.eventTime, fields.eventTimeMs);

@@ -76,18 +76,14 @@ export function readEntry(bytes: Uint8Array, codecs: Codecs, limits?: DecodeLimi
   const entry = parseEntry(bytes);
   const { metadata } = entry;
   if (metadata.markerType !== undefined) return [];
+  // The metadata decodes a member each time that it is read.
   const { sequenceId, producerName, publishTimeMs, replicatedFrom } = metadata;
-  const common = {
-    sequenceId,
-    producerName,
-    publishTimeMs,
-    ...(replicatedFrom === undefined ? {} : { replicatedFrom }),
-  };
+  const common = { sequenceId, producerName, publishTimeMs, replicatedFrom };
   const messages =
     metadata.numMessagesInBatch === undefined
-      ? [{ ...fieldsOf(metadata), payload: readPayload(entry, codecs, limits) }]
-      : readBatch(entry, codecs, limits).map((message) => ({ ...fieldsOf(message), payload: message.payload }));
-  return messages.filter(({ compactedOut }) => compactedOut !== true).map((message) => ({ ...common, ...message }));
+      ? [messageOf(common, metadata, readPayload(entry, codecs, limits))]
+      : readBatch(entry, codecs, limits).map((message) => messageOf(common, message, message.payload));
+  return messages.filter(({ compactedOut }) => compactedOut !== true);
 }
 
 function readPayload(entry: Entry, codecs: Codecs, limits: DecodeLimits | undefined): Uint8Array {
@@ -101,14 +97,37 @@ function readPayload(entry: Entry, codecs: Codecs, limits: DecodeLimits | undefi
   return openPayload(entry, codecs, limits);
 }
 
-const FIELDS = [
-  ...(['partitionKey', 'partitionKeyB64', 'nullPartitionKey', 'orderingKey', 'eventTimeMs'] as const),
-  ...(['sequenceId', 'nullValue', 'compactedOut'] as const),
-];
-
-function fieldsOf(source: EntryMetadata | BatchMessage): Omit<MessageFields, 'payload'> {
-  const all: Partial<BatchMessage> = source;
-  const present = FIELDS.filter((name) => all[name] !== undefined).map((name) => [name, all[name]] as const);
+/** This runs for each message of a host with its own format. Spreads, or a loop over the names, are several times slower. */
+function messageOf(
+  entry: Pick<EntryMetadata, 'sequenceId' | 'producerName' | 'publishTimeMs' | 'replicatedFrom'>,
+  source: EntryMetadata | BatchMessage,
+  payload: Uint8Array,
+): Message {
+  const {
+    partitionKey,
+    partitionKeyB64,
+    nullPartitionKey,
+    orderingKey,
+    eventTimeMs,
+    sequenceId,
+    nullValue,
+    compactedOut,
+  }: Partial<BatchMessage> = source;
+  const message: { -readonly [Name in keyof Message]: Message[Name] } = {
+    sequenceId: sequenceId ?? entry.sequenceId,
+    producerName: entry.producerName,
+    publishTimeMs: entry.publishTimeMs,
+    payload,
+  };
+  if (entry.replicatedFrom !== undefined) message.replicatedFrom = entry.replicatedFrom;
+  if (partitionKey !== undefined) message.partitionKey = partitionKey;
+  if (partitionKeyB64 !== undefined) message.partitionKeyB64 = partitionKeyB64;
+  if (nullPartitionKey !== undefined) message.nullPartitionKey = nullPartitionKey;
+  if (orderingKey !== undefined) message.orderingKey = orderingKey;
+  if (eventTimeMs !== undefined) message.eventTimeMs = eventTimeMs;
+  if (nullValue !== undefined) message.nullValue = nullValue;
+  if (compactedOut !== undefined) message.compactedOut = compactedOut;
   const properties = source.properties.filter(([name]) => name !== SOURCE_POSITION_PROPERTY);
-  return { ...Object.fromEntries(present), ...(properties.length === 0 ? {} : { properties }) };
+  if (properties.length > 0) message.properties = properties;
+  return message;
 }

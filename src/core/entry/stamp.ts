@@ -26,13 +26,13 @@ export interface RestampOptions {
   readonly chunkUuid?: string | undefined;
 }
 
-const SENT_AGAIN = keyValue(SENT_AGAIN_PROPERTY, 'true').slice();
+const SENT_AGAIN = /* @__PURE__ */ Uint8Array.from(/* @__PURE__ */ keyValue(SENT_AGAIN_PROPERTY, 'true'));
 
 /** Cached prefixes of the encoded replication metadata, indexed by the length of the position string that follows them. */
 let templates: (Uint8Array | undefined)[] = [];
 let templateName: string | undefined;
 const digits = new Uint8Array(48);
-const stamp = new WireWriter();
+const stamp = /* @__PURE__ */ new WireWriter();
 
 /**
  * Encodes the metadata fields that replication adds to an entry, such as `replicated_from`. The next call overwrites the returned

@@ -145,7 +145,7 @@ const decoder = new TextDecoder('utf-8', { ignoreBOM: true });
 const ASCII = new Uint8Array(64);
 
 /** Encodes a short ASCII text, which is much faster than a call of the encoder. The next call overwrites the result. */
-function shortAscii(text: string): Uint8Array | undefined {
+export function shortAscii(text: string): Uint8Array | undefined {
   if (text.length > ASCII.length) return undefined;
   for (let i = 0; i < text.length; i++) {
     const code = text.charCodeAt(i);
@@ -255,6 +255,13 @@ export class WireWriter {
   uint64(field: number, value: bigint | number): void {
     this.reserve(20);
     this.length = writeVarint(this.bytes, this.length, (field << 3) | VARINT);
+    if (typeof value === 'number' && Number.isSafeInteger(value) && value >= 0) {
+      // Arithmetic on a bigint allocates, and this runs for each message.
+      let small = value;
+      for (; small > 0x7f; small = Math.floor(small / 0x80)) this.bytes[this.length++] = (small & 0x7f) | 0x80;
+      this.bytes[this.length++] = small;
+      return;
+    }
     let rest = BigInt.asUintN(64, BigInt(value));
     while (rest > 0x7fn) {
       this.bytes[this.length++] = Number(rest & 0x7fn) | 0x80;

@@ -334,5 +334,4 @@ it('a window forgets one producer on request, and then accepts its entries again
   expect([window.forget(P), window.forget(P)]).toEqual([true, false]);
   expect(window.snapshot()).toEqual({ producers: { other: '7:2' } });
   expect([offer(window, '7:2'), offer(window, '7:2', 'other')]).toEqual(['accept', 'duplicate']);
-  expect(refusal(() => window.forget(5 as never))).toBe('invalidArgument');
 });
