@@ -48,7 +48,7 @@ export function testForwardingStore<Item>(
     'forwarding store',
     async () => {
       const made = await setup();
-      return { ...made, trial: new Trial(made) };
+      return { ...made, trial: new Trial<Item>(made) };
     },
     test,
   );
@@ -221,7 +221,12 @@ class Trial<Item> {
     return [first, ...others];
   }
 
-  async push(position: number, source = 'a', count = RECORDS, to = this.setup.destination): Promise<void> {
+  async push(
+    position: number,
+    source = 'a',
+    count = RECORDS,
+    to: Destination<Item> = this.setup.destination,
+  ): Promise<void> {
     await this.segments();
     const result = await createForwarder(to)(this.batchOf(position, source, count));
     if (result.type === 'interrupted') throw result.cause;
