@@ -25,7 +25,7 @@ cpSync(join(project, 'node_modules/isthmus/examples/modules'), join(project, 'mo
 for (const [name, limit] of Object.entries(LIMITS)) {
   const whole = join(project, `${name}.js`);
   writeFileSync(whole, `export * from 'isthmus/${name}';`);
-  const code = await bundle(whole);
+  const code = await bundle(whole, 'iife');
   const size = Buffer.byteLength(code) / 1_000;
   console.log(
     `isthmus/${name}: ${size.toFixed(1)} kB minified, ${(gzipSync(code).length / 1_000).toFixed(1)} kB with gzip`,
@@ -39,18 +39,19 @@ for (const [name, limit] of Object.entries(LIMITS)) {
   });
   let printed = '';
   const log = (line) => (printed += `${line}\n`);
-  runInNewContext(await bundle(example), { TextEncoder, TextDecoder, console: { log } });
+  const script = `(async () => {${await bundle(example, 'es')}\n})()`;
+  await runInNewContext(script, { TextEncoder, TextDecoder, console: { log } });
   if (printed === '' || printed !== onNode)
     throw new Error(`the example of ${name} prints on Node:\n${onNode}and without it:\n${printed}`);
 }
 
 /** Returns one minified script. Throws if the entry needs a module of Node or another package. */
-async function bundle(entry) {
+async function bundle(entry, format) {
   const [{ output }] = await build({
     configFile: false,
     root: project,
     logLevel: 'error',
-    build: { write: false, target: 'es2022', lib: { entry, formats: ['iife'], name: 'bundled' } },
+    build: { write: false, target: 'es2022', lib: { entry, formats: [format], name: 'bundled' } },
     plugins: [
       {
         name: 'nothing-else',
