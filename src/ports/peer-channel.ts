@@ -4,7 +4,10 @@ import type { ExchangeRequest, ExchangeResult } from '../core/convergence/index.
 export type ExchangeReply =
   /** One result per topic, in the order of the request. */
   | { readonly type: 'answered'; readonly results: readonly ExchangeResult[] }
-  /** The other cluster does not support the layout exchange. isthmus reports this in its status, and retries periodically. */
+  /**
+   * The other cluster does not support the layout exchange. isthmus reports this in its status, retries periodically, and merges
+   * without that cluster. If the controller has heard the cluster before, this counts as `failed`.
+   */
   | { readonly type: 'unsupported'; readonly reason: string }
   /** The other cluster could not be reached, or refused the layout exchange. isthmus retries the request. */
   | { readonly type: 'failed'; readonly reason: string };

@@ -117,7 +117,8 @@ export function takeFailedPush(draft: Draft, event: Extract<ControllerEvent, { t
   const record = draft.state.peers.get(peer);
   if (record?.inFlight?.pushId !== pushId) return;
   draft.setPeer(peer, { inFlight: undefined, dirty: true, refused: false, lastError: reason });
-  if (!unsupported && !record.unsupported) return retryLater(draft, record, random);
+  // A peer that was heard does support the exchange. The refusal comes from a proxy or a wrong route, and must not end its veto.
+  if (record.state !== undefined || (!unsupported && !record.unsupported)) return retryLater(draft, record, random);
   // This peer does not support the exchange of layouts, so retry only at the next periodic resync. Until then, merges do not
   // need the peer's agreement, and its segment and bucket limits are ignored.
   draft.setPeer(peer, { unsupported: true, dirty: false, attempts: 0, retryAtMs: undefined });

@@ -48,7 +48,7 @@ export interface PeerRecord {
   readonly heardAtMs?: number;
   /** The last epoch of this cluster's layout that the peer has acknowledged. */
   readonly ackedEpoch?: number;
-  /** True if the peer does not support the exchange of layouts. */
+  /** True if the peer was never heard, and does not support the exchange of layouts. */
   readonly unsupported: boolean;
   /** The in-flight message that carries this cluster's state to the peer. There is at most one. */
   readonly inFlight?: { readonly pushId: number; readonly epoch: number };

@@ -52,9 +52,9 @@ export function unheardPeers({ peers }: Pick<ControllerState, 'peers'>): string[
     .map(({ cluster }) => cluster);
 }
 
-/** The last states of all peers that support the exchange of layouts. */
+/** The last states of all peers that were heard. */
 export function heardStates({ peers }: Pick<ControllerState, 'peers'>): PeerState[] {
-  return [...peers.values()].flatMap(({ state, unsupported }) => (state === undefined || unsupported ? [] : [state]));
+  return [...peers.values()].flatMap(({ state }) => state ?? []);
 }
 
 /** True if two states of a controller report the same layout and cold marks. Any difference is sent to all peers. */

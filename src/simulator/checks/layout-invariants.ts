@@ -120,7 +120,7 @@ function bucketHolderOf(state: ControllerState, range: HashRange, boundary: numb
 
 function peerThat({ peers }: ControllerState, demands: (state: PeerState) => boolean): string | undefined {
   for (const { cluster, state, unsupported } of peers.values()) {
-    if (unsupported) continue;
+    if (unsupported && state === undefined) continue;
     if (state === undefined) return `${cluster} is not heard`;
     if (demands(state)) return `${cluster} demands it`;
   }

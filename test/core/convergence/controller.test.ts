@@ -462,13 +462,12 @@ describe('changes of the replication set, and peers that cannot take part (C19 m
     expect(bench.wakesInMs ?? 60_000).toBe(60_000);
   });
 
-  it('if a peer stops supporting the layout exchange and later responds again, the controller restores the boundaries that the peer last reported', () => {
+  it('a peer that was heard keeps its veto on merges when its address stops supporting the exchange, and is called again soon', () => {
     const bench = met('0/1 8000/1');
     bench.decide('8000');
-    expect(bench.failPush('b', true)).toContain('commit 0/1');
-    bench.commit();
-    bench.send({ type: 'layout', layout: bench.state.layout, reloaded: true });
-    expect(bench.answer(undefined, 'failed', 'b')).toContain('commit 0/1 8000/1');
+    expect(bench.failPush('b', true)).not.toContain('commit 0/1');
+    expect(bench.statusOf('b')).toMatchObject({ condition: 'heard', lastError: 'no answer' });
+    expect(bench.after(5_000)).toEqual(['push b 0/1 8000/1 cold 8000']);
   });
 
   it('a peer that lacks the topic is reported as `unheard` (no state received), and blocks merges until it has the topic', () => {
