@@ -2,6 +2,7 @@
 export * from './clock.js';
 export * from './codecs.js';
 export * from './concurrency.js';
+export * from './detached.js';
 export * from './events.js';
 export * from './get-or-create.js';
 export * from './host-call.js';

@@ -74,7 +74,7 @@ export function batchExchanges(
         const queue = queues.get(peer) ?? [];
         if (queue.length === 0) later(() => flush(peer));
         queues.set(peer, queue);
-        queue.push({ requests, resolve, reject });
+        queue.push({ requests: [...requests], resolve, reject });
       });
       return orAborted(answered, signal);
     },

@@ -23,7 +23,17 @@ import {
 import { IsthmusError, show } from '../core/errors.js';
 import { hasShape, type Layout } from '../core/layout/index.js';
 import { layoutVerdict } from '../core/replication/index.js';
-import { EventStream, Notifier, RETRY, retry, systemClock, systemRandom, Tasks, Timer } from '../platform/index.js';
+import {
+  detached,
+  EventStream,
+  Notifier,
+  RETRY,
+  retry,
+  systemClock,
+  systemRandom,
+  Tasks,
+  Timer,
+} from '../platform/index.js';
 import type { Clock, Random } from '../ports/index.js';
 import { commitLayout, healSegments } from './layout-change.js';
 import { isAtomic, orFailure } from './layout-controller/host-calls.js';
@@ -89,7 +99,7 @@ class TopicController implements LayoutController {
   ) {
     this.clock = ports.clock ?? systemClock;
     this.random = ports.random ?? systemRandom;
-    this.members = options.members;
+    this.members = detached(options.members);
     this.pushes = new Pushes(ports.channel, options.topic, this.clock, this.random);
     this.tasks = new Tasks();
     this.timer = new Timer(this.clock, () => this.dispatch({ type: 'tick', nowMs: this.clock.now() }));
@@ -174,11 +184,11 @@ class TopicController implements LayoutController {
     if (this.tasks.signal.aborted) {
       throw new IsthmusError('invalidOperation', `the controller of ${show(this.topic)} has been stopped`);
     }
-    this.dispatch({ type: 'manual', operation, nowMs: this.clock.now() });
+    this.dispatch({ type: 'manual', operation: detached(operation), nowMs: this.clock.now() });
   }
 
   changeMembers(members: readonly string[]): void {
-    this.members = members;
+    this.members = detached(members);
     if (this.tasks.signal.aborted) return;
     this.dispatch({ type: 'members', members: this.otherMembers(), nowMs: this.clock.now() });
   }

@@ -21,7 +21,8 @@ export type * from './replicator/types.js';
  * replicator.start();
  * ```
  */
-export function createReplicator(ports: ReplicatorPorts, options: ReplicatorOptions): Replicator {
+export function createReplicator(ports: ReplicatorPorts, given: ReplicatorOptions): Replicator {
+  const options = given.remoteNames ? { ...given, remoteNames: [...given.remoteNames] } : given;
   const source = withCapabilities(ports.source);
   const { cluster, claims } = source;
   const { startAt = 'earliest', move } = options;

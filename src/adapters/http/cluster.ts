@@ -20,7 +20,8 @@ export interface HttpClusterOptions extends HttpPeer, Omit<HttpRemoteTopicOption
  * const supervisor = createSupervisor({ clusters: [east, west] }, { topics: { orders: {} } });
  * ```
  */
-export function createHttpCluster(options: HttpClusterOptions): SupervisedCluster {
+export function createHttpCluster(given: HttpClusterOptions): SupervisedCluster {
+  const options = { ...given, allowedHosts: [...(given.allowedHosts ?? [])] };
   const { name } = options;
   const shared = new SharedCalls(new Link({ ...options, cluster: name, peer: options }));
   return {

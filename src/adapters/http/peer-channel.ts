@@ -109,7 +109,7 @@ export function createHttpPeerChannel(options: HttpPeerChannelOptions): PeerChan
   }
 
   return {
-    async exchange(name, requests, signal) {
+    async exchange(name, [...requests], signal) {
       signal.throwIfAborted();
       const peer = peers.get(name);
       if (peer === undefined) return failed(`no address of ${show(name)} is configured`);
@@ -237,5 +237,5 @@ export function checkedPeer(name: string, { url: address, token, allowedHosts = 
   for (const host of allowedHosts) {
     if (!isHost(host)) refuse(`allowedHosts has ${show(host)}: a host is a name or name:port`);
   }
-  return { name, url, token: checkToken(token, `peers.${name}.token`), allowedHosts };
+  return { name, url, token: checkToken(token, `peers.${name}.token`), allowedHosts: [...allowedHosts] };
 }

@@ -46,7 +46,7 @@ export function segmentHost(topic: TopicState): AtomicSegmentHost {
     },
     // Creating segments is a no-op in this adapter: storing a layout already creates its segments.
     create: async () => undefined,
-    async seal(segmentIds) {
+    async seal([...segmentIds]) {
       await topic.environment.transact((tables) => sealSegments(tables, topic, segmentIds));
       topic.wakeSegments(segmentIds);
     },

@@ -1,6 +1,7 @@
 import type { SourcePosition } from '../../core/entry/index.js';
 import { IsthmusError, show } from '../../core/errors.js';
 import { SegmentProgress } from '../../core/subscriptions/index.js';
+import { detached } from '../../platform/index.js';
 import type { LockedSubscription } from '../../ports/index.js';
 import type { Tables } from './environment.js';
 import type { TopicState } from './topic-state.js';
@@ -40,7 +41,8 @@ export function lockSubscription(topic: TopicState, name: string, holders: Set<s
         }
       }
     },
-    async acknowledge(segmentId, acknowledgement) {
+    async acknowledge(segmentId, given) {
+      const acknowledgement = detached(given);
       lock();
       await topic.environment.transact((tables) => {
         const progress = progressOf(tables, segmentId);

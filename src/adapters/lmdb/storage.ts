@@ -69,7 +69,7 @@ export async function lmdbStorage(path: string): Promise<LmdbStorage> {
       }
       return entries;
     },
-    async update(keys, decide) {
+    async update([...keys], decide) {
       checkOpen();
       // LMDB has one writer at a time, so all keys are locked.
       const update = opened.transact(() => write(opened.tables, decide(valuesOf(keys))));

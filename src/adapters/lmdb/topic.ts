@@ -1,7 +1,9 @@
 /** A scalable topic in LMDB: its layout, the log and dedup state of each segment, and the replication cursors. */
+
 import type { DedupWindow, Offer } from '../../core/dedup/index.js';
 import type { EntryBuffers, SourcePosition } from '../../core/entry/index.js';
 import { findActiveSegment, type Layout, type Segment } from '../../core/layout/index.js';
+import { detached } from '../../platform/index.js';
 import type {
   AtomicSegmentHost,
   CursorStore,
@@ -69,8 +71,9 @@ export class LmdbTopic {
    * Concurrent appends are stored and resolve in the order of the calls; a resolved append is on disk. Rejects with `tooLarge`,
    * or with `invalidArgument` for a segment that does not exist. After any other error, the entry may or may not be stored.
    */
-  async append(segmentId: number, buffers: EntryBuffers, offer?: AppendOffer): Promise<AppendResult> {
+  async append(segmentId: number, buffers: EntryBuffers, given?: AppendOffer): Promise<AppendResult> {
     const { state } = this;
+    const offer = detached(given);
     if (offer !== undefined) checkName('producer', offer.producer);
     checkSize(state, buffers);
     const result = await state.environment.transact((tables) =>

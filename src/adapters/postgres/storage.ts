@@ -93,12 +93,12 @@ export async function openPostgresStorage(
     connections.use(async (client) => (await resultsOf(client, text)).at(-1), keys);
   let closed: Promise<unknown> | undefined;
   return {
-    get: async (keys) => valuesOf(keys, await query(sql.get(keys), keys)),
+    get: async ([...keys]) => valuesOf(keys, await query(sql.get(keys), keys)),
     read: async (log, from, limits) => {
       const rows: readonly { index: string; bytes: string }[] = (await query(sql.read(log, from, limits)))?.rows ?? [];
       return rows.map(({ index, bytes }) => ({ index: Number(index), bytes: Buffer.from(bytes, 'hex') }));
     },
-    update: async (keys, decide) => {
+    update: async ([...keys], decide) => {
       const { puts, deletes } = await connections.lock(keys, (client, waits) =>
         update(client, sql, keys, waits, decide),
       );

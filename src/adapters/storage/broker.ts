@@ -3,7 +3,7 @@ import type { Codecs } from '../../core/entry/index.js';
 import { checkInteger, IsthmusError, NewerVersionError, show } from '../../core/errors.js';
 import { type CreateLayoutOptions, checkStorable, createLayout } from '../../core/layout/index.js';
 import type { SegmentHash } from '../../core/ring/index.js';
-import { defaultCodecs, systemClock, timeOfDay } from '../../platform/index.js';
+import { defaultCodecs, detached, systemClock, timeOfDay } from '../../platform/index.js';
 import type { BrokerStorage, Clock, SubscriptionCluster, TopicListUpdate, WatchIdle } from '../../ports/index.js';
 import { clearDeleted, markDeleted } from './deletion.js';
 import { BROKER, type BrokerRecord, checkName, FORMAT } from './format.js';
@@ -121,7 +121,8 @@ export async function openBroker(storage: BrokerStorage, options: BrokerOptions)
     name: cluster,
     topics: async () => brokerIn(await records.read([BROKER])).topics,
     openTopic,
-    createTopic: async (name, layoutOptions = {}) => {
+    createTopic: async (name, given = {}) => {
+      const layoutOptions = detached(given);
       const store = storeOf(name);
       const { keys } = store;
       const planned = createLayout({ ...layoutOptions, nowMs: 0 });

@@ -23,7 +23,7 @@ export function copyStore(topic: TopicStore): Required<CopyStore> {
       if (segment === undefined) await topic.state();
       return segment && { sealed: segment.sealed, window: segment.window };
     },
-    store: (segmentId, entries, window) => update(segmentId, () => ({ entries, window })),
+    store: (segmentId, [...entries], window) => update(segmentId, () => ({ entries, window })),
     update,
   };
 }

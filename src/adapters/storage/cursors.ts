@@ -5,7 +5,9 @@
  * An earlier release knows only the first record, so its reset or its deletion of the topic leaves the second one. For that reason,
  * one pruned cursor, the anchor, is in both. The second record counts only while the first one has that cursor too.
  */
+
 import { formatCursor, hasOmissions, laterSession, parseCursor } from '../../core/replication/index.js';
+import { detached } from '../../platform/index.js';
 import type { CursorRecord, CursorStore, CursorWrite } from '../../ports/index.js';
 import type { StoredCursors, TopicKeys } from './format.js';
 import type { Transaction, Values } from './records.js';
@@ -45,9 +47,11 @@ export function cursorStore({ keys, records }: TopicStore, remote: string): Curs
       const pruned = mayHaveAnchor ? prunedOf(await records.get(prunedKey), cursors) : [];
       return new Map([...pruned, ...cursors].sort(([a], [b]) => a - b));
     },
-    write: async (changes) =>
-      (await records.update([key], (transaction) => writeCurrent(transaction, changes))) ??
-      records.update([key, prunedKey], (transaction) => writeBoth(transaction, changes)),
+    async write(given) {
+      const changes = detached(given);
+      const result = await records.update([key], (transaction) => writeCurrent(transaction, changes));
+      return result ?? records.update([key, prunedKey], (transaction) => writeBoth(transaction, changes));
+    },
   };
 }
 

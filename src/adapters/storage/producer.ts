@@ -40,7 +40,8 @@ export interface Producer {
   /**
    * Stores all messages or none, after those of earlier calls. Resolves when they survive a crash. Rejects with `tooLarge` or
    * `invalidArgument` before anything is stored. After an error of the storage, the messages may be stored or not, and the calls
-   * that are waiting reject too. Do not change the messages before the call has settled.
+   * that are waiting reject too. The list and its messages are copied, so you may use them again at once. The buffers `payload` and
+   * `orderingKey` are not copied: do not change them before the call has settled.
    */
   send(messages: readonly MessageFields[], options?: SendOptions): Promise<void>;
   /** The highest `sequence` that is stored for this producer name; 0 if there is none. */
@@ -80,7 +81,7 @@ export class TopicProducer implements Producer {
       checkMessages(messages);
       this.checkSizes(messages);
       if (sequence !== undefined) checkInteger('sequence', sequence, 1);
-      this.waiting.push({ messages, sequence, resolve, reject });
+      this.waiting.push({ messages: messages.map(copyOf), sequence, resolve, reject });
       if (!this.isWriting) void this.writeAll();
     });
   }
@@ -237,6 +238,25 @@ export class TopicProducer implements Producer {
     const what = `has a sealed segment, and no layout has replaced it within ${layoutTimeoutMs} ms`;
     throw topic.error(`${what}: start its layout controller`);
   }
+}
+
+/** Faster than `detached`, and also right for a message whose fields are getters of a class. */
+function copyOf(message: MessageFields): MessageFields {
+  const { payload, properties, partitionKey, partitionKeyB64, orderingKey, eventTimeMs } = message;
+  const { sequenceId, nullValue, compactedOut, nullPartitionKey } = message;
+  const copy: { readonly [Name in keyof Required<MessageFields>]: MessageFields[Name] } = {
+    payload,
+    properties: properties?.map(([name, value]) => [name, value]),
+    partitionKey,
+    partitionKeyB64,
+    orderingKey,
+    eventTimeMs,
+    sequenceId,
+    nullValue,
+    compactedOut,
+    nullPartitionKey,
+  };
+  return copy as MessageFields;
 }
 
 function openedSize(entry: Uint8Array, compression: CompressionType): number {

@@ -4,7 +4,7 @@
  */
 import type { SourcePosition } from '../../core/entry/index.js';
 import { IsthmusError, show } from '../../core/errors.js';
-import { getOrCreate } from '../../platform/index.js';
+import { detached, getOrCreate } from '../../platform/index.js';
 import type { LockedSubscription } from '../../ports/index.js';
 import { pagesOf } from './audit.js';
 import type { SegmentRecord } from './format.js';
@@ -94,7 +94,8 @@ export function lockSubscription(topic: TopicStore, name: string): LockedSubscri
       }
       await lock();
     },
-    async acknowledge(segmentId, acknowledgement) {
+    async acknowledge(segmentId, given) {
+      const acknowledgement = detached(given);
       take();
       const { state, segments } = await segmentsOf(topic);
       const segment = segments.get(segmentId);

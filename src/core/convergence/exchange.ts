@@ -46,7 +46,7 @@ export interface RefusedTopic {
  * `exchange` if the request is valid, otherwise an error.
  */
 export async function answerRequests(
-  requests: readonly (ExchangeRequest | RefusedTopic)[],
+  [...requests]: readonly (ExchangeRequest | RefusedTopic)[],
   exchange: (valid: readonly ExchangeRequest[]) => Promise<readonly ExchangeResult[]>,
 ): Promise<ExchangeResult[]> {
   const valid = requests.filter((request) => 'state' in request);

@@ -1,4 +1,5 @@
 /** Checks the clusters and settings that the application gives to the supervisor, and fills in the defaults. */
+
 import { checkInteger, IsthmusError, isRecord, show } from '../../core/errors.js';
 import { RateLimit } from '../../core/replication/index.js';
 import { PARTITION_HASHES } from '../../core/ring/index.js';
@@ -19,6 +20,7 @@ import {
   type SettingValues,
   TOPIC_SETTINGS,
 } from '../../core/selection/index.js';
+import { detached } from '../../platform/index.js';
 import type { SupervisedCluster } from '../../ports/index.js';
 import type { SupervisorSettings } from './types.js';
 
@@ -54,7 +56,7 @@ export function selectionOf(settings: SupervisorSettings, clusters: Clusters): S
     checkRate(rate);
   }
   const [moves, classicTopics] = [movesOf(settings, clusters), classicOf(settings, clusters)];
-  return { clusters, defaults, topics, moves, classicTopics, policies: new Map() };
+  return { clusters, ...detached({ defaults, topics, moves, classicTopics }), policies: new Map() };
 }
 
 function classicOf({ classicTopics: given = {} }: SupervisorSettings, clusters: Clusters): Selection['classicTopics'] {

@@ -16,7 +16,7 @@ import type { StateTopic } from './topic.js';
 /** Creates a channel that sends layout requests to peer clusters through their state topics. `from` is the local cluster. */
 export function statePeerChannel(from: string, states: ReadonlyMap<string, Pick<StateTopic, 'ask'>>): PeerChannel {
   return {
-    async exchange(peer, requests, signal) {
+    async exchange(peer, [...requests], signal) {
       signal.throwIfAborted();
       const state = states.get(peer);
       if (state === undefined) return { type: 'failed', reason: `there is no cluster ${show(peer)}` };
