@@ -18,12 +18,11 @@ export function withoutReadBack(): never {
 
 export function watermarkIn(window: DedupWindow, producer: string): Extract<WatermarkResult, { type: 'known' }> {
   const [watermark, checksum] = [window.handedOn(producer), window.checksum(producer)];
-  const floors = window.floors(producer);
   return {
     type: 'known',
     ...(watermark && { watermark }),
     ...(checksum !== undefined && { checksum }),
-    ...(floors.length > 0 && { floors }),
+    floors: window.floors(producer),
   };
 }
 

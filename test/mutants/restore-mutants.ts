@@ -51,6 +51,12 @@ export const RESTORE_MUTANTS: readonly Mutant[] = [
     to: 'true',
   }),
   withRestores('window', {
+    what: 'restore: a segment that the remote has pruned counts as intact',
+    file: 'runtime/step-backs/lost-copies.ts',
+    from: "shownBy === 'less' ? 'gone' : 'same'",
+    to: "'same'",
+  }),
+  withRestores('window', {
     what: 'restore: a watermark of an entry that the source has forgotten is believed',
     file: CHECK,
     from: 'const isDoubted = !hasReached(settled, entry.position);',

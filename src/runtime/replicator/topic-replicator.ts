@@ -13,6 +13,7 @@ import {
   countLoss,
   FirstNewSegment,
   layoutVerdict,
+  mayBeRestored,
   type Rewinds,
   recordOf,
   resumedRecord,
@@ -355,7 +356,8 @@ export class TopicReplicator implements Run {
     }
     await this.retry('the remote layout', signal, async (recovered) => {
       for await (const layout of this.ports.remote.layouts(signal)) {
-        if (!this.continues(this.ports.remote.cluster, this.remoteLayout, layout)) return;
+        const { cluster, supports } = this.ports.remote;
+        if (!this.continues(cluster, this.remoteLayout, layout, mayBeRestored(layout, supports))) return;
         recovered();
         if (this.routing === undefined) this.useRemote(layout);
         else if (!this.route(this.routing.see({ remote: layout }))) return;
@@ -390,8 +392,10 @@ export class TopicReplicator implements Run {
     cluster: string,
     before: Pick<Layout, 'segments'> | undefined,
     layout: Pick<Layout, 'segments'>,
+    isNeverNew = false,
   ): boolean {
-    const { answer } = layoutVerdict(layout, before);
+    const verdict = layoutVerdict(layout, before);
+    const answer = isNeverNew && verdict.answer === 'new' ? 'wentBack' : verdict.answer;
     if (answer === 'wentBack') this.restart();
     if (answer !== 'new') return answer === 'continues';
     // Abandon the sends in flight and stop at once, so that nothing from the deleted topic reaches the recreated one.

@@ -4,6 +4,7 @@ import { hasReached, isAfter, type SourcePosition } from '../../core/entry/index
 import { isLegacy, type Layout } from '../../core/layout/index.js';
 import {
   type ContinuityFacts,
+  type CopyPlace,
   type Evidence,
   type Fact,
   type FoundAncestor,
@@ -22,13 +23,14 @@ import {
 } from '../../core/replication/index.js';
 import type { SourceSegment } from '../../core/routing/index.js';
 import { orUndefined, timeOfDay, within } from '../../platform/index.js';
-import type { CursorRecord } from '../../ports/index.js';
+import type { CursorRecord, CursorStore } from '../../ports/index.js';
 import type { SegmentEvidence } from './evidence.js';
 import { Copies, type CopyPorts, LAYOUT_WAIT_MS, ONE_ENTRY } from './lost-copies.js';
 import { hasNewerEntry } from './newer-entries.js';
 import { sharedPosition } from './shared-notes.js';
 
 export interface CheckPorts extends CopyPorts {
+  readonly cursors: CursorStore;
   sourceLayout(): Layout | undefined;
   /** The latest known cursors, by source segment. */
   readonly records: ReadonlyMap<number, CursorRecord>;
@@ -200,11 +202,26 @@ export class StepBackCheck {
     const record = this.evidence.addTo(this.record());
     const copies = this.copiesOf(record);
     const states = await Promise.all(copies.places.map(async (copy) => ({ copy, state: await copies.factsOf(copy) })));
-    for (const { copy, state } of states) {
-      // The remote has pruned the segment, or has a new topic. No later check can learn anything from this copy.
-      if (!isCopyLost(state) && state.segment !== 'same') this.evidence.forget(copy.segmentId);
-    }
+    // Without dedup windows, only a cursor store on the remote shows a restore now. A load notices that, and a write would hide it.
+    if (this.ports.remote.supports.dedup === 'readBack' && states.some(({ state }) => state.segment === 'pruned'))
+      await this.ports.cursors.load();
+    if (!states.some(({ state }) => isCopyLost(state)))
+      await Promise.all(states.map(({ copy, state }) => this.handOn(copies, copy, state.segment)));
     return { record, states, atMs: this.nowMs, stored: this.record() };
+  }
+
+  /** A backup can bring a pruned segment back without its last copy. So the copy stays evidence until a later segment has some. */
+  private async handOn(copies: Copies, copy: CopyPlace, segment: Fact<'segment'>): Promise<void> {
+    const { evidence, ports } = this;
+    const { segmentId } = copy;
+    if (segment === 'replaced') return evidence.forget(segmentId);
+    if (segment === 'same' && ports.remoteLayout()?.segments.get(segmentId)?.state !== 'sealed') return;
+    const { shownBy, heirs = [] } = (await copies.inheritance(copy)) ?? {};
+    if (shownBy === 'floors') return;
+    if (segment === 'same') return shownBy === 'watermarks' ? undefined : evidence.distrustHeirs(segmentId);
+    if (shownBy !== 'watermarks' && !copies.places.some((other) => other.segmentId > segmentId)) return;
+    for (const heir of heirs) if (heir.watermark) evidence.saw(heir.segmentId, { position: heir.watermark });
+    evidence.forget(segmentId);
   }
 
   /** Returns a watermark or floor after the cursor whose entry the source lacks. The others become evidence. */

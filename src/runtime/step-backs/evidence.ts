@@ -1,5 +1,6 @@
 /** Remembers what the source and the remote have shown for one source segment: the last entry read, and the last copies stored. */
 import { comparePositions, hasReached, type SourcePosition } from '../../core/entry/index.js';
+import { isLegacy } from '../../core/layout/index.js';
 import {
   buffersChecksum,
   createdAtMsOf,
@@ -70,8 +71,22 @@ export class SegmentEvidence {
   saw(segmentId: number, evidence: Evidence): void {
     const segment = this.layout()?.segments.get(segmentId);
     const known = this.copies.get(segmentId);
-    if (segment === undefined || (known && comparePositions(known.position, evidence.position) >= 0)) return;
-    this.copies.set(segmentId, { segmentId, createdAtMs: createdAtMsOf(segment), ...evidence });
+    if (segment === undefined) return;
+    const createdAtMs = createdAtMsOf(segment);
+    const range = this.hasWindows && !isLegacy(segment) ? { range: segment.range } : {};
+    if (known === undefined || comparePositions(known.position, evidence.position) < 0)
+      this.copies.set(segmentId, { segmentId, createdAtMs, ...evidence, ...range });
+    // The cursors of earlier releases have no ranges.
+    else if (known.createdAtMs === createdAtMs && segment.state === 'active')
+      this.copies.set(segmentId, { ...known, ...range });
+  }
+
+  /** Call this if a sealed segment has its last copy, but its heirs do not show that. They would seem restored after its pruning. */
+  distrustHeirs(segmentId: number): void {
+    const known = this.copies.get(segmentId);
+    if (known === undefined) return;
+    const { range: _, ...rest } = known;
+    this.copies.set(segmentId, rest);
   }
 
   /** A segment has its floors from its creation on. So the remote has their copies unless it goes back to before that. */

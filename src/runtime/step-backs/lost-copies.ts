@@ -9,13 +9,17 @@ import {
   type Fact,
   type FactsFor,
   type FoundCopy,
+  type Heir,
+  inheritanceOf,
   isCopyOf,
   isRemoteReplaced,
+  mayBeRestored,
   readCopy,
   segmentFact,
 } from '../../core/replication/index.js';
 import { overlaps } from '../../core/ring/index.js';
-import type { Clock, CursorRecord, RemoteTopic, RemoteTopicLayout } from '../../ports/index.js';
+import { getOrCreate } from '../../platform/index.js';
+import type { Clock, CursorRecord, RemoteTopic, RemoteTopicLayout, WatermarkResult } from '../../ports/index.js';
 import type { Source } from '../source.js';
 
 export interface CopyPorts {
@@ -34,7 +38,17 @@ const LAYOUT_POLL_MS = 100;
 /** A copy does not name its source segment. So this many of the last ones are compared with the source's entries. */
 const COMPARED_COPIES = 500;
 
+/** The heirs of a remote segment, and what they have inherited of its last copy. */
+export interface Inheritance {
+  readonly shownBy: ReturnType<typeof inheritanceOf>;
+  readonly heirs: readonly (Heir & { readonly segmentId: number })[];
+}
+
 export class Copies {
+  /** Each window is asked once, because several pruned segments can have the same heirs. */
+  private readonly answers = new Map<string, Promise<WatermarkResult>>();
+  private readonly inheritances = new Map<CopyPlace, Promise<Inheritance | undefined>>();
+
   constructor(
     private readonly ports: CopyPorts,
     private readonly segment: Pick<Segment, 'segmentId' | 'range'> & { readonly legacy: boolean },
@@ -56,18 +70,59 @@ export class Copies {
   }
 
   /** The watermark and the floors of a remote segment; undefined if it was pruned. Rejects if the remote does not answer. */
-  async windowIn(segmentId: number, atMs = this.record.renamed?.atMs ?? this.record.createdAtMs ?? 0) {
-    const result = await this.ports.remote.watermark(segmentIdentity(this.segment.segmentId, atMs), segmentId);
+  async windowIn(segmentId: number, atMs = this.namedAtMs) {
+    const result = await this.answerOf(segmentId, atMs);
     if (result.type === 'pruned' || result.type === 'unsupported') return undefined;
     if (result.type !== 'known') throw new Error(`the watermark of segment ${segmentId}: ${result.reason}`);
     return result;
   }
 
+  private answerOf(segmentId: number, atMs = this.namedAtMs): Promise<WatermarkResult> {
+    const ask = () => this.ports.remote.watermark(segmentIdentity(this.segment.segmentId, atMs), segmentId);
+    return getOrCreate(this.answers, `${segmentId}@${atMs}`, ask);
+  }
+
+  /** The creation time in the present producer name. */
+  private get namedAtMs(): number {
+    return this.record.renamed?.atMs ?? this.record.createdAtMs ?? 0;
+  }
+
+  /** The active segments that have the keys of a copy's segment now. None if the cursor lacks its range. */
+  private heirsOf(copy: CopyPlace): readonly Segment[] {
+    const range = 'position' in copy ? copy.range : undefined;
+    return this.touched.filter((one) => range && one.state === 'active' && overlaps(one.range, range));
+  }
+
+  /** Asks the heirs of a sealed or pruned segment. Undefined if the cursor cannot name them. Rejects if the layout stays outdated. */
+  inheritance(copy: CopyPlace): Promise<Inheritance | undefined> {
+    return getOrCreate(this.inheritances, copy, async () => {
+      if (!('position' in copy) || copy.range === undefined) return undefined;
+      for (let ms = 0; ms < LAYOUT_WAIT_MS; ms += LAYOUT_POLL_MS) {
+        const segments = this.heirsOf(copy);
+        const answers = await Promise.all(segments.map(({ segmentId }) => this.answerOf(segmentId)));
+        if (answers.every(({ type }) => type !== 'pruned')) {
+          const heirs = await Promise.all(
+            segments.map(async ({ segmentId, range }) => ({ segmentId, range, ...(await this.windowIn(segmentId)) })),
+          );
+          const isAnswered = answers.length > 0 && answers.every(({ type }) => type === 'known');
+          return isAnswered ? { shownBy: inheritanceOf(copy.range, copy.position, heirs), heirs } : undefined;
+        }
+        await this.ports.clock.sleep(LAYOUT_POLL_MS, this.signal);
+        for (const [i, { segmentId }] of segments.entries())
+          if (answers[i]?.type === 'pruned') this.answers.delete(`${segmentId}@${this.namedAtMs}`);
+      }
+      throw new Error(`the remote's layout does not show the successors of its segment ${copy.segmentId}`);
+    });
+  }
+
   private segmentFact({ segmentId, createdAtMs }: CopyPlace): Fact<'segment'> {
     const layout = this.ports.remoteLayout() ?? { segments: new Map() };
     const { lastCopies = [] } = this.record;
-    const evidence = this.ports.remote.supports.dedup === 'window' ? this.record : { lastCopies };
-    return isRemoteReplaced(layout, evidence) ? 'replaced' : segmentFact(layout, segmentId, createdAtMs);
+    const hasWindows = this.ports.remote.supports.dedup === 'window';
+    const fact = segmentFact(layout, segmentId, createdAtMs);
+    if (layout.segments.size > 0 && mayBeRestored(layout, this.ports.remote.supports))
+      return fact === 'replaced' ? 'undone' : fact;
+    return isRemoteReplaced(layout, hasWindows ? this.record : { lastCopies }) ? 'replaced' : fact;
   }
 
   /** The present state of the last copy in a remote segment, and of that segment. */
@@ -76,26 +131,35 @@ export class Copies {
     for (let ms = 0; ms < LAYOUT_WAIT_MS && this.segmentFact(copy) === 'undone'; ms += LAYOUT_POLL_MS)
       await clock.sleep(LAYOUT_POLL_MS, this.signal);
     const segment = this.segmentFact(copy);
+    if (segment === 'pruned') return this.factsOfPruned(copy);
     if (segment !== 'same') return { segment, entry: 'none' };
     if (!('position' in copy)) return { segment, entry: 'same' };
     if (remote.stateOf !== undefined) return { segment, entry: await remote.stateOf(copy.segmentId, copy) };
     if (remote.supports.dedup === 'readBack')
       return { segment, entry: (await remote.holds?.(copy.segmentId, copy)) === false ? 'gone' : 'same' };
     const window = await this.windowIn(copy.segmentId);
-    // Only the next layout shows whether a segment that is gone was pruned or undone.
-    return {
-      segment,
-      entry: window === undefined || hasReached(window.watermark, copy.position) ? 'same' : 'gone',
-    };
+    // The layout is outdated if it still has a segment that is gone.
+    if (window === undefined) return this.factsOfPruned(copy);
+    return { segment, entry: hasReached(window.watermark, copy.position) ? 'same' : 'gone' };
+  }
+
+  private async factsOfPruned(copy: CopyPlace): Promise<FactsFor<'position'>> {
+    const { shownBy = 'unknown' } = (await this.inheritance(copy)) ?? {};
+    const segment = this.segmentFact(copy);
+    if (shownBy === 'unknown' || segment === 'replaced')
+      return { segment, entry: segment === 'same' ? 'same' : 'none' };
+    return { segment, entry: shownBy === 'less' ? 'gone' : 'same' };
   }
 
   /** Returns the source position up to which the remote still has all copies; undefined if that is none. */
   async completeUpTo(lost: ReadonlySet<number>): Promise<SourcePosition | undefined> {
     const { record, touched } = this;
     const isUndone = this.places.some((copy) => this.segmentFact(copy) === 'undone');
+    const pruned = this.places.filter((copy) => lost.has(copy.segmentId) && this.segmentFact(copy) === 'pruned');
+    const heirs = pruned.flatMap((copy) => this.heirsOf(copy));
     let upTo = record.settled;
     for (const { segmentId } of touched.filter(
-      (one) => lost.has(one.segmentId) || (isUndone && one.state === 'active'),
+      (one) => lost.has(one.segmentId) || heirs.includes(one) || (isUndone && one.state === 'active'),
     )) {
       const last = await (this.ports.remote.supports.dedup === 'window'
         ? this.lastInWindow(segmentId)

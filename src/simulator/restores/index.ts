@@ -56,6 +56,34 @@ export const SLOW_RESTORE_HAPPENINGS: Readonly<Record<string, Kind<Event>>> = {
   }),
 };
 
+/** The events of a third part. The remote prunes its sealed segments, after a restore before any process can look. */
+export const PRUNING_HAPPENINGS: Readonly<Record<string, Kind<Event>>> = {
+  pruneRemote: kind(1, async ({ world, pick }) => {
+    if (pick % 3 === 0) world.crash();
+    await reshapeAndPrune(world, pick);
+    world.begin();
+  }),
+  pruneRestored: kind(2, async ({ world, pick }) => {
+    const [, remote] = world.topics;
+    // Segments of different ages need different creation times.
+    await world.timeline.advance(1);
+    await world.backUp(remote);
+    world.write(pick, pick % 2 === 0);
+    if (pick % 4 === 0) await moveOn(world, pick);
+    if (pick % 5 < 2) await reshapeAndPrune(world, pick >> 1);
+    await restoreApart(world, remote, pick);
+    if (pick % 7 > 0) await reshapeAndPrune(world, pick);
+    world.begin();
+    await world.timeline.advance(STEP_MS);
+    world.replaceStopped();
+  }),
+};
+
+async function reshapeAndPrune(world: RestoreWorld, pick: number): Promise<void> {
+  for (let i = 0; i <= pick % 3; i++) world.reshape(world.topics[1], (pick >> 2) + i);
+  await world.pruneRemote();
+}
+
 /** Writes to all segments, seals some, and gives the replicator time to drain them. */
 async function moveOn(world: RestoreWorld, pick: number): Promise<void> {
   world.writeAll();
@@ -72,7 +100,7 @@ async function restoreApart(world: RestoreWorld, topic: MemoryTopic, pick: numbe
   await world.restore(topic);
 }
 
-const HAPPENINGS = { ...RESTORE_HAPPENINGS, ...SLOW_RESTORE_HAPPENINGS };
+const HAPPENINGS = { ...RESTORE_HAPPENINGS, ...SLOW_RESTORE_HAPPENINGS, ...PRUNING_HAPPENINGS };
 const DRAIN_MS = 3_000;
 const STEP_MS = 1_000;
 const SETTLE_LIMIT_MS = 300_000;

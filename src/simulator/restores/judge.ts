@@ -36,6 +36,8 @@ export class RestoreJudge {
   private readonly unknownToCursors = new Set<number>();
   /** For each restore of the source: its time, and the number of the next message. */
   private readonly sourceRestores: { readonly atMs: number; readonly next: number }[] = [];
+  /** The entries of the segments that the remote has pruned, by segment. Its consumers have got them. */
+  private consumed: ReadonlyMap<number, readonly StoredEntry[]> = new Map();
   private restoredAtMs: number | undefined;
   private remoteBackupMs = 0;
   private isRemoteRestored = false;
@@ -63,6 +65,15 @@ export class RestoreJudge {
     this.deleted = [...this.deleted, ...entries.map((entry) => ({ ...entry, segmentId }))];
   }
 
+  /** Call this before the remote prunes a segment. */
+  prunedOnRemote(segmentId: number): void {
+    this.consumed = new Map([...this.consumed, [segmentId, this.world.topics[1].entries(segmentId)]]);
+  }
+
+  private copies(): number[] {
+    return numbersOn(this.world.topics[1], this.consumed);
+  }
+
   isSeparate(): boolean {
     return this.world.nowMs() - (this.restoredAtMs ?? Number.NEGATIVE_INFINITY) >= APART_MS;
   }
@@ -75,24 +86,24 @@ export class RestoreJudge {
     topic: MemoryTopic,
     saved: ReadonlyMap<number, CursorRecord> | undefined,
   ): (records: ReadonlyMap<number, CursorRecord>) => void {
-    const [source, remote] = this.world.topics;
-    const { deleted, sourceRestores } = this;
+    const [source] = this.world.topics;
+    const { deleted, consumed, sourceRestores } = this;
     const backupMs = this.world.nowMs();
     const unacknowledged = unacknowledgedOn(source);
     const resent = [...source.layout.segments.keys()].flatMap((id) =>
       source.entries(id).filter(({ position }) => saved?.has(id) && !hasReached(saved.get(id)?.settled, position)),
     );
     // After a restore of the remote, these are due to be sent again, even if no process has noticed that yet.
-    const copied = new Set(numbersOn(remote));
+    const copied = new Set(this.copies());
     const lacking = numbersOn(source).filter((number) => !copied.has(number));
     return (records) => {
       this.restoredAtMs = this.world.nowMs();
       this.isRemoteRestored ||= topic !== source;
-      if (topic !== source) return this.remoteRestored(backupMs);
+      if (topic !== source) return this.remoteRestored(backupMs, consumed);
       sourceRestores.push({ atMs: this.restoredAtMs, next: this.keys.length });
       const pruned = this.deleted.filter(({ segmentId }) => !source.layout.segments.has(segmentId));
       if (hasLostSegment(records)) for (const number of pruned.flatMap(numbersIn)) this.lostOnce.add(number);
-      const copies = new Set(numbersOn(remote));
+      const copies = new Set(this.copies());
       for (const number of this.deleted.flatMap(numbersIn).filter((one) => !copies.has(one))) {
         this.returned.add(number);
         if (this.lostOnce.has(number)) this.staysLost.add(number);
@@ -104,9 +115,10 @@ export class RestoreJudge {
     };
   }
 
-  private remoteRestored(backupMs: number): void {
+  private remoteRestored(backupMs: number, consumed: RestoreJudge['consumed']): void {
     this.remoteBackupMs = backupMs;
-    for (const number of numbersOn(this.world.topics[1])) this.staysLost.delete(number);
+    for (const number of this.copies()) this.staysLost.delete(number);
+    this.consumed = consumed;
     // A cursor keeps only the first and the last producer name, so it cannot ask a dedup window about the names in between.
     const [first, ...later] = this.sourceRestores;
     for (let number = first?.next ?? 0; number < (later.at(-1)?.next ?? 0); number++) this.repeatable.add(number);
@@ -129,8 +141,8 @@ export class RestoreJudge {
 
   /** Returns the first message of the source that the remote lacks, and that no reported loss covers. */
   missing(records: ReadonlyMap<number, CursorRecord>): string | undefined {
-    const [source, remote] = this.world.topics;
-    const copies = new Set(numbersOn(remote));
+    const [source] = this.world.topics;
+    const copies = new Set(this.copies());
     const kept = numbersOn(source).find((number) => !copies.has(number) && !this.staysLost.has(number));
     if (kept !== undefined) return `loss: the remote lacks message ${kept}, which the source has`;
     const hasStepBack = [...records.values()].some(({ stepBack }) => stepBack !== undefined);
@@ -150,13 +162,16 @@ export class RestoreJudge {
 
   /** Returns the first copy that is out of order, or is stored twice without a known cause. */
   misplaced(): string | undefined {
-    const [, remote] = this.world.topics;
     const seen = new Set<number>();
     const last = new Map<string | undefined, number>();
-    for (const number of numbersOn(remote)) {
+    // A search for copies cannot find those of a pruned segment.
+    const unfindable = new Set(
+      this.restoredAtMs === undefined ? [] : [...this.consumed.values()].flat().flatMap(numbersIn),
+    );
+    const repeatable = this.dedup === 'window' ? this.repeatable : unfindable;
+    for (const number of this.copies()) {
       if (seen.has(number)) {
-        if (this.dedup !== 'window' || !this.repeatable.has(number))
-          return `duplicates: the remote has message ${number} twice`;
+        if (!repeatable.has(number)) return `duplicates: the remote has message ${number} twice`;
         this.world.count('storedTwice');
         continue;
       }
@@ -182,9 +197,9 @@ function hasLostSegment(records: ReadonlyMap<number, CursorRecord>): boolean {
 }
 
 /** The messages of a topic, in an order in which consumers can get them: a segment has a higher id than its parents. */
-function numbersOn(topic: MemoryTopic): number[] {
-  const ids = [...topic.layout.segments.keys()].sort((a, b) => a - b);
-  return ids.flatMap((segmentId) => topic.entries(segmentId).flatMap(numbersIn));
+function numbersOn(topic: MemoryTopic, pruned?: ReadonlyMap<number, readonly StoredEntry[]>): number[] {
+  const ids = [...topic.layout.segments.keys(), ...(pruned?.keys() ?? [])].sort((a, b) => a - b);
+  return ids.flatMap((segmentId) => (pruned?.get(segmentId) ?? topic.entries(segmentId)).flatMap(numbersIn));
 }
 
 function numbersIn({ bytes }: StoredEntry): number[] {

@@ -3,7 +3,7 @@
  * die. The cursors are kept on either cluster, and go back with it, or in a store of their own.
  */
 import { MemoryTopic } from '../../adapters/memory/index.js';
-import { batchMessage, type Codecs, encodeBatch, encodeMessage } from '../../core/entry/index.js';
+import { batchMessage, type Codecs, encodeBatch, encodeMessage, hasReached } from '../../core/entry/index.js';
 import { messageOf } from '../../core/errors.js';
 import { createLayout, mergeSegments, pruneSegment, splitSegment } from '../../core/layout/index.js';
 import { canPrune } from '../../core/replication/index.js';
@@ -143,6 +143,13 @@ export class RestoreWorld implements ProcessHost {
     for (const { process } of dying) process.die();
   }
 
+  /** A remote that is read back counts as a new topic if it shares no segment with its last layout. A supervisor then starts anew. */
+  replaceStopped(): void {
+    if (this.schedule.remotes === 'window' || !this.workers.some((one) => one.replicator.status().recreatedOn)) return;
+    this.crash();
+    this.begin();
+  }
+
   /** Writes one message, or a batch with all keys of a segment. */
   write(pick: number, isBatch: boolean): void {
     const [a] = this.topics;
@@ -201,6 +208,20 @@ export class RestoreWorld implements ProcessHost {
       this.count('prune');
       this.judge.trimmed(id, a.entries(id));
       a.change((layout) => pruneSegment(layout, id));
+    }
+  }
+
+  /** Lets the remote delete its sealed segments, unless the pin keeps them. */
+  async pruneRemote(): Promise<void> {
+    const [, b] = this.topics;
+    const { pin } = b.remote('a', { dedup: this.schedule.remotes });
+    // Without dedup windows, only cursors that go back with the remote show what a pruned segment has lacked.
+    if (pin !== undefined && this.keeper !== b) return;
+    for (const { segmentId, state } of b.layout.segments.values()) {
+      if (state !== 'sealed' || !hasReached(await pin?.position(segmentId), await pin?.end(segmentId))) continue;
+      this.count('prune on b');
+      this.judge.prunedOnRemote(segmentId);
+      b.change((layout) => pruneSegment(layout, segmentId));
     }
   }
 

@@ -10,7 +10,12 @@ import {
 } from '../controllers/controller-happenings.js';
 import { HARMLESS, simulateCutover } from '../cutover/index.js';
 import { MoveWorld } from '../moves/world.js';
-import { RESTORE_HAPPENINGS, SLOW_RESTORE_HAPPENINGS, simulateRestores } from '../restores/index.js';
+import {
+  PRUNING_HAPPENINGS,
+  RESTORE_HAPPENINGS,
+  SLOW_RESTORE_HAPPENINGS,
+  simulateRestores,
+} from '../restores/index.js';
 import { simulateSwitches } from '../switching/index.js';
 import { ClusterWorld } from './cluster-world.js';
 import { FreeWorld } from './free-world.js';
@@ -145,8 +150,9 @@ function arbRestoreSchedule({ steps = 60, remotes = 'mixed' }: SimulationSchedul
     size: 'max',
   });
   const slow = fc.array(arbHappening(weightsOf(SLOW_RESTORE_HAPPENINGS), 2), { maxLength: Math.floor(steps / 12) });
+  const pruning = fc.array(arbHappening(weightsOf(PRUNING_HAPPENINGS), 2), { maxLength: Math.floor(steps / 30) });
   return fc
-    .tuple(arbSimulationSchedule({ hosts: 'none', steps: 0, remotes }), happenings, slow)
+    .tuple(arbSimulationSchedule({ hosts: 'none', steps: 0, remotes }), happenings, slow, pruning)
     .map(([base, ...parts]): SimulationSchedule => ({ ...base, restores: true, happenings: parts.flat() }));
 }
 

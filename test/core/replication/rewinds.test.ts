@@ -127,7 +127,7 @@ const CASES: Record<string, Case> = {
     facts: PARENT_DELETED,
     found: { ...copies(KEPT, REPORTED), ancestors: [] },
   },
-  'a pruned remote segment is no restore': { found: copies(PRUNED) },
+  'a pruned remote segment alone is no restore': { found: { ...copies(PRUNED), ancestors: [] } },
   'a deleted copy is no restore if the stored cursor covers it': { found: copies(DELETED) },
   'a deleted copy that the pin should keep is sent again from the stored cursor': {
     found: copies(DELETED, CURSOR, EARLIER),

@@ -69,6 +69,7 @@ const OF_RESTORES: Witnesses = {
   'restore of a': 10,
   'restore of b': 10,
   prune: 10,
+  'prune on b': 2,
   'noticed source': 5,
   'noticed remote': 2,
 };

@@ -52,7 +52,7 @@ export function isCopyLost(state: FactsFor<'position'>): boolean {
 
 /** Parents are sent before their children. So if the remote has kept the copies of a segment, it has those of its parents too. */
 export function vouchesForParents(states: readonly FactsFor<'position'>[]): boolean {
-  return !states.some(isCopyLost) && states.some(({ segment }) => segment === 'same');
+  return !states.some(isCopyLost) && states.some(({ entry }) => entry !== 'none');
 }
 
 function own({ segmentId }: RewindFacts, rewound: CursorRecord, shownBy?: ContinuityFacts): Decision {
@@ -127,17 +127,17 @@ function restoredSourceAndCursors(
 }
 
 /** The segment has lost no copy. But if it has none yet, the remote may have lost those of its drained ancestors. */
-function lostParents(facts: RewindFacts, { record }: FoundLastCopies, { ancestors }: RewindFindings): Result {
+function lostParents(facts: RewindFacts, { record, states }: FoundLastCopies, { ancestors }: RewindFindings): Result {
   if (ancestors !== undefined) {
     // Only the owner of an ancestor can read it. So its cursor is only reopened here, and the owner's check moves it back.
     const lost = ancestors.filter(({ states }) => states.some(isCopyLost));
     return { cursors: new Map(lost.map((one) => [one.segmentId, { ...one.record, drained: false }])) };
   }
-  const { lastCopies = [] } = record;
+  const hasCopies = states.some(({ copy, state }) => 'position' in copy && state.entry !== 'none');
   const isResent = record.settled !== undefined && hasReached(record.settled, record.stepBack?.to);
   // A read-back puts the last entry that it has seen into `lastCopies`, and any producer may have written that entry. So they prove
   // a copy only when the segment has settled an entry, and has sent again all that a restore had taken.
-  if (lastCopies.length > 0 && (isResent || facts.isSent)) return UNCHANGED;
+  if (hasCopies && (isResent || facts.isSent)) return UNCHANGED;
   // The source can delete a parent after the step back was found, and before the parent is sent again.
   const reported = isResent && !record.losses ? undefined : withDeletedParents(facts, record);
   return reported === undefined ? { needs: 'ancestors' } : own(facts, reported);

@@ -12,6 +12,7 @@ import {
   record,
   versioned,
 } from '../../forms/index.js';
+import { parseRange } from '../../ring/index.js';
 import type { CursorRecord, StepBack } from './cursor-record.js';
 import type { SourceLoss } from './losses.js';
 import type { CursorProgress } from './sharing.js';
@@ -20,6 +21,7 @@ import type { CursorProgress } from './sharing.js';
 const VERSION = 1;
 
 const evidence = { position, checksum: optional(integer) };
+const range = plain((json, where) => parseRange(json, where, 'invalidState'));
 const stretch = { atMs: integer, from: optional(position), to: optional(position) };
 const stepBack = record<StepBack>({
   side: plain((json) => (json === 'source' || json === 'remote' ? json : 'cursors')),
@@ -37,7 +39,7 @@ const PROGRESS: Members<CursorProgress> = {
   caughtUpAtMs: optional(integer),
   lastRead: optional(record({ ...evidence, publishedUpToMs: optional(integer) })),
   noted: optional(position),
-  lastCopies: optional(list(record({ segmentId: integer, createdAtMs: integer, ...evidence }))),
+  lastCopies: optional(list(record({ segmentId: integer, createdAtMs: integer, ...evidence, range: optional(range) }))),
 };
 
 /** @internal */

@@ -1,4 +1,5 @@
 import type { SourcePosition } from '../../entry/index.js';
+import type { HashRange } from '../../ring/index.js';
 import type { Evidence } from './evidence.js';
 import type { SourceLoss } from './losses.js';
 
@@ -11,6 +12,11 @@ export interface LastCopy extends Evidence {
   readonly segmentId: number;
   /** The creation time of the remote segment; 0 for a partition of a classic topic. */
   readonly createdAtMs: number;
+  /**
+   * With dedup windows: the range of the remote segment, which names its successors after it is pruned. If a store leaves the field
+   * out, a restore goes unnoticed if the remote prunes the segment before the next check.
+   */
+  readonly range?: HashRange | undefined;
 }
 
 /** A report that a cluster has gone back in time. */

@@ -1,5 +1,6 @@
 import { comparePositions, hasReached, isSameEntry, type SourcePosition } from '../../entry/index.js';
 import { isRemoteReplaced } from '../continuity/facts.js';
+import { mayBeRestored } from '../continuity/heirs.js';
 import type { Sharing } from '../cursor/sharing.js';
 import { Lanes } from '../lanes/lanes.js';
 import { Chunking } from '../planning/chunking.js';
@@ -217,9 +218,10 @@ export class SegmentReplicator {
 
   private takeLayout(layout: RemoteTopicLayout): void {
     const isNewer = this.remote === undefined || layout.epoch > this.remote.epoch;
-    const { record } = this.state.start;
+    const { record, supports } = this.state.start;
     // The copies before the cursor were deleted with the remote topic.
-    if (this.remote === undefined && isRemoteReplaced(layout, record)) this.state.cursor.omit(record.settled);
+    if (this.remote === undefined && !mayBeRestored(layout, supports) && isRemoteReplaced(layout, record))
+      this.state.cursor.omit(record.settled);
     this.remote = layout;
     this.lanes.setLayout(layout);
     if (isNewer) for (const record of this.state.held) this.state.release(record);
