@@ -72,6 +72,7 @@ export {
 } from './core/index.js';
 export type { InventoryItem } from './core/inventory/index.js';
 export { type Evidence, entryChecksum, type LastCopy, type StepBack } from './core/replication/index.js';
+export { byKeyBytes } from './core/ring/index.js';
 export type {
   ClassicTopicSettings,
   Direction,

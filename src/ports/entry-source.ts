@@ -12,7 +12,8 @@ export interface EntryRead {
   /**
    * The range after the start of the read in which the source has no entries any more. A result with a gap has no entries. Only
    * with the option `reportsGaps`. Needed if the source has `deletedUpTo`, or can delete unacknowledged entries without showing it
-   * in `acknowledged`.
+   * in `acknowledged`. Also needed if `lastPosition` can be that of a marker, such as the commit of a transaction: instead of waiting,
+   * return a gap up to the marker with `held: 'nothing'`. The replicator then acknowledges the marker.
    */
   readonly gap?: SourceGap;
 }
@@ -140,7 +141,8 @@ export interface EntrySource {
   renewSubscription?(maxAgeMs: number): Promise<boolean>;
   /**
    * Returns the entries after the position `after`, or from the start of the segment. Waits for the first one, unless the
-   * segment is sealed and has no more, or a gap is reported. Rejects when the signal aborts. Also rejects if the segment does not
+   * segment is sealed and has no more, or a gap is reported. `after` need not be the position of an entry, and can have a lower ledger
+   * id than the whole segment: compare it with `comparePositions`, and return whole entries. Rejects when the signal aborts. Also rejects if the segment does not
    * exist, or the topic was recreated after `layouts` last yielded. With `holds`, a waiting read should reject when the segment
    * goes back to before `after`; otherwise only the next poll of the backlog notices that.
    */
@@ -150,7 +152,7 @@ export interface EntrySource {
     options: ReadLimits & { readonly signal: AbortSignal; readonly reportsGaps?: boolean },
   ): Promise<EntryRead>;
   /**
-   * Allows the source to delete all entries up to `position`. A crash of the source may undo this. Rejects if the topic was
+   * Allows the source to delete all entries up to `position`, which can lie between entries, as in `read`. A crash of the source may undo this. Rejects if the topic was
    * recreated, because an old position could acknowledge entries of the new topic. A source with `holds` gets the `evidence`
    * that it has just confirmed. It should reject if that no longer holds, because the source has gone back between the two calls.
    */

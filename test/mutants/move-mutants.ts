@@ -25,8 +25,8 @@ const OF_MOVES: readonly Change[] = [
   {
     what: 'a part names its partition without the hash',
     file: 'core/routing/division.ts',
-    from: "...(hash === 'murmur3' ? {} : { hash })",
-    to: '',
+    from: "hash !== 'murmur3' && { hash }",
+    to: 'false',
     breaks: ['cursor', 'order', 'duplicates'],
   },
   {

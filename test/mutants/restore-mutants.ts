@@ -162,7 +162,7 @@ export const TESTED_RESTORE_MUTANTS: readonly TestedMutant[] = [
   {
     what: 'restore: an earlier layout of the remote is taken for a later one',
     file: 'runtime/replicator/topic-replicator.ts',
-    from: 'if (!this.continues(this.ports.remote.cluster, this.remoteLayout, layout)) return;',
+    from: 'if (!this.continues(cluster, this.remoteLayout, layout, mayBeRestored(layout, supports))) return;',
     to: '',
     test: BACK_IN_TIME,
   },

@@ -49,7 +49,7 @@ export interface Broker {
    * Creates a topic, by default with one segment. A topic that exists is returned unchanged. Rejects with `tooLarge` if its
    * segments have more than 4,194,304 buckets together.
    */
-  createTopic(name: string, options?: Omit<CreateLayoutOptions, 'nowMs'>): Promise<BrokerTopic>;
+  createTopic(name: string, options?: Omit<CreateLayoutOptions, 'nowMs' | 'partitions'>): Promise<BrokerTopic>;
   /**
    * Deletes a topic with its entries, subscriptions and cursors, in several transactions. After an error of the storage, call it
    * again. Rejects with `invalidOperation` if the topic does not exist.
@@ -123,6 +123,10 @@ export async function openBroker(storage: BrokerStorage, options: BrokerOptions)
     openTopic,
     createTopic: async (name, given = {}) => {
       const layoutOptions = detached(given);
+      if ('partitions' in given && given.partitions !== undefined) {
+        const rule = 'a topic on a storage has ranges, so use `segments`';
+        throw new IsthmusError('invalidArgument', `partitions is ${show(given.partitions)}: ${rule}`);
+      }
       const store = storeOf(name);
       const { keys } = store;
       const planned = createLayout({ ...layoutOptions, nowMs: 0 });

@@ -81,9 +81,10 @@ export class Absences {
     const { layout, isMove, partitionHash, brokerCopies } = this.options;
     if (brokerCopies !== undefined) return [source.segmentId];
     const byNumber = [source.segmentId % count];
-    if (isMove && isPartition(source) && !needsHash(layout.segments.size, count)) return byNumber;
+    if (isMove && !this.retention.hasFixedPartitions && isPartition(source) && !needsHash(layout.segments.size, count))
+      return byNumber;
     const hash = isMove ? partitionHash : 'murmur3';
-    const value = hash && this.isLayoutKnown ? hasher?.(hash) : undefined;
+    const value = hash && this.isLayoutKnown && !this.retention.hasFixedPartitions ? hasher?.(hash) : undefined;
     if (value === undefined) return Array.from({ length: count }, (_, partition) => partition);
     return value < 0 ? byNumber : [hash === 'murmur3' ? classicPartition(value, count) : value % count];
   }

@@ -4,7 +4,7 @@
  * stored it has deleted nothing, or still has an older copy.
  */
 import { hasReached, type SegmentPlace, type SourcePosition } from '../entry/index.js';
-import { isLegacy, type Layout, type Segment } from '../layout/index.js';
+import { isFixedPartition, isLegacy, type Layout, type Segment } from '../layout/index.js';
 import { contains, covers } from '../ring/index.js';
 
 /** The entries that a destination segment still kept after the comparison had read it. */
@@ -116,6 +116,11 @@ export class Retention {
   get partitions(): number | undefined {
     const last = this.kept.at(-1)?.segment;
     return last && isPartition(last) ? last.segmentId + 1 : undefined;
+  }
+
+  /** True if the destination has the `partitions` of `createLayout`, which are not chosen with a hash of Pulsar. */
+  get hasFixedPartitions(): boolean {
+    return this.kept.some(({ segment }) => isFixedPartition(segment));
   }
 
   keptOf(segmentId: number): KeptSegment | undefined {

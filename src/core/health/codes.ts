@@ -221,6 +221,13 @@ export const PROBLEM_KINDS = Object.freeze({
    */
   messagesExpired: warning('remove the cause of the lag, or raise the time to live'),
   /**
+   * A segment of the source has a key whose hash is outside its range. The copies of that key can reach a wrong segment, and lose
+   * their order. The problem lasts for a day after the last such key, or until the process restarts.
+   * Do: Correct the producer. In the library, give the source the `segmentHash` of your broker, and describe partitions with the
+   * option `partitions` of `createLayout`.
+   */
+  keyOutsideRange: warning('correct the producer, or the segmentHash or the layout of the source'),
+  /**
    * The source has the topic, but keeps no messages for the destination yet. What its consumers acknowledge now may never be
    * replicated.
    */

@@ -42,7 +42,10 @@ export interface DirectionFacts {
 }
 
 export interface SegmentFacts
-  extends Pick<SegmentReport, 'segmentId' | 'state' | 'waitingFor' | 'held' | 'lanes' | 'expiredAtMs'> {
+  extends Pick<
+    SegmentReport,
+    'segmentId' | 'state' | 'waitingFor' | 'held' | 'lanes' | 'expiredAtMs' | 'keyOutsideRangeAtMs'
+  > {
   readonly backlog?: number;
   readonly lagMs?: number;
   readonly stillMs?: number;

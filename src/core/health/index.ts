@@ -15,7 +15,7 @@ export {
   placeText,
 } from './findings.js';
 export * from './lag.js';
-export { lagWithLosses, lossText, showsExpiry, stepBackText } from './loss-conditions.js';
+export { hasUnstoredProblem, lagWithLosses, lossText, stepBackText } from './loss-conditions.js';
 export * from './problems.js';
 export * from './remedies.js';
 export type * from './types.js';

@@ -1,7 +1,7 @@
 /** Turns the losses and the steps back in time that the cursors report into conditions. They stand until an operator accepts them. */
 import { formatSourcePosition, hasReached, LAST_ID, type SourcePosition } from '../entry/index.js';
 import { DELETED_PARENTS, RESTORED_REMOTE } from '../replication/index.js';
-import type { DirectionFacts, SegmentLoss, StepBackFacts } from './facts.js';
+import type { DirectionFacts, SegmentFacts, SegmentLoss, StepBackFacts } from './facts.js';
 import { commandFor } from './remedies.js';
 import type { Condition, DirectionLag } from './types.js';
 
@@ -22,9 +22,14 @@ export function lagWithLosses(lag: DirectionLag, { losses, acceptedUpToMs }: Rep
   return { ...lag, state: lag.state === 'behind' ? 'behind' : 'unknown', loss: 'possible' };
 }
 
-/** True while the problem `messagesExpired` lasts. */
-export function showsExpiry(segments: readonly { readonly expiredAtMs?: number }[], nowMs: number): boolean {
-  return segments.some(({ expiredAtMs }) => expiredAtMs !== undefined && nowMs - expiredAtMs <= SHOWN_MS);
+const isShown = (atMs: number | undefined, nowMs: number) => atMs !== undefined && nowMs - atMs <= SHOWN_MS;
+
+/** True while a problem lasts that only the running replicator remembers: `messagesExpired` or `keyOutsideRange`. */
+export function hasUnstoredProblem(
+  segments: readonly Pick<SegmentFacts, 'expiredAtMs' | 'keyOutsideRangeAtMs'>[],
+  nowMs: number,
+): boolean {
+  return segments.some((one) => isShown(one.expiredAtMs, nowMs) || isShown(one.keyOutsideRangeAtMs, nowMs));
 }
 
 export function* lossConditions(direction: DirectionFacts, nowMs: number): Iterable<Condition> {
@@ -35,7 +40,12 @@ export function* lossConditions(direction: DirectionFacts, nowMs: number): Itera
     const code = loss.certainty === 'certain' ? 'messagesLost' : 'messagesMaybeLost';
     yield { code, place, cause: lossText(direction, loss, stepBacks), command };
   }
-  if (showsExpiry(direction.segments, nowMs)) {
+  const stray = direction.segments.find(({ keyOutsideRangeAtMs }) => isShown(keyOutsideRangeAtMs, nowMs));
+  if (stray !== undefined) {
+    const cause = `segment ${stray.segmentId} of ${from} has a key outside its range, so ${to} may get that key in a wrong segment`;
+    yield { code: 'keyOutsideRange', place, cause };
+  }
+  if (direction.segments.some(({ expiredAtMs }) => isShown(expiredAtMs, nowMs))) {
     yield {
       code: 'messagesExpired',
       place,

@@ -20,7 +20,10 @@ export interface Segment {
   readonly createdAtMs: number;
   /** The time at which the segment was sealed; -1 while it is active. */
   readonly sealedAtMs: number;
-  /** The `persistent://` name of the classic topic that the segment came from. Absent for all other segments. */
+  /**
+   * The `persistent://` name of the classic topic that the segment came from, or a name that the option `partitions` of
+   * `createLayout` has given. Absent for all other segments.
+   */
   readonly legacyTopicName?: string;
   /** Fields of the stored record that isthmus does not know. They are written back unchanged. */
   readonly unknownMembers?: Readonly<Record<string, unknown>>;
@@ -47,4 +50,16 @@ export interface Layout {
 /** True for a segment of a classic topic. The hashes of its keys can lie outside its range. */
 export function isLegacy(segment: Pick<Segment, 'legacyTopicName'>): boolean {
   return segment.legacyTopicName !== undefined && segment.legacyTopicName !== '';
+}
+
+const FIXED_PARTITION = 'isthmus://partition/';
+
+/** The `legacyTopicName` that marks a partition of `createLayout`. */
+export function fixedPartitionName(index: number): string {
+  return `${FIXED_PARTITION}${index}`;
+}
+
+/** True for a partition of `createLayout`. It is legacy too, but gets its keys by their segment hash, and not as in Pulsar. */
+export function isFixedPartition({ legacyTopicName }: Pick<Segment, 'legacyTopicName'>): boolean {
+  return legacyTopicName?.startsWith(FIXED_PARTITION) === true;
 }

@@ -7,7 +7,8 @@ import { checkInteger } from '../errors.js';
 
 /**
  * Chooses the segment of a partition key, for a broker that does not use MurmurHash3. Returns an integer of 0..0xFFFF. All
- * clusters of a topic must use the same function. Buckets are still chosen with MurmurHash3.
+ * clusters whose segments have ranges must use the same function. Buckets are still chosen with MurmurHash3. A binary key arrives as
+ * base64 text, unless the function comes from `byKeyBytes`.
  */
 export type SegmentHash = (key: Uint8Array) => number;
 

@@ -172,6 +172,7 @@ function rectangleOf(group: Group, routes: Routes, source: SourceSegment): Recta
       : bucketRange(segment.entryBucketSplits, cell - (routes.firstCell[segmentIndex] as number));
   if (!routes.classic || routes.indexOfCover(source) >= 0) return { range: segment.range, buckets };
   const { hash, segments } = routes;
-  const residue = { modulus: segments.length, remainder: segmentIndex, ...(hash === 'murmur3' ? {} : { hash }) };
+  const by = routes.isFixed ? { isOfSegmentHash: true } : hash !== 'murmur3' && { hash };
+  const residue = { modulus: segments.length, remainder: segmentIndex, ...by };
   return { range: FULL_RANGE, buckets, residue, unkeyed };
 }

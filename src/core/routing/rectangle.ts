@@ -27,18 +27,23 @@ export interface Residue {
   readonly remainder: number;
   /** Default: `murmur3`. */
   readonly hash?: PartitionHash;
+  /** True if the segment hash is divided instead, as for the `partitions` of `createLayout`. */
+  readonly isOfSegmentHash?: boolean;
 }
 
 /** Returns the hash by which a producer chooses the partition of one message, or -1 if it has no key. */
 export type PartitionHasher = (hash: PartitionHash) => number;
 
-export function formatResidue({ hash = 'murmur3', remainder, modulus }: Residue): string {
-  return `${hash}:${remainder}/${modulus}`;
+const SEGMENT_HASH = 'segment';
+
+export function formatResidue({ hash = 'murmur3', remainder, modulus, isOfSegmentHash }: Residue): string {
+  return `${isOfSegmentHash ? SEGMENT_HASH : hash}:${remainder}/${modulus}`;
 }
 
 /** Undefined if the text is malformed, or names an unknown hash. */
 export function parseResidue(text: string): Residue | undefined {
   const [, name, remainder, modulus] = /^(\w+):(\d{1,9})\/([1-9]\d{0,8})$/.exec(text) ?? [];
+  if (name === SEGMENT_HASH) return { modulus: Number(modulus), remainder: Number(remainder), isOfSegmentHash: true };
   const hash = PARTITION_HASHES.find((one) => one === name);
   return hash && { modulus: Number(modulus), remainder: Number(remainder), hash };
 }
@@ -70,6 +75,7 @@ export function coversMessage(
     const value = hash === 'murmur3' ? keyHash : hasher?.(hash);
     if (value === undefined) return false;
     if (value < 0) return unkeyed ?? source.segmentId % modulus === remainder;
+    if (residue.isOfSegmentHash) return (value >>> 16) % modulus === remainder;
     return (hash === 'murmur3' ? classicPartition(value, modulus) : value % modulus) === remainder;
   });
 }

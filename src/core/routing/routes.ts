@@ -1,13 +1,14 @@
 /** Finds the remote segment for a message. To do this fast, prepares tables once for each layout. */
-import type { BatchTable, Entry } from '../entry/index.js';
+import { BatchMessage, type BatchTable, type Entry } from '../entry/index.js';
 import { IsthmusError, show } from '../errors.js';
-import { type Cell, isLegacy, type Segment } from '../layout/index.js';
+import { type Cell, isFixedPartition, isLegacy, type Segment } from '../layout/index.js';
 import {
   bucketIndex,
   checkRange,
   classicPartition,
   covers,
   type HashRange,
+  hashedKey,
   isBoundaryList,
   isRange,
   type PartitionHash,
@@ -60,14 +61,17 @@ type Hashing = Pick<SourceSegment, 'segmentHash'>;
 /** The hash of the partition key in the metadata of an entry, or -1 if there is none. */
 export function entryKeyHash({ metadata }: Entry, { segmentHash }: Hashing): number {
   const key = segmentHash && metadata.partitionKeyBytes;
-  return segmentHash && key ? withSegmentHash(metadata.keyHash, key, segmentHash) : metadata.keyHash;
+  return segmentHash && key
+    ? withSegmentHash(metadata.keyHash, hashedKey(key, segmentHash, metadata), segmentHash)
+    : metadata.keyHash;
 }
 
 /** The hash of the partition key of a message in a batch, or -1 if there is none. */
 export function messageKeyHash(table: BatchTable, index: number, { segmentHash }: Hashing): number {
   const hash = table.keyHash(index);
   if (segmentHash === undefined || hash < 0) return hash;
-  return withSegmentHash(hash, table.bytes.subarray(table.keyStart[index], table.keyEnd[index]), segmentHash);
+  const key = table.bytes.subarray(table.keyStart[index], table.keyEnd[index]);
+  return withSegmentHash(hash, hashedKey(key, segmentHash, new BatchMessage(table, index)), segmentHash);
 }
 
 /** Precomputed lookup tables that map a message to its remote segment. Valid for one layout of the remote. */
@@ -76,6 +80,8 @@ export class Routes {
   readonly segments: readonly Segment[];
   /** True for a partitioned classic topic: the hash of a key modulo the number of partitions selects the partition. */
   readonly classic: boolean;
+  /** True for the partitions of `createLayout`: the segment hash takes the place of that hash. @internal */
+  readonly isFixed: boolean;
   /** The hash that chooses the partition of a classic topic. @internal */
   readonly hash: PartitionHash;
   private readonly partitioner: Partitioner | undefined;
@@ -100,7 +106,8 @@ export class Routes {
       refuse(remote, 'has no active segment, or legacy ones beside others');
     }
     this.classic = legacy > 1;
-    this.partitioner = legacy > 0 ? remote.partitioner : undefined;
+    this.isFixed = remote.active.some(isFixedPartition);
+    this.partitioner = legacy > 0 && !this.isFixed ? remote.partitioner : undefined;
     this.hash = this.partitioner === 'sourcePartition' ? 'murmur3' : (this.partitioner ?? 'murmur3');
     this.segments = [...remote.active].sort((a, b) =>
       legacy > 0 ? a.segmentId - b.segmentId : a.range.start - b.range.start,
@@ -150,7 +157,8 @@ export class Routes {
   }
 
   indexOfKey(keyHash: number): number {
-    return this.classic ? classicPartition(keyHash, this.segments.length) : this.indexOfHash(keyHash >>> 16);
+    if (!this.classic) return this.indexOfHash(keyHash >>> 16);
+    return this.isFixed ? (keyHash >>> 16) % this.segments.length : classicPartition(keyHash, this.segments.length);
   }
 
   /** Returns the index of the remote segment that receives a source segment's keyless messages. */

@@ -3,6 +3,7 @@ import { findActiveSegment, type Layout } from '../layout/index.js';
 import {
   bucketHash,
   bucketIndex,
+  hashedKey,
   hashKey,
   keyBytes,
   type SegmentHash,
@@ -33,7 +34,9 @@ export function writeEntries(
     // Messages without a key may go to any segment. The publish time selects the segment, so that these messages spread over all
     // segments.
     const hash =
-      partitionKey === undefined ? (options.publishTimeMs % 0x10000) << 16 : hashOf(partitionKey, options.segmentHash);
+      partitionKey === undefined
+        ? (options.publishTimeMs % 0x10000) << 16
+        : hashOf(partitionKey, message, options.segmentHash);
     const { segmentId, entryBucketSplits } = findActiveSegment(layout, segmentHash(hash));
     const bucket = bucketIndex(entryBucketSplits, bucketHash(orderingKey === undefined ? hash : hashKey(orderingKey)));
     const place = `${segmentId} ${partitionKey === undefined && orderingKey === undefined ? 'any' : bucket}`;
@@ -44,6 +47,6 @@ export function writeEntries(
   return [...groups.values()].map(({ segmentId, messages }) => ({ segmentId, buffers: writeEntry(messages, options) }));
 }
 
-function hashOf(key: string, own: SegmentHash | undefined): number {
-  return own === undefined ? hashKey(key) : withSegmentHash(hashKey(key), keyBytes(key), own);
+function hashOf(key: string, message: MessageFields, own: SegmentHash | undefined): number {
+  return own === undefined ? hashKey(key) : withSegmentHash(hashKey(key), hashedKey(keyBytes(key), own, message), own);
 }

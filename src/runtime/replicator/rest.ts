@@ -1,5 +1,5 @@
 /** Finds out whether a replicator has anything left to do, so that its topic can sleep. */
-import { showsExpiry } from '../../core/health/index.js';
+import { hasUnstoredProblem } from '../../core/health/index.js';
 import { timeOfDay } from '../../platform/index.js';
 import type { RemoteTopicLayout } from '../../ports/index.js';
 import type { OwnershipHost } from './ownership.js';
@@ -24,7 +24,7 @@ export function activityOf(
     source.segments.get(segmentId)?.state === 'active' &&
     // The error of a read stays until the next entry comes. Only `proveRest` finds out whether the next read works.
     (drivers.get(segmentId)?.isIdle || (waitingFor.for === 'source' && unsettledEntries === 0));
-  const hasReport = hasOpenReports(records) || showsExpiry(segments, timeOfDay(clock));
+  const hasReport = hasOpenReports(records) || hasUnstoredProblem(segments, timeOfDay(clock));
   const isWell = state === 'running' && failure === undefined && !hasReport;
   return {
     source,

@@ -48,6 +48,8 @@ export interface WatchedSegment {
   sharedEntries(): number;
   /** The latest publish time that a read has ended with. */
   publishedUpToMs(): number | undefined;
+  /** The position up to which the stored cursor says that the source has nothing more to read, if that is after its entries. */
+  emptyUpTo(): SourcePosition | undefined;
   /** True if everything that was read is settled, and the segment waits for new entries. */
   isIdle(): boolean;
   /** Returns the last entry read. Rejects if the source has lost it, because a position could then acknowledge an unread entry. */
@@ -67,6 +69,8 @@ export class BacklogWatch {
   private query = 0;
   private answeredQuery = 0;
   private unacknowledged: SourcePosition | undefined;
+  /** The end of the last gap that `passEmptyEnd` has looked at. */
+  private passedUpTo: SourcePosition | undefined;
   /** The settled position at the previous backlog poll, used to detect whether replication makes progress. */
   private settledBefore: SourcePosition | undefined;
   private failure: string | undefined;
@@ -175,10 +179,26 @@ export class BacklogWatch {
     if (this.unacknowledged !== undefined) await this.acknowledge(this.unacknowledged);
     else if (this.segment.sharedEntries() > 0 && (await this.countFresh())) return;
     await this.count();
+    await this.passEmptyEnd();
     this.isAcknowledged = isFinal && this.entries === 0;
     if (this.isAcknowledged) this.segment.onAcknowledged();
     await this.followSubscription();
     await this.peek();
+  }
+
+  /**
+   * Acknowledges the end of the segment if a read has reported it as a gap, for example because it is the commit marker of a
+   * transaction. It would otherwise stay in the backlog. The end of a gap can be any position, so it is not acknowledged itself.
+   */
+  async passEmptyEnd(): Promise<void> {
+    const { source, segment } = this;
+    const emptyUpTo = segment.emptyUpTo();
+    if (emptyUpTo === undefined || source.markers.watchMarkers !== undefined) return;
+    if (this.entries === 0 && hasReached(this.passedUpTo, emptyUpTo)) return;
+    const last = await orUndefined(() => source.lastPosition(segment.segmentId));
+    this.passedUpTo = emptyUpTo;
+    // Meanwhile, the cursor may have passed a later entry.
+    if (last !== undefined && hasReached(segment.emptyUpTo(), last)) await this.acknowledge(last);
   }
 
   /** True if the source reports no backlog to a new request. */

@@ -161,6 +161,7 @@ export class SegmentDriver {
       passedEntries: () => this.machine.passedEntries,
       sharedEntries: () => this.machine.sharing.entries,
       publishedUpToMs: () => this.checker.evidence.lastRead?.publishedUpToMs,
+      emptyUpTo: () => this.latestRecord.emptyUpTo,
       isIdle: () => this.isIdle,
       checkSource: () => this.checker.checkSource().then(() => this.checker.evidence.lastRead),
       onAcknowledged: (failure) => this.noteOutcome('acknowledge', failure),
@@ -506,6 +507,7 @@ export class SegmentDriver {
       this.latestRecord = isShared ? { ...record, checkpoints: this.latestRecord.checkpoints } : record;
       this.context.written(segmentId, this.latestRecord);
       this.dispatch({ type: 'written', isShared });
+      if (!this.ending.signal.aborted) void this.backlog.passEmptyEnd();
     } catch (error) {
       if (this.ending.signal.aborted) return;
       this.failed('write', error);

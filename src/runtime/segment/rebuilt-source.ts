@@ -1,8 +1,10 @@
 import { hasReached, isSameEntry, parseEntry, positionBefore, type SourcePosition } from '../../core/entry/index.js';
 import type { Fact } from '../../core/replication/index.js';
-import type { CursorRecord, StoredEntry } from '../../ports/index.js';
+import type { CursorRecord, EntryRead, StoredEntry } from '../../ports/index.js';
 import type { Source } from '../source.js';
 import { ONE_ENTRY } from '../step-backs/lost-copies.js';
+
+const PAGE = { maxEntries: 500, maxBytes: 1024 * 1024, reportsGaps: true };
 
 /**
  * The present state of the entry at the cursor of a classic partition. Cursors of the first releases have only its publish time.
@@ -19,12 +21,32 @@ export async function entryAtCursor(
   // Pulsar forgets its last position when all ledgers are deleted.
   const last = (await source.lastPosition(segmentId)) ?? (await source.retention?.deletedUpTo(segmentId));
   if (!hasReached(last, settled)) return 'gone';
-  const entryAfter = (position: SourcePosition | undefined) => nextEntry(source, segmentId, position, settled, signal);
-  const first = await entryAfter(acknowledged);
+  const first = await nextEntry(source, segmentId, acknowledged, settled, signal);
   if (first === undefined || !hasReached(settled, first.position)) return 'deleted';
-  const found = await entryAfter(positionBefore(settled));
+  // Only Pulsar is known to seek right. Other sources get a position that they have returned; the subscription is close to the cursor.
+  const found = await (source.retention?.entryAt
+    ? nextEntry(source, segmentId, positionBefore(settled), settled, signal)
+    : entryReaching(source, segmentId, first, settled, signal));
   if (found === undefined || !isSameEntry(found.position, settled)) return 'gone';
   return settledAtMs === undefined || parseEntry(found.bytes).metadata.publishTimeMs === settledAtMs ? 'same' : 'gone';
+}
+
+/** Reads on from an entry, and returns the first one at or after `position`; undefined if there is none. */
+async function entryReaching(
+  source: Source,
+  segmentId: number,
+  first: StoredEntry,
+  position: SourcePosition,
+  signal: AbortSignal,
+): Promise<StoredEntry | undefined> {
+  if (hasReached(first.position, position)) return first;
+  for (let after: SourcePosition | undefined = first.position; after && !hasReached(after, position); ) {
+    const { entries, gap, ended }: EntryRead = await source.read(segmentId, after, { ...PAGE, signal });
+    const found = entries.find((entry) => hasReached(entry.position, position));
+    if (found !== undefined || ended) return found;
+    after = entries.at(-1)?.position ?? gap?.upTo;
+  }
+  return undefined;
 }
 
 /** Returns the first entry after a position that the source still has; undefined if it has deleted all up to `until`. */

@@ -9,6 +9,7 @@ it('deleted entries that a stalled read still returns are no progress on the bac
     report: () => ({ state: 'running', waitingFor: { for: 'entries' }, spanEntries: 0, unsettledEntries: 0 }),
     passedEntries: () => now.passed,
     sharedEntries: () => 0,
+    emptyUpTo: () => undefined,
     isIdle: () => false,
   };
   const source = { backlog: async () => now.backlog };

@@ -44,7 +44,6 @@ export class Planner {
   private readonly trust = new SchemaTrust();
   /** True if the source segment contains keys outside its hash range. The range is then no longer reported to the remote. */
   private hasStrayKeys = false;
-  private isKeyReported = false;
 
   private readonly pathOptions: { -readonly [Member in keyof PathOptions]: PathOptions[Member] };
 
@@ -274,13 +273,15 @@ export class Planner {
     return { position, publishTimeMs: entry.metadata.publishTimeMs, content: { entry, decoding: this.state.options } };
   }
 
-  /** Reports the first entry of the segment whose key belongs to another range. A batch is judged by the key in its metadata. */
+  /** Notes an entry whose key belongs to another range, and reports the first one. A batch is judged by the key in its metadata. */
   private checkKey({ position }: EntryRecord, entry: Entry): void {
     const { source } = this.state.start;
-    if (this.isKeyReported || source.legacy || equalRanges(source.range, FULL_RANGE)) return;
+    if (source.legacy || equalRanges(source.range, FULL_RANGE)) return;
     const keyHash = entryKeyHash(entry, source);
     if (keyHash < 0 || contains(source.range, segmentHash(keyHash))) return;
-    this.isKeyReported = true;
+    const isFirst = this.state.keyOutsideRangeAtMs === undefined;
+    this.state.keyOutsideRangeAtMs = Math.floor(this.state.timeOfDayMs);
+    if (!isFirst) return;
     this.state.notice({ type: 'keyOutsideRange', position, hash: segmentHash(keyHash), range: source.range });
   }
 

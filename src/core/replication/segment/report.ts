@@ -31,6 +31,7 @@ export function reportOf(
     lanes: Array.from(lanes, (lane) => lane.report()),
     ...(cursor.losses === undefined ? {} : { losses: cursor.losses }),
     ...(state.expiredAtMs === undefined ? {} : { expiredAtMs: state.expiredAtMs }),
+    ...(state.keyOutsideRangeAtMs === undefined ? {} : { keyOutsideRangeAtMs: state.keyOutsideRangeAtMs }),
   };
 }
 

@@ -367,6 +367,8 @@ export interface SegmentReport {
   readonly lanes: readonly LaneReport[];
   /** When this process last skipped an entry because of the TTL, in milliseconds since the epoch. */
   readonly expiredAtMs?: number;
+  /** When this process last found a key outside the range of the segment, in milliseconds since the epoch. */
+  readonly keyOutsideRangeAtMs?: number;
   /** See `CursorRecord.losses`. */
   readonly losses?: readonly SourceLoss[];
 }

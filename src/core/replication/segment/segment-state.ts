@@ -61,6 +61,8 @@ export class SegmentState {
   hasUnstoredLoss = false;
   /** See `SegmentReport.expiredAtMs`. */
   expiredAtMs: number | undefined;
+  /** See `SegmentReport.keyOutsideRangeAtMs`. */
+  keyOutsideRangeAtMs: number | undefined;
   /** The latest event `limit`, or else the start. */
   limit: Pick<SegmentReplicatorStart, 'maxEntryBytes' | 'entryLimitName'>;
 
