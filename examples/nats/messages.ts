@@ -15,6 +15,7 @@ const NOT_COPIED = /^(nats|isthmus)-/i;
 /** NATS counts from 1, so the sequence number 0 stands for no position. */
 export const positionOf = (seq: number): SourcePosition => ({ ledgerId: 0n, entryId: BigInt(seq) });
 export const positionOrNone = (seq: number) => (seq > 0 ? positionOf(seq) : undefined);
+/** This is right only because all positions have the ledger id 0. With others, use `comparePositions`: a replicator also asks for lower ones. */
 export const seqOf = (position: SourcePosition | undefined) => Number(position?.entryId ?? 0);
 
 /** The key of a message on the subject `orders.anna` is `anna`. */

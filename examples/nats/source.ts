@@ -29,8 +29,15 @@ export function entrySource(stream: Stream, to: string): EntrySource {
     release: () => overwrite(stream, key, 0),
     async holds(_, { position, checksum }, emptyUpTo) {
       const seq = seqOf(position);
-      if ((await stream.bounds()).last < Math.max(seq, seqOf(emptyUpTo))) return false;
-      const { value: [message] = [] } = await stream.pages(seq - 1, seq).next();
+      const { deleted, last } = await stream.bounds();
+      if (last < Math.max(seq, seqOf(emptyUpTo))) return false;
+      // A backup can bring messages back into a range that the replicator has passed as empty.
+      if (
+        emptyUpTo &&
+        !(await stream.pages(Math.max(seq, deleted, await acknowledged()), seqOf(emptyUpTo)).next()).done
+      )
+        return false;
+      const { value: [message] = [] } = await stream.pages(Math.max(deleted, seq - 1), seq).next();
       return message === undefined || checksum === undefined || checksum === entryChecksum(toEntry(message).bytes);
     },
     async backlog() {

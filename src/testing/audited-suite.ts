@@ -1,5 +1,12 @@
 /** Acceptance suite for `AuditedTopic`. */
-import { type EntryBuffers, hasReached, parseEntry, type SourcePosition, writeEntry } from '../core/entry/index.js';
+import {
+  type EntryBuffers,
+  hasReached,
+  parseEntry,
+  positionBefore,
+  type SourcePosition,
+  writeEntry,
+} from '../core/entry/index.js';
 import type { Segment } from '../core/layout/index.js';
 import type { AuditedTopic, StoredEntry } from '../ports/index.js';
 import {
@@ -68,6 +75,21 @@ export function testAuditedTopic(
     check(through !== undefined, 'a read leaves out entries');
     const part = await read(topic, segment, { after, through });
     checkEqual(part.map(numberOf), [2, 3], 'a read does not yield the entries after `after` and up to `through`');
+  });
+
+  it('a read after a position that is no entry, also in an earlier ledger, begins with the next entry', async (made) => {
+    const [first, second] = await activeSegments(made.topic);
+    const segment = second ?? first;
+    await made.append(segment, entriesOf(0, 3));
+    const all = await readToEnd(made.topic, segment);
+    const through = all.at(-1)?.position;
+    check(through !== undefined, 'a read leaves out entries');
+    for (const [i, { position }] of all.entries()) {
+      for (const start of i === 0 ? [{ ...position, entryId: 0n }, position] : [position]) {
+        const rest = await read(made.topic, segment, { after: positionBefore(start), through });
+        checkEqual(rest.map(numberOf), range(i, 3 - i), 'a read after a position that is no entry leaves out entries');
+      }
+    }
   });
 
   it('the end of a segment is after all its entries, and before each later one', async ({ topic, append }) => {

@@ -36,6 +36,16 @@ export type CopyStoreFactory = () => Promise<CopyStoreSetup> | CopyStoreSetup;
 const entryOf = (position: string) => joinBuffers(sendOf(position).buffers);
 const windowUpTo = (position: string): DedupSnapshot => ({ producers: { suite: position } });
 
+/** Has each member of a snapshot, and a producer that has only floors. */
+const FULL_WINDOW: DedupSnapshot = {
+  producers: { suite: '7:5', 'other.1@2': '9007199254740993:0' },
+  completeTo: { suite: '7:1', 'other.1@2': null },
+  incomplete: { suite: ['7:2', '7:4'] },
+  checksums: { suite: 2 ** 32 - 1 },
+  sourceRanges: { suite: { start: 0, end: 0xffff }, merged: { start: 0, end: 0x7fff } },
+  floors: { merged: [{ range: { start: 0, end: 0x3fff }, watermark: '7:9', incomplete: ['7:8'], checksum: 0 }] },
+};
+
 /**
  * Registers the tests of `CopyStore`.
  *
@@ -105,7 +115,22 @@ export function testCopyStore(
     await checkStored(made, segmentId, expected, 'after a write to the sealed segment');
   });
 
+  it('a segment that does not exist is undefined', async ({ copies }) => {
+    const { nextSegmentId } = await layoutOf(copies);
+    checkEqual(await copies.segment(nextSegmentId), undefined, 'a segment that does not exist is returned');
+  });
+
   for (const method of ['store', 'update'] as const) {
+    it(`\`${method}\` keeps all members of the dedup state, and removes those that the next state lacks`, async (made) => {
+      const [segmentId, write] = [await activeSegment(made.copies), writeOf(made.copies, method)];
+      await write(segmentId, [entryOf('7:5')], FULL_WINDOW);
+      const expected = { sealed: false, bodies: '7:5', window: FULL_WINDOW };
+      await checkStored(made, segmentId, expected, 'after a write with floors and incomplete messages');
+      await write(segmentId, [entryOf('7:6')], windowUpTo('7:6'));
+      const next = { sealed: false, bodies: '7:5 7:6', window: windowUpTo('7:6') };
+      await checkStored(made, segmentId, next, 'after a write with fewer members');
+    });
+
     it(
       `if any statement of \`${method}\` fails, entries and dedup state are stored together or not at all`,
       failEachStep(async (made, failing) => {

@@ -12,6 +12,7 @@ import {
   type RegisterTest,
   rejects,
   type SuiteSetup,
+  sameValue,
   skip,
   testsOf,
 } from './suite/index.js';
@@ -59,8 +60,12 @@ export function testCursorStore(setup: CursorStoreFactory, test: RegisterTest): 
   });
 
   it('a store keeps the optional fields of a record too', async ({ store, reopen }) => {
-    await write(store, { 1: FULL_RECORD });
-    const leftOut = leftOutIn((await (await reopen()).load()).get(1));
+    const range = { start: 0, end: 0x7fff };
+    const lastCopies = (FULL_RECORD.lastCopies ?? []).map((copy) => ({ ...copy, range }));
+    await write(store, { 1: { ...FULL_RECORD, lastCopies } });
+    const stored = (await (await reopen()).load()).get(1);
+    const hasRange = stored?.lastCopies?.every((copy) => sameValue(copy.range, range)) ?? true;
+    const leftOut = [...leftOutIn(stored), ...(hasRange ? [] : ['the `range` of `lastCopies`'])];
     if (leftOut.length > 0) skip(`the store leaves out ${leftOut.join(', ')}; see \`CursorRecord\` for the effects`);
   });
 

@@ -28,7 +28,6 @@ export function testFloors(setup: RemoteSuiteFactory, test: RegisterTest): void 
     check(childId !== undefined, 'a merge makes no segment');
     for (const { segmentId } of [left, right]) await made.prune?.(segmentId);
     const floors = await floorsOf(made, childId);
-    if (floors.length === 0) skip(NO_FLOORS);
     checkEqual(
       floors,
       [`${formatRange(left.range)} up to 7:5`],
@@ -50,7 +49,6 @@ export function testFloors(setup: RemoteSuiteFactory, test: RegisterTest): void 
     await made.prune?.(parent.segmentId);
     for (const childId of childIds) {
       const floors = await floorsOf(made, childId);
-      if (floors.length === 0) skip(NO_FLOORS);
       checkEqual(
         floors,
         [`${formatRange(parent.range)} up to 7:5 without 7:2 without 7:4`],
@@ -60,11 +58,11 @@ export function testFloors(setup: RemoteSuiteFactory, test: RegisterTest): void 
   });
 }
 
-/** The floors as another process gets them, as texts. */
+/** The floors as another process gets them, as texts. An empty list is an answer, and a replicator relies on it. */
 async function floorsOf({ another }: RemoteTest, segmentId: number): Promise<string[]> {
   const answer = await (await another()).watermark(SOURCE_SEGMENT, segmentId);
   check(answer.type === 'known', `the watermark of an existing segment is ${answer.type}`);
-  return (answer.floors ?? []).map(({ range, watermark, incomplete = [] }) =>
+  return (answer.floors ?? skip(NO_FLOORS)).map(({ range, watermark, incomplete = [] }) =>
     [`${formatRange(range)} up to ${textOf(watermark)}`, ...incomplete.map(textOf)].join(' without '),
   );
 }

@@ -6,12 +6,14 @@ import { IsthmusError } from '../core/errors.js';
 import {
   formatLayout,
   type Layout,
+  type Operation,
   parseLayout,
   pruneSegment,
   type Segment,
   shapeOf,
   splitSegment,
 } from '../core/layout/index.js';
+import { covers, equalRanges, equalWidthSplits } from '../core/ring/index.js';
 import type { LayoutHost } from '../ports/index.js';
 import { failEachStep, raceEachStep, type StepSetup } from './steps.js';
 import {
@@ -202,6 +204,30 @@ export function testSegmentHost(setup: LayoutHostFactory, test: RegisterTest): v
     const again = await segments.perform({ type: 'split', segmentId });
     check(again.type === 'failed', 'a split of a sealed segment is not refused');
     checkSame(result.layout, await store.load(), 'a refused operation has changed the layout');
+  });
+
+  it('a merge and a change of buckets that the host performs replace their segments', async ({ host }) => {
+    if (isAtomic(host)) return skip('isthmus writes the layout of this host, so it performs no operations');
+    const { store, segments } = host as Extract<LayoutHost, { segments: { supports: { atomicLayoutChange: false } } }>;
+    const { segmentId, range } = (await store.load()).active[0] as Segment;
+    /** Returns the active segments in the range of the first one. */
+    const after = async (operation: Operation) => {
+      const result = await segments.perform(operation);
+      check(result.type === 'performed', `the operation ${operation.type} is not performed`);
+      checkSame(result.layout, await store.load(), 'the returned layout is not the stored one');
+      return result.layout.active.filter((one) => covers(range, one.range));
+    };
+    const [left, right] = (await after({ type: 'split', segmentId })) as [Segment, Segment];
+    const [merged] = await after({ type: 'merge', leftId: left.segmentId, rightId: right.segmentId });
+    check(merged !== undefined && equalRanges(merged.range, range), 'a merged segment lacks the range of its parents');
+    const buckets = merged.entryBucketSplits.length === 1 ? 4 : 2;
+    if (buckets > segments.supports.maxBuckets) skip('this host has too few buckets for a change');
+    const [changed] = await after({ type: 'rebucket', segmentId: merged.segmentId, buckets });
+    checkEqual(
+      changed?.entryBucketSplits,
+      equalWidthSplits(buckets),
+      'a segment lacks the buckets that were asked for',
+    );
   });
 }
 

@@ -171,6 +171,24 @@ export function testReadBack(setup: RemoteSuiteFactory, test: RegisterTest): voi
     await next.store(['7:4']);
   });
 
+  it('a pin is released only while it is unused, and replication can start again afterwards', async (made) => {
+    const { remote, segmentId, open } = made;
+    const { pin } = remote;
+    if (pin?.release === undefined) skip('this remote has no pin with `release`');
+    const lane = await open(segmentId);
+    await lane.store(...chain(1, 2));
+    const through = await lane.producer.barrier();
+    const [first] = (await read(remote, segmentId, { after: undefined, through })) as [StoredEntry];
+    await lane.close();
+    check(!(await pin.release(async () => false)), 'a pin is released although it is used');
+    check(
+      (await pin.retains?.(segmentId, first.position)) === true,
+      'a pin with `release` does not say that it retains its entries',
+    );
+    await pin.release(async () => true);
+    await (await open(segmentId)).store(['7:3']);
+  });
+
   it('`holds` confirms a stored copy, and denies it after a restore, even if its position is used again', async (made) => {
     const { remote, segmentId, open, eventually } = made;
     const holds = remote.holds?.bind(remote) ?? skip('the remote has no `holds`, so a restore may go unnoticed');

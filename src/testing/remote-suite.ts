@@ -22,6 +22,7 @@ import {
   needed,
   pause,
   type RegisterTest,
+  skip,
   type WithOptionalSplit,
 } from './suite/index.js';
 import { testDedupWindow } from './window-suite.js';
@@ -171,6 +172,11 @@ export function testRemoteTopic(
     await lane.close();
     const second = await remote.open(SOURCE_SEGMENT, segmentId, () => undefined);
     check(second.type === 'fenced', 'closing a disconnected producer releases a name that another one uses');
+  });
+
+  it('the identity of the topic is the same in each process', async ({ remote, another }) => {
+    const identity = remote.identity?.bind(remote) ?? skip('the remote has no `identity`');
+    checkEqual(await (await another()).identity?.(), await identity(), 'another process finds another identity');
   });
 
   testDedupWindow(setup, test);

@@ -70,3 +70,16 @@ it.each<[string, (copies: CopyStore, topic: MemoryTopic) => Partial<CopyStore>, 
   };
   expect(await verdictOf((test) => testCopyStore(setup, test))).toMatch(rule);
 });
+
+it.each(['floors', 'incomplete', 'checksums', 'sourceRanges', 'completeTo'])(
+  'a store that drops the member `%s` of a dedup window is refused',
+  async (member) => {
+    const dropping = () => {
+      const setup = copySetup();
+      const store: typeof setup.copies.store = (segmentId, entries, window) =>
+        setup.copies.store(segmentId, entries, { ...window, [member]: undefined });
+      return { ...setup, copies: { ...setup.copies, store } };
+    };
+    expect(await verdictOf((test) => testCopyStore(dropping, test))).toMatch(/the dedup window of a segment is wrong/);
+  },
+);

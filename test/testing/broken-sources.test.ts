@@ -1,9 +1,11 @@
 /** Runs the acceptance suite for sources on faulty sources. The suite must fail and name the broken rule. */
+import { randomUUID } from 'node:crypto';
 import type { Layout, SourcePosition } from 'isthmus';
 import { type EntrySourceSetup, testEntrySource } from 'isthmus/testing';
-import { expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import type { EntrySource, StoredEntry } from '../../src/ports/index.js';
 import { newTopic, sourceSetup } from '../support/memory-suites.js';
+import { fullPartitionHost } from '../support/partition-host.js';
 import { verdictOf } from '../support/verdict.js';
 
 type Read = EntrySource['read'];
@@ -405,4 +407,73 @@ it('the acceptance suite for EntrySource allows a source to throw when asked for
     };
   };
   expect(await verdict(released)).toBe('accepted');
+});
+
+describe('a source with partitions, wide entries and markers', () => {
+  type Change = (source: EntrySource) => Partial<EntrySource>;
+  const verdictWith = (change: Change) =>
+    verdictOf((test) => {
+      testEntrySource(() => {
+        const setup = fullPartitionHost();
+        const source = { ...setup.source, ...change(setup.source) };
+        return { ...setup, source, reopen: () => source };
+      }, test);
+    });
+  const inOwnLedger = (id: number, position: SourcePosition) => ({ ...position, ledgerId: BigInt(id + 1) });
+
+  it.each<[string, Change, RegExp]>([
+    ['is accepted', () => ({}), /^accepted$/],
+    [
+      'is refused if a read ignores the ledger id',
+      ({ read }) => ({ read: (id, after, options) => read(id, after && inOwnLedger(id, after), options) }),
+      /a read after a position that is no entry waits/,
+    ],
+    [
+      'is refused if a read from within an entry returns only its rest',
+      ({ read }) => ({
+        async read(id, after, options) {
+          const result = await read(id, after, options);
+          const cut = ({ position, bytes }: StoredEntry) => ({
+            position,
+            bytes: after?.entryId === position.entryId - 1n ? bytes.subarray(1) : bytes,
+          });
+          return { ...result, entries: result.entries.map(cut) };
+        },
+      }),
+      /does not begin with the next whole entry/,
+    ],
+    [
+      'is refused if an acknowledgement ignores the ledger id',
+      ({ acknowledge }) => ({ acknowledge: (id, position) => acknowledge(id, inOwnLedger(id, position)) }),
+      /an acknowledgement of a position before an entry covers that entry/,
+    ],
+    [
+      'is refused if its backlog is always 0',
+      () => ({ backlog: async () => 0 }),
+      /unacknowledged entry has no backlog/,
+    ],
+    [
+      'is refused if a read waits after a marker',
+      ({ read }) => ({ read: (id, after, options) => read(id, after, { ...options, reportsGaps: false }) }),
+      /a marker stays in the backlog/,
+    ],
+    [
+      'is refused if `holds` ignores the empty range',
+      ({ holds }) => ({ holds: async (id, evidence) => (await holds?.(id, evidence)) === true }),
+      /takes a range with an unacknowledged entry for empty/,
+    ],
+    [
+      'is refused if it takes entries for markers',
+      () => ({ hasOnlyMarkers: async () => true }),
+      /`hasOnlyMarkers` is true/,
+    ],
+    ['is refused if its identity changes', () => ({ identity: async () => randomUUID() }), /another identity/],
+    [
+      'is refused if two processes get a claim',
+      () => ({ claim: async () => ({ ending: forever(), release: async () => undefined }) }),
+      /another process has does not wait/,
+    ],
+  ])('%s', async (_, change, rule) => {
+    expect(await verdictWith(change)).toMatch(rule);
+  });
 });

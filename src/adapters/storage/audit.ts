@@ -6,7 +6,7 @@ import { SEALED, tooLarge } from '../../platform/index.js';
 import type { AuditedTopic, AuditPorts, RepairPorts, StoredEntry, SupervisedTopic } from '../../ports/index.js';
 import { cursorStore } from './cursors.js';
 import type { Key, SegmentRecord } from './format.js';
-import { indexAfter, positionBefore, type TopicStore } from './topic-store.js';
+import { indexAfter, indexIn, positionBefore, type TopicStore } from './topic-store.js';
 
 const PAGE = { maxEntries: 500, maxBytes: 4 * 1024 * 1024 };
 
@@ -46,8 +46,8 @@ export function auditedTopic(topic: TopicStore): AuditedTopic {
     deletedUpTo: async (segment) => positionBefore(segment.segmentId, (await recordOf(topic, segment)).start),
     async *read(segment, { after, through }, signal) {
       const record = await recordOf(topic, segment);
-      const end = through === 'end' ? record.end : indexAfter(through);
-      for await (const page of pagesOf(topic, segment.segmentId, record, indexAfter(after), end)) {
+      const end = through === 'end' ? record.end : indexIn(segment.segmentId, through);
+      for await (const page of pagesOf(topic, segment.segmentId, record, indexIn(segment.segmentId, after), end)) {
         signal.throwIfAborted();
         yield page;
       }

@@ -3,7 +3,7 @@ import { entryChecksum } from '../../core/replication/index.js';
 import type { EntrySource } from '../../ports/index.js';
 import type { Values } from './records.js';
 import { Subscription } from './subscription.js';
-import { indexAfter, positionBefore, positionOf, type TopicState, type TopicStore } from './topic-store.js';
+import { indexAfter, indexIn, positionBefore, positionOf, type TopicState, type TopicStore } from './topic-store.js';
 
 export function entrySource(topic: TopicStore, remote: string): EntrySource {
   const { keys, records } = topic;
@@ -39,7 +39,7 @@ export function entrySource(topic: TopicStore, remote: string): EntrySource {
       return Math.max(0, end - Math.max(start, next));
     },
     holds: async (segmentId, { position, checksum }) => {
-      const [index, key] = [Number(position.entryId), keys.segment(segmentId)];
+      const [index, key] = [indexIn(segmentId, position) - 1, keys.segment(segmentId)];
       const expected = await generation();
       const values = await records.read([keys.topic, key]);
       // A segment that the layout has not created yet is one that the storage has forgotten. Any other one was pruned.
@@ -62,9 +62,9 @@ export function entrySource(topic: TopicStore, remote: string): EntrySource {
       };
       await records.until([keys.topic, subscription.key, ...topic.segmentKeys(state.layout)], hasChanged, signal);
     },
-    waitsAfter: async (segmentId, position) => (await progress(segmentId)).end <= indexAfter(position),
+    waitsAfter: async (segmentId, position) => (await progress(segmentId)).end <= indexIn(segmentId, position),
     read: async (segmentId, after, { signal, reportsGaps = false, ...limits }) => {
-      const [expected, next] = [await generation(), indexAfter(after)];
+      const [expected, next] = [await generation(), indexIn(segmentId, after)];
       const ready = (values: Values) => {
         const segment = topic.segmentIn(values, segmentId, expected);
         if (segment.end < next)
@@ -87,7 +87,7 @@ export function entrySource(topic: TopicStore, remote: string): EntrySource {
       }
     },
     acknowledge: async (segmentId, position) => {
-      const [expected, next] = [await generation(), indexAfter(position)];
+      const [expected, next] = [await generation(), indexIn(segmentId, position)];
       // After the storage has gone back in time, a position after the end would acknowledge entries that are yet to come.
       const segment = await records.get(keys.segment(segmentId));
       if (segment !== undefined) topic.checkGeneration(segment, expected);

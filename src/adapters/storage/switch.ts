@@ -17,7 +17,7 @@ import { countConsumers } from './switch-consumers.js';
 import { endsOf, lockSubscription, segmentsOf } from './switch-lock.js';
 import { SubscriptionProgress } from './switch-progress.js';
 import { subscriptionRoles } from './switch-roles.js';
-import { indexAfter, positionBefore, type TopicStore } from './topic-store.js';
+import { indexAfter, indexIn, positionBefore, type TopicStore } from './topic-store.js';
 
 export function subscriptionCluster(topic: TopicStore): SubscriptionCluster {
   const { keys, records } = topic;
@@ -36,7 +36,7 @@ export function subscriptionCluster(topic: TopicStore): SubscriptionCluster {
     },
     ends: () => endsOf(topic),
     read: async (segmentId, after, visit) =>
-      readSegment(topic, segmentId, (await topic.state()).generation, indexAfter(after), visit),
+      readSegment(topic, segmentId, (await topic.state()).generation, indexIn(segmentId, after), visit),
     consumers: async (name) => countConsumers(records, await existing(name)),
     async observe(name) {
       // Read the segments last, so that no acknowledged position is after their ends.

@@ -159,3 +159,8 @@ export function positionBefore(segmentId: number, index: number): SourcePosition
 export function indexAfter(position: SourcePosition | undefined): number {
   return position === undefined ? 0 : Number(position.entryId) + 1;
 }
+
+/** Like `indexAfter`, for a position of a caller. The position before the first entry has the ledger id of an earlier segment. */
+export function indexIn(segmentId: number, position: SourcePosition | undefined): number {
+  return position !== undefined && position.ledgerId < BigInt(segmentId) ? 0 : indexAfter(position);
+}
