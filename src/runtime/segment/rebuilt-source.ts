@@ -26,25 +26,24 @@ export async function entryAtCursor(
   // Only Pulsar is known to seek right. Other sources get a position that they have returned; the subscription is close to the cursor.
   const found = await (source.retention?.entryAt
     ? nextEntry(source, segmentId, positionBefore(settled), settled, signal)
-    : entryReaching(source, segmentId, first, settled, signal));
+    : entryReaching(source, segmentId, acknowledged, settled, signal));
   if (found === undefined || !isSameEntry(found.position, settled)) return 'gone';
   return settledAtMs === undefined || parseEntry(found.bytes).metadata.publishTimeMs === settledAtMs ? 'same' : 'gone';
 }
 
-/** Reads on from an entry, and returns the first one at or after `position`; undefined if there is none. */
+/** Reads on after `from`, and returns the first entry at or after `position`; undefined if there is none. */
 async function entryReaching(
   source: Source,
   segmentId: number,
-  first: StoredEntry,
+  from: SourcePosition | undefined,
   position: SourcePosition,
   signal: AbortSignal,
 ): Promise<StoredEntry | undefined> {
-  if (hasReached(first.position, position)) return first;
-  for (let after: SourcePosition | undefined = first.position; after && !hasReached(after, position); ) {
+  for (let after = from; !hasReached(after, position); ) {
     const { entries, gap, ended }: EntryRead = await source.read(segmentId, after, { ...PAGE, signal });
     const found = entries.find((entry) => hasReached(entry.position, position));
     if (found !== undefined || ended) return found;
-    after = entries.at(-1)?.position ?? gap?.upTo;
+    after = entries.at(-1)?.position ?? gap?.upTo ?? position;
   }
   return undefined;
 }

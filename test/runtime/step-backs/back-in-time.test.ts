@@ -524,3 +524,18 @@ it('a restored destination that has deleted its copies gets only what its restor
   await made.pass(90_000);
   expect(made.copies()).toEqual(numbers(20, 55));
 });
+
+it('a replaced process that finds a step back does not take the topic back from its successor', async () => {
+  const { b, start, prepare, pass, copies } = world('window', 'c');
+  const replaced = start();
+  const events: string[] = [];
+  void (async () => {
+    for await (const { type } of replaced) events.push(type);
+  })();
+  const restore = await prepare(b);
+  start();
+  await pass(1_000);
+  restore();
+  await pass(60_000);
+  expect([events, copies()]).toEqual([['wentBack', 'stoppedBy'], numbers(0, 70)]);
+});

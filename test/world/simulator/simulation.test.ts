@@ -230,11 +230,6 @@ it.each([
   expect([failure, counts.has(witness)]).toEqual([undefined, true]);
 });
 
-it('a replaced process that finds a step back does not take the topic back from its successor', async () => {
-  const { failure, counts } = await simulate({ seeds: [1980], steps: 30, scenario: 'move' });
-  expect([failure, counts.has('notice wentBack'), counts.has('startedTogether')]).toEqual([undefined, true, true]);
-});
-
 it(
   'lanes rest and open together while applications keep writing to their remote segments',
   async () => {
