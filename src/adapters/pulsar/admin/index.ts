@@ -50,6 +50,7 @@ export { type NamespaceRules, namespaceRules, rulesOf } from './rules.js';
 export { hasConsumer, partitionIn, subscriptionsOf, unreportedOf } from './statistics.js';
 export { blockingSegment, wouldBlock } from './subscribing.js';
 export { TerminatedWatch } from './terminated-watch.js';
+export { TimedCache } from './timed-cache.js';
 export { callFor, partitionsIn, pulsarTopicAdmin } from './topic-admin.js';
 export {
   appliedPolicies,

@@ -1,26 +1,15 @@
-/** Reads after how long the brokers delete a subscription without a consumer, at most once in a while for each namespace. */
-import { systemClock } from '../../../platform/index.js';
-import { type Known, limitsOf, type PulsarAdmin, readNamespace } from '../admin/index.js';
-import { required } from '../topic/index.js';
+/** Reads after how long the brokers delete a subscription without a consumer. */
+import type { Known, PulsarAdmin } from '../admin/index.js';
+import { recentLimits } from '../topic/index.js';
+
+/** How long a new expiry can go unnoticed. */
+const MAX_AGE_MS = 15_000;
 
 export class SubscriptionExpiries {
-  private readonly known = new Map<string, { readonly atMs: number; readonly minutes: Promise<Known<number>> }>();
-
-  constructor(
-    private readonly admin: PulsarAdmin,
-    private readonly keptMs: number,
-  ) {}
+  constructor(private readonly admin: PulsarAdmin) {}
 
   /** 0 without an expiry. */
-  minutes(namespace: string): Promise<Known<number>> {
-    const atMs = systemClock.now();
-    const known = this.known.get(namespace);
-    if (known !== undefined && atMs - known.atMs < this.keptMs) return known.minutes;
-    const minutes = readNamespace(this.admin, namespace, limitsOf).then(
-      (limits) => required(limits, `the limits of ${namespace}`).subscriptionExpirationMinutes,
-    );
-    this.known.set(namespace, { atMs, minutes });
-    minutes.catch(() => this.known.delete(namespace));
-    return minutes;
+  async minutes(namespace: string): Promise<Known<number>> {
+    return (await recentLimits(this.admin, namespace, MAX_AGE_MS)).subscriptionExpirationMinutes;
   }
 }

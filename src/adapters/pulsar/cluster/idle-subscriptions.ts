@@ -2,13 +2,10 @@
 import { namespaceOf } from '../../../core/selection/index.js';
 import { allEnded } from '../../../platform/index.js';
 import type { Known } from '../admin/index.js';
-import { SubscriptionExpiries } from '../classic/index.js';
 import type { PulsarConnection } from '../connection/index.js';
 import { isTaken, reasonOf } from '../protocol/index.js';
 import { askConsumer } from '../reading/index.js';
-import { required, subscriptionsOf } from '../topic/index.js';
-
-const POLICIES_MS = 60_000;
+import { recentLimits, required, subscriptionsOf } from '../topic/index.js';
 
 /** An active segment, and the Pulsar topic that stores it. */
 export interface WatchedSegment {
@@ -17,11 +14,7 @@ export interface WatchedSegment {
 }
 
 export class IdleSubscriptions {
-  private readonly expiries: SubscriptionExpiries;
-
-  constructor(private readonly cluster: PulsarConnection) {
-    this.expiries = new SubscriptionExpiries(cluster.admin, POLICIES_MS);
-  }
+  constructor(private readonly cluster: PulsarConnection) {}
 
   /** True if the brokers are known to delete the subscriptions of a topic that have no consumer. */
   async expire(topic: string): Promise<boolean> {
@@ -55,7 +48,7 @@ export class IdleSubscriptions {
       throw new Error(`subscription ${subscription} of ${topic}: ${reasonOf(answer)}`);
   }
 
-  private expiryMinutes(topic: string): Promise<Known<number>> {
-    return this.expiries.minutes(namespaceOf(topic));
+  private async expiryMinutes(topic: string): Promise<Known<number>> {
+    return (await recentLimits(this.cluster.admin, namespaceOf(topic))).subscriptionExpirationMinutes;
   }
 }

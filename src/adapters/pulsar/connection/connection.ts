@@ -42,9 +42,6 @@ export interface PulsarConnectionOptions extends PulsarClientOptions {
   readonly subscriptionPrefix?: string;
 }
 
-/** How long a new expiry of subscriptions can go unnoticed. */
-const EXPIRIES_MS = 15_000;
-
 /** Connects on first use. */
 export class PulsarConnection {
   readonly name: string;
@@ -66,8 +63,6 @@ export class PulsarConnection {
   readonly watched = new Map<string, Map<number, Emptiness>>();
   /** @internal */
   readonly terminated: TerminatedWatch;
-  private expiries: SubscriptionExpiries | undefined;
-  private version: BrokerVersion | undefined;
   private knownBrokerName: Promise<string> | undefined;
 
   constructor(options: PulsarConnectionOptions) {
@@ -118,9 +113,13 @@ export class PulsarConnection {
 
   /** @internal */
   followedTopic(topic: string): FollowedTopic {
-    this.expiries ??= new SubscriptionExpiries(this.admin, EXPIRIES_MS);
-    this.version ??= new BrokerVersion(this.admin);
-    return new PulsarFollowedTopic(this, `persistent://${topic}`, this.expiries, this.version);
+    const { admin } = this;
+    return new PulsarFollowedTopic(
+      this,
+      `persistent://${topic}`,
+      new SubscriptionExpiries(admin),
+      new BrokerVersion(admin),
+    );
   }
 
   async close(): Promise<void> {

@@ -1,19 +1,19 @@
 /** Gives all comparisons of a process one pace for each partition or segment, so that together they keep to their share. */
 import { isLimited, ReadPace, shareOf } from '../../../core/comparison/index.js';
 import { isLegacy, type Segment } from '../../../core/layout/index.js';
-import { backgroundTimer, getOrCreate } from '../../../platform/index.js';
-import { dispatchRateOf, type PulsarAdmin, persistentPath, plainName, trafficIn } from '../admin/index.js';
+import { getOrCreate } from '../../../platform/index.js';
+import { dispatchRateOf, type PulsarAdmin, persistentPath, plainName, TimedCache, trafficIn } from '../admin/index.js';
 import { segmentTopic } from '../topic/index.js';
 
 /** A read that begins after this time looks at the limit and the traffic again, in milliseconds. */
 const KEEP_MS = 120_000;
 
 interface TopicPaces {
-  readonly limit: ReturnType<typeof dispatchRateOf>;
+  readonly limit: Awaited<ReturnType<typeof dispatchRateOf>>;
   readonly bySegment: Map<number, Promise<ReadPace>>;
 }
 
-const PACES = new WeakMap<PulsarAdmin, Map<string, TopicPaces>>();
+const PACES = new TimedCache<TopicPaces>(KEEP_MS);
 
 /** Undefined if the topic has no dispatch rate. `readerName` is the prefix of the readers that use the pace. */
 export async function readPaceOf(
@@ -22,15 +22,10 @@ export async function readPaceOf(
   segment: Segment,
   readerName: string,
 ): Promise<ReadPace | undefined> {
-  const topics = PACES.get(admin) ?? new Map<string, TopicPaces>();
-  PACES.set(admin, topics);
-  const paces = getOrCreate(topics, topic, (): TopicPaces => {
-    backgroundTimer(KEEP_MS, () => topics.delete(topic));
-    return { limit: dispatchRateOf(admin, topic), bySegment: new Map() };
-  });
-  const limit = await paces.limit;
+  const read = async () => ({ limit: await dispatchRateOf(admin, topic), bySegment: new Map() });
+  const { limit, bySegment } = await PACES.get(admin, topic, read);
   if (limit !== 'unknown' && !isLimited(limit)) return undefined;
-  return getOrCreate(paces.bySegment, segment.segmentId, async () => {
+  return getOrCreate(bySegment, segment.segmentId, async () => {
     if (limit === 'unknown') return new ReadPace(limit);
     const traffic = await segmentStatistics(admin, plainName(topic), segment, trafficIn);
     if (traffic.type !== 'ok') return new ReadPace(shareOf(limit, limit));

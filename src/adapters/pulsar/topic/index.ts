@@ -10,6 +10,7 @@ export {
   storeOf,
   subscriptionsOf,
 } from './direction-names.js';
+export { recentLimits } from './recent-limits.js';
 export { RequestError, required, type TopicRequests, topicRequests } from './requests.js';
 export {
   newerSchemas,

@@ -1,7 +1,9 @@
 /** Keeps the facts of one move. The clients are read each time. The attributes take a request each, and are read again when they are old. */
+
 import { configuredMove, type Moves, namespaceOf } from '../../../../core/selection/index.js';
 import { systemClock } from '../../../../platform/index.js';
 import type { Policy, PulsarAdmin } from '../../admin/index.js';
+import { TimedCache } from '../../admin/index.js';
 import { RequestError, storeOf } from '../../topic/index.js';
 import { listTopics } from '../topics.js';
 import type { Facts } from './facts.js';
@@ -88,21 +90,12 @@ export class Survey {
   }
 }
 
-type Listed = { readonly atMs: number; readonly topics: Promise<ReadonlySet<string>> };
-
 /** The moves of a namespace share its list. Otherwise, the traffic would grow with the square of their number. */
-const LISTS = new WeakMap<PulsarAdmin, Map<string, Listed>>();
+const LISTS = new TimedCache<ReadonlySet<string>>(LIST_MS);
 
-export function topicsOf(admin: PulsarAdmin, namespace: string, maxAgeMs: number): Listed['topics'] {
-  const lists = LISTS.get(admin) ?? new Map<string, Listed>();
-  const [known, atMs] = [lists.get(namespace), systemClock.now()];
-  if (known !== undefined && atMs - known.atMs < maxAgeMs) return known.topics;
-  const topics = listTopics(admin, namespace)
-    .catch(unlessForbidden)
-    .then((names) => new Set(names));
-  LISTS.set(admin, lists.set(namespace, { atMs, topics }));
-  topics.catch(() => lists.delete(namespace));
-  return topics;
+export function topicsOf(admin: PulsarAdmin, namespace: string, maxAgeMs: number): Promise<ReadonlySet<string>> {
+  const list = async () => new Set(await listTopics(admin, namespace).catch(unlessForbidden));
+  return LISTS.get(admin, namespace, list, maxAgeMs);
 }
 
 /** Credentials that may not list a namespace may not read its policies either, and the inventory names that. */
