@@ -48,6 +48,7 @@ const FILES: Record<string, string> = {
   'src/core/replication/index.ts': `import type { Port } from '../../ports/index.js';`,
   'src/core/topic-creation/index.ts': `import './nowhere.js';`,
   'src/ports/index.ts': `
+    export type * from './private/index.js';
     import type { Own } from '../core/dedup/index.js';
     import { hash } from '../core/ring/index.js';`,
   'src/runtime/index.ts': `
@@ -61,6 +62,29 @@ const FILES: Record<string, string> = {
     import '../memory/index.js';
     import '../../runtime/index.js';`,
   'src/https-sender/machine/index.ts': `import type { Own } from '../../core/dedup/index.js';`,
+  'src/classic/index.ts': '',
+  'src/classic/sync/index.ts': `import '../decide/index.js';`,
+  'src/classic/ports/index.ts': '',
+  'src/classic/decide/index.ts': `
+    import 'node:fs';
+    import '../../ports/index.js';`,
+  'src/core/health/index.ts': `import '../../classic/ports/index.js';`,
+  'src/runtime/job.ts': `
+    import '../classic/index.js';
+    import '../ports/private/index.js';`,
+  'src/adapters/pulsar/classic/index.ts': `
+    import '../../../classic/decide/index.js';
+    import '../../../classic/sync/index.js';`,
+  'src/adapters/http/index.ts': `
+    import '../../classic/ports/index.js';
+    import '../../ports/private/index.js';`,
+  'src/ports/private/index.ts': '',
+  'src/cli/jobs.ts': `import './commands/verify/verify.js';`,
+  'src/cli/commands/verify/verify.ts': '',
+  'src/cli/commands/skip/skip.ts': `import '../verify/verify.js';`,
+  'src/cli/commands/end/end.ts': `
+    import '../verify/verify.js';
+    import '../skip/skip.js';`,
   'src/testing/index.ts': `
     import 'fast-check';
     import 'vitest';
@@ -84,17 +108,27 @@ describe('the import rules of src', () => {
     expect((await violationsIn(broken)).sort()).toMatchInlineSnapshot(`
       [
         "adapters-apart: src/adapters/disk/index.ts -> src/adapters/memory/index.ts",
+        "classic-on-pulsar: src/adapters/http/index.ts -> src/classic/ports/index.ts",
+        "commands-apart: src/cli/commands/skip/skip.ts -> src/cli/commands/verify/verify.ts",
+        "commands-on-top: src/cli/jobs.ts -> src/cli/commands/verify/verify.ts",
+        "core-is-portable: src/classic/decide/index.ts -> fs",
         "core-is-portable: src/core/dedup/index.ts -> timers",
         "core-is-portable: src/core/entry/index.ts -> zlib",
         "core-is-portable: src/core/ring/hash.ts -> node_modules/codec/index.js",
         "errors-below-all: src/core/errors.ts -> src/core/ring/index.ts",
         "found: src/core/topic-creation/index.ts -> ./nowhere.js",
+        "imports-of-adapters/pulsar/classic: src/adapters/pulsar/classic/index.ts -> src/classic/sync/index.ts",
         "imports-of-adapters: src/adapters/disk/index.ts -> src/runtime/index.ts",
         "imports-of-adapters: src/adapters/memory/index.ts -> src/testing/index.ts",
+        "imports-of-adapters: src/adapters/pulsar/classic/index.ts -> src/classic/sync/index.ts",
+        "imports-of-classic/decide: src/classic/decide/index.ts -> src/ports/index.ts",
+        "imports-of-core/health: src/core/health/index.ts -> src/classic/ports/index.ts",
         "imports-of-core/layout: src/core/layout/index.ts -> src/core/dedup/index.ts",
         "imports-of-core/replication: src/core/replication/index.ts -> src/ports/index.ts",
         "imports-of-https-sender/machine: src/https-sender/machine/index.ts -> src/core/dedup/index.ts",
         "imports-of-runtime: src/runtime/index.ts -> src/adapters/memory/index.ts",
+        "imports-of-runtime: src/runtime/job.ts -> src/classic/index.ts",
+        "imports-of-the-command-end: src/cli/commands/end/end.ts -> src/cli/commands/skip/skip.ts",
         "known-folder: src/extra/index.ts -> src/core/ring/index.ts",
         "no-circle: src/adapters/memory/index.ts -> src/testing/index.ts",
         "no-circle: src/core/convergence/a.ts -> src/core/convergence/b.ts",
@@ -102,6 +136,8 @@ describe('the import rules of src', () => {
         "no-dev-package: src/testing/index.ts -> node_modules/vitest/index.js",
         "packages-at-the-edge: src/core/ring/hash.ts -> node_modules/codec/index.js",
         "ports-are-types: src/ports/index.ts -> src/core/ring/index.ts",
+        "private-ports-not-exported: src/ports/index.ts -> src/ports/private/index.ts",
+        "private-ports: src/adapters/http/index.ts -> src/ports/private/index.ts",
         "tests-apart: src/testing/index.ts -> test/helper.ts",
         "through-the-index: src/core/layout/index.ts -> src/core/ring/hash.ts",
       ]
