@@ -7,12 +7,14 @@ import { verifyAndRepair } from '../../src/classic/repair/index.js';
 import { verifyReplicated } from '../../src/classic/verify/verify-classic.js';
 import { type AuditProgress, formatAuditProgress, type Gap } from '../../src/core/comparison/index.js';
 import {
+  encodeFields,
   encodeMessage,
   hasReached,
   isAfter,
   joinBuffers,
   parseEntry,
   positionBefore,
+  repairedCopy,
   restamp,
   type SourcePosition,
 } from '../../src/core/entry/index.js';
@@ -40,6 +42,18 @@ export function message(text: string, outer: Outer = {}): Uint8Array {
   return joinBuffers(encodeMessage(new TextEncoder().encode(text), { outer: fields }));
 }
 
+export function batch(keys: readonly (string | undefined)[], more: Outer = {}): Uint8Array {
+  const messages = keys.map((key) => ({ payload: new Uint8Array(1), ...(key && { partitionKey: key }) }));
+  const outer = { producerName: 'app', sequenceId: 0n, publishTimeMs: NOW_MS, ...more };
+  return joinBuffers(encodeFields(messages, { outer, compression: 'none', codecs: {} }));
+}
+
+export const ENCRYPTED: Outer = { encryptionKeys: [{ key: 'k', value: new Uint8Array(1) }] };
+
+export function chunk(chunkId: number, numChunks: number, uuid = 'large'): Uint8Array {
+  return message(`chunk ${chunkId}`, { chunk: { uuid, chunkId, numChunks, totalSize: 7 * numChunks } });
+}
+
 /** One partition on one cluster. */
 export class Log {
   /** Also the deleted ones. */
@@ -50,6 +64,8 @@ export class Log {
   end: SourcePosition | undefined;
   private count = 0;
 
+  constructor(private readonly ledgerId = 1n) {}
+
   append(bytes: Uint8Array): StoredEntry {
     const entry = { position: this.mark(), bytes };
     this.entries.push(entry);
@@ -58,7 +74,7 @@ export class Log {
 
   /** Stores a marker, which no reader gets. */
   mark(): SourcePosition {
-    this.end = at(this.count++);
+    this.end = { ...at(this.count++), ledgerId: this.ledgerId };
     return this.end;
   }
 
@@ -94,7 +110,7 @@ export class Cluster implements ReplicatedTopics {
     readonly name: string,
     partitions: number,
   ) {
-    this.logs = Array.from({ length: partitions }, () => new Log());
+    this.logs = Array.from({ length: partitions }, (_, id) => new Log(BigInt(id + 1)));
   }
 
   log(partition = 0): Log {
@@ -157,7 +173,7 @@ export class Pair {
   sends = 0;
   /** The producers that were opened, and those that are not closed. */
   readonly producers = { opened: 0, open: 0 };
-  ports: ClassicRepairPorts = {
+  readonly ports: ClassicRepairPorts = {
     facts: async () => NO_LIMITS,
     replicator: async () => ({ isConnected: true, oldestMs: 0 }),
     schemas: { translate: async (version) => ({ type: 'translated', version }) },
@@ -202,6 +218,11 @@ export class Pair {
   /** Stores the replicator's copy of an entry on `b`. */
   copy({ bytes, position: sourcePosition }: StoredEntry, partition = 0): void {
     this.b.log(partition).append(joinBuffers(restamp(parseEntry(bytes), { replicatedFrom: 'a', sourcePosition })));
+  }
+
+  copyAsRepair({ bytes, position: sourcePosition }: StoredEntry): void {
+    const stamp = { replicatedFrom: 'a', sourcePosition, attempt: 'other' };
+    this.b.log().append(joinBuffers(repairedCopy(parseEntry(bytes), stamp)));
   }
 
   replicate(content: string | Uint8Array, partition = 0): void {

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import { replicationOf } from '../../../src/classic/topics/classic-topics.js';
+import { coveredBy, verifyReplicated } from '../../../src/classic/verify/index.js';
 import type { ClassicVerification } from '../../../src/classic/verify/verify-classic.js';
 import { type DirectionVerdict, verifyClassicTopic } from '../../../src/classic/verify/verify-classic.js';
-import { encodeFields, joinBuffers } from '../../../src/core/entry/index.js';
-import { gapOf, message, NOW_MS, Pair, TOPIC } from '../pair.js';
+import { batch, ENCRYPTED, gapOf, message, Pair, TOPIC } from '../pair.js';
 
 /** The verdict on the direction from `a` to `b`. */
 async function verdictOn(pair: Pair, more: Partial<ClassicVerification> = {}): Promise<DirectionVerdict | undefined> {
@@ -30,18 +30,7 @@ function compacted(replicated: readonly Uint8Array[], lost: readonly Uint8Array[
 }
 
 const keyed = (partitionKey: string) => message('value', { partitionKey });
-const encrypted = joinBuffers(
-  encodeFields([{ payload: new Uint8Array(1), partitionKey: 'hidden', sequenceId: 0n }], {
-    compression: 'none',
-    codecs: {},
-    outer: {
-      producerName: 'app',
-      sequenceId: 0n,
-      publishTimeMs: NOW_MS,
-      encryptionKeys: [{ key: 'k', value: new Uint8Array(1) }],
-    },
-  }),
-);
+const encrypted = batch(['hidden'], ENCRYPTED);
 
 describe('the verdict on a compacted view', () => {
   it('is "equal" if the destination has each key', async () => {
@@ -99,4 +88,29 @@ describe('the verdict on a source without messages', () => {
     await pair.audit([gapOf(1, 1, { copies: { after: undefined } })]);
     expect((await verdictOn(pair, { needsMessages: false }))?.result?.result).toBe('cannotTell');
   });
+});
+
+describe('the verdict on a direction without a replicator', () => {
+  /** The policy of `a` still names `b`. */
+  async function stopped(pair: Pair) {
+    pair.a.destinations = [];
+    const found = await replicationOf(new Map([pair.a, pair.b].map((one) => [one.name, one])), TOPIC);
+    const compare: ClassicVerification['compare'] = (direction) => verifyReplicated(direction, ['a'], pair.reading);
+    return verdictOn(pair, { found: { ...found, policies: new Map([['a', ['a', 'b']]]) }, compare });
+  }
+
+  it.for([
+    ['cannotTell', 'replicate'],
+    ['different', 'lose'],
+  ] as const)('is %s, and never "equal"', async ([result, write]) => {
+    const pair = new Pair();
+    pair.replicate('one');
+    pair[write]('two');
+    expect((await stopped(pair))?.result).toMatchObject({ result, noReplicator: expect.any(String) });
+  });
+});
+
+it('a direction whose comparison fails counts as not checked', async () => {
+  const verdict = await verdictOn(new Pair(), { compare: () => Promise.reject(new Error('down')) });
+  expect(verdict && coveredBy([verdict])).toEqual([{ type: 'notChecked', reason: 'down' }]);
 });

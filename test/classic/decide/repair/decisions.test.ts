@@ -1,0 +1,108 @@
+import { describe, expect, it } from 'vitest';
+import {
+  describeMessages,
+  MissingEntries,
+  type RepairFacts,
+  whyHarmful,
+  whyNoRoom,
+  whyStillExpected,
+} from '../../../../src/classic/decide/index.js';
+import { GIVE_WAY_AT } from '../../../../src/core/comparison/index.js';
+import { parseEntry } from '../../../../src/core/entry/index.js';
+import { at, batch, chunk, ENCRYPTED, message, NO_LIMITS, NOW_MS } from '../../pair.js';
+
+const saying = (words: string | undefined) => (words === undefined ? undefined : expect.stringContaining(words));
+
+describe('the refusals of a repair', () => {
+  it.for([
+    ['is missing', undefined, 'does not replicate'],
+    ['is not connected', { isConnected: false, oldestMs: 0 }, 'is not connected'],
+    ['has a send from before the comparison', { isConnected: true, oldestMs: 1_000 }, 'waits for answers'],
+    ['has only later sends', { isConnected: true, oldestMs: 999 }, undefined],
+  ] as const)('a replicator that %s', ([, queue, words]) => {
+    expect(whyStillExpected(queue, 1_000)).toEqual(saying(words));
+  });
+
+  it.for([
+    ['no quota', 0, 1e9, undefined],
+    ['just enough room', 1_000, 1_000 * GIVE_WAY_AT - 100, undefined],
+    ['a byte too few', 1_000, 1_000 * GIVE_WAY_AT - 99, 'quota of 1000 bytes. Raise it to at least 100'],
+  ] as const)('a destination with a backlog and %s', ([, quota, bytes, words]) => {
+    const facts = { ...NO_LIMITS, backlogBytes: 100, quota: { bytes: quota, ageMs: 0 } };
+    expect(whyNoRoom(facts, bytes)).toEqual(saying(words));
+  });
+
+  const [plain, compacted, nearMs] = [message(''), { isCompacted: true }, 10_000 * GIVE_WAY_AT];
+  const aging = { quota: { bytes: 0, ageMs: 10_000 } };
+  it.for<[string, Uint8Array, Partial<RepairFacts>, number, string | undefined]>([
+    ['an old message without limits', message('', { partitionKey: 'k' }), {}, 1e9, undefined],
+    ['a message without a key on a compacted topic', plain, compacted, 0, undefined],
+    ['a key on a compacted topic', message('', { partitionKey: 'k' }), compacted, 0, 'compacted'],
+    ['a batch with one key on a compacted topic', batch([undefined, 'k']), compacted, 0, 'compacted'],
+    ['an encrypted batch on a compacted topic', batch([undefined], ENCRYPTED), compacted, 0, 'compacted'],
+    ['a message that is not yet near its time to live', plain, { ttlMs: 10_000 }, nearMs - 1, undefined],
+    ['a message near its time to live', plain, { ttlMs: 10_000 }, nearMs, 'time to live of 10 s'],
+    ['a message under a hidden time to live', plain, { ttlMs: undefined }, 1e9, undefined],
+    ['a message that is not yet near the age of the quota', plain, aging, nearMs - 1, undefined],
+    ['a message near the age of the quota', plain, aging, nearMs, 'age of 10 s'],
+  ])('%s', ([, bytes, facts, ageMs, words]) => {
+    expect(whyHarmful(parseEntry(bytes), { ...NO_LIMITS, ...facts }, NOW_MS + ageMs, {})).toEqual(saying(words));
+  });
+});
+
+describe('the list of missing entries', () => {
+  function listing(log: readonly Uint8Array[], ids: readonly number[]) {
+    const missing = new MissingEntries();
+    const stored = (id: number) => ({ position: at(id), bytes: log[id] as Uint8Array });
+    for (const id of ids) missing.add(stored(id), parseEntry(stored(id).bytes).metadata.numMessagesInBatch ?? 1);
+    const next = (id: number) => missing.next(stored(id)).map(({ position }) => Number(position.entryId));
+    const settle = (id: number) => missing.settle({ position: at(id), entry: parseEntry(stored(id).bytes) });
+    return { missing, next, settle };
+  }
+  const plain = message('');
+
+  it.for<[string, Uint8Array[], number[], number[][]]>([
+    ['only the listed entries', [plain, plain, plain], [1], [[], [1], []]],
+    ['no copy of another cluster', [message('', { replicatedFrom: 'c' })], [0], [[]]],
+    ['no damaged entry', [new Uint8Array(3), plain], [1], [[], [1]]],
+    ['all chunks of a message that lacks one', [chunk(0, 2), plain, chunk(1, 2)], [0], [[], [], [0, 2]]],
+    ['no chunk of a message that is complete', [chunk(0, 2), chunk(1, 2), plain], [2], [[], [], [2]]],
+    ['a message once, if its last chunk is repeated', [chunk(0, 2), chunk(1, 2), chunk(1, 2)], [0], [[], [0, 1], []]],
+  ])('hands out %s', ([, log, ids, expected]) => {
+    const { next } = listing(log, ids);
+    expect(log.map((_, id) => next(id))).toEqual(expected);
+  });
+
+  it('counts each listed entry once, in any order, and leaves it out of the next read', () => {
+    const log = [plain, batch(['x', 'y']), plain, plain, plain, plain];
+    const { missing, next, settle } = listing(log, [0, 1, 2, 3, 4]);
+    expect(missing.bytes).toBeGreaterThan(log.slice(0, 5).reduce((sum, { length }) => sum + length, 0));
+    expect([4, 0, 1, 5, 3, 4, 1, 0, 3].map(settle)).toEqual([1, 1, 2, 0, 1, 0, 0, 0, 0]);
+    missing.restart();
+    expect([missing.messages, log.flatMap((_, id) => next(id))]).toEqual([1, [2]]);
+  });
+
+  it('needs entries up to the last listed one, and the remaining chunks of a listed message', () => {
+    const log = [chunk(0, 2, 'other'), chunk(0, 3), chunk(1, 3), chunk(2, 3)];
+    const { missing, next } = listing(log, [1]);
+    expect(log.map((_, id) => next(id) && missing.needsMore(at(id)))).toEqual([true, true, true, false]);
+  });
+
+  it('forgets the chunks of an interrupted read', () => {
+    const { missing, next } = listing([chunk(0, 2), chunk(1, 2)], [0]);
+    next(0);
+    missing.restart();
+    expect([next(0), next(1)]).toEqual([[], [0, 1]]);
+  });
+});
+
+it.for<[string, Uint8Array, object[]]>([
+  ['a message', message('', { partitionKey: 'k', eventTimeMs: 5 }), [{ key: 'k', eventTimeMs: 5 }]],
+  ['a chunk', chunk(1, 2), [{ key: null, chunkId: 1 }]],
+  ['a batch', batch(['k', undefined]), ['k', null].map((key, batchIndex) => ({ key, batchIndex }))],
+  ['an encrypted batch', batch(['k'], ENCRYPTED), [{ batchIndex: 0 }]],
+])('%s that is missing is named with what can be read of it', ([, bytes, expected]) => {
+  expect(describeMessages(parseEntry(bytes), 3, at(7), {})).toEqual(
+    expected.map((more) => ({ partition: 3, id: '1:7', publishTimeMs: NOW_MS, ...more })),
+  );
+});
