@@ -3,19 +3,13 @@
  * only when each connected consumer last acknowledged, and the type of the last consumer since the segment was loaded.
  */
 import { namespaceOf } from '../../../core/selection/index.js';
-import { allEnded, getOrCreate, systemClock } from '../../../platform/index.js';
+import { allEnded } from '../../../platform/index.js';
 import type { SubscriptionRoles } from '../../../ports/private/index.js';
-import {
-  limitsOf,
-  type NamespaceLimits,
-  type PulsarAdmin,
-  plainName,
-  readNamespace,
-  topicPath,
-} from '../admin/index.js';
+import { type NamespaceLimits, type PulsarAdmin, plainName, topicPath } from '../admin/index.js';
 import { CLIENT_VERSION, isTaken, reasonOf } from '../protocol/index.js';
 import { askConsumer } from '../reading/index.js';
 import type { StateTopic } from '../state/index.js';
+import { recentLimits } from '../topic/index.js';
 import { type PulsarSubscriptionOptions, segmentStatistics, statisticsOf } from './observe.js';
 import { segmentTopicsOf } from './segments.js';
 
@@ -89,17 +83,7 @@ async function touch(options: PulsarSubscriptionOptions) {
   return statistics;
 }
 
-type Limits = Promise<NamespaceLimits | undefined>;
-/** By namespace. A port lives only for one call, so the client of the cluster holds them. */
-const LIMITS = new WeakMap<PulsarAdmin, Map<string, { readonly atMs: number; readonly limits: Limits }>>();
-
-function limitsIn(admin: PulsarAdmin, namespace: string): Limits {
-  const all = getOrCreate(LIMITS, admin, () => new Map());
-  const known = all.get(namespace);
-  if (known !== undefined && systemClock.now() - known.atMs < POLICIES_MS) return known.limits;
-  const limits = readNamespace(admin, namespace, limitsOf).then((read) =>
-    read.type === 'ok' ? read.value : undefined,
-  );
-  all.set(namespace, { atMs: systemClock.now(), limits });
-  return limits;
+/** Undefined if the brokers do not answer. */
+function limitsIn(admin: PulsarAdmin, namespace: string): Promise<NamespaceLimits | undefined> {
+  return recentLimits(admin, namespace, POLICIES_MS).catch(() => undefined);
 }
