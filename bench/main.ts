@@ -8,6 +8,7 @@ import { configurationRows } from './configuration.js';
 import { convergenceRows } from './convergence.js';
 import { dedupRows } from './dedup.js';
 import { printRows, type Row } from './harness.js';
+import { hostRows } from './hosts.js';
 import { startPeer } from './java-peer.js';
 import { layoutRows } from './layout.js';
 import { memoryRows } from './memory.js';
@@ -29,6 +30,7 @@ const suites = {
   convergence: convergenceRows,
   dedup: dedupRows,
   replicator: replicatorRows,
+  hosts: hostRows,
   readBack: readBackRows,
   postgres: postgresRows,
   storageTopics: postgresTopicRows,

@@ -1,0 +1,56 @@
+/** A table of PostgreSQL with one row for each record. */
+import type pg from 'pg';
+import type { Host, HostRecord } from './host.js';
+
+export function postgresTable(pool: pg.Pool): Host {
+  let topics = 0;
+  return {
+    name: 'PostgreSQL',
+    async createTopic(partitions) {
+      const table = `topic_${topics++}`;
+      await pool.query(`
+        CREATE TABLE ${table} (part int, batch int, number int, key bytea, value bytea, time float8, PRIMARY KEY (part, batch, number));
+        CREATE TABLE ${table}_state (part int, name text, state text, PRIMARY KEY (part, name))`);
+      // This process is the only writer, so it can number the batches.
+      const next = Array<number>(partitions).fill(0);
+      const insert = `INSERT INTO ${table} SELECT $1, $2, number, key, value, time
+        FROM unnest($3::bytea[], $4::bytea[], $5::float8[]) WITH ORDINALITY AS given (key, value, time, number)`;
+      const valuesOf = (partition: number, records: readonly HostRecord[]) => {
+        const batch = next[partition] ?? 0;
+        if (records.length > 0) next[partition] = batch + 1;
+        return [
+          partition,
+          batch,
+          records.map(({ key }) => key),
+          records.map(({ value }) => value),
+          records.map(({ timeMs }) => timeMs),
+        ];
+      };
+      const stateIn = async (client: pg.Pool | pg.PoolClient, partition: number, name: string) => {
+        const sql = `SELECT state FROM ${table}_state WHERE part = $1 AND name = $2`;
+        return (await client.query<{ state: string }>(sql, [partition, name])).rows[0]?.state;
+      };
+      return {
+        partitions,
+        append: async (partition, records) => void (await pool.query(insert, valuesOf(partition, records))),
+        state: (partition, name) => stateIn(pool, partition, name),
+        async update(partition, name, decide) {
+          const client = await pool.connect();
+          try {
+            await client.query(`BEGIN; SELECT pg_advisory_xact_lock(${partition})`);
+            const { records, state } = decide(await stateIn(client, partition, name));
+            const put = `INSERT INTO ${table}_state VALUES ($1, $6, $7) ON CONFLICT (part, name) DO UPDATE SET state = $7`;
+            await client.query(`WITH appended AS (${insert}) ${put}`, [...valuesOf(partition, records), name, state]);
+            await client.query('COMMIT');
+          } finally {
+            client.release();
+          }
+        },
+        async read(partition, index) {
+          const sql = `SELECT key, value, time AS "timeMs" FROM ${table} WHERE part = $1 AND batch = $2 ORDER BY number`;
+          return (await pool.query<HostRecord>(sql, [partition, index])).rows;
+        },
+      };
+    },
+  };
+}
