@@ -199,7 +199,7 @@ export class CopyJudge {
     if (
       isTooMany ||
       verdict.changed > 0 ||
-      (verdict.outOfOrder > 0 && now.doubled.length === 0 && !this.wasSetBack(to))
+      (verdict.outOfOrder > messagesIn(now.doubled) && !this.wasSetBack(to))
     )
       world.report('truth: false difference', says);
     if (!isCalm || world.lacksPositions(from) || this.wasSetBack(to)) return;
