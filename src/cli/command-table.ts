@@ -242,7 +242,7 @@ const TABLE = {
       from: { help: 'the active cluster, which is only read' },
       cluster: { help: 'the same as --from' },
       to: { help: 'the standby' },
-      yes: { help: 'do not ask if no stored role names the active cluster' },
+      yes: { help: 'do not ask. Without a terminal, the command needs it' },
     },
     summary: 'make a standby a mirror again, for example after a drill',
     details:

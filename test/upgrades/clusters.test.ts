@@ -184,8 +184,7 @@ describe.each(RELEASES.slice(5))('the clusters of release %s', { timeout: 60_000
       publish(topicOn(active), 'unprocessed');
       await wait(60);
       await program.stop();
-      // Only a mirror is promised the backlog that a Shared consumer has processed right after it connected.
-      const later = (await receivedOn(standby)).filter((payload) => payload !== 'open');
+      const later = await receivedOn(standby);
       expect([later, await receivedOn(active)]).toEqual([['unprocessed'], ['unprocessed']]);
     }));
 

@@ -18,8 +18,6 @@ export interface ResyncResult {
   readonly acknowledged: number;
   /** Unacknowledged on the active cluster, and not stored on the standby. */
   readonly missing: number;
-  /** True if no stored role names the active cluster, so that the clusters may be swapped. */
-  readonly asks: boolean;
 }
 
 /** `from` is the active cluster, and `to` the standby. If it is interrupted, the standby stays as it was, with a longer backlog. */
@@ -29,13 +27,13 @@ export function resyncClassic(options: CommandOptions): Promise<ResyncResult> {
     const partitions = await attempt.refuseRunning(to);
     const { direction, snapshot, plans } = await attempt.survey(from, to);
     const { differences, stillMissing: missing } = await attempt.compare(partitions, false);
-    const asks = !isStoredActive(attempt) || to.of(name).role?.isGuess === true;
-    const result = { rewound: sumOf(differences, 'skipped'), acknowledged: sumOf(plans, 'messages'), missing, asks };
+    refuseOtherActive(attempt);
+    const result = { rewound: sumOf(differences, 'skipped'), acknowledged: sumOf(plans, 'messages'), missing };
     const { role, consumers, isOutOfSight, isGuess } = to.of(name).facts(from.of(name));
     const isMirror = role === 'mirror' && consumers === 'none' && !isOutOfSight && !isGuess;
     if (isMirror && result.rewound === 0) return { ...result, outcome: 'unchanged' };
     if (options.isDryRun) return { ...result, outcome: 'done' };
-    if (asks && !(await attempt.options.confirm(result.acknowledged))) return { ...result, outcome: 'unconfirmed' };
+    if (!(await attempt.options.confirm(result.acknowledged))) return { ...result, outcome: 'unconfirmed' };
     // A cursor does not show a partly acknowledged batch, so each partition is rewound, whatever the comparison has found.
     const starts = await allEnded(
       Array.from(to.of(name).shown.keys(), async (id) => {
@@ -47,7 +45,7 @@ export function resyncClassic(options: CommandOptions): Promise<ResyncResult> {
     await attempt.refuseRunning(to);
     await allEnded(starts.map(([id, after]) => to.topic.rewind(name, id, after)));
     const rest = await attempt.survey(from, to);
-    isStoredActive(attempt);
+    refuseOtherActive(attempt);
     const activation = attempt.next(from);
     await to.acknowledge(
       rest.plans.filter(({ partition }) => to.of(name).shown.has(partition)),
@@ -59,9 +57,8 @@ export function resyncClassic(options: CommandOptions): Promise<ResyncResult> {
   });
 }
 
-/** False without a stored role. Throws if that names another cluster. */
-function isStoredActive({ from, name, stored }: Attempt): boolean {
-  if (stored === undefined || stored.active === from.cluster) return stored !== undefined;
+function refuseOtherActive({ from, name, stored }: Attempt): void {
+  if (stored === undefined || stored.active === from.cluster) return;
   const what = `the active cluster of ${name} is ${stored.active}, and not ${from.cluster}`;
   throw new IsthmusError('invalidOperation', `${what}. Nothing was changed. Only isthmus switch turns the direction`);
 }

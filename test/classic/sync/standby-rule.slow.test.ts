@@ -132,13 +132,26 @@ describe('a drill', () => {
     expect((await command(`${RESYNC} --dry-run`)).said).toEqual([expect.stringContaining(`would become ${changes}`)]);
     expect([west.open, lineOf(program)?.state]).toEqual([['new0', 'new1'], 'stopped']);
     expect((await program.check()).findings.map(({ what }) => what).join()).toContain('has stopped on west');
-    expect(await command(RESYNC)).toEqual({ code: 0, said: [expect.stringContaining(`is now ${changes}`)] });
+    expect(await command(RESYNC)).toEqual({ code: 1, said: [expect.stringContaining('add --yes')] });
+    expect(west.open).toEqual(['new0', 'new1']);
+    expect(await command(`${RESYNC} --yes`)).toEqual({ code: 0, said: [expect.stringContaining(`is now ${changes}`)] });
     expect(west.open).toEqual(FOUR);
     east.consume('m3');
     await wait(40);
     expect([west.open, lineOf(program)?.state, codesOf(program), writes]).toEqual([['m3'], 'mirror', [], []]);
     expect((await command(RESYNC)).said).toEqual([expect.stringContaining('is a mirror of east already')]);
   });
+
+  for (const agrees of [false, true]) {
+    story(`is shown in a terminal before resync asks, and the answer is ${agrees}`, {}, async (stage) => {
+      await inSync(stage);
+      await drill(stage);
+      stage.west.disconnect();
+      const { code, said } = await stage.command(RESYNC, undefined, async () => agrees);
+      expect(said[0]).toContain('would become a mirror of east, with 4 messages rewound');
+      expect([code, stage.west.open]).toEqual(agrees ? [0, FOUR] : [1, []]);
+    });
+  }
 
   story('leaves no partly acknowledged batch after resync', { partitions: 0 }, async (stage) => {
     const { west, command } = stage;
@@ -151,7 +164,7 @@ describe('a drill', () => {
     await wait(20);
     west.disconnect();
     expect(subscription?.cursor.later.size).toBe(1);
-    await command(RESYNC);
+    await command(`${RESYNC} --yes`);
     expect(subscription?.cursor.later.size).toBe(0);
   });
 
@@ -162,7 +175,7 @@ describe('a drill', () => {
     west.disconnect();
     for (const partition of west.partitions) partition.roll();
     await wait(70);
-    const { code, said } = await command(RESYNC);
+    const { code, said } = await command(`${RESYNC} --yes`);
     expect([code, said.at(-1)]).toEqual([0, expect.stringContaining('west does not have 4 messages')]);
   });
 
@@ -240,7 +253,7 @@ describe('a standby that has the subscription already', () => {
     await work(east, east, []);
     await wait(30);
     expect(lineOf(program)).toMatchObject({ state: 'waiting', advice: { command: RESYNC.split(' ') } });
-    expect(await command(RESYNC)).toEqual({ code: 1, said: [expect.stringContaining('no stored role names east')] });
+    expect(await command(RESYNC)).toEqual({ code: 1, said: [expect.stringContaining('add --yes')] });
     expect(west.open).toHaveLength(6);
     await command(`${RESYNC} --yes`);
     await wait(20);

@@ -116,7 +116,7 @@ export interface Stage {
   /** Like `run`, with the status and the metrics of the command line. */
   program(log?: string[]): Program;
   /** Runs `isthmus switch`, or a line that begins with `resync`, with a file that has only the clusters, or also the setting `active`. */
-  command(line: string, active?: string): Promise<{ code: number; said: string[] }>;
+  command(line: string, active?: string, confirm?: () => Promise<boolean>): Promise<{ code: number; said: string[] }>;
 }
 
 export interface StageOptions {
@@ -167,11 +167,12 @@ export function onStage(options: StageOptions, script: (stage: Stage) => Promise
         program.start();
         return program;
       },
-      async command(line, active) {
+      async command(line, active, confirm) {
         const entries = active ? new Map([['geo/shop/*', { subscriptions: ['billing'], active }]]) : undefined;
         const [said, plain] = [[] as string[], { ...config, classicTopics: entries }];
         const isResync = line.startsWith('resync ');
-        const invocation = invocationOf(parseCall((isResync ? line : `switch ${line}`).split(' '), {}), said);
+        const given = invocationOf(parseCall((isResync ? line : `switch ${line}`).split(' '), {}), said);
+        const invocation = confirm ? { ...given, terminal: { ...given.terminal, confirm } } : given;
         return { code: await (isResync ? resyncCommand : switchCommand)(invocation, plain, connect(plain)), said };
       },
     });

@@ -4,6 +4,7 @@ import { resyncClassic as resync } from '../../../classic/sync/index.js';
 import { type ClassicMove, commandOptions, whyUnrelated } from '../../classic-subscriptions.js';
 import { type Job, NotApplicable, type Report } from '../../jobs.js';
 import { plural } from '../../status/index.js';
+import { CHANGES, consentError, hasConsent } from './consent.js';
 
 export async function resyncClassic(
   move: ClassicMove,
@@ -16,17 +17,13 @@ export async function resyncClassic(
   const where = `${subscription} of ${topic}`;
   const unrelated = await whyUnrelated(move, topic, subscription);
   if (unrelated !== undefined) throw new NotApplicable(unrelated);
-  const doubt = (messages: number) =>
-    `no stored role names ${from} as the active cluster of ${where}. As its mirror, ${to} would get all its acknowledgements, now those of ${plural(messages, 'message')}`;
-  const confirm = (messages: number) => report.confirm(`${doubt(messages)}. Continue?`);
-  const { outcome, asks, ...counts } = await resync({ ...commandOptions(move, topic, subscription, report), confirm });
+  const confirm = async () => hasConsent(move.call, report);
+  const { outcome, ...counts } = await resync({ ...commandOptions(move, topic, subscription, report), confirm });
   const { rewound, acknowledged, missing } = counts;
-  if (outcome === 'unconfirmed')
-    throw new Error(`${doubt(acknowledged)}. Nothing was changed. If the application runs on ${from}, add --yes`);
+  if (outcome === 'unconfirmed') throw consentError(from, to);
   const changes = `${plural(rewound, 'message')} rewound and ${plural(acknowledged, 'message')} acknowledged there`;
   if (outcome === 'unchanged') log(`${where} on ${to} is a mirror of ${from} already`);
   else log(`${where} on ${to} ${isDryRun ? 'would become' : 'is now'} a mirror of ${from}, with ${changes}`);
-  if (isDryRun && asks) log(`a resync would ask first: ${doubt(acknowledged)}`);
   if (missing > 0) {
     const repair = move.call.suggest(['verify', topic, '--cluster', from, '--to', to, '--repair', '--dry-run']);
     const what = `${to} does not have ${plural(missing, 'message')} that ${where} has not acknowledged on ${from}`;
@@ -34,6 +31,6 @@ export async function resyncClassic(
       `${what}. A failover would miss them until the consumers on ${from} have processed them. To list them: ${repair}`,
     );
   }
-  report.add({ from, to, ...counts });
+  report.add({ from, to, ...counts, [CHANGES]: Number(outcome === 'done') });
   return outcome;
 }

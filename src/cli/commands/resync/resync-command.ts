@@ -4,6 +4,7 @@ import type { Invocation } from '../../invocation.js';
 import { runJobs } from '../../jobs.js';
 import { plural } from '../../status/index.js';
 import { findJobs } from '../../subscription-jobs.js';
+import { CHANGES } from './consent.js';
 import { resyncClassic } from './resync-classic.js';
 import { resyncScalable } from './resync-scalable.js';
 
@@ -19,5 +20,8 @@ export async function resyncCommand(
     rewound: (sum: number) => `${plural(sum, 'message')} rewound`,
     missing: (sum: number) => `${plural(sum, 'message')} missing on ${to}`,
   };
-  return runJobs({ ...found.batch, totals, ifNoneApplies: `no subscription has a standby on ${to}` }, invocation);
+  return runJobs(
+    { ...found.batch, totals, destroys: CHANGES, ifNoneApplies: `no subscription has a standby on ${to}` },
+    invocation,
+  );
 }

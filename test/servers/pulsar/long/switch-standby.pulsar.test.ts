@@ -74,7 +74,7 @@ it.concurrent('a drill takes nothing from an application that restarts, and `res
     code: 1,
     output: expect.stringContaining('of app is a'),
   });
-  expect(await resync('--from', 'a', '--to', 'b')).toEqual({
+  expect(await resync('--from', 'a', '--to', 'b', '--yes')).toEqual({
     code: 0,
     output: expect.stringContaining('now a mirror'),
   });
