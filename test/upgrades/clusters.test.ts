@@ -213,7 +213,9 @@ describe.each(RELEASES.slice(5))('the clusters of release %s', { timeout: 60_000
       const program = run(SCALABLE_SETTINGS);
       await wait(120);
       expect(storedOn(west)).toHaveLength(16 * 11);
-      expect([storedOn(west).sort(), program.status().problems]).toEqual([storedOn(east).sort(), []]);
+      // All segments have got the same key, which belongs to one of them.
+      const codes = program.status().problems.map(({ code }) => code);
+      expect([storedOn(west).sort(), codes]).toEqual([storedOn(east).sort(), ['keyOutsideRange']]);
     }));
 
   it('a repaired copy counts as the message: it is not sent again, and the standby gets its acknowledgement', () =>
