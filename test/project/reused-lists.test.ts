@@ -1,12 +1,35 @@
 /** A caller may empty or change its list as soon as a published function has returned. */
-import { batchExchanges, createLayoutController, createSupervisor, type PeerChannel } from 'isthmus';
+import {
+  batchExchanges,
+  createLayoutController,
+  createSupervisor,
+  type PeerChannel,
+  type Segment,
+  type SourcePosition,
+  writeEntry,
+} from 'isthmus';
 import { createHttpPeerChannel } from 'isthmus/adapters/http';
 import { memoryStorage } from 'isthmus/adapters/memory';
+import {
+  type AdminResult,
+  addEntry,
+  backlogsOf,
+  createPulsarClient,
+  lockSubscription,
+  PulsarAdmin,
+  pulsarTopicAdmin,
+} from 'isthmus/adapters/pulsar';
 import { openBroker } from 'isthmus/adapters/storage';
+import { createForwarder } from 'isthmus/forwarding';
+import { openSenderStore } from 'isthmus/https-sender';
 import { expect, it, onTestFinished } from 'vitest';
 import { answerRequests, type ExchangeRequest } from '../../src/core/convergence/index.js';
 import { detached } from '../../src/platform/index.js';
+import { clientOf, scriptedBroker } from '../adapters/pulsar/protocol/scripted-broker.js';
+import { program } from '../https-sender/runtime/program.js';
+import { ADDRESSES, onModel } from '../world/on-model.js';
 
+const okOf = <T>(result: AdminResult<T>) => (result.type === 'ok' ? result.value : expect.unreachable(result.reason));
 const broker = (cluster = 'east', remotes: string[] = []) => openBroker(memoryStorage(), { cluster, remotes });
 const requests = () => [{ topic: 't', state: {} } as ExchangeRequest];
 const { signal } = new AbortController();
@@ -84,6 +107,116 @@ it('a supervisor replicates the directions with which it was created', async () 
   supervisor.start();
   await supervisor.untilReplicated('t');
   expect(await (await west.subscribe('s')).backlog()).toBe(1);
+});
+
+it('a forwarder stores the records of the call', async () => {
+  const stored: string[] = [];
+  const forward = createForwarder<string>({
+    hashOf: () => 0,
+    layout: async () => ({ partitions: 1 }),
+    async store({ records }) {
+      stored.push(...records);
+      return 'stored';
+    },
+  });
+  await emptying(['a', 'b'], (records) => forward({ source: 's', position: 0, records }));
+  expect(stored).toEqual(['a', 'b']);
+});
+
+it('an HTTPS sender whose folder is still opening stores each record as it was at the call', async () => {
+  const { start, stored } = await program();
+  const sender = start();
+  const record = { key: 'k', payload: Buffer.alloc(1) };
+  await Promise.all(['1', '2'].map((text) => record.payload.write(text) && sender.send(record)));
+  await sender.flush();
+  expect(stored()).toEqual(['1', '2']);
+});
+
+it('the registry of a sender stores the start offsets of the call', async () => {
+  const { registry } = await openSenderStore();
+  await emptying([7], (startOffsets) =>
+    registry.write({ type: 'attach', link: { child: 'c', startOffsets } as never }),
+  );
+  expect((await registry.read()).links).toMatchObject([{ startOffsets: [7] }]);
+});
+
+/** Calls a function, and deletes the members of the object before the result is there. */
+function clearing<Result>(members: Record<string, string>, call: (members: Record<string, string>) => Result): Result {
+  const result = call(members);
+  for (const name of Object.keys(members)) delete members[name];
+  return result;
+}
+
+it('a Pulsar topic gets the properties and subscriptions of the call', async () => {
+  const found = await onModel(async () => {
+    const urls = [ADDRESSES.adminUrl];
+    const { create, addAttributes, lookUps } = pulsarTopicAdmin({ urls });
+    const [one, other] = [
+      { tenant: 'public', namespace: 'default', name: 'one' },
+      { tenant: 'public', namespace: 'default', name: 'other' },
+    ];
+    const none = { properties: {}, policies: {} };
+    await clearing({ s: '' }, (subscriptions) =>
+      create(one, { type: 'createPlain' }, signal, { ...none, subscriptions }),
+    );
+    await clearing({ p: '1' }, (all) => new PulsarAdmin({ urls }).createScalable('public/default/other', 1, all));
+    await clearing({ s: 'STREAM' }, (subscriptions) =>
+      addAttributes?.(other, 'scalable', { ...none, subscriptions }, signal),
+    );
+    return [await lookUps.attributes(one, 'plain', signal), await lookUps.attributes(other, 'scalable', signal)];
+  });
+  expect(found).toMatchObject([
+    { value: { subscriptions: { s: '' } } },
+    { value: { properties: { p: '1' }, subscriptions: { s: 'STREAM' } } },
+  ]);
+});
+
+it('a subscription on Pulsar is read, acknowledged and counted with the lists of the call', async () => {
+  const seen = await onModel(async () => {
+    const topic = 'public/default/t';
+    const admin = new PulsarAdmin({ urls: [ADDRESSES.adminUrl] });
+    const client = createPulsarClient({ serviceUrls: [ADDRESSES.serviceUrl] });
+    await admin.createScalable(topic, 1);
+    await admin.putSubscription(topic, 's', 'STREAM');
+    const options = { cluster: 'a', client, admin, topic };
+    const [segment] = okOf(await admin.scalableLayout(topic)).active as [Segment];
+    const buffers = writeEntry([{ payload: Buffer.from('1') }], { producerName: 'p', publishTimeMs: 0 });
+    for (let i = 0; i < 2; i++)
+      await addEntry({ client, topic, segment, name: 'p', onWaiting: () => undefined }, { buffers } as never);
+    const locked = await lockSubscription({ ...options, subscription: 's' });
+    const upTo = new Map(await locked.ends());
+    const entries: { position: SourcePosition }[] = [];
+    const reading = locked.read((_, { position }) => entries.push({ position }), { upTo });
+    upTo.clear();
+    await reading;
+    const read = entries.length;
+    const upToFirst = entries.shift()?.position ?? expect.unreachable();
+    await emptying(entries, (list) => locked.acknowledge(0, { upTo: upToFirst, entries: list }));
+    await locked.close();
+    const all = new Map(okOf(await admin.subscriptions(topic)));
+    const counting = backlogsOf(options, 's', all);
+    all.clear();
+    const left = (await counting).get(0)?.entries;
+    await client.close();
+    return { read, left };
+  });
+  expect(seen).toEqual({ read: 2, left: 0 });
+});
+
+it('a Pulsar client sends the properties that a schema had at the call', async () => {
+  const scripted = await scriptedBroker({
+    getOrCreateSchema: ({ requestId }) => ({
+      getOrCreateSchemaResponse: { requestId, schemaVersion: Uint8Array.of(0) },
+    }),
+  });
+  const client = clientOf(scripted.url);
+  const [topic, property] = ['persistent://t/n/x', { key: 'k', value: '1' }];
+  const schema = { name: 's', type: 1, data: new Uint8Array() };
+  const events = { onReceipt: () => undefined, onSendError: () => undefined, onClosed: () => undefined };
+  await emptying([property], (properties) => client.getOrCreateSchema(topic, { ...schema, properties }));
+  await emptying([property], (properties) => client.openProducer({ topic, schema: { ...schema, properties } }, events));
+  const sent = [...scripted.of('getOrCreateSchema'), ...scripted.of('producer')];
+  expect(sent.map((command) => command.schema?.properties)).toEqual([[property], [property]]);
 });
 
 it('`detached` copies lists, maps and plain objects at each depth, and shares buffers', () => {

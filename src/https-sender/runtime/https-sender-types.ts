@@ -54,7 +54,7 @@ export interface HttpsSenderStatus {
 export interface HttpsSender {
   /**
    * Resolves with the offset of the record once it is on disk. From then on the record arrives at least once, even if the program
-   * is killed. Rejects if it cannot be stored.
+   * is killed. Rejects if it cannot be stored. The record and its buffers are copied, so you may use them again at once.
    */
   send(record: TopicRecord): Promise<number>;
   /**

@@ -106,7 +106,9 @@ class FolderSender implements HttpsSender {
     if (size < 1 || size > MOST_PAYLOAD_BYTES) {
       throw new IsthmusError('invalidArgument', `a payload of ${size} bytes: it must have 1 to ${MOST_PAYLOAD_BYTES}`);
     }
-    return this.use(({ store }) => store.topics.append(OUTBOX, 0, record));
+    // The store copies a record at once, but the first calls wait for the folder to open.
+    const kept = this.running ? record : { key: Buffer.from(record.key ?? ''), payload: Buffer.from(record.payload) };
+    return this.use(({ store }) => store.topics.append(OUTBOX, 0, kept));
   }
 
   async flush({ signal }: { readonly signal?: AbortSignal } = {}): Promise<void> {

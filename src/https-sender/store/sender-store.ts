@@ -1,5 +1,5 @@
 import { IsthmusError, isRecord, messageOf, show } from '../../core/errors.js';
-import { Sequence } from '../../platform/index.js';
+import { detached, Sequence } from '../../platform/index.js';
 import type { CredentialStore, Envelope, ReplaceResult, SealedRemote } from '../credentials/index.js';
 import type {
   LinkCursors,
@@ -127,7 +127,8 @@ export class StoredRegistry implements RemoteRegistry, CredentialStore {
     await this.change(({ links }) => ({ links: links.filter((link) => link.child !== child) }));
   }
 
-  write(change: LinkWrite): Promise<LinkWriteAnswer> {
+  write(given: LinkWrite): Promise<LinkWriteAnswer> {
+    const change = detached(given);
     return this.change(({ links, version }) => {
       if (change.type === 'attach') {
         const { link } = change;

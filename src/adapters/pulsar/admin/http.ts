@@ -3,6 +3,7 @@ import { checkInteger, IsthmusError, messageOf, show } from '../../../core/error
 import {
   backgroundTimer,
   ConcurrencyLimit,
+  detached,
   onNextTurn,
   parseUrl,
   splitHosts,
@@ -64,7 +65,8 @@ export class AdminHttp {
     }
   }
 
-  send(call: AdminCall): Promise<AdminAnswer> {
+  send(given: AdminCall): Promise<AdminAnswer> {
+    const call = given.body === undefined ? given : { ...given, body: detached(given.body) };
     const mayMerge = call.method === 'GET' && call.signal === undefined;
     const key = mayMerge ? `${call.as} ${call.path}` : undefined;
     const equal = key === undefined ? undefined : this.queued.get(key);

@@ -12,6 +12,7 @@ import {
   type LookUpFailure,
   MAX_INITIAL_SEGMENTS,
 } from '../../../core/topic-creation/index.js';
+import { detached } from '../../../platform/index.js';
 import type {
   CreationResult,
   ListedSegment,
@@ -34,11 +35,11 @@ export function pulsarTopicAdmin(options: AdminOptions & { readonly subscription
   const http = new AdminHttp(options);
   return {
     lookUps: lookUpsOf(http, `${options.subscriptionPrefix ?? 'isthmus'}.`),
-    create: (...call) => create(http, ...call),
+    create: (topic, creation, signal, attributes) => create(http, topic, creation, signal, detached(attributes)),
     addAttributes: (topic, kind, attributes) =>
       kind === 'scalable'
-        ? addToScalable(http, scalable(topic), attributes)
-        : giveAttributes(http, persistent(topic), attributes),
+        ? addToScalable(http, scalable(topic), detached(attributes))
+        : giveAttributes(http, persistent(topic), detached(attributes)),
   };
 }
 

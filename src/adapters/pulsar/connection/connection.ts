@@ -69,13 +69,13 @@ export class PulsarConnection {
     const { token, layoutToken, tls, process, clock = systemClock } = options;
     const { stateNamespace = 'public/isthmus', subscriptionPrefix = 'isthmus' } = options;
     this.name = options.name;
-    this.serviceUrls = options.serviceUrls;
-    this.adminUrls = options.adminUrls;
+    this.serviceUrls = [...options.serviceUrls];
+    this.adminUrls = [...options.adminUrls];
     this.stateNamespace = stateNamespace;
     this.subscriptionPrefix = subscriptionPrefix;
     const credentials = {
       name: options.name,
-      urls: options.adminUrls,
+      urls: this.adminUrls,
       ...(token && { token }),
       ...(layoutToken && { layoutToken }),
       ...tls,

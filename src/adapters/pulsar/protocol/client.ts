@@ -1,4 +1,4 @@
-import { sharedAbortController } from '../../../platform/index.js';
+import { detached, sharedAbortController } from '../../../platform/index.js';
 import { Brokers } from './brokers.js';
 import { CheckedWatches } from './checked-watches.js';
 import { Connection } from './connection.js';
@@ -28,7 +28,8 @@ export function createPulsarClient(options: PulsarClientOptions): PulsarClient {
   };
 
   return {
-    async openProducer(producer, events) {
+    async openProducer(given, events) {
+      const producer = detached(given);
       checkProducerOptions(producer);
       const { topic, connection: purpose = 'sending' } = producer;
       const onMoved = () => brokers.forget(topic);
@@ -48,7 +49,8 @@ export function createPulsarClient(options: PulsarClientOptions): PulsarClient {
       const connection = await brokers.forLookUps();
       return connection instanceof Connection ? getSchema(connection, topic, version) : connection;
     },
-    async getOrCreateSchema(topic, schema) {
+    async getOrCreateSchema(topic, given) {
+      const schema = detached(given);
       return brokers.onOwner(topic, 'control', (connection) => getOrCreateSchema(connection, topic, schema));
     },
     async maxMessageBytes() {

@@ -4,7 +4,7 @@
  */
 import { hasReached, isAfter, type SourcePosition } from '../../../core/entry/index.js';
 import { IsthmusError, messageOf } from '../../../core/errors.js';
-import { withSignals } from '../../../platform/index.js';
+import { detached, withSignals } from '../../../platform/index.js';
 import type { Acknowledgement, BacklogReadOptions, DeliveredEntry, LockedSubscription } from '../../../ports/index.js';
 import { boundAt, entryAt, lastPositionOf, openReader, SILENCE_MS } from '../reading/index.js';
 import { topicRequests } from '../topic/index.js';
@@ -55,7 +55,8 @@ class Locked implements LockedSubscription {
     return boundsOf(this.options, this.options.subscription);
   }
 
-  async read(visit: Visit, { upTo, signal = NEVER }: BacklogReadOptions = {}): Promise<void> {
+  async read(visit: Visit, options: BacklogReadOptions = {}): Promise<void> {
+    const { upTo, signal = NEVER } = detached(options);
     // Read only the segments that exist now. New segments contain only entries that were published after this read began.
     await this.lock();
     const isWanted = ([segmentId]: readonly [number, unknown]) => upTo?.has(segmentId) ?? true;
@@ -92,7 +93,7 @@ class Locked implements LockedSubscription {
   async acknowledge(segmentId: number, acknowledgement: Acknowledgement): Promise<void> {
     const segment = this.segments.get(segmentId);
     if (segment === undefined) throw new Error(`${this.cluster}, segment ${segmentId}: it is not locked`);
-    await segment.held.acknowledge(acknowledgement);
+    await segment.held.acknowledge(detached(acknowledgement));
   }
 
   async close(): Promise<void> {

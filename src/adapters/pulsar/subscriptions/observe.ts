@@ -116,8 +116,9 @@ export async function backlogsOf(
   subscriptions: ReadonlyMap<string, TopicSubscription>,
 ): Promise<SegmentBacklogs> {
   const found = new Map<number, SegmentBacklog>();
+  const backlogs = new Map(subscriptions.get(subscription)?.backlogs);
   for (const [segmentId, topic] of await segmentTopicsOf(options)) {
-    const entries = subscriptions.get(subscription)?.backlogs.get(segmentId);
+    const entries = backlogs.get(segmentId);
     const upTo = entries ? await acknowledgedUpTo(options.client, topic, subscription) : undefined;
     found.set(segmentId, { entries: entries ?? Number.POSITIVE_INFINITY, ...(upTo === undefined ? {} : { upTo }) });
   }

@@ -96,7 +96,7 @@ export function topicRequests(admin: PulsarAdmin, topic: string): TopicRequests 
   let pause: Promise<void> | undefined;
   const messageCounts = new Map<string, string>();
   const common: Omit<TopicRequests, keyof KindRequests> = {
-    async whileIdle(name, segmentTopics, signal) {
+    async whileIdle(name, [...segmentTopics], signal) {
       messageCounts.set(name, await admin.idle.whileIdle(segmentTopics, name, messageCounts.get(name) ?? '', signal));
     },
     hasSubscription: async (name) => (await subscriptions()).has(name),
