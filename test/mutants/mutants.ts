@@ -471,9 +471,9 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     what: 'a process with an outdated layout removes the cursor of a newer segment',
-    file: 'core/replication/cursor/cursor.ts',
-    from: 'if (segmentId < nextSegmentId) return !segments.has(segmentId);',
-    to: 'if (nextSegmentId > 0) return !segments.has(segmentId);',
+    file: 'runtime/replicator/deleted-segments.ts',
+    from: 'id < layout.nextSegmentId && !layout.segments.has(id);',
+    to: '!layout.segments.has(id);',
     breaks: ['cursor'],
     seeds: 400,
     options: { hosts: 'none', faults: ['once'] },

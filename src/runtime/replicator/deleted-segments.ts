@@ -6,7 +6,6 @@ import {
   forgottenSegment,
   hasOmissions,
   hasOrphan,
-  isDeleted,
   noteOf,
   prunedAfterRestore,
   readFromOf,
@@ -127,7 +126,10 @@ export class DeletedSegments {
   async forget(layout: Layout): Promise<void> {
     const { source, records, drivers } = this.host;
     this.ownership.giveUp?.((id) => this.ownership.unclaimed.has(id) && !layout.segments.has(id));
-    const deleted = new Map([...records].filter(([id, record]) => record.drained && isDeleted(id, record, layout)));
+    // The cursor of a deleted topic stays while its id can still be given to a new segment. A removal has no session, so nothing
+    // would stop it from removing the cursor that another process has just written for that segment.
+    const isPruned = (id: number) => id < layout.nextSegmentId && !layout.segments.has(id);
+    const deleted = new Map([...records].filter(([id, record]) => record.drained && isPruned(id)));
     const gone = [...deleted.keys()];
     if (gone.length === 0) return;
     // Without any cursor, the next process would search all that the remote retains. So one cursor stays until a later layout.

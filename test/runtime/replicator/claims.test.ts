@@ -245,6 +245,28 @@ it('a process that gets an outdated layout keeps the cursors of segments that it
   expect([claims.holder(1), second.status().losses, stored(b)]).toEqual([undefined, undefined, [1]]);
 });
 
+it('a process with an outdated layout does not remove a cursor that has replaced the one of a deleted topic', async () => {
+  const world = pair();
+  const [a] = world;
+  const cursors = a.cursors('b');
+  const outdated = a.layout;
+  const createdAtMs = (outdated.segments.get(0)?.createdAtMs ?? 0) - 1;
+  const old = { session: 1, createdAtMs, drained: true, skipped: [], checkpoints: new Map() };
+  await cursors.write(new Map([[1, old]]).set(2, old));
+  let isHandled = false;
+  async function* layouts(signal: AbortSignal) {
+    // The process has loaded the old cursors. Now another process begins the new segment 1.
+    await cursors.write(new Map([[1, { ...old, session: 2, createdAtMs: createdAtMs + 2, drained: false }]]));
+    yield outdated;
+    isHandled = true;
+    yield* a.source('b').layouts(signal);
+  }
+  const second = processOf('second', world, { ...a.source('b'), layouts });
+  await until(() => isHandled);
+  await second.stop();
+  expect((await cursors.load()).get(1)).toMatchObject({ session: 2, drained: false });
+});
+
 it('a process that was not halted for a reset claims its segments again, and no process reports a loss', async () => {
   const world = pair();
   const [a, b, claims] = world;
