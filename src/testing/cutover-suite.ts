@@ -1,6 +1,6 @@
 /** Acceptance suite for `CutoverPorts`. Its `AuditedTopic` and `LockedSubscription` have suites of their own. */
-import { parseEntry } from '../core/entry/index.js';
-import type { CutoverPorts, CutoverRecord, CutoverStage, DeliveredEntry } from '../ports/index.js';
+import { parseEntry, type SegmentPlace, type SourcePosition } from '../core/entry/index.js';
+import type { CutoverPorts, CutoverRecord, CutoverStage, DeliveredEntry, SubscriptionCluster } from '../ports/index.js';
 import { check, checkEqual, type Eventually, type RegisterTest, type SuiteSetup, testsOf } from './suite/index.js';
 
 /** A move that runs: a replicator copies from the source, which has no entries yet. The cut-over has not begun. */
@@ -18,10 +18,14 @@ type Made = CutoverPortsSetup & { readonly eventually: Eventually };
 
 /** Has each kind of place, and an entry id that a number cannot hold. */
 const MARKS: CutoverRecord['marks'] = {
-  source: new Map([[0, { ledgerId: 7n, entryId: 2n ** 63n - 1n }]]),
-  destination: new Map<number, 'end' | { ledgerId: bigint; entryId: bigint }>([
+  source: new Map<number, SegmentPlace>([
+    [0, { ledgerId: 7n, entryId: 2n ** 63n - 1n }],
+    [1, undefined],
+  ]),
+  destination: new Map<number, SegmentPlace>([
     [0, 'end'],
     [1, { ledgerId: 0n, entryId: 0n }],
+    [2, undefined],
   ]),
 };
 const NO_MARKS: CutoverRecord['marks'] = { source: new Map(), destination: new Map() };
@@ -82,6 +86,44 @@ export function testCutoverPorts(
     const left = await backlogOn(ports, { acknowledgesFirst: false });
     checkEqual(left, 2, 'creating a subscription again moves it');
   });
+
+  it('both clusters show the entries after a position, the backlog is observed, and the cursors advance', async (made) => {
+    const { ports, eventually } = made;
+    const { source, destination } = ports;
+    await made.subscribe('billing');
+    for (let i = 0; i < 3; i++) check(await made.send(), 'the source refuses a producer before the cut-over');
+    await eventually(
+      async () => (await copiesOn(ports)) >= 3,
+      'the replicator of the setup does not copy the messages',
+    );
+    for (const cluster of [source, destination]) await checkReads(cluster, 3);
+    const backlog = [...(await source.observe('billing')).values()].reduce((sum, one) => sum + one.backlog, 0);
+    checkEqual(backlog, 3, '`observe` returns a wrong backlog');
+    const cursors = () => source.cursorsTo?.(destination.cluster) ?? destination.cursorsFrom(source.cluster);
+    await eventually(
+      async () => [...(await cursors()).values()].some(({ settled }) => settled !== undefined),
+      'the cursors of the move do not show its copies',
+    );
+  });
+}
+
+async function checkReads(cluster: SubscriptionCluster, expected: number): Promise<void> {
+  const layout = await cluster.layout();
+  let count = 0;
+  for (const [segmentId, end] of await cluster.ends()) {
+    check(layout?.segments.has(segmentId) === true, `the layout of ${cluster.cluster} lacks a segment that has an end`);
+    const read = async (after?: SourcePosition) => {
+      const positions: SourcePosition[] = [];
+      const reader = await cluster.read(segmentId, after, ({ position }) => positions.push(position));
+      await reader.reach(end, new AbortController().signal).finally(() => reader.close());
+      return positions;
+    };
+    const [first, ...others] = await read();
+    if (first === undefined) continue;
+    checkEqual(await read(first), others, `a read on ${cluster.cluster} does not begin after its position`);
+    count += 1 + others.length;
+  }
+  checkEqual(count, expected, `the reads on ${cluster.cluster} up to the ends do not visit each entry once`);
 }
 
 async function checkFenced({ ports, send, eventually }: Made, stage: CutoverStage): Promise<void> {
@@ -123,6 +165,8 @@ async function backlogOn({ destination }: CutoverPorts, { acknowledgesFirst }: {
 }
 
 function textOf(record: CutoverRecord | undefined) {
-  const sorted = (places: CutoverRecord['marks']['source']) => [...places].sort(([a], [b]) => a - b);
+  // A place before the first entry means the same as no place.
+  const sorted = (places: CutoverRecord['marks']['source']) =>
+    [...places].filter(([, place]) => place !== undefined).sort(([a], [b]) => a - b);
   return record && [record.stage, sorted(record.marks.source), sorted(record.marks.destination)];
 }

@@ -3,7 +3,7 @@
  * each test. Each failure message names the broken rule.
  */
 import { countMessages, formatSourcePosition, type SourcePosition } from '../core/entry/index.js';
-import type { Acknowledgement, DeliveredEntry, LockedSubscription } from '../ports/index.js';
+import type { Acknowledgement, BacklogReadOptions, DeliveredEntry, LockedSubscription } from '../ports/index.js';
 import {
   check,
   checkEqual,
@@ -86,6 +86,27 @@ export function testLockedSubscription(setup: () => Promise<Setup> | Setup, test
     }
   });
 
+  it('after `cover`, a read with `upTo` returns at least the entries up to those positions', async (topic) => {
+    const ids = topic.segmentIds.filter((id) => id !== undefined);
+    for (const id of ids) for (let i = 0; i < 3; i++) await topic.append(id, 1);
+    const all = await remaining(topic);
+    const wanted = new Map(ids.map((id, i) => [id, all.get(id)?.slice(0, 2 - i) ?? []]));
+    const upTo = new Map(
+      [...wanted].flatMap(([id, entries]) => entries.slice(-1).map(({ position }) => [id, position] as const)),
+    );
+    const locked = await topic.lock();
+    try {
+      await locked.cover?.();
+      const found = await readAll(locked, { upTo, signal: new AbortController().signal });
+      for (const [id, entries] of wanted) {
+        const first = (found.get(id) ?? []).slice(0, entries.length);
+        checkEqual(first.map(placeOf), entries.map(placeOf), 'after `cover`, a read with `upTo` leaves out an entry');
+      }
+    } finally {
+      await locked.close();
+    }
+  });
+
   it('an acknowledgement covers exactly the entries that it names, and is kept after the subscription was closed', async (topic) => {
     const [segmentId, otherId] = topic.segmentIds;
     for (let i = 0; i < 6; i++) await topic.append(segmentId, 1);
@@ -136,9 +157,12 @@ export function testLockedSubscription(setup: () => Promise<Setup> | Setup, test
   });
 }
 
-async function readAll(locked: LockedSubscription): Promise<ReadonlyMap<number, readonly DeliveredEntry[]>> {
+async function readAll(
+  locked: LockedSubscription,
+  options?: BacklogReadOptions,
+): Promise<ReadonlyMap<number, readonly DeliveredEntry[]>> {
   const found = new Map<number, DeliveredEntry[]>();
-  await locked.read((segmentId, entry) => found.set(segmentId, [...(found.get(segmentId) ?? []), entry]));
+  await locked.read((segmentId, entry) => found.set(segmentId, [...(found.get(segmentId) ?? []), entry]), options);
   return found;
 }
 

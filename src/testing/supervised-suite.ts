@@ -145,6 +145,35 @@ export function testSupervisedCluster(
     }
   });
 
+  it('failover records are stored unchanged, for each topic and source, until they are removed', async (made) => {
+    const [one, other] = [await made.prepare(made.cluster), await made.prepare(await made.reopen())];
+    const [topic, otherTopic] = made.topics;
+    if (one.subscriptions === undefined) skip('the cluster has no `subscriptions`');
+    for (const name of made.topics) await made.create(name);
+    const loaded = async (name: string, source: string) =>
+      Array.from(
+        (await other.subscriptions?.(name).failoversFrom(source).load()) ?? [],
+        ([subscription, { atMs, repeats, evidence }]) => ({ subscription, atMs, repeats, evidence }),
+      );
+    const store = one.subscriptions(topic).failoversFrom('other');
+    const record = { atMs: 1_700_000_000_000, repeats: 2, evidence: { list: [{ text: '7:1', isSet: true }, 0, null] } };
+    await store.write('billing', record);
+    const rule = 'another process does not load the failover record that was written';
+    checkEqual(await loaded(topic, 'other'), [{ subscription: 'billing', ...record }], rule);
+    checkEqual(await loaded(otherTopic, 'other'), [], 'two topics share their failover records');
+    checkEqual(await loaded(topic, 'third'), [], 'two sources share their failover records');
+    await store.write('billing', undefined);
+    checkEqual(await loaded(topic, 'other'), [], 'a failover record stays after its removal');
+  });
+
+  it('the consumers of a subscription that does not exist are not counted as none', async (made) => {
+    const cluster = await made.prepare(made.cluster);
+    if (cluster.subscriptions === undefined) skip('the cluster has no `subscriptions`');
+    await made.create(made.topics[0]);
+    const isRefused = await rejects(cluster.subscriptions(made.topics[0]).consumers('billing'));
+    check(isRefused, '`consumers` resolves for a subscription that does not exist');
+  });
+
   it('a topic that the cluster lacks is reported as missing, and asking does not create it', async (made) => {
     const cluster = await made.prepare(made.cluster);
     const [present, missing] = made.topics;

@@ -5,6 +5,12 @@ import { formatSourcePosition, type SourcePosition } from '../../src/core/entry/
 const ANSWERS = ['sealed', 'pruned', 'fenced', 'duplicate', 'gap', 'partial', 'tooLarge', 'conflict'];
 /** Members that are ports themselves. */
 const PARTS = ['pin', 'producer'];
+/** Methods that return another port, with its name. */
+const FACTORIES: Readonly<Record<string, string>> = {
+  'SubscriptionCluster.failoversFrom': 'FailoverStore',
+  'SubscriptionCluster.lock': 'LockedSubscription',
+  'SubscriptionCluster.read': 'SegmentReader',
+};
 /** In these calls, a position is one of the port's own. Elsewhere, the port only stores it. */
 const OWN_POSITIONS = /^(EntrySource|AuditedTopic)\.|\.(pin\.\w+|readBack|holds)$/;
 
@@ -42,11 +48,18 @@ export class CallKinds {
   private call(method: string, args: readonly unknown[], call: (args: readonly unknown[]) => unknown): unknown {
     this.kinds.add(method);
     for (const [i, arg] of args.entries()) this.noteArgument(method, `argument ${i + 1}`, arg);
-    const listened = (listener: (value: unknown) => unknown) => (value: unknown) => {
-      this.noteAnswer(method, value);
-      return listener(value);
-    };
+    const listened =
+      (listener: (...values: unknown[]) => unknown) =>
+      (...values: unknown[]) => {
+        this.noteAnswer(method, values[0]);
+        return listener(...values);
+      };
     const result = call(args.map((arg) => (typeof arg === 'function' ? listened(arg as () => unknown) : arg)));
+    const made = FACTORIES[method];
+    if (made !== undefined) {
+      const watched = (port: unknown) => this.watch(made, port as object);
+      return result instanceof Promise ? result.then(watched) : watched(result);
+    }
     if (result instanceof Promise) {
       const noted = (answer: unknown) => {
         this.noteAnswer(method, answer);
@@ -82,7 +95,8 @@ export class CallKinds {
         if (one === undefined || /^\d+$/.test(name)) continue;
         const inner = path.startsWith('argument') ? name : `${path}.${name}`;
         this.kinds.add(`${method} with ${inner}${name === 'type' ? ` ${one}` : ''}`);
-        this.noteArgument(method, inner, one);
+        // A store of failover records keeps the evidence as JSON, without looking into it.
+        if (`${method} ${inner}` !== 'FailoverStore.write evidence') this.noteArgument(method, inner, one);
       }
     } else if (value === 'end') note(' at the end');
   }

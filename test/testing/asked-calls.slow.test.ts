@@ -1,14 +1,25 @@
 /** A host that passes the suites must work. So the suites must make each kind of call that the runtime makes in the simulators. */
-import type { EntrySource, LayoutHost } from 'isthmus';
+import type { CutoverPorts, EntrySource, LayoutHost } from 'isthmus';
+import { MemoryPeers, memoryStorage } from 'isthmus/adapters/memory';
 import * as suites from 'isthmus/testing';
 import { expect, it, vi } from 'vitest';
 import { type DedupSnapshot, DedupWindow } from '../../src/core/dedup/index.js';
 import { type SimulateOptions, simulate } from '../../src/simulator/index.js';
+import { simulateSwitches } from '../../src/simulator/switching/index.js';
 import { CallKinds } from '../support/call-kinds.js';
 import { cases } from '../support/cases.js';
-import { copySetup, cursorSetup, newTopic, remoteSetup, sourceSetup } from '../support/memory-suites.js';
+import {
+  copySetup,
+  cursorSetup,
+  heldSubscriptionSetup,
+  newTopic,
+  remoteSetup,
+  sourceSetup,
+} from '../support/memory-suites.js';
+import { moveBetweenBrokers } from '../support/move-between-brokers.js';
 import { fullPartitionHost } from '../support/partition-host.js';
 import { planningHost } from '../support/planning-host.js';
+import { brokerOn } from '../support/storage.js';
 import { simulateAudit } from '../world/simulator/audit/simulation.js';
 import { simulateHealth } from '../world/simulator/health/index.js';
 import { simulateSupervisors } from '../world/simulator/supervision/index.js';
@@ -38,7 +49,10 @@ vi.mock('../../src/runtime/replicator.js', async (original) => {
 vi.mock('../../src/runtime/layout-controller.js', async (original) => {
   const real = await original<typeof import('../../src/runtime/layout-controller.js')>();
   const createLayoutController: typeof real.createLayoutController = (ports, options) =>
-    real.createLayoutController({ ...ports, host: watchedHost(asked, ports.host) }, options);
+    real.createLayoutController(
+      { ...ports, host: watchedHost(asked, ports.host), channel: asked.watch('PeerChannel', ports.channel) },
+      options,
+    );
   return { ...real, createLayoutController };
 });
 
@@ -60,6 +74,34 @@ vi.mock('../../src/runtime/audit/auditor.js', async (original) => {
   return { ...real, Auditor };
 });
 
+vi.mock('../../src/simulator/switching/port.js', async (original) => {
+  const real = await original<typeof import('../../src/simulator/switching/port.js')>();
+  const subscriptionPort: typeof real.subscriptionPort = (...args) =>
+    asked.watch('SubscriptionCluster', real.subscriptionPort(...args));
+  return { subscriptionPort };
+});
+
+vi.mock('../../src/runtime/cutover/members.js', async (original) => {
+  const real = await original<typeof import('../../src/runtime/cutover/members.js')>();
+  const loadAll: typeof real.loadAll = (members) =>
+    real.loadAll(members.map((member) => ({ ...member, ports: watchedCutover(asked, member.ports) })));
+  return { ...real, loadAll };
+});
+
+function watchedCutover<Ports extends CutoverPorts>(calls: CallKinds, ports: Ports): Ports {
+  const { source, destination, compared } = ports;
+  return calls.watch('CutoverPorts', {
+    ...ports,
+    source: calls.watch('SubscriptionCluster', source),
+    destination: calls.watch('SubscriptionCluster', destination),
+    compared: {
+      ...compared,
+      source: calls.watch('AuditedTopic', compared.source),
+      destination: calls.watch('AuditedTopic', compared.destination),
+    },
+  });
+}
+
 function noteWindow(calls: CallKinds, window: DedupSnapshot): void {
   for (const member of Object.keys(window)) calls.kinds.add(`CopyStore with a window that has ${member}`);
 }
@@ -75,6 +117,7 @@ async function askedBySimulators(): Promise<ReadonlySet<string>> {
     { seeds: 2 * SCALE, steps: 40 },
     { seeds: 6 * SCALE, steps: 40, hosts: 'none' },
     { seeds: 3 * SCALE, steps: 30, scenario: 'move' },
+    { seeds: 4 * SCALE, steps: 20, scenario: 'cutover' },
     { seeds: 4 * SCALE, steps: 40, scenario: 'restore', remotes: 'window' },
     { seeds: 3 * SCALE, steps: 40, scenario: 'restore', remotes: 'readBack' },
   ];
@@ -84,7 +127,9 @@ async function askedBySimulators(): Promise<ReadonlySet<string>> {
   expect((await simulateHealth({ seeds: [1], steps: 6 })).failure).toBeUndefined();
   asked.forgetPositions();
   await simulateAudit(1);
-  return asked.kinds;
+  for (let seed = 1; seed <= 3 * SCALE; seed++) await simulateSwitches(seed, () => undefined);
+  // The setups of the suites run replicators too, whose calls must not count.
+  return new Set(asked.kinds);
 }
 
 async function askedBySuites(): Promise<ReadonlySet<string>> {
@@ -129,6 +174,36 @@ async function askedBySuites(): Promise<ReadonlySet<string>> {
     const { split, trim } = remoteSetup({}, topic);
     return { topic: calls.watch('AuditedTopic', topic.audited()), append, split, ...(trim && { trim }) };
   }, test);
+  suites.testPeerChannel((peer) => {
+    const peers = new MemoryPeers();
+    const setReachable = (isReachable: boolean) => (isReachable ? peers.connect('b', peer) : peers.disconnect('b'));
+    setReachable(true);
+    return { channel: calls.watch('PeerChannel', peers.channel('a')), setReachable };
+  }, test);
+  suites.testLockedSubscription(() => {
+    const setup = heldSubscriptionSetup();
+    const lock = async () =>
+      calls.watch('LockedSubscription', { cover: async () => undefined, ...(await setup.lock()) });
+    return { ...setup, lock };
+  }, test);
+  suites.testCutoverPorts(async () => {
+    const setup = await moveBetweenBrokers();
+    // Like Pulsar, and unlike a storage, the simulated destination stores the cursors.
+    const { cursorsTo: _, ...source } = setup.ports.source;
+    const destination = { ...setup.ports.destination, cursorsFrom: () => setup.ports.compared.cursors.load() };
+    const reopen = async () => watchedCutover(calls, await setup.reopen());
+    return { ...setup, ports: watchedCutover(calls, { ...setup.ports, source, destination }), reopen };
+  }, test);
+  suites.testSupervisedCluster(async () => {
+    const storage = memoryStorage();
+    const reopen = async () => {
+      const { name, openTopic, subscriptions } = await brokerOn(storage);
+      const watched = (topic: string) => calls.watch('SubscriptionCluster', subscriptions(topic));
+      return { name, openTopic, subscriptions: watched };
+    };
+    const create = async (topic: string) => void (await (await brokerOn(storage)).createTopic(topic));
+    return { cluster: await reopen(), topics: ['orders', 'bills'], reopen, create };
+  }, test);
   for (const work of tests) {
     calls.forgetPositions();
     await work({ skip: () => undefined });
@@ -144,6 +219,11 @@ it('the suites make each kind of call that the runtime makes in the simulators',
     expect.arrayContaining([
       'AuditedTopic.read with after',
       'CopyStore with a window that has floors',
+      'CutoverPorts.enter with stage',
+      'FailoverStore.write with evidence',
+      'LockedSubscription.read with upTo',
+      'PeerChannel.exchange',
+      'SegmentReader.reach',
       'CursorStore.write with lastCopies.range',
       'EntrySource.read that reaches the end',
       'EntrySource.claim',

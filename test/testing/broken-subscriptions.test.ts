@@ -16,6 +16,16 @@ it.each<[string, Defect, RegExp]>([
     /a read does not return the entries of a new subscription/,
   ],
   [
+    'ends a read before the position of `upTo`',
+    ({ read }) => ({
+      read: (visit, options) =>
+        read((id, entry) =>
+          options?.upTo?.get(id)?.entryId === entry.position.entryId ? undefined : visit(id, entry),
+        ),
+    }),
+    /a read with `upTo` leaves out an entry/,
+  ],
+  [
     'returns each entry only once',
     ({ read }) => {
       let isRead = false;

@@ -4,7 +4,6 @@ import {
   type CutoverPorts,
   type CutoverRecord,
   createLayout,
-  createReplicator,
   joinBuffers,
   type SupervisedCluster,
 } from 'isthmus';
@@ -13,14 +12,14 @@ import type { Broker } from 'isthmus/adapters/storage';
 import { splitSegment } from 'isthmus/core';
 import {
   type AuditedTopicSetup,
-  type CutoverPortsSetup,
   type SupervisedClusterSetup,
   testAuditedTopic,
   testCutoverPorts,
   testSupervisedCluster,
 } from 'isthmus/testing';
 import { describe, expect, it } from 'vitest';
-import { brokerOn, drain, numbered } from '../support/storage.js';
+import { type CutoverMistake, moveBetweenBrokers } from '../support/move-between-brokers.js';
+import { brokerOn, drain } from '../support/storage.js';
 import { verdictOf } from '../support/verdict.js';
 
 function auditedInMemory(): AuditedTopicSetup {
@@ -150,49 +149,26 @@ it.each<[string, ClusterMistake, string]>([
     ({ createTopic }) => ({ retain: async (topic) => Boolean(await createTopic(topic)) }),
     '`retain` finds a topic that does not exist',
   ],
+  [
+    'keeps one set of failover records for all sources',
+    ({ subscriptions }) => ({
+      subscriptions: (topic) => ({
+        ...subscriptions(topic),
+        failoversFrom: () => subscriptions(topic).failoversFrom('x'),
+      }),
+    }),
+    'two sources share their failover records',
+  ],
+  [
+    'counts no consumers for an unknown subscription',
+    ({ subscriptions }) => ({ subscriptions: (topic) => ({ ...subscriptions(topic), consumers: async () => 0 }) }),
+    '`consumers` resolves for a subscription that does not exist',
+  ],
 ])('the suite refuses a SupervisedCluster that %s', async (_, mistake, rule) => {
   expect(await verdictOf((test) => testSupervisedCluster(() => supervised(mistake), test))).toContain(rule);
 });
 
-interface Fence {
-  record: CutoverRecord | undefined;
-  isClosed: boolean;
-}
-type CutoverMistake = (inner: CutoverPorts, fence: Fence, destination: Broker) => Partial<CutoverPorts>;
-
-/** A move between two brokers on storages, with a fence that the producer of this test obeys. */
-async function move(mistake: CutoverMistake = () => ({})): Promise<CutoverPortsSetup> {
-  const [a, b] = [await brokerOn(memoryStorage(), { cluster: 'a' }), await brokerOn(memoryStorage(), { cluster: 'b' })];
-  const [source, destination] = [await a.createTopic('orders'), await b.createTopic('orders')];
-  const copying = { source: source.source('b'), cursors: source.cursors('b'), remote: destination.remote('a') };
-  const replicator = createReplicator(copying, { codecs: {} });
-  replicator.start();
-  const fence: Fence = { record: undefined, isClosed: false };
-  const names: string[] = [];
-  const backlogOf = async (name: string) => (await source.subscribe(name)).backlog();
-  const inner: CutoverPorts = {
-    source: a.subscriptions('orders'),
-    destination: b.subscriptions('orders'),
-    compared: await source.audit(destination, 'b'),
-    subscriptions: () =>
-      Promise.all(names.map(async (name) => ({ name, consumers: 0, backlog: await backlogOf(name) }))),
-    createSubscription: async (name) => void (await destination.subscribe(name)),
-    load: async () => fence.record,
-    enter: async (record) => void Object.assign(fence, { record, isClosed: record !== undefined }),
-    whyUnfenced: async () => (fence.isClosed ? undefined : 'there is no fence'),
-  };
-  const reopen = () => ({ ...inner, ...mistake(inner, fence, b) });
-  const send = async () =>
-    !fence.isClosed &&
-    source
-      .producer('app')
-      .send(numbered(0, 1))
-      .then(() => true);
-  const subscribe = async (name: string) => void names.push(name);
-  return { ports: reopen(), reopen, send, subscribe, teardown: () => replicator.stop() };
-}
-
-describe('a move between two brokers', () => testCutoverPorts(() => move(), it));
+describe('a move between two brokers', () => testCutoverPorts(() => moveBetweenBrokers(), it));
 
 it.each<[string, CutoverMistake, string]>([
   [
@@ -259,7 +235,18 @@ it.each<[string, CutoverMistake, string]>([
     }),
     'creating a subscription again moves it',
   ],
+  [
+    'always reads from the first entry',
+    ({ source }) => ({ source: { ...source, read: (id, _, visit) => source.read(id, undefined, visit) } }),
+    'does not begin after its position',
+  ],
+  ['observes nothing', ({ source }) => ({ source: { ...source, observe: async () => new Map() } }), 'a wrong backlog'],
+  [
+    'has no cursors',
+    ({ source }) => ({ source: { ...source, cursorsTo: async () => new Map() } }),
+    'the cursors of the move do not show its copies',
+  ],
 ])('the suite refuses CutoverPorts whose adapter %s', async (_, mistake, rule) => {
-  const setup = async () => ({ ...(await move(mistake)), patienceMs: 500 });
+  const setup = async () => ({ ...(await moveBetweenBrokers(mistake)), patienceMs: 500 });
   expect(await verdictOf((test) => testCutoverPorts(setup, test))).toContain(rule);
 });
