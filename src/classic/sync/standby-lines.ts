@@ -90,8 +90,9 @@ export class StandbyLines {
   private isWanted(name: string): boolean {
     const { from, to } = this.direction;
     if (this.roles.activeOf(from, name) !== from || !this.options.leads(from.cluster)) return false;
-    // Of three clusters, two need not replicate with each other.
-    const isUnrelated = this.roles.views.length > 2 && from.hasTopic && from.partitions && !areLinked(from, to);
+    // Of three clusters, two need not replicate with each other. A stop is shown nevertheless.
+    const isUnlinked = this.roles.views.length > 2 && from.hasTopic && from.partitions && !areLinked(from, to);
+    const isUnrelated = isUnlinked && to.of(name).role?.stop === undefined;
     const isPossible = to.failure !== undefined || (to.hasTopic === true && !isUnrelated);
     return isPossible && (from.of(name).exists || to.of(name).exists);
   }

@@ -87,6 +87,9 @@ async function turn(attempt: Attempt, left: 'mirror' | 'kept'): Promise<void> {
   const activation = attempt.next(attempt.to);
   await attempt.store(attempt.from, activation, left);
   await attempt.store(attempt.to, activation, 'active');
+  // A follower may have overwritten the first role. It repairs that of the active cluster itself, but makes no used cluster a mirror.
+  await attempt.from.look();
+  await attempt.store(attempt.from, activation, left);
 }
 
 /**

@@ -406,3 +406,37 @@ story('a copy does not count as deleted while the acknowledged entries are read 
   await wait(30);
   expect(west.open).toEqual(['own3000-0']);
 });
+
+story('a switch stores its mirror again if a follower has overwritten it', {}, async ({ east, west, run, command }) => {
+  east.publish('m', 2);
+  east.consume();
+  west.subscribe();
+  await wait(1);
+  const role = JSON.stringify({ version: 1, cluster: 'east', active: 'east', term: 1 });
+  west.broker.observer.onStep = ({ step }) => {
+    if (step === 'rest') east.partitions[0]?.stored.subscriptionProperties?.set('billing', { 'isthmus.role': role });
+  };
+  await command(`${TO_WEST} --yes`);
+  west.broker.observer.onStep = () => undefined;
+  const program = run();
+  await wait(20);
+  expect(lineOf(program)).toMatchObject({ from: 'west', to: 'east', state: 'mirror' });
+});
+
+story(
+  'the stop of a standby is shown although it has no replicator with the active cluster',
+  { hasNorth: true, isOneWay: true },
+  async ({ east, north, run, command }) => {
+    const program = run({ active: 'east' });
+    await wait(20);
+    await command(TO_WEST);
+    east.publish('m', 2);
+    await wait(1);
+    north.connect();
+    north.consume();
+    await wait(40);
+    expect(program.status().problems).toContainEqual(
+      expect.objectContaining({ code: 'syncingStopped', place: expect.objectContaining({ to: 'north' }) }),
+    );
+  },
+);
