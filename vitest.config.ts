@@ -87,6 +87,7 @@ const OF_MUTATION: Options = {
     ...SLOW,
     'test/core/convergence/convergence.test.ts',
     'test/core/layout/model.test.ts',
+    'test/core/subscriptions/cuts.test.ts',
     'test/core/*/{controller,segment}-events.test.ts',
   ],
   setupFiles: ['test/testing/few-runs.ts'],
