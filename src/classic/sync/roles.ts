@@ -118,10 +118,11 @@ export class Roles {
     if (active === cluster && replaced !== undefined && findings.lost !== undefined)
       return one.rolesFor(this.next(stored, cluster), { replaces: findings.lost.of(name) });
     if (stored?.active === cluster) {
-      // The subscription of a cluster that has always been active is never written to.
+      // A cluster that has always been active is written to only if another one has consumers. That one could lose its role.
       const { role } = one;
-      const isStandby = role !== undefined && (role.active !== cluster || role.term === 0);
-      return isStandby ? one.rolesFor(stored, 'active') : [];
+      const hasRival = [...(standbys?.values() ?? [])].some(({ state }) => state === 'stopped');
+      const isDue = role === undefined ? hasRival : role.active !== cluster || role.term === 0;
+      return isDue ? one.rolesFor(stored, 'active') : [];
     }
     const verdict = standbys?.get(cluster);
     if (verdict?.state === 'stopped') return one.rolesFor(stored ?? { active: cluster, term: 0 }, verdict.reason);

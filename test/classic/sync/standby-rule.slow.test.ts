@@ -315,6 +315,21 @@ describe('a wrong or old file', () => {
     expect(east.open).toEqual(FOUR);
   });
 
+  story('takes nothing from a stopped job after a standby with consumers has lost its role', {}, async (stage) => {
+    const { east, west, run } = stage;
+    const first = await inSync(stage);
+    await drill(stage);
+    await first.stop();
+    for (const site of [east, west]) site.disconnect();
+    east.unload();
+    for (const partition of west.partitions) partition.unsubscribe('billing');
+    west.subscribe();
+    run({ active: 'west' });
+    await drill(stage);
+    await wait(20);
+    expect(east.open).toEqual(FOUR);
+  });
+
   story('is corrected in a running process without a gap in the status', {}, async ({ run }) => {
     const program = run({ active: 'west' });
     await wait(30);

@@ -132,11 +132,14 @@ export class SubscriptionRecord {
 
   /** The subscription is deleted, or replaced by that of a backup. Its stored role goes with it. */
   onLost(): void {
+    const wasNoticed = this.use?.isNoticed;
     this.losses++;
     this.use = undefined;
     this.isMirror = false;
     this.rewound.clear();
     this.onUpset();
+    // It may have had the only role that names the active cluster. Consumers here would have made isthmus store a second one.
+    for (const { use } of wasNoticed ? [] : this.others) if (use !== undefined) use.isNoticed = false;
   }
 
   private isLoaded(partition: Topic): boolean {
