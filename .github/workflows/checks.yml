@@ -38,7 +38,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        node: ['20.19.0', '22.12.0', '22', '24']
+        node: ["20.19.0", "22.12.0", "22", "24"]
     steps:
       - uses: actions/checkout@v4
         with:

@@ -3,7 +3,7 @@ name: release
 
 on:
   push:
-    tags: ['v*']
+    tags: ["v*"]
 
 permissions:
   contents: read
@@ -22,7 +22,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v4
         with:
-          node-version: '22'
+          node-version: "22"
       - run: npm pack --pack-destination deploy
       - run: docker build --tag "isthmus:$GITHUB_REF_NAME" deploy
       - run: docker run --rm "isthmus:$GITHUB_REF_NAME" --version

@@ -8,7 +8,7 @@ import { withVerdict } from '../../runtime/audit/index.js';
 import { describeMessages, type MissingMessage } from '../decide/index.js';
 import type { ClassicRepairPorts } from '../ports/index.js';
 import { keepersOf } from '../topics/index.js';
-import { type ClassicDirection, type ClassicResult } from '../verify/index.js';
+import type { ClassicDirection, ClassicResult } from '../verify/index.js';
 import { AuditedGaps, type GapState } from './audited-gaps.js';
 import { addTo, PartitionRepair, type RepairCounts } from './partition.js';
 

@@ -347,6 +347,7 @@ describe('MemoryTopic: dedup windows', () => {
     expect(await topic.remote('b').watermark({ segmentId: 5, createdAtMs: 0 }, merged)).toEqual({
       type: 'known',
       watermark: at('7:3'),
+      floors: [],
     });
   });
 });

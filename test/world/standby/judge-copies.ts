@@ -196,11 +196,7 @@ export class CopyJudge {
     // A restored source has new messages at the positions of copies, so the clusters do differ.
     if (this.wasSetBack(from)) return;
     const isTooMany = verdict.missing > messagesIn(now.mayLack) || verdict.extra > messagesIn(now.doubled);
-    if (
-      isTooMany ||
-      verdict.changed > 0 ||
-      (verdict.outOfOrder > messagesIn(now.doubled) && !this.wasSetBack(to))
-    )
+    if (isTooMany || verdict.changed > 0 || (verdict.outOfOrder > messagesIn(now.doubled) && !this.wasSetBack(to)))
       world.report('truth: false difference', says);
     if (!isCalm || world.lacksPositions(from) || this.wasSetBack(to)) return;
     const proven = lost.filter((entry) => [earlier, now].every((truth) => truth.rulesDeletionOut(entry)));

@@ -1,7 +1,7 @@
 /** The ports of `src/classic` on Pulsar, and what `check` reads of the topics that Pulsar's own replicator copies. */
 
 export { BrokerVersion } from './broker-version.js';
-export { type ComparisonReads } from './classic-connection.js';
+export type { ComparisonReads } from './classic-connection.js';
 export { classicFindings, destinationsOf, isObserved } from './classic-findings.js';
 export { classicRepairPorts } from './classic-repair.js';
 export { type Site, Sites } from './classic-sites.js';

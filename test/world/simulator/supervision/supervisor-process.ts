@@ -1,6 +1,6 @@
 /** A simulated process that runs a supervisor. */
 import { messageOf } from '../../../../src/core/errors.js';
-import { type Supervisor, type SupervisorSettings } from '../../../../src/runtime/index.js';
+import type { Supervisor, SupervisorSettings } from '../../../../src/runtime/index.js';
 import { Outage } from '../../../../src/simulator/process.js';
 import { createSupervisor } from '../../../../src/supervisor/index.js';
 import { Agent } from './agent.js';
