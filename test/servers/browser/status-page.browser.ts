@@ -451,12 +451,21 @@ it('classic topics show what a failover would do, the worst first, and nothing a
     'Lag',
     'Backlog',
     'Active',
+    'Standby',
     ...effects,
   ]);
   expect(await page.locator('.row .state').allTextContents()).toEqual(['replicatorStalled', 'at risk', 'not checked']);
   await page.locator('[data-toggle="shop/eu/orders-7"]').click();
   const cells = page.getByRole('region', { name: 'what a failover would do' }).locator('td');
-  expect(await cells.allTextContents()).toEqual(['billing', 'east → west', '~12,400', '1 min 35 s', '3', '0']);
+  expect(await cells.allTextContents()).toEqual([
+    'billing',
+    'east → west',
+    'mirror',
+    '~12,400',
+    '1 min 35 s',
+    '3',
+    '0',
+  ]);
   expect(complaints).toEqual([]);
 });
 
@@ -467,6 +476,20 @@ it('a number of repeats that is out of date is unknown in the table, and the top
   const { page } = await shown(
     statusView([{ topic: 'geo/shop/orders', isClassic: true, subscriptions, clusters: [], directions: [] }]),
   );
-  expect(await page.locator('.row').textContent()).toMatch(/at risk.*east(unknown){4}$/);
+  expect(await page.locator('.row').textContent()).toMatch(/at risk.*east(unknown){5}$/);
   expect(await page.locator('.detail').textContent()).toContain('not up to date: west does not answer');
+});
+
+it('a standby that has stopped shows its state and the command that fits', async () => {
+  const advice = {
+    remedy: 'make west a mirror',
+    command: ['resync', 'geo/shop/orders', '--from', 'east', '--to', 'west'],
+  };
+  const line = { subscription: 'billing', from: 'east', to: 'west', failure: 'syncing has stopped', advice };
+  const subscriptions = [{ ...line, state: 'stopped' as const }];
+  const { page } = await shown(
+    statusView([{ topic: 'geo/shop/orders', isClassic: true, subscriptions, clusters: [], directions: [] }]),
+  );
+  expect(await page.locator('.row').textContent()).toMatch(/at risk.*eaststopped/);
+  expect(await page.locator('.detail code').textContent()).toBe('isthmus resync geo/shop/orders --from east --to west');
 });

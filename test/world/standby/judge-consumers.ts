@@ -67,7 +67,9 @@ export class ConsumerJudge {
           const key = `${kind} ${place} ${record.losses} ${partition} ${entry.position}`;
           const sinceMs = this.since.get(key) ?? world.loop.nowMs;
           since.set(key, sinceMs);
-          return world.loop.nowMs - sinceMs > FOLLOW_MS + application.lagEntries * ENTRY_MS;
+          // An entry from before a switch is owed when the next statistics have shown that switch.
+          const owedMs = sinceMs < world.switchedAtMs ? world.switchedAtMs + IDLE_MS.lookEvery : sinceMs;
+          return world.loop.nowMs - owedMs > FOLLOW_MS + application.lagEntries * ENTRY_MS;
         };
         const repeats = this.repeatsOn(standby, application).filter((one) => isOverdue('repeat', one));
         const skips = this.skipsOn(standby, application).filter((one) => isOverdue('skip', one));
@@ -95,9 +97,7 @@ export class ConsumerJudge {
       const own = lines.filter((one) => one.topic === topic);
       const isElsewhere = own.some(({ to, failure }) => to === home && failure !== undefined);
       const isUndecided = own.length === 0 && world.active(topic ?? '') === undefined;
-      // A switch hands the line to the leader of another cluster, which learns that from its next statistics.
-      const isHandedOver = line === undefined && world.loop.nowMs - world.switchedAtMs <= IDLE_MS.lookEvery;
-      if (line?.failure !== undefined || isElsewhere || isUndecided || isHandedOver) world.count('status:failure');
+      if (line?.failure !== undefined || isElsewhere || isUndecided) world.count('status:failure');
       else if (skips > 0)
         world.report('truth: green', `a failover of ${place} would skip ${skips}, and no line says so`);
       else if (repeats > 0 && (line === undefined || (line.repeats ?? repeats) < repeats))
