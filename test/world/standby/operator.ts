@@ -16,6 +16,7 @@ import { Commands } from '../actors/commands.js';
 import { CODECS } from '../actors/product.js';
 import { show } from '../actors/program.js';
 import { BILLING } from '../plan/mix.js';
+import { isShrinking } from '../plan/shrinking.js';
 import type { Application } from './application.js';
 import { partitionsOf } from './disks.js';
 import { watchDryRun, watchResync, watchSwitch } from './judge-switches.js';
@@ -211,9 +212,12 @@ export class Operator extends Commands<World> {
   }
 
   private get patienceMs(): number {
+    const { loop, mix, sent } = this.world;
+    // With shrunk thresholds, `verify` opens new readers for every eight entries of each direction.
+    const sliced = isShrinking(loop.seed) ? sent * mix.clusters.length * (mix.clusters.length - 1) : 0;
     return this.world.applications.reduce(
       (ms, { lagEntries }) => ms + lagEntries * PATIENCE_MS.perEntry,
-      PATIENCE_MS.least,
+      PATIENCE_MS.least + sliced * PATIENCE_MS.perEntry,
     );
   }
 
