@@ -1,5 +1,5 @@
 /**
- * Each test file belongs to a project. `npm test` runs `quick`. The gate adds `slow`, `simulations`, `postgres` and `brokers`, and
+ * Each test file belongs to a project. `npm test` runs `quick`. The gate adds `slow`, `mocked`, `simulations`, `postgres` and `brokers`, and
  * `npm run test:long` has the others.
  */
 import { fileURLToPath } from 'node:url';
@@ -30,6 +30,8 @@ const SLOW = [
   'test/core/replication/fingerprint.test.ts',
 ];
 const SIMULATIONS = 'test/world/{simulator/**/*,worlds,mended,stories,standby/*}.test.ts';
+/** A mock reaches only the modules that are loaded after it, so this test shares none with others. */
+const MOCKED = 'test/testing/asked-calls.slow.test.ts';
 const MUTANTS = 'test/mutants/mutants.test.ts';
 const COMPILED = 'test/**/*.compiled.test.ts';
 
@@ -58,7 +60,8 @@ const PROJECTS: Readonly<Record<string, Options>> = {
     exclude: [...SLOW, SIMULATIONS, MUTANTS, COMPILED, 'test/**/*.pulsar.test.ts'],
   },
   // Many of these mostly wait for timers or disks.
-  slow: { ...IN_PROCESS, include: SLOW, exclude: [COMPILED], maxWorkers: 3 },
+  slow: { ...IN_PROCESS, include: SLOW, exclude: [COMPILED, MOCKED], maxWorkers: 3 },
+  mocked: { ...IN_PROCESS, include: [MOCKED], isolate: true },
   simulations: { ...IN_PROCESS, include: [SIMULATIONS] },
   postgres: {
     include: ['test/servers/postgres/**/*.postgres.ts'],

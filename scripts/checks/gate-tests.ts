@@ -15,6 +15,7 @@ export const TESTS = {
   firstSimulations: simulations(1),
   otherSimulations: simulations(2),
   slow: project('slow', { limitMinutes: 30 }),
+  mocked: project('mocked'),
   postgres: project('postgres'),
   brokers: project('brokers', { limitMinutes: 30 }),
 } as const;

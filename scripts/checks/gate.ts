@@ -23,6 +23,7 @@ await steps.runInPairs([
   [TESTS.firstSimulations],
   [TESTS.slow, TESTS.postgres],
   [TESTS.otherSimulations],
+  [TESTS.mocked],
   ...SCRIPTS.map((name) => [script(name)]),
 ]);
 // Brokers miss their timeouts if other work runs beside them.

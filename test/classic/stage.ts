@@ -4,6 +4,7 @@ import { parseCall } from '../../src/cli/arguments.js';
 import { Cluster } from '../../src/cli/cluster.js';
 import { checkCommand } from '../../src/cli/commands/check/check-command.js';
 import { operate } from '../../src/cli/commands/operate.js';
+import { resyncCommand } from '../../src/cli/commands/resync/resync-command.js';
 import { switchCommand } from '../../src/cli/commands/switch/switch-command.js';
 import { loadConfig } from '../../src/cli/config/index.js';
 import { defaultCodecs } from '../../src/platform/index.js';
@@ -143,9 +144,10 @@ export class Stage {
     const config = loadConfig('isthmus.yaml', JSON.stringify({ clusters: Object.fromEntries(urls), ...more }), false);
     const said: string[] = [];
     const invocation = invocationOf(parseCall(line.split(' '), {}), said);
-    if (invocation.call.command === 'switch') {
+    const move = { switch: switchCommand, resync: resyncCommand }[invocation.call.command as string];
+    if (move !== undefined) {
       const own = new Map(Array.from(config.clusters, ([name, one]) => [name, new Cluster(name, one, config)]));
-      return { code: await switchCommand(invocation, config, own), said };
+      return { code: await move(invocation, config, own), said };
     }
     const clusters = new Map(named.map(([name, cluster]) => [name, this.connect(name, cluster)]));
     const code = await (line.startsWith('check') ? checkCommand : operate)(invocation, config, clusters);

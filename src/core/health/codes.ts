@@ -307,7 +307,7 @@ export const PROBLEM_KINDS = Object.freeze({
   /**
    * A consumer has acknowledged on the standby of a subscription, or a former active cluster has kept its backlog. isthmus
    * acknowledges nothing between these two clusters until you choose, and the backlog of the unused one grows.
-   * Do: If the consumers have moved, run `isthmus switch`. If it was a drill, run `isthmus resync`. If both regions need every
+   * Do: If the consumers have moved, run `isthmus switch`. If it was a drill, run `isthmus resync TOPIC --from ACTIVE --to STANDBY`. If both regions need every
    * message, take the subscription out of `subscriptions`.
    */
   syncingStopped: warning('run isthmus switch if the consumers have moved, or isthmus resync after a drill', {
@@ -317,7 +317,7 @@ export const PROBLEM_KINDS = Object.freeze({
    * For a minute, the acknowledgements of a subscription under `subscriptions` have not been synced, or its standby has lacked
    * unacknowledged messages that no replicator will send. A failover would redeliver more messages, or miss or skip some.
    * Do: Follow the remedy in the status. All clusters of the topic must answer, and the standby must be a mirror. A scalable topic must
-   * be replicated in both directions; a classic topic need not. For skipped messages, run `isthmus resync`. For missing
+   * be replicated in both directions; a classic topic need not. For skipped messages, run `isthmus resync TOPIC --from ACTIVE --to STANDBY`. For missing
    * ones, run `isthmus verify TOPIC --repair`. Both also end when the consumers have processed those messages.
    */
   failoverAtRisk: warning('check that all clusters of the topic answer, and that only one has consumers', EFFECT),

@@ -152,7 +152,10 @@ it('check names a standby of a scalable topic until it is declared', () =>
     const settings = (more = {}) => ({ topics: { [EVENTS]: { subscriptions: ['billing'], ...more } } });
     expect(await checked(stage, settings())).toMatchObject(outcome(0, /the standby of billing is no mirror/));
     expect(await checked(stage, settings({ active: 'a' }))).toMatchObject(outcome(0));
+    // The setting alone stores no role.
     await runFor(stage, settings({ active: 'a' }));
+    expect(await checked(stage, settings())).toMatchObject(outcome(0, /the standby of billing is no mirror/));
+    expect(await stage.call(`resync ${EVENTS} billing --from a --to b --yes`, settings())).toMatchObject({ code: 0 });
     expect(await checked(stage, settings())).toMatchObject(outcome(0));
   }));
 
