@@ -12,6 +12,11 @@ export type CursorWrite =
  */
 export interface CursorStore {
   /**
+   * True if a restore of the remote takes these cursors back too, because its backups contain them. Otherwise a remote without floors
+   * must keep a sealed segment until the replicator has checked it, or the replicator reports a possible loss.
+   */
+  readonly isOnRemote?: boolean | undefined;
+  /**
    * Returns all cursor records, keyed by source segment id; empty if the topic was never replicated to this remote. Keys near
    * `Number.MAX_SAFE_INTEGER` are reserved for ownership records, which say which process replicates the topic or a segment.
    */

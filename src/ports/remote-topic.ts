@@ -52,8 +52,8 @@ export type WatermarkResult =
    * The remote segment has stored all entries sent to it up to `watermark`; none if `watermark` is absent. `checksum` came with
    * the send at that position. Without it, a source that goes back in time and grows past the watermark again may go unnoticed.
    * `floors` are those of the segment's `DedupWindow`. Return an empty list too, because it says that the remote keeps floors.
-   * Without them, a crash around a merge, or around a seal within a chunked message, can store messages twice, and a restore can go
-   * unnoticed if the remote prunes before the next check.
+   * Without them, a crash around a merge, or around a seal within a chunked message, can store messages twice, and a merged segment
+   * that the remote prunes before the next check is reported as a possible loss.
    */
   | {
       readonly type: 'known';

@@ -221,6 +221,7 @@ const FULL_RECORD: Required<Omit<CursorRecord, 'noted' | 'beganAtMs'>> = {
   firstNewSegmentId: 4,
   lastRead: { position: at('7:13'), checksum: 2 ** 32 - 1, publishedUpToMs: 1_700_000_000_007 },
   lastCopies: [{ segmentId: 12, createdAtMs: 1_700_000_000_001, position: at('30:99'), checksum: 0 }],
+  sealCheck: { segmentId: 14, createdAtMs: 1_700_000_000_003, sealed: [11, 12] },
   renamed: { atMs: 1_700_000_000_005, after: at('7:4') },
   stepBack: { side: 'source', atMs: 1_700_000_000_005, from: at('7:4'), to: at('7:40') },
   earlierStepBacks: { side: 'source', atMs: 1_700_000_000_004, from: at('7:2'), to: at('7:9') },
@@ -230,7 +231,7 @@ const FULL_RECORD: Required<Omit<CursorRecord, 'noted' | 'beganAtMs'>> = {
 /** A store may leave these fields out. Their comments in `CursorRecord` say what that costs. */
 const OPTIONAL_FIELDS: readonly string[] = [
   ...['emptyUpTo', 'caughtUpAtMs', 'losses', 'searchedTo', 'readBack', 'firstNewSegmentId'],
-  ...['lastRead', 'lastCopies', 'renamed', 'stepBack', 'earlierStepBacks', 'acceptedUpToMs'],
+  ...['lastRead', 'lastCopies', 'sealCheck', 'renamed', 'stepBack', 'earlierStepBacks', 'acceptedUpToMs'],
 ];
 
 const RECORDS: Changes = {

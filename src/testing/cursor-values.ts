@@ -56,6 +56,10 @@ export function arbCursorRecord(): fc.Arbitrary<CursorRecord> {
       ),
       { maxLength: 3, selector: ({ segmentId }) => segmentId },
     ),
+    sealCheck: fc.record(
+      { segmentId: fc.nat({ max: 9 }), createdAtMs: time, sealed: fc.array(fc.nat({ max: 9 }), { maxLength: 3 }) },
+      plain,
+    ),
     renamed: fc.record({ atMs: time, after: place }, { ...plain, requiredKeys: ['atMs'] }),
     stepBack,
     earlierStepBacks: stepBack,

@@ -7,6 +7,7 @@ import type { TopicStore } from './store.js';
 export function memoryCursors(store: TopicStore, remoteCluster: string): CursorStore {
   const records = getOrCreate(store.cursors, remoteCluster, () => new Map());
   return {
+    isOnRemote: remoteCluster === store.cluster,
     load: async () => new Map(records),
     write: async (changes) => {
       const session = laterSession(records, changes);

@@ -1,6 +1,6 @@
 /** Turns the losses and the steps back in time that the cursors report into conditions. They stand until an operator accepts them. */
 import { formatSourcePosition, hasReached, LAST_ID, type SourcePosition } from '../entry/index.js';
-import { DELETED_PARENTS, RESTORED_REMOTE } from '../replication/index.js';
+import { DELETED_PARENTS, RESTORED_REMOTE, UNCHECKED_PRUNING } from '../replication/index.js';
 import type { DirectionFacts, SegmentFacts, SegmentLoss, StepBackFacts } from './facts.js';
 import { commandFor } from './remedies.js';
 import type { Condition, DirectionLag } from './types.js';
@@ -63,6 +63,8 @@ type Pair = Pick<DirectionFacts, 'from' | 'to'>;
 export function lossText({ from, to }: Pair, loss: SegmentLoss, stepBacks: readonly StepBackFacts[]): string {
   const entries = `entries of segment ${loss.segmentId}${rangeText(loss)}`;
   const isCertain = loss.certainty === 'certain';
+  if (loss.cause === UNCHECKED_PRUNING)
+    return `${to} has pruned a segment before its copies were checked. If ${to} was restored before that, it lacks entries of segment ${loss.segmentId} of ${from} or of its parents. If not, nothing is lost`;
   if (loss.cause === DELETED_PARENTS)
     return `${to} was restored and may lack entries of the segments before segment ${loss.segmentId}, which ${from} has deleted since`;
   if (loss.cause === RESTORED_REMOTE || stepBacks.some((step) => explains(step, loss)))

@@ -6,6 +6,7 @@ export * from './continuity/past-limits.js';
 export * from './continuity/pruned.js';
 export * from './continuity/rewind-facts.js';
 export * from './continuity/rewinds.js';
+export * from './continuity/seal-checks.js';
 export {
   copyOfCounters,
   type DuplicateCause,

@@ -131,6 +131,7 @@ export class TopicReplicator implements Run {
       source,
       remote,
       cursors: this.ownership.cursors,
+      areCursorsOnRemote: ports.cursors.isOnRemote === true,
       schemas,
       slowPath,
       threads: ports.threads,
@@ -366,9 +367,13 @@ export class TopicReplicator implements Run {
   }
 
   private useRemote(layout: RemoteTopicLayout): void {
+    const isChanged = this.remoteLayout !== undefined && this.remoteLayout.epoch !== layout.epoch;
     this.remoteLayout = layout;
     this.pacing.wake();
-    for (const driver of this.segments.values()) driver.dispatch({ type: 'layout', layout });
+    for (const driver of this.segments.values()) {
+      driver.dispatch({ type: 'layout', layout });
+      if (isChanged) driver.checker.layoutChanged();
+    }
   }
 
   /** Returns false if the move cannot go on. The replicator has stopped then. */

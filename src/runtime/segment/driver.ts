@@ -138,6 +138,7 @@ export class SegmentDriver {
       () => this.latestRecord,
       this.ending.signal,
       (facts, rewound) => this.trace?.wentBack(facts, rewound),
+      () => this.dispatch({ type: 'store' }),
     );
     const open = watchingSeals(witnessedOpen(remote, this.checker.evidence), {
       clock,
@@ -493,11 +494,13 @@ export class SegmentDriver {
     return isOnlyProgress(this.latestRecord, record);
   }
 
-  private async write(given: CursorRecord): Promise<void> {
+  private async write(due: CursorRecord): Promise<void> {
     const { segmentId } = this.segment;
     try {
-      if (given.drained) await this.checker.checkDrained(given);
+      if (due.drained) await this.checker.checkDrained(due);
       else if (this.failing.has('write')) await this.checker.checkUnstored();
+      // No write follows that of a drained segment, so it must have the result of its check.
+      const given = this.checker.evidence.seals.addTo(due);
       const isShared = this.mayShare(given);
       const record = this.context.source.notes === undefined ? given : await this.checker.noted(given, isShared);
       if (this.ending.signal.aborted) return;

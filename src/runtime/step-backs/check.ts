@@ -7,6 +7,7 @@ import {
   type CopyPlace,
   type Evidence,
   type Fact,
+  type FactsFor,
   type FoundAncestor,
   type FoundLastCopies,
   type FoundSubscription,
@@ -19,11 +20,13 @@ import {
   readFromOf,
   recordOf,
   rewinds,
+  type SealCheck,
   vouchesForParents,
 } from '../../core/replication/index.js';
 import type { SourceSegment } from '../../core/routing/index.js';
 import { orUndefined, timeOfDay, within } from '../../platform/index.js';
-import type { CursorRecord, CursorStore } from '../../ports/index.js';
+import type { CursorRecord, CursorStore, RemoteTopicLayout } from '../../ports/index.js';
+import { currentLayout } from '../replicator/until-replicated.js';
 import type { SegmentEvidence } from './evidence.js';
 import { Copies, type CopyPorts, LAYOUT_WAIT_MS, ONE_ENTRY } from './lost-copies.js';
 import { hasNewerEntry } from './newer-entries.js';
@@ -31,6 +34,7 @@ import { sharedPosition } from './shared-notes.js';
 
 export interface CheckPorts extends CopyPorts {
   readonly cursors: CursorStore;
+  readonly areCursorsOnRemote: boolean;
   sourceLayout(): Layout | undefined;
   /** The latest known cursors, by source segment. */
   readonly records: ReadonlyMap<number, CursorRecord>;
@@ -40,6 +44,13 @@ export interface CheckPorts extends CopyPorts {
 interface Noted {
   readonly note: Fact<'note'>;
   readonly entry?: Fact<'entry'>;
+}
+
+/** A last copy of the segment or of an ancestor, which one check has looked for. */
+interface Looked {
+  readonly copies: Copies;
+  readonly copy: CopyPlace;
+  readonly state: FactsFor<'position'>;
 }
 
 export class StepBackCheck {
@@ -84,31 +95,49 @@ export class StepBackCheck {
     const decide = (found: RewindFindings) =>
       rewinds({ ...facts, sourceLayout: this.ports.sourceLayout(), nowMs: this.nowMs }, found);
 
+    const layout = this.ports.remoteLayout();
+    const looked: Looked[] = [];
     let found: RewindFindings = {};
     let result = decide(found);
     // If the decision needs a note that cannot be read, it has thrown, and the next check reads the note again.
     this.hasNote ||= withSource;
     while ('needs' in result) {
-      found = { ...found, ...(await this.find(result)) };
+      found = { ...found, ...(await this.find(result, looked)) };
       result = decide(found);
     }
     const rewound = result.cursors.get(segmentId);
     if (result.shownBy && rewound) this.onFound(result.shownBy, rewound);
+    if (withRemote && layout && result.cursors.size === 0 && !this.ports.areCursorsOnRemote)
+      await this.noteSeals(layout, looked);
     return result.cursors;
   }
 
-  private async find(need: RewindNeed): Promise<RewindFindings> {
+  private async noteSeals(layout: RemoteTopicLayout, looked: readonly Looked[]): Promise<void> {
+    const needed = await Promise.all(looked.map(({ copies, copy }) => copies.needsCheck(copy, layout)));
+    const sealed = looked.filter((_, i) => needed[i]);
+    const found = sealed.filter(({ copies, copy, state }) => state.segment === 'same' && !copies.isChecked(copy));
+    if (found.length > 0) {
+      // A remote also confirms a copy whose segment it has just pruned. The next check then knows the new layout.
+      const { segments } = await currentLayout((signal) => this.ports.remote.layouts(signal), this.signal);
+      if (found.some(({ copy }) => !segments.has(copy.segmentId))) return;
+    }
+    const isUnchecked = sealed.some(({ copies, copy, state }) => copies.isUnchecked(copy, state));
+    const ids = sealed.map(({ copy }) => copy.segmentId);
+    this.evidence.seals.note(layout, ids, isUnchecked ? this.nowMs : undefined);
+  }
+
+  private async find(need: RewindNeed, looked: Looked[]): Promise<RewindFindings> {
     switch (need.needs) {
       case 'subscription':
         return { subscription: await this.subscription() };
       case 'copies':
-        return { copies: await this.lastCopies() };
+        return { copies: await this.lastCopies(looked) };
       case 'complete':
         return { complete: { upTo: await this.copiesOf(need.record).completeUpTo(need.lost) } };
       case 'strangeWatermark':
         return { strangeWatermark: { position: await this.strangeWatermark(need.record) } };
       case 'ancestors':
-        return { ancestors: await this.ancestors(this.segment.segmentId, new Set()) };
+        return { ancestors: await this.ancestors(this.segment.segmentId, [this.evidence.seals.latest], looked) };
     }
   }
 
@@ -198,28 +227,35 @@ export class StepBackCheck {
     return new Copies(this.ports, this.segment, record, this.signal);
   }
 
-  private async lastCopies(): Promise<FoundLastCopies> {
+  private async lastCopies(looked: Looked[]): Promise<FoundLastCopies> {
     const record = this.evidence.addTo(this.record());
     const copies = this.copiesOf(record);
     const states = await Promise.all(copies.places.map(async (copy) => ({ copy, state: await copies.factsOf(copy) })));
+    looked.push(...states.map((one) => ({ copies, ...one })));
     // Without dedup windows, only a cursor store on the remote shows a restore now. A load notices that, and a write would hide it.
     if (this.ports.remote.supports.dedup === 'readBack' && states.some(({ state }) => state.segment === 'pruned'))
       await this.ports.cursors.load();
     if (!states.some(({ state }) => isCopyLost(state)))
-      await Promise.all(states.map(({ copy, state }) => this.handOn(copies, copy, state.segment)));
+      await Promise.all(states.map(({ copy, state }) => this.handOn(copies, copy, state)));
     return { record, states, atMs: this.nowMs, stored: this.record() };
   }
 
   /** A backup can bring a pruned segment back without its last copy. So the copy stays evidence until a later segment has some. */
-  private async handOn(copies: Copies, copy: CopyPlace, segment: Fact<'segment'>): Promise<void> {
+  private async handOn(copies: Copies, copy: CopyPlace, state: FactsFor<'position'>): Promise<void> {
     const { evidence, ports } = this;
     const { segmentId } = copy;
+    const { segment } = state;
+    if (!ports.areCursorsOnRemote && copies.isUnchecked(copy, state)) return;
     if (segment === 'replaced') return evidence.forget(segmentId);
     if (segment === 'same' && ports.remoteLayout()?.segments.get(segmentId)?.state !== 'sealed') return;
     const { shownBy, heirs = [] } = (await copies.inheritance(copy)) ?? {};
     if (shownBy === 'floors') return;
     if (segment === 'same') return shownBy === 'watermarks' ? undefined : evidence.distrustHeirs(segmentId);
-    if (shownBy !== 'watermarks' && !copies.places.some((other) => other.segmentId > segmentId)) return;
+    // The seal check shows a later restore only while the cursor names a pruned segment.
+    const standsIn = (other: CopyPlace) =>
+      other.segmentId > segmentId &&
+      (ports.areCursorsOnRemote || !('position' in copy) || !ports.remoteLayout()?.segments.has(other.segmentId));
+    if (shownBy !== 'watermarks' && !copies.places.some(standsIn)) return;
     for (const heir of heirs) if (heir.watermark) evidence.saw(heir.segmentId, { position: heir.watermark });
     evidence.forget(segmentId);
   }
@@ -245,7 +281,12 @@ export class StepBackCheck {
   }
 
   /** Rejects if an ancestor is not drained, because the child must then wait for it. */
-  private async ancestors(childId: number, seen: Set<number>): Promise<readonly FoundAncestor[]> {
+  private async ancestors(
+    childId: number,
+    checks: readonly (SealCheck | undefined)[],
+    looked: Looked[],
+    seen = new Set<number>(),
+  ): Promise<readonly FoundAncestor[]> {
     const segments = this.ports.sourceLayout()?.segments;
     const found: FoundAncestor[] = [];
     for (const segmentId of segments?.get(childId)?.parentIds ?? []) {
@@ -255,10 +296,15 @@ export class StepBackCheck {
       // A restore can remove the cursor of an ancestor, just before that of an empty segment between the two is stored.
       const record = recordOf(parent, this.ports.records);
       if (record?.drained !== true) throw new Error(`the parent segment ${segmentId} is being replicated again`);
-      const copies = new Copies(this.ports, { ...parent, legacy: isLegacy(parent) }, record, this.signal);
-      const states = await Promise.all(copies.places.map((copy) => copies.factsOf(copy)));
+      const copies = new Copies(this.ports, { ...parent, legacy: isLegacy(parent) }, record, this.signal, checks);
+      const own = await Promise.all(
+        copies.places.map(async (copy) => ({ copies, copy, state: await copies.factsOf(copy) })),
+      );
+      const states = own.map(({ state }) => state);
+      looked.push(...own);
       found.push({ segmentId, record, states });
-      if (!vouchesForParents(states)) found.push(...(await this.ancestors(segmentId, seen)));
+      if (!vouchesForParents(states))
+        found.push(...(await this.ancestors(segmentId, [...checks, record.sealCheck], looked, seen)));
     }
     return found;
   }

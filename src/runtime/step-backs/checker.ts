@@ -30,8 +30,10 @@ export class StepBackChecker {
     private readonly record: () => CursorRecord,
     private readonly ending: AbortSignal,
     onFound: (facts: ContinuityFacts, rewound: CursorRecord) => void,
+    /** Asks for a write of the cursor. */
+    store: () => void,
   ) {
-    this.evidence = new SegmentEvidence(record(), context.remote, context.remoteLayout);
+    this.evidence = new SegmentEvidence(record(), context.remote, context.remoteLayout, store);
     this.check = new StepBackCheck(context, segment, this.evidence, record, ending, onFound);
   }
 
@@ -93,6 +95,13 @@ export class StepBackChecker {
   /** Lets the next poll ask the remote. */
   doubt(): void {
     this.remoteAskedAtMs = Number.NEGATIVE_INFINITY;
+  }
+
+  /** The pin lets the remote prune a sealed segment long before the next poll. */
+  layoutChanged(): void {
+    if (this.context.areCursorsOnRemote || this.context.remote.supports.dedup === 'window') return;
+    this.doubt();
+    this.poll(false);
   }
 
   private act(rewinds: Rewinds): void {

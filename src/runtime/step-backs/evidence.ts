@@ -13,10 +13,12 @@ import {
   withStepBack,
 } from '../../core/replication/index.js';
 import type { CursorRecord, RemoteTopic, RemoteTopicLayout, Send, SendResult, StoredEntry } from '../../ports/index.js';
+import { SealChecks } from './seal-checks.js';
 
 export class SegmentEvidence {
   lastRead: CursorRecord['lastRead'];
   stepBack: StepBack | undefined;
+  readonly seals: SealChecks;
   private readonly copies: Map<number, LastCopy>;
   /** The last stored send of each remote segment that is read back. Its checksum is computed only when it is needed. */
   private readonly newest = new Map<number, { readonly at: SourcePosition; readonly send: Send }>();
@@ -28,7 +30,9 @@ export class SegmentEvidence {
     private readonly record: CursorRecord,
     private readonly remote: Pick<RemoteTopic, 'supports' | 'holds'>,
     private readonly layout: () => RemoteTopicLayout | undefined,
+    store: () => void = () => undefined,
   ) {
+    this.seals = new SealChecks(record.sealCheck, store);
     // A record of an earlier release has only its position.
     this.lastRead = record.lastRead ?? (record.settled && { position: record.settled });
     this.stepBack = record.stepBack;
@@ -123,7 +127,7 @@ export class SegmentEvidence {
     const { earlierStepBacks } =
       stepBack && stepBack !== this.record.stepBack ? withStepBack(this.record, stepBack) : this.record;
     const { remoteCreatedAtMs: _, ...withoutTimes } = record;
-    return {
+    return this.seals.addTo({
       ...(this.hasWindows ? withoutTimes : record),
       ...(lastRead?.checksum !== undefined && { lastRead }),
       ...(lastCopies.length > 0 && { lastCopies }),
@@ -131,6 +135,6 @@ export class SegmentEvidence {
       ...(renamed && { renamed }),
       ...(stepBack && { stepBack }),
       ...(earlierStepBacks && { earlierStepBacks }),
-    };
+    });
   }
 }

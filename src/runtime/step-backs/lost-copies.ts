@@ -11,10 +11,13 @@ import {
   type FoundCopy,
   type Heir,
   inheritanceOf,
+  isChecked,
   isCopyOf,
   isRemoteReplaced,
+  isUnproved,
   mayBeRestored,
   readCopy,
+  type SealCheck,
   segmentFact,
 } from '../../core/replication/index.js';
 import { overlaps } from '../../core/ring/index.js';
@@ -54,6 +57,8 @@ export class Copies {
     private readonly segment: Pick<Segment, 'segmentId' | 'range'> & { readonly legacy: boolean },
     private readonly record: CursorRecord,
     private readonly signal: AbortSignal,
+    /** Those of the segment's descendants. They check its copies too while they have none. */
+    private readonly laterChecks: readonly (SealCheck | undefined)[] = [],
   ) {}
 
   get places(): readonly CopyPlace[] {
@@ -143,9 +148,31 @@ export class Copies {
     return { segment, entry: hasReached(window.watermark, copy.position) ? 'same' : 'gone' };
   }
 
+  isChecked({ segmentId }: CopyPlace): boolean {
+    const layout = this.ports.remoteLayout();
+    return layout !== undefined && isChecked(layout, [this.record.sealCheck, ...this.laterChecks], segmentId);
+  }
+
+  /** True if the segment of a copy is gone, and nothing shows that it had the copy. */
+  isUnchecked(copy: CopyPlace, state: FactsFor<'position'>): boolean {
+    const layout = this.ports.remoteLayout();
+    return 'position' in copy && layout !== undefined && isUnproved(layout, state) && !this.isChecked(copy);
+  }
+
+  /** True if no heir shows a copy, although its segment takes no more entries in this layout. */
+  async needsCheck(copy: CopyPlace, layout: RemoteTopicLayout): Promise<boolean> {
+    if (!('position' in copy)) return false;
+    if (this.segmentFact(copy) === 'replaced') return true;
+    if (layout.segments.get(copy.segmentId)?.state === 'active') return false;
+    if (segmentFact(layout, copy.segmentId, copy.createdAtMs) === 'undone') return false;
+    const { shownBy } = (await this.inheritance(copy)) ?? {};
+    return shownBy !== 'watermarks' && shownBy !== 'floors';
+  }
+
   private async factsOfPruned(copy: CopyPlace): Promise<FactsFor<'position'>> {
     const { shownBy = 'unknown' } = (await this.inheritance(copy)) ?? {};
     const segment = this.segmentFact(copy);
+    if (segment === 'pruned' && this.isChecked(copy)) return { segment, entry: 'same' };
     if (shownBy === 'unknown' || segment === 'replaced')
       return { segment, entry: segment === 'same' ? 'same' : 'none' };
     return { segment, entry: shownBy === 'less' ? 'gone' : 'same' };

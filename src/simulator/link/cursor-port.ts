@@ -8,6 +8,8 @@ import type { Direction, ReplicatorProcess } from './direction.js';
 export function cursorPort(link: Direction, process: ReplicatorProcess): CursorStore {
   const { records } = link.source.toward(link.remote.cluster);
   return {
+    // No cluster of this simulation is restored, so any cluster may have the cursors.
+    isOnRemote: true,
     load: () =>
       process.call('loadCursors', () => {
         if (link.fails('loadFails')) throw new Outage('the store of cursors cannot be reached');

@@ -2,11 +2,13 @@
 import type { MemoryTopic } from '../../adapters/memory/index.js';
 import { hasReached, parseEntry, readBatch } from '../../core/entry/index.js';
 import { messageOf } from '../../core/errors.js';
-import type { CursorRecord, RemoteSupport, StoredEntry } from '../../ports/index.js';
+import { UNCHECKED_PRUNING } from '../../core/replication/index.js';
+import type { CursorRecord, CursorStore, RemoteSupport, StoredEntry } from '../../ports/index.js';
 import type { ReplicatorEvent } from '../../runtime/index.js';
 
 interface JudgedWorld {
   readonly topics: readonly [source: MemoryTopic, remote: MemoryTopic];
+  readonly cursors: CursorStore;
   nowMs(): number;
   count(what: string): void;
   broken(message: string): void;
@@ -38,6 +40,9 @@ export class RestoreJudge {
   private readonly sourceRestores: { readonly atMs: number; readonly next: number }[] = [];
   /** The entries of the segments that the remote has pruned, by segment. Its consumers have got them. */
   private consumed: ReadonlyMap<number, readonly StoredEntry[]> = new Map();
+  /** The messages whose copies a restore of the remote has removed. */
+  private readonly takenBack = new Set<number>();
+  private hasPruned = false;
   private restoredAtMs: number | undefined;
   private remoteBackupMs = 0;
   private isRemoteRestored = false;
@@ -67,6 +72,7 @@ export class RestoreJudge {
 
   /** Call this before the remote prunes a segment. */
   prunedOnRemote(segmentId: number): void {
+    this.hasPruned = true;
     this.consumed = new Map([...this.consumed, [segmentId, this.world.topics[1].entries(segmentId)]]);
   }
 
@@ -99,7 +105,10 @@ export class RestoreJudge {
     return (records) => {
       this.restoredAtMs = this.world.nowMs();
       this.isRemoteRestored ||= topic !== source;
-      if (topic !== source) return this.remoteRestored(backupMs, consumed);
+      if (topic !== source) {
+        for (const number of this.copies()) if (!copied.has(number)) this.takenBack.add(number);
+        return this.remoteRestored(backupMs, consumed);
+      }
       sourceRestores.push({ atMs: this.restoredAtMs, next: this.keys.length });
       const pruned = this.deleted.filter(({ segmentId }) => !source.layout.segments.has(segmentId));
       if (hasLostSegment(records)) for (const number of pruned.flatMap(numbersIn)) this.lostOnce.add(number);
@@ -143,7 +152,16 @@ export class RestoreJudge {
   missing(records: ReadonlyMap<number, CursorRecord>): string | undefined {
     const [source] = this.world.topics;
     const copies = new Set(this.copies());
-    const kept = numbersOn(source).find((number) => !copies.has(number) && !this.staysLost.has(number));
+    const isUnchecked = [...records.values()].some(({ losses }) =>
+      losses?.some(({ cause }) => cause === UNCHECKED_PRUNING),
+    );
+    const cannotTell = this.dedup === 'readBack' && !this.world.cursors.isOnRemote && this.hasPruned;
+    if (isUnchecked && !cannotTell) this.world.broken('reports: a pruned segment whose copies could be checked');
+    if (isUnchecked) this.world.count('reported unchecked');
+    const isExcused = (number: number) => isUnchecked && this.takenBack.has(number);
+    const kept = numbersOn(source).find(
+      (number) => !copies.has(number) && !this.staysLost.has(number) && !isExcused(number),
+    );
     if (kept !== undefined) return `loss: the remote lacks message ${kept}, which the source has`;
     const hasStepBack = [...records.values()].some(({ stepBack }) => stepBack !== undefined);
     const lost = this.deleted.find(({ segmentId, position, bytes }) => {
@@ -152,6 +170,7 @@ export class RestoreJudge {
       const isPruned = !source.layout.segments.has(segmentId);
       const isReported = (number: number) =>
         isInRange ||
+        isExcused(number) ||
         this.forgottenReports.has(number) ||
         (isPruned && (hasLostSegment(records) || (hasStepBack && this.unknownToCursors.has(number))));
       const isOwed = (number: number) => number >= (this.beforeFirstStart.get(segmentId) ?? 0) && !copies.has(number);

@@ -215,8 +215,6 @@ export class RestoreWorld implements ProcessHost {
   async pruneRemote(): Promise<void> {
     const [, b] = this.topics;
     const { pin } = b.remote('a', { dedup: this.schedule.remotes });
-    // Without dedup windows, only cursors that go back with the remote show what a pruned segment has lacked.
-    if (pin !== undefined && this.keeper !== b) return;
     for (const { segmentId, state } of b.layout.segments.values()) {
       if (state !== 'sealed' || !hasReached(await pin?.position(segmentId), await pin?.end(segmentId))) continue;
       this.count('prune on b');

@@ -326,6 +326,7 @@ class Story {
       case 'skip':
         return this.process.tell({ type: 'skip', position: parseSourcePosition(first) });
       case 'pause':
+      case 'store':
       case 'resume':
       case 'stop':
         return this.process.tell({ type: verb });

@@ -10,7 +10,12 @@ const numbers = (count: number) => Array.from({ length: count }, (_, i) => i);
 /** The number in a key is its hash, so the key `0` is in the first segment, and `65535` in the last. */
 const segmentHash = (key: Uint8Array) => Number(Buffer.from(key));
 
-function world({ segments = 1, dedup = 'window' as 'window' | 'readBack', wrap = (remote: RemoteTopic) => remote }) {
+function world({
+  segments = 1,
+  dedup = 'window' as 'window' | 'readBack',
+  wrap = (remote: RemoteTopic) => remote,
+  keeper = 'a',
+}) {
   const timeline = new Timeline(true);
   const { clock } = new Process({ clock: timeline.clock, nowMs: () => timeline.clock.nowMs } as ProcessHost, 1);
   const a = new MemoryTopic({ cluster: 'a', layout: createLayout({ nowMs: 1 }) });
@@ -29,12 +34,20 @@ function world({ segments = 1, dedup = 'window' as 'window' | 'readBack', wrap =
     pass,
     start() {
       const ports = { source: { ...a.source('b'), segmentHash }, remote: wrap(b.remote('a', { dedup })) };
-      const started = createReplicator({ ...ports, cursors: a.cursors('b'), clock }, { codecs: {} });
+      const started = createReplicator(
+        { ...ports, cursors: (keeper === 'a' ? a : b).cursors('b'), clock },
+        { codecs: {} },
+      );
       onTestFinished(() => void started.stop());
       started.start();
       replicator = started;
     },
     stop: () => Promise.all([replicator?.stop(), pass(1_000)]),
+    async restart() {
+      await pass(70_000);
+      await this.stop();
+      this.start();
+    },
     async replicate(...keys: number[]) {
       for (const key of keys) {
         const message = { partitionKey: String(key), payload: Buffer.from(String(written++)) };
@@ -94,6 +107,9 @@ function withoutFloors(remote: RemoteTopic, floors?: readonly []): RemoteTopic {
   return { ...remote, watermark };
 }
 
+/** The remotes whose new segments do not show what their parents had. */
+const BLIND = [{ dedup: 'readBack' }, { dedup: 'window', wrap: withoutFloors }] as const;
+
 describe.each(['runs', 'is stopped'])('while the replicator %s', (mode) => {
   async function meanwhile(made: World, change: () => void) {
     if (mode === 'is stopped') await made.stop();
@@ -116,7 +132,7 @@ describe.each(['runs', 'is stopped'])('while the replicator %s', (mode) => {
   });
 
   it.each(CHANGES)('a healthy remote that %s and prunes at once gets no copy again', async (_, change) => {
-    for (const options of [{}, { wrap: withoutFloors }, { dedup: 'readBack' as const }]) {
+    for (const options of [{}, ...BLIND.map((blind) => ({ ...blind, keeper: 'b' }))]) {
       const made = world({ segments: 2, ...options });
       made.start();
       await made.replicate(65535, 0, 0x7000, 0);
@@ -124,6 +140,62 @@ describe.each(['runs', 'is stopped'])('while the replicator %s', (mode) => {
       expect(await made.outcome()).toEqual({ got: numbers(4), reports: [] });
     }
   });
+
+  it.each(BLIND)(
+    'a restored remote with $dedup, and neither floors nor cursors, reports once what it has pruned',
+    async (blind) => {
+      const made = world({ segments: 2, ...blind });
+      made.start();
+      await made.replicate(0, 65535);
+      const restore = made.backUp();
+      await made.replicate(0, 0);
+      await meanwhile(made, () => {
+        restore();
+        made.merge(0, 1);
+      });
+      // A remote that is read back and shares no segment with its last layout stops the replicator, as a new topic does.
+      for (let i = 0; i < 2; i++) await made.restart();
+      expect(await made.outcome()).toEqual({ got: numbers(2), reports: ['possible'] });
+    },
+  );
+
+  it.each(BLIND)(
+    'a remote with $dedup, and neither floors nor cursors, may prune a segment that was seen sealed',
+    async (blind) => {
+      const made = world({ segments: 2, ...blind });
+      made.start();
+      await made.replicate(65535, 0, 0);
+      // The copies are now those of a drained parent.
+      for (const splitsSource of [false, true]) {
+        if (splitsSource) made.a.change((layout) => splitSegment(layout, 0, { nowMs: 2 }));
+        await made.pass(5_000);
+        splitsSource ? made.split(2) : made.merge(0, 1);
+        await made.pass(blind.dedup === 'window' ? 15_000 : 1_000);
+        await meanwhile(made, () => undefined);
+        expect(await made.outcome()).toEqual({ got: numbers(3), reports: [] });
+      }
+    },
+  );
+
+  it.each(BLIND)(
+    'a remote with $dedup, and neither floors nor cursors, is reported if it goes back to before a checked seal',
+    async (blind) => {
+      const made = world({ segments: 3, ...blind });
+      made.start();
+      await made.replicate(0, 0x7000);
+      const restore = made.backUp();
+      await made.replicate(0);
+      made.merge(0, 1);
+      await made.pass(15_000);
+      made.prune();
+      await made.pass(70_000);
+      await meanwhile(made, () => {
+        restore();
+        made.merge(0, 1);
+      });
+      expect((await made.outcome()).reports).not.toEqual([]);
+    },
+  );
 
   it('a restored remote that repeats a split, and so shares no segment with its last layout, is no new topic', async () => {
     const made = world({});
@@ -190,4 +262,20 @@ it('lost copies of a pruned segment that the source has deleted are reported as 
   made.split(0);
   made.prune();
   expect(await made.outcome()).toEqual({ got: [0, 2], reports: ['remote', 'certain'] });
+});
+
+it('the answer of a remote that has pruned a segment while it was asked proves nothing', async () => {
+  let meanwhile = (): void => undefined;
+  const holds = (remote: RemoteTopic): RemoteTopic['holds'] => async (...question) => {
+    meanwhile();
+    return (await remote.holds?.(...question)) ?? true;
+  };
+  const made = world({ segments: 2, dedup: 'readBack', wrap: (remote) => ({ ...remote, holds: holds(remote) as never }) });
+  made.start();
+  const restore = made.backUp();
+  await made.replicate(0, 0);
+  restore();
+  made.split(0);
+  meanwhile = made.prune;
+  expect(await made.outcome()).toEqual({ got: [], reports: ['possible'] });
 });

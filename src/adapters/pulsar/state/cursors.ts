@@ -25,6 +25,8 @@ const POLL_MS = 100;
 type Changes = ReadonlyMap<number, CursorRecord | undefined>;
 
 export class StateCursors implements CursorStore {
+  /** Each state topic has the cursors of the directions to its cluster. */
+  readonly isOnRemote = true;
   /** The single-segment cursor writes in flight. */
   private readonly singles = new Set<Promise<unknown>>();
   /** The latest multi-segment cursor write. Later cursor writes wait for this promise, to keep the writes in order. */

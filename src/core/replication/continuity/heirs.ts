@@ -44,6 +44,11 @@ export function inheritanceOf(
  * True if a remote with dedup windows has pruned all its first segments. If it then shares no segment with an earlier layout, it can
  * be a restored topic as well as a new one. The safe choice is a restore, because the missing copies are then sent again.
  */
-export function mayBeRestored({ segments }: Pick<Layout, 'segments'>, { dedup }: RemoteSupport): boolean {
-  return dedup === 'window' && [...segments.values()].every(({ createdAtEpoch }) => createdAtEpoch > 0);
+export function mayBeRestored(layout: Pick<Layout, 'segments'>, { dedup }: RemoteSupport): boolean {
+  return dedup === 'window' && hasPrunedFirst(layout);
+}
+
+/** True if the topic has none of the segments with which it was created. */
+export function hasPrunedFirst({ segments }: Pick<Layout, 'segments'>): boolean {
+  return [...segments.values()].every(({ createdAtEpoch }) => createdAtEpoch > 0);
 }

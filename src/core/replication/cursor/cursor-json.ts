@@ -13,7 +13,7 @@ import {
   versioned,
 } from '../../forms/index.js';
 import { parseRange } from '../../ring/index.js';
-import type { CursorRecord, StepBack } from './cursor-record.js';
+import type { CursorRecord, SealCheck, StepBack } from './cursor-record.js';
 import type { SourceLoss } from './losses.js';
 import type { CursorProgress } from './sharing.js';
 
@@ -77,6 +77,7 @@ const CURSOR = versioned(
     noted: PROGRESS.noted,
     beganAtMs: optional(integer),
     lastCopies: PROGRESS.lastCopies,
+    sealCheck: optional(record<SealCheck>({ segmentId: integer, createdAtMs: integer, sealed: list(integer) })),
     renamed: optional(record<NonNullable<CursorRecord['renamed']>>({ atMs: integer, after: optional(position) })),
     stepBack: optional(stepBack),
     earlierStepBacks: optional(stepBack),

@@ -14,10 +14,13 @@ export interface LastCopy extends Evidence {
   readonly createdAtMs: number;
   /**
    * With dedup windows: the range of the remote segment, which names its successors after it is pruned. If a store leaves the field
-   * out, a restore goes unnoticed if the remote prunes the segment before the next check.
+   * out, a segment that the remote prunes before the next check is reported as a possible loss.
    */
   readonly range?: HashRange | undefined;
 }
+
+/** @internal */
+export type SealCheck = NonNullable<CursorRecord['sealCheck']>;
 
 /** A report that a cluster has gone back in time. */
 export interface StepBack {
@@ -117,6 +120,11 @@ export interface CursorRecord {
   readonly beganAtMs?: number;
   /** One for each remote segment. If a store leaves the field out, a remote that goes back in time may go unnoticed. */
   readonly lastCopies?: readonly LastCopy[];
+  /**
+   * The remote segments in `sealed` had their last copies after their seal, or were reported. The other members name the newest remote
+   * segment of that time. If a store leaves the field out, each restart can report a pruned segment as a possible loss.
+   */
+  readonly sealCheck?: { readonly segmentId: number; readonly createdAtMs: number; readonly sealed: readonly number[] };
   /**
    * Present if the source has gone back in time, and the remote has dedup windows. The copies of the entries after the position
    * `after` are sent with `atMs` as the creation time of the segment. A source with `holds` needs a store that keeps this field.

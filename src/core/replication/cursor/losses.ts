@@ -51,6 +51,9 @@ export const DELETED_PARENTS =
 /** The cause of a possible loss of entries that were replicated once. Cursors store both causes, so their texts must stay. */
 export const RESTORED_REMOTE = 'the remote has gone back in time';
 
+/** The cause of a possible loss that only a restore of the remote would make real. Cursors store this text too. */
+export const UNCHECKED_PRUNING = 'the remote has pruned a segment before its copies were checked';
+
 /** The beginning of a cause that only says that nothing rules a loss out. */
 export const UNREADABLE_LIMITS = 'its limits cannot be read';
 

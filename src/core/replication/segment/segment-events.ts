@@ -225,6 +225,8 @@ export type SegmentEvent =
   | { readonly type: 'writeFenced'; readonly session: number }
   | { readonly type: 'translated'; readonly version: string; readonly translation: SchemaTranslation }
   | { readonly type: 'skip'; readonly position: SourcePosition }
+  /** The runtime has learnt something that it adds to the cursor record, so the cursor must be stored. */
+  | { readonly type: 'store' }
   | { readonly type: 'pause' }
   | { readonly type: 'resume' }
   /** Shut down gracefully: stop sending, wait for in-flight sends, and persist the cursor. */

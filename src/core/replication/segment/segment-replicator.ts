@@ -172,6 +172,8 @@ export class SegmentReplicator {
         return this.planner.translated(event.version, event.translation);
       case 'skip':
         return this.takeSkip(event.position);
+      case 'store':
+        return this.state.cursor.writeSoon();
       case 'pause':
         this.state.isPaused = true;
         return this.planner.release();

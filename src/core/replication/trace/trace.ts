@@ -187,6 +187,7 @@ export class SegmentTrace implements Wording {
           event.isRebuilt ? '> start rebuilt' : event.onlyMarkers ? '> start markers' : '> start',
         ];
       case 'granted':
+      case 'store':
       case 'pause':
       case 'resume':
       case 'stop':
