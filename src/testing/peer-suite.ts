@@ -128,7 +128,7 @@ const STATES: readonly PeerState[] = [
   { ...PLAIN, coldMarks: { segments: [], buckets: [] }, equalWidth: false },
 ];
 
-function requestOf(topic: string): ExchangeRequest {
+export function requestOf(topic: string): ExchangeRequest {
   return { topic, state: PLAIN };
 }
 

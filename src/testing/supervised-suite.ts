@@ -1,7 +1,7 @@
 /** Acceptance suite for `SupervisedCluster`. The ports of a topic have suites of their own. */
 import { newRecord } from '../core/replication/index.js';
 import { defaultSettings, namespaceOf } from '../core/selection/index.js';
-import type { ClusterLease, Finding, SupervisedCluster, SupervisedTopic, TopicListUpdate } from '../ports/index.js';
+import type { ClusterLease, TopicListUpdate } from '../ports/index.js';
 import {
   check,
   checkEqual,
@@ -10,23 +10,14 @@ import {
   pause,
   type RegisterTest,
   rejects,
-  type SuiteSetup,
   skip,
   testsOf,
   watched,
 } from './suite/index.js';
+import { testOptionalMembers } from './supervised-extras-suite.js';
+import { faultsOf, prepared, type SupervisedClusterSetup, withTopic } from './supervised-setup.js';
 
-/** A cluster that no supervisor uses. */
-export interface SupervisedClusterSetup extends SuiteSetup {
-  readonly cluster: SupervisedCluster;
-  /** Two names that no topic has yet, in one namespace. */
-  readonly topics: readonly [string, string];
-  /** Opens the same cluster again, as another process does. */
-  reopen(): Promise<SupervisedCluster> | SupervisedCluster;
-  create(topic: string): Promise<void> | void;
-  /** Deletes a topic. Without this hook, the suite skips the check that needs it. */
-  readonly remove?: (topic: string) => Promise<void> | void;
-}
+export type { SupervisedClusterSetup };
 
 /** How long a second process must fail to get a lease that is held, in milliseconds. */
 const RIVAL_MS = 500;
@@ -36,21 +27,7 @@ export function testSupervisedCluster(
   setup: () => Promise<SupervisedClusterSetup> | SupervisedClusterSetup,
   test: RegisterTest,
 ): void {
-  const prepared = async () => {
-    const made = await setup();
-    const ending = new AbortController();
-    const teardown = () => {
-      ending.abort();
-      return made.teardown?.();
-    };
-    const prepare = async (cluster: SupervisedCluster) => {
-      const faults = faultsOf((await cluster.prepare?.(ending.signal, () => undefined)) ?? []);
-      checkEqual(faults, [], '`prepare` returns a fault');
-      return cluster;
-    };
-    return { ...made, teardown, prepare, signal: ending.signal };
-  };
-  const it = testsOf('SupervisedCluster', prepared, test);
+  const it = testsOf('SupervisedCluster', () => prepared(setup), test);
 
   it('the ports of a topic are complete, and name this cluster', async (made) => {
     const cluster = await made.prepare(made.cluster);
@@ -193,10 +170,8 @@ export function testSupervisedCluster(
       }
     }
   });
-}
 
-function faultsOf(findings: readonly Finding[]): readonly string[] {
-  return findings.flatMap(({ severity, what }) => (severity === 'fault' ? what : []));
+  testOptionalMembers(it);
 }
 
 function listAfter(updates: readonly TopicListUpdate[]): ReadonlySet<string> {
@@ -207,18 +182,4 @@ function listAfter(updates: readonly TopicListUpdate[]): ReadonlySet<string> {
     for (const topic of update.type === 'snapshot' ? update.topics : update.added) topics.add(topic);
   }
   return topics;
-}
-
-async function withTopic<T>(
-  cluster: SupervisedCluster,
-  name: string,
-  signal: AbortSignal,
-  work: (topic: SupervisedTopic) => Promise<T>,
-): Promise<T> {
-  const topic = await cluster.openTopic(name, { signal, onRecreated: () => undefined });
-  try {
-    return await work(topic);
-  } finally {
-    await cluster.closeTopic?.(topic);
-  }
 }

@@ -13,7 +13,7 @@ import type {
   TopicKind,
   TopicName,
 } from '../ports/index.js';
-import { check, checkEqual, type RegisterTest, type SuiteSetup, testsOf } from './suite/index.js';
+import { check, checkEqual, type RegisterTest, type SuiteSetup, skip, testsOf } from './suite/index.js';
 
 /** A cluster with an empty namespace, in which no topic is created automatically. */
 export interface TopicAdminSetup extends SuiteSetup {
@@ -206,10 +206,20 @@ export function testTopicAdmin(setup: TopicAdminFactory, test: RegisterTest): vo
         'conflict',
         'creating a topic that already exists',
       );
-      const { properties, policies, subscriptions } = found(await seen.attributes(kind), 'the attributes of a topic');
-      checkEqual(textOf(properties), textOf(wanted.properties), 'a new topic has other properties');
-      checkEqual(textOf(policies), textOf(wanted.policies), 'a new topic has other policies');
-      checkEqual(textOf(subscriptions), textOf(wanted.subscriptions), 'a new topic has other subscriptions');
+      await seen.expectAttributes(kind, wanted, 'a new topic');
+    });
+
+    it(`a ${kind} topic gets the attributes that are added later, also if the call is repeated`, async (made) => {
+      const { admin, namespace, attributes } = made;
+      if (admin.addAttributes === undefined) skip('the admin has no `addAttributes`');
+      const seen = new Looking(admin, { ...namespace, name: 'orders' });
+      const wanted = attributes(kind);
+      checkType(await seen.create(creation), 'done', 'the creation of a topic');
+      for (const what of ['adding attributes', 'adding the same attributes again']) {
+        const adding = admin.addAttributes(seen.topic, kind, wanted, new AbortController().signal);
+        checkType(await asValue(adding), 'done', what);
+        await seen.expectAttributes(kind, wanted, `after ${what}, a topic`);
+      }
     });
   }
 }
@@ -257,6 +267,12 @@ class Looking {
 
   create(creation: Creation, attributes?: TopicAttributes): Promise<CreationResult> {
     return asValue(this.admin.create(this.topic, creation, this.signal, attributes));
+  }
+
+  async expectAttributes(kind: TopicKind, wanted: TopicAttributes, what: string): Promise<void> {
+    const attributes = found(await this.attributes(kind), 'the attributes of a topic');
+    for (const name of ['properties', 'policies', 'subscriptions'] as const)
+      checkEqual(textOf(attributes[name]), textOf(wanted[name]), `${what} has other ${name}`);
   }
 
   /** Checks a classic topic's partition count (undefined: the topic must be missing) and the list of topics in its namespace. */

@@ -4,12 +4,16 @@ import { formatSourcePosition, type SourcePosition } from '../../src/core/entry/
 /** A port gives these answers only in a situation that a suite must bring about. Other answers are failures, or the usual case. */
 const ANSWERS = ['sealed', 'pruned', 'fenced', 'duplicate', 'gap', 'partial', 'tooLarge', 'conflict'];
 /** Members that are ports themselves. */
-const PARTS = ['pin', 'producer'];
+const PARTS = ['pin', 'producer', 'lookUps', 'pauses', 'watch'];
 /** Methods that return another port, with its name. */
 const FACTORIES: Readonly<Record<string, string>> = {
   'SubscriptionCluster.failoversFrom': 'FailoverStore',
   'SubscriptionCluster.lock': 'LockedSubscription',
   'SubscriptionCluster.read': 'SegmentReader',
+  'SupervisedCluster.lead': 'ClusterLease',
+  'SupervisedCluster.openTopic': 'SupervisedTopic',
+  'SupervisedCluster.watchIdle': 'WatchedTopic',
+  'SupervisedTopic.connect': 'DirectionConnection',
 };
 /** In these calls, a position is one of the port's own. Elsewhere, the port only stores it. */
 const OWN_POSITIONS = /^(EntrySource|AuditedTopic)\.|\.(pin\.\w+|readBack|holds)$/;
@@ -22,11 +26,16 @@ const isPlain = (value: unknown): value is Members =>
 const isPosition = (value: unknown): value is SourcePosition => isObject(value) && typeof value.ledgerId === 'bigint';
 /** Layouts, segments, the states of peers and the buffers of entries are passed as a whole. */
 const isWhole = (value: Members) => ['active', 'childIds', 'shape', 'head'].some((name) => name in value);
+/** So are selections, settings and the attributes of a topic. They are optional arguments, so their presence counts. */
+const isOptionalWhole = (value: Members) => ['policies', 'convergeLayouts'].some((name) => name in value);
 
 export class CallKinds {
   readonly kinds = new Set<string>();
   /** The positions that the ports have returned. */
   private readonly returned = new Set<string>();
+
+  /** The port behind each watching one. A port that gets another one as an argument must not count as its caller. */
+  private readonly ports = new WeakMap<object, object>();
 
   /** Call this before a new topic is used. */
   forgetPositions(): void {
@@ -42,12 +51,18 @@ export class CallKinds {
       if (typeof value !== 'function') return value;
       return (...args: unknown[]) => this.call(`${name}.${member}`, args, (given) => Reflect.apply(value, port, given));
     };
-    return new Proxy<Port>({} as Port, { get, has: (_, member) => member in port });
+    const watching = new Proxy<Port>({} as Port, { get, has: (_, member) => member in port });
+    this.ports.set(watching, port);
+    return watching;
   }
 
-  private call(method: string, args: readonly unknown[], call: (args: readonly unknown[]) => unknown): unknown {
+  private call(method: string, given: readonly unknown[], call: (args: readonly unknown[]) => unknown): unknown {
     this.kinds.add(method);
-    for (const [i, arg] of args.entries()) this.noteArgument(method, `argument ${i + 1}`, arg);
+    const args = given.map((arg) => (isObject(arg) && this.ports.get(arg)) || arg);
+    // A store of progress keeps it as JSON, without looking into it.
+    if (method === 'AuditStore.save')
+      this.kinds.add(`${method} of ${given[0] === undefined ? 'a removal' : 'a value'}`);
+    else for (const [i, arg] of given.entries()) this.noteArgument(method, `argument ${i + 1}`, arg);
     const listened =
       (listener: (...values: unknown[]) => unknown) =>
       (...values: unknown[]) => {
@@ -57,7 +72,7 @@ export class CallKinds {
     const result = call(args.map((arg) => (typeof arg === 'function' ? listened(arg as () => unknown) : arg)));
     const made = FACTORIES[method];
     if (made !== undefined) {
-      const watched = (port: unknown) => this.watch(made, port as object);
+      const watched = (port: unknown) => (isObject(port) ? this.watch(made, port) : port);
       return result instanceof Promise ? result.then(watched) : watched(result);
     }
     if (result instanceof Promise) {
@@ -90,6 +105,7 @@ export class CallKinds {
       for (const one of value.values())
         one === undefined ? note(' of a removal') : this.noteArgument(method, path, one);
     } else if (Array.isArray(value)) for (const one of value) this.noteArgument(method, path, one);
+    else if (isPlain(value) && isOptionalWhole(value)) note();
     else if (isPlain(value) && !isWhole(value)) {
       for (const [name, one] of Object.entries(value)) {
         if (one === undefined || /^\d+$/.test(name)) continue;

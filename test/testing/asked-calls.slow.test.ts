@@ -1,6 +1,6 @@
 /** A host that passes the suites must work. So the suites must make each kind of call that the runtime makes in the simulators. */
-import type { CutoverPorts, EntrySource, LayoutHost } from 'isthmus';
-import { MemoryPeers, memoryStorage } from 'isthmus/adapters/memory';
+import type { CutoverPorts, EntrySource, LayoutHost, SupervisedCluster, SupervisedTopic } from 'isthmus';
+import { MemoryPeers } from 'isthmus/adapters/memory';
 import * as suites from 'isthmus/testing';
 import { expect, it, vi } from 'vitest';
 import { type DedupSnapshot, DedupWindow } from '../../src/core/dedup/index.js';
@@ -8,6 +8,8 @@ import { type SimulateOptions, simulate } from '../../src/simulator/index.js';
 import { simulateSwitches } from '../../src/simulator/switching/index.js';
 import { CallKinds } from '../support/call-kinds.js';
 import { cases } from '../support/cases.js';
+import { createTopics } from '../support/creation-courses.js';
+import { furtherMembers, supervisedBroker } from '../support/full-cluster.js';
 import {
   copySetup,
   cursorSetup,
@@ -19,10 +21,10 @@ import {
 import { moveBetweenBrokers } from '../support/move-between-brokers.js';
 import { fullPartitionHost } from '../support/partition-host.js';
 import { planningHost } from '../support/planning-host.js';
-import { brokerOn } from '../support/storage.js';
 import { simulateAudit } from '../world/simulator/audit/simulation.js';
 import { simulateHealth } from '../world/simulator/health/index.js';
 import { simulateSupervisors } from '../world/simulator/supervision/index.js';
+import { inMemory } from './topic-admins.js';
 
 const asked = await vi.hoisted(async () => new (await import('../support/call-kinds.js')).CallKinds());
 
@@ -30,6 +32,8 @@ const asked = await vi.hoisted(async () => new (await import('../support/call-ki
 const SCALE = cases(100) < 100 ? 1 : 10;
 /** The replicator passes evidence with these further members, which no port reads. */
 const UNREAD = /\.(holds|acknowledge) with (publishedUpToMs|createdAtMs|segmentId)$/;
+/** Only the Pulsar adapter has this member, which is not published. */
+const INTERNAL = /^SupervisedCluster\.meetProcesses/;
 
 const watchedHost = (calls: CallKinds, { store, segments }: LayoutHost) =>
   ({ store: calls.watch('LayoutStore', store), segments: calls.watch('SegmentHost', segments) }) as LayoutHost;
@@ -61,9 +65,10 @@ vi.mock('../../src/runtime/audit/auditor.js', async (original) => {
   class Auditor extends real.Auditor {
     constructor(...[options, settings]: ConstructorParameters<typeof real.Auditor>) {
       const ports: typeof options.ports = async (signal) => {
-        const { source, destination, ...rest } = await options.ports(signal);
+        const { source, destination, store, ...rest } = await options.ports(signal);
         return {
           ...rest,
+          store: asked.watch('AuditStore', store),
           source: asked.watch('AuditedTopic', source),
           destination: asked.watch('AuditedTopic', destination),
         };
@@ -72,6 +77,16 @@ vi.mock('../../src/runtime/audit/auditor.js', async (original) => {
     }
   }
   return { ...real, Auditor };
+});
+
+vi.mock('../../src/supervisor/index.js', async (original) => {
+  const real = await original<typeof import('../../src/supervisor/index.js')>();
+  const createSupervisor: typeof real.createSupervisor = (ports, options) =>
+    real.createSupervisor(
+      { ...ports, clusters: ports.clusters.map((one) => asked.watch('SupervisedCluster', one)) },
+      options,
+    );
+  return { ...real, createSupervisor };
 });
 
 vi.mock('../../src/simulator/switching/port.js', async (original) => {
@@ -102,6 +117,22 @@ function watchedCutover<Ports extends CutoverPorts>(calls: CallKinds, ports: Por
   });
 }
 
+function watchedCluster(calls: CallKinds, cluster: SupervisedCluster): SupervisedCluster {
+  const { subscriptions } = cluster;
+  const watchedTopic = ({ audit, ...topic }: SupervisedTopic): SupervisedTopic => ({
+    ...topic,
+    async audit(...call) {
+      const ports = (await audit?.(...call)) ?? expect.unreachable();
+      return { ...ports, store: calls.watch('AuditStore', ports.store) };
+    },
+  });
+  return calls.watch<SupervisedCluster>('SupervisedCluster', {
+    ...cluster,
+    openTopic: async (...call) => watchedTopic(await cluster.openTopic(...call)),
+    subscriptions: (topic) => calls.watch('SubscriptionCluster', subscriptions?.(topic) ?? expect.unreachable()),
+  });
+}
+
 function noteWindow(calls: CallKinds, window: DedupSnapshot): void {
   for (const member of Object.keys(window)) calls.kinds.add(`CopyStore with a window that has ${member}`);
 }
@@ -123,10 +154,11 @@ async function askedBySimulators(): Promise<ReadonlySet<string>> {
   ];
   for (const world of worlds)
     expect((await simulate({ ...world, onWorld: () => asked.forgetPositions() })).failure).toBeUndefined();
-  expect((await simulateSupervisors({ seeds: [1], steps: 10, sleeps: true })).failure).toBeUndefined();
+  expect((await simulateSupervisors({ seeds: [1, 2], steps: 10, sleeps: true })).failure).toBeUndefined();
   expect((await simulateHealth({ seeds: [1], steps: 6 })).failure).toBeUndefined();
   asked.forgetPositions();
   await simulateAudit(1);
+  await createTopics((admin) => asked.watch('TopicAdmin', admin));
   for (let seed = 1; seed <= 3 * SCALE; seed++) await simulateSwitches(seed, () => undefined);
   // The setups of the suites run replicators too, whose calls must not count.
   return new Set(asked.kinds);
@@ -194,15 +226,17 @@ async function askedBySuites(): Promise<ReadonlySet<string>> {
     const reopen = async () => watchedCutover(calls, await setup.reopen());
     return { ...setup, ports: watchedCutover(calls, { ...setup.ports, source, destination }), reopen };
   }, test);
-  suites.testSupervisedCluster(async () => {
-    const storage = memoryStorage();
-    const reopen = async () => {
-      const { name, openTopic, subscriptions } = await brokerOn(storage);
-      const watched = (topic: string) => calls.watch('SubscriptionCluster', subscriptions(topic));
-      return { name, openTopic, subscriptions: watched };
-    };
-    const create = async (topic: string) => void (await (await brokerOn(storage)).createTopic(topic));
-    return { cluster: await reopen(), topics: ['orders', 'bills'], reopen, create };
+  for (const members of [() => ({}), furtherMembers()]) {
+    suites.testSupervisedCluster(async () => {
+      const setup = await supervisedBroker(members);
+      const reopen = async () => watchedCluster(calls, await setup.reopen());
+      const destination = setup.destination && { destination: watchedCluster(calls, setup.destination) };
+      return { ...setup, ...destination, cluster: await reopen(), reopen };
+    }, test);
+  }
+  suites.testTopicAdmin(() => {
+    const setup = inMemory();
+    return { ...setup, admin: calls.watch('TopicAdmin', setup.admin) };
   }, test);
   for (const work of tests) {
     calls.forgetPositions();
@@ -213,11 +247,23 @@ async function askedBySuites(): Promise<ReadonlySet<string>> {
 
 it('the suites make each kind of call that the runtime makes in the simulators', { timeout: 600_000 }, async () => {
   const [byRuntime, bySuites] = [await askedBySimulators(), await askedBySuites()];
-  expect([...byRuntime].filter((kind) => !bySuites.has(kind) && !UNREAD.test(kind)).sort()).toEqual([]);
+  expect(
+    [...byRuntime].filter((kind) => !bySuites.has(kind) && !UNREAD.test(kind) && !INTERNAL.test(kind)).sort(),
+  ).toEqual([]);
   // The recording must not have failed in silence.
   expect([...byRuntime]).toEqual(
     expect.arrayContaining([
       'AuditedTopic.read with after',
+      'AuditStore.save of a value',
+      'ClusterLease.answerPeers',
+      'DirectionConnection.pauses.onChange',
+      'SupervisedCluster.readPolicies',
+      'SupervisedTopic.repairLayout',
+      'TopicAdmin.addAttributes',
+      'TopicAdmin.create with type completePartitions',
+      'TopicAdmin.create with type expandPartitions',
+      'TopicAdmin.lookUps.segment',
+      'WatchedTopic.watch.close',
       'CopyStore with a window that has floors',
       'CutoverPorts.enter with stage',
       'FailoverStore.write with evidence',

@@ -5,19 +5,14 @@ import {
   type CutoverRecord,
   createLayout,
   joinBuffers,
-  type SupervisedCluster,
+  type SupervisedTopic,
 } from 'isthmus';
 import { MemoryTopic, memoryStorage } from 'isthmus/adapters/memory';
-import type { Broker } from 'isthmus/adapters/storage';
+import type { BrokerTopic } from 'isthmus/adapters/storage';
 import { splitSegment } from 'isthmus/core';
-import {
-  type AuditedTopicSetup,
-  type SupervisedClusterSetup,
-  testAuditedTopic,
-  testCutoverPorts,
-  testSupervisedCluster,
-} from 'isthmus/testing';
+import { type AuditedTopicSetup, testAuditedTopic, testCutoverPorts, testSupervisedCluster } from 'isthmus/testing';
 import { describe, expect, it } from 'vitest';
+import { type ClusterMistake, furtherMembers, supervisedBroker } from '../support/full-cluster.js';
 import { type CutoverMistake, moveBetweenBrokers } from '../support/move-between-brokers.js';
 import { brokerOn, drain } from '../support/storage.js';
 import { verdictOf } from '../support/verdict.js';
@@ -97,22 +92,57 @@ it.each<[string, (inner: AuditedTopic) => Partial<AuditedTopic>, string]>([
   expect(await verdictOf((test) => testAuditedTopic(setup, test))).toContain(rule);
 });
 
-type ClusterMistake = (inner: Broker) => Partial<SupervisedCluster>;
+describe('a broker on a storage', () => testSupervisedCluster(() => supervisedBroker(), it));
 
-async function supervised(mistake: ClusterMistake = () => ({})): Promise<SupervisedClusterSetup> {
-  const storage = memoryStorage();
-  const broker = await brokerOn(storage);
-  const reopen = async () => {
-    const inner = await brokerOn(storage, { leaseMs: 2_000 });
-    return { ...inner, ...mistake(inner) };
-  };
-  const create = async (topic: string) => void (await broker.createTopic(topic));
-  return { cluster: await reopen(), topics: ['orders', 'bills'], reopen, create, remove: broker.deleteTopic };
-}
+describe('a cluster with all optional members', () =>
+  testSupervisedCluster(() => supervisedBroker(furtherMembers()), it));
 
-describe('a broker on a storage', () => testSupervisedCluster(() => supervised(), it));
+const withTopics =
+  (change: (topic: BrokerTopic) => SupervisedTopic): ClusterMistake =>
+  ({ openTopic }) => ({ openTopic: (name) => ({ ...openTopic(name), ...change(openTopic(name)) }) });
 
 it.each<[string, ClusterMistake, string]>([
+  [
+    'gives each process a channel of its own',
+    (inner) => furtherMembers()(inner),
+    'the leader does not get the request',
+  ],
+  [
+    'takes a sleeping topic for unchanged',
+    ({ watchIdle }) => ({
+      async watchIdle(...call) {
+        const found = await watchIdle?.(...call);
+        return found && { ...found, watch: { ...found.watch, isUnchanged: async () => true } };
+      },
+    }),
+    'a sleeping topic is unchanged after a new message',
+  ],
+  ['counts no backlog', withTopics(() => ({ backlogs: async () => new Map() })), 'do not count a waiting message'],
+  [
+    'splits a topic in its repair',
+    withTopics((topic) => ({ repairLayout: () => topic.split(0) })),
+    'the upkeep changes a healthy layout',
+  ],
+  [
+    'keeps the cursors in the connection',
+    withTopics((topic) => ({
+      async connect() {
+        const west = new MemoryTopic({ cluster: 'west', layout: createLayout({ nowMs: 1 }) });
+        return { source: topic.source('west'), remote: west.remote('east'), cursors: west.cursors('west') };
+      },
+    })),
+    'does not have the cursors of the one before',
+  ],
+  [
+    'does not remove the progress of an audit',
+    withTopics((topic) => ({
+      async audit(...call) {
+        const { store, ...rest } = await topic.audit(...call);
+        return { ...rest, store: { ...store, save: async (progress) => progress && store.save(progress) } };
+      },
+    })),
+    'the progress of an audit stays after its removal',
+  ],
   [
     'gives a source the name of its destination',
     ({ openTopic }) => ({
@@ -165,7 +195,7 @@ it.each<[string, ClusterMistake, string]>([
     '`consumers` resolves for a subscription that does not exist',
   ],
 ])('the suite refuses a SupervisedCluster that %s', async (_, mistake, rule) => {
-  expect(await verdictOf((test) => testSupervisedCluster(() => supervised(mistake), test))).toContain(rule);
+  expect(await verdictOf((test) => testSupervisedCluster(() => supervisedBroker(mistake), test))).toContain(rule);
 });
 
 describe('a move between two brokers', () => testCutoverPorts(() => moveBetweenBrokers(), it));

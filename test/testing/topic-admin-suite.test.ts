@@ -18,6 +18,11 @@ const looking = (lookUps: (good: TopicLookUps, admins: MemoryTopicAdmins) => Par
 
 it.each<[string, Change, RegExp]>([
   [
+    'adds no attributes',
+    () => ({ addAttributes: async () => ({ type: 'done' }) }),
+    /after adding attributes, a topic has other/,
+  ],
+  [
     'that finds no namespace',
     looking(() => ({ namespace: async () => ({ type: 'missing' }) })),
     /an existing namespace is not found/,

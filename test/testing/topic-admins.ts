@@ -1,7 +1,7 @@
 /** In-memory implementations of `TopicAdmin` for the tests of its suite: correct ones, and ones with replaced methods. */
 
 import { type TopicAdminSetup, testTopicAdmin } from 'isthmus/testing';
-import type { CreationResult, TopicAdmin, TopicLookUps, TopicName } from '../../src/ports/index.js';
+import type { CreationResult, TopicAdmin, TopicAttributes, TopicLookUps, TopicName } from '../../src/ports/index.js';
 import { type AdminFault, MemoryTopicAdmins } from '../support/memory-topic-admins.js';
 import { verdictOf } from '../support/verdict.js';
 
@@ -11,17 +11,31 @@ export const DONE: CreationResult = { type: 'done' };
 export type Change = (
   admin: TopicAdmin,
   admins: MemoryTopicAdmins,
-) => { lookUps?: Partial<TopicLookUps>; create?: TopicAdmin['create'] };
+) => { lookUps?: Partial<TopicLookUps> } & Partial<Omit<TopicAdmin, 'lookUps'>>;
+
+/** Gives an admin the method `addAttributes`. */
+export function adding(admin: TopicAdmin): Required<TopicAdmin> {
+  const added = new Map<string, TopicAttributes>();
+  const attributes: TopicLookUps['attributes'] = async (topic, ...rest) => {
+    const value = added.get(topic.name);
+    return value === undefined ? admin.lookUps.attributes(topic, ...rest) : { type: 'found', value };
+  };
+  const addAttributes: TopicAdmin['addAttributes'] = async ({ name }, _, value) => {
+    added.set(name, value);
+    return DONE;
+  };
+  return { ...admin, lookUps: { ...admin.lookUps, attributes }, addAttributes };
+}
 
 export function inMemory(change: Change = () => ({})): TopicAdminSetup {
   let isDown = false;
   const admins = new MemoryTopicAdmins({ before: async () => (isDown ? DOWN : undefined) });
   const namespace = { tenant: 'public', namespace: 'default' };
   admins.addNamespace('b', namespace);
-  const admin = admins.admin('b', 'suite');
-  const { lookUps, create = admin.create } = change(admin, admins);
+  const admin = adding(admins.admin('b', 'suite'));
+  const { lookUps, ...methods } = change(admin, admins);
   return {
-    admin: { lookUps: { ...admin.lookUps, ...lookUps }, create },
+    admin: { ...admin, ...methods, lookUps: { ...admin.lookUps, ...lookUps } },
     namespace,
     makeOrphans(topic) {
       admins.place('b', topic, { partitions: [1, 2] });
