@@ -27,7 +27,8 @@ export async function hostRows(): Promise<Row[]> {
     console.error(NOT_INSTALLED);
     return rows;
   }
-  const server = await startPostgres();
+  // Only the CPU time of this process counts, so the server need not wait for its disk.
+  const server = await startPostgres({ fsync: 'off', synchronous_commit: 'off' });
   const pool = new pg.Pool({ connectionString: server.url, max: FROM * TO });
   try {
     const host = postgresTable(pool);
@@ -94,9 +95,7 @@ async function pushRow(url: string, pool: pg.Pool): Promise<Row> {
   const sides = [];
   for (const clients of [10_000, 100]) {
     await pool.query(`CREATE SCHEMA clients_${clients}`);
-    const database = await openDatabase(
-      `${url}?options=${encodeURIComponent(`-c search_path=clients_${clients} -c synchronous_commit=off`)}`,
-    );
+    const database = await openDatabase(`${url}?options=${encodeURIComponent(`-c search_path=clients_${clients}`)}`);
     const table = new ShardedTable(database);
     await table.create();
     const forward = createForwarder(table);
@@ -104,7 +103,10 @@ async function pushRow(url: string, pool: pg.Pool): Promise<Row> {
       const { type } = await forward({ source, position, records: records.slice(0, count) });
       if (type !== 'stored') throw new Error(`a push is ${type}`);
     };
-    for (let client = 0; client < clients; client++) await push(`past ${client}`, 0, 1);
+    // The other past clients get copies of the window that the push of the first one has left.
+    await push('past 1', 0, 1);
+    await pool.query(`INSERT INTO clients_${clients}.proxy_windows SELECT shard, 'past ' || client, floors, seen_at_ms
+      FROM clients_${clients}.proxy_windows, generate_series(2, ${clients}) AS client`);
     sides.push({ database, push, times: [] as number[] });
   }
   for (let round = 0; round < WARM_UPS + ROUNDS; round++) {

@@ -40,15 +40,16 @@ const suites = {
   configuration: configurationRows,
 };
 
-const peer = await startPeer();
+const chosen = Object.entries(suites).filter(([name]) => !process.argv.includes('--only') || name.includes(only ?? ''));
+// The first start of the Java peer builds it, so only the suites that take it as their argument wait for that.
+const peer = chosen.some(([, suite]) => suite.length > 0) ? await startPeer() : undefined;
 if (typeof peer === 'string') console.error(`no comparison with Pulsar's own classes: ${peer}`);
 const rows: Row[] = [];
-for (const [name, suite] of Object.entries(suites)) {
-  if (process.argv.includes('--only') && !name.includes(only ?? '')) continue;
+for (const [name, suite] of chosen) {
   console.error(`measuring ${name} ...`);
   rows.push(...(await suite(typeof peer === 'string' ? undefined : peer)));
 }
-if (typeof peer !== 'string') await peer.stop();
+if (typeof peer === 'object') await peer.stop();
 
 if (json) {
   const machine = { node: process.version, cpu: cpus()[0]?.model, cores: cpus().length };
