@@ -56,6 +56,12 @@ export const RESTORE_MUTANTS: readonly Mutant[] = [
     from: "shownBy === 'less' ? 'gone' : 'same'",
     to: "'same'",
   }),
+  withRestores('readBack', {
+    what: 'restore: a segment that the remote has pruned before its check is not reported',
+    file: CHECK,
+    from: 'isUnchecked ? this.nowMs : undefined',
+    to: 'undefined',
+  }),
   withRestores('window', {
     what: 'restore: a watermark of an entry that the source has forgotten is believed',
     file: CHECK,

@@ -183,10 +183,9 @@ export class RestoreJudge {
   misplaced(): string | undefined {
     const seen = new Set<number>();
     const last = new Map<string | undefined, number>();
-    // A search for copies cannot find those of a pruned segment.
-    const unfindable = new Set(
-      this.restoredAtMs === undefined ? [] : [...this.consumed.values()].flat().flatMap(numbersIn),
-    );
+    // A search cannot find the copies of a pruned segment. A remote that is restored with the cursors needs no such search.
+    const isSearched = this.sourceRestores.length > 0 || (this.isRemoteRestored && !this.world.cursors.isOnRemote);
+    const unfindable = new Set(isSearched ? [...this.consumed.values()].flat().flatMap(numbersIn) : []);
     const repeatable = this.dedup === 'window' ? this.repeatable : unfindable;
     for (const number of this.copies()) {
       if (seen.has(number)) {

@@ -266,16 +266,17 @@ it('lost copies of a pruned segment that the source has deleted are reported as 
 
 it('the answer of a remote that has pruned a segment while it was asked proves nothing', async () => {
   let meanwhile = (): void => undefined;
-  const holds = (remote: RemoteTopic): RemoteTopic['holds'] => async (...question) => {
+  const holds = async () => {
     meanwhile();
-    return (await remote.holds?.(...question)) ?? true;
+    return true;
   };
-  const made = world({ segments: 2, dedup: 'readBack', wrap: (remote) => ({ ...remote, holds: holds(remote) as never }) });
+  const made = world({ segments: 2, dedup: 'readBack', wrap: (remote) => ({ ...remote, holds }) });
   made.start();
+  await made.replicate(0, 65535);
   const restore = made.backUp();
   await made.replicate(0, 0);
   restore();
   made.split(0);
   meanwhile = made.prune;
-  expect(await made.outcome()).toEqual({ got: [], reports: ['possible'] });
+  expect(await made.outcome()).toEqual({ got: numbers(2), reports: ['possible'] });
 });
