@@ -129,7 +129,7 @@ const WITH_PRIVATE_PORTS = ['ports', 'runtime', 'cli', 'simulator', 'adapters/pu
 const COMMANDS = { 'accept-loss': 'verify', end: 'verify', cutover: 'check' };
 
 /** Small files that every folder may import. */
-const BASICS = '^src/core/(errors|backoff|poll-quota)\\.ts$';
+const BASICS = '^src/core/(errors|backoff|detached|poll-quota)\\.ts$';
 /** The files that other folders may import. Where index.ts is an entry point, internal.ts has what is not published. */
 const INDEX = '/(index|internal)\\.ts$';
 
@@ -151,7 +151,7 @@ module.exports = {
     ...layers,
     {
       name: 'errors-below-all',
-      comment: 'Every folder may import the errors, the backoff and the poll quota, so they import nothing.',
+      comment: 'Every folder may import the errors, the backoff, `detached` and the poll quota, so they import nothing.',
       severity: 'error',
       from: { path: BASICS },
       to: {},

@@ -9,7 +9,7 @@ import {
   splitPartitionName,
   type TopicShape,
 } from '../core/index.js';
-import { systemClock } from '../platform/index.js';
+import { detached, systemClock } from '../platform/index.js';
 import type { Clock, TopicAdmin, TopicName } from '../ports/index.js';
 import { answerOf, ClusterAdmin, type ConnectAdmin } from '../runtime/index.js';
 
@@ -42,7 +42,8 @@ export async function creationFanOut(
   { clusters, clock = systemClock }: CreationFanOutPorts,
   options: CreationFanOutOptions,
 ): Promise<ReadonlyMap<string, FanOutResult>> {
-  const { topic, segments, createOn, callLimitMs = 30_000, signal = new AbortController().signal } = options;
+  const { topic, segments, callLimitMs = 30_000, signal = new AbortController().signal } = options;
+  const createOn = detached(options.createOn);
   const wanted: TopicShape = segments === undefined ? { type: 'missing' } : equalSegments(segments);
   if (splitPartitionName(topic.name) !== undefined) {
     throw new IsthmusError('invalidArgument', `topic ${show(topic.name)}: a scalable topic has no partition suffix`);

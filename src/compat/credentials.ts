@@ -1,4 +1,5 @@
 /** The first release wrapped secrets in a class, and took an address guard as an object. */
+import { detached } from '../platform/index.js';
 import { randomBytes } from 'node:crypto';
 import { IsthmusError } from '../core/errors.js';
 import { Guard as AddressGuard, type GuardOptions } from '../https-sender/address-filter/index.js';
@@ -72,7 +73,10 @@ export function drawSalt(): Uint8Array {
 
 /** @deprecated Pass the options themselves to `sealRemote` of `isthmus/https-sender`. @hidden */
 export class Guard extends AddressGuard {
-  constructor(readonly options: GuardOptions = {}) {
+  readonly options: GuardOptions;
+
+  constructor(options: GuardOptions = {}) {
     super(options);
+    this.options = detached(options);
   }
 }

@@ -1,4 +1,5 @@
 /** The parts that all destinations with dedup windows share: on a storage, in memory, over HTTP and in the HTTPS sender. */
+import { detached } from '../core/detached.js';
 import type { DedupWindow, Offer } from '../core/dedup/index.js';
 import { IsthmusError, messageOf } from '../core/errors.js';
 import type { ReadLimits, RemoteProducer, Send, SendResult, WatermarkResult } from '../ports/index.js';
@@ -71,7 +72,7 @@ export function queuedProducer(
   };
   return {
     send(send) {
-      waiting.push(send);
+      waiting.push(send.incomplete ? detached(send) : send);
       if (!isStoring) void storeAll();
     },
     barrier: async () => withoutReadBack(),

@@ -1,6 +1,6 @@
 /** Connects the layout controllers of this process with those of other clusters. One request can contain several topics. */
 import type { ExchangeRequest, ExchangeResult } from '../core/convergence/index.js';
-import { after, callHost, orAborted, systemClock } from '../platform/index.js';
+import { detached, after, callHost, orAborted, systemClock } from '../platform/index.js';
 import type { Clock, ExchangeHandler, ExchangeReply, PeerChannel } from '../ports/index.js';
 import type { LayoutController } from './layout-controller.js';
 
@@ -74,7 +74,7 @@ export function batchExchanges(
         const queue = queues.get(peer) ?? [];
         if (queue.length === 0) later(() => flush(peer));
         queues.set(peer, queue);
-        queue.push({ requests: [...requests], resolve, reject });
+        queue.push({ requests: detached(requests), resolve, reject });
       });
       return orAborted(answered, signal);
     },

@@ -172,7 +172,7 @@ class TopicController implements LayoutController {
     const requestId = this.nextRequestId++;
     const result = await new Promise<Omit<ExchangeResult, 'topic'>>((resolve) => {
       this.requests.set(requestId, resolve);
-      this.dispatch({ type: 'pushed', requestId, from, state, nowMs: this.clock.now() });
+      this.dispatch({ type: 'pushed', requestId, from, state: detached(state), nowMs: this.clock.now() });
     });
     return { topic: this.topic, ...result };
   }

@@ -30,7 +30,7 @@ export interface ObservedReplication {
   /** Returns the problems, the lags and the audits. A supervisor has them. */
   health?(): Health;
   readonly slowPath?: Pick<SharedLimit, 'report'>;
-  /** The send rate limits for which metrics are reported, keyed by remote cluster name. */
+  /** The send rate limits for which metrics are reported, keyed by remote cluster name. Each collection reads the map anew. */
   readonly rates?: ReadonlyMap<string, Pick<SharedLimit, 'report'>>;
 }
 

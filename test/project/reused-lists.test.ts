@@ -1,7 +1,9 @@
 /** A caller may empty or change its list as soon as a published function has returned. */
 import {
   batchExchanges,
+  createLayout,
   createLayoutController,
+  cutOver,
   createSupervisor,
   type PeerChannel,
   type Segment,
@@ -17,16 +19,21 @@ import {
   createPulsarClient,
   lockSubscription,
   PulsarAdmin,
+  pulsarCluster,
   pulsarTopicAdmin,
+  statePeerChannel,
 } from 'isthmus/adapters/pulsar';
 import { openBroker } from 'isthmus/adapters/storage';
+import { Comparison, DedupWindow, SegmentProgress } from 'isthmus/core';
 import { createForwarder } from 'isthmus/forwarding';
 import { openSenderStore } from 'isthmus/https-sender';
 import { expect, it, onTestFinished } from 'vitest';
 import { answerRequests, type ExchangeRequest } from '../../src/core/convergence/index.js';
+import { defaultSettings } from '../../src/core/selection/index.js';
 import { detached } from '../../src/platform/index.js';
 import { clientOf, scriptedBroker } from '../adapters/pulsar/protocol/scripted-broker.js';
 import { program } from '../https-sender/runtime/program.js';
+import { moveBetweenBrokers } from '../support/move-between-brokers.js';
 import { ADDRESSES, onModel } from '../world/on-model.js';
 
 const okOf = <T>(result: AdminResult<T>) => (result.type === 'ok' ? result.value : expect.unreachable(result.reason));
@@ -217,6 +224,60 @@ it('a Pulsar client sends the properties that a schema had at the call', async (
   await emptying([property], (properties) => client.openProducer({ topic, schema: { ...schema, properties } }, events));
   const sent = [...scripted.of('getOrCreateSchema'), ...scripted.of('producer')];
   expect(sent.map((command) => command.schema?.properties)).toEqual([[property], [property]]);
+});
+
+it('a channel on state topics keeps the peers of the call, and also takes those that are set later', async () => {
+  const ask = async () => ({ results: [] });
+  const states = new Map([['west', { ask }]]);
+  const channel = statePeerChannel('east', states);
+  states.clear();
+  states.set('north', { ask });
+  for (const peer of ['west', 'north'])
+    expect(await channel.exchange(peer, requests(), signal)).toMatchObject({ type: 'answered' });
+});
+
+it('a Pulsar cluster reads the policies of the selection of the call', async () => {
+  const read = await onModel(async () => {
+    const cluster = pulsarCluster({ name: 'a', serviceUrls: [ADDRESSES.serviceUrl], adminUrls: [ADDRESSES.adminUrl] });
+    const topics = new Map([['public/*/t', {}]]);
+    const selection = { clusters: new Map([['a', cluster]]), defaults: defaultSettings(['a']), topics, policies: new Map() };
+    const untouched = await cluster.readPolicies?.(selection);
+    const reading = cluster.readPolicies?.(selection);
+    topics.clear();
+    const cleared = await reading;
+    await cluster.close?.();
+    return { untouched, cleared };
+  });
+  expect([...(read.untouched?.policies.keys() ?? [])]).toEqual(['public/default']);
+  expect(read.cleared).toEqual(read.untouched);
+});
+
+it('a cut-over compares with the names of the destination that it had at the call', async () => {
+  const { ports, send, teardown } = await moveBetweenBrokers();
+  await send();
+  onTestFinished(() => teardown?.());
+  const names = Proxy.revocable(['west'], {});
+  const compared = { ...ports.compared, toNames: names.proxy };
+  const cutting = cutOver({ ...ports, compared }, { codecs: {} });
+  names.revoke();
+  await expect(cutting).resolves.toMatchObject({ compared: 1 });
+});
+
+it('the classes of the core keep the lists of the call', () => {
+  const at = (entryId: bigint) => ({ ledgerId: 0n, entryId });
+  const window = new DedupWindow();
+  const answer = emptying([at(1n)], (incomplete) => window.offer('p', { position: at(1n), completeTo: at(0n), incomplete }));
+  if (answer.type === 'accept') answer.commit();
+  expect(window.snapshot().incomplete).toEqual({ p: ['0:1'] });
+
+  const progress = new SegmentProgress();
+  emptying([2n], (ackSet) => progress.acknowledge({ entries: [{ position: at(1n), ackSet }] }, at(1n)));
+  expect(progress.ackSets.get(1)).toEqual([2n]);
+
+  const skipped = new Set(['0:1']);
+  const { options } = emptying(['b'], (toNames) => new Comparison({ layout: createLayout({ nowMs: 1 }), skipped, toNames } as never));
+  skipped.clear();
+  expect([options.toNames, options.skipped.size]).toEqual([['b'], 1]);
 });
 
 it('`detached` copies lists, maps and plain objects at each depth, and shares buffers', () => {

@@ -11,7 +11,7 @@ import {
   readExchangeResults,
 } from '../../core/convergence/index.js';
 import { checkInteger, IsthmusError, isError, isRecord, show } from '../../core/errors.js';
-import { parseUrl, withSignals } from '../../platform/index.js';
+import { detached, parseUrl, withSignals } from '../../platform/index.js';
 import type { ExchangeReply, PeerChannel } from '../../ports/index.js';
 import { checkToken, redact } from './bearer.js';
 import { parseJson, readLimited } from './body.js';
@@ -109,7 +109,8 @@ export function createHttpPeerChannel(options: HttpPeerChannelOptions): PeerChan
   }
 
   return {
-    async exchange(name, [...requests], signal) {
+    async exchange(name, given, signal) {
+      const requests = detached(given);
       signal.throwIfAborted();
       const peer = peers.get(name);
       if (peer === undefined) return failed(`no address of ${show(name)} is configured`);

@@ -4,7 +4,7 @@
  */
 import { producerKey, type SegmentIdentity } from '../../core/dedup/index.js';
 import { IsthmusError, messageOf } from '../../core/errors.js';
-import { callHost, unavailable, watermarkIn, withoutReadBack } from '../../platform/index.js';
+import { detached, callHost, unavailable, watermarkIn, withoutReadBack } from '../../platform/index.js';
 import type { OpenResult, RemoteProducer, RemoteTopic, Send, SendResult, WatermarkResult } from '../../ports/index.js';
 import { appendEntry, checkSize } from './append.js';
 import { StoreStopped, type Tables } from './environment.js';
@@ -77,8 +77,9 @@ function producerOf(opening: Opening): RemoteProducer {
   };
 
   return {
-    send(send) {
+    send(given) {
       if (closed) return;
+      const send = given.incomplete ? detached(given) : given;
       const storing = topic.environment.transact((tables) => (closed ? undefined : store(tables, opening, send)));
       void storing.then(tell, (error: unknown) => tell(failureOf(error)));
     },

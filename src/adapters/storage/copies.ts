@@ -1,4 +1,5 @@
 /** Stores the entries that other clusters send, together with the dedup window of their segment. */
+import { detached } from '../../platform/index.js';
 import type { CopyStore } from '../../ports/index.js';
 import type { TopicStore } from './topic-store.js';
 import { withWindow } from './window-size.js';
@@ -23,7 +24,10 @@ export function copyStore(topic: TopicStore): Required<CopyStore> {
       if (segment === undefined) await topic.state();
       return segment && { sealed: segment.sealed, window: segment.window };
     },
-    store: (segmentId, [...entries], window) => update(segmentId, () => ({ entries, window })),
+    store(segmentId, entries, window) {
+      const change = detached({ entries, window });
+      return update(segmentId, () => change);
+    },
     update,
   };
 }

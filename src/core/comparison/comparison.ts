@@ -163,7 +163,11 @@ export class Comparison {
   /** The positions of the parts that count as out of order, by the order of their source entry. */
   private readonly movedParts = new Map<number, readonly SourcePosition[]>();
 
-  constructor(readonly options: ComparisonOptions) {
+  readonly options: ComparisonOptions;
+
+  constructor(given: ComparisonOptions) {
+    const options = { ...given, skipped: new Set(given.skipped), toNames: given.toNames?.slice() };
+    this.options = options;
     this.reader = new CopyReader(options.from);
     this.retention = new Retention(options.layout);
     this.absences = new Absences(options, this.retention);

@@ -1,4 +1,5 @@
 /** Tracks a subscription's acknowledgements in one segment. Requires consecutive entry ids that start at 0. */
+import { detached } from '../detached.js';
 import type { SourcePosition } from '../entry/index.js';
 import { IsthmusError } from '../errors.js';
 import type { StoredEntry } from '../replication/index.js';
@@ -13,12 +14,16 @@ export interface Acknowledgement {
 }
 
 export class SegmentProgress {
+    /** A bitmap for each individually acknowledged entry, by entry id. A set bit marks a message that is still unacknowledged. */
+  readonly ackSets: Map<number, readonly bigint[]>;
+
   constructor(
     /** The id of the first entry that is not completely acknowledged. */
     public place = 0,
-    /** A bitmap for each individually acknowledged entry, by entry id. A set bit marks a message that is still unacknowledged. */
-    readonly ackSets = new Map<number, readonly bigint[]>(),
-  ) {}
+    ackSets = new Map<number, readonly bigint[]>(),
+  ) {
+    this.ackSets = detached(ackSets);
+  }
 
   /** Cumulatively acknowledges all entries whose id is below `place`. */
   moveTo(place: number): void {
@@ -36,7 +41,7 @@ export class SegmentProgress {
     for (const { position, ackSet = [] } of entries) {
       const entryId = Number(position.entryId);
       const before = this.ackSets.get(entryId);
-      const after = before?.map((word, i) => word & (ackSet[i] ?? 0n)) ?? ackSet;
+      const after = before?.map((word, i) => word & (ackSet[i] ?? 0n)) ?? [...ackSet];
       if (entryId >= this.place) this.ackSets.set(entryId, after);
     }
     this.moveTo(upTo === undefined ? 0 : Number(upTo.entryId) + 1);

@@ -9,7 +9,7 @@ import type { AddressInfo } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import { IsthmusError } from '../../core/errors.js';
-import { defaultCodecs } from '../../platform/index.js';
+import { detached, defaultCodecs } from '../../platform/index.js';
 import type { TargetAnswer } from './answers.js';
 import { decode, type SentMessage } from './batch.js';
 import { kindOf, type RequestKind, TargetBroker } from './broker.js';
@@ -64,7 +64,8 @@ const PASSWORD = 'a password of the fake target';
  * await target.down();
  * ```
  */
-export async function startFakeTarget(options: FakeTargetOptions = {}): Promise<FakeTarget> {
+export async function startFakeTarget(given: FakeTargetOptions = {}): Promise<FakeTarget> {
+  const options = detached(given);
   const { zstd } = await defaultCodecs();
   const broker = new TargetBroker((body, maxBytes) => {
     if (zstd === undefined) throw new IsthmusError('codecUnavailable', 'zstd: no package for it is installed');

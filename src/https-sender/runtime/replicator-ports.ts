@@ -8,7 +8,7 @@ import { type Codecs, joinBuffers, type Message, parseEntry, readEntry } from '.
 import { checkInteger, IsthmusError, messageOf, show } from '../../core/errors.js';
 import { createLayout } from '../../core/layout/index.js';
 import { formatCursor, laterSession, parseCursor } from '../../core/replication/index.js';
-import { defaultCodecs, Notifier, queuedProducer, unavailable, withoutReadBack } from '../../platform/index.js';
+import { detached, defaultCodecs, Notifier, queuedProducer, unavailable, withoutReadBack } from '../../platform/index.js';
 import type { CursorRecord, CursorStore, OpenResult, RemoteTopic, Send, SendResult } from '../../ports/index.js';
 import { checkRecord, type SenderStore, type TopicRecord } from '../store/index.js';
 import { OUTBOX, type Outbox } from './outbox.js';
@@ -168,8 +168,9 @@ function outboxCursors(outbox: Outbox, key: string): CursorStore {
   };
   return {
     load: () => outbox.step(load),
-    write: (changes) =>
-      outbox.step(async (store) => {
+    write(given) {
+      const changes = detached(given);
+      return outbox.step(async (store) => {
         const stored = load(store);
         const session = laterSession(stored, changes);
         if (session !== undefined) return { type: 'fenced', session };
@@ -178,6 +179,7 @@ function outboxCursors(outbox: Outbox, key: string): CursorStore {
         );
         await store.tables.write(new Map([[key, records]]));
         return { type: 'written' };
-      }),
+      });
+    },
   };
 }

@@ -9,6 +9,8 @@ import { CutoverRun } from './run.js';
 import type { CutoverOptions } from './types.js';
 
 export interface GroupOptions extends Omit<CutoverOptions, 'onStep'>, ClientOptions {
+  /** Replaces those of `compared`, which the caller may change after the call. */
+  readonly toNames?: readonly string[] | undefined;
   readonly name: string;
   /** Called when all topics are prepared, with the plan of the clients by topic. If it rejects, no application is stopped. */
   readonly confirm?: ((clients: ReadonlyMap<string, readonly InventoryItem[]>) => Promise<void>) | undefined;

@@ -41,6 +41,7 @@ export class CutoverRun {
   constructor(
     readonly ports: CutoverPorts,
     readonly options: CutoverOptions & {
+      readonly toNames?: readonly string[] | undefined;
       readonly clock: Clock;
       readonly signal: AbortSignal;
       /** How long the stop waits for copies, in milliseconds. */
@@ -162,8 +163,9 @@ export class CutoverRun {
     // Only the preparation knows how much was read before it.
     const onProgress = onBookmark && ((text: string) => this.report(`comparing: ${text}`));
     const options = { clock, signal, codecs, patienceMs, sliceEntries, onProgress, maxStallMs: MAX_STALL_MS };
+    const { toNames } = this.options;
     const { result, bookmark } = await verifyAfter(
-      this.ports.compared,
+      toNames === undefined ? this.ports.compared : { ...this.ports.compared, toNames },
       { ...options, ttlMs: 0, senders: [], onEvent: () => undefined },
       start,
       onBookmark && { onBookmark },

@@ -97,10 +97,11 @@ class RunningSupervisor implements Supervisor {
     let codecs: Promise<Codecs> | undefined = options.codecs && Promise.resolve(options.codecs);
     // A test with its own clock must not depend on the timing of threads.
     const usesThreads = options.codecs === undefined && clock === systemClock;
+    const remoteNames = options.replicator?.remoteNames;
     this.context = {
       clock,
       random,
-      options,
+      options: { ...options, replicator: { ...options.replicator, ...(remoteNames && { remoteNames: [...remoteNames] }) } },
       clusters: this.clusters,
       stopping: this.stopping.signal,
       slowPath: this.slowPath,

@@ -1,4 +1,5 @@
 /** Random schedules for a simulation of whole clusters: its settings, and the events with their times. */
+import { detached } from '../../platform/index.js';
 import fc from 'fast-check';
 import { checkIdleMove, checkReported, checkVerbatim, collectGarbage } from '../checks/settling.js';
 import { moveConsumers } from '../cluster/consumers.js';
@@ -182,9 +183,10 @@ export interface SettledWorld {
 
 /** Runs a schedule's events, then waits until replication and layouts are stable. Rejects if an invariant breaks. */
 export async function runSimulation(
-  schedule: SimulationSchedule,
+  given: SimulationSchedule,
   settings: SimulationSettings = {},
 ): Promise<SettledWorld> {
+  const schedule = detached(given);
   if (schedule.restores) return simulateRestores(schedule, settings);
   const { hosts, begunMs, happenings, move } = schedule;
   const world = new (move ? MoveWorld : hosts.length === 0 ? FreeWorld : ClusterWorld)(schedule, settings);

@@ -2,7 +2,7 @@
 import type { ClassicCluster } from '../../../classic/ports/index.js';
 import { type Caps, DEFAULT_CAPS } from '../../../core/convergence/index.js';
 import { replicates } from '../../../core/selection/index.js';
-import { deferred, orAborted, systemClock, timeOfDay } from '../../../platform/index.js';
+import { detached, deferred, orAborted, systemClock, timeOfDay } from '../../../platform/index.js';
 import type { ClusterLease, Finding, SupervisedCluster, TopicListUpdate } from '../../../ports/index.js';
 import { twinFilter } from '../admin/index.js';
 import {
@@ -63,8 +63,8 @@ export function supervisedCluster(connection: PulsarConnection, caps: Caps = DEF
     keepDeletedMs: KEEP_DELETED_MS,
     prepare: (signal, notify, selection) =>
       prepareCluster(connection, signal, notify, selection === undefined || replicates(selection, name)),
-    readPolicies: (selection) =>
-      readPolicies(selection, connection, (namespace, limits) => {
+    readPolicies: ({ clusters, ...rest }) =>
+      readPolicies({ clusters: new Map(clusters), ...detached(rest) }, connection, (namespace, limits) => {
         // The next reading repeats a write that fails, and a state topic that does not answer is a problem of its own.
         state
           .causes(namespace)
@@ -76,7 +76,7 @@ export function supervisedCluster(connection: PulsarConnection, caps: Caps = DEF
       state.connectSoon();
       return [...stateConditions(name, state, selection), ...clientConditions(name, client)];
     },
-    checkTopic: (topic, settings) => checkTopicOn(topic, connection, settings),
+    checkTopic: (topic, settings) => checkTopicOn(topic, connection, detached(settings)),
     watchTopics: (namespace, onUpdate, signal) => watchTopics(connection, namespace, onUpdate, signal),
     useMemory(memory) {
       client.memory = memory;
@@ -91,7 +91,7 @@ export function supervisedCluster(connection: PulsarConnection, caps: Caps = DEF
     async openMove(move, destination, context) {
       const to = CONNECTIONS.get(destination);
       if (to === undefined) throw new Error('a topic of a Pulsar cluster is moved only to a Pulsar cluster');
-      return openMove(move, connection, to, context);
+      return openMove(detached(move), connection, to, context);
     },
     operations(clusters) {
       const connections = new Map(clusters.flatMap((one) => CONNECTIONS.get(one) ?? []).map((one) => [one.name, one]));

@@ -66,7 +66,7 @@ export class PulsarTopic implements SupervisedTopic {
   }
 
   /** Deletes the segments that the brokers left behind when the topic was deleted, and replaces those that accept no messages. */
-  async repairLayout(deleted: readonly Layout[], notify: Notify): Promise<void> {
+  async repairLayout([...deleted]: readonly Layout[], notify: Notify): Promise<void> {
     const { admin } = this.cluster;
     for (const layout of deleted) {
       const result = await deleteOldSegments(admin, this.name, layout);

@@ -2,7 +2,7 @@
 import { IsthmusError } from '../../../core/errors.js';
 import { PARTITION_HASHES } from '../../../core/ring/index.js';
 import type { Move, Moves } from '../../../core/selection/index.js';
-import { allEnded, pollUntil, sharedAbortController, systemClock } from '../../../platform/index.js';
+import { detached, allEnded, pollUntil, sharedAbortController, systemClock } from '../../../platform/index.js';
 import type { AuditPorts, CutoverPorts, CutoverRecord, RepairPorts } from '../../../ports/index.js';
 import { type AdminResult, isClassic, type PulsarAdmin } from '../admin/index.js';
 import { type AuditedCluster, auditedTopic, repairPorts } from '../connection/index.js';
@@ -150,7 +150,7 @@ function messagePorts(ends: MoveEnds, begun: Begun): Omit<CutoverPorts, 'createS
     stopKeeping: () => topicRequests(to.admin, destination).deleteSubscription(keeperOf(subscriptionPrefix, move), []),
     detach: () => detach(ends, destination),
     load: () => records.cutover(),
-    enter: (record) => enter(ends, begun, records, record),
+    enter: (record) => enter(ends, begun, records, detached(record)),
     warnings: () => warningsOf(fenced, records),
     whyUnfenceable: () => whyUnfenceable(fenced),
     whyUnfenced: () => whyUnfenced(fenced),

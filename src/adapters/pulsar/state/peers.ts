@@ -2,6 +2,7 @@
  * Lets the controllers of different clusters exchange messages over Pulsar. A controller writes its request to the other
  * cluster's state topic (the compacted topic in which isthmus stores its state), and that cluster's controller replies there.
  */
+import { detached } from '../../../platform/index.js';
 import {
   answerRequests,
   type ExchangeResult,
@@ -13,12 +14,17 @@ import { messageOf, show } from '../../../core/errors.js';
 import type { ExchangeHandler, PeerChannel } from '../../../ports/index.js';
 import type { StateTopic } from './topic.js';
 
-/** Creates a channel that sends layout requests to peer clusters through their state topics. `from` is the local cluster. */
+/**
+ * Creates a channel that sends layout requests to peer clusters through their state topics. `from` is the local cluster. A peer that
+ * you set in `states` later is used too. Removing one from the map has no effect.
+ */
 export function statePeerChannel(from: string, states: ReadonlyMap<string, Pick<StateTopic, 'ask'>>): PeerChannel {
+  const first = new Map(states);
   return {
-    async exchange(peer, [...requests], signal) {
+    async exchange(peer, given, signal) {
+      const requests = detached(given);
       signal.throwIfAborted();
-      const state = states.get(peer);
+      const state = states.get(peer) ?? first.get(peer);
       if (state === undefined) return { type: 'failed', reason: `there is no cluster ${show(peer)}` };
       if (requests.length === 0) return { type: 'answered', results: [] };
       try {

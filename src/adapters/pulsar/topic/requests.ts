@@ -187,7 +187,7 @@ function scalableRequests(admin: PulsarAdmin, topic: string): KindRequests {
       const subscribe = async () => required(await admin.subscribeUnchecked(topic, name), `subscription ${name}`);
       return read.type === 'ok' && read.value ? subscribe : undefined;
     },
-    async deleteSubscription(name, legacyTopics) {
+    async deleteSubscription(name, [...legacyTopics]) {
       await deleteOnEach(admin, legacyTopics, name);
       await deleteEverywhere(admin, topic, name);
     },

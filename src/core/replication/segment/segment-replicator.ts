@@ -1,3 +1,4 @@
+import { detached } from '../../detached.js';
 import { comparePositions, hasReached, isSameEntry, type SourcePosition } from '../../entry/index.js';
 import { isRemoteReplaced } from '../continuity/facts.js';
 import { mayBeRestored } from '../continuity/heirs.js';
@@ -46,7 +47,9 @@ export class SegmentReplicator {
   private isClear = false;
 
   constructor(start: SegmentReplicatorStart) {
-    const state = new SegmentState(start);
+    const { remoteNames } = start.options;
+    const options = remoteNames ? { ...start.options, remoteNames: [...remoteNames] } : start.options;
+    const state = new SegmentState({ ...start, options, record: detached(start.record) });
     this.state = state;
     this.chunking = new Chunking(state);
     this.lanes = new Lanes(state, this.chunking);
@@ -143,18 +146,18 @@ export class SegmentReplicator {
       case 'readDeferred':
         return this.reading.deferred(event.readId);
       case 'opened':
-        return this.lanes.opened(event);
+        return this.lanes.opened(detached(event));
       case 'found':
       case 'empty':
       case 'searchLost':
       case 'end':
-        return this.lanes.copies.take?.(event);
+        return this.lanes.copies.take?.(detached(event));
       case 'openFailed':
         return this.lanes.openFailed(event.laneId, event.failure);
       case 'result':
         return this.lanes.result(event.laneId, event.result);
       case 'recovered':
-        return this.lanes.recoveredWith(event.segmentId, event.recovery);
+        return this.lanes.recoveredWith(event.segmentId, detached(event.recovery));
       case 'limit':
         this.state.limit = event;
         return;

@@ -3,6 +3,7 @@
  * docs/internals/testing.md. It contains no payloads, and only the first digits of the hashes of keys.
  */
 
+import { detached } from '../../detached.js';
 import { type Entry, parseEntry, type SourcePosition } from '../../entry/index.js';
 import { hasShape, shapeOf, shapeText } from '../../layout/index.js';
 import { FULL_RANGE, hashKey } from '../../ring/index.js';
@@ -52,9 +53,11 @@ export class SegmentTrace implements Wording {
   private next: SourcePosition = { ledgerId: 7n, entryId: 0n };
 
   constructor(
-    private readonly start: SegmentReplicatorStart,
+    private start: SegmentReplicatorStart,
     private readonly write: (line: string) => void,
-  ) {}
+  ) {
+    this.start = detached(start);
+  }
 
   get codecs() {
     return this.start.options.codecs;

@@ -2,6 +2,7 @@
  * Prepares the failover of a subscription: computes which messages on the standby cluster were already acknowledged on the active
  * one. Instead of reading messages, it uses "cuts": periodic snapshots of both clusters' message counts and end positions.
  */
+import { detached } from '../../detached.js';
 import { comparePositions } from '../../dedup/index.js';
 import type { SourcePosition } from '../../entry/index.js';
 
@@ -56,7 +57,7 @@ export class Cuts {
   private later: Cut[] = [];
 
   add(cut: Cut): void {
-    this.later.push(cut);
+    this.later.push(detached(cut));
     if (this.later.length > MAX_CUTS) this.later = this.later.filter((_, index) => index % 2 === 0);
   }
 

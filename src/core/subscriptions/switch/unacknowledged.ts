@@ -3,6 +3,7 @@
  * the position where it was first stored, and a checksum of its bytes. So the clusters may have different layouts, and a batch of
  * one cluster may be divided into several entries on another.
  */
+import { detached } from '../../detached.js';
 import { eachMessage } from '../../comparison/index.js';
 import { type Codecs, type Entry, entryKey, parseEntry } from '../../entry/index.js';
 import { ackSetOf, countUnacknowledged, type DeliveredEntry, isUnacknowledged } from '../ack-set.js';
@@ -66,11 +67,13 @@ export class Unacknowledged {
    */
   constructor(
     private readonly cluster: string,
-    private readonly replicated: Arrivals,
+    private replicated: Arrivals,
     private readonly codecs: Codecs,
     /** True for the source of a move. Copies then name the position in this topic, wherever the message was first stored. */
     private readonly isMove = false,
-  ) {}
+  ) {
+    this.replicated = detached(replicated);
+  }
 
   /** Adds an entry of the backlog on this cluster. */
   add(delivered: DeliveredEntry): void {
