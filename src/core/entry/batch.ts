@@ -28,6 +28,8 @@ export class BatchTable {
   readonly sequenceHigh: Int32Array;
   readonly sequenceLow: Int32Array;
   readonly hasSequenceId: Uint8Array;
+  /** One bit for each flag, and one for the properties: set if any message has that field. Most batches have none. */
+  private usedFields = 0;
 
   /** Throws `undecodableBatch` if the declared sizes or the declared number of messages do not match the payload. */
   constructor(
@@ -62,6 +64,11 @@ export class BatchTable {
     }
     if (at !== bytes.length) refuse(`has ${bytes.length - at} bytes after its ${count} messages`);
     this.count = found;
+  }
+
+  /** False if no message has this flag, or properties. @internal */
+  uses(field: number): boolean {
+    return (this.usedFields & (1 << field)) !== 0;
   }
 
   private locate(reader: WireReader, index: number, at: number): number {
@@ -102,6 +109,7 @@ export class BatchTable {
         case Inner.properties:
           reader.expect(BYTES);
           locateKeyValue(bytes, reader.valueStart, reader.valueEnd, 'undecodableBatch');
+          this.usedFields |= 1 << reader.field;
           break;
         case Inner.compactedOut:
         case Inner.eventTime:
@@ -109,6 +117,7 @@ export class BatchTable {
         case Inner.nullValue:
         case Inner.nullPartitionKey:
           reader.expect(VARINT);
+          this.usedFields |= 1 << reader.field;
           break;
       }
     }
@@ -197,6 +206,7 @@ export class BatchMessage {
 
   get properties(): readonly (readonly [string, string])[] {
     const properties: [string, string][] = [];
+    if (!this.table.uses(Inner.properties)) return properties;
     const reader = this.table.fields(this.index);
     while (reader.next()) {
       if (reader.field === Inner.properties) {
@@ -242,6 +252,7 @@ export class BatchMessage {
   }
 
   private flag(field: number): boolean | undefined {
+    if (!this.table.uses(field)) return undefined;
     const reader = this.table.fields(this.index);
     let value: boolean | undefined;
     while (reader.next()) if (reader.field === field) value = reader.low !== 0 || reader.high !== 0;
