@@ -17,7 +17,7 @@ import { forwarding, naiveLoop, ports } from './hosts/ways.js';
 const [FROM, TO] = [3, 5];
 /** The records of each source partition. */
 const RECORDS = 15_000;
-const ROUNDS = 5;
+const ROUNDS = 3;
 /** So many rounds before those only warm up. */
 const WARM_UPS = 2;
 

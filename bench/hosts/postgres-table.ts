@@ -1,6 +1,10 @@
 /** A table of PostgreSQL with one row for each record. */
-import type pg from 'pg';
+import pg from 'pg';
 import type { Host, HostRecord } from './host.js';
+
+interface State {
+  readonly state: string;
+}
 
 export function postgresTable(pool: pg.Pool): Host {
   let topics = 0;
@@ -26,19 +30,18 @@ export function postgresTable(pool: pg.Pool): Host {
           records.map(({ timeMs }) => timeMs),
         ];
       };
-      const stateIn = async (client: pg.Pool | pg.PoolClient, partition: number, name: string) => {
-        const sql = `SELECT state FROM ${table}_state WHERE part = $1 AND name = $2`;
-        return (await client.query<{ state: string }>(sql, [partition, name])).rows[0]?.state;
-      };
+      const select = (partition: number, name: string) =>
+        `SELECT state FROM ${table}_state WHERE part = ${partition} AND name = ${pg.escapeLiteral(name)}`;
       return {
         partitions,
         append: async (partition, records) => void (await pool.query(insert, valuesOf(partition, records))),
-        state: (partition, name) => stateIn(pool, partition, name),
+        state: async (partition, name) => (await pool.query<State>(select(partition, name))).rows[0]?.state,
         async update(partition, name, decide) {
           const client = await pool.connect();
           try {
-            await client.query(`BEGIN; SELECT pg_advisory_xact_lock(${partition})`);
-            const { records, state } = decide(await stateIn(client, partition, name));
+            // Several statements in one request give a list of results.
+            const begun: unknown = await client.query(`BEGIN; SELECT pg_advisory_xact_lock(${partition}); ${select(partition, name)}`);
+            const { records, state } = decide((begun as pg.QueryResult<State>[])[2]?.rows[0]?.state);
             const put = `INSERT INTO ${table}_state VALUES ($1, $6, $7) ON CONFLICT (part, name) DO UPDATE SET state = $7`;
             await client.query(`WITH appended AS (${insert}) ${put}`, [...valuesOf(partition, records), name, state]);
             await client.query('COMMIT');
