@@ -151,7 +151,8 @@ module.exports = {
     ...layers,
     {
       name: 'errors-below-all',
-      comment: 'Every folder may import the errors, the backoff, `detached` and the poll quota, so they import nothing.',
+      comment:
+        'Every folder may import the errors, the backoff, `detached` and the poll quota, so they import nothing.',
       severity: 'error',
       from: { path: BASICS },
       to: {},

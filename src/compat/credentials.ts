@@ -1,5 +1,5 @@
 /** The first release wrapped secrets in a class, and took an address guard as an object. */
-import { detached } from '../platform/index.js';
+
 import { randomBytes } from 'node:crypto';
 import { IsthmusError } from '../core/errors.js';
 import { Guard as AddressGuard, type GuardOptions } from '../https-sender/address-filter/index.js';
@@ -8,6 +8,7 @@ import {
   isStrongSecret as isStrongText,
   CredentialKeys as Keys,
 } from '../https-sender/credentials/index.js';
+import { detached } from '../platform/index.js';
 
 const SHOWN = '[secret]';
 

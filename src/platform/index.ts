@@ -1,8 +1,9 @@
 /** Shared wrappers around Node and third-party packages: clock, timers, backoff, concurrency, codecs, events and meters. */
+
+export * from '../core/detached.js';
 export * from './clock.js';
 export * from './codecs.js';
 export * from './concurrency.js';
-export * from '../core/detached.js';
 export * from './events.js';
 export * from './get-or-create.js';
 export * from './host-call.js';

@@ -1,6 +1,7 @@
 /** The parts that all destinations with dedup windows share: on a storage, in memory, over HTTP and in the HTTPS sender. */
-import { detached } from '../core/detached.js';
+
 import type { DedupWindow, Offer } from '../core/dedup/index.js';
+import { detached } from '../core/detached.js';
 import { IsthmusError, messageOf } from '../core/errors.js';
 import type { ReadLimits, RemoteProducer, Send, SendResult, WatermarkResult } from '../ports/index.js';
 

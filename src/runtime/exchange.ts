@@ -1,6 +1,6 @@
 /** Connects the layout controllers of this process with those of other clusters. One request can contain several topics. */
 import type { ExchangeRequest, ExchangeResult } from '../core/convergence/index.js';
-import { detached, after, callHost, orAborted, systemClock } from '../platform/index.js';
+import { after, callHost, detached, orAborted, systemClock } from '../platform/index.js';
 import type { Clock, ExchangeHandler, ExchangeReply, PeerChannel } from '../ports/index.js';
 import type { LayoutController } from './layout-controller.js';
 

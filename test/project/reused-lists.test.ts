@@ -3,8 +3,8 @@ import {
   batchExchanges,
   createLayout,
   createLayoutController,
-  cutOver,
   createSupervisor,
+  cutOver,
   type PeerChannel,
   type Segment,
   type SourcePosition,
@@ -240,7 +240,12 @@ it('a Pulsar cluster reads the policies of the selection of the call', async () 
   const read = await onModel(async () => {
     const cluster = pulsarCluster({ name: 'a', serviceUrls: [ADDRESSES.serviceUrl], adminUrls: [ADDRESSES.adminUrl] });
     const topics = new Map([['public/*/t', {}]]);
-    const selection = { clusters: new Map([['a', cluster]]), defaults: defaultSettings(['a']), topics, policies: new Map() };
+    const selection = {
+      clusters: new Map([['a', cluster]]),
+      defaults: defaultSettings(['a']),
+      topics,
+      policies: new Map(),
+    };
     const untouched = await cluster.readPolicies?.(selection);
     const reading = cluster.readPolicies?.(selection);
     topics.clear();
@@ -266,7 +271,9 @@ it('a cut-over compares with the names of the destination that it had at the cal
 it('the classes of the core keep the lists of the call', () => {
   const at = (entryId: bigint) => ({ ledgerId: 0n, entryId });
   const window = new DedupWindow();
-  const answer = emptying([at(1n)], (incomplete) => window.offer('p', { position: at(1n), completeTo: at(0n), incomplete }));
+  const answer = emptying([at(1n)], (incomplete) =>
+    window.offer('p', { position: at(1n), completeTo: at(0n), incomplete }),
+  );
   if (answer.type === 'accept') answer.commit();
   expect(window.snapshot().incomplete).toEqual({ p: ['0:1'] });
 
@@ -275,7 +282,10 @@ it('the classes of the core keep the lists of the call', () => {
   expect(progress.ackSets.get(1)).toEqual([2n]);
 
   const skipped = new Set(['0:1']);
-  const { options } = emptying(['b'], (toNames) => new Comparison({ layout: createLayout({ nowMs: 1 }), skipped, toNames } as never));
+  const { options } = emptying(
+    ['b'],
+    (toNames) => new Comparison({ layout: createLayout({ nowMs: 1 }), skipped, toNames } as never),
+  );
   skipped.clear();
   expect([options.toNames, options.skipped.size]).toEqual([['b'], 1]);
 });

@@ -4,7 +4,7 @@
  */
 import { producerKey, type SegmentIdentity } from '../../core/dedup/index.js';
 import { IsthmusError, messageOf } from '../../core/errors.js';
-import { detached, callHost, unavailable, watermarkIn, withoutReadBack } from '../../platform/index.js';
+import { callHost, detached, unavailable, watermarkIn, withoutReadBack } from '../../platform/index.js';
 import type { OpenResult, RemoteProducer, RemoteTopic, Send, SendResult, WatermarkResult } from '../../ports/index.js';
 import { appendEntry, checkSize } from './append.js';
 import { StoreStopped, type Tables } from './environment.js';

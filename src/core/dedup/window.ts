@@ -143,7 +143,14 @@ export class DedupWindow {
       }
     }
     const floors = known?.floors && floorsAfter(known.floors, position);
-    const state: ProducerState = { watermark: position, floors, incomplete: incomplete?.slice(), completeTo, sourceRange, checksum };
+    const state: ProducerState = {
+      watermark: position,
+      floors,
+      incomplete: incomplete?.slice(),
+      completeTo,
+      sourceRange,
+      checksum,
+    };
     return { type: 'accept', commit: () => void this.producers.set(producer, state) };
   }
 

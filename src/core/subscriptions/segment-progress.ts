@@ -14,7 +14,7 @@ export interface Acknowledgement {
 }
 
 export class SegmentProgress {
-    /** A bitmap for each individually acknowledged entry, by entry id. A set bit marks a message that is still unacknowledged. */
+  /** A bitmap for each individually acknowledged entry, by entry id. A set bit marks a message that is still unacknowledged. */
   readonly ackSets: Map<number, readonly bigint[]>;
 
   constructor(

@@ -9,7 +9,7 @@ import type { AddressInfo } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import { IsthmusError } from '../../core/errors.js';
-import { detached, defaultCodecs } from '../../platform/index.js';
+import { defaultCodecs, detached } from '../../platform/index.js';
 import type { TargetAnswer } from './answers.js';
 import { decode, type SentMessage } from './batch.js';
 import { kindOf, type RequestKind, TargetBroker } from './broker.js';

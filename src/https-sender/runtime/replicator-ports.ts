@@ -8,7 +8,14 @@ import { type Codecs, joinBuffers, type Message, parseEntry, readEntry } from '.
 import { checkInteger, IsthmusError, messageOf, show } from '../../core/errors.js';
 import { createLayout } from '../../core/layout/index.js';
 import { formatCursor, laterSession, parseCursor } from '../../core/replication/index.js';
-import { detached, defaultCodecs, Notifier, queuedProducer, unavailable, withoutReadBack } from '../../platform/index.js';
+import {
+  defaultCodecs,
+  detached,
+  Notifier,
+  queuedProducer,
+  unavailable,
+  withoutReadBack,
+} from '../../platform/index.js';
 import type { CursorRecord, CursorStore, OpenResult, RemoteTopic, Send, SendResult } from '../../ports/index.js';
 import { checkRecord, type SenderStore, type TopicRecord } from '../store/index.js';
 import { OUTBOX, type Outbox } from './outbox.js';

@@ -34,7 +34,12 @@ export interface MemberResult extends CutoverResult {
  * rejects or is interrupted, another call completes the cut-over.
  */
 export async function cutOver(ports: CutoverPorts, options: CutoverOptions): Promise<CutoverResult> {
-  const ofGroup = { ...options, name: '', toNames: ports.compared.toNames?.slice(), onStep: (text: string) => options.onStep?.(text) };
+  const ofGroup = {
+    ...options,
+    name: '',
+    toNames: ports.compared.toNames?.slice(),
+    onStep: (text: string) => options.onStep?.(text),
+  };
   const { clients: _, ...result } = await alone(ports, (members) => cutOverGroup(members, ofGroup));
   return result;
 }

@@ -101,7 +101,10 @@ class RunningSupervisor implements Supervisor {
     this.context = {
       clock,
       random,
-      options: { ...options, replicator: { ...options.replicator, ...(remoteNames && { remoteNames: [...remoteNames] }) } },
+      options: {
+        ...options,
+        replicator: { ...options.replicator, ...(remoteNames && { remoteNames: [...remoteNames] }) },
+      },
       clusters: this.clusters,
       stopping: this.stopping.signal,
       slowPath: this.slowPath,

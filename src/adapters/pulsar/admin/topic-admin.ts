@@ -35,7 +35,8 @@ export function pulsarTopicAdmin(options: AdminOptions & { readonly subscription
   const http = new AdminHttp(options);
   return {
     lookUps: lookUpsOf(http, `${options.subscriptionPrefix ?? 'isthmus'}.`),
-    create: (topic, creation, signal, attributes) => create(http, topic, detached(creation), signal, detached(attributes)),
+    create: (topic, creation, signal, attributes) =>
+      create(http, topic, detached(creation), signal, detached(attributes)),
     addAttributes: (topic, kind, attributes) =>
       kind === 'scalable'
         ? addToScalable(http, scalable(topic), detached(attributes))

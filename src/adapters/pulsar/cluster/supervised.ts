@@ -2,7 +2,7 @@
 import type { ClassicCluster } from '../../../classic/ports/index.js';
 import { type Caps, DEFAULT_CAPS } from '../../../core/convergence/index.js';
 import { replicates } from '../../../core/selection/index.js';
-import { detached, deferred, orAborted, systemClock, timeOfDay } from '../../../platform/index.js';
+import { deferred, detached, orAborted, systemClock, timeOfDay } from '../../../platform/index.js';
 import type { ClusterLease, Finding, SupervisedCluster, TopicListUpdate } from '../../../ports/index.js';
 import { twinFilter } from '../admin/index.js';
 import {

@@ -2,7 +2,7 @@
 import { IsthmusError } from '../../../core/errors.js';
 import { PARTITION_HASHES } from '../../../core/ring/index.js';
 import type { Move, Moves } from '../../../core/selection/index.js';
-import { detached, allEnded, pollUntil, sharedAbortController, systemClock } from '../../../platform/index.js';
+import { allEnded, detached, pollUntil, sharedAbortController, systemClock } from '../../../platform/index.js';
 import type { AuditPorts, CutoverPorts, CutoverRecord, RepairPorts } from '../../../ports/index.js';
 import { type AdminResult, isClassic, type PulsarAdmin } from '../admin/index.js';
 import { type AuditedCluster, auditedTopic, repairPorts } from '../connection/index.js';

@@ -2,7 +2,7 @@
  * Lets the controllers of different clusters exchange messages over Pulsar. A controller writes its request to the other
  * cluster's state topic (the compacted topic in which isthmus stores its state), and that cluster's controller replies there.
  */
-import { detached } from '../../../platform/index.js';
+
 import {
   answerRequests,
   type ExchangeResult,
@@ -11,6 +11,7 @@ import {
   readExchangeResults,
 } from '../../../core/convergence/index.js';
 import { messageOf, show } from '../../../core/errors.js';
+import { detached } from '../../../platform/index.js';
 import type { ExchangeHandler, PeerChannel } from '../../../ports/index.js';
 import type { StateTopic } from './topic.js';
 

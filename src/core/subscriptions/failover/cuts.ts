@@ -2,8 +2,9 @@
  * Prepares the failover of a subscription: computes which messages on the standby cluster were already acknowledged on the active
  * one. Instead of reading messages, it uses "cuts": periodic snapshots of both clusters' message counts and end positions.
  */
-import { detached } from '../../detached.js';
+
 import { comparePositions } from '../../dedup/index.js';
+import { detached } from '../../detached.js';
 import type { SourcePosition } from '../../entry/index.js';
 
 /** Entries and messages appended to a segment since counting began, excluding entries that consumers never see. */

@@ -3,8 +3,9 @@
  * the position where it was first stored, and a checksum of its bytes. So the clusters may have different layouts, and a batch of
  * one cluster may be divided into several entries on another.
  */
-import { detached } from '../../detached.js';
+
 import { eachMessage } from '../../comparison/index.js';
+import { detached } from '../../detached.js';
 import { type Codecs, type Entry, entryKey, parseEntry } from '../../entry/index.js';
 import { ackSetOf, countUnacknowledged, type DeliveredEntry, isUnacknowledged } from '../ack-set.js';
 import { type Arrivals, hasArrived, type Origin, originOf } from '../arrivals.js';
