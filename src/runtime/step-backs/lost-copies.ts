@@ -1,6 +1,6 @@
 /** Finds out whether the remote has lost copies that it had confirmed, and after which source position they are missing. */
 import { segmentIdentity } from '../../core/dedup/index.js';
-import { earliest, hasReached, positionBefore, type SourcePosition } from '../../core/entry/index.js';
+import { comparePositions, earliest, hasReached, positionBefore, type SourcePosition } from '../../core/entry/index.js';
 import { isLegacy, type Segment } from '../../core/layout/index.js';
 import {
   type CopyPlace,
@@ -10,6 +10,7 @@ import {
   type FactsFor,
   type FoundCopy,
   type Heir,
+  hasPrunedFirst,
   inheritanceOf,
   isChecked,
   isCopyOf,
@@ -162,17 +163,27 @@ export class Copies {
   /** True if no heir shows a copy, although its segment takes no more entries in this layout. */
   async needsCheck(copy: CopyPlace, layout: RemoteTopicLayout): Promise<boolean> {
     if (!('position' in copy)) return false;
-    if (this.segmentFact(copy) === 'replaced') return true;
+    if (this.segmentFact(copy) === 'replaced') return hasPrunedFirst(layout);
     if (layout.segments.get(copy.segmentId)?.state === 'active') return false;
     if (segmentFact(layout, copy.segmentId, copy.createdAtMs) === 'undone') return false;
     const { shownBy } = (await this.inheritance(copy)) ?? {};
     return shownBy !== 'watermarks' && shownBy !== 'floors';
   }
 
+  /** The cursors of earlier releases cannot name the heirs of a segment. But only an heir can have exactly its last watermark. */
+  private async isHandedOn(copy: CopyPlace): Promise<boolean> {
+    if (!('position' in copy) || this.ports.remote.supports.dedup !== 'window') return false;
+    const active = this.touched.filter(({ state }) => state === 'active');
+    const windows = await Promise.all(active.map(({ segmentId }) => this.windowIn(segmentId)));
+    const marks = windows.flatMap((window) => (window ? [window, ...(window.floors ?? [])] : []));
+    return marks.some(({ watermark }) => watermark !== undefined && comparePositions(watermark, copy.position) === 0);
+  }
+
   private async factsOfPruned(copy: CopyPlace): Promise<FactsFor<'position'>> {
     const { shownBy = 'unknown' } = (await this.inheritance(copy)) ?? {};
     const segment = this.segmentFact(copy);
-    if (segment === 'pruned' && this.isChecked(copy)) return { segment, entry: 'same' };
+    const isShown = async () => this.isChecked(copy) || (shownBy === 'unknown' && (await this.isHandedOn(copy)));
+    if (segment === 'pruned' && (await isShown())) return { segment, entry: 'same' };
     if (shownBy === 'unknown' || segment === 'replaced')
       return { segment, entry: segment === 'same' ? 'same' : 'none' };
     return { segment, entry: shownBy === 'less' ? 'gone' : 'same' };

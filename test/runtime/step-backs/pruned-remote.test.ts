@@ -280,3 +280,18 @@ it('the answer of a remote that has pruned a segment while it was asked proves n
   meanwhile = made.prune;
   expect(await made.outcome()).toEqual({ got: numbers(2), reports: ['possible'] });
 });
+
+it('a healthy remote with floors is not reported for a pruned segment that the cursor of an earlier release names', async () => {
+  const made = world({ segments: 2 });
+  made.start();
+  await made.replicate(65535, 0, 0);
+  await made.stop();
+  const cursors = made.a.cursors('b');
+  const record = (await cursors.load()).get(0) ?? expect.unreachable();
+  const lastCopies = (record.lastCopies ?? []).map(({ range: _, ...copy }) => copy);
+  await cursors.write(new Map([[0, { ...record, lastCopies }]]));
+  made.merge(0, 1);
+  made.prune();
+  made.start();
+  expect(await made.outcome()).toEqual({ got: numbers(3), reports: [] });
+});
