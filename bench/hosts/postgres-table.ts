@@ -40,7 +40,9 @@ export function postgresTable(pool: pg.Pool): Host {
           const client = await pool.connect();
           try {
             // Several statements in one request give a list of results.
-            const begun: unknown = await client.query(`BEGIN; SELECT pg_advisory_xact_lock(${partition}); ${select(partition, name)}`);
+            const begun: unknown = await client.query(
+              `BEGIN; SELECT pg_advisory_xact_lock(${partition}); ${select(partition, name)}`,
+            );
             const { records, state } = decide((begun as pg.QueryResult<State>[])[2]?.rows[0]?.state);
             const put = `INSERT INTO ${table}_state VALUES ($1, $6, $7) ON CONFLICT (part, name) DO UPDATE SET state = $7`;
             await client.query(`WITH appended AS (${insert}) ${put}`, [...valuesOf(partition, records), name, state]);
