@@ -44,8 +44,8 @@ const STANDBY_MARKS: Marks = {
       '!keeps(source, this.source.acknowledged) || !keeps(destination, this.expected)',
   },
   'classic/decide/sync/evidence.ts': {
-    'the follower reads old originals again': 'originals !== undefined',
-    'the follower searches for old copies': 'copyMs !== undefined',
+    'the follower waits for the sample of a ledger': "entry === 'wanted'",
+    'the follower searches for old copies': 'isNew && !isCovered',
     'the active cluster has deleted a copy': "place === 'deleted'",
   },
 };

@@ -178,10 +178,10 @@ export const STANDBY_THRESHOLDS: readonly Threshold[] = [
   {
     what: 'the evidence has too many blocks for one pass',
     file: 'classic/decide/sync/evidence.ts',
-    text: 'read: 1_000',
-    // Eight blocks stay from the pass before.
+    text: 'const MAX_BLOCKS = 1_000',
+    // Half of them can stay from the pass before.
     small: [24, 40],
-    mark: { at: 'this.acknowledged.size < BLOCKS.read', when: 'this.acknowledged.size >= BLOCKS.read' },
+    mark: { at: 'this.acknowledged.size < MAX_BLOCKS', when: 'this.acknowledged.size >= MAX_BLOCKS' },
   },
   {
     what: 'the evidence has too many ranges for one pass',
@@ -190,8 +190,8 @@ export const STANDBY_THRESHOLDS: readonly Threshold[] = [
     // Markers split a topic into hundreds of ranges, and all passes must fit into the time that the judges give a round.
     small: [30, 60],
     mark: {
-      at: 'this.delivered.length + ranges.length < MAX_RANGES',
-      when: 'this.delivered.length + ranges.length >= MAX_RANGES',
+      at: 'ranges < MAX_RANGES',
+      when: 'ranges >= MAX_RANGES',
     },
   },
   {

@@ -11,6 +11,8 @@ export interface ClassicPartition extends PartitionCursors {
   /** The first and the last ledger, also if they are empty. */
   readonly oldestLedger: bigint;
   readonly newestLedger: bigint;
+  /** The broker's text of the time at which it has begun that ledger. A restore can repeat the id, but not the time. */
+  readonly newestLedgerBegan: string | undefined;
   /** The entries that were stored since the topic was loaded. */
   readonly added: number;
   createdAtMs(): Promise<number>;

@@ -1,7 +1,7 @@
 /** Reads the subscriptions of one topic on one cluster, and makes all changes to them. It asks for statistics only when it needs them. */
 import { hasReached } from '../../core/entry/index.js';
 import { messageOf } from '../../core/errors.js';
-import { commonRanges, openRuns, unionOf } from '../../core/subscriptions/index.js';
+import { commonRanges, countEntries, openRuns, unionOf } from '../../core/subscriptions/index.js';
 import { allEnded, type ConcurrencyLimit, getOrCreate, Sequence } from '../../platform/index.js';
 import type { Clock } from '../../ports/index.js';
 import { type ClassicPlan, type ClassicSide, type Stored, WatchedSubscription } from '../decide/index.js';
@@ -48,8 +48,6 @@ export class ClusterView {
   failure: string | undefined;
   /** Why the last reading lacks a partition that exists. */
   omission: string | undefined;
-  /** Rises when a partition has new entries or ledgers, or others have moved a cursor. */
-  changes = 0;
   lookedAtMs = Number.NEGATIVE_INFINITY;
   private readonly watched = new Map<string, WatchedSubscription>();
   /** A reading must not overlap an acknowledgement, which would then look like that of a consumer. */
@@ -92,12 +90,13 @@ export class ClusterView {
     return false;
   }
 
-  /** True if the replicator to another cluster had a backlog at the last reading. */
-  hasUnsent({ cluster }: ClusterView): boolean {
-    return [...(this.partitions?.values() ?? [])].some(({ replicated, ledgers }) => {
+  /** The backlog of the replicator to another cluster at the last reading, in entries. */
+  unsentTo({ cluster }: ClusterView): number {
+    const runs = [...(this.partitions?.values() ?? [])].flatMap(({ replicated, ledgers }) => {
       const passed = replicated.get(cluster);
-      return passed !== undefined && openRuns(passed, ledgers).length > 0;
+      return passed === undefined ? [] : openRuns(passed, ledgers);
     });
+    return countEntries(runs);
   }
 
   /** Reads the statistics. */
@@ -207,7 +206,6 @@ export class ClusterView {
         this.of(name).add(id, partition.acknowledged.has(name) ? cursor : undefined);
       }
     }
-    if (moved.length > 0 || endsOf(partitions) !== endsOf(this.partitions)) this.changes++;
     this.last = { ...this.last, counters, readAtMs: atMs };
     return partitions;
   }
@@ -235,14 +233,4 @@ export class ClusterView {
       throw error;
     });
   }
-}
-
-function endsOf(partitions: Partitions | undefined): string {
-  const ends = Array.from(partitions ?? [], ([id, one]) => [
-    id,
-    one.oldestLedger,
-    one.newestLedger,
-    one.ledgers.at(-1)?.entryId,
-  ]);
-  return ends.join();
 }

@@ -62,7 +62,8 @@ export class StandbyDirection {
         if (passed !== undefined) sent.set(origin, prefixOf(passed));
       }
       const replicated = prefixOf(here.replicated.get(to.cluster) ?? []);
-      const facts = { sent, replicated, oldestLedger: here.oldestLedger, createdAtMs: await here.createdAtMs() };
+      const { oldestLedger, newestLedgerBegan } = here;
+      const facts = { sent, replicated, oldestLedger, newestLedgerBegan, createdAtMs: await here.createdAtMs() };
       const transfers = new Map<string, ClassicTransfer>();
       for (const name of names.filter((one) => there !== undefined && here.acknowledged.has(one))) {
         const isReplaced = to.of(name).isReplacedBy(from.of(name));

@@ -5,11 +5,12 @@
 import { allEnded, type ConcurrencyLimit, sharedAbortController, sleepOrAbort } from '../../platform/index.js';
 import type { Random } from '../../ports/index.js';
 import type { FollowedSubscription } from '../../runtime/subscriptions/index.js';
+import { CALM_EVERY, Pace, ROUND_MS } from '../decide/index.js';
 import type { FollowedTopic } from '../ports/index.js';
 import { ClusterView } from './cluster-view.js';
 import { StandbyDirection } from './direction.js';
 import { Roles, type RolesOptions } from './roles.js';
-import { ROUND_MS, Rounds, type RoundsOptions } from './rounds.js';
+import { Rounds, type RoundsOptions } from './rounds.js';
 
 export interface ClassicFollowerOptions extends RolesOptions, RoundsOptions {
   readonly topics: readonly FollowedTopic[];
@@ -18,8 +19,12 @@ export interface ClassicFollowerOptions extends RolesOptions, RoundsOptions {
   readonly random: Random;
 }
 
-/** Statistics cost a broker much, so in a steady state only one of this many rounds asks for them. */
-const LOOK_EVERY = 5;
+/**
+ * Statistics cost a broker much, so in a steady state only one of this many rounds asks for them. The standby's show a new role too, so
+ * the active cluster of a calm topic is asked less often.
+ */
+const LOOK_EVERY = { usual: CALM_EVERY, calmActive: 5 * CALM_EVERY };
+const SLOW_ROUND_MS = 15_000;
 /** The shortest expiry of Pulsar is a minute. A namespace without one can have topics with their own. */
 const TOUCH = { shortestMs: 25_000, longestMs: 600_000, shareOfExpiry: 0.4 };
 
@@ -29,6 +34,7 @@ const ignore = () => undefined;
 export class ClassicFollower {
   readonly roles: Roles;
   private readonly directions: readonly Rounds[];
+  private readonly pace: Pace;
   private readonly stopping = sharedAbortController();
 
   constructor(private readonly options: ClassicFollowerOptions) {
@@ -36,11 +42,12 @@ export class ClassicFollower {
     const reading = { signal: this.stopping.signal, isImpatient: true };
     const views = topics.map((one) => new ClusterView(one, { ...options, ...reading, turns: turns(one.cluster) }));
     this.roles = new Roles(views, options);
+    this.pace = new Pace(options.clock.now());
     this.directions = views.flatMap((from) =>
       views
         .filter((to) => to !== from)
         .map((to) => new StandbyDirection(from, to, { ...reading, turns: turns(from.cluster, to.cluster) }))
-        .map((direction) => new Rounds(direction, this.roles, options)),
+        .map((direction) => new Rounds(direction, this.roles, this.pace, options)),
     );
     void this.start();
   }
@@ -69,7 +76,7 @@ export class ClassicFollower {
   private async start(): Promise<void> {
     const { views } = this.roles;
     // Neither the rounds of many topics nor their requests for statistics may come together.
-    const offset = this.options.random.next() * LOOK_EVERY;
+    const offset = this.options.random.next() * LOOK_EVERY.calmActive;
     await this.pause((offset % 1) * ROUND_MS);
     if (this.stopping.signal.aborted) return;
     // The first readings are compared with the stored roles.
@@ -82,28 +89,35 @@ export class ClassicFollower {
 
   private async watch(view: ClusterView, first: number): Promise<void> {
     const { clock, leads, subscriptions } = this.options;
+    const { roles, pace } = this;
     const own = this.directions.filter(({ direction }) => direction.from === view || direction.to === view);
-    for (let count = first; !this.stopping.signal.aborted; count++) {
-      const next = this.pause(ROUND_MS);
-      const isLeading = this.roles.views.some(({ cluster }) => leads(cluster));
-      // A slow round counts too for a while, because more requests would slow busy brokers further.
-      const isRecent = clock.now() - view.checkedAtMs < LOOK_EVERY * ROUND_MS;
-      const attends = ({ attendedAtMs, isRunning }: Rounds) =>
-        clock.now() - attendedAtMs < 1.5 * ROUND_MS || (isRunning && isRecent);
-      const isAttended = view.failure === undefined && own.some(attends);
+    for (let count = first, next = Promise.resolve<unknown>(0); !this.stopping.signal.aborted; count++, await next) {
+      next = this.pause(ROUND_MS);
+      const isLeading = roles.views.some(({ cluster }) => leads(cluster));
       // Consumers on a standby hold its acknowledgements up, so their next step must be noticed soon.
-      const isBlocked = this.roles.views.some((one) =>
+      const isBlocked = roles.views.some((one) =>
         subscriptions.some((name) => {
           const { hasConsumers, role } = one.of(name);
-          return hasConsumers && role?.stop === undefined && this.roles.activeOf(one, name) !== one;
+          return hasConsumers && role?.stop === undefined && roles.activeOf(one, name) !== one;
         }),
       );
-      const isLookDue = count % LOOK_EVERY === 0 || (isLeading && isBlocked);
+      if (isBlocked || view.failure !== undefined) pace.wake(clock.now());
+      const isCalm = pace.isCalm(clock.now());
+      if (isCalm && count % CALM_EVERY > 0) continue;
+      // A slow round counts too for a while, because more requests would slow busy brokers further.
+      const isRecent = clock.now() - view.checkedAtMs < SLOW_ROUND_MS;
+      const attends = ({ attendedAtMs, isRunning }: Rounds) =>
+        clock.now() - attendedAtMs < ((isCalm ? CALM_EVERY : 1) + 0.5) * ROUND_MS || (isRunning && isRecent);
+      const isAttended = view.failure === undefined && own.some(attends);
+      // A calm round asks for the statistics of its standby itself.
+      const every = LOOK_EVERY[isCalm && isAttended ? 'calmActive' : 'usual'];
+      const isShown = isCalm && own.some((one) => one.direction.to === view && attends(one));
+      const isLookDue = (count % every === 0 && !isShown) || (isLeading && isBlocked);
       const looking = isLookDue ? view.look().catch(ignore) : undefined;
       if (isLeading && isBlocked) await looking;
-      if (isLeading && (isBlocked || !isAttended)) await Promise.all([looking, this.roles.refresh(view).catch(ignore)]);
+      if (isLeading && (isBlocked || !isAttended)) await Promise.all([looking, roles.refresh(view).catch(ignore)]);
       for (const one of own) if (one.direction.from === view) void one.start();
-      await Promise.all([next, looking]);
+      await looking;
     }
   }
 

@@ -1,6 +1,6 @@
 /** The rounds of the follower in one direction: each creates missing mirrors, compares the clusters, and acknowledges on mirrors. */
 import { messageOf } from '../../core/errors.js';
-import { IdleBackoff } from '../decide/index.js';
+import { type Pace, ROUND_MS } from '../decide/index.js';
 import { type Planned, type Snapshot, type StandbyDirection, sumOf } from './direction.js';
 import { createMissing } from './mirrors.js';
 import { QuotaRelief, type ReliefOptions } from './quota-relief.js';
@@ -14,7 +14,6 @@ export interface RoundsOptions extends ReliefOptions, LinesOptions {
   readonly onBegun: (subscription: string, from: string, to: string) => void;
 }
 
-export const ROUND_MS = 3_000;
 /** Each write of marks goes to the standby's metadata store. */
 const MARKS_MS = 30_000;
 
@@ -25,7 +24,8 @@ export class Rounds {
   readonly lines: StandbyLines;
   /** The running round, and those that wait for it. */
   private due = 0;
-  private readonly backoff = new IdleBackoff();
+  /** The work and the states at the last round. */
+  private states = '';
   private readonly relief: QuotaRelief;
   /** By subscription: when the last round has ended that acknowledged something. */
   private readonly flowedAtMs = new Map<string, number>();
@@ -34,6 +34,7 @@ export class Rounds {
   constructor(
     readonly direction: StandbyDirection,
     private readonly roles: Roles,
+    private readonly pace: Pace,
     private readonly options: RoundsOptions,
   ) {
     this.lines = new StandbyLines(direction, roles, options);
@@ -49,15 +50,17 @@ export class Rounds {
       const names = options.subscriptions.filter((name) => lines.workOn(name) !== undefined);
       if (lines.isEmpty) direction.reset();
       if (names.length < options.subscriptions.length) void this.watchQuotas();
-      if (names.length === 0) this.backoff.wake();
-      else await this.run(names, atMs);
+      if (names.length > 0) await this.run(names, atMs);
+      const states = options.subscriptions.map((name) => `${lines.workOn(name)} ${lines.of(name)?.state}`).join();
+      if (states !== this.states) this.pace.wake(options.clock.now());
+      this.states = states;
     }
   }
 
   private async run(names: readonly string[], atMs: number): Promise<void> {
     this.isRunning = true;
     await this.round(names, atMs).catch((error: unknown) => {
-      this.backoff.wake();
+      this.pace.wake(this.options.clock.now());
       this.flowedAtMs.clear();
       for (const name of names) this.lines.note(name, { failure: messageOf(error) });
     });
@@ -65,18 +68,13 @@ export class Rounds {
   }
 
   private async round(wanted: readonly string[], atMs: number): Promise<void> {
-    const { direction, roles, lines, backoff } = this;
+    const { direction, roles, lines, pace } = this;
     const { from, to } = direction;
     const others = roles.views.filter((one) => one !== from && one !== to);
-    const stateOf = () => [from.changes, to.changes, ...wanted.map((name) => `${name} ${lines.workOn(name)}`)].join();
-    backoff.beginRound();
-    const awaitsCopies = () => roles.views.some((one) => one.hasUnsent(to));
-    if (backoff.maySkip('standby', stateOf()) && !awaitsCopies() && wanted.every((one) => from.of(one).hasConsumers)) {
-      await roles.refresh(from);
-      if (backoff.maySkip('standby', stateOf())) return this.keepLines(wanted, atMs);
-    }
+    if (pace.isCalm(atMs)) await to.look();
     let snapshot = await direction.snapshot(roles.refresh, others);
-    if (backoff.maySkip('plan', stateOf())) return this.keepLines(wanted, atMs);
+    // The copies that are on their way may be acknowledged already.
+    pace.flow(Math.max(...roles.views.map((one) => one.unsentTo(to))), atMs);
     this.attendedAtMs = this.options.clock.now();
     let isCreated = false;
     for (const name of wanted) {
@@ -86,18 +84,12 @@ export class Rounds {
       if (await createMissing(direction, name, role, snapshot, 'searched')) isCreated = true;
     }
     if (isCreated) snapshot = await direction.snapshot(roles.refresh, others);
-    backoff.planned(stateOf());
     const names = wanted.filter((name) => lines.workOn(name) !== undefined);
     await direction.survey(names, snapshot);
     await this.compare(names.filter((name) => (lines.workOn(name) ?? 'acknowledge') !== 'acknowledge'));
     for (const name of names.filter((one) => lines.workOn(one) === 'keep'))
       await this.report(name, direction.plan(name), { atMs });
     await this.acknowledge(names, snapshot, atMs);
-  }
-
-  private keepLines(names: readonly string[], atMs: number): void {
-    this.attendedAtMs = this.options.clock.now();
-    for (const name of names) if (this.lines.of(name) !== undefined) this.lines.note(name, { atMs });
   }
 
   /** Gives the rule the difference that it waits for. */
@@ -161,10 +153,8 @@ export class Rounds {
         .run(name, plans, snapshot)
         .then((isFull) => (isFull ? quotaReason(place) : undefined), messageOf));
     const failure = this.roles.failureOf(to, name) ?? reasonOf(plans, from.of(name).shown.size, place) ?? quota;
-    if (sumOf(plans, 'entries') > 0) {
-      this.flowedAtMs.set(name, this.options.clock.now());
-      this.backoff.wake();
-    }
+    if (sumOf(plans, 'entries') > 0) this.flowedAtMs.set(name, this.options.clock.now());
+    if (snapshot !== undefined) this.pace.flow(sumOf(plans, 'messages'), atMs);
     if (this.lines.of(name)?.repeats === undefined) this.options.onBegun(name, from.cluster, to.cluster);
     const repeats = sumOf(plans, 'messages') + sumOf(plans, 'unproven');
     this.lines.note(name, { atMs, repeats, failure, isSkipping: plans.some(({ skips }) => skips) });

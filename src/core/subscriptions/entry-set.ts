@@ -13,12 +13,12 @@ const BLOCK_ENTRIES = 1_024n;
 /** It needs about one bit for each entry, because their positions are dense. */
 export class EntrySet {
   /** In the order in which they were begun. */
-  private readonly blocks = new Map<string, { bits: bigint; newestMs: number }>();
+  private readonly blocks = new Map<string, { bits: bigint; last: Identity }>();
 
   /** Two entries at one position are distinguished if their publish times differ by `precisionMs`. */
   constructor(private readonly precisionMs: number) {}
 
-  /** The number of blocks. Each needs at most 300 bytes. */
+  /** The number of blocks. Each needs at most 500 bytes. */
   get size(): number {
     return this.blocks.size;
   }
@@ -26,8 +26,8 @@ export class EntrySet {
   /** Returns false if the set had the entry already. */
   add(entry: Identity): boolean {
     const key = this.keyOf(entry);
-    const { bits = 0n, newestMs = 0 } = this.blocks.get(key) ?? {};
-    this.blocks.set(key, { bits: bits | bitOf(entry), newestMs: Math.max(newestMs, entry.publishTimeMs) });
+    const { bits = 0n, last = entry } = this.blocks.get(key) ?? {};
+    this.blocks.set(key, { bits: bits | bitOf(entry), last: bitOf(entry) > bits ? entry : last });
     return (bits & bitOf(entry)) === 0n;
   }
 
@@ -35,15 +35,12 @@ export class EntrySet {
     return this.size > 0 && ((this.blocks.get(this.keyOf(entry))?.bits ?? 0n) & bitOf(entry)) !== 0n;
   }
 
-  /** Keeps only the last blocks. Returns the latest publish time of a removed entry. */
-  trim(size: number): number {
-    let removedMs = Number.NEGATIVE_INFINITY;
-    for (const [key, { newestMs }] of this.blocks) {
-      if (this.size <= size) break;
-      this.blocks.delete(key);
-      removedMs = Math.max(removedMs, newestMs);
-    }
-    return removedMs;
+  /** Removes the blocks whose last entry is needless, and the oldest ones beyond `size`. Returns the last entry of each. */
+  trim(size: number, isNeedless: (last: Identity) => boolean): readonly Identity[] {
+    const kept = new Set([...this.blocks.values()].filter(({ last }) => !isNeedless(last)).slice(-size));
+    const removed = [...this.blocks].filter(([, block]) => !kept.has(block));
+    for (const [key] of removed) this.blocks.delete(key);
+    return removed.map(([, { last }]) => last);
   }
 
   private keyOf({ cluster, position: { ledgerId, entryId }, publishTimeMs }: Identity): string {

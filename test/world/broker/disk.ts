@@ -10,6 +10,7 @@ export interface Ledger {
   readonly id: number;
   readonly entries: Entry[];
   /** Undefined while the ledger takes writes. */
+  readonly begunAtMs?: number;
   closedAtMs?: number;
 }
 

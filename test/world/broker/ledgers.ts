@@ -44,7 +44,7 @@ export class Ledgers {
 
   begin(nowMs: number): void {
     for (const ledger of this.stored.ledgers) ledger.closedAtMs ??= nowMs;
-    this.stored.ledgers.push({ id: this.newLedgerId(), entries: [] });
+    this.stored.ledgers.push({ id: this.newLedgerId(), entries: [], begunAtMs: nowMs });
   }
 
   append(content: Content): Entry {

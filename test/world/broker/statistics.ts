@@ -141,6 +141,7 @@ export function internalStatistics({ stored, ledgers, subscriptions, added }: To
   };
   return {
     entriesAddedCounter: added.entries,
+    lastLedgerCreatedTimestamp: new Date(ledgers.current.begunAtMs ?? 0).toISOString(),
     compactedLedger: { entries: stored.compacted?.entries.length ?? -1 },
     lastConfirmedEntry: showPosition(ledgers.last),
     ledgers: stored.ledgers.map((one) => ({

@@ -9,11 +9,13 @@ import { countOf, historyOf, idOf, messagesOn, partitionsOf, type Stored, stored
 import { isOfIsthmus, type SubscriptionRecord } from './record.js';
 import type { World } from './world.js';
 
-/** The promise is 5 s. Here, a broker can take 40 ms for each task, a packet 400 ms, and the judge looks once in a second. */
-const FOLLOW_MS = 10_000;
+/** The promises are 5 s and 15 s. Here, a broker can take 40 ms for each task, a packet 400 ms, and the judge looks once in a second. */
+const FOLLOW_MS = { busy: 10_000, thin: 20_000 };
+/** A subscription is busy with more messages than these in `withinMs`. */
+const BUSY = { messages: 100, withinMs: 15_000 };
 /** A round can read each entry of a lag three times, and a slow route carries about 700 in a second. */
 const ENTRY_MS = 5;
-const IDLE_MS = { after: 60_000, lookEvery: 15_000 };
+const LOOK_MS = 15_000;
 /** How long isthmus may hold a subscription: when all is calm, and until a broker has dropped a silent connection. */
 const HOLD_MS = { calm: 2_000, disturbed: 65_000 };
 
@@ -23,6 +25,12 @@ export interface Repeat extends Stored {
   readonly isTraceable: boolean;
   /** True if the follower has to acknowledge it. */
   readonly isOwed: boolean;
+}
+
+/** True if the mirror got the acknowledgements of a busy subscription shortly before a time. */
+function wasBusy({ acknowledged }: SubscriptionRecord, nowMs: number): boolean {
+  const isRecent = (atMs: number) => atMs <= nowMs && atMs > nowMs - BUSY.withinMs;
+  return [...acknowledged.values()].filter(({ by, atMs }) => isOfIsthmus(by) && isRecent(atMs)).length > BUSY.messages;
 }
 
 export class ConsumerJudge {
@@ -52,8 +60,7 @@ export class ConsumerJudge {
     this.overdue.clear();
     for (const application of world.applications) {
       const { topic, home } = application;
-      const isWatched =
-        world.mix.follows && application.isActive && this.hasSettled(application) && world.loop.nowMs >= world.calmAtMs;
+      const isWatched = world.mix.follows && application.isActive && world.loop.nowMs >= world.calmAtMs;
       for (const standby of world.brokers) {
         const record = world.record(standby, topic);
         this.judgeHolds(standby, topic);
@@ -68,8 +75,9 @@ export class ConsumerJudge {
           const sinceMs = this.since.get(key) ?? world.loop.nowMs;
           since.set(key, sinceMs);
           // An entry from before a switch is owed when the next statistics have shown that switch.
-          const owedMs = sinceMs < world.switchedAtMs ? world.switchedAtMs + IDLE_MS.lookEvery : sinceMs;
-          return world.loop.nowMs - owedMs > FOLLOW_MS + application.lagEntries * ENTRY_MS;
+          const owedMs = sinceMs < world.switchedAtMs ? world.switchedAtMs + LOOK_MS : sinceMs;
+          const delayMs = world.loop.nowMs - owedMs - application.lagEntries * ENTRY_MS;
+          return delayMs > FOLLOW_MS.thin || (delayMs > FOLLOW_MS.busy && wasBusy(record, owedMs));
         };
         const repeats = this.repeatsOn(standby, application).filter((one) => isOverdue('repeat', one));
         const skips = this.skipsOn(standby, application).filter((one) => isOverdue('skip', one));
@@ -164,12 +172,6 @@ export class ConsumerJudge {
     return messagesOn(home, topic, BILLING).filter(
       (one) => one.isOpen && isDropped(one.id) && hasPosition(one) && !isProcessed(one.id),
     );
-  }
-
-  /** False just after the consumers have left a cluster. After an idle minute, isthmus asks a standby only every 15 s. */
-  private hasSettled({ former, topic, sinceMs }: Application): boolean {
-    if (former === undefined || this.world.loop.nowMs - sinceMs > IDLE_MS.lookEvery) return true;
-    return former.disk.history.some((one) => one.topic === topic && one.atMs >= sinceMs - IDLE_MS.after);
   }
 
   private judgeHolds(broker: Broker, topic: string): void {

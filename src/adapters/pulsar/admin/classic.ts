@@ -158,7 +158,10 @@ export class ClassicAdmin {
       this.large.add(topic);
       return this.ofEachPartition(topic);
     }
-    return all.type === 'notFound' ? this.ofWhole(topic) : all;
+    if (all.type !== 'notFound') return all;
+    const only = await this.ofWhole(topic);
+    if (only.type === 'ok') this.whole.add(topic);
+    return only;
   }
 
   private async ofWhole(topic: string): Reply<ClassicStatistics> {

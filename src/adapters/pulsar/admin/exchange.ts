@@ -1,6 +1,7 @@
 /** One HTTP request to one host of the admin REST, with the credentials of its call. */
 import { request as httpRequest, type IncomingMessage } from 'node:http';
 import { request as httpsRequest } from 'node:https';
+import { gunzipSync } from 'node:zlib';
 import { messageOf } from '../../../core/errors.js';
 import { callHost, systemTimer } from '../../../platform/index.js';
 import type { AdminCall, AdminOptions } from './types.js';
@@ -30,7 +31,7 @@ export async function exchange(options: AdminOptions, url: URL, call: AdminCall,
   const { token, layoutToken = token, certificate } = options;
   const provider = call.as === 'layout' ? layoutToken : token;
   const bearer = await provider?.();
-  const headers: Record<string, string> = { accept: 'application/json' };
+  const headers: Record<string, string> = { accept: 'application/json', 'accept-encoding': 'gzip' };
   if (bearer !== undefined) headers.authorization = `Bearer ${bearer.trim()}`;
   // Tell the broker to take the role of this client from the token. Otherwise, it may take the role from the certificate.
   if (bearer !== undefined && certificate !== undefined) headers['x-pulsar-auth-method-name'] = 'token';
@@ -100,5 +101,15 @@ async function readAnswer(response: IncomingMessage): Promise<Answer> {
     pieces.push(piece);
   }
   const { statusCode: status = 0, headers } = response;
-  return { status, location: headers.location, text: Buffer.concat(pieces).toString('utf8') };
+  const isCompressed = bytes > 0 && headers['content-encoding'] === 'gzip';
+  const body = isCompressed ? unpacked(Buffer.concat(pieces)) : Buffer.concat(pieces);
+  return { status, location: headers.location, text: body.toString('utf8') };
+}
+
+function unpacked(body: Buffer): Buffer {
+  try {
+    return gunzipSync(body, { maxOutputLength: MAX_ANSWER_BYTES });
+  } catch (error) {
+    throw error instanceof RangeError ? new Error(TOO_LARGE) : error;
+  }
 }

@@ -77,6 +77,12 @@ export class PulsarFollowedTopic implements FollowedTopic {
 
   async partitions(onOmitted?: OnOmitted): ReturnType<FollowedTopic['partitions']> {
     const read = (id: number) => this.options.admin.read(`${persistentPath(this.nameOf(id))}/internalStats`, objectOf);
+    if (!this.isPartitioned) {
+      const whole = await read(0);
+      // The topic may have been created again with partitions.
+      if (whole.type === 'ok' || whole.type === 'unavailable')
+        return new Map([this.partitionOf(0, required(whole, this.cluster))]);
+    }
     const reported = await this.reportedPartitions();
     this.isPartitioned = reported !== undefined;
     const all =

@@ -47,10 +47,11 @@ export function parseCursors(value: unknown): Cursors {
 
 /** The other facts of statistics that `parseCursors` has accepted. A missing one gets the value that proves the least. */
 export function parseProgress(value: unknown) {
-  const { ledgers, entriesAddedCounter } = objectOf(value);
+  const { ledgers, entriesAddedCounter, lastLedgerCreatedTimestamp: began } = objectOf(value);
   const idAt = (index: number) => BigInt(checkInteger('ledgerId', objectOf([ledgers].flat().at(index)).ledgerId));
   const added = typeof entriesAddedCounter === 'number' ? entriesAddedCounter : Number.POSITIVE_INFINITY;
-  return { oldestLedger: idAt(0), newestLedger: idAt(-1), added };
+  const newestLedgerBegan = typeof began === 'string' ? began : undefined;
+  return { oldestLedger: idAt(0), newestLedger: idAt(-1), newestLedgerBegan, added };
 }
 
 /** The name of a durable cursor is encoded like a field of a form. That of a reader is not. */

@@ -1,6 +1,23 @@
 /** Finds the messages that are open on the source, and that consumers would not get on the destination. */
-import { earliest, hasReached, isAfter, isSameEntry, type SourcePosition } from '../../../core/entry/index.js';
-import { BacklogSet, type Identity, prefixOf, rangeAt, withoutRanges } from '../../../core/subscriptions/index.js';
+import {
+  earliest,
+  hasReached,
+  isAfter,
+  isSameEntry,
+  type SegmentPlace,
+  type SourcePosition,
+} from '../../../core/entry/index.js';
+import {
+  BacklogSet,
+  commonRanges,
+  type Identity,
+  type PositionRanges,
+  prefixOf,
+  rangeAt,
+  rangeOfEntry,
+  unionOf,
+  withoutRanges,
+} from '../../../core/subscriptions/index.js';
 import type { RepairedOnStandby } from './repaired-copies.js';
 import {
   allBefore,
@@ -68,24 +85,44 @@ export function* compareBacklogs(source: ClassicSide, destination: ClassicSide):
   return counts;
 }
 
+interface Progress {
+  /** The source's own messages up to here were replicated before the destination was read. */
+  readonly arrived: SourcePosition | undefined;
+  /** The last entry of the source that is looked at. */
+  readonly upTo: SegmentPlace;
+  /** The entries that stay open on the destination, if copies from the source can be among them. */
+  readonly kept: PositionRanges;
+}
+
+/** Returns the first open messages of the source. It does not read those that have an open copy on the destination. */
+function* firstUncopied(source: ClassicSide, destination: ClassicSide, { upTo, kept }: Progress) {
+  const open = commonRanges(openOn(source), upTo === 'end' ? allOf(source) : allBefore(source, upTo, 0));
+  if (entriesIn(source, open) === 0) return [];
+  const next = yield* sample(destination, kept, { withRepaired: true });
+  const named = next.flatMap(({ cluster, position }) => (cluster === source.cluster ? [rangeOfEntry(position)] : []));
+  // Entries after those of a full sample can have their copies after it.
+  const last = next.length < SAMPLE_ENTRIES ? undefined : unionOf(named, []).at(-1)?.[1];
+  const first = last === undefined ? open : commonRanges(open, [[undefined, last]]);
+  return yield* sample(source, withoutRanges(first, unionOf(named, [])), { withRepaired: true });
+}
+
 /**
  * True if the destination has acknowledged one of the first open messages of the source. It reads only the entries around
- * both positions, because the entries of one origin have the same order on all clusters. The source's own messages up to
- * `arrived` were replicated before the destination was read.
+ * both positions, because the entries of one origin have the same order on all clusters.
  */
 export function* hasPassedOpen(
   source: ClassicSide,
   destination: ClassicSide,
-  arrived: SourcePosition | undefined,
+  progress: Progress,
   repaired: RepairedOnStandby,
 ): Reading<boolean> {
-  const open = yield* sample(source, openOn(source), { withRepaired: true });
+  const open = yield* firstUncopied(source, destination, progress);
   if (open.length === 0) return false;
   const prefix = prefixOf(destination.acknowledged);
   // A destination that has deleted everything has no entry to compare with.
   if (entriesIn(destination, allOf(destination)) === 0) {
     const gone = new Map([
-      [source.cluster, arrived],
+      [source.cluster, progress.arrived],
       [destination.cluster, prefix],
     ]);
     return open.some(({ cluster, position }) => hasReached(gone.get(cluster), position));

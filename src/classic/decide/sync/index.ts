@@ -6,7 +6,7 @@
  */
 export * from './backlogs.js';
 export * from './cursor-history.js';
-export * from './idle-backoff.js';
+export * from './pace.js';
 export * from './roles.js';
 export * from './start.js';
 export * from './transfer.js';

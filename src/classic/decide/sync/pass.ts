@@ -69,7 +69,7 @@ export class StandbyPass {
 
   *run(standby: ClassicSide, evidence: TwinEvidence, judge: Judge): Reading<void> {
     const { seen, index, latest } = this;
-    const open = withoutRanges(openOn(standby), this.decided);
+    const open = this.openOn(standby);
     index.keepOnly(open);
     const unseen = withoutRanges(open, seen ? [[undefined, seen]] : []);
     const changed = commonRanges(open, index.rangesWith(evidence.isOutdated ? 'all' : evidence.fresh));
@@ -101,9 +101,14 @@ export class StandbyPass {
     this.unproven.settle(this.decided);
   }
 
+  /** The entries that stay unacknowledged. */
+  openOn(standby: ClassicSide): PositionRanges {
+    return withoutRanges(openOn(standby), this.decided);
+  }
+
   /** The number of unacknowledged entries whose twins are taken to be unacknowledged too. */
   undecidedOn(standby: ClassicSide): number {
-    return entriesIn(standby, withoutRanges(openOn(standby), unionOf(this.decided, this.unproven.ranges)));
+    return entriesIn(standby, withoutRanges(this.openOn(standby), this.unproven.ranges));
   }
 
   /** Consumers can have processed a repaired message long before the pass comes to its copy. */

@@ -82,7 +82,7 @@ export class ClassicTransfer {
     private destination: ClassicDestination,
     private marks: Marks = {},
   ) {
-    this.evidence = new TwinEvidence(source);
+    this.evidence = new TwinEvidence(source, destination.cluster);
   }
 
   /** Returns the transfer for newer facts. That is a new one after a seek, a restore, or the loss of our acknowledgements. */
@@ -114,6 +114,7 @@ export class ClassicTransfer {
     this.unsynced.settle(destination.acknowledged);
     yield* this.judgeTwins(pass.stop !== 'ahead');
     yield* this.followRepairs();
+    if (pass.stop !== 'transaction') evidence.skipUnneeded(destination, pass.stop === 'ahead', pass.seen);
     evidence.deleted.settle(evidence.passed, pass.latest);
     this.isBlocked = pass.stop === 'transaction' && hasReached(seen, pass.seen);
     this.lacksPositions &&= pass.unproven.ranges.length > 0;
@@ -122,17 +123,25 @@ export class ClassicTransfer {
     const isSent = first && hasReached(this.arrived, { ledgerId: first.ledgerId, entryId: first.first });
     const key = first && `${first.ledgerId}:${first.first} ${isSent}`;
     this.firstOpen = { key, rounds: key === this.firstOpen.key ? this.firstOpen.rounds + 1 : 0 };
-    if (this.isMovedByOthers || this.skips || this.firstOpen.rounds === 1)
-      this.skips = yield* hasPassedOpen(source, destination, this.arrived, pass.repaired);
+    if (!this.isMovedByOthers && !this.skips && this.firstOpen.rounds !== 1) return;
+    // The source's newest entries are usually on their way, and would be read for nothing.
+    const upTo = isSent && !this.isMovedByOthers && !this.skips ? this.arrived : 'end';
+    const kept = pass.latest.has(source.cluster) ? pass.openOn(destination) : [];
+    this.skips = yield* hasPassedOpen(source, destination, { arrived: this.arrived, upTo, kept }, pass.repaired);
   }
 
   private *judgeTwins(hasUnjudged: boolean): Reading<void> {
     const { destination, evidence, pass } = this;
-    for (let isDue = hasUnjudged; (yield* evidence.gather()) || isDue; isDue = false) {
-      yield* pass.run(destination, evidence, this.judge);
-      evidence.settle();
+    // Usually the standby comes first, because its copies say which entries of the source need not be read.
+    if (evidence.hasMostlyCopies) yield* evidence.gather(destination, false);
+    let isDue = hasUnjudged || evidence.hasNews;
+    do {
+      if (isDue) yield* pass.run(destination, evidence, this.judge);
+      evidence.settle(pass.latest);
       this.unsynced.settle();
-    }
+      yield* evidence.gather(destination, pass.stop === 'ahead');
+      isDue = evidence.hasNews;
+    } while (isDue);
   }
 
   /** A pass leaves most of a backlog unread. That rest is searched for repaired copies if it has grown more than the source's. */
@@ -199,7 +208,7 @@ export class ClassicTransfer {
     if (replicatedFrom !== source.cluster && replicateTo.length > 0 && !replicateTo.includes(source.cluster))
       return 'passed';
     const doubts = { isNew, mayBeForgotten: hasReached(marks.forgotten, at), mayBeLost: hasReached(marks.lost, at) };
-    const state = twin === undefined ? 'unnamed' : this.evidence.stateOf(twin, doubts);
+    const state = twin === undefined ? 'unnamed' : this.evidence.stateOf({ at, ...twin }, doubts);
     this.lacksPositions ||= state === 'unnamed';
     // The origin was upgraded since. Later copies from before that can have the position that a retry has passed on.
     const wasOld = twin === undefined && !destination.oldClusters?.has(replicatedFrom);

@@ -7,6 +7,7 @@ import { originOf } from '../../../core/comparison/index.js';
 import {
   type Entry,
   hasReached,
+  isAfter,
   isRepaired,
   later,
   parseEntry,
@@ -21,6 +22,7 @@ import {
   type PositionRanges,
   prefixOf,
   rangeAt,
+  rangeOfEntry,
   runsIn,
   withoutRanges,
 } from '../../../core/subscriptions/index.js';
@@ -47,6 +49,8 @@ export interface ClassicSource extends ClassicSide {
   readonly createdAtMs: number;
   /** The first ledger that is not deleted. It can be empty. */
   readonly oldestLedger: bigint;
+  /** See `ClassicPartition`. */
+  readonly newestLedgerBegan: string | undefined;
   /** By origin: how far its replicator to this cluster was, before this cluster was read. */
   readonly sent: ReadonlyMap<string, SourcePosition | undefined>;
   /** How far the replicator from this cluster to the destination is. */
@@ -177,13 +181,36 @@ export function* sample(
   return found;
 }
 
-/** Searches backwards from the last acknowledgement. Returns the entries that were published before `sinceMs`, or fewer. */
-export function* publishedBefore(side: ClassicSide, sinceMs: number): Reading<PositionRanges> {
+/** Searches backwards from the last acknowledgement, until a sample is old enough. Returns the entries before that sample. */
+function* searchBack(side: ClassicSide, isOld: (next: readonly Sampled[]) => boolean): Reading<PositionRanges> {
   const last = side.acknowledged.at(-1)?.[1];
   for (let count = MIN_SKIPPED; ; count *= 4) {
     const older = allBefore(side, last, count);
-    if (older.length === 0) return older;
-    const next = yield* sample(side, withoutRanges(allOf(side), older));
-    if (next.length > 0 && next.every(({ publishTimeMs }) => publishTimeMs + DISORDER_MS < sinceMs)) return older;
+    if (older.length === 0 || isOld(yield* sample(side, withoutRanges(allOf(side), older)))) return older;
   }
+}
+
+function areOlder(all: readonly Identity[], thanMs: number): boolean {
+  return all.length > 0 && all.every(({ publishTimeMs }) => publishTimeMs + DISORDER_MS < thanMs);
+}
+
+/** Returns the entries that were published before `sinceMs`, or fewer. */
+export function publishedBefore(side: ClassicSide, sinceMs: number): Reading<PositionRanges> {
+  return searchBack(side, (next) => areOlder(next, sinceMs));
+}
+
+/**
+ * Returns entries of the source that are older than its copy of an entry on the standby. The standby's own message is newer than each
+ * original whose copy is before it, and the copies of one origin keep their order. Publish times decide only where neither helps.
+ */
+export function* beforeCopyOf(twin: Sampled, source: ClassicSide, standby: ClassicSide): Reading<PositionRanges> {
+  const near = withoutRanges([[undefined, twin.at]], allBefore(standby, twin.at, SAMPLE_ENTRIES));
+  const earlier = twin.cluster === standby.cluster ? yield* sample(standby, near) : [];
+  const copy = earlier.findLast(({ cluster }) => cluster === source.cluster);
+  const [original] = copy ? yield* sample(source, [rangeOfEntry(copy.position)]) : [];
+  if (original !== undefined && original.publishTimeMs === copy?.publishTimeMs) return [[undefined, original.at]];
+  return yield* searchBack(source, (next) => {
+    const first = next.find(({ cluster }) => cluster === twin.cluster);
+    return first ? !isAfter(first.position, twin.position) : areOlder(next, twin.publishTimeMs);
+  });
 }

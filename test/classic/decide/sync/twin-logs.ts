@@ -38,6 +38,7 @@ export class Log implements FollowedTopic {
   /** The first entry of an open transaction. Readers get nothing from there on. */
   openTransaction: Stored | undefined;
   private added = 0;
+  private restores = 0;
   private next = { ledgerId: 1n, entryId: 0n };
   /** By destination: the own entries that are not copied yet. */
   private readonly unsent = new Map<Log, Stored[]>();
@@ -51,10 +52,10 @@ export class Log implements FollowedTopic {
     for (const other of others) this.unsent.set(other, []);
   }
 
-  publish(count: number, stepMs = 10): void {
+  publish(count: number, stepMs = 10, skewMs = 0): void {
     for (let i = 0; i < count; i++) {
       this.time.nowMs += stepMs;
-      const outer = { producerName: 'app', sequenceId: 1n, publishTimeMs: this.time.nowMs };
+      const outer = { producerName: 'app', sequenceId: 1n, publishTimeMs: this.time.nowMs + skewMs };
       const entry = this.append(
         joinBuffers(encodeMessage(new Uint8Array(1), { outer })),
         this.time.nowMs,
@@ -89,6 +90,14 @@ export class Log implements FollowedTopic {
 
   roll(): void {
     this.next = { ledgerId: this.next.ledgerId + 2n, entryId: 0n };
+  }
+
+  /** Forgets the present ledger, and begins another one with its id. */
+  restore(): void {
+    this.entries = this.entries.filter(({ position }) => position.ledgerId < this.next.ledgerId);
+    this.next = { ...this.next, entryId: 0n };
+    this.restores++;
+    for (const queue of this.unsent.values()) queue.length = 0;
   }
 
   /** Deletes the closed ledgers that are acknowledged. */
@@ -141,6 +150,7 @@ export class Log implements FollowedTopic {
           deleted: [[undefined, deleted]],
           oldestLedger: deleted.ledgerId + 1n,
           newestLedger: this.next.ledgerId,
+          newestLedgerBegan: `${this.next.ledgerId} after ${this.restores} restores`,
           added: this.added,
           createdAtMs: async () => 0,
         },
@@ -188,15 +198,17 @@ export class Log implements FollowedTopic {
   }
 }
 
-export function threeLogs(): readonly [east: Log, west: Log, north: Log] {
-  const time = { nowMs: 1_000_000 };
+/** With 2, `north` takes no part. */
+export function threeLogs(linked: 2 | 3 = 3): readonly [east: Log, west: Log, north: Log] {
+  const time = { nowMs: 1_000_000_000 };
   const logs = [new Log('east', time), new Log('west', time), new Log('north', time)] as const;
-  for (const log of logs) log.replicateTo(...logs.filter((other) => other !== log));
+  const used = logs.slice(0, linked);
+  for (const log of used) log.replicateTo(...used.filter((other) => other !== log));
   return logs;
 }
 
 /** Returns a function that makes one round of a follower. */
-export function follower(from: Log, to: Log) {
+export function follower(from: Log, to: Log, third?: Log) {
   const { signal } = new AbortController();
   const options = {
     signal,
@@ -206,8 +218,10 @@ export function follower(from: Log, to: Log) {
     subscriptions: [SUBSCRIPTION],
   };
   const direction = new StandbyDirection(new ClusterView(from, options), new ClusterView(to, options), options);
+  const others = third ? [new ClusterView(third, options)] : [];
   return async () => {
-    await direction.survey([SUBSCRIPTION], await direction.snapshot((view) => view.refresh(() => true), []));
+    for (const view of others) await view.refresh(() => true);
+    await direction.survey([SUBSCRIPTION], await direction.snapshot((view) => view.refresh(() => true), others));
     const all = direction.plan(SUBSCRIPTION);
     await direction.to.acknowledge(all, 'brief');
     await direction.storeMarks(SUBSCRIPTION, all, ['forgotten', 'lost']);

@@ -2,7 +2,6 @@
 import { describe, expect, it } from 'vitest';
 import {
   activationOf,
-  IdleBackoff,
   isProcessed,
   isReloaded,
   nextActivation,
@@ -241,20 +240,4 @@ it.each<[string, object, Partial<Usage>, boolean]>([
 ])('consumers account for five messages with %s: %j %j %s', (_, unsynced, usage, expected) => {
   const messages = { messages: 5, publishedAtMs: 9_000, hasGaps: false, ...unsynced };
   expect(isProcessed(messages, { ...UNUSED, delivered: 5, advancedAtMs: 10_000, ...usage })).toBe(expected);
-});
-
-it('an idle topic is planned in one of five rounds, and each change ends that', () => {
-  const backoff = new IdleBackoff();
-  const run = (step: 'plan' | 'standby', rounds: number, state = 'same') =>
-    Array.from({ length: rounds }, () => {
-      backoff.beginRound();
-      if (backoff.maySkip(step, state)) return '-';
-      backoff.planned(state);
-      return 'x';
-    }).join('');
-  expect(run('plan', 11)).toBe('xxxx-x----x');
-  expect(run('standby', 15)).toBe('xxxxxxxxxx----x');
-  expect(run('plan', 5, 'other')).toBe('xxxx-');
-  backoff.wake();
-  expect(run('plan', 4, 'other')).toBe('xxx-');
 });
