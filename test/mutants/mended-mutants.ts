@@ -413,8 +413,8 @@ export const MENDED_MUTANTS: readonly TestedMutant[] = [
   {
     what: 'mended: quiet rounds miss a replicator that catches up',
     file: 'classic/sync/rounds.ts',
-    from: ' && !awaitsCopies()',
-    to: '',
+    from: 'one.unsentTo(to)',
+    to: '0',
     test: 'classic/sync/standby-mended.slow.test.ts',
     title: 'quiet seconds',
   },

@@ -1,15 +1,16 @@
 /** What the follower of classic topics reads and asks, and which properties it stores. */
 import { afterEach, expect, it, vi } from 'vitest';
+import { AdminHttp } from '../../../src/adapters/pulsar/admin/http.js';
 import { PulsarAdmin, TOO_LARGE } from '../../../src/adapters/pulsar/admin/index.js';
 import { PulsarFollowedTopic } from '../../../src/adapters/pulsar/classic/followed-topic.js';
 import { parseStored, propertiesOf } from '../../../src/adapters/pulsar/classic/stored-properties.js';
 import { routeBetween } from '../../world/broker/replication.js';
-import { onStage, wait } from './standby-stage.js';
+import { onStage, TOPIC, wait } from './standby-stage.js';
 
 vi.setConfig({ testTimeout: 60_000 });
 afterEach(() => void vi.restoreAllMocks());
 
-function countReads(): { entries: number } {
+function countReads(cluster?: string): { entries: number } {
   const count = { entries: 0 };
   const { read } = PulsarFollowedTopic.prototype;
   vi.spyOn(PulsarFollowedTopic.prototype, 'read').mockImplementation(function (
@@ -19,6 +20,7 @@ function countReads(): { entries: number } {
     visit,
     signal,
   ) {
+    if (cluster !== undefined && cluster !== this.cluster) return read.call(this, id, range, visit, signal);
     return read.call(this, id, range, (entry) => ++count.entries > 0 && visit(entry), signal);
   });
   return count;
@@ -40,7 +42,7 @@ it('a new mirror begins after the retained messages without reading them, and ke
     expect(count.entries).toBeLessThan(1_500);
   }));
 
-it('an idle cursor with many gaps is not fetched in each round, and its next acknowledgement follows at once', () =>
+it('an idle cursor with many gaps is not fetched in each round, and its next acknowledgement follows within 15 s', () =>
   onStage({ partitions: 0 }, async ({ east, west, run }) => {
     const gaps = Array.from({ length: 600 }, (_, i) => `m${2 * i}`);
     east.connect();
@@ -52,37 +54,81 @@ it('an idle cursor with many gaps is not fetched in each round, and its next ack
     await wait(80);
     expect([west.open.length, fetches.mock.calls.length]).toEqual([600, 0]);
     east.consume(...gaps.slice(0, -1));
-    await wait(4);
+    await wait(15);
     expect(west.open).toHaveLength(599);
   }));
 
-it('the standby of an idle topic is asked in one of five rounds', () =>
-  onStage({}, async ({ east, run }) => {
+/** The numbers of requests are for a minute: the cursors of east and west, and then their statistics. */
+it.each([
+  { perSecond: 0, withinSeconds: 15, requests: [5, 5, 1, 5] },
+  { perSecond: 6, withinSeconds: 15, requests: [5, 5, 1, 5] },
+  { perSecond: 8, withinSeconds: 5, requests: [20, 20, 5, 5] },
+])(
+  'a flow of $perSecond messages a second is synced within $withinSeconds s, with the requests $requests and no read of the active cluster',
+  ({ perSecond, withinSeconds, requests }) =>
+    onStage({}, async ({ east, west, run }) => {
+      const flow = async (first: number, seconds: number) => {
+        for (let second = first; second < first + seconds; second++, await wait(1)) {
+          east.publish(`${second}.`, perSecond);
+          east.consume('0.0');
+          const isLate = (one: string) => one !== '0.0' && Number.parseInt(one, 10) <= second - withinSeconds;
+          if (first > 0) expect(west.open.filter(isLate)).toEqual([]);
+        }
+      };
+      east.connect();
+      run({ active: 'east' });
+      await flow(0, 70);
+      const reads = countReads('east');
+      const calls = (['partitions', 'subscriptions'] as const).map((name) =>
+        vi.spyOn(PulsarFollowedTopic.prototype, name),
+      );
+      await flow(70, 60);
+      const on = (cluster: string, all: readonly unknown[]) =>
+        all.filter((one) => (one as PulsarFollowedTopic).cluster === cluster).length;
+      expect(calls.flatMap(({ mock }) => [on('east', mock.contexts), on('west', mock.contexts)])).toEqual(requests);
+      expect([reads.entries, west.open.includes('0.0')]).toEqual([0, perSecond > 0]);
+    }),
+);
+
+it('a thin subscription that becomes busy gets the quick rounds after the next calm one', () =>
+  onStage({}, async ({ east, west, run }) => {
     east.connect();
     run();
     await wait(100);
-    const fetches = vi.spyOn(PulsarFollowedTopic.prototype, 'partitions');
-    await wait(60);
-    expect(fetches.mock.contexts.filter((one) => (one as PulsarFollowedTopic).cluster === 'west')).toHaveLength(4);
+    for (let second = 0; second < 40; second++, await wait(1)) {
+      east.publish(`${second}.`, 20);
+      east.consume();
+      expect(west.open.length).toBeLessThanOrEqual(20 * (second < 20 ? 15 : 5));
+    }
   }));
 
-it('a steady flow to a mirror costs one reading of each cluster in a round, and reads each entry once on each', () =>
-  onStage({}, async ({ east, west, run }) => {
-    const flow = async (prefix: string) => {
-      for (let i = 0; i < 20; i++, await wait(3)) {
-        east.publish(`${prefix}${i}.`, 2);
-        east.consume('first0.0');
-      }
-    };
+it.each([0, 2])('no request about a calm topic with %i partitions fails', (partitions) =>
+  onStage({ partitions }, async ({ east, run }) => {
     east.connect();
     run();
-    await flow('first');
-    const count = countReads();
-    const cursors = vi.spyOn(PulsarFollowedTopic.prototype, 'partitions');
-    const statistics = vi.spyOn(PulsarFollowedTopic.prototype, 'subscriptions');
-    await flow('second');
-    expect([cursors.mock.calls.length, statistics.mock.calls.length, count.entries]).toEqual([40, 8, 80]);
-    expect(west.open).toEqual(['first0.0']);
+    await wait(60);
+    const requests = vi.spyOn(AdminHttp.prototype, 'send');
+    await wait(120);
+    const paths = requests.mock.calls.map(([{ path }]) => path);
+    expect(paths.filter((path) => path.includes('nternalStats'))).toHaveLength(20);
+    expect(paths.filter((_, i) => requests.mock.settledResults[i]?.value?.status >= 400)).toEqual([]);
+  }),
+);
+
+it('a topic that is created again with partitions is still followed', () =>
+  onStage({ partitions: 0 }, async ({ east, west, run }) => {
+    run({ active: 'east' });
+    await wait(60);
+    for (const { broker } of [east, west]) {
+      broker.deleteTopic(`persistent://${TOPIC}`);
+      broker.createClassic(TOPIC, 2);
+    }
+    east.subscribe();
+    east.publish('m', 4);
+    east.connect();
+    east.consume('m1');
+    await wait(60);
+    expect([west.subscriptions.length, west.open]).toEqual([2, ['m1']]);
   }));
 
 it('a slow round does not make the follower ask the brokers more often', () =>

@@ -314,7 +314,7 @@ story(
 
 for (const seconds of [100, 105, 110]) {
   story(
-    `copies that a replicator brings after ${seconds} quiet seconds are synced in the next rounds`,
+    `many copies that a replicator brings after ${seconds} quiet seconds are synced in the next rounds`,
     {},
     async (stage) => {
       const { east, west, network, run } = stage;
@@ -322,11 +322,11 @@ for (const seconds of [100, 105, 110]) {
       run();
       await wait(20);
       const unblock = routeBetween(network, 'east', 'west').block();
-      east.publish('m', 2);
+      east.publish('m', 200);
       east.consume();
       await wait(seconds);
       unblock();
-      while (west.open.length === 0) await wait(0.01);
+      while (west.open.length < 200) await wait(0.01);
       await wait(7);
       expect(west.open).toEqual([]);
     },

@@ -225,7 +225,7 @@ describe('the follower', { timeout: 60_000 }, () => {
       // Another subscription keeps the ledgers for a moment, because a deletion proves nothing after a restore.
       for (const partition of east.partitions) partition.subscribe('slow', 'earliest');
       east.consume();
-      await wait(7);
+      await wait(15);
       for (const partition of east.partitions) partition.unsubscribe('slow');
       const forgotten = ['forgotten0', 'forgotten1', 'repeated position0', 'repeated position1'];
       expect(west.open).toEqual(forgotten);

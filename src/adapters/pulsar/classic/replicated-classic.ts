@@ -25,6 +25,7 @@ import {
   topicPolicies,
   trafficIn,
 } from '../admin/index.js';
+import { BrokerVersion } from './broker-version.js';
 import { replicatorSigns } from './replicator-signs.js';
 
 const NON_PERSISTENT = 'non-persistent://';
@@ -96,8 +97,9 @@ async function shapesOf(
     return [topic, shapeOf(topic, names, partitions)] as const;
   });
   const shapes = new Map(await Promise.all(asked));
+  // Pulsar 4 does not know the request for scalable topics. A gateway can hide the version.
+  if (Number.parseInt(await new BrokerVersion(admin).read(), 10) < 5) return shapes;
   const scalable = await admin.scalableTopics(namespace);
-  // Pulsar 4.0 does not know the request for scalable topics.
   for (const topic of scalable.type === 'notFound' ? [] : resultOf(scalable).map(plainName).filter(selects)) {
     shapes.set(topic, shapes.has(topic) ? { type: 'both' } : { type: 'scalable', starts: [] });
   }
