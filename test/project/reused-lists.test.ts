@@ -29,7 +29,6 @@ import { createForwarder } from 'isthmus/forwarding';
 import { openSenderStore } from 'isthmus/https-sender';
 import { expect, it, onTestFinished } from 'vitest';
 import { answerRequests, type ExchangeRequest } from '../../src/core/convergence/index.js';
-import { defaultSettings } from '../../src/core/selection/index.js';
 import { detached } from '../../src/platform/index.js';
 import { clientOf, scriptedBroker } from '../adapters/pulsar/protocol/scripted-broker.js';
 import { program } from '../https-sender/runtime/program.js';
@@ -236,25 +235,23 @@ it('a channel on state topics keeps the peers of the call, and also takes those 
     expect(await channel.exchange(peer, requests(), signal)).toMatchObject({ type: 'answered' });
 });
 
-it('a Pulsar cluster reads the policies of the selection of the call', async () => {
-  const read = await onModel(async () => {
-    const cluster = pulsarCluster({ name: 'a', serviceUrls: [ADDRESSES.serviceUrl], adminUrls: [ADDRESSES.adminUrl] });
-    const topics = new Map([['public/*/t', {}]]);
-    const selection = {
-      clusters: new Map([['a', cluster]]),
-      defaults: defaultSettings(['a']),
-      topics,
-      policies: new Map(),
-    };
-    const untouched = await cluster.readPolicies?.(selection);
-    const reading = cluster.readPolicies?.(selection);
-    topics.clear();
-    const cleared = await reading;
+it('a topic of a Pulsar cluster is repaired with the deleted layouts of the call', async () => {
+  const [outcome] = await onModel(async () => {
+    const [name, urls] = ['public/default/t', [ADDRESSES.adminUrl]];
+    const admin = new PulsarAdmin({ urls });
+    await admin.createScalable(name, 1);
+    const cluster = pulsarCluster({ name: 'a', serviceUrls: [ADDRESSES.serviceUrl], adminUrls: urls });
+    const topic = await cluster.openTopic(name, { signal, onRecreated: () => undefined });
+    // A later read of a revoked list throws.
+    const deleted = Proxy.revocable([createLayout({ nowMs: 1 })], {});
+    const repairing = topic.repairLayout?.(deleted.proxy, () => undefined) ?? expect.unreachable();
+    deleted.revoke();
+    const outcomes = await Promise.allSettled([repairing]);
+    await cluster.closeTopic?.(topic);
     await cluster.close?.();
-    return { untouched, cleared };
+    return outcomes;
   });
-  expect([...(read.untouched?.policies.keys() ?? [])]).toEqual(['public/default']);
-  expect(read.cleared).toEqual(read.untouched);
+  expect(outcome).toEqual({ status: 'fulfilled' });
 });
 
 it('a cut-over compares with the names of the destination that it had at the call', async () => {

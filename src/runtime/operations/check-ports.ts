@@ -21,7 +21,7 @@ import {
 } from '../../platform/index.js';
 import type { Clock, Finding, PlacedFinding, SupervisedCluster, SupervisedTopic } from '../../ports/index.js';
 import type { CheckedClusters, Survey } from '../../ports/private/index.js';
-import { currentLayout } from '../replicator/until-replicated.js';
+import { currentLayout } from '../current-layout.js';
 import { withTopic } from './with-topic.js';
 
 interface Context {

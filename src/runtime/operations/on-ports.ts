@@ -12,7 +12,7 @@ import type {
   SupervisedTopic,
 } from '../../ports/index.js';
 import type { KeptBacklog, NamedDirection, Operations, StoredDirection } from '../../ports/private/index.js';
-import { currentLayout } from '../replicator/until-replicated.js';
+import { currentLayout } from '../current-layout.js';
 import { type Source, withCapabilities } from '../source.js';
 import { checkOnPorts } from './check-ports.js';
 import { withTopic } from './with-topic.js';

@@ -2,22 +2,14 @@
 import { backoffMs } from '../../core/backoff.js';
 import { hasReached, type SourcePosition } from '../../core/entry/index.js';
 import type { Layout } from '../../core/layout/index.js';
-import { allEnded, orAborted, withSignals } from '../../platform/index.js';
+import { allEnded, orAborted } from '../../platform/index.js';
 import type { Clock } from '../../ports/index.js';
+import { currentLayout } from '../current-layout.js';
 import type { SegmentStatus } from '../segment/driver.js';
 import type { Source } from '../source.js';
 import { withAttempts } from '../subscriptions/attempts.js';
 
 const POLL = { initialMs: 5, maxMs: 200 };
-
-/** Returns the first layout that a watch yields. */
-export function currentLayout<T>(layouts: (signal: AbortSignal) => AsyncIterable<T>, signal: AbortSignal): Promise<T> {
-  return withSignals([signal], async (watching) => {
-    for await (const layout of layouts(watching)) return layout;
-    watching.throwIfAborted();
-    throw new Error('the topic has no layout');
-  });
-}
 
 /**
  * `segments` returns the segments of the replicator in this process, if one runs. They show progress earlier than the source's

@@ -26,7 +26,7 @@ import {
 import type { SourceSegment } from '../../core/routing/index.js';
 import { orUndefined, timeOfDay, within } from '../../platform/index.js';
 import type { CursorRecord, CursorStore, RemoteTopicLayout } from '../../ports/index.js';
-import { currentLayout } from '../replicator/until-replicated.js';
+import { currentLayout } from '../current-layout.js';
 import type { SegmentEvidence } from './evidence.js';
 import { Copies, type CopyPorts, LAYOUT_WAIT_MS, ONE_ENTRY } from './lost-copies.js';
 import { hasNewerEntry } from './newer-entries.js';

@@ -2,8 +2,8 @@
 import type { SegmentIdentity } from '../../../core/dedup/index.js';
 import { formatSourcePosition } from '../../../core/entry/index.js';
 import type { SupervisedCluster, WatchIdle } from '../../../ports/index.js';
+import { currentLayout } from '../../current-layout.js';
 import { withTopic } from '../../operations/with-topic.js';
-import { currentLayout } from '../../replicator/until-replicated.js';
 import { stampOf } from './row.js';
 
 /** `sent` has the segments of each source cluster. */
