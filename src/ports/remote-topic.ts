@@ -28,6 +28,8 @@ export type OpenResult =
 
 /** Writes one source segment's entries to one remote segment. Producer names are exclusive. */
 export interface RemoteProducer {
+  /** @internal The same object for all producers whose sends wait in the queue of one connection. */
+  readonly connectionKey?: object | undefined;
   /**
    * Sends an entry without waiting for the result. Results must arrive in send order. With `supports.failStop`, once a send
    * fails, the remote must store no later send, and must fail those with the same result. Exception: if an entry was refused for

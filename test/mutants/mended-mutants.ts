@@ -490,4 +490,20 @@ export const MENDED_MUTANTS: readonly TestedMutant[] = [
     test: 'runtime/replicator/claim-failures.test.ts',
     title: 'has drained the segment',
   },
+  {
+    what: 'mended: backlogs fill the queue of the connection that they share with a thin topic',
+    file: 'core/replication/sharing/link-turns.ts',
+    from: 'connection.users < 2',
+    to: 'true',
+    test: 'core/replication/link-turns.test.ts',
+    title: 'a queue of its own',
+  },
+  {
+    what: 'mended: a throttled topic keeps its place on a shared connection',
+    file: 'adapters/pulsar/protocol/client.ts',
+    from: 'isMovable && throttling.isApart(topic)',
+    to: 'false',
+    test: 'world/catch-up.slow.test.ts',
+    title: 'its broker throttles',
+  },
 ];

@@ -1,5 +1,6 @@
 /** Many topics catch up on the simulated Pulsar, over a narrow link and in little memory. All times are virtual. */
-import { expect, it } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
+import { LinkTurns } from '../../src/core/replication/index.js';
 import { PADDING, readEntry, writeEntry } from './broker/entries.js';
 import { judgeMemory, unreturnedMemory } from './judges/memory.js';
 import { Loop } from './machine/loop.js';
@@ -31,9 +32,11 @@ function stageOf(world: World) {
   return {
     world,
     program,
-    write(topic: string, entries: number, bytes = ENTRY_BYTES) {
+    write(topic: string, entries: number, bytes = ENTRY_BYTES, messages = 1) {
       const outer = { producerName: 'shop', sequenceId: 0, publishedAtMs: loop.nowMs };
-      const entry = readEntry(writeEntry(outer, [{ key: 'k', payload: 'm'.padStart(bytes, PADDING) }], true));
+      const message = { key: 'k', payload: 'm'.padStart(bytes, PADDING) };
+      const others = Array.from({ length: messages - 1 }, () => message);
+      const entry = readEntry(writeEntry(outer, [message, ...others], true));
       const broker = world.broker('a');
       const stored = world.mix.move ? broker.topic(`persistent://${topic}`) : broker.controller.segmentsOf(topic)[0];
       for (let i = 0; i < entries; i++) stored?.append(entry);
@@ -68,6 +71,39 @@ it('a small topic stays prompt while twelve others fill the link, and the proces
     expect(LARGE.map((topic) => copies(topic).length)).toEqual(LARGE.map(() => 180));
     world.report(unreturnedMemory(world));
   }));
+
+it('a topic that its broker throttles does not stop the topics on its connection, and each message arrives once', () => {
+  const calm = Array.from({ length: 20 }, (_, i) => `shop/eu/calm${i}`);
+  const move = { partitions: 0, destination: { partitions: 0 } };
+  const joins = vi.spyOn(LinkTurns.prototype, 'join');
+  onTestFinished(() => joins.mockRestore());
+  return onLink({ topics: [TOPIC, ...calm], move }, async ({ world, write, copies, run }) => {
+    const writeAll = (topics: readonly string[]) => {
+      for (const topic of topics) write(topic, 1, 10);
+    };
+    for (const topic of [TOPIC, ...calm]) {
+      writeAll([topic]);
+      await world.loop.run(1_000);
+    }
+    await run(5_000);
+    // The turns on the link know which producers share a connection.
+    expect([joins.mock.calls.length, new Set(joins.mock.calls.flat()).size]).toEqual([21, 16]);
+    const { topicPolicies } = world.broker('b').disk;
+    topicPolicies.set(TOPIC, { publishRate: { publishThrottlingRateInMsg: 10 } });
+    write(TOPIC, 20, 10, 100);
+    const sinceMs = world.loop.nowMs;
+    await run(12_000, () => writeAll(calm));
+    await run(1_000);
+    expect(calm.map((topic) => copies(topic).length)).toEqual(calm.map(() => 61));
+    const later = copies(...calm).filter(({ atMs }) => atMs >= sinceMs);
+    // One second passes until the pause is certain, and the rest are the round trips of a new connection and a read-back.
+    expect(Math.max(...later.map(({ entry, atMs }) => atMs - entry.publishedAtMs))).toBeLessThan(3_000);
+    expect(copies(TOPIC).length).toBeLessThan(10);
+    topicPolicies.delete(TOPIC);
+    await world.loop.run(40_000);
+    expect(copies(TOPIC)).toHaveLength(21);
+  });
+});
 
 it('a process that stops gives back the sends that wait for the link, and its successor sends each once', () =>
   onLink({ bytesPerSecond: 400_000 }, async ({ world, program, write, copies, run }) => {

@@ -136,7 +136,8 @@ function clusterSchema(folder: string) {
       example: 'pulsar+ssl://gateway-west.example:4443',
     }),
     connectionsPerBroker: optional(one(count(1, 256)), {
-      about: 'The most connections to one broker on which entries are sent. As many again may be used to read',
+      about:
+        'The most connections to one broker on which entries are sent. As many again may be used to read, and for throttled topics',
       absent: '`16`',
       example: '4',
     }),

@@ -63,8 +63,9 @@ export class LinkProducer {
   constructor(
     private readonly link: Link,
     readonly sender: Sender,
+    connectionKey?: object,
   ) {
-    this.user = link.turns.join();
+    this.user = link.turns.join(connectionKey);
   }
 
   get isWaiting(): boolean {

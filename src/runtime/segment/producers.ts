@@ -82,7 +82,8 @@ export class SegmentProducers {
       }
     };
     const { sharing } = this;
-    const onLink = sharing && new LinkProducer(sharing.link, { forward, isUpToDate: sharing.isUpToDate });
+    const onLink =
+      sharing && new LinkProducer(sharing.link, { forward, isUpToDate: sharing.isUpToDate }, producer.connectionKey);
     const open: OpenProducer = {
       producer,
       onLink,

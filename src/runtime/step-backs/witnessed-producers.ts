@@ -29,7 +29,12 @@ export function witnessedOpen(remote: RemoteTopic, evidence: SegmentEvidence): R
     };
     return {
       ...result,
-      producer: { send, barrier: (...args) => producer.barrier(...args), close: () => producer.close() },
+      producer: {
+        send,
+        barrier: (...args) => producer.barrier(...args),
+        close: () => producer.close(),
+        connectionKey: producer.connectionKey,
+      },
     };
   };
 }

@@ -36,6 +36,7 @@ class Link implements Pick<BrokerSocket, keyof BrokerSocket> {
   readonly lastHeardMs = 0;
   confirmedAtMs = 0;
   readonly keepAlive = ignore;
+  readonly ping = (onEnd?: () => void) => onEnd?.();
   readonly limitFrames = ignore;
   private readonly frames = new FrameWriter();
   private readonly reader = new EntryCommandReader();

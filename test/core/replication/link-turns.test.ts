@@ -4,6 +4,7 @@ import { VirtualClock } from '../../../src/testing/virtual-clock.js';
 
 interface Topic {
   readonly user: LinkUser<Sent>;
+  readonly connection: Queued[];
   /** The time that the broker takes for each entry, one after the other. Infinite if it never answers. */
   readonly workMs: number;
   freeAtMs: number;
@@ -18,18 +19,29 @@ interface Sent {
   readonly offeredAtMs: number;
 }
 
-/** A link with one queue, on a virtual clock. */
+interface Queued {
+  readonly sent: Sent;
+  left: number;
+}
+
+const PACKET_BYTES = 9_000;
+
+/** A link on a virtual clock. It has one queue, or serves the queues of its 16 connections in rotation, as a kernel does. */
 class Path {
   readonly clock = new VirtualClock(0);
   readonly turns = new LinkTurns<Sent>();
   private readonly topics: Topic[] = [];
+  private readonly connections = Array.from({ length: 16 }, (): Queued[] => []);
+  private readonly busy: Queued[][] = [];
   private freeAtMs = 0;
   private storedBytes = 0;
 
   constructor(
     public mbit: number,
     public roundTripMs: number,
+    private readonly queues: 'one' | 'many' = 'one',
   ) {
+    if (queues === 'many') this.every(1, () => this.rotate());
     this.every(50, () => this.serve());
   }
 
@@ -60,7 +72,8 @@ class Path {
   }
 
   private topic(workMs: number): Topic {
-    const topic = { user: this.turns.join(), workMs, freeAtMs: 0, delays: [] };
+    const connection = this.connections[this.topics.length % this.connections.length] ?? [];
+    const topic = { user: this.turns.join(connection), connection, workMs, freeAtMs: 0, delays: [] };
     this.topics.push(topic);
     return topic;
   }
@@ -81,11 +94,31 @@ class Path {
     for (let sent = this.turns.next(nowMs); sent !== undefined; sent = this.turns.next(nowMs)) this.transmit(sent);
   }
 
-  private transmit({ bytes, topic, offeredAtMs }: Sent): void {
+  private transmit(sent: Sent): void {
+    const { connection } = sent.topic;
+    if (this.queues === 'one') {
+      this.freeAtMs = Math.max(this.freeAtMs, this.clock.nowMs) + sent.bytes / (this.mbit * 125);
+      this.arrive(sent);
+    } else if (connection.push({ sent, left: sent.bytes }) === 1) this.busy.push(connection);
+  }
+
+  private rotate(): void {
+    this.freeAtMs = Math.max(this.freeAtMs, this.clock.nowMs - 1);
+    while (this.freeAtMs < this.clock.nowMs) {
+      const connection = this.busy.shift();
+      const first = connection?.[0];
+      if (connection === undefined || first === undefined) return;
+      this.freeAtMs += Math.min(first.left, PACKET_BYTES) / (this.mbit * 125);
+      first.left -= PACKET_BYTES;
+      if (first.left <= 0) this.arrive((connection.shift() as Queued).sent);
+      if (connection.length > 0) this.busy.push(connection);
+    }
+  }
+
+  private arrive({ bytes, topic, offeredAtMs }: Sent): void {
     const { clock } = this;
-    this.freeAtMs = Math.max(this.freeAtMs, clock.nowMs) + bytes / (this.mbit * 125);
     topic.freeAtMs = Math.max(topic.freeAtMs, this.freeAtMs + this.roundTripMs) + topic.workMs;
-    clock.schedule(Math.ceil(topic.freeAtMs - clock.nowMs), () => {
+    clock.schedule(Math.max(0, Math.ceil(topic.freeAtMs - clock.nowMs)), () => {
       this.storedBytes += bytes;
       topic.delays.push(clock.nowMs - offeredAtMs);
       this.turns.answered(topic.user, true, clock.nowMs);
@@ -113,6 +146,25 @@ it.each([
     path.backlogs(topics, bytes, Math.ceil(1_000 / topics));
     expect(path.measure()).toBeGreaterThan(0.95);
     expect(longest(thin)).toBeLessThan(mostMs);
+  },
+);
+
+it.each([
+  { topics: 24, roundTripMs: 80, bytes: 100_000 },
+  { topics: 48, roundTripMs: 20, bytes: 100_000 },
+  { topics: 48, roundTripMs: 20, bytes: 10_000 },
+  { topics: 128, roundTripMs: 20, bytes: 100_000 },
+])(
+  'a thin topic stays prompt on its connection, which has a queue of its own, beside $topics backlogs of $bytes bytes an entry',
+  ({ topics, roundTripMs, bytes }) => {
+    const path = new Path(100, roundTripMs, 'many');
+    const thin = path.steady(200, 200);
+    for (let i = 0; i < topics; i++) {
+      path.clock.advance(500);
+      path.backlogs(1, bytes, Math.ceil(100_000_000 / bytes / topics));
+    }
+    expect(path.measure(10_000)).toBeGreaterThan(0.95);
+    expect(thin.delays.sort((a, b) => a - b)[thin.delays.length >> 1]).toBeLessThan(450 + roundTripMs);
   },
 );
 
@@ -153,11 +205,11 @@ it('a backlog advances even if the topics that are up to date want more than the
 });
 
 it.each([
-  { what: 'never get an answer', workMs: Number.POSITIVE_INFINITY },
-  { what: 'are throttled', workMs: 2_000 },
-])('topics that $what do not keep another backlog from filling the link', ({ workMs }) => {
+  { count: 30, what: 'never get an answer', workMs: Number.POSITIVE_INFINITY },
+  ...[10, 20, 30, 31, 45].map((count) => ({ count, what: 'are throttled', workMs: 2_000 })),
+])('$count topics that $what do not keep another backlog from filling the link', ({ count, workMs }) => {
   const path = new Path(100, 20);
-  path.backlogs(30, 100_000, 20, workMs);
+  path.backlogs(count, 100_000, 20, workMs);
   path.backlogs(1, 100_000, 80);
   expect(path.measure()).toBeGreaterThan(0.95);
 });

@@ -11,6 +11,13 @@ export class Allowance {
     return limit > 0 && this.used >= limit ? this.sinceMs + periodMs - nowMs : 0;
   }
 
+  /** Uses an amount even if nothing is left, and returns the time until a limit for each second has made up for the excess. */
+  overdraw(nowMs: number, amount: number, limit: number): number {
+    this.waitMs(nowMs, limit);
+    this.use(amount);
+    return this.used < limit ? 0 : this.sinceMs + 1_000 * Math.floor(this.used / limit) - nowMs;
+  }
+
   use(amount: number): void {
     this.used += amount;
   }

@@ -34,6 +34,7 @@ export class Connection implements Peer {
   private wasHeard = true;
   private credentials: Credentials = { role: ADMIN, expiresAtMs: Number.POSITIVE_INFINITY };
   private isChallenged = false;
+  private isPaused = false;
 
   constructor(
     readonly broker: Broker,
@@ -51,12 +52,22 @@ export class Connection implements Peer {
   onBytes(bytes: Uint8Array): void {
     this.wasHeard = true;
     let rest = Buffer.concat([this.unread, bytes]);
-    while (this.isOpen && rest.length >= 4 && rest.length >= 4 + rest.readUInt32BE(0)) {
+    while (this.isOpen && !this.isPaused && rest.length >= 4 && rest.length >= 4 + rest.readUInt32BE(0)) {
       const [end, commandEnd] = [4 + rest.readUInt32BE(0), 8 + rest.readUInt32BE(4)];
       this.receive(decodeCommand(rest.subarray(8, commandEnd)), rest.subarray(commandEnd, end));
       rest = rest.subarray(end);
     }
     this.unread = rest;
+  }
+
+  /** Reads no command for a time. A close is still noticed. */
+  pause(ms: number): void {
+    if (ms <= 0) return;
+    this.isPaused = true;
+    this.broker.later(ms, () => {
+      this.isPaused = false;
+      this.onBytes(NOTHING);
+    });
   }
 
   onClose(): void {

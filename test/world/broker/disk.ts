@@ -92,6 +92,8 @@ export interface Policies {
   ageQuota?: Quota | undefined;
   /** All subscriptions and readers of a partition share it. */
   dispatchRate?: DispatchRate | undefined;
+  /** Of each partition. Only the rate in messages counts. */
+  publishRate?: { readonly publishThrottlingRateInMsg?: number } | undefined;
   schemaValidationEnforced?: boolean;
   replication?: readonly string[];
   [name: string]: unknown;

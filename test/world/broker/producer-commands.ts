@@ -64,7 +64,9 @@ export class ProducerCommands {
     const open = this.producers.get(producerId);
     if (open === undefined) return;
     this.connection.step('send', open.topic.name);
-    open.topic.producers.send(open.producer, sequenceId, readEntry(Uint8Array.from(entry)));
+    const content = readEntry(Uint8Array.from(entry));
+    open.topic.producers.send(open.producer, sequenceId, content);
+    this.connection.pause(open.topic.throttle(content));
   }
 
   close({ producerId, requestId }: Body<'closeProducer'>): void {

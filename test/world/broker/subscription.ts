@@ -272,6 +272,7 @@ export class Subscription {
     for (const counted of [this.counted, account]) counted.messagesOut += entry.payloads.length;
     if (this.isShared) account.pending.add(entry.position);
     consumer.permits -= entry.payloads.length;
+    this.topic.onDelivery?.(this.name);
     consumer.onEntry(entry, open);
   }
 

@@ -34,6 +34,9 @@ export class Topic {
   readonly inflow = new Inflow();
   /** What was stored since the load. */
   readonly added = { entries: 0, messages: 0, bytes: 0 };
+  /** For tests that count reads. */
+  onDelivery: ((subscription: string) => void) | undefined;
+  private readonly published = new Allowance();
   private readonly dispatched = { messages: new Allowance(), bytes: new Allowance() };
   private readonly parts: ReturnType<typeof partsOf>;
 
@@ -189,6 +192,12 @@ export class Topic {
       this.broker.note('expired', () => `expires ${name} of ${this.name} up to ${showPosition(last.position)}`);
       subscription.expireUpTo(last.position);
     }
+  }
+
+  /** Counts a received entry against the publish rate, and returns how long the broker then does not read its connection. */
+  throttle({ payloads }: Pick<Entry, 'payloads'>): number {
+    const limit = this.policies.publishRate?.publishThrottlingRateInMsg ?? 0;
+    return limit > 0 ? this.published.overdraw(this.broker.loop.nowMs, payloads.length, limit) : 0;
   }
 
   /** Counts an entry against the dispatch rate and returns 0, or returns how long the entry must wait. */

@@ -32,7 +32,8 @@ export class BrokerSocket {
   lastHeardMs: number;
   /** When the last request or ping was sent that the broker has answered, in milliseconds since the epoch. */
   confirmedAtMs = 0;
-  private lastPingMs = 0;
+  /** The unanswered pings, oldest first. A pong does not name its ping. */
+  private readonly pings: { readonly atMs: number; readonly onEnd: (() => void) | undefined }[] = [];
   /** The token that was last sent on this socket. */
   token: string | undefined;
   private readonly socket: Socket;
@@ -112,10 +113,22 @@ export class BrokerSocket {
       onNextTurn(() => this.endIfSilent());
       return;
     }
-    this.send({ ping: {} });
-    this.lastPingMs = timeOfDay(clock);
+    this.ping();
     this.pingedAtMs ??= clock.now();
     this.cancelTick = after(clock, Math.min(keepAliveMs, this.patienceMs), () => this.keepAlive());
+  }
+
+  /** Calls `onEnd` when the broker has answered, or the connection has ended. */
+  ping(onEnd?: () => void): void {
+    if (this.hasEnded) return onEnd?.();
+    this.send({ ping: {} });
+    this.pings.push({ atMs: timeOfDay(this.settings.clock), onEnd });
+  }
+
+  private takePong(): void {
+    const ping = this.pings.shift();
+    this.confirmedAtMs = Math.max(this.confirmedAtMs, ping?.atMs ?? 0);
+    ping?.onEnd?.();
   }
 
   /** The time that the broker has left to send something. */
@@ -133,6 +146,7 @@ export class BrokerSocket {
     this.settings.closing.removeEventListener('abort', this.onClosing);
     this.socket.destroy();
     this.handler.onEnd({ cause, reason });
+    for (const { onEnd } of this.pings.splice(0)) onEnd?.();
   }
 
   private endIfSilent(): void {
@@ -163,7 +177,7 @@ export class BrokerSocket {
     if (type === 'message') handler.onMessage?.(endpointId, position, bytes.subarray(commandEnd, end));
     else if (type === 'sendReceipt') handler.onReceipt?.(endpointId, sequenceId, position);
     else if (command?.ping !== undefined) this.send({ pong: {} });
-    else if (command?.pong !== undefined) this.confirmedAtMs = this.lastPingMs;
+    else if (command?.pong !== undefined) this.takePong();
     else if (command !== undefined) handler.onCommand(command);
   }
 }

@@ -8,6 +8,7 @@ import { checkProducerOptions, openProducer } from './producer.js';
 import { getOrCreateSchema, getSchema } from './schemas.js';
 import { readSettings } from './settings.js';
 import { openStream } from './stream.js';
+import { Throttling } from './throttling.js';
 import { topicsStream } from './topics-stream.js';
 import { type PulsarClient, type PulsarClientOptions, SERVER_ERROR } from './types.js';
 
@@ -16,6 +17,7 @@ export function createPulsarClient(options: PulsarClientOptions): PulsarClient {
   const closing = sharedAbortController();
   const settings = readSettings(options, closing.signal);
   const brokers = new Brokers(settings);
+  const throttling = new Throttling(brokers.pool, settings);
 
   const watches = new CheckedWatches(async (kind, events) => {
     const connection = await brokers.anyBroker();
@@ -31,9 +33,13 @@ export function createPulsarClient(options: PulsarClientOptions): PulsarClient {
     async openProducer(given, events) {
       const producer = detached(given);
       checkProducerOptions(producer);
-      const { topic, connection: purpose = 'sending' } = producer;
+      const { topic, connection = 'sending', isMovable = false } = producer;
+      const purpose = isMovable && throttling.isApart(topic) ? 'throttled' : connection;
+      const watch = isMovable && purpose === 'sending' ? throttling : undefined;
       const onMoved = () => brokers.forget(topic);
-      const result = await brokers.onOwner(topic, purpose, (one) => openProducer(one, producer, events, onMoved));
+      const result = await brokers.onOwner(topic, purpose, (one) =>
+        openProducer(one, producer, events, onMoved, watch),
+      );
       if (result.type === 'refused' && result.code === SERVER_ERROR.topicTerminated) ended(topic);
       return result;
     },

@@ -100,6 +100,11 @@ export class Connection {
     this.socket.send(command);
   }
 
+  /** Resolves when the broker has answered, or the connection has ended. */
+  ping(): Promise<void> {
+    return new Promise((resolve) => this.socket.ping(resolve));
+  }
+
   /** Sends an entry, and adds its size to the bytes in flight. The caller must subtract the size later with `removeInFlight`. */
   sendEntry(producerId: bigint, sequenceId: bigint, messages: number, entry: EntryBuffers, isMarker: boolean): void {
     this.inFlightBytes += entry.head.length + entry.payload.length;

@@ -10,10 +10,10 @@ import type { Target } from './service-url.js';
 import type { Settings } from './settings.js';
 import type { ProducerOptions, Refusal, SubscribeOptions } from './types.js';
 
-/** See `ProducerOptions.connection` and `SubscribeOptions.connection`. */
-export type Purpose = NonNullable<ProducerOptions['connection'] | SubscribeOptions['connection']>;
+/** See `ProducerOptions.connection` and `SubscribeOptions.connection`. For `throttled`, see `Throttling`. */
+export type Purpose = NonNullable<ProducerOptions['connection'] | SubscribeOptions['connection']> | 'throttled';
 
-const PURPOSES: readonly Purpose[] = ['control', 'sending', 'reading', 'lock'];
+const PURPOSES: readonly Purpose[] = ['control', 'sending', 'throttled', 'reading', 'lock'];
 
 /** One connection, which may still be opening. */
 class Slot {
@@ -78,6 +78,12 @@ export class Pool {
     return PURPOSES.some((purpose) => this.slots.get(keyOf(target, purpose))?.some(({ connection }) => connection));
   }
 
+  /** Returns the other open connections to the same broker. */
+  beside(own: Connection): Connection[] {
+    const slots = PURPOSES.flatMap((purpose) => this.slots.get(keyOf(own.target, purpose)) ?? []);
+    return slots.flatMap(({ connection }) => (connection === own ? [] : (connection ?? [])));
+  }
+
   /** Returns the open connections of a purpose, to all brokers. */
   open(purpose: Purpose): readonly Connection[] {
     const slots = [...this.slots].flatMap(([key, all]) => (key.startsWith(`${purpose} `) ? all : []));
@@ -87,7 +93,7 @@ export class Pool {
   private freest(target: Target, purpose: Purpose): Slot {
     const living = this.living(target, purpose);
     const slots = living.filter(({ connection }) => connection?.isRetired !== true);
-    const limit = purpose === 'sending' || purpose === 'reading' ? this.settings.connectionsPerBroker : 1;
+    const limit = purpose === 'control' || purpose === 'lock' ? 1 : this.settings.connectionsPerBroker;
     const best = leastUsed(slots);
     if (best !== undefined && (best.users === 0 || slots.length >= limit)) return best;
     const slot = new Slot(openConnection(target, this.settings));

@@ -6,6 +6,7 @@ import { exceeds } from './chunk-padding.js';
 import type { BaseCommand, Command } from './commands.js';
 import type { Connection, MakeRequest, RequestResult } from './connection.js';
 import { schemaFields } from './schemas.js';
+import type { Throttling, WatchedProducer } from './throttling.js';
 import { TopicEndpoint } from './topic-endpoint.js';
 import {
   type EntryPosition,
@@ -38,10 +39,12 @@ export function openProducer(
   options: ProducerOptions,
   events: ProducerEvents,
   onMoved: () => void,
+  throttling?: Throttling,
 ): Promise<OpenProducerResult> {
   const { topic, name, access = 'shared', topicEpoch, encrypted, schema } = options;
   const label = name === undefined ? 'a producer' : `producer ${name}`;
   const producer = new ConnectedProducer(connection, events, { topic, label, onMoved });
+  producer.watched = throttling?.join(connection, topic);
   const open = (requestId: bigint): Command => ({
     producer: {
       topic,
@@ -80,6 +83,7 @@ class ConnectedProducer extends TopicEndpoint<ProducerEvents> implements Produce
   ready = false;
   lastSequenceId = -1n;
   topicEpoch: bigint | undefined;
+  watched: WatchedProducer | undefined;
   private lastSent = -1n;
   /** When the first entry was sent; undefined before that, and once the broker has answered a send. */
   private unansweredSinceMs: number | undefined;
@@ -94,6 +98,10 @@ class ConnectedProducer extends TopicEndpoint<ProducerEvents> implements Produce
     return this.connection.lastHeardMs;
   }
 
+  get connectionKey(): object {
+    return this.connection;
+  }
+
   get inFlightBytes(): number {
     return this.connection.inFlightBytes;
   }
@@ -106,6 +114,7 @@ class ConnectedProducer extends TopicEndpoint<ProducerEvents> implements Produce
     this.lastSent = sequenceId;
     this.inFlight.set(sequenceId, bytes);
     this.connection.sendEntry(this.id, sequenceId, messages, entry, isMarker);
+    this.watched?.sent(messages, bytes);
     return this.connection.hasRoom;
   }
 
@@ -189,6 +198,7 @@ class ConnectedProducer extends TopicEndpoint<ProducerEvents> implements Produce
   protected override release(): void {
     super.release();
     this.ready = false;
+    this.watched?.leave();
     for (const bytes of this.inFlight.values()) this.connection.removeInFlight(bytes);
     this.inFlight.clear();
     this.connection.wake();

@@ -170,6 +170,8 @@ export interface ProducerOptions {
    *   producer names, so a lock must share its connection with neither.
    */
   readonly connection?: 'sending' | 'control' | 'lock';
+  /** @internal If true, the client may disconnect the producer, to separate it from a topic that the broker throttles. */
+  readonly isMovable?: boolean;
 }
 
 /** The answer of a broker to a send that has not failed. */
@@ -210,6 +212,8 @@ export interface Producer {
   readonly maxMessageBytes: number;
   /** Time when the connection of this producer last received a byte, by the client's clock. */
   readonly lastHeardMs: number;
+  /** @internal The same object for all producers of one connection. */
+  readonly connectionKey?: object;
   /** Total size of the sends in flight on this producer's connection, in bytes. */
   readonly inFlightBytes: number;
   /**

@@ -38,6 +38,8 @@ export interface ProducerPlace {
   readonly name: string;
   /** Marks barriers as copies from this cluster, so that Pulsar's own replicator does not send them on. */
   readonly barrierOrigin?: string;
+  /** See `ProducerOptions.isMovable`. */
+  readonly isMovable?: boolean;
   readonly clock: Clock;
   /** Send timeout in milliseconds. If the broker answers no send for this long, sends in flight get the result `ambiguous`. */
   readonly sendTimeoutMs: number;
@@ -56,9 +58,10 @@ export async function openProducer(
   onResult: (result: SendResult) => void,
 ): Promise<OpenedProducer> {
   let producer: SegmentProducer | undefined;
+  const { topic, name, isMovable = false } = place;
   const opened = await openLink(
     place.client,
-    { topic: place.topic, name: place.name, asksForTransactions: !isClassic(place.topic) },
+    { topic, name, isMovable, asksForTransactions: !isClassic(topic) },
     {
       onReceipt: (receipt) => producer?.onReceipt(receipt),
       onSendError: (error) => producer?.onSendError(error),
@@ -126,6 +129,10 @@ class SegmentProducer implements RemoteProducer, ProducerEvents {
   ) {
     this.nextSequenceId = link.lastSequenceId + 1n;
     this.maxEntryBytes = place.maxEntryBytes(link.maxMessageBytes);
+  }
+
+  get connectionKey(): object | undefined {
+    return this.link.connectionKey;
   }
 
   send({ buffers }: Send): void {

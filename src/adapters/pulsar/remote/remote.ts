@@ -181,7 +181,7 @@ class TopicRemote implements PulsarRemote {
       return this.maxEntryBytes;
     };
     const onClosing = (closed: Promise<void>) => this.noteClosing(key, closed);
-    const place = { client, topic, name, clock, sendTimeoutMs, maxEntryBytes, onClosing, onEnd };
+    const place = { client, topic, name, clock, sendTimeoutMs, maxEntryBytes, onClosing, onEnd, isMovable: true };
     const [opened, failure] = await Promise.all([openProducer(place, onResult), pinned.registered]);
     if (failure !== undefined && opened.type === 'opened') await opened.producer.close();
     return failure ?? opened;

@@ -7,7 +7,7 @@ import { type Departure, FlightWindow } from './flight-window.js';
 
 const FIRST_WINDOW_BYTES = 1024 * 1024;
 /** The window of a producer has more slack, so it limits only a producer whose topic or connection is slower than the link. */
-const SLACK_MS = { link: 150, producer: 400 };
+const SLACK_MS = { link: 150, connection: 150, producer: 400 };
 /** The slack of the link after `shortenQueue`. A pause of the process or the broker then leaves the link idle sooner. */
 const SHORT_SLACK_MS = 25;
 const TURN_BYTES = 64 * 1024;
@@ -27,6 +27,16 @@ interface Flight {
   readonly own: Departure;
   /** Undefined for a send that took no turn. */
   readonly onLink: Departure | undefined;
+  readonly onConnection: Departure | undefined;
+}
+
+/**
+ * Where the sender's kernel or the losses of TCP limit the rate, each connection has a queue of its own. A short one then answers
+ * promptly, which keeps the window of the link wide. So a connection that producers share has a window too.
+ */
+interface SharedConnection {
+  readonly window: FlightWindow;
+  users: number;
 }
 
 /** One producer. */
@@ -36,11 +46,21 @@ export class LinkUser<Send> {
   readonly flights = new Fifo<Flight>();
   turnBytes = 0;
 
-  constructor(readonly window: FlightWindow) {}
+  constructor(
+    readonly window: FlightWindow,
+    public connection?: SharedConnection,
+  ) {}
 
-  /** False while its own window is full, or an answer is late. Only an answer can change that. */
+  /** One send is always allowed, because a neighbour that gets no answers can fill the window of the connection. */
+  get hasRoom(): boolean {
+    const { window, connection, flights } = this;
+    if (!window.hasRoom) return false;
+    return connection === undefined || connection.users < 2 || connection.window.hasRoom || flights.size === 0;
+  }
+
+  /** False while it has no room, or an answer is late. Its next answer is the time to ask again. */
   maySend(nowMs: number): boolean {
-    return this.window.hasRoom && nowMs - (this.flights.first?.own.atMs ?? nowMs) <= this.window.allowedMs;
+    return this.hasRoom && nowMs - (this.flights.first?.own.atMs ?? nowMs) <= this.window.allowedMs;
   }
 }
 
@@ -54,6 +74,7 @@ export class LinkTurns<Send extends { readonly bytes: number }> {
    * small entries holds much less than a turn, and would otherwise never catch up.
    */
   private readonly resuming = new Set<LinkUser<Send>>();
+  private readonly connections = new WeakMap<object, SharedConnection>();
   private shortUntilMs = Number.NEGATIVE_INFINITY;
   /** Above 0, it is the turn of a producer that lags. */
   private owedBytes = 0;
@@ -73,8 +94,15 @@ export class LinkTurns<Send extends { readonly bytes: number }> {
     this.shortUntilMs = untilMs;
   }
 
-  join(): LinkUser<Send> {
-    return new LinkUser(new FlightWindow(Math.max(FIRST_WINDOW_BYTES, this.window.bytes), SLACK_MS.producer));
+  /** `key` is the same for all producers of one connection. */
+  join(key?: object): LinkUser<Send> {
+    const bytes = Math.max(FIRST_WINDOW_BYTES, this.window.bytes);
+    const window = new FlightWindow(bytes, SLACK_MS.producer);
+    if (key === undefined) return new LinkUser(window);
+    const connection = this.connections.get(key) ?? { window: new FlightWindow(bytes, SLACK_MS.connection), users: 0 };
+    this.connections.set(key, connection);
+    connection.users++;
+    return new LinkUser(window, connection);
   }
 
   /** Returns true if the send may go at once. Otherwise `next` returns it later. */
@@ -128,6 +156,8 @@ export class LinkTurns<Send extends { readonly bytes: number }> {
   leave(user: LinkUser<Send>): void {
     this.withdraw(user);
     for (const flight of user.flights.takeAll()) this.drop(user, flight);
+    if (user.connection !== undefined) user.connection.users--;
+    user.connection = undefined;
   }
 
   /** True if sends of the producer wait, although the link works. */
@@ -144,7 +174,10 @@ export class LinkTurns<Send extends { readonly bytes: number }> {
   }
 
   private probe(nowMs: number): Send | undefined {
-    const user = [...this.upToDate, ...this.resuming, ...this.lagging].find(({ flights }) => flights.size === 0);
+    const idle = [...this.upToDate, ...this.resuming, ...this.lagging].filter(({ flights }) => flights.size === 0);
+    // A producer that is known to be slow would only confirm the narrow window.
+    const leastMs = idle.reduce((ms, { window }) => Math.min(ms, window.allowedMs), Number.POSITIVE_INFINITY);
+    const user = idle.find(({ window }) => window.allowedMs <= 2 * leastMs);
     const send = user && this.take(user, nowMs);
     this.lastProbe = user?.flights.first ?? this.lastProbe;
     this.mayProbe = false;
@@ -157,7 +190,7 @@ export class LinkTurns<Send extends { readonly bytes: number }> {
     const send = user.waiting.shift() as Send;
     this.depart(user, send, true, nowMs);
     user.turnBytes += send.bytes;
-    if (user.turnBytes >= TURN_BYTES || !user.window.hasRoom) {
+    if (user.turnBytes >= TURN_BYTES || !user.hasRoom) {
       this.endTurn(user);
       this.enter(user);
     } else if (user.waiting.size === 0) {
@@ -168,7 +201,7 @@ export class LinkTurns<Send extends { readonly bytes: number }> {
   }
 
   private enter(user: LinkUser<Send>): void {
-    if (user.waiting.size === 0 || !user.window.hasRoom) return;
+    if (user.waiting.size === 0 || !user.hasRoom) return;
     const queue = user.isUpToDate ? this.upToDate : user.turnBytes > 0 ? this.resuming : this.lagging;
     if (queue.has(user)) return;
     this.dequeue(user);
@@ -188,21 +221,24 @@ export class LinkTurns<Send extends { readonly bytes: number }> {
 
   private depart(user: LinkUser<Send>, { bytes }: Send, hasTurn: boolean, nowMs: number): void {
     const onLink = hasTurn ? this.window.depart(bytes, nowMs) : undefined;
-    user.flights.push({ own: user.window.depart(bytes, nowMs), onLink });
+    const onConnection = user.connection?.window.depart(bytes, nowMs);
+    user.flights.push({ own: user.window.depart(bytes, nowMs), onLink, onConnection });
     if (hasTurn) this.probeAtMs = nowMs + this.probeMs;
     else this.thinBytes += bytes;
   }
 
-  private stored(user: LinkUser<Send>, { own, onLink }: Flight, nowMs: number): void {
+  private stored(user: LinkUser<Send>, { own, onLink, onConnection }: Flight, nowMs: number): void {
     this.storedAtMs = nowMs;
     this.window.slackMs = nowMs < this.shortUntilMs ? SHORT_SLACK_MS : SLACK_MS.link;
     user.window.stored(own, nowMs);
+    if (onConnection !== undefined) user.connection?.window.stored(onConnection, nowMs);
     if (onLink === undefined) this.thinBytes -= own.bytes;
     else this.window.stored(onLink, nowMs);
   }
 
-  private drop(user: LinkUser<Send>, { own, onLink }: Flight): void {
+  private drop(user: LinkUser<Send>, { own, onLink, onConnection }: Flight): void {
     user.window.drop(own);
+    if (onConnection !== undefined) user.connection?.window.drop(onConnection);
     if (onLink === undefined) this.thinBytes -= own.bytes;
     else this.window.drop(onLink);
   }
