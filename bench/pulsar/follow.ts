@@ -31,8 +31,11 @@ const ignore = () => undefined;
 
 const brokers = await startReplicating();
 const [east, west] = brokers.all as [Broker, Broker];
-const client = createPulsarClient({ serviceUrls: [east.serviceUrl] });
+/** isthmus does not count a consumer with its own client version as an application. */
+const client = createPulsarClient({ serviceUrls: [east.serviceUrl], clientVersion: 'application' });
 const network = new Network();
+/** The bytes of all entries that were published. Pulsar's replicator sends each of them once. */
+let publishedBytes = 0;
 const routes: Record<number, number> = {};
 try {
   for (const port of [west.serviceUrl, west.adminUrl].map((url) => Number(new URL(url).port)))
@@ -59,7 +62,7 @@ async function measureBacklog(entries: number): Promise<void> {
   await until('the backlog is replicated', async () => (await standbyOf(topic)).entries === entries);
   const before = await network.carriedBytes();
   await withProgram(namespace, async (program) => {
-    await untilFollowed(program, 1, () => consumer.flow(1));
+    await untilFollowed(program, 1);
     consumer.flow(ACKNOWLEDGED);
     await until('the consumer has its messages', async () => positions.length >= ACKNOWLEDGED);
     consumer.ack('individual', positions.slice(1, ACKNOWLEDGED));
@@ -85,9 +88,8 @@ async function measureTopics(): Promise<void> {
     turn++;
     for (const [index, { send }] of partitions.entries()) if ((index + turn) % BATCH.turns === 0) send();
   }, BATCH.everyMs / BATCH.turns);
-  await sleep(TIMES.warmMs / 2);
-  const alone = await cpuShares([east.pid, west.pid], () => sleep(TIMES.measuredMs / 3));
-  console.log(`CPU of source and standby without the program: ${alone}`);
+  await sleep(TIMES.warmMs);
+  const alone = await measureCosts(undefined);
   await withProgram(namespace, async (program) => {
     const startMs = performance.now();
     await untilFollowed(program, topics * SUBSCRIPTIONS.length);
@@ -95,23 +97,27 @@ async function measureTopics(): Promise<void> {
       `${topics} topics: all subscriptions follow ${((performance.now() - startMs) / 1_000).toFixed(0)} s after the start`,
     );
     await sleep(TIMES.warmMs);
+    const costs = await measureCosts(program.pid);
+    console.log(`  bytes that isthmus adds on the link, divided by those of Pulsar alone: ${costs.link.toFixed(2)}`);
+    console.log(
+      `  CPU time of both brokers, divided by that with Pulsar alone: ${(costs.brokers / alone.brokers).toFixed(2)}`,
+    );
+    console.log(`  CPU time of isthmus: ${(100 * costs.program).toFixed(0)} % of one core`);
     const [lags, held]: [number[], boolean[]] = [[], []];
     const beganMs = performance.now();
-    const shares = await cpuShares([program.pid, east.pid, west.pid], async () => {
-      for (let i = 0; performance.now() - beganMs < TIMES.measuredMs; i++, await sleep(TIMES.sampleMs)) {
-        const { topic, acknowledgedAtMs } = partitions[(i * 37) % partitions.length] as (typeof partitions)[number];
-        const [standby, statistics] = await Promise.all([
-          standbyOf(topic),
-          rest(west, 'GET', `persistent/${topic}/stats`),
-        ]);
-        const { subscriptions } = statistics as { subscriptions: Record<string, { consumers: unknown[] }> };
-        const nowMs = performance.now();
-        for (const [name, times] of acknowledgedAtMs) {
-          lags.push((nowMs - (times[standby.acknowledged(name)] ?? nowMs)) / 1_000);
-          held.push(subscriptions[name]?.consumers.length !== 0);
-        }
+    for (let i = 0; performance.now() - beganMs < TIMES.measuredMs; i++, await sleep(TIMES.sampleMs)) {
+      const { topic, acknowledgedAtMs } = partitions[(i * 37) % partitions.length] as (typeof partitions)[number];
+      const [standby, statistics] = await Promise.all([
+        standbyOf(topic),
+        rest(west, 'GET', `persistent/${topic}/stats`),
+      ]);
+      const { subscriptions } = statistics as { subscriptions: Record<string, { consumers: unknown[] }> };
+      const nowMs = performance.now();
+      for (const [name, times] of acknowledgedAtMs) {
+        lags.push((nowMs - (times[standby.acknowledged(name)] ?? nowMs)) / 1_000);
+        held.push(subscriptions[name]?.consumers.length !== 0);
       }
-    });
+    }
     console.log(`  age of the oldest acknowledgement that the standby lacks, in ${lags.length} samples:`);
     const most = lags.toSorted((a, b) => a - b)[Math.floor(0.99 * lags.length)] ?? Number.NaN;
     const [middle, longest] = [median(lags).toFixed(1), Math.max(...lags).toFixed(1)];
@@ -119,20 +125,29 @@ async function measureTopics(): Promise<void> {
     console.log(
       `  the subscription is locked in ${((100 * held.filter(Boolean).length) / held.length).toFixed(1)} % of them`,
     );
-    console.log(
-      `  peak memory ${(await peakMemory(program.pid))?.toFixed(0)} MB; CPU of program, source, standby: ${shares}`,
-    );
+    console.log(`  peak memory ${(await peakMemory(program.pid))?.toFixed(0)} MB`);
   }).finally(() => clearInterval(timer));
 }
 
-/** The shares of one core that processes use during some work. */
-async function cpuShares(pids: readonly (number | undefined)[], work: () => Promise<void>): Promise<string> {
-  const [before, beganMs] = [await Promise.all(pids.map(cpuSeconds)), performance.now()];
-  await work();
-  const percent = (seconds: number) => `${((100_000 * seconds) / (performance.now() - beganMs)).toFixed(0)} %`;
-  return (await Promise.all(pids.map(cpuSeconds)))
-    .map((used = Number.NaN, i) => percent(used - (before[i] ?? 0)))
-    .join(', ');
+/** CPU times are shares of one core. The benchmark asks the brokers nothing meanwhile, because that would count too. */
+async function measureCosts(programPid: number | undefined): Promise<Record<'link' | 'brokers' | 'program', number>> {
+  const cpu = async (pid: number | undefined) => (await cpuSeconds(pid)) ?? Number.NaN;
+  const read = async () => ({
+    seconds: performance.now() / 1_000,
+    published: publishedBytes,
+    carried: await network.carriedBytes(),
+    brokers: (await cpu(east.pid)) + (await cpu(west.pid)),
+    program: await cpu(programPid),
+  });
+  const before = await read();
+  await sleep(TIMES.measuredMs);
+  const after = await read();
+  const grown = (name: keyof typeof before) => after[name] - before[name];
+  return {
+    link: grown('carried') / grown('published'),
+    brokers: grown('brokers') / grown('seconds'),
+    program: grown('program') / grown('seconds'),
+  };
 }
 
 /** Each subscription acknowledges each batch at once. `billing` leaves its first one open. */
@@ -168,7 +183,9 @@ async function produce(topic: string, messages: number): Promise<() => number> {
   const batch = Array.from({ length: messages }, () => ({ payload: new Uint8Array(BATCH.bytes) }));
   let sent = 0;
   return () => {
-    result.producer.send(BigInt(sent), messages, writeEntry(batch, { producerName: 'app', publishTimeMs: Date.now() }));
+    const entry = writeEntry(batch, { producerName: 'app', publishTimeMs: Date.now() });
+    publishedBytes += entry.head.length + entry.payload.length;
+    result.producer.send(BigInt(sent), messages, entry);
     return ++sent;
   };
 }
@@ -191,11 +208,9 @@ async function withProgram(namespace: string, work: (program: ReplicatorProcess)
     .finally(() => program.stop());
 }
 
-/** The program takes the client of this benchmark for itself, and sees its consumers only when they ask for messages. */
-function untilFollowed(program: ReplicatorProcess, subscriptions: number, ask: () => void = ignore): Promise<void> {
+function untilFollowed(program: ReplicatorProcess, subscriptions: number): Promise<void> {
   let failures: unknown[] = [];
   const allFollow = async () => {
-    ask();
     await sleep(1_000);
     const { topics: lines = [] } = (await program.status().catch(ignore)) ?? {};
     const all = lines.flatMap((line) => line.subscriptions);
