@@ -117,6 +117,7 @@ describe('pulsarRemote: opening a producer', () => {
       name: 'isthmus.a.5',
       encrypted: true,
       asksForTransactions: true,
+      isMovable: true,
     });
     expect(calls).toEqual(['isthmus.pin.a']);
     expect(client.consumers[0]?.options).toEqual({
