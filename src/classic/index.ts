@@ -10,3 +10,4 @@
 
 export { type ClassicEndStep, type ClassicRemains, classicRemains, endClassic } from './end-classic.js';
 export { classicJob } from './job.js';
+export { priceOfClassic } from './price.js';

@@ -121,7 +121,14 @@ export class Cluster implements ReplicatedTopics {
     const layout = legacyLayout(this.logs.length, this.createdAtMs);
     const ends = new Map(this.logs.map(({ end }, id) => [id, end]));
     return {
-      ...{ layout, ends, floors: new Map(), keepers: this.keepers, subscriptions: new Set<string>() },
+      ...{
+        layout,
+        ends,
+        floors: new Map(),
+        ledgers: new Map(),
+        keepers: this.keepers,
+        subscriptions: new Set<string>(),
+      },
       cursors: new Map(this.destinations.map((to) => [to, ends])),
       compacted: layout.active.filter(({ segmentId }) => this.log(segmentId).view.length > 0),
       wasWritten: this.logs.some(({ end }) => end !== undefined),

@@ -60,6 +60,20 @@ const CHANGES = [
     to: '',
   },
   {
+    what: 'a copy stands in for the entries before it too',
+    file: 'runtime/audit/sparing-reads.ts',
+    from: ' || !isNextInLedger(walk.at, position)',
+    to: '',
+    test: 'classic/verify/sparing-reads.test.ts',
+  },
+  {
+    what: 'a copy from before a restore stands in for a new entry',
+    file: 'runtime/audit/sparing-reads.ts',
+    from: 'walk.publishTimeAt(position) === publishTimeMs',
+    to: 'true',
+    test: 'classic/verify/sparing-reads.test.ts',
+  },
+  {
     what: 'a repair does not look for copies that came after its comparison',
     file: 'classic/repair/partition.ts',
     from: 'counts.arrived += this.settle(found)',

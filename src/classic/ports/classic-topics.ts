@@ -3,7 +3,7 @@ import type { SourcePosition } from '../../core/entry/index.js';
 import type { Layout, Segment } from '../../core/layout/index.js';
 import type { Creation, TopicShape } from '../../core/topic-creation/index.js';
 import type { AuditedTopic, AuditStore } from '../../ports/index.js';
-import type { ReplicatorSigns } from '../decide/index.js';
+import type { ReplicatorSigns, TopicTraffic } from '../decide/index.js';
 
 /** A classic topic on one cluster, and how far the cluster's own replicator has come. */
 export interface Replication {
@@ -15,6 +15,8 @@ export interface Replication {
   readonly floors: ReadonlyMap<number, SourcePosition | undefined>;
   /** By partition: its last stored entry. */
   readonly ends: ReadonlyMap<number, SourcePosition | undefined>;
+  /** By partition: the last entry of each ledger that has one, ascending. */
+  readonly ledgers: ReadonlyMap<number, readonly SourcePosition[]>;
   /** The subscriptions of the audit, by their names in `keep`: how many partitions have each. */
   readonly keepers: ReadonlyMap<string, number>;
   /** The names of the other cursors of any partition, also those of readers. */
@@ -29,13 +31,14 @@ export interface Replication {
 export interface ReplicatedTopics {
   /** Returns the topics of a namespace, without their partitions and without system topics. */
   names(namespace: string): Promise<readonly string[]>;
-  /** Undefined if the cluster lacks the topic. */
-  replication(topic: string): Promise<Replication | undefined>;
+  /** Undefined if the cluster lacks the topic. With a `known` layout, it asks only for those partitions. */
+  replication(topic: string, known?: Layout): Promise<Replication | undefined>;
   /** The number of subscriptions and replicators of the first partition that has any. It loads no topic. Undefined without the topic. */
   storedCursors(topic: string): Promise<number | undefined>;
   /** The version of one broker, and the clusters that it knows. Each is undefined if it cannot be read. */
   brokers(): Promise<{ readonly version: string | undefined; readonly clusters: readonly string[] | undefined }>;
-  audited(topic: string): AuditedTopic;
+  /** With `isFrugal`, a read fetches next to nothing beyond its range, and takes more round trips for that. */
+  audited(topic: string, options?: { readonly isFrugal: boolean }): AuditedTopic;
   /** Like `audited`, but reads the result of the last compaction before the log. */
   compactedView(topic: string): AuditedTopic;
   /** Keeps the progress of the audit of the direction from the cluster `from` to this one. */
@@ -69,6 +72,8 @@ export interface ClassicTopics extends ReplicatedTopics {
   destinations(topic: string): Promise<readonly string[]>;
   /** Undefined if the cluster lacks the topic. */
   limits(topic: string): Promise<TopicLimits | undefined>;
+  /** Likewise. */
+  traffic(topic: string): Promise<TopicTraffic | undefined>;
   /** Undefined if the cluster lacks the partition. */
   replicatorSigns(topic: string, partition: number): Promise<ReplicatorSigns | undefined>;
   create(topic: string, creation: Creation): Promise<void>;

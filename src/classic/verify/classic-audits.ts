@@ -1,4 +1,5 @@
 /** Runs the continuous audit of the classic topics that the clusters replicate themselves. The leader of the source compares. */
+import { lacksPosition, lacksPositionText } from '../../core/comparison/index.js';
 import { messageOf } from '../../core/errors.js';
 import {
   auditConditions,
@@ -6,6 +7,7 @@ import {
   type DirectionAudit,
   notComparedConditions,
 } from '../../core/health/index.js';
+import type { Layout } from '../../core/layout/index.js';
 import { classicSettingsFor, type Selection } from '../../core/selection/index.js';
 import { ConcurrencyLimit, getOrCreate, timeOfDay } from '../../platform/index.js';
 import { Auditor, type AuditSettings } from '../../runtime/audit/index.js';
@@ -13,7 +15,8 @@ import type { DirectionPlace } from '../../runtime/supervisor/index.js';
 import type { ClassicTopics, ReplicatedTopics } from '../ports/index.js';
 import type { Context, IdleTopics } from '../topics/index.js';
 import { classicNames, expectedOf, keepersOf, replicationOf } from '../topics/index.js';
-import { classicAuditPorts, classicIdleCheck } from './comparison.js';
+import { classicAuditPorts, classicIdleCheck } from './audit-ports.js';
+import { versionOf } from './comparison.js';
 import { QuotaGuard } from './quota-guard.js';
 
 const SWITCHED_OFF =
@@ -36,6 +39,8 @@ export class ClassicAudits {
   private readonly clean = new Map<string, string>();
   /** By audited topic: when all clusters last answered. */
   private readonly askedAtMs = new Map<string, number>();
+  /** By cluster: when its brokers were last found fit for the audit. */
+  private readonly checkedAtMs = new Map<string, number>();
   private readonly guards = new Map<string, { readonly guard: QuotaGuard; readonly stopping: AbortController }>();
   private entries: NonNullable<Selection['classicTopics']> = new Map();
   private failures: readonly Condition[] = [];
@@ -68,7 +73,7 @@ export class ClassicAudits {
           giveWay: (backlog) => ports.giveWay(backlog),
         },
         topics: async () => (await classicNames(new Map([[cluster, ports]]), this.entries.keys())).topics,
-        isAudited: (topic) => classicSettingsFor(this.entries, topic)?.audit === true,
+        isAudited: (topic) => Boolean(classicSettingsFor(this.entries, topic)?.audit),
         hurry: (topic) => {
           for (const { auditor } of this.running.get(topic)?.values() ?? []) auditor.hurry();
         },
@@ -88,6 +93,7 @@ export class ClassicAudits {
     return this.all().map(({ place, auditor, stopped }) => ({
       ...place,
       ...auditor.state(),
+      ...(this.isSampled(place.topic) && { isSampled: true }),
       ...(stopped && { failure: stopped }),
     }));
   }
@@ -106,6 +112,19 @@ export class ClassicAudits {
     return [...this.running.values()].flatMap((directions) => [...directions.values()]);
   }
 
+  private isSampled(topic: string): boolean {
+    return classicSettingsFor(this.entries, topic)?.audit === 'positions';
+  }
+
+  /** Rejects if the copies from a cluster do not name their originals. A good answer serves all its topics for a while. */
+  private async checkBrokers(from: string, source: ReplicatedTopics): Promise<void> {
+    const nowMs = this.context.clock.now();
+    if (nowMs - (this.checkedAtMs.get(from) ?? Number.NEGATIVE_INFINITY) < DIRECTIONS_MS) return;
+    const version = await versionOf(source, from);
+    if (lacksPosition(version)) throw new Error(lacksPositionText(from, version));
+    if (version !== '') this.checkedAtMs.set(from, nowMs);
+  }
+
   private start(
     place: DirectionPlace,
     ends: Readonly<Record<'source' | 'destination', ReplicatedTopics>>,
@@ -115,8 +134,8 @@ export class ClassicAudits {
     const { topic, from, to } = place;
     let isOff = false;
     // Each comparison reads the cursors anyway, and so notices first that the replicator is gone.
-    const replication = async () => {
-      const facts = await ends.source.replication(topic);
+    const replication = async (_?: string, known?: Layout) => {
+      const facts = await ends.source.replication(topic, known);
       isOff = facts?.cursors.has(to) === false;
       if (isOff) this.askedAtMs.delete(topic);
       return facts;
@@ -124,7 +143,8 @@ export class ClassicAudits {
     const isEnded = async () => isOff && (await replication())?.keepers.has(keepersOf(place).source) === false;
     const direction = { ...place, ...ends, source: { ...ends.source, replication } };
     const ports = async (signal: AbortSignal) => {
-      const given = await classicAuditPorts(direction, { clock, signal });
+      await this.checkBrokers(from, ends.source);
+      const given = await classicAuditPorts(direction, { clock, signal, isSampled: this.isSampled(topic) });
       // The subscriptions that `end` has removed must not come back.
       const keep: typeof given.keep = async (...progress) =>
         (await isEnded()) ? undefined : given.keep?.(...progress);
@@ -137,6 +157,7 @@ export class ClassicAudits {
   /** Starts and ends audits, as the settings and the cursors of the replicators demand. Never rejects. */
   async follow(selection: Selection, clusters: ReadonlyMap<string, ClassicTopics>): Promise<void> {
     const { classicTopics: entries = new Map(), defaults } = selection;
+    this.entries = entries;
     const { auditIntervalSeconds, auditBytesPerSecond: bytesPerSecond } = defaults;
     const settings = { intervalMs: auditIntervalSeconds * 1_000, bytesPerSecond, ttlMs: 0 };
     const led = [...this.context.clusters.keys()].filter(this.leads).join();
@@ -146,7 +167,7 @@ export class ClassicAudits {
     const listed = await classicNames(clusters, entries.keys());
     const isAllListed = clusters.size - listed.failures.size === this.context.clusters.size;
     const followTopic = async (topic: string) => {
-      const isAudited = classicSettingsFor(entries, topic)?.audit === true;
+      const isAudited = Boolean(classicSettingsFor(entries, topic)?.audit);
       if (!isAudited && !this.running.has(topic) && (this.clean.get(topic) ?? '') === led) return;
       const isRecent = nowMs - (this.askedAtMs.get(topic) ?? Number.NEGATIVE_INFINITY) < DIRECTIONS_MS;
       if (isAudited && isRecent && this.running.get(topic)?.size) return;

@@ -2,28 +2,22 @@
  * Connects the comparison to a classic topic that the brokers copy themselves. The cursor of their replicator takes the place of
  * ours. No record says whether a cluster has gone back in time, so the comparison looks at the entries that it has read.
  */
-import {
-  type AuditEvidence,
-  type AuditProgress,
-  BrokerCopies,
-  lacksPosition,
-  lacksPositionText,
-} from '../../core/comparison/index.js';
-import { earliest, hasReached, later, type SegmentPlace, type SourcePosition } from '../../core/entry/index.js';
+import { type AuditEvidence, BrokerCopies, lacksPosition } from '../../core/comparison/index.js';
+import type { Layout } from '../../core/layout/index.js';
 import { RETRY, retry } from '../../platform/index.js';
 import type { CursorRecord } from '../../ports/index.js';
-import type { AuditorOptions, ComparedPorts, KeepingPorts, Spool } from '../../runtime/audit/index.js';
 import {
+  type ComparedPorts,
   createdAtMsOf,
   type ReaderOptions,
+  type Spool,
   TopicReader,
   type VerifyOptions,
   type VerifyResult,
   verifyAfter,
   whyBroken,
 } from '../../runtime/audit/index.js';
-import type { ReplicatedTopics } from '../ports/index.js';
-import { keepersOf } from '../topics/index.js';
+import type { ReplicatedTopics, Replication } from '../ports/index.js';
 
 export interface ClassicDirection {
   readonly topic: string;
@@ -48,26 +42,34 @@ export async function classicPorts(
     audited,
   }: ReaderOptions & { readonly sinceMs?: number | undefined; readonly audited?: AuditEvidence | undefined },
 ): Promise<ComparedPorts & { readonly oldVersion: string | undefined }> {
-  const factsOn = (cluster: ReplicatedTopics) =>
-    retry(() => cluster.replication(topic), RETRY.command, { clock, signal });
-  const [{ version = '', clusters = [from] }, copy] = await Promise.all([source.brokers(), factsOn(destination)]);
-  if (!clusters.includes(from))
-    throw new Error(`the brokers of ${from} know only the clusters ${clusters.join(', ')}: give it its name in Pulsar`);
+  const factsOn = (cluster: ReplicatedTopics) => factsOf(cluster, topic, { clock, signal });
+  const [version, copy] = await Promise.all([versionOf(source, from), factsOn(destination)]);
   if (copy === undefined) throw new Error(`${to} lacks the topic`);
   const isOld = lacksPosition(version);
-  const load = async () => {
-    const cursors = (await factsOn(source))?.cursors.get(to) ?? [];
-    const empty: CursorRecord = { session: 0, drained: false, skipped: [], checkpoints: new Map() };
-    return new Map(
-      Array.from(cursors, ([partition, settled]) => [partition, { ...empty, ...(settled && { settled }) }]),
-    );
-  };
+  const load = async () => cursorsIn(await factsOn(source), to);
   return {
     ...{ source: source.audited(topic), destination: destination.audited(topic), cursors: { load } },
     brokerCopies: new BrokerCopies(from, { isOld, sinceMs, audited }),
     floors: copy.floors,
     oldVersion: isOld ? version : undefined,
   };
+}
+
+export function factsOf(cluster: ReplicatedTopics, topic: string, { clock, signal }: ReaderOptions, known?: Layout) {
+  return retry(() => cluster.replication(topic, known), RETRY.command, { clock, signal });
+}
+
+/** Empty if it cannot be read. Rejects if the copies cannot have the name `from`. */
+export async function versionOf(source: ReplicatedTopics, from: string): Promise<string> {
+  const { version = '', clusters = [from] } = await source.brokers();
+  if (clusters.includes(from)) return version;
+  throw new Error(`the brokers of ${from} know only the clusters ${clusters.join(', ')}: give it its name in Pulsar`);
+}
+
+export function cursorsIn(facts: Replication | undefined, to: string): ReadonlyMap<number, CursorRecord> {
+  const empty: CursorRecord = { session: 0, drained: false, skipped: [], checkpoints: new Map() };
+  const cursors = facts?.cursors.get(to) ?? [];
+  return new Map(Array.from(cursors, ([partition, settled]) => [partition, { ...empty, ...(settled && { settled }) }]));
 }
 
 /** Rejects if a topic is created again or restored meanwhile, because the differences then mean nothing. */
@@ -96,64 +98,4 @@ export async function verifyClassic(
 
 export function noMessageText(cluster: string): string {
   return `${cluster} stores no message of the topic`;
-}
-
-/** Brokers delete by default what is replicated and consumed. So this audit keeps what it has not compared, and what a repair needs. */
-export async function classicAuditPorts(direction: ClassicDirection, options: ReaderOptions): Promise<KeepingPorts> {
-  const { topic, from } = direction;
-  const { oldVersion, ...ports } = await classicPorts(direction, options);
-  if (oldVersion !== undefined) throw new Error(lacksPositionText(from, oldVersion));
-  const keep = async ({ source, destination, gaps = [] }: AuditProgress, isCut: boolean) => {
-    for (const side of ['source', 'destination'] as const) {
-      const keeps = Array.from((await ports[side].layout()).segments, ([id, segment]) => {
-        const { copiesAfter, resume } = destination.get(id) ?? {};
-        // While the replicator stands still, `copiesAfter` can stand still too.
-        const after = side === 'source' ? source.get(id)?.after : isCut ? later(copiesAfter, resume) : copiesAfter;
-        options.signal.throwIfAborted();
-        const holds = gaps
-          .filter(({ partition }) => partition === id)
-          .flatMap((gap): Hold | [] => (side === 'source' ? gap : (gap.copies ?? [])));
-        const keepAfter = (place: SourcePosition | undefined) =>
-          direction[side].keep(topic, keepersOf(direction)[side], segment, place);
-        return after === 'end' || release(keepAfter, after, holds);
-      });
-      await Promise.all(keeps);
-    }
-  };
-  return { ...ports, store: direction.destination.auditStore(topic, from), keep };
-}
-
-/** The entries after a place are needed. Without `last`, they are useless once the first of them is given up. */
-interface Hold {
-  readonly after: SegmentPlace;
-  readonly last?: SourcePosition;
-}
-
-/** Moves a subscription to `upTo`, or to the first hold that a quota or an expiry has not moved it past. */
-async function release(
-  keepAfter: (place: SourcePosition | undefined) => Promise<SourcePosition | undefined>,
-  upTo: SourcePosition | undefined,
-  holds: readonly Hold[],
-): Promise<void> {
-  const stood = holds.length === 0 ? undefined : await keepAfter(undefined);
-  const kept = holds.filter(({ after, last }) => (last ? !hasReached(stood, last) : hasReached(after, stood)));
-  await keepAfter(kept.reduce((place, { after }) => (after === 'end' ? place : earliest(place, after)), upTo));
-}
-
-export function classicIdleCheck(direction: ClassicDirection): NonNullable<AuditorOptions['idle']> {
-  const { topic, from } = direction;
-  const stateOf = async (side: 'source' | 'destination') => {
-    const facts = await direction[side].replication(topic);
-    if (facts === undefined) return undefined;
-    const { layout, floors, ends, keepers } = facts;
-    const partitions = Array.from(layout.segments.keys(), (id) => [floors.get(id), ends.get(id)]);
-    return [createdAtMsOf(layout), partitions, keepers.get(keepersOf(direction)[side])];
-  };
-  return {
-    store: direction.destination.auditStore(topic, from),
-    async fingerprint() {
-      const states = await Promise.all([stateOf('source'), stateOf('destination')]);
-      return JSON.stringify(states, (_, value) => (typeof value === 'bigint' ? String(value) : value));
-    },
-  };
 }

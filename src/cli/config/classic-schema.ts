@@ -2,7 +2,7 @@
 import type { z } from 'zod';
 import { type ClassicTopicSettings, classicConflict, MISMATCH_CHOICES } from '../../core/selection/index.js';
 import { clusterName, subscriptionName, topicName, type Warn, withoutScheme } from './names.js';
-import { choice, FLAG, group, one, optional, refuse, several, table } from './values.js';
+import { choice, FLAG, flagOr, group, one, optional, refuse, several, table } from './values.js';
 import { expand } from './variables.js';
 
 export function classicSchema(clusters: readonly string[], warn: Warn) {
@@ -25,9 +25,9 @@ export function classicSchema(clusters: readonly string[], warn: Warn) {
         'The cluster on which their consumers run at first. The subscriptions of the other clusters become its mirrors. Once a role is stored, only a switch or a failover changes it',
       absent: 'the only cluster on which consumers acknowledge',
     }),
-    audit: optional(one(FLAG), {
+    audit: optional(one(flagOr('positions')), {
       about:
-        'Compare the messages with their copies continuously, at the interval and rate of `defaults`. Both clusters keep them until then',
+        'Compare the messages with their copies continuously, at the interval and rate of `defaults`. Both clusters keep them until then. `positions` finds missing, duplicated and reordered messages by reading the standby, and samples the contents. `true` compares all contents',
       absent: '`false`',
     }),
   } satisfies { readonly [Name in keyof ClassicTopicSettings]-?: z.ZodType<ClassicTopicSettings[Name]> };

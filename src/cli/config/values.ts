@@ -123,11 +123,21 @@ export function choice<const T extends string>(...choices: readonly T[]): Kind<T
 }
 
 /** Helm and Ansible read YAML 1.1, which has more words for true and false. */
+const FLAG_WORDS = ['true', 'false', 'yes', 'no', 'on', 'off'];
+
 export const FLAG: Kind<boolean> = {
   rule: 'true or false',
-  json: { anyOf: [{ type: 'boolean' }, { enum: ['true', 'false', 'yes', 'no', 'on', 'off'] }, VARIABLE] },
+  json: { anyOf: [{ type: 'boolean' }, { enum: FLAG_WORDS }, VARIABLE] },
   read: (given) => /^(true|yes|on|1)$/i.test(given) || (/^(false|no|off|0)$/i.test(given) ? false : new Unfit()),
 };
+
+export function flagOr<const T extends string>(third: T): Kind<boolean | T> {
+  return {
+    rule: `true, false or ${third}`,
+    json: { anyOf: [{ type: 'boolean' }, { enum: [...FLAG_WORDS, third] }, VARIABLE] },
+    read: (given) => (given.toLowerCase() === third ? third : FLAG.read(given)),
+  };
+}
 
 /** One word in place of a group or a list, such as `policy`. For any other value, a union reports the errors of its next option. */
 export function word<const T>(matches: (given: string) => boolean, value: T, json: object) {

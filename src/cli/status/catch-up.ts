@@ -39,7 +39,7 @@ export function catchUpLines({ catchUps = [] }: CatchUps): readonly string[] {
   });
 }
 
-function sizeText(bytes: number): string {
+export function sizeText(bytes: number): string {
   const units = ['B', 'KiB', 'MiB', 'GiB', 'TiB'];
   const power = Math.max(
     0,

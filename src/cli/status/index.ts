@@ -1,4 +1,5 @@
 /** The status page, the status document, the metrics and the progress line of the program. */
+export { sizeText } from './catch-up.js';
 export { compareLayouts } from './compare.js';
 export {
   type StatusDocument,

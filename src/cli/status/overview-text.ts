@@ -118,7 +118,8 @@ function longestLagMs(row: TopicRow): number | undefined {
 export function verifiedText(audits: readonly DirectionAudit[]): string {
   const earliestMs = Math.min(...audits.map(({ verifiedUpToMs = 0 }) => verifiedUpToMs));
   if (audits.some(({ difference }) => difference !== undefined)) return 'differs';
-  return earliestMs === 0 ? 'not yet' : timeText(earliestMs);
+  const sampled = audits.some(({ isSampled }) => isSampled) ? ' (contents sampled)' : '';
+  return earliestMs === 0 ? 'not yet' : timeText(earliestMs) + sampled;
 }
 
 const LAYOUT_WORDS = { converged: 'equal', diverged: 'differ', unknown: '-', asleep: 'asleep' } as const;

@@ -69,7 +69,7 @@ export function brokerCopyIn({ bytes, position: at }: StoredEntry, from: string)
     const entry = parseEntry(bytes);
     const origin = originOf(entry, '', at);
     return origin?.cluster === from && !isRepaired(entry)
-      ? { position: origin.position, publishedAtMs: entry.publishedAtMs }
+      ? { position: origin.position, publishedAtMs: entry.publishedAtMs, publishTimeMs: entry.metadata.publishTimeMs }
       : undefined;
   } catch {
     return undefined;

@@ -174,7 +174,12 @@ export class Comparison {
   }
 
   /** Adds an entry of the source. Add the entries of each segment in stored order, and after those of its ancestors. */
-  addEntry(segment: Segment, { position, bytes }: StoredEntry): void {
+  addEntry(segment: Segment, stored: StoredEntry): void {
+    this.addOriginal(segment, stored, false);
+  }
+
+  /** Like `addEntry`. With `isCopy`, the bytes are those of the entry's copy, so its content is not compared. @internal */
+  addOriginal(segment: Segment, { position, bytes }: StoredEntry, isCopy: boolean): void {
     const ledger = this.ledgerOf(segment, position);
     let entry: Entry;
     try {
@@ -186,7 +191,7 @@ export class Comparison {
     }
     const { markerType, numMessagesInBatch = 1, chunk } = entry.metadata;
     if (markerType !== undefined) return;
-    const cause = whyLeftOut(entry, this.options);
+    const cause = isCopy ? undefined : whyLeftOut(entry, this.options);
     if (cause !== undefined) return this.leftOut.add(cause, numMessagesInBatch);
     let count = 0;
     let sum = 0;

@@ -1,9 +1,10 @@
 /** Compares the messages of a topic with their copies on another cluster: what is missing, changed, stored twice or out of order. */
 export { skippedIn } from './absences.js';
 export * from './audit-progress.js';
-export { BrokerCopies } from './broker-copies.js';
+export { BrokerCopies, brokerCopyIn } from './broker-copies.js';
 export { CompactedKeys } from './compacted-keys.js';
 export * from './comparison.js';
+export * from './copied-runs.js';
 export { CopyReader, eachMessage } from './copies.js';
 export * from './copy-marks.js';
 export * from './coverage.js';

@@ -120,6 +120,8 @@ export interface DirectionAudit {
   /** Numbers of messages, since the audit began. */
   readonly compared?: number;
   readonly notCompared?: number;
+  /** Present with `audit: positions`: of the contents, only a sample is compared. */
+  readonly isSampled?: true;
   /** What differs between the clusters. Absent if nothing does. */
   readonly difference?: string;
   /** Why the comparison does not continue. */

@@ -74,8 +74,11 @@ export interface ClassicTopicSettings {
   readonly subscriptions?: readonly string[];
   /** The cluster on which their consumers run at first. A stored role is stronger. Default: the only cluster whose consumers acknowledge. */
   readonly active?: string;
-  /** If true, the messages are compared with their copies continuously, and kept until then. Default: false. */
-  readonly audit?: boolean;
+  /**
+   * If true, the messages are compared with their copies continuously, and kept until then. `positions` does so by the positions that
+   * the copies name, and reads only a sample of the originals. Default: false.
+   */
+  readonly audit?: boolean | 'positions';
 }
 
 /** The policies of a namespace that affect replication. */

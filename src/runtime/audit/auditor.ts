@@ -9,10 +9,10 @@ import type { DirectionAudit } from '../../core/health/index.js';
 import { Notifier, orAborted, sharedAbortController } from '../../platform/index.js';
 import type { AuditStore, Clock, Random } from '../../ports/index.js';
 import { SharedLimit } from '../shared-limit.js';
-import { type ComparedPorts, timeOfDay } from './compare.js';
+import { timeOfDay } from './compare.js';
 import { changeFindings, describeFindings, loadProgress } from './findings.js';
 import { untilAllowed } from './reader.js';
-import { auditRound, type Round } from './round.js';
+import { auditRound, type Round, type RoundPorts } from './round.js';
 
 export interface AuditSettings {
   /** The pause between two comparisons, in milliseconds. */
@@ -23,7 +23,7 @@ export interface AuditSettings {
   readonly ttlMs: number;
 }
 
-export interface KeepingPorts extends ComparedPorts {
+export interface KeepingPorts extends RoundPorts {
   readonly store: AuditStore;
   /** Called with each stored progress. Lets both clusters delete what it no longer needs, and nothing else. */
   readonly keep?: (progress: AuditProgress, isCut: boolean) => Promise<void>;
@@ -52,6 +52,8 @@ const BEHIND_MS = 10 * 60_000;
 
 /** The destination's entries are released by the comparison after the one that has read them. */
 const ROUNDS_TO_REST = 2;
+/** A direction whose source only receives copies has nothing to lose. It pauses for more intervals, up to this time. */
+const RECEIVING = { intervals: 3, maxMs: 90_000 };
 
 export class Auditor {
   private progress: AuditProgress | undefined;
@@ -62,6 +64,8 @@ export class Auditor {
   private stalled: { readonly cursors: Round['stalled']; readonly after: string } | undefined;
   /** The number of complete comparisons in a row that began with this fingerprint. */
   private unchanged: { readonly fingerprint: string; readonly rounds: number } | undefined;
+  /** What the last comparison has read. Only set for a direction that can rest. */
+  private entries: Round['entries'];
   private isUrgent = false;
   private readonly urged = new Notifier();
   private readonly startedAtMs: number;
@@ -133,21 +137,24 @@ export class Auditor {
         this.failure = messageOf(error);
       }
       this.isUrgent = false;
-      await pause(this.settings.intervalMs);
+      const { intervalMs } = this.settings;
+      const longerMs = this.entries === 'others' ? Math.min(RECEIVING.intervals * intervalMs, RECEIVING.maxMs) : 0;
+      await pause(Math.max(intervalMs, longerMs));
     }
   }
 
   /** Returns true if the source has more entries to compare. */
   private async compareOnce(signal: AbortSignal): Promise<boolean> {
     const { clock, isResponsible, idle } = this.options;
-    const { unchanged } = this;
+    const { unchanged, entries } = this;
     this.unchanged = undefined;
+    this.entries = undefined;
     const known = idle && (await loadProgress(idle.store));
     this.progress = known ?? this.progress;
     if (known !== undefined && !isResponsible()) return false;
     const atMs = timeOfDay(clock);
     // The entries of a gap that a command has closed must be released.
-    const fingerprint = known && `${await idle?.fingerprint()} ${known.gaps?.length ?? 0}`;
+    const fingerprint = known && !entries ? `${await idle?.fingerprint()} ${known.gaps?.length ?? 0}` : undefined;
     const rounds = unchanged !== undefined && unchanged.fingerprint === fingerprint ? unchanged.rounds : 0;
     let round: Round | undefined;
     if (idle !== undefined && known !== undefined && rounds >= ROUNDS_TO_REST) {
@@ -155,6 +162,7 @@ export class Auditor {
       round = await this.save(idle.store, known, { progress, isCut: false }, signal);
     } else round = await this.compare(signal);
     if (fingerprint !== undefined && round?.isCut === false) this.unchanged = { fingerprint, rounds: rounds + 1 };
+    this.entries = idle && round?.entries;
     return round?.isCut === true && round.stalled === undefined;
   }
 

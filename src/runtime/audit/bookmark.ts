@@ -9,7 +9,7 @@ import {
   WITNESSES,
   type Witnesses,
 } from '../../core/comparison/index.js';
-import { hasReached, positionBefore, type SourcePosition } from '../../core/entry/index.js';
+import { earliest, hasReached, LAST_ID, positionBefore, type SourcePosition } from '../../core/entry/index.js';
 import { IsthmusError } from '../../core/errors.js';
 import { entry, integer, list, map, nullable, oneOf, or, record, text } from '../../core/forms/index.js';
 import type { Layout, Segment } from '../../core/layout/index.js';
@@ -115,7 +115,10 @@ async function holds(topic: AuditedTopic, known: Witnesses, mayDelete: boolean, 
   const { layout, ends } = await reader.snapshot();
   const entryAt = async (segment: Segment, at: SourcePosition) => {
     let found: StoredEntry | undefined;
-    await reader.read(segment, positionBefore(at), ends.get(segment.segmentId), (entry) => {
+    const end = ends.get(segment.segmentId);
+    // A read up to a position without an entry ends only at a later entry.
+    const through = typeof end === 'object' && end.entryId !== LAST_ID ? earliest(at, end) : end;
+    await reader.read(segment, positionBefore(at), through, (entry) => {
       if (hasReached(at, entry.position)) found = entry;
       return false;
     });

@@ -9,6 +9,7 @@ import {
   type BrokerCopies,
   Comparison,
   type Difference,
+  type DifferingSpan,
   type KeptSegment,
   MessageDifferences,
   type Places,
@@ -48,6 +49,17 @@ export interface CompareStep {
 /** By segment id: reading begins after this place. */
 export type Starts = (segmentId: number) => SegmentPlace;
 
+/** Returns false to end the read. With `isCopy`, the entry has the bytes of its copy. */
+export type Visit = (entry: StoredEntry, isCopy?: boolean) => boolean;
+
+/** The first pass over both clusters. It may leave out the entries of the destination that are no copies from the source. */
+export interface Reads {
+  source(segment: Segment, from: SegmentPlace, through: SegmentPlace, visit: Visit): Promise<void>;
+  destination(segment: Segment, from: SegmentPlace, through: SegmentPlace, visit: Visit): Promise<void>;
+  /** How far the destination is read, given where it ends now. */
+  destinationEnds(ends: Places): Places;
+}
+
 /** An entry of the source that differs from its copies. */
 export interface DifferingEntry {
   readonly segment: Segment;
@@ -74,6 +86,11 @@ export class StartTooLate extends Error {}
 export class Compare {
   /** By source segment, after a wait in vain: the entries after this place are left out. */
   stops: Places = new Map();
+  reads: Reads = {
+    source: (...call) => this.readers.source.read(...call),
+    destination: (...call) => this.readers.destination.read(...call),
+    destinationEnds: (ends) => ends,
+  };
 
   private constructor(
     private readonly ports: ComparedPorts,
@@ -120,8 +137,8 @@ export class Compare {
       let at = starts(segmentId);
       let goesOn = entries < maxEntries && !leftOut?.has(segmentId);
       if (goesOn) {
-        await this.readers.source.read(segment, at, ends.get(segmentId), (entry) => {
-          this.comparison.addEntry(segment, entry);
+        await this.reads.source(segment, at, ends.get(segmentId), (entry, isCopy = false) => {
+          this.comparison.addOriginal(segment, entry, isCopy);
           slice?.addEntry(segment, entry.position);
           at = entry.position;
           // A message whose chunks are in two slices could not be compared.
@@ -144,8 +161,18 @@ export class Compare {
    * are then left out. Returns true if there are none. `stalledMs` is the time since a cursor that is waited for has moved.
    */
   async awaitReplication(isPatient: (stalledMs: number) => boolean): Promise<boolean> {
+    const cursorOf = await this.awaitCursors(this.comparison.spans(), isPatient);
+    if (cursorOf !== undefined) this.stops = this.comparison.stopAt(cursorOf);
+    return cursorOf === undefined;
+  }
+
+  /** The wait of `awaitReplication`, for any entries. Returns the cursors if it was in vain. */
+  async awaitCursors(spans: readonly Omit<DifferingSpan, 'first'>[], isPatient: (stalledMs: number) => boolean) {
     const { clock, signal, onStep } = this.options;
-    const spans = this.comparison.spans();
+    // The cursors of the brokers' replicator have no other news, and asking for them can cross a link.
+    const isPassed = ({ segment, last }: (typeof spans)[number]) =>
+      hasReached(recordOf(segment, this.cursors)?.settled, last);
+    if (this.ports.brokerCopies && spans.every(isPassed)) return undefined;
     const begunAtMs = clock.now();
     let movedAtMs = begunAtMs;
     let before = new Map<number, SegmentPlace>();
@@ -163,15 +190,12 @@ export class Compare {
       const hasMoved = places.size < before.size || [...places].some(([id, at]) => !hasReached(before.get(id), at));
       if (hasMoved) movedAtMs = clock.now();
       before = places;
-      if (!isPatient(clock.now() - movedAtMs)) {
-        this.stops = this.comparison.stopAt(cursorOf);
-        return false;
-      }
+      if (!isPatient(clock.now() - movedAtMs)) return cursorOf;
       onStep?.({ step: 'replication', done: 0, segments: 0 });
       const { minMs, maxMs, fraction } = CURSOR_POLL;
       await clock.sleep(Math.min(maxMs, Math.max(minMs, Math.round((clock.now() - begunAtMs) * fraction))), signal);
     }
-    return true;
+    return undefined;
   }
 
   /**
@@ -234,13 +258,14 @@ export class Compare {
     onEntry: ((segment: Segment, entry: StoredEntry) => void) | undefined,
   ): Promise<Snapshot> {
     const { comparison, readers } = this;
-    const { layout, ends } = await readers.destination.snapshot();
+    const { layout, ends: present } = await readers.destination.snapshot();
+    const ends = this.reads.destinationEnds(present);
     const reached = new Map(Array.from(layout.segments.keys(), (segmentId) => [segmentId, starts(segmentId)]));
     for (let overrun = 0; ; overrun = Math.max(FIRST_OVERRUN, 4 * overrun)) {
       const isAtEnds = await this.sideBySide('destination', layout, async (segment) => {
         const { segmentId } = segment;
         let [at, left] = [reached.get(segmentId), overrun];
-        await readers.destination.read(segment, at, ends.get(segmentId), (entry) => {
+        await this.reads.destination(segment, at, ends.get(segmentId), (entry) => {
           (slice ?? comparison).addCopy(segment, entry, at);
           this.ports.brokerCopies?.add(segment, entry);
           onEntry?.(segment, entry);

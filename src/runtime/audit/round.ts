@@ -21,6 +21,14 @@ import { lastStepBackMs, recordOf } from '../../core/replication/index.js';
 import { createdAtMsOf, whyBroken, withWitnesses } from './bookmark.js';
 import { Compare, type ComparedPorts, type CompareOptions, timeOfDay } from './compare.js';
 import type { Snapshot, TopicReader } from './reader.js';
+import { type Listed, SparingReads } from './sparing-reads.js';
+
+export interface RoundPorts extends ComparedPorts {
+  /** Present if the brokers copy each partition into the one with its number. With `isSampled`, copies stand in for their originals. */
+  readonly sparing?: Listed & { readonly isSampled: boolean };
+  /** Present if the topics repeat their first layout. After this call, they ask once more. */
+  readonly forgetLayouts?: () => void;
+}
 
 export interface RoundOptions extends CompareOptions {
   /** A comparison reads at most this number of source entries, which limits its memory. */
@@ -41,6 +49,8 @@ export interface Round {
   readonly isCut: boolean;
   /** The cursors of the segments whose next entries wait for the replicator. Absent if there are none. */
   readonly stalled?: Places;
+  /** Absent if the source had no new entry. `others` if none of them was owed to the destination. */
+  readonly entries?: 'own' | 'others';
 }
 
 /** If the replicator rests for this time, only what it has replicated is compared. It may be waiting for the audit to free a quota. */
@@ -48,7 +58,7 @@ const STALL_MS = 10_000;
 
 /** Returns undefined if the comparison was given up. */
 export async function auditRound(
-  ports: ComparedPorts,
+  ports: RoundPorts,
   before: AuditProgress | undefined,
   options: RoundOptions,
 ): Promise<Round | undefined> {
@@ -64,7 +74,7 @@ export async function auditRound(
     belongTo(before.destination, await readers.destination.layout());
   if (!isValid) return { progress: await firstProgress(compare, before, options), isCut: false };
 
-  const { reached, stalled, hasGap } = await readReplicated(compare, before, options);
+  const { reached, stalled, hasGap } = await readReplicated(compare, ports, before, options);
   if (!options.isWanted()) return undefined;
   const isCut = [...source.ends].some(([id, end]) => !hasReached(reached.get(id), end));
 
@@ -98,7 +108,8 @@ export async function auditRound(
     kept.set(id, { deletedUpTo: await readers.destination.deletedUpTo(segment), isUnsent });
   }
   // A step back during the comparison makes its result worthless. The next comparison begins at the new ends.
-  if (lastStepBackMs(await ports.cursors.load()) > before.sinceMs) return undefined;
+  if (!ports.brokerCopies && lastStepBackMs(await ports.cursors.load()) > before.sinceMs) return undefined;
+  ports.forgetLayouts?.();
   const traces = tracesOf(compare, destination.layout, before);
   const broken = await restartIfBroken(ports, { ...before, ...traces }, options);
   if (broken !== undefined) return broken;
@@ -131,6 +142,7 @@ export async function auditRound(
     progress,
     isCut,
     ...(stalled.size > 0 && { stalled }),
+    ...(readers.source.extents.size > 0 && { entries: spans.length > 0 || isCut ? 'own' : 'others' }),
     ...(hasDifferences(found) && { found: { ...found, example } }),
   };
 }
@@ -142,7 +154,12 @@ function confirmedAfter(before: AuditProgress, { segments }: Layout): Places {
 }
 
 /** Reads the new entries of the source, and returns how far they are replicated. */
-async function readReplicated(compare: Compare, before: AuditProgress, options: RoundOptions) {
+async function readReplicated(
+  compare: Compare,
+  { sparing, floors }: RoundPorts,
+  before: AuditProgress,
+  options: RoundOptions,
+) {
   const { clock, isWanted, isUrgent } = options;
   const startOf = (id: number) => before.source.get(id)?.after;
   const cursorOf = (id: number): SegmentPlace => {
@@ -152,12 +169,31 @@ async function readReplicated(compare: Compare, before: AuditProgress, options: 
   };
   // The backlog of a replicator that has not moved is not read once more.
   const stalled = new Map([...(options.stalled ?? [])].filter(([id, at]) => hasReached(at, cursorOf(id))));
+  const patience = () => {
+    const sinceMs = clock.now();
+    return (stalledMs: number) => isWanted() && (isUrgent?.() ? clock.now() - sinceMs : stalledMs) < STALL_MS;
+  };
+  let waitedInVain: Promise<unknown> | undefined;
+  if (sparing !== undefined) {
+    const copied = async () => {
+      const listed = [...compare.source.layout.segments].flatMap(([id, segment]) => {
+        const last = sparing.ledgers.get(id)?.at(-1);
+        return last === undefined || stalled.has(id) ? [] : { segment, last };
+      });
+      waitedInVain ??= compare.awaitCursors(listed, patience());
+      await waitedInVain;
+    };
+    const resume = (id: number) => before.destination.get(id)?.resume;
+    compare.reads = new SparingReads(compare, {
+      ...sparing,
+      floors,
+      resume,
+      copied: sparing.isSampled ? copied : undefined,
+    });
+  }
   const reached = new Map(await compare.readSource(startOf, options.maxEntries, undefined, stalled));
   const hasGap = await hasDeletedUnread(compare, before, reached);
-  const readAtMs = clock.now();
-  await compare.awaitReplication(
-    (stalledMs) => isWanted() && (isUrgent?.() ? clock.now() - readAtMs : stalledMs) < STALL_MS,
-  );
+  await compare.awaitReplication((await waitedInVain) ? () => false : patience());
   for (const [id, stop] of compare.stops) {
     reached.set(id, later(startOf(id), stop));
     stalled.set(id, cursorOf(id));

@@ -68,7 +68,8 @@ function classicOf({ classicTopics: given = {} }: SupervisorSettings, clusters: 
     checkValue(`${entry}: createTopics`, createTopics, { kind: 'flag' });
     checkValue(`${entry}: onPartitionMismatch`, onPartitionMismatch, { kind: 'choice', choices: MISMATCH_CHOICES });
     checkValue(`${entry}: subscriptions`, subscriptions, { kind: 'subscriptions' });
-    checkValue(`${entry}: audit`, audit, { kind: 'flag' });
+    if (typeof audit !== 'boolean' && audit !== 'positions')
+      refuse(`${entry}: audit is ${show(audit)}: must be true, false or positions`);
     if (active !== undefined) checkCluster(`${entry}: active`, active, clusters);
     const conflict = classicConflict(entries, entry);
     if (conflict !== undefined) refuse(`${entry}: ${conflict}`);

@@ -66,7 +66,7 @@ it.each([
   [{ [X]: { onPartitionMismatch: 'expand' } }, /needs createTopics/],
   [{ [X]: { onPartitionMismatch: 'shrink' } }, /stop.* expand/],
   [{ [X]: { directions: [] } }, /directions/],
-  [{ [X]: { audit: 'often' } }, /audit.*true or false/],
+  [{ [X]: { audit: 'often' } }, /audit.*true, false or positions/],
   [{ [X]: { subscriptions: { billing: true } } }, /subscriptions/],
 ])('the library and the configuration file refuse classicTopics of %j', (classicTopics, rule) => {
   expect(() => start(classicTopics as never, {})).toThrow(rule);

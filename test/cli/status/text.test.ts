@@ -82,6 +82,9 @@ t/n/x: the layouts are equal
     verified up to: 2027-01-15T08:00:00Z
   eu-central -> us-west  lag unknown, 0 entries left
   us-west -> south       not started, lags at least 1 min 10 s, backlog unknown`);
+    const sampled = audits.map((audit) => ({ ...audit, isSampled: true as const }));
+    const text = statusText(statusDocument({ ...measured([convergedTopic('t/n/x')]), lags, audits: sampled }));
+    expect(text).toContain('verified up to: 2027-01-15T08:00:00Z (contents sampled)');
   });
 });
 

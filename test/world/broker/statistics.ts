@@ -115,13 +115,14 @@ export function segmentStatistics(topic: Topic): object {
 }
 
 /** The backlog counts copies and markers too, until the replicator has passed them. */
-function replicationStatistics({ subscriptions, replication }: Topic): object {
+function replicationStatistics({ subscriptions, replication, ownInflow, broker }: Topic): object {
   const ofReplicators = [...subscriptions.values()].filter(({ name }) => isReplicator(name));
   return Object.fromEntries(
     ofReplicators.map(({ name, backlog }) => [
       remoteOf(name),
       {
         replicationBacklog: backlog,
+        msgThroughputOut: ownInflow.rates(broker.loop.nowMs).msgThroughputIn,
         replicationDelayInSeconds: replication.replicators.get(remoteOf(name))?.delaySeconds ?? 0,
         connected: replication.replicators.get(remoteOf(name))?.isConnected === true,
       },
@@ -142,6 +143,7 @@ export function internalStatistics({ stored, ledgers, subscriptions, added }: To
   return {
     entriesAddedCounter: added.entries,
     lastLedgerCreatedTimestamp: new Date(ledgers.current.begunAtMs ?? 0).toISOString(),
+    ...{ totalSize: ledgers.bytesAfter(0), numberOfEntries: ledgers.entries.length },
     compactedLedger: { entries: stored.compacted?.entries.length ?? -1 },
     lastConfirmedEntry: showPosition(ledgers.last),
     ledgers: stored.ledgers.map((one) => ({

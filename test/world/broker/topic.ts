@@ -32,6 +32,8 @@ export class Topic {
   /** When the topic was loaded, or a check last found a subscription or a producer. */
   usedAtMs: number;
   readonly inflow = new Inflow();
+  /** Without the copies from other clusters. */
+  readonly ownInflow = new Inflow();
   /** What was stored since the load. */
   readonly added = { entries: 0, messages: 0, bytes: 0 };
   /** For tests that count reads. */
@@ -116,6 +118,7 @@ export class Topic {
     const { namespace, topic, segmentId } = this.parts;
     const entry = ledgers.append(content);
     this.inflow.add(broker.loop.nowMs, content);
+    if (!content.origin) this.ownInflow.add(broker.loop.nowMs, content);
     this.added.entries++;
     this.added.messages += content.payloads.length;
     this.added.bytes += content.bytes.length;

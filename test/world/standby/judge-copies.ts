@@ -114,7 +114,7 @@ export class CopyJudge {
       const problem = this.problemOf(statuses, direction, 'copiesDiffer');
       if (problem === undefined || this.reported.has(keyOf(direction))) continue;
       this.reported.add(keyOf(direction));
-      world.count('audit:differs');
+      world.count(world.mix.audit === true ? 'audit:differs' : 'audit:differs by positions');
       const { mayLack, doubled } = this.truthOf(direction);
       if (mayLack.length + doubled.length === 0 && !this.wasSetBack(from) && !this.wasSetBack(to))
         world.report('truth: false difference', `the audit of ${keyOf(direction)} says: ${problem.cause}`);

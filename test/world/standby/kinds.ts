@@ -36,7 +36,7 @@ const fault = (share: number, ms: readonly [number, number], apply: Kind['apply'
 /** The cluster of the application gets a small quota, and the outage lasts until the traffic can have filled it. */
 const busyOutage = (share: number, apply: Kind['apply']): Kind => ({
   ...{ share, most: 1, ms: [120_000, 200_000], disturbs: true },
-  fits: ({ audit }) => audit,
+  fits: ({ audit }) => audit !== false,
   apply(world, happening, broker) {
     const application = world.application(happening.topic);
     const backlogQuota = { limitSize: 1_500, limitTime: -1, policy: 'producer_request_hold' };

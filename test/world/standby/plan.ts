@@ -18,7 +18,7 @@ export interface Mix {
   readonly processes: readonly string[];
   /** The settings under `classicTopics`. */
   readonly follows: boolean;
-  readonly audit: boolean;
+  readonly audit: boolean | 'positions';
   /** The application begins on `a`, so another value is wrong. */
   readonly active: string | undefined;
   readonly type: SubscriptionType;
@@ -59,7 +59,9 @@ const TRIGGERS = ['subscribe', 'ack', 'rest'] as const;
 export function drawPlan(seed: number): Plan {
   const drawn = drawMix(new Dice(seed, 'standby mix'));
   const file = new Dice(seed, 'standby file');
-  const mix = { ...drawn, active: drawn.follows && file.chance(0.35) ? file.pick(['a', 'a', 'b']) : drawn.active };
+  const active = drawn.follows && file.chance(0.35) ? file.pick(['a', 'a', 'b']) : drawn.active;
+  const audit = drawn.audit && new Dice(seed, 'standby audit').pick([true, 'positions'] as const);
+  const mix = { ...drawn, active, audit };
   const manner = new Dice(seed, 'standby manner');
   const [lengthMs, unrest] = [manner.span(40_000, 240_000), manner.pick([0.25, 1])];
   const happenings = Object.entries(KINDS).flatMap(([kind, { share, most = 3, ms, disturbs, isSudden, fits }]) => {

@@ -107,7 +107,9 @@ async function costFindings(
     // The quotas of older brokers are among the policies, which have a finding of their own if they are hidden.
     if (!namesMissingRight(messageOf(error))) throw error;
   });
-  const costs = limits ? observerCosts(limits, { isAudited: audit, isFollowed: subscriptions.length > 0 }) : [];
+  const costs = limits
+    ? observerCosts(limits, { isAudited: audit !== false, isFollowed: subscriptions.length > 0 })
+    : [];
   return Array.from(costs, (cost) => ({
     severity: 'advice',
     code: 'policyLimits',

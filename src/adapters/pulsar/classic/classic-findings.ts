@@ -31,7 +31,7 @@ const READERS = 2;
 const TOUCH_MINUTES = 10;
 
 export function isObserved({ audit, subscriptions = [] }: ClassicTopicSettings): boolean {
-  return audit === true || subscriptions.length > 0;
+  return Boolean(audit) || subscriptions.length > 0;
 }
 
 /** The clusters to which a site replicates the topic; undefined if that is unknown. */

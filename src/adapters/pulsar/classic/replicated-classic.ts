@@ -27,6 +27,7 @@ import {
 } from '../admin/index.js';
 import { BrokerVersion } from './broker-version.js';
 import { replicatorSigns } from './replicator-signs.js';
+import { trafficOf } from './traffic.js';
 
 const NON_PERSISTENT = 'non-persistent://';
 const AT_ONCE = 8;
@@ -39,7 +40,7 @@ const pathOf = (topic: string) =>
 
 export function classicTopics(
   admin: PulsarAdmin,
-): Pick<ClassicTopics, 'shapes' | 'destinations' | 'limits' | 'replicatorSigns' | 'create'> {
+): Pick<ClassicTopics, 'shapes' | 'destinations' | 'limits' | 'traffic' | 'replicatorSigns' | 'create'> {
   return {
     shapes: (namespace, selects) => shapesOf(admin, namespace, selects),
     async destinations(topic) {
@@ -62,6 +63,7 @@ export function classicTopics(
         published: { messages: most('msgRateIn'), bytes: most('msgThroughputIn') },
       };
     },
+    traffic: (topic) => trafficOf(admin, topic),
     replicatorSigns: (topic, partition) => replicatorSigns(admin, topic, partition),
     async create(topic, creation) {
       const { method, path, body } = callFor(pathOf(topic), creation);

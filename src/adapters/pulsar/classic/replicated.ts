@@ -2,7 +2,7 @@
 import { z } from 'zod';
 import type { ReplicatedTopics, Replication } from '../../../classic/ports/index.js';
 import { hasReached, LAST_ID, type SourcePosition } from '../../../core/entry/index.js';
-import type { Segment } from '../../../core/layout/index.js';
+import type { Layout, Segment } from '../../../core/layout/index.js';
 import { prefixOf } from '../../../core/subscriptions/index.js';
 import { splitPartitionName } from '../../../core/topic-creation/index.js';
 import { getOrCreate } from '../../../platform/index.js';
@@ -30,7 +30,7 @@ export function replicatedTopics(cluster: Cluster, reads: ComparisonReads): Repl
       const topics = names.map(plainName).map((name) => splitPartitionName(name)?.base ?? name);
       return [...new Set(topics)].filter((topic) => !SYSTEM_TOPIC.test(topic));
     },
-    replication: (topic) => replicationOf(cluster, topic, auditPrefix),
+    replication: (topic, known) => replicationOf(cluster, topic, auditPrefix, known),
     async storedCursors(topic) {
       const stored = await admin.classic.storedCursors(`persistent://${topic}`);
       return isAbsent(stored) ? undefined : resultOf(stored);
@@ -43,8 +43,8 @@ export function replicatedTopics(cluster: Cluster, reads: ComparisonReads): Repl
         clusters: clusters.type === 'ok' ? clusters.value : undefined,
       };
     },
-    audited(topic) {
-      const audited = reads.topic({ topic: `persistent://${topic}`, name: `${subscriptionPrefix}.verify` });
+    audited(topic, options) {
+      const audited = reads.topic({ topic: `persistent://${topic}`, name: `${subscriptionPrefix}.verify`, ...options });
       // Brokers create a partition when it is first used, and delete an idle one.
       const ifAbsent = (segment: Segment, place: SourcePosition | undefined) => async (error: unknown) => {
         if ((await admin.persistentStats(segmentTopic(topic, segment))).type === 'notFound') return place;
@@ -72,13 +72,19 @@ export function replicatedTopics(cluster: Cluster, reads: ComparisonReads): Repl
   };
 }
 
-async function replicationOf({ admin }: Cluster, topic: string, auditPrefix: string): Promise<Replication | undefined> {
-  const found = await admin.layout(`persistent://${topic}`);
+async function replicationOf(
+  { admin }: Cluster,
+  topic: string,
+  auditPrefix: string,
+  known?: Layout,
+): Promise<Replication | undefined> {
+  const found = known ? ({ type: 'ok', value: known } as const) : await admin.layout(`persistent://${topic}`);
   if (isAbsent(found)) return undefined;
   const layout = resultOf(found);
   const cursors = new Map<string, Map<number, SourcePosition | undefined>>();
   const floors = new Map<number, SourcePosition | undefined>();
   const ends = new Map<number, SourcePosition | undefined>();
+  const listed = new Map<number, readonly SourcePosition[]>();
   const keepers = new Map<string, number>();
   const subscriptions = new Set<string>();
   const compacted: Segment[] = [];
@@ -92,6 +98,7 @@ async function replicationOf({ admin }: Cluster, topic: string, auditPrefix: str
     wasWritten ||= entriesAddedCounter > 0;
     floors.set(segment.segmentId, floor);
     ends.set(segment.segmentId, ledgers.at(-1));
+    listed.set(segment.segmentId, ledgers);
     for (const name of acknowledged.keys()) {
       subscriptions.add(name);
       const keeper = name.slice(auditPrefix.length);
@@ -101,7 +108,7 @@ async function replicationOf({ admin }: Cluster, topic: string, auditPrefix: str
       getOrCreate(cursors, to, () => new Map()).set(segment.segmentId, prefixOf(passed));
   });
   await Promise.all(reads);
-  return { layout, cursors, floors, ends, keepers, subscriptions, compacted, wasWritten };
+  return { layout, cursors, floors, ends, ledgers: listed, keepers, subscriptions, compacted, wasWritten };
 }
 
 async function keep({ client }: Cluster, topic: string, subscription: string, after: SourcePosition | undefined) {

@@ -26,6 +26,8 @@ export interface AuditOptions {
   readonly destination?: string;
   /** Name prefix of the readers and producers. */
   readonly name: string;
+  /** If true, a read fetches next to nothing beyond its range. */
+  readonly isFrugal?: boolean;
 }
 
 export interface AuditedCluster {
@@ -73,7 +75,7 @@ async function layoutOf({ admin }: AuditedCluster, topic: string): Promise<Layou
   return layout.value;
 }
 
-export function auditedTopic(cluster: AuditedCluster, { topic: given, name }: AuditOptions): AuditedTopic {
+export function auditedTopic(cluster: AuditedCluster, { topic: given, name, isFrugal }: AuditOptions): AuditedTopic {
   const topic = plainName(given);
   const { client } = cluster;
   let retentionMs: Promise<number> | undefined;
@@ -104,7 +106,8 @@ export function auditedTopic(cluster: AuditedCluster, { topic: given, name }: Au
       return (await Promise.all(sizes)).reduce((sum, size) => sum + required(size, `the size of ${topic}`), 0);
     },
     async *read(segment, range, signal) {
-      yield* readBack(await placeOf(segment), range, signal);
+      const lastWanted = isFrugal && range.through !== 'end' ? range.through : undefined;
+      yield* readBack({ ...(await placeOf(segment)), lastWanted }, range, signal);
     },
     async placeBefore(segment, { sinceMs, isOld }, signal) {
       if (isLegacy(segment)) return closedBefore(cluster.admin, segmentTopic(topic, segment), sinceMs);

@@ -10,6 +10,7 @@ import { Prefetch } from './prefetch.js';
 import { ReaderAcks } from './reader-acks.js';
 import { ReaderMemory } from './reader-memory.js';
 import { newReaderName } from './reader-name.js';
+import { WantedRange } from './wanted-range.js';
 
 /** The budget can recall entries that no read has taken for this time, in milliseconds. */
 const RECALL_MS = 10_000;
@@ -42,6 +43,7 @@ export class BufferedReader {
   readonly paced: PacedFlow | undefined;
   readonly acks: ReaderAcks;
   private readonly memory: ReaderMemory | undefined;
+  private readonly wanted: WantedRange | undefined;
   private cancelRecall: (() => void) | undefined;
 
   constructor(
@@ -52,6 +54,7 @@ export class BufferedReader {
     this.memory = client.memory && new ReaderMemory(client.memory, clock);
     this.buffer = new Prefetch(options.bufferBytes, options.bufferRatio, options.entryOverhead, this.memory);
     this.paced = options.pace && new PacedFlow(options.pace, clock, options.maxPermits);
+    this.wanted = options.lastWanted && new WantedRange(options.lastWanted);
     this.acks = new ReaderAcks(clock, owner.closing, (position) => this.consumer?.ack('cumulative', [position]));
   }
 
@@ -72,7 +75,13 @@ export class BufferedReader {
     this.newest = after;
     const subscription = newReaderName(readerName);
     return client.subscribe(
-      { topic, subscription, durable: false, from: readerStart(after), connection: 'reading' },
+      {
+        topic,
+        subscription,
+        durable: false,
+        from: this.wanted?.startAfter(after) ?? readerStart(after),
+        connection: 'reading',
+      },
       {
         onEntry: (entry) => this.receive(entry),
         onEndOfTopic: () => this.owner.onEndOfTopic(),
@@ -113,8 +122,9 @@ export class BufferedReader {
     if (this.paced === undefined) this.flow();
   }
 
-  flow(most?: number): void {
-    const permits = this.consumer === undefined ? 0 : this.buffer.grant(most);
+  flow(most = Number.POSITIVE_INFINITY): void {
+    const useful = this.wanted?.permitsAfter(this.newest) ?? most;
+    const permits = this.consumer === undefined || useful === 0 ? 0 : this.buffer.grant(Math.min(most, useful));
     if (permits > 0) this.consumer?.flow(permits);
   }
 
@@ -134,6 +144,7 @@ export class BufferedReader {
     if (owner.findsGaps && this.memory?.cover() === false) return this.shed();
     const hasRoom = this.buffer.receive({ position, bytes }, isWanted);
     this.paced?.received(bytes);
+    this.wanted?.received(bytes);
     // An entry that is not wanted can have used the last permit.
     if (this.paced !== undefined) owner.wake();
     if (isWanted) {

@@ -20,6 +20,8 @@ export interface FeedOptions {
   readonly pace?: ReadPace | undefined;
   /** With a pace, the most flow permits at a time. */
   readonly maxPermits?: number;
+  /** With it, the reader asks for as few entries outside its range as it can. No read may go beyond this position. */
+  readonly lastWanted?: SourcePosition | undefined;
   /** True if the layout shows the segment as sealed. Only then is its last position final. */
   isSealed(): Promise<boolean>;
   /** A reader is replaced if it has waited this long for a stored entry or the end, in milliseconds. It doubles each time. */

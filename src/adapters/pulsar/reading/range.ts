@@ -19,7 +19,7 @@ export interface ReadBackWait {
   readonly reason: string;
 }
 
-export interface ReadBackPlace extends Pick<FeedOptions, 'pace' | 'maxPermits'> {
+export interface ReadBackPlace extends Pick<FeedOptions, 'pace' | 'maxPermits' | 'lastWanted'> {
   readonly client: PulsarClient;
   readonly segmentId: number;
   readonly topic: string;

@@ -11,6 +11,7 @@ import { check } from './check.js';
 import { summaryOf } from './check-findings.js';
 import { moveText, nextStep, verdictOf } from './check-moves.js';
 import { narrowed } from './check-narrowed.js';
+import { priceOf } from './check-price.js';
 import { isInPlan, obstacleLines, planLines } from './plan-text.js';
 
 type Clusters = ReadonlyMap<string, PulsarConnection>;
@@ -21,6 +22,7 @@ export async function checkCommand({ call, print }: Invocation, config: Config, 
   const { findings, patterns, selected, moves = [] } = narrowed(result, call);
   const topics = [...new Set([...selected, ...moves.map(({ topic }) => topic)])];
   const { isReady, notChecked } = coverageOfCheck(findings, topics);
+  const { price, text: priceText } = (isReady && (await priceOf(topics, config, clusters))) || {};
   if (call.json) {
     print.log(
       JSON.stringify({
@@ -28,6 +30,7 @@ export async function checkCommand({ call, print }: Invocation, config: Config, 
         patterns,
         ...(notChecked.length > 0 && { notChecked }),
         ...(moves.length > 0 && { moves }),
+        ...(price && { linkPerDay: price }),
         problems: problemsOfFindings(findings, Date.now()),
       }),
     );
@@ -48,6 +51,7 @@ export async function checkCommand({ call, print }: Invocation, config: Config, 
     else print.log(`advice: ${where}: ${what}\n  note: ${help}`);
   }
   if (!isReady) return 1;
+  if (priceText !== undefined) print.log(priceText);
   const caveat = findings.some(({ code }) => code === 'notChecked') ? ', but policies were not checked' : '';
   if (hasOnlyClusters) {
     const [verdict, command] =

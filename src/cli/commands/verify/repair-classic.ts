@@ -21,7 +21,7 @@ export function compareClassic(
     ports: operation.repair
       ? classicRepairPorts(operator.cluster(from), operator.cluster(to), topic, config.subscriptionPrefix)
       : undefined,
-    isAudited: classicSettingsFor(config.classicTopics ?? new Map(), topic)?.audit === true,
+    isAudited: Boolean(classicSettingsFor(config.classicTopics ?? new Map(), topic)?.audit),
     maxNamed: operation.json ? MAX_NAMED : 0,
   };
   return verifyAndRepair(direction, options, (more) =>

@@ -116,5 +116,5 @@ function report(operator: Operator, { coverage, result, ...pair }: DirectionVerd
 /** Undefined if all these topics have an audit. */
 export function auditAdvice({ config }: Session, jobs: readonly Job[]): string | undefined {
   if (jobs.every(({ topic }) => classicSettingsFor(config.classicTopics ?? new Map(), topic)?.audit)) return undefined;
-  return 'verify sees only the messages that the clusters still store. To compare each one before it is deleted, set audit: true under classicTopics';
+  return 'verify sees only the messages that the clusters still store. To compare each one before it is deleted, set audit: positions under classicTopics';
 }

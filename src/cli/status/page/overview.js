@@ -185,7 +185,8 @@ function verifiedText(audits) {
   if (audits.length === 0) return '–';
   if (audits.some(({ difference }) => difference !== undefined)) return 'differs';
   const earliestMs = Math.min(...audits.map(({ verifiedUpToMs = 0 }) => verifiedUpToMs));
-  return earliestMs === 0 ? 'not yet' : timeText(earliestMs);
+  const sampled = audits.some(({ isSampled }) => isSampled) ? ' (contents sampled)' : '';
+  return earliestMs === 0 ? 'not yet' : timeText(earliestMs) + sampled;
 }
 
 // In the time zone of the browser.

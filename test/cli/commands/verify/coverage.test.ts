@@ -298,7 +298,7 @@ it('the output for a namespace has the worst topic first, and one line for the h
       equal: 4 topics, 4 messages compared
       no messages to compare: geo/shop/orders
       7 topics: 4 done, 1 with nothing to do, 2 with differences; look at geo/shop/t4, geo/shop/t1
-      verify sees only the messages that the clusters still store. To compare each one before it is deleted, set audit: true under classicTopics
+      verify sees only the messages that the clusters still store. To compare each one before it is deleted, set audit: positions under classicTopics
       exit 1"
     `);
     expect(await output(`switch --all ${WAY} --dry-run`)).toMatchInlineSnapshot(`

@@ -8,7 +8,7 @@ import { copyOf, SOURCE_POSITION } from '../../../world/broker/entries.js';
 import { showPosition } from '../../../world/broker/position.js';
 
 const A_B = `${TOPIC}, a -> b`;
-const ADVICE = expect.stringContaining('set audit: true under classicTopics');
+const ADVICE = expect.stringContaining('set audit: positions under classicTopics');
 /** With tokens, the role may only consume, so it cannot read the retention. */
 const CONSUMER = { settings: { hasTokens: true } };
 
