@@ -25,9 +25,9 @@ export interface LinkPrice {
   readonly auditBytes: number;
 }
 
-/** Measured as in docs/operating/cluster-costs.md. For one partition on one distant cluster. */
-const SYNCING_BYTES_PER_SECOND = { idle: 100, active: 100 };
-/** For one end of one direction. */
+/** In bytes a second, for one partition on one distant cluster. The rounds of a busy topic come four times as often. */
+const SYNCING = { thin: 100, busy: 400, busyAbove: 7_000 };
+/** For one partition at one end of one direction, in each interval. */
 const AUDIT = { idleBytes: 4_000, comparisonBytes: 12_000, sampledEntries: 4, receivingIntervals: 3 };
 /** The protocol adds this to each entry that is read. */
 const FRAME_BYTES = 60;
@@ -76,7 +76,7 @@ function loadOf({ traffic }: PricedTopic) {
 
 function syncingRate(topic: PricedTopic, beside: string): number {
   const { stored, onlyProducer } = loadOf(topic);
-  const polls = SYNCING_BYTES_PER_SECOND[stored > 0 ? 'active' : 'idle'];
+  const polls = stored > SYNCING.busyAbove ? SYNCING.busy : SYNCING.thin;
   const distant = [...topic.traffic].filter(([cluster]) => cluster !== beside);
   return sum(distant.map(([cluster, { partitions }]) => partitions * polls + (cluster === onlyProducer ? 0 : stored)));
 }
