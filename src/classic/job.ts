@@ -1,6 +1,7 @@
 /** Surveys the classic topics in rounds, and hands them to the parts that create, audit, sync and watch them. */
 import { IsthmusError } from '../core/errors.js';
-import { type Condition, conditionOf } from '../core/health/index.js';
+import { type Condition, conditionOf, type Uncovered } from '../core/health/index.js';
+import { retryTopicFinder } from '../core/selection/index.js';
 import { Notifier } from '../platform/index.js';
 import type { Job, JobKind, JobOwner } from '../runtime/supervisor/index.js';
 import type { ClassicCluster, ClassicTopics } from './ports/index.js';
@@ -33,6 +34,7 @@ function portsOf(clusters: Iterable<readonly [string, ClassicCluster]>): Readonl
 class ClassicJob implements Job {
   /** The differences between the clusters that the last round has left. */
   private differences: readonly Condition[] = [];
+  private retryTopicsOf = retryTopicFinder([]);
   private readonly auditing: ClassicAudits;
   private readonly watches: ClassicWatches;
   private readonly following: ClassicFollowing;
@@ -50,7 +52,11 @@ class ClassicJob implements Job {
     this.watches = new ClassicWatches(context, owner.leads, this.following, idle);
   }
 
-  readonly topics = () => this.watches.statuses();
+  readonly topics = () =>
+    this.watches.statuses().map((status) => {
+      const uncovered = this.uncoveredOn(status.topic);
+      return uncovered.length === 0 ? status : { ...status, uncovered };
+    });
   readonly audits = () => this.auditing.statuses;
   readonly lags = () => this.watches.lags();
 
@@ -87,6 +93,16 @@ class ClassicJob implements Job {
     }
   }
 
+  /** A local topic has no failover. */
+  private uncoveredOn(topic: string): readonly Uncovered[] {
+    const { following } = this;
+    if (!following.isReplicated(topic)) return [];
+    return [
+      ...following.unlistedOn(topic).map((subscription) => ({ topic, subscription })),
+      ...this.retryTopicsOf(topic, following.listedOn(topic)).map((retryTopic) => ({ topic: retryTopic })),
+    ];
+  }
+
   /** Returns the number of compared topics. */
   private async round(): Promise<number> {
     const { selection, leads, ready } = this.owner;
@@ -98,6 +114,7 @@ class ClassicJob implements Job {
       return 0;
     }
     const survey = await surveyClassic(entries, clusters, leads);
+    this.retryTopicsOf = retryTopicFinder(survey.retryTopics);
     const used = await this.watches.findUsed(entries, survey);
     this.following.follow(selection(), used);
     this.watches.follow(selection(), used);

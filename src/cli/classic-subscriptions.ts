@@ -1,7 +1,7 @@
 import type { ClassicSubscription } from '../classic/decide/index.js';
 import { classicNames } from '../classic/topics/index.js';
 import { isUnrelatedTopic } from '../classic/verify/index.js';
-import { classicSettingsFor } from '../core/selection/index.js';
+import { classicSettingsFor, listedSubscriptions } from '../core/selection/index.js';
 import { sharedAbortController, systemClock } from '../platform/index.js';
 import type { Call } from './arguments.js';
 import type { Cluster } from './cluster.js';
@@ -41,28 +41,9 @@ export async function classicTargets(call: Call, config: Config, cluster: Cluste
   };
 }
 
-/** Without a name in the call or in the configuration, the dry run of a switch takes all subscriptions. */
-export async function classicSubscriptions(move: ClassicMove, topic: string): Promise<readonly string[]> {
-  const { command, subscription, lost } = move.call;
-  const isDryRun = move.call['dry-run'] && command === 'switch';
-  const listed = classicSettingsFor(move.config.classicTopics ?? new Map(), topic)?.subscriptions ?? [];
-  const names = subscription === undefined ? listed : [subscription];
-  if (!move.isMany || (names.length === 0 && !isDryRun) || (names.length > 0 && lost !== undefined)) return names;
-  const cluster = lost === undefined ? move.source : move.destination;
-  // Statistics would load a topic without subscriptions, and the broker would then delete it.
-  const listing = cluster.classicTopics
-    .storedCursors(topic)
-    .then((cursors) => (cursors ? cluster.followedTopic(topic).subscriptions() : undefined));
-  // With names, each switch tries again and reports its own failure.
-  const all = await (names.length === 0 ? listing : listing.catch(() => new Map(names.map((name) => [name, {}]))));
-  const isOwn = (name: string) => name.startsWith(`${move.config.subscriptionPrefix}.`);
-  if (names.length > 0) return names.filter((name) => all?.has(name) || isDeclared(move, topic, name)).sort();
-  return [...(all?.keys() ?? [])].filter((name) => !isOwn(name)).sort();
-}
-
 /** The subscriptions of a pattern need not exist on each of its topics. Those of a topic's own entry must. */
 export function isDeclared({ config }: ClassicMove, topic: string, subscription: string): boolean {
-  return config.classicTopics?.get(topic)?.subscriptions?.includes(subscription) === true;
+  return listedSubscriptions(config.classicTopics?.get(topic)?.subscriptions).includes(subscription);
 }
 
 export function commandOptions(move: ClassicMove, topic: string, subscription: string, report: Report) {

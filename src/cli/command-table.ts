@@ -217,7 +217,7 @@ const TABLE = {
     meanings: { lost: { help: 'this cluster is lost for good: also remove what keeps messages for it' } },
     summary: 'clean up after a topic that is no longer configured',
     details:
-      'It removes the subscriptions and cursors of isthmus, and lets the clusters merge segments again. Of a classic topic, it also removes the unused mirrors that isthmus has created.',
+      'It removes the subscriptions and cursors of isthmus, and lets the clusters merge segments again. Of a classic topic, it also removes the unused mirrors that isthmus has created, and lists what stays.',
     examples: ['end shop/eu/orders', 'end --all --dry-run'],
   },
   switch: {

@@ -37,6 +37,13 @@ export interface Job {
 /** Prints the results of all jobs. `summary` counts their outcomes, if the batch has several. */
 export type Brief = (results: readonly Result[], summary: string | undefined) => Promise<void>;
 
+/** What a command says about all its jobs together. */
+export interface Closing {
+  /** Each makes the command fail. */
+  readonly leftOut?: readonly string[];
+  readonly notes?: readonly string[];
+}
+
 export interface Batch {
   readonly jobs: readonly Job[];
   /** The word for a job in the summary. */
@@ -54,6 +61,8 @@ export interface Batch {
   readonly brief?: Brief | undefined;
   /** If given, the command names each job to which it does not apply, and fails with this reason if those are all. */
   readonly ifNoneApplies?: string | undefined;
+  /** Called when the jobs have run. */
+  readonly close?: ((results: readonly Result[]) => Promise<Closing>) | undefined;
   /** The exit code of a failure; default 1. */
   readonly failureCode?: number | undefined;
 }
@@ -97,14 +106,16 @@ export async function runJobs(batch: Batch, { call, print, terminal }: Invocatio
   const output = call.json || brief ? { log: () => undefined, error: print.error } : print;
   const results = await runAll(batch, output, { isDryRun, confirm }, shown);
   const isVoid = results.length > 0 && results.every(({ outcome, failure }) => outcome === 'unchanged' && failure);
-  const late = isVoid && batch.ifNoneApplies !== undefined ? [batch.ifNoneApplies] : [];
+  const { leftOut: found = [], notes = [] } = (await batch.close?.(results)) ?? {};
+  const late = [...(isVoid && batch.ifNoneApplies !== undefined ? [batch.ifNoneApplies] : []), ...found];
+  for (const note of call.json ? [] : notes) print.log(oneLine(note));
   for (const reason of late) print.error(oneLine(reason));
   const leftOut = [...batch.leftOut, ...late];
   if (brief) await brief(results, summaryOf(batch, results, isDryRun));
   else printEnd(batch, results, isDryRun, output);
   if (call.json) {
     const items = results.map(({ job: { topic, subscription }, ...rest }) => ({ topic, subscription, ...rest }));
-    print.log(JSON.stringify({ command: call.command, isDryRun, leftOut, items }));
+    print.log(JSON.stringify({ command: call.command, isDryRun, leftOut, items, ...(notes.length > 0 && { notes }) }));
   }
   const unknown = leftOut.map((reason): Coverage => ({ type: 'notChecked', reason }));
   return verdictOf([...results.map(coverageOf), ...unknown], batch.failureCode).exitCode;

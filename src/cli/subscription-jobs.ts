@@ -3,11 +3,11 @@ import { directionsTo, topicsOn } from '../adapters/pulsar/cluster/index.js';
 import { messageOf } from '../core/errors.js';
 import { ConcurrencyLimit } from '../platform/index.js';
 import { UsageError } from './arguments.js';
-import { type ClassicMove, classicSubscriptions, classicTargets, wrongNames } from './classic-subscriptions.js';
+import { type ClassicMove, classicTargets, wrongNames } from './classic-subscriptions.js';
 import type { Cluster } from './cluster.js';
-import { settingsFor } from './config/index.js';
 import type { Invocation } from './invocation.js';
 import type { Job, Report } from './jobs.js';
+import { type Cover, classicCover, scalableCover } from './subscription-cover.js';
 import { namedAmong, namesPattern, otherTopics } from './targets.js';
 
 export interface Move extends ClassicMove {
@@ -50,11 +50,13 @@ export async function findJobs(
   const leftOut = [...misnamed, ...targets.flatMap((one) => one.leftOut)];
   const topics = misnamed.length > 0 ? [] : namedAmong(call, known);
   const limit = new ConcurrencyLimit(AT_ONCE);
+  const covers: Cover[] = [];
   const jobs = topics.map(async (topic): Promise<readonly Job[]> => {
-    const [list, run] = classic.has(topic) ? [classicSubscriptions, runs.classic] : [subscriptionsOf, runs.scalable];
+    const [list, run] = classic.has(topic) ? [classicCover, runs.classic] : [scalableCover, runs.scalable];
     try {
-      const names = await limit.run(() => list(move, topic, isManyTopics));
-      return names.map((one) => ({ topic, subscription: one, run: (report) => run(move, topic, one, report) }));
+      const cover = await limit.run(() => list(move, topic, isManyTopics));
+      covers.push(cover);
+      return cover.names.map((one) => ({ topic, subscription: one, run: (report) => run(move, topic, one, report) }));
     } catch (error) {
       leftOut.push(`the subscriptions of ${topic} cannot be listed: ${messageOf(error)}`);
       return [];
@@ -68,7 +70,7 @@ export async function findJobs(
     atOnce: AT_ONCE,
     leftOut: found.length + leftOut.length === 0 ? [whyNone(move, topics, known)] : leftOut,
   } as const;
-  return { batch, isAllClassic: topics.every((topic) => classic.has(topic)), reaching };
+  return { batch, move, covers, isAllClassic: topics.every((topic) => classic.has(topic)), reaching };
 }
 
 type Ends = Omit<Move, 'isMany'>;
@@ -114,18 +116,6 @@ async function reaches({ invocation: { call, print }, source, destination }: Mov
   const answer = await source.admin.scalableLayout(topic).finally(() => clearTimeout(timer));
   if (answer.type === 'unavailable') warn(`does not answer: ${answer.reason}`);
   return answer.type !== 'unavailable';
-}
-
-/** With a pattern, a named subscription is moved where it is listed or exists. */
-async function subscriptionsOf(move: Move, topic: string, isManyTopics: boolean): Promise<readonly string[]> {
-  const { subscription, lost } = move.invocation.call;
-  const listed = settingsFor(move.config, topic).subscriptions;
-  if (subscription === undefined) return listed;
-  if (!isManyTopics || listed.includes(subscription)) return [subscription];
-  const found = await (lost === undefined ? move.source : move.destination).admin.subscriptions(topic);
-  // After another failure, the switch itself tries again and reports it.
-  const isMissing = found.type === 'ok' ? !found.value.has(subscription) : found.type === 'notFound';
-  return isMissing ? [] : [subscription];
 }
 
 function whyNone({ invocation, source, destination }: Move, topics: readonly string[], known: readonly string[]) {

@@ -27,6 +27,8 @@ export interface SubscriptionCluster {
   entry?(segmentId: number, evidence: Evidence): Promise<Fact<'entry'>>;
   /** @internal See `EntrySource.notes`. */
   notesTo?(destination: string): Promise<SourceNotes>;
+  /** @internal The durable subscriptions of applications. Without it, the setting `subscriptions` can have no pattern. */
+  names?(): Promise<readonly string[]>;
   /** The number of connected consumers of applications. Rejects if the topic has no such subscription. */
   consumers(subscription: string): Promise<number>;
   /**

@@ -175,9 +175,46 @@ describe('end', () => {
     afterRun(async (stage) => {
       const mirror = stage.topic('b').subscriptions.get('billing');
       if (mirror !== undefined) mirror.counted.messagesOut = 2;
-      expect(await ended(stage, `${TOPIC} --yes`)).toEqual([0, ['a billing', 'b billing']]);
+      expect((await stage.call(`end ${TOPIC} --dry-run`)).said).toContainEqual(
+        expect.stringMatching(/billing stays on b, because consumers have used it.* topics unsubscribe persistent:\S+orders --subscription billing$/),
+      );
       stage.broker('b').unload(stage.topic('b').name);
       expect(await ended(stage, TOPIC)).toEqual([1, ['a billing', 'b billing']]);
       expect(await ended(stage, `${TOPIC} --yes`)).toEqual([0, ['a billing']]);
+    }));
+
+  it('end takes its properties from a used mirror, and names that subscription and the state namespace each time', () =>
+    afterRun(async (stage) => {
+      const mirror = stage.topic('b').subscriptions.get('billing');
+      if (mirror !== undefined) mirror.counted.messagesOut = 2;
+      const shown = async () => [...((await stage.connect('b').followedTopic(TOPIC).subscriptions())?.get('billing')?.values() ?? [])];
+      const followed = stage.connect('b').followedTopic(TOPIC);
+      for (const [id, one] of (await shown()).entries()) await followed.store('billing', id, { ...one, properties: { team: 'x' } });
+      for (const _ of ['first', 'again']) {
+        const { code, said } = await stage.call(`end ${NAMESPACE}/* --yes`);
+        expect([code, left(stage)]).toEqual([0, ['a billing', 'b billing']]);
+        expect(said).toContainEqual(expect.stringMatching(/billing stays on b, .* topics unsubscribe/));
+        expect(said).toContainEqual(expect.stringMatching(/^the namespace \S+ stays on a. .* namespaces delete/));
+        expect(await shown()).toMatchObject([0, 1].map(() => ({ role: undefined, properties: { team: 'x' } })));
+      }
+    }));
+
+  it.each([`${NAMESPACE}/*`, '--all'])('end %s fails and lists what stays while the configuration selects the topic', (name) =>
+    afterRun(async (stage) => {
+      const { code, said } = await stage.call(`end ${name}`, CLASSIC);
+      expect([code, left(stage)]).toEqual([1, ALL]);
+      for (const text of ['still selects it', 'the subscriptions of the audit stay', 'billing stays on b'])
+        expect(said.join('\n')).toContain(text);
+    }));
+
+  it('end removes nothing that a running process would create again', () =>
+    onStage({}, async (stage) => {
+      stage.topic('a').subscribe('billing', 'earliest');
+      const program = stage.program('one', CLASSIC);
+      await pass(60_000);
+      expect((await stage.call(`end ${TOPIC}`)).said).toEqual([expect.stringContaining('one still audits or syncs it')]);
+      expect(left(stage)).toEqual(ALL);
+      await program.stop();
+      expect(await ended(stage, TOPIC)).toEqual([0, ['a billing']]);
     }));
 });

@@ -5,6 +5,7 @@ import { Cluster } from '../../src/cli/cluster.js';
 import { checkCommand } from '../../src/cli/commands/check/check-command.js';
 import { operate } from '../../src/cli/commands/operate.js';
 import { resyncCommand } from '../../src/cli/commands/resync/resync-command.js';
+import { Program } from '../../src/cli/commands/run/program.js';
 import { switchCommand } from '../../src/cli/commands/switch/switch-command.js';
 import { loadConfig } from '../../src/cli/config/index.js';
 import { defaultCodecs } from '../../src/platform/index.js';
@@ -130,6 +131,19 @@ export class Stage {
     const { serviceUrl, adminUrl } = addressesOf(cluster);
     const token = async () => tokenOf({ role: 'reader', expiresAtMs: Date.now() + 3_600_000 });
     return new PulsarConnection({ name, serviceUrls: [serviceUrl], adminUrls: [adminUrl], token });
+  }
+
+  /** Starts a process with a configuration that has only clusters, and `more`. */
+  program(name: string, more: object): Program {
+    const urls = Object.keys(this.brokers).map((cluster) => {
+      const { serviceUrl, adminUrl } = addressesOf(cluster);
+      return [cluster, { serviceUrls: serviceUrl, adminUrls: adminUrl }];
+    });
+    const config = loadConfig('isthmus.yaml', JSON.stringify({ name, clusters: Object.fromEntries(urls), ...more }), false);
+    const clusters = new Map(Array.from(config.clusters, ([cluster, one]) => [cluster, new Cluster(cluster, one, config)]));
+    const program = new Program(config, clusters, () => undefined);
+    program.start();
+    return program;
   }
 
   /** Runs a command with a configuration that has only clusters, and `more`. `as` gives the configured name of each cluster. */

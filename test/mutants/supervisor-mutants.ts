@@ -227,7 +227,7 @@ export const TESTED_SUPERVISOR_MUTANTS: readonly TestedMutant[] = [
   tested(
     'subscriptions are not prepared for failover',
     'direction',
-    'this.follower.change(plan.subscriptions, plan.options.startAt, plan.active);',
+    'this.follower.change(this.roster.names, this.plan?.options.startAt, this.plan?.active);',
     ';',
   ),
   tested('unreadable policies stop replication', 'policies', 'read.findings.length > 0 && known', 'false'),

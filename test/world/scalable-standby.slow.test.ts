@@ -484,3 +484,16 @@ story(
     ]);
   },
 );
+
+story('a pattern selects the subscription of the application, and none of isthmus', { ...ACTIVE, subscriptions: ['*'] }, async ({ east, west, lines, problems }) => {
+  await east.consume(4);
+  await wait();
+  expect([west.backlog(), lines()?.map(({ subscription }) => subscription), problems()]).toEqual([6, [APP], []]);
+});
+
+story('a subscription that is neither listed nor excluded is a problem', { subscriptions: ['other-*'] }, async ({ problems, restart }) => {
+  expect(problems()).toMatchObject([{ code: 'subscriptionNotCovered', cause: `not covered: the subscription ${APP} of ${TOPIC}` }]);
+  await restart({ subscriptions: ['*', `!${APP}`] });
+  await wait();
+  expect(problems()).toEqual([]);
+});

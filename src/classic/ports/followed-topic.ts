@@ -23,6 +23,8 @@ export interface FollowedTopic {
   readonly cluster: string;
   /** The durable subscriptions. Undefined if the cluster does not have the topic. `onOmitted` is as in `partitions`. */
   subscriptions(onOmitted?: (reason: string) => void): Promise<ReadonlyMap<string, ClassicSubscription> | undefined>;
+  /** False for the subscriptions of isthmus and of the brokers, which no pattern selects. */
+  isSelectable?(subscription: string): boolean;
   /**
    * Rejects if a partition exists and cannot be read. With `onOmitted`, it leaves such a partition out. The other calls take only
    * the partitions that this has returned.

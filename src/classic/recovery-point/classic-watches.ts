@@ -150,7 +150,7 @@ export class ClassicWatches {
     const possible = new Set<string>();
     for (const topic of this.watches.keys()) {
       const roles = this.following.of(topic)?.roles;
-      for (const subscription of classicSettingsFor(this.entries, topic)?.subscriptions ?? []) {
+      for (const subscription of this.following.listedOn(topic)) {
         listed.add(subscription);
         const having = roles?.views.filter((view) => view.of(subscription).exists) ?? [];
         const isRead = roles?.views.every(({ hasTopic, failure }) => hasTopic !== undefined && failure === undefined);

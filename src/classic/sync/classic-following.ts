@@ -3,11 +3,13 @@ import { classicSettingsFor, type Selection } from '../../core/selection/index.j
 import { ConcurrencyLimit, getOrCreate } from '../../platform/index.js';
 import type { Context } from '../topics/index.js';
 import { ClassicFollower } from './follower.js';
+import { Roster } from './roster.js';
 
 const PARTITIONS_AT_ONCE = 128;
 
 export class ClassicFollowing {
   private readonly followers = new Map<string, ClassicFollower>();
+  private readonly rosters = new Map<string, Roster>();
   /** By topic: the setting `active`. */
   private readonly settings = new Map<string, string | undefined>();
   private readonly turns = new Map<string, ConcurrencyLimit>();
@@ -21,6 +23,22 @@ export class ClassicFollowing {
     return this.followers.get(topic);
   }
 
+  /** The subscriptions that the setting of a topic selects. */
+  listedOn(topic: string): readonly string[] {
+    return this.rosters.get(topic)?.names ?? [];
+  }
+
+  /** The subscriptions that it neither selects nor excludes. */
+  unlistedOn(topic: string): readonly string[] {
+    return this.rosters.get(topic)?.unlisted ?? [];
+  }
+
+  /** True if one of the clusters has shown a replicator to another. */
+  isReplicated(topic: string): boolean {
+    const views = this.of(topic)?.roles.views ?? [];
+    return views.some((from) => views.some((to) => from.sendsTo(to)));
+  }
+
   /** Adds the topics that were found. A follower remembers consumers, so it outlives a failure of the search, and a change of `active`. */
   follow({ classicTopics = new Map() }: Pick<Selection, 'classicTopics'>, found: Iterable<string> = []): void {
     const { clock, random, clusters, stopping, emit } = this.context;
@@ -30,9 +48,10 @@ export class ClassicFollowing {
       const { subscriptions = [], active } = stopping.aborted ? {} : (classicSettingsFor(classicTopics, topic) ?? {});
       const running = this.followers.get(topic);
       this.settings.set(topic, active);
-      if (running?.follows(subscriptions)) continue;
+      if (running?.isGone === false && this.rosters.get(topic)?.isFor(subscriptions)) continue;
       running?.stop();
       this.followers.delete(topic);
+      this.rosters.delete(topic);
       if (subscriptions.length === 0 || running?.isGone) {
         this.settings.delete(topic);
         continue;
@@ -57,12 +76,15 @@ export class ClassicFollowing {
       const backlogsOf = async (cluster: string, prefix: string) =>
         (await clusters.get(cluster)?.classicTopics?.auditBacklogs(topic, prefix)) ?? [];
       const { leads } = this;
+      const roster = new Roster(subscriptions);
+      this.rosters.set(topic, roster);
       this.followers.set(
         topic,
         new ClassicFollower({
           topic,
           topics,
-          subscriptions,
+          subscriptions: roster.names,
+          onListed: roster.note,
           active: () => this.settings.get(topic),
           leads,
           turns,

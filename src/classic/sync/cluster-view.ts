@@ -10,6 +10,8 @@ import type { ReadOptions } from './reads.js';
 
 export interface ViewOptions extends ReadOptions {
   readonly subscriptions: readonly string[];
+  /** Gets the durable subscriptions of each reading, and may add some to `subscriptions`. */
+  readonly onListed?: (topic: FollowedTopic, names: Iterable<string>) => void;
   readonly clock: Clock;
   /** Limits the partitions that are read at once. */
   readonly turns: ConcurrencyLimit;
@@ -109,6 +111,7 @@ export class ClusterView {
     this.requests.shown = request;
     this.last.shownAtMs = atMs;
     this.hasTopic = all !== undefined;
+    this.options.onListed?.(this.topic, all?.keys() ?? []);
     for (const name of this.options.subscriptions) this.of(name).show(all?.get(name), atMs);
   }
 

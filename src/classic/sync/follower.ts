@@ -7,12 +7,12 @@ import type { Random } from '../../ports/index.js';
 import type { FollowedSubscription } from '../../runtime/subscriptions/index.js';
 import { CALM_EVERY, Pace, ROUND_MS } from '../decide/index.js';
 import type { FollowedTopic } from '../ports/index.js';
-import { ClusterView } from './cluster-view.js';
+import { ClusterView, type ViewOptions } from './cluster-view.js';
 import { StandbyDirection } from './direction.js';
 import { Roles, type RolesOptions } from './roles.js';
 import { Rounds, type RoundsOptions } from './rounds.js';
 
-export interface ClassicFollowerOptions extends RolesOptions, RoundsOptions {
+export interface ClassicFollowerOptions extends RolesOptions, RoundsOptions, Pick<ViewOptions, 'onListed'> {
   readonly topics: readonly FollowedTopic[];
   /** Limits the partitions that are read at once on one cluster, or in one direction. */
   readonly turns: (...clusters: string[]) => ConcurrencyLimit;
@@ -55,10 +55,6 @@ export class ClassicFollower {
   /** True if all clusters have said that they lack the topic. */
   get isGone(): boolean {
     return this.roles.views.every(({ hasTopic, failure }) => hasTopic === false && failure === undefined);
-  }
-
-  follows(subscriptions: readonly string[]): boolean {
-    return !this.isGone && JSON.stringify(subscriptions) === JSON.stringify(this.options.subscriptions);
   }
 
   stop(): void {

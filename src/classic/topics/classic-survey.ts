@@ -6,6 +6,7 @@ import {
   type ClassicTopicSettings,
   classicSettingsFor,
   isPattern,
+  isRetryTopic,
   matches,
   namespaceOf,
 } from '../../core/selection/index.js';
@@ -24,6 +25,8 @@ export interface ClassicSurvey {
   readonly topics: Set<string>;
   /** By topic: the clusters that have at least one of its partitions. */
   readonly holders: Map<string, ClassicTopics[]>;
+  /** The retry and dead-letter topics of these namespaces that have no setting `subscriptions`. */
+  readonly retryTopics: Set<string>;
   /** By namespace: how many clusters have listed it. */
   readonly answers: Map<string, number>;
   readonly findings: PlacedFinding[];
@@ -46,11 +49,16 @@ export async function surveyClassic(
   const survey: ClassicSurvey = {
     topics: new Set(),
     holders: new Map(),
+    retryTopics: new Set(),
     answers: new Map(),
     findings: [],
     creations: [],
   };
-  const selects = (topic: string) => classicSettingsFor(entries, topic) !== undefined;
+  const selects = (topic: string) => {
+    const settings = classicSettingsFor(entries, topic);
+    if (settings?.subscriptions === undefined && isRetryTopic(topic)) survey.retryTopics.add(topic);
+    return settings !== undefined;
+  };
   for (const namespace of new Set([...entries.keys()].map(namespaceOf))) {
     const failed = (cluster: string) => (error: unknown) => {
       const what = `its classic topics cannot be compared: ${messageOf(error)}`;

@@ -20,6 +20,7 @@ import { classicLossJobs } from './accept-loss/accept-loss-classic.js';
 import { cutover } from './cutover/cutover.js';
 import { end } from './end/end.js';
 import { classicEndJobs } from './end/end-classic.js';
+import { stateRemains } from './end/remains.js';
 import { merge } from './merge/merge.js';
 import { setPause } from './pause/pause.js';
 import { reset } from './reset/reset.js';
@@ -107,6 +108,10 @@ export async function operate(
       atOnce: TOPICS_AT_ONCE,
       leftOut,
       ...action,
+      ...(call.command === 'end' && {
+        ...(call.all && lost === undefined && { ifNoneApplies: 'nothing was removed' }),
+        close: (results) => stateRemains(session, results),
+      }),
       ...(call.command === 'verify' && {
         brief: briefOf(jobs.length, invocation.print, VERIFY_BRIEF),
         ifNoneApplies: whyNone(session, isPattern),

@@ -17,7 +17,7 @@ export function classicSchema(clusters: readonly string[], warn: Warn) {
     }),
     subscriptions: optional(several(subscriptionName(warn), { mayBeEmpty: true }), {
       about:
-        'Subscriptions whose acknowledgements are synced to the other clusters, so that their consumers can fail over',
+        "Subscriptions whose acknowledgements are synced to the other clusters, so that their consumers can fail over: names, patterns with `*`, and exclusions such as `'!test-*'`",
       absent: 'none',
     }),
     active: optional(one(clusterName(clusters)), {

@@ -129,7 +129,8 @@ const NEEDS_QUOTES = 'a text that begins with * needs quotes';
 
 /** Removes the excerpt of the file from a message of the YAML library, because it may contain a secret. */
 function withoutValue({ message }: YAMLError): string {
-  return message.startsWith('Alias ending') ? NEEDS_QUOTES : message.replace(/(?<=\S): .*/s, '');
+  if (message.startsWith('Unresolved tag')) return 'a text that begins with ! needs quotes';
+  return /^Alias (ending|cannot be an empty)/.test(message) ? NEEDS_QUOTES : message.replace(/(?<=\S): .*/s, '');
 }
 
 /** Two code points that Unicode reserves for internal use. */

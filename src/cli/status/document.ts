@@ -112,6 +112,8 @@ export interface StatusDocument {
   readonly atMs: number;
   readonly uptimeMs: number;
   readonly members: readonly MemberView[];
+  /** A hash of each part of the configuration of `process` that all processes must share. */
+  readonly settingsDigests?: Readonly<Record<string, string>>;
   /** All problems, the worst first. Absent in the document of an earlier release. */
   readonly problems?: readonly ProblemLine[];
   /** The lag of each direction, also of one that has not started. Absent in the document of an earlier release. */

@@ -1,6 +1,7 @@
 /** The status page, the status document, the metrics and the progress line of the program. */
 export { sizeText } from './catch-up.js';
 export { compareLayouts } from './compare.js';
+export { settingsDigests } from './differing-settings.js';
 export {
   type StatusDocument,
   type StatusView,

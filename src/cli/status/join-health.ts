@@ -8,6 +8,7 @@ import {
   problemOf,
 } from '../../core/health/index.js';
 import { joinCatchUps } from './catch-up.js';
+import { differingSettings } from './differing-settings.js';
 import type { StatusDocument } from './document.js';
 import { type Group, grouped } from './grouped.js';
 
@@ -23,7 +24,11 @@ export function joinHealth(joined: StatusDocument, all: readonly StatusDocument[
   const classic = new Set(joined.topics.flatMap(({ topic, isClassic }) => (isClassic ? topic : [])));
   return {
     ...joinTotals(all, lags.filter(({ topic }) => !classic.has(topic)).length),
-    problems: [...grouped(reported, problemKey).map(([first]) => first), ...silent(joined, all)].sort(compareProblems),
+    problems: [
+      ...grouped(reported, problemKey).map(([first]) => first),
+      ...silent(joined, all),
+      ...differingSettings(all, joined.atMs),
+    ].sort(compareProblems),
     lags,
     ...joinCatchUps(all),
     audits: grouped(audits, keyOf).map((same) => ({

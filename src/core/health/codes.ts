@@ -278,6 +278,18 @@ export const PROBLEM_KINDS = Object.freeze({
   topicRemoved: warning('add the topic to the configuration again, or end its replication for good', {
     afterMs: 10_000,
   }),
+  /**
+   * A topic with the setting `subscriptions` has a subscription that this setting neither lists nor excludes, or a listed one has a
+   * retry or dead-letter topic without that setting. After a failover, their consumers can miss or repeat their whole backlog.
+   * Do: Add the name or a pattern to `subscriptions`, or exclude it there with `'!NAME'`. Give a retry or dead-letter topic the
+   * setting too; `[]` excludes all its subscriptions.
+   */
+  subscriptionNotCovered: warning('list the subscription under subscriptions, or exclude it there'),
+  /**
+   * Processes that share a state namespace have different `defaults`, `topics`, `moves` or `classicTopics`. What is replicated, synced
+   * and audited then depends on which of them leads. Only the status has this problem; the metrics and the log do not.
+   */
+  configurationsDiffer: warning('give all processes the same file, or give each file its own stateNamespace'),
   /** The changed configuration file is invalid. The last valid one stays in force, but a restart would fail. */
   configurationRefused: warning('correct the file; the last valid configuration stays in force'),
   /** The configuration has changes that apply only after a restart. */

@@ -2,9 +2,10 @@ import { catchUpConditions, pairKey, queueConditions } from './catch-up.js';
 import { directionConditions, isOnlySlow } from './direction-conditions.js';
 import type { DirectionFacts, HealthFacts, TopicFacts } from './facts.js';
 import { failoverConditions } from './failover.js';
-import { conditionOfObstacle } from './findings.js';
+import { conditionOf, conditionOfObstacle } from './findings.js';
 import { commandFor } from './remedies.js';
 import type { Condition, DirectionAudit } from './types.js';
+import { uncoveredFindings } from './uncovered.js';
 
 const LAYOUT_UNKNOWN_MS = 300_000;
 
@@ -18,6 +19,7 @@ export function* conditionsOf(facts: HealthFacts): Iterable<Condition> {
   }
   yield* conditionsOfDirections(facts);
   for (const topic of facts.topics) yield* topicConditions(topic);
+  yield* uncoveredFindings(facts.topics.flatMap(({ uncovered = [] }) => uncovered)).map(conditionOf);
 }
 
 function* conditionsOfDirections({ directions, catchUps = [], nowMs }: HealthFacts): Iterable<Condition> {
@@ -36,6 +38,7 @@ function* conditionsOfDirections({ directions, catchUps = [], nowMs }: HealthFac
 /** True if the facts of a topic and of its directions show any condition. A judgement needs no other topics. */
 export function hasConditions(topic: TopicFacts, directions: readonly DirectionFacts[], nowMs: number): boolean {
   const isAny = (conditions: Iterable<Condition>) => conditions[Symbol.iterator]().next().done !== true;
+  if (topic.uncovered !== undefined) return true;
   return isAny(topicConditions(topic)) || directions.some((one) => isAny(directionConditions(one, nowMs)));
 }
 

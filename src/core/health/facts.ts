@@ -3,6 +3,7 @@ import type { ControllerStatus } from '../convergence/index.js';
 import type { SegmentReport, SourceLoss, StepBack } from '../replication/index.js';
 import type { ObstacleFacts } from './findings.js';
 import type { Condition, DirectionAudit, DirectionLag, FailoverEffect, Health, StandbyStatus } from './types.js';
+import type { Uncovered } from './uncovered.js';
 
 export interface HealthFacts {
   /** The time of day, in milliseconds since the epoch. */
@@ -84,6 +85,8 @@ export interface SubscriptionFacts extends FailoverEffect, StandbyStatus {
 
 export interface TopicFacts {
   readonly topic: string;
+  /** @internal */
+  readonly uncovered?: readonly Uncovered[];
   readonly clusters: readonly { readonly cluster: string; readonly controller?: ControllerStatus }[];
   readonly isClassic?: boolean;
   readonly subscriptions: readonly SubscriptionFacts[];

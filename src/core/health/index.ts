@@ -19,4 +19,5 @@ export { hasUnstoredProblem, lagWithLosses, lossText, stepBackText } from './los
 export * from './problems.js';
 export * from './remedies.js';
 export type * from './types.js';
+export * from './uncovered.js';
 export * from './words.js';

@@ -5,5 +5,6 @@ export { selectedAmong } from './listed.js';
 export * from './moves.js';
 export { isPattern, matches } from './patterns.js';
 export * from './settings.js';
+export * from './subscriptions.js';
 export * from './topic-settings.js';
 export type * from './types.js';

@@ -12,7 +12,7 @@ export function matches(pattern: string, topic: string): boolean {
 }
 
 /** Takes each piece at its first occurrence. A regular expression would need exponential time for many stars. */
-function matchesPart(pattern: string, name: string): boolean {
+export function matchesPart(pattern: string, name: string): boolean {
   const [first = '', ...pieces] = pattern.split('*');
   const last = pieces.pop();
   if (last === undefined) return pattern === name;

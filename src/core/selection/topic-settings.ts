@@ -38,7 +38,7 @@ export interface TopicSettings {
   readonly messageTtlSeconds: number | undefined;
   /** The rate limit for each direction of the topic. Unlimited if not set. */
   readonly rate: Rate;
-  /** The subscriptions to prepare for failover, so that their consumers can resume on another cluster if one is lost. */
+  /** The subscriptions to prepare for failover, so that their consumers can resume on another cluster if one is lost. On Pulsar, `*` stands for any text, and `!` before an entry excludes. */
   readonly subscriptions: readonly string[];
   /** The cluster on which the consumers of `subscriptions` run. It declares the others standbys, once for each value. */
   readonly active?: string | undefined;
@@ -134,7 +134,8 @@ export const TOPIC_SETTINGS: { readonly [Name in keyof TopicSettings]-?: Setting
   subscriptions: {
     values: { kind: 'subscriptions' },
     usual: [],
-    about: 'Subscriptions whose consumers can continue on another cluster after the loss of theirs',
+    about:
+      "Subscriptions whose consumers can continue on another cluster after the loss of theirs: names, patterns with `*`, and exclusions such as `'!test-*'`",
     words: { example: '[billing]' },
   },
   active: {

@@ -70,7 +70,7 @@ export interface ClassicTopicSettings {
   readonly createTopics?: boolean;
   /** With `expand`, a destination that has fewer partitions gets the missing ones. Default: `stop`. */
   readonly onPartitionMismatch?: 'stop' | 'expand';
-  /** The subscriptions whose positions follow on the other clusters, so that their consumers can fail over. Default: none. */
+  /** The subscriptions whose positions follow on the other clusters, so that their consumers can fail over. `*` stands for any text, and `!` before an entry excludes. Default: none. */
   readonly subscriptions?: readonly string[];
   /** The cluster on which their consumers run at first. A stored role is stronger. Default: the only cluster whose consumers acknowledge. */
   readonly active?: string;

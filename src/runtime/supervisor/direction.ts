@@ -4,7 +4,7 @@ import { ABORTED, orAborted, sleepOrAbort } from '../../platform/index.js';
 import type { DirectionConnection } from '../../ports/index.js';
 import { createReplicator, type Replicator, type ReplicatorOptions } from '../replicator.js';
 import { SharedLimit } from '../shared-limit.js';
-import { SubscriptionFollower } from '../subscriptions/index.js';
+import { SubscriptionFollower, SubscriptionRoster } from '../subscriptions/index.js';
 import { type Context, reportFailure } from './context.js';
 import { type AuditPlan, SupervisedAudit } from './direction-audit.js';
 import { type Instance, Restarter } from './restarter.js';
@@ -49,6 +49,7 @@ interface Running extends Instance {
 
 export class Direction implements DirectionControl {
   readonly follower: SubscriptionFollower;
+  readonly roster: SubscriptionRoster;
   readonly audit: SupervisedAudit;
   private plan: DirectionPlan | undefined;
   private readonly restarter: Restarter<Running>;
@@ -85,6 +86,11 @@ export class Direction implements DirectionControl {
       },
       onFailure: (subscription, reason) => context.emit({ type: 'failoverAtRisk', ...place, subscription, reason }),
     });
+    this.roster = new SubscriptionRoster(
+      () => [place.from, place.to].flatMap((name) => context.clusters.get(name)?.subscriptions?.(place.topic) ?? []),
+      context.clock,
+      () => this.follow(),
+    );
     this.audit = new SupervisedAudit(context, place);
     this.restarter = new Restarter(context, {
       step: 'connect',
@@ -123,7 +129,8 @@ export class Direction implements DirectionControl {
     const [wasRunning, isRunning] = [before?.runsHere === true, plan?.runsHere === true];
     this.rate.configure(plan?.rate ?? {});
     this.audit.change(isRunning ? plan : undefined);
-    if (plan?.runsHere) this.follower.change(plan.subscriptions, plan.options.startAt, plan.active);
+    this.roster.change(plan?.runsHere ? plan.subscriptions : []);
+    if (isRunning) this.follow();
     else if (wasRunning) this.followerStopped = this.follower.stop();
     if (isSameReplicator(before, plan)) return;
     if ((wasRunning || isRunning) && !this.context.stopping.aborted) {
@@ -132,6 +139,10 @@ export class Direction implements DirectionControl {
     }
     if (isRunning) this.restarter.restart();
     else this.restarter.stop(this.followerStopped);
+  }
+
+  private follow(): void {
+    this.follower.change(this.roster.names, this.plan?.options.startAt, this.plan?.active);
   }
 
   /** Replaces the replicator. */

@@ -4,7 +4,7 @@
  */
 import type { Layout } from '../../core/layout/index.js';
 import { detourOf, missingDirections } from '../../core/routing/index.js';
-import type { TopicSettings } from '../../core/selection/index.js';
+import { listedSubscriptions, type TopicSettings } from '../../core/selection/index.js';
 import { getOrCreate } from '../../platform/index.js';
 import type { SupervisedCluster, SupervisedTopic } from '../../ports/index.js';
 import type { LayoutController } from '../layout-controller.js';
@@ -299,6 +299,11 @@ export class ReplicatedTopic implements TopicControl {
       this.members.has(from) && !this.members.has(to) && this.owner.keepsNothingFor(to) ? { from, to } : [],
     );
     const missing = missingDirections(this.settings.directions);
+    const found = directions.flatMap(({ roster }) => roster.names);
+    const listed = listedSubscriptions(this.settings.subscriptions, found);
+    const uncovered = directions.flatMap(({ roster }) =>
+      roster.unlisted.map((subscription) => ({ topic: this.name, subscription })),
+    );
     return {
       topic: this.name,
       ...(notKept.length > 0 && { notKept }),
@@ -308,7 +313,8 @@ export class ReplicatedTopic implements TopicControl {
         replicator === undefined ? [] : { from: place.from, status: replicator.status() },
       ),
       subscriptions: directions.flatMap(({ follower }) => follower.lines()),
-      ...(this.settings.subscriptions.length > 0 && { listedSubscriptions: this.settings.subscriptions }),
+      ...(listed.length > 0 && { listedSubscriptions: listed }),
+      ...(uncovered.length > 0 && { uncovered }),
       audits: directions.flatMap(({ audit }) => audit.status ?? []),
     };
   }

@@ -181,8 +181,10 @@ export interface SupervisedTopicStatus {
   /** The directions for which this process has a replicator. The replicator's status names the destination. */
   readonly directions: readonly { readonly from: string; readonly status: ReplicatorStatus }[];
   readonly subscriptions: readonly FollowedSubscription[];
-  /** @internal The setting `subscriptions` of a scalable topic, unless it is empty. */
+  /** @internal The subscriptions that the setting of a scalable topic selects, unless there is none. */
   readonly listedSubscriptions?: readonly string[];
+  /** @internal Absent if it is empty. */
+  readonly uncovered?: readonly { readonly topic: string; readonly subscription?: string }[];
   /** The directions that are compared continuously. */
   readonly audits?: readonly DirectionAudit[];
   /** The directions whose destination lacks the topic, and whose source keeps no messages for it. Absent if there are none. */

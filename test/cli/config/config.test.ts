@@ -286,7 +286,7 @@ describe('errors name the line, the setting, the value and the rule', () => {
       'a token in the file that is not valid YAML, which the error does not show',
       bad('token: !eyJhbGciOi'),
       topics,
-      ['2: Unresolved tag'],
+      ['2: a text that begins with ! needs quotes'],
     ],
     [
       'a certificate without its key',

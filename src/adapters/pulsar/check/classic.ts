@@ -1,33 +1,42 @@
 /** Checks whether the topics of `classicTopics` can be compared, and whether their subscriptions can be synced and switched. */
 import { observerCosts } from '../../../core/comparison/index.js';
 import { messageOf } from '../../../core/errors.js';
-import { placeText } from '../../../core/health/index.js';
-import { type ClassicTopicSettings, classicSettingsFor, namespaceOf } from '../../../core/selection/index.js';
+import { placeText, type Uncovered } from '../../../core/health/index.js';
+import {
+  type ClassicTopicSettings,
+  classicSettingsFor,
+  isSelectable,
+  listedSubscriptions,
+  namespaceOf,
+} from '../../../core/selection/index.js';
 import { getOrCreate } from '../../../platform/index.js';
 import type { PlacedFinding } from '../../../ports/index.js';
 import { classicFindings, destinationsOf, isObserved, type Site, Sites } from '../classic/index.js';
 import { namesMissingRight } from '../connection/index.js';
 import { each } from './each.js';
 import { notChecked, policiesHidden } from './not-checked.js';
-import { unknownSubscriptions } from './subscriptions.js';
+import { type Checked, coverageOf, unknownSubscriptions } from './subscriptions.js';
 import type { ClusterSurvey } from './survey.js';
 
 /** `configured` also has the names of the clusters that cannot be used. */
 export async function checkClassicTopics(
   { selection, clusters }: ClusterSurvey,
   configured: readonly string[],
-): Promise<readonly PlacedFinding[]> {
+): Promise<Checked> {
   const { classicTopics: entries = new Map<string, ClassicTopicSettings>() } = selection;
   const settingsOf = (topic: string) => classicSettingsFor(entries, topic) ?? {};
   const all = Array.from(clusters.values(), (one) => new Sites(one));
   const having = new Map<string, Sites[]>();
+  const stored = new Set<string>();
   const unlisted = await each(new Set([...entries.keys()].map(namespaceOf)), async (namespace) => {
     const findings: PlacedFinding[] = [];
     for (const sites of all) {
       const { name: cluster, classicTopics } = sites.connection;
       try {
-        for (const topic of await classicTopics.names(namespace))
+        for (const topic of await classicTopics.names(namespace)) {
+          stored.add(topic);
           if (isRead(classicSettingsFor(entries, topic))) getOrCreate(having, topic, () => []).push(sites);
+        }
       } catch (error) {
         findings.push(notChecked({ cluster, namespace }, 'its classic topics', messageOf(error)));
       }
@@ -40,12 +49,21 @@ export async function checkClassicTopics(
   const topics = [...having.keys()].filter(isKnown).sort();
   const subscriptionPrefix = all[0]?.connection.subscriptionPrefix ?? '';
   const subscriptions = new Map<string, readonly string[] | 'absent'>();
+  const uncoveredOn = coverageOf(selection, stored, true);
+  const uncovered: Uncovered[] = [];
   const ofTopics = await each(topics, async (topic) => {
-    const settings = settingsOf(topic);
-    const { sites, findings } = await readTopic(topic, having.get(topic) ?? [], settings);
+    const given = settingsOf(topic);
+    const { sites, findings } = await readTopic(topic, having.get(topic) ?? [], given);
     if (sites === undefined) return findings;
     const uses = sites.flatMap(({ use }) => use ?? []);
-    subscriptions.set(topic, uses.length === 0 ? 'absent' : uses.flatMap((use) => [...use.subscriptions.keys()]));
+    const names = uses.flatMap((use) => [...use.subscriptions.keys()]);
+    subscriptions.set(topic, uses.length === 0 ? 'absent' : names);
+    const found = names.filter((name) => isSelectable(name, subscriptionPrefix));
+    if (sites.some((site) => destinationsOf(site)?.some((to) => configured.includes(to))))
+      uncovered.push(...uncoveredOn(topic, found));
+    const listed = listedSubscriptions(given.subscriptions, found);
+    // A pattern that selects no subscription yet still needs the topic to be replicated.
+    const settings = listed.length > 0 || uses.length > 0 ? { ...given, subscriptions: listed } : given;
     return [
       ...findings,
       ...classicFindings({ topic, settings, sites, configured, subscriptionPrefix, isNamed: entries.has(topic) }),
@@ -53,10 +71,11 @@ export async function checkClassicTopics(
   });
   const wanted = topics.map((topic) => ({
     topic,
-    names: settingsOf(topic).subscriptions ?? [],
+    names: listedSubscriptions(settingsOf(topic).subscriptions),
     isOwn: entries.get(topic)?.subscriptions !== undefined,
   }));
-  return [...unlisted, ...ofTopics, ...(await unknownSubscriptions(wanted, async (topic) => subscriptions.get(topic)))];
+  const unknown = await unknownSubscriptions(wanted, async (topic) => subscriptions.get(topic));
+  return { findings: [...unlisted, ...ofTopics, ...unknown], uncovered };
 }
 
 /** False for a topic that isthmus only creates. */

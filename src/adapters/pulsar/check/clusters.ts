@@ -1,5 +1,5 @@
 /** While a supervisor replicates, it repeats these checks for the clusters and topics that it cannot use yet. */
-import { isFault, placed } from '../../../core/health/index.js';
+import { isFault, placed, uncoveredFindings } from '../../../core/health/index.js';
 import {
   followsPolicies,
   replicates,
@@ -68,21 +68,24 @@ export async function checkClusters(
   const isListed = isSelectionKnown && !unreached.some(isFault) && unlisted.length === 0;
   const namespaces = new Set([...policies.values()].flatMap((all) => [...all.keys()]));
   const moved = await checkMoves(selection, usable);
+  const classic = await checkClassicTopics(found, [...clusters.keys()]);
+  const scalable = isListed ? await subscriptionFindings(found) : undefined;
   const rest = [
     unlisted,
     moved.findings,
-    await checkClassicTopics(found, [...clusters.keys()]),
+    classic.findings,
     await each(found.selected, (topic) => checkTopic(found, topic, isListed)),
     await each(found.selected, (topic) => scalingFindings(found, topic)),
     await creationRights(selection, usable, namespaces),
     await each(namespaces, (namespace) => checkNamespace(found, namespace)),
     await each(usable.values(), checkStatePolicies),
-    isListed ? await subscriptionFindings(found) : [],
+    scalable?.findings ?? [],
+    uncoveredFindings([...classic.uncovered, ...(scalable?.uncovered ?? [])]),
     isSelectionKnown || !followsPolicies(selection)
       ? await each(usable.values(), (one) => leftovers(one, selection))
       : [],
     // The search for leftovers has connected to the state topics that exist.
-    await undeclaredStandbys(found),
+    await undeclaredStandbys(found, scalable?.found),
   ];
   return {
     ...found,

@@ -1,9 +1,19 @@
 /** Checks the settings `subscriptions` and `active`. */
 import { messageOf } from '../../../core/errors.js';
-import { namespaceOf, settingsFor } from '../../../core/selection/index.js';
+import type { Uncovered } from '../../../core/health/index.js';
+import {
+  listedSubscriptions,
+  namespaceOf,
+  retryTopicFinder,
+  type Selection,
+  settingsFor,
+  subscriptionsFor,
+  unlistedSubscriptions,
+} from '../../../core/selection/index.js';
 import { CLUSTER_ROLES } from '../../../core/subscriptions/index.js';
 import { didYouMean, getOrCreate } from '../../../platform/index.js';
 import type { PlacedFinding } from '../../../ports/index.js';
+import { applicationSubscriptions } from '../subscriptions/index.js';
 import { each } from './each.js';
 import { notChecked } from './not-checked.js';
 import type { ClusterSurvey } from './survey.js';
@@ -18,21 +28,49 @@ interface Wanted {
 /** Returns the subscriptions that a topic has on any cluster; undefined if they are not known. */
 type Existing = (topic: string) => Promise<readonly string[] | 'absent' | undefined>;
 
+export interface Checked {
+  readonly findings: readonly PlacedFinding[];
+  readonly uncovered: readonly Uncovered[];
+}
+
+/** Returns a function that tells what the setting of a topic leaves out. `stored` has all topics of the namespaces. */
+export function coverageOf(selection: Selection, stored: Iterable<string>, isClassic: boolean) {
+  const retryTopicsOf = retryTopicFinder(stored);
+  return (topic: string, found: readonly string[]): readonly Uncovered[] => {
+    const entries = subscriptionsFor(selection, topic, isClassic) ?? [];
+    return [
+      ...unlistedSubscriptions(entries, found).map((subscription) => ({ topic, subscription })),
+      ...retryTopicsOf(topic, listedSubscriptions(entries, found))
+        .filter((retryTopic) => subscriptionsFor(selection, retryTopic, isClassic) === undefined)
+        .map((retryTopic) => ({ topic: retryTopic })),
+    ];
+  };
+}
+
+/** `found` has the subscriptions of applications, by topic. */
 export async function subscriptionFindings({
   selection,
   clusters,
   selected,
-}: ClusterSurvey): Promise<readonly PlacedFinding[]> {
+  listed,
+}: ClusterSurvey): Promise<Checked & { readonly found: ReadonlyMap<string, readonly string[]> }> {
   const unread: PlacedFinding[] = [];
+  const found = new Map<string, string[]>();
   const read: Existing = async (topic) => {
     const lists = [...clusters.values()]
       .filter(({ name }) => settingsFor(selection, topic).directions.flat().includes(name))
-      .map(async ({ name: cluster, admin }) => {
-        const found = await admin.subscriptions(topic);
-        if (found.type === 'ok') return [...found.value.keys()];
-        if (found.type === 'notFound') return 'absent';
-        unread.push(notChecked({ topic, cluster }, 'its subscriptions', found.reason));
-        return undefined;
+      .map(async ({ name: cluster, admin, subscriptionPrefix }) => {
+        const all = await admin.subscriptions(topic);
+        if (all.type === 'notFound') return 'absent';
+        try {
+          if (all.type !== 'ok') throw new Error(all.reason);
+          const own = await applicationSubscriptions(admin, topic, subscriptionPrefix, all.value);
+          getOrCreate(found, topic, () => []).push(...own);
+          return [...all.value.keys()];
+        } catch (error) {
+          unread.push(notChecked({ topic, cluster }, 'its subscriptions', messageOf(error)));
+          return undefined;
+        }
       });
     const present = (await Promise.all(lists)).filter((list) => list !== 'absent');
     if (present.length === 0) return 'absent';
@@ -41,12 +79,19 @@ export async function subscriptionFindings({
   };
   const wanted = selected.map((topic) => ({
     topic,
-    names: settingsFor(selection, topic).subscriptions,
+    names: listedSubscriptions(settingsFor(selection, topic).subscriptions),
     isOwn: selection.topics.get(topic)?.subscriptions !== undefined,
   }));
-  const known = new Map<string, ReturnType<Existing>>();
-  const unknown = await unknownSubscriptions(wanted, (topic) => getOrCreate(known, topic, () => read(topic)));
-  return [...unknown, ...unread];
+  const known = new Map<string, Awaited<ReturnType<Existing>>>();
+  const prepared = selected.filter((topic) => settingsFor(selection, topic).subscriptions.length > 0);
+  await each(prepared, async (topic) => {
+    known.set(topic, await read(topic));
+    return [];
+  });
+  const unknown = await unknownSubscriptions(wanted, async (topic) => known.get(topic));
+  const uncoveredOn = coverageOf(selection, listed.keys(), false);
+  const uncovered = [...found].flatMap(([topic, names]) => uncoveredOn(topic, names));
+  return { findings: [...unknown, ...unread], uncovered, found };
 }
 
 /** Reports each name that none of the topics for which it is set has on any cluster. */
@@ -97,15 +142,15 @@ async function otherSubscriptions(
 }
 
 /** Names the scalable topics whose standby neither the settings nor a switch has declared. Reads only connected state topics. */
-export function undeclaredStandbys({
-  selection,
-  clusters,
-  selected,
-}: ClusterSurvey): Promise<readonly PlacedFinding[]> {
+export function undeclaredStandbys(
+  { selection, clusters, selected }: ClusterSurvey,
+  found: ReadonlyMap<string, readonly string[]> | undefined,
+): Promise<readonly PlacedFinding[]> {
   const states = [...clusters.values()].flatMap(({ state }) => (state.isConnected ? state : []));
   const isDeclared = (roles: unknown) => roles !== undefined && CLUSTER_ROLES.parse(roles).active !== undefined;
   return each(selected, async (topic) => {
-    const { subscriptions, active } = settingsFor(selection, topic);
+    const { subscriptions: entries, active } = settingsFor(selection, topic);
+    const subscriptions = listedSubscriptions(entries, found?.get(topic));
     if (active !== undefined || subscriptions.length === 0) return [];
     const names = await Promise.all(states.map((state) => state.loadRoles(topic)))
       .then((stored) => subscriptions.filter((name) => !stored.some((roles) => isDeclared(roles.get(name)))))

@@ -4,7 +4,7 @@ import type { Stored, Usage } from '../../../classic/decide/index.js';
 import type { ClassicPartition, FollowedTopic } from '../../../classic/ports/index.js';
 import { hasQuota, lacksPosition } from '../../../core/comparison/index.js';
 import type { SourcePosition } from '../../../core/entry/index.js';
-import { namespaceOf } from '../../../core/selection/index.js';
+import { isSelectable, namespaceOf } from '../../../core/selection/index.js';
 import { getOrCreate, systemClock } from '../../../platform/index.js';
 import {
   byPartition,
@@ -73,6 +73,10 @@ export class PulsarFollowedTopic implements FollowedTopic {
       }
     }
     return found;
+  }
+
+  isSelectable(subscription: string): boolean {
+    return isSelectable(subscription, this.options.subscriptionPrefix);
   }
 
   async partitions(onOmitted?: OnOmitted): ReturnType<FollowedTopic['partitions']> {

@@ -28,8 +28,10 @@ export {
   MoveRecords,
   movedRetryTopics,
   movePorts,
+  standbyRefusals,
   unfinishedRedirection,
 } from '../move/index.js';
+export { applicationSubscriptions } from '../subscriptions/index.js';
 export { directionOf, storeOf, subscriptionsOf } from '../topic/index.js';
 export { directionsTo, type InventoryCluster, movedTopicsOn, topicsOn } from './inventory.js';
 export { type LeaderOptions, type Leadership, leaderships } from './leader.js';

@@ -7,6 +7,7 @@ import { entryIn, openReader } from '../reading/index.js';
 import type { StateTopic, StoreName, SubscriptionRecord } from '../state/index.js';
 import { storeOf } from '../topic/index.js';
 import { lockSubscription } from './locked.js';
+import { subscriptionLister } from './names.js';
 import { observeSubscription, statisticsOf } from './observe.js';
 import { scalableRoles } from './scalable-roles.js';
 import { boundsOf, type PulsarTopicOptions, segmentTopicsOf } from './segments.js';
@@ -44,6 +45,7 @@ export function pulsarSubscriptions(options: PulsarSubscriptionsOptions): Subscr
       return entryIn({ client, clock: systemClock, topic: segmentTopic, readerName: name }, evidence);
     },
     notesTo: (destination) => state.notes(storeOf(topic, cluster, destination)).load(),
+    names: subscriptionLister(admin, topic, subscriptionPrefix),
     consumers: async (subscription) => (await statisticsOf({ ...options, subscription })).consumers,
     observe: (subscription) => observeSubscription({ ...options, subscription }),
     async backlogs(subscription) {

@@ -11,6 +11,7 @@ import type { TopicSubscription } from '../admin/index.js';
 import { topicPath } from '../admin/index.js';
 import { CLIENT_VERSION, type PulsarClient } from '../protocol/index.js';
 import { askConsumer, boundAt } from '../reading/index.js';
+import { noteStatistics } from './names.js';
 import { type PulsarTopicOptions, segmentTopicsOf } from './segments.js';
 
 /** Names one subscription of a scalable topic on a Pulsar cluster. */
@@ -29,6 +30,7 @@ export async function statisticsOf(options: PulsarSubscriptionOptions): Promise<
   if (subscriptions.type === 'notFound')
     throw new IsthmusError('invalidOperation', `${cluster}: ${subscriptions.reason}`);
   if (subscriptions.type !== 'ok') throw new Error(`${cluster}: ${subscriptions.reason}`);
+  noteStatistics(admin, topic, subscriptions.value);
   const found = subscriptions.value.get(subscription);
   if (found?.type === 'CHECKPOINT') {
     const reason = 'is a group of checkpoint consumers. They keep their own positions, so they cannot be moved';

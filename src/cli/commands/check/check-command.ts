@@ -16,6 +16,11 @@ import { isInPlan, obstacleLines, planLines } from './plan-text.js';
 
 type Clusters = ReadonlyMap<string, PulsarConnection>;
 
+const CAVEATS = {
+  notChecked: 'policies were not checked',
+  subscriptionNotCovered: 'not all subscriptions are covered',
+};
+
 export async function checkCommand({ call, print }: Invocation, config: Config, clusters: Clusters): Promise<number> {
   const hasOnlyClusters = config.topics.size === 0 && config.moves === undefined && !config.classicTopics?.size;
   const result = await (hasOnlyClusters ? checkNamed(call, config, clusters) : check(config, clusters));
@@ -52,7 +57,10 @@ export async function checkCommand({ call, print }: Invocation, config: Config, 
   }
   if (!isReady) return 1;
   if (priceText !== undefined) print.log(priceText);
-  const caveat = findings.some(({ code }) => code === 'notChecked') ? ', but policies were not checked' : '';
+  const caveats = Object.entries(CAVEATS).flatMap(([key, text]) =>
+    findings.some(({ code }) => code === key) ? text : [],
+  );
+  const caveat = caveats.length > 0 ? `, but ${caveats.join(', and ')}` : '';
   if (hasOnlyClusters) {
     const [verdict, command] =
       topics.length === 0

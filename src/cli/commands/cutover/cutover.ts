@@ -70,6 +70,7 @@ export async function cutover(session: Session, invocation: Invocation): Promise
     {
       ...{ jobs: all.map(jobOf), unit: 'topic', atOnce: 1, leftOut: session.leftOut },
       isPattern: all.length > 1 || namesPattern(call, session.topics.keys()),
+      ifNoneApplies: 'no move has begun. isthmus check says why',
       brief: briefly(session, moved, print),
       destroys: call.terminate ? 'terminated' : undefined,
     },

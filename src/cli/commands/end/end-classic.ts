@@ -1,20 +1,39 @@
 /** `end` of the classic topics that Pulsar's own replicator copies. */
 
-import { type ClassicEndStep, type ClassicRemains, classicRemains, endClassic } from '../../../classic/index.js';
+import {
+  type ClassicEndStep,
+  type ClassicRemains,
+  classicRemains,
+  endClassic,
+  hasRemains,
+} from '../../../classic/index.js';
 import { classicNames } from '../../../classic/topics/index.js';
 import { messageOf } from '../../../core/errors.js';
-import { classicSettingsFor, isPattern, namespaceOf } from '../../../core/selection/index.js';
-import { ConcurrencyLimit } from '../../../platform/index.js';
+import {
+  type ClassicTopicSettings,
+  classicSettingsFor,
+  coverOf,
+  isPattern,
+  namespaceOf,
+} from '../../../core/selection/index.js';
+import { ConcurrencyLimit, systemClock } from '../../../platform/index.js';
 import { STILL_SELECTED } from '../../../runtime/operations/index.js';
 import { type Job, NotApplicable } from '../../jobs.js';
 import { Operator } from '../../operate/operator.js';
 import type { Session } from '../../operate/session.js';
+import { askProcesses } from '../../processes.js';
+import type { StatusDocument } from '../../status/index.js';
 import { namedAmong, namesPattern } from '../../targets.js';
 import type { ClassicJobs } from '../verify/verify-classic.js';
+import { pulsarAdmin, refusalOf } from './remains.js';
 
 const AT_ONCE = 8;
+const ASK_MS = 2_000;
+const ANSWER_MS = 10_000;
+/** How long a running process may take to apply a changed file. */
+const LEAVE_MS = 15_000;
 
-/** Finds the named topics that have subscriptions of the audit, or mirrors that isthmus has created. */
+/** Finds the named topics on which isthmus has left something, or may have. */
 export async function classicEndJobs(session: Session): Promise<ClassicJobs> {
   const { call, config, classicClusters } = session;
   const { topic: name = '' } = call;
@@ -23,6 +42,7 @@ export async function classicEndJobs(session: Session): Promise<ClassicJobs> {
   const patterns = isPattern(namespaceOf(name)) ? configured : [name];
   const listed = namesPattern(call) ? await classicNames(classicClusters, patterns) : undefined;
   const failures = new Map(listed?.failures);
+  const statuses = recentStatuses(session);
   const jobOf = async (topic: string): Promise<Job | []> => {
     // Only a move can have a classic source.
     if (session.topics.get(topic)?.every(({ as }) => as === undefined)) return [];
@@ -30,6 +50,7 @@ export async function classicEndJobs(session: Session): Promise<ClassicJobs> {
     const [holder, other] = listed?.holders.get(topic) ?? [];
     if (other === undefined && (await holder?.storedCursors(topic).catch(() => undefined)) === 0) return [];
     const found = new Map<string, ClassicRemains>();
+    let isComplete = call.lost === undefined;
     for (const [cluster, ports] of classicClusters) {
       try {
         const followed = session.clusters.get(cluster)?.followedTopic?.(topic);
@@ -37,10 +58,11 @@ export async function classicEndJobs(session: Session): Promise<ClassicJobs> {
         if (remains !== undefined) found.set(cluster, remains);
       } catch (error) {
         failures.set(cluster, messageOf(error));
+        isComplete = false;
       }
     }
-    if (![...found.values()].some(({ facts, mirrors }) => facts.keepers.size + mirrors.length > 0)) return [];
-    return { topic, run: (report) => end(new Operator(session, topic, report), found) };
+    if (!hasRemains(found)) return [];
+    return { topic, run: (report) => end(new Operator(session, topic, report), found, { isComplete, statuses }) };
   };
   const turns = new ConcurrencyLimit(AT_ONCE);
   const jobs = await Promise.all(
@@ -50,35 +72,87 @@ export async function classicEndJobs(session: Session): Promise<ClassicJobs> {
   return { jobs: jobs.flat(), leftOut };
 }
 
-async function end(operator: Operator, found: ReadonlyMap<string, ClassicRemains>): ReturnType<Job['run']> {
-  const { config, isDryRun, output } = operator;
-  const { topic, lost, cluster: source, to: destination } = operator.operation;
-  const steps = endClassic(found, {
-    ...{ topic, lost, isDryRun, confirm: output.confirm },
-    settings: classicSettingsFor(config.classicTopics ?? new Map(), topic) ?? {},
-    isNamed: ({ from, to }) => (source ?? from) === from && (destination ?? to) === to,
-  });
-  let outcome: 'done' | 'failed' | undefined;
-  for await (const step of steps) {
-    operator.report(step, textOf(step, isDryRun), { ...step });
-    outcome = step.type === 'mirrorKept' && step.reason === 'unconfirmed' ? 'failed' : (outcome ?? 'done');
-  }
-  if (outcome !== undefined) return outcome;
-  // The end of a move must not fail because the topic is also under `classicTopics`.
-  if (operator.session.topics.has(topic)) return 'unchanged';
-  throw new NotApplicable(
-    (source ?? destination) === undefined ? STILL_SELECTED : `nothing is left in that direction, or ${STILL_SELECTED}`,
-  );
+type Statuses = () => Promise<readonly StatusDocument[]>;
+
+/** The jobs share each answer of the running processes for a while. */
+function recentStatuses({ clusters }: Session): Statuses {
+  let last: { readonly answer: ReturnType<Statuses>; atMs: number } | undefined;
+  return () => {
+    if (last !== undefined && systemClock.now() - last.atMs < ASK_MS) return last.answer;
+    const states = Array.from(clusters.values(), ({ state }) => state);
+    const asked = { answer: askProcesses(states, ANSWER_MS, { limit: 0 }), atMs: Number.POSITIVE_INFINITY };
+    const end = () => Object.assign(asked, { atMs: systemClock.now() });
+    asked.answer.then(end, end);
+    last = asked;
+    return asked.answer;
+  };
 }
 
-function textOf(step: ClassicEndStep, isDryRun: boolean): string {
+/** A process whose file still asks for the audit or a subscription would create it again. It may be about to read a changed file. */
+async function untilLeft(operator: Operator, settings: ClassicTopicSettings, statuses: Statuses): Promise<void> {
+  const { topic, lost } = operator.operation;
+  const isBusy = ({ topics, audits = [] }: StatusDocument) =>
+    (topics.find((one) => one.topic === topic && one.isClassic)?.subscriptions ?? []).some(
+      ({ subscription }) => coverOf(settings.subscriptions, subscription) !== 'listed',
+    ) ||
+    (!settings.audit &&
+      topics.some((one) => one.topic === topic && one.isClassic) &&
+      audits.some((one) => one.topic === topic && one.from !== lost && one.to !== lost));
+  const busy = async () => (await statuses()).filter(isBusy).map(({ process }) => process);
+  if (await operator.within(LEAVE_MS, async () => (await busy()).length === 0)) return;
+  const processes = (await busy()).join(', ');
+  throw new Error(`${processes} still audits or syncs it. Give that process this configuration, or stop it`);
+}
+
+async function end(
+  operator: Operator,
+  found: ReadonlyMap<string, ClassicRemains>,
+  { isComplete, statuses }: { readonly isComplete: boolean; readonly statuses: Statuses },
+): ReturnType<Job['run']> {
+  const { config, isDryRun, output, operation } = operator;
+  const { topic, lost, cluster: source, to: destination } = operation;
+  const settings = classicSettingsFor(config.classicTopics ?? new Map(), topic) ?? {};
+  if (!isDryRun) await untilLeft(operator, settings, statuses);
+  const steps: ClassicEndStep[] = [];
+  for await (const step of endClassic(found, {
+    ...{ topic, lost, settings, isDryRun, isComplete, confirm: output.confirm },
+    isNamed: ({ from, to }) => (source ?? from) === from && (destination ?? to) === to,
+  })) {
+    steps.push(step);
+    if (step.from !== step.to) operator.report(step, textOf(step, operator), { ...step });
+    else {
+      operator.log(`${topic}: ${textOf(step, operator)}`);
+      output.add({ ...step });
+    }
+  }
+  const reasons = steps.map((step) => ('reason' in step ? step.reason : step.type === 'auditKept' && 'selected'));
+  if (reasons.includes('unconfirmed')) return 'failed';
+  if (reasons.includes(false)) return 'done';
+  // The end of a move must not fail because the topic is also under `classicTopics`.
+  if (operator.session.topics.has(topic)) return 'unchanged';
+  if (steps.length === 0) throw new NotApplicable('nothing of isthmus is left in that direction');
+  if (!reasons.includes('selected')) return 'unchanged';
+  throw lost === undefined ? refusalOf(operation, STILL_SELECTED) : new NotApplicable(STILL_SELECTED);
+}
+
+function textOf(step: ClassicEndStep, { config, isDryRun, operation }: Operator): string {
+  const { type, cluster, from } = step;
   const removed = isDryRun ? 'would remove' : 'removed';
-  if (step.type === 'auditRemoved') return `${removed} the subscription of the audit on ${step.cluster}`;
-  if (step.type === 'mirrorRemoved') return `${removed} the unused mirror ${step.subscription} on ${step.cluster}`;
+  if (!('subscription' in step))
+    return type === 'auditRemoved'
+      ? `${removed} the subscription of the audit on ${cluster}`
+      : 'the subscriptions of the audit stay, because the configuration has audit: true';
+  const { subscription } = step;
+  if (type === 'mirrorRemoved') return `${removed} the unused mirror ${subscription} on ${cluster}`;
+  if (step.type !== 'mirrorKept') return `${removed} the properties of isthmus from ${subscription} on ${cluster}`;
+  const words = ['topics', 'unsubscribe', `persistent://${operation.topic}`, '--subscription', subscription];
+  const removal = `Its backlog grows unless consumers use it there. To remove it: ${pulsarAdmin(config, cluster, ...words)}`;
   const reasons = {
-    used: 'consumers have used it',
-    activeMissing: `the topic on ${step.from} cannot be read, and a failover needs it`,
+    selected: 'the configuration has it under subscriptions',
+    used: `consumers have used it. ${removal}`,
+    foreign: `it may belong to an application. ${removal}`,
+    activeMissing: `the topic on ${from} cannot be read, and a failover needs it. ${removal}`,
     unconfirmed: 'the brokers no longer show whether consumers have used it. If none has, add --yes',
   };
-  return `the subscription ${step.subscription} stays on ${step.cluster}, because ${reasons[step.reason]}`;
+  return `the subscription ${subscription} stays on ${cluster}, because ${reasons[step.reason]}`;
 }

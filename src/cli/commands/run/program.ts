@@ -10,7 +10,7 @@ import { type Config, changeOf } from '../../config/index.js';
 import { answerOperators } from '../../operator-requests.js';
 import type { Log } from '../../output.js';
 import { askProcesses, runningIn } from '../../processes.js';
-import { joinStatus, metricsText, type StatusDocument, statusDocument } from '../../status/index.js';
+import { joinStatus, metricsText, type StatusDocument, settingsDigests, statusDocument } from '../../status/index.js';
 import { suggester } from '../../suggest.js';
 import { commandLine, eventLine, lineAt } from './event-text.js';
 
@@ -32,6 +32,7 @@ export class Program {
   private refusal: string | undefined;
   /** The changed settings that apply only after a restart. */
   private waiting: readonly string[] = [];
+  private digests: Readonly<Record<string, string>> | undefined;
 
   constructor(
     private config: Config,
@@ -112,6 +113,7 @@ export class Program {
     this.log(`the configuration has changed${rest}`, { level: 'info', code: 'configuration' });
     this.supervisor.change(settingsOf(config));
     this.config = config;
+    this.digests = undefined;
     this.waiting = waiting;
   }
 
@@ -154,7 +156,8 @@ export class Program {
     const { config, supervisor } = this;
     const { topics, obstacles, problems, lags, audits, catchUps, totals } = supervisor.status(page);
     const atMs = Date.now();
-    return statusDocument(
+    this.digests ??= settingsDigests(config);
+    const document = statusDocument(
       {
         process: config.name,
         atMs,
@@ -171,6 +174,7 @@ export class Program {
       },
       this.suggest,
     );
+    return { ...document, settingsDigests: this.digests };
   }
 
   private members(): StatusDocument['members'] {

@@ -93,6 +93,7 @@ async function switchOne(
       report.add({ from: from.cluster, to: to.cluster, settled: messages });
       return 'done';
     }
+    if (question !== undefined && !isDryRun) throw new Error(`nothing was changed. With --yes, ${question}`);
     if (question !== undefined) log(`with --yes, ${question}`);
     if (isMany) log(`${where} has consumers on ${to.cluster} already, and stays as it is`);
     if (isMany) return 'unchanged';

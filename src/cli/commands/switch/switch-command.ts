@@ -1,10 +1,13 @@
+import { coverOf } from '../../../core/selection/index.js';
 import { briefOf } from '../../brief.js';
 import type { Cluster } from '../../cluster.js';
 import { type Config, clustersOf, followsPolicies, settingsFor } from '../../config/index.js';
 import type { Invocation } from '../../invocation.js';
 import { type Job, type Report, runJobs } from '../../jobs.js';
 import { plural } from '../../status/index.js';
+import { leftBehind } from '../../subscription-cover.js';
 import { findJobs, type Move } from '../../subscription-jobs.js';
+import { applicationLines } from './applications.js';
 import { declareOnly, replaceLost, switchConsumers } from './switch.js';
 import { switchBrief } from './switch-brief.js';
 import { switchClassic } from './switch-classic.js';
@@ -17,7 +20,7 @@ export async function switchCommand(
   const { lost, to = '', force, 'dry-run': isDryRun } = invocation.call;
   const found = await findJobs({ invocation, config, clusters }, { classic: switchClassic, scalable: moveOne });
   if (found === undefined) return 1;
-  const { batch, isAllClassic, reaching } = found;
+  const { batch, move, covers, isAllClassic, reaching } = found;
   const isForecast = isDryRun && isAllClassic;
   const code = await runJobs(
     {
@@ -32,6 +35,11 @@ export async function switchCommand(
       },
       brief: briefOf(batch.jobs.length, invocation.print, switchBrief(to, isDryRun)),
       ifNoneApplies: `no subscription can continue on ${to}`,
+      async close(results) {
+        const { leftOut = [], notes = [] } = await leftBehind(move, covers);
+        const starts = isDryRun && lost === undefined ? await applicationLines(move, covers, results) : [];
+        return { leftOut, notes: [...starts, ...notes] };
+      },
     },
     invocation,
   );
@@ -50,7 +58,7 @@ async function moveOne(move: Move, topic: string, subscription: string, report: 
   const { subscriptionPrefix } = config;
   const options = { topic, subscription, subscriptionPrefix, to: destination, isDryRun, log, progress, confirm };
   const hasMoved = (await hasConsumers(destination)) && (lost !== undefined || !(await hasConsumers(source)));
-  const isFollowed = settingsFor(config, topic).subscriptions.includes(subscription);
+  const isFollowed = coverOf(settingsFor(config, topic).subscriptions, subscription) === 'listed';
   if (hasMoved && isFollowed && lost === undefined && (await declareOnly({ ...options, from: source }))) return 'done';
   if (move.isMany && hasMoved) {
     log(`${subscription} of ${topic} has consumers on ${destination.name} already, and stays as it is`);

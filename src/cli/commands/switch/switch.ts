@@ -78,7 +78,7 @@ function doubtOf({ topic, subscription, to, isDryRun, log, confirm }: CommandOpt
   };
 }
 
-/** For consumers that run on `to` already: makes `from` its mirror. Returns false if it is one, or if the operator does not agree. */
+/** For consumers that run on `to` already: makes `from` its mirror. Returns false if it is one, and in a dry run. */
 export async function declareOnly(options: CommandOptions & Pick<SwitchOptions, 'from'>): Promise<boolean> {
   const { topic, subscription, isDryRun, log } = options;
   const from = portOf(options.from, options);
@@ -87,10 +87,12 @@ export async function declareOnly(options: CommandOptions & Pick<SwitchOptions, 
   if (active === to.cluster && mirrors.includes(from.cluster)) return false;
   const entries = [...(await from.observe(subscription)).values()].reduce((sum, { backlog }) => sum + backlog, 0);
   const question = `${from.cluster} would become the standby of ${to.cluster}, and up to ${entries} entries of ${subscription} of ${topic} would be acknowledged on ${from.cluster} without evidence that a consumer has processed them`;
-  if (isDryRun || !(await options.confirm?.(`${question}. Continue?`))) {
+  if (isDryRun) {
     log(`with --yes, ${question}`);
     return false;
   }
+  if (!(await options.confirm?.(`${question}. Continue?`)))
+    throw new Error(`nothing was changed. With --yes, ${question}`);
   await declareMirror({ subscription, active: to, mirror: from });
   log(`${subscription} of ${topic} on ${from.cluster} is now a mirror of ${to.cluster}`);
   return true;

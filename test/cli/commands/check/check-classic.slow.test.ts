@@ -77,14 +77,14 @@ describe('check of a classic topic', () => {
       expect(await classic(stage)).toMatchObject(outcome(0, /by its own policy/, /expire after 5 min/));
     }));
 
-  it.each<[object, number, RegExp]>([
-    [{ subscriptions: ['biling'] }, 1, /no cluster has the subscription biling. Did you mean billing\?/],
+  it.each<[object, number, ...RegExp[]]>([
+    [{ subscriptions: ['biling'] }, 1, /not covered: the subscription billing/, /no cluster has the subscription biling. Did you mean billing\?/],
     [{ subscriptions: ['billing'] }, 0, /the standby of billing is no mirror/],
     [{ ...FOLLOWED, active: 'b' }, 0, /does not replicate it from the active cluster b/],
-  ])('explains the settings %j', (settings, code, text) =>
+  ])('explains the settings %j', (settings, code, ...texts) =>
     onStage({}, async (stage) => {
       stage.topic('b').subscribe('billing', 'earliest');
-      expect(await classic(stage, settings)).toMatchObject(outcome(code, text));
+      expect(await classic(stage, settings)).toMatchObject(outcome(code, ...texts));
     }),
   );
 

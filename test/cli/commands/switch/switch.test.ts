@@ -300,6 +300,7 @@ describe('many subscriptions', { timeout: 60_000 }, () => {
       1,
       expect.stringMatching(/^billing of public.default.orders continues on b/),
       expect.stringMatching(/^billing of public.default.orders: up to 214 messages will be redelivered/),
+      expect.stringMatching(/^not covered: the subscription billing of public.default.reverse/),
       expect.stringMatching(/^audit of public.default.reverse: b does not know what audit has acknowledged on a/),
       '2 subscriptions: 1 done, 1 failed; up to 214 messages repeated on b',
     ]);
@@ -312,10 +313,13 @@ describe('many subscriptions', { timeout: 60_000 }, () => {
     const prepare = (_: PulsarAdmin, admin: PulsarAdmin) => {
       admin.subscriptions = async () => ({ type: 'ok', value: new Map([['billing', used]]) });
     };
-    for (const source of ['--lost', '--from']) {
-      const { code, said } = await called(a, b, `switch orders ${source} a --to b`, { prepare });
-      expect([code, said.at(-1)]).toEqual([0, '1 subscription: 1 with nothing to do']);
-    }
+    const lost = await called(a, b, 'switch orders --lost a --to b', { prepare });
+    expect([lost.code, lost.said.at(-1)]).toEqual([0, '1 subscription: 1 with nothing to do']);
+    // Nothing is synced until `a` is a mirror, and that needs a confirmation.
+    expect(await called(a, b, 'switch orders --from a --to b', { prepare })).toEqual({
+      code: 1,
+      said: [expect.stringContaining('nothing was changed. With --yes, a would become the standby'), '1 subscription: 1 failed'],
+    });
     expect(b.left).toEqual([9, 9]);
   });
 
@@ -324,7 +328,7 @@ describe('many subscriptions', { timeout: 60_000 }, () => {
     const settings = { topics: ['public/default/*'] };
     const lines = ['--all', '--all audit', 'shop/*/*'].map((names) => `switch ${names} --from a --to b`);
     expect(await Promise.all(lines.map((line) => called(a, b, line, settings)))).toEqual([
-      { code: 1, said: ['the configuration lists no subscriptions for any topic. List them there, or name one'] },
+      { code: 1, said: ['the configuration lists no subscriptions for any topic. List them there, or name one', expect.stringMatching(/^not covered: the subscription billing of public.default.orders and 1 more topic/)] },
       { code: 1, said: ['no topic has the subscription audit'] },
       { code: 1, said: [expect.stringMatching(/^no topic that matches shop.... is replicated between a and b/)] },
     ]);

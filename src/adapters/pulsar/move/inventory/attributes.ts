@@ -58,7 +58,7 @@ const union = (...lists: readonly (readonly string[])[]) => [...new Set(lists.fl
 const lacks = (list: readonly string[], wanted: readonly string[]) => wanted.some((one) => !list.includes(one));
 
 /** The actions by role. Older brokers store the rights on a partitioned topic for each partition too. */
-function rightsOf({ name, namespace }: Attributes) {
+export function rightsOf({ name, namespace }: Attributes) {
   const { namespace_auth, destination_auth, subscription_auth_roles } = valuesOf(valuesOf(namespace).auth_policies);
   const byKey = (value: unknown) => new Map(Object.entries(valuesOf(value)).map(([key, list]) => [key, listOf(list)]));
   const onTopic = new Map<string, readonly string[]>();
@@ -159,6 +159,19 @@ const OF_ONE_CLUSTER = [
 const NOT_KNOWN = 'this version of isthmus does not know it';
 const KNOWN = new Set([...OF_ONE_CLUSTER, 'auth_policies', 'properties', ...POLICIES.map(({ key }) => key)]);
 
+const KNOWN_RIGHTS = ['namespace_auth', 'destination_auth', 'subscription_auth_roles'];
+
+/** The members of a namespace and of its permissions that are set, and that this version does not know. */
+export function unknownMembers({ namespace }: Attributes): ReadonlyMap<string, unknown> {
+  const all = [
+    ...Object.entries(valuesOf(namespace)).filter(([key]) => !KNOWN.has(key)),
+    ...Object.entries(valuesOf(valuesOf(namespace).auth_policies))
+      .filter(([key]) => !KNOWN_RIGHTS.includes(key))
+      .map(([key, value]) => [`auth_policies.${key}`, value] as const),
+  ];
+  return new Map(all.filter(([, value]) => !isEmpty(value) && value !== false && value !== ''));
+}
+
 /** Names what cannot be read or understood. It may be anything, so it counts as something that can lose a message. */
 export function* unknownEntries({ move, source, destination }: Facts): Iterable<Entry> {
   for (const [{ namespace, policies, refusal }, end] of [
@@ -180,10 +193,10 @@ export function* unknownEntries({ move, source, destination }: Facts): Iterable<
   if (typeof source.namespace === 'string') return;
   const why = 'no client sees how a cluster balances, stores and measures it';
   yield { kind: 'policies', what: 'the bundles, offloading and metrics of the namespace', fate: 'harmless', why };
-  for (const [key, value] of Object.entries(source.namespace)) {
-    if (KNOWN.has(key) || isEmpty(value) || value === false || value === '') continue;
+  const present = unknownMembers(destination);
+  for (const [key, value] of unknownMembers(source)) {
     const what = `the policy ${key} of the namespace (${describeValue(value)})`;
-    if (contains(valuesOf(destination.namespace)[key], value)) yield { kind: 'unknown', what, fate: 'carried' };
+    if (contains(present.get(key), value)) yield { kind: 'unknown', what, fate: 'carried' };
     else yield { ...left('unknown', what, NOT_KNOWN, 'set it on the destination', true), name: key };
   }
 }

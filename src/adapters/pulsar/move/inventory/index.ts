@@ -8,5 +8,6 @@ export { withInventory } from './ports.js';
 export type { End } from './read.js';
 export { retryTopicsOf } from './retry-topics.js';
 export { schemaNumbers } from './schema-numbers.js';
+export { standbyRefusals } from './standby.js';
 export { createByConsumer } from './subscriptions.js';
 export { Survey, topicsOf } from './survey.js';

@@ -1,0 +1,33 @@
+/** Resolves the setting `subscriptions` of one classic topic, from the statistics that its follower reads anyway. */
+import { listedSubscriptions, unlistedSubscriptions } from '../../core/selection/index.js';
+import type { FollowedTopic } from '../ports/index.js';
+
+export class Roster {
+  /**
+   * The follower shares this list, so it takes up a new subscription without forgetting the consumers of the others. The list only
+   * grows. A cluster adds a name when it first shows it, so a cluster without facts about a name has lacked it at its last reading.
+   */
+  readonly names: string[];
+  /** By cluster. One that does not answer keeps its last list. */
+  private readonly found = new Map<string, readonly string[]>();
+
+  constructor(private readonly entries: readonly string[]) {
+    this.names = listedSubscriptions(entries);
+  }
+
+  get unlisted(): readonly string[] {
+    return unlistedSubscriptions(this.entries, [...this.found.values()].flat());
+  }
+
+  isFor(entries: readonly string[]): boolean {
+    return JSON.stringify(entries) === JSON.stringify(this.entries);
+  }
+
+  /** `durable` must come from the statistics. The list of cursors also has readers. */
+  readonly note = (topic: FollowedTopic, durable: Iterable<string>): void => {
+    const found = [...durable].filter((name) => topic.isSelectable?.(name) !== false);
+    this.found.set(topic.cluster, found);
+    const known = new Set(this.names);
+    this.names.push(...listedSubscriptions(this.entries, found).filter((name) => !known.has(name)));
+  };
+}
