@@ -84,6 +84,17 @@ it('the dry run names a permission that the standby lacks, and changes neither i
     expect((await stage.call(`${SWITCH} --dry-run`)).said).toContain('no permission, policy or schema keeps applications from starting on b');
   }));
 
+it('a calm topic shows a new subscription within a round', () =>
+  withSubscriptions(['billing'], async (stage) => {
+    const program = stage.program('one', listing('billing'));
+    await pass(200_000);
+    for (const name of ['x', 'y', 'z']) {
+      stage.topic('a').subscribe(name, 'earliest');
+      await pass(20_000);
+      expect(program.status().problems?.map(({ cause }) => cause)).toEqual([expect.stringContaining(`subscription ${name} of`)]);
+    }
+  }));
+
 it('processes say that their files differ, unless only the order does', () =>
   withSubscriptions(['billing', 'fraud'], async (stage) => {
     const first = stage.program('one', listing('billing', 'fraud'));

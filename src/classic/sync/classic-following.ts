@@ -84,7 +84,7 @@ export class ClassicFollowing {
           topic,
           topics,
           subscriptions: roster.names,
-          onListed: roster.note,
+          roster,
           active: () => this.settings.get(topic),
           leads,
           turns,

@@ -7,11 +7,12 @@ import type { Clock } from '../../ports/index.js';
 import { type ClassicPlan, type ClassicSide, type Stored, WatchedSubscription } from '../decide/index.js';
 import type { ClassicPartition, FollowedTopic } from '../ports/index.js';
 import type { ReadOptions } from './reads.js';
+import type { Roster } from './roster.js';
 
 export interface ViewOptions extends ReadOptions {
   readonly subscriptions: readonly string[];
-  /** Gets the durable subscriptions of each reading, and may add some to `subscriptions`. */
-  readonly onListed?: (topic: FollowedTopic, names: Iterable<string>) => void;
+  /** Learns which subscriptions exist, and may add some to `subscriptions`. */
+  readonly roster?: Roster;
   readonly clock: Clock;
   /** Limits the partitions that are read at once. */
   readonly turns: ConcurrencyLimit;
@@ -111,7 +112,7 @@ export class ClusterView {
     this.requests.shown = request;
     this.last.shownAtMs = atMs;
     this.hasTopic = all !== undefined;
-    this.options.onListed?.(this.topic, all?.keys() ?? []);
+    this.options.roster?.note(this.topic, all?.keys() ?? []);
     for (const name of this.options.subscriptions) this.of(name).show(all?.get(name), atMs);
   }
 
@@ -199,6 +200,7 @@ export class ClusterView {
     const omissions: string[] = [];
     const partitions: Partitions = this.hasTopic ? await this.topic.partitions(this.tolerating(omissions)) : new Map();
     this.omission = omissions[0];
+    if (this.options.roster?.hasNewCursor(this.topic, partitions.values())) await this.look();
     const moved = subscriptions.filter((name) => this.hasMoved(name, partitions));
     if (moved.some((name) => needs(name) || this.isOutdated(name, partitions))) await this.look();
     for (const [id, partition] of partitions) {

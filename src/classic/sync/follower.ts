@@ -12,7 +12,7 @@ import { StandbyDirection } from './direction.js';
 import { Roles, type RolesOptions } from './roles.js';
 import { Rounds, type RoundsOptions } from './rounds.js';
 
-export interface ClassicFollowerOptions extends RolesOptions, RoundsOptions, Pick<ViewOptions, 'onListed'> {
+export interface ClassicFollowerOptions extends RolesOptions, RoundsOptions, Pick<ViewOptions, 'roster'> {
   readonly topics: readonly FollowedTopic[];
   /** Limits the partitions that are read at once on one cluster, or in one direction. */
   readonly turns: (...clusters: string[]) => ConcurrencyLimit;

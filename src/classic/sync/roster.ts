@@ -1,6 +1,9 @@
 /** Resolves the setting `subscriptions` of one classic topic, from the statistics that its follower reads anyway. */
 import { listedSubscriptions, unlistedSubscriptions } from '../../core/selection/index.js';
-import type { FollowedTopic } from '../ports/index.js';
+import type { ClassicPartition, FollowedTopic } from '../ports/index.js';
+
+/** The usual names of readers. Such a cursor is not worth a request. */
+const READER = /[rR]eader-[0-9a-f]{10}$/;
 
 export class Roster {
   /**
@@ -10,6 +13,8 @@ export class Roster {
   readonly names: string[];
   /** By cluster. One that does not answer keeps its last list. */
   private readonly found = new Map<string, readonly string[]>();
+  /** By cluster: the cursors of the last reading. */
+  private readonly cursors = new Map<string, ReadonlySet<string>>();
 
   constructor(private readonly entries: readonly string[]) {
     this.names = listedSubscriptions(entries);
@@ -24,10 +29,21 @@ export class Roster {
   }
 
   /** `durable` must come from the statistics. The list of cursors also has readers. */
-  readonly note = (topic: FollowedTopic, durable: Iterable<string>): void => {
+  note(topic: FollowedTopic, durable: Iterable<string>): void {
     const found = [...durable].filter((name) => topic.isSelectable?.(name) !== false);
     this.found.set(topic.cluster, found);
     const known = new Set(this.names);
     this.names.push(...listedSubscriptions(this.entries, found).filter((name) => !known.has(name)));
-  };
+  }
+
+  /** True once for a cursor that may be a new subscription. The statistics of a calm topic are read only about once a minute. */
+  hasNewCursor(topic: FollowedTopic, partitions: Iterable<ClassicPartition>): boolean {
+    const before = this.cursors.get(topic.cluster);
+    const now = new Set<string>();
+    for (const { acknowledged } of partitions) for (const name of acknowledged.keys()) now.add(name);
+    this.cursors.set(topic.cluster, now);
+    const isUnknown = (name: string) =>
+      topic.isSelectable?.(name) !== false && !READER.test(name) && !this.found.get(topic.cluster)?.includes(name);
+    return [...now].some((name) => !before?.has(name) && isUnknown(name));
+  }
 }
