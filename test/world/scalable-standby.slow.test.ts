@@ -386,7 +386,8 @@ story('a switch after the consumers have moved makes the old cluster a mirror', 
     await wait();
     const advice = { command: ['switch', TOPIC, APP, '--from', 'east', '--to', 'west'] };
     expect(lines()).toMatchObject([{ from: 'east', state: 'stopped', advice }]);
-    expect([await declareStandby(east, false), east.backlog()]).toEqual([false, 9]);
+    await expect(declareStandby(east, false)).rejects.toThrow('nothing was changed. With --yes');
+    expect(east.backlog()).toBe(9);
     await declareStandby(east, true);
     await wait();
   });
@@ -486,14 +487,14 @@ story(
 );
 
 story('a pattern selects the subscription of the application, and none of isthmus', { ...ACTIVE, subscriptions: ['*'] }, async ({ east, west, lines, problems }) => {
-  await east.consume(4);
-  await wait();
-  expect([west.backlog(), lines()?.map(({ subscription }) => subscription), problems()]).toEqual([6, [APP], []]);
+  await east.consume(10);
+  expect([west.backlog(), lines()?.map(({ subscription }) => subscription), problems()]).toEqual([0, [APP], []]);
 });
 
-story('a subscription that is neither listed nor excluded is a problem', { subscriptions: ['other-*'] }, async ({ problems, restart }) => {
+story('a subscription that is neither listed nor excluded is a problem', { subscriptions: ['other-*'] }, async (stage) => {
+  const { problems } = stage;
   expect(problems()).toMatchObject([{ code: 'subscriptionNotCovered', cause: `not covered: the subscription ${APP} of ${TOPIC}` }]);
-  await restart({ subscriptions: ['*', `!${APP}`] });
+  await stage.restart({ subscriptions: ['*', `!${APP}`] });
   await wait();
   expect(problems()).toEqual([]);
 });
