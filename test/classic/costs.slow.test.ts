@@ -176,7 +176,9 @@ describe('end', () => {
       const mirror = stage.topic('b').subscriptions.get('billing');
       if (mirror !== undefined) mirror.counted.messagesOut = 2;
       expect((await stage.call(`end ${TOPIC} --dry-run`)).said).toContainEqual(
-        expect.stringMatching(/billing stays on b, because consumers have used it.* topics unsubscribe persistent:\S+orders --subscription billing$/),
+        expect.stringMatching(
+          /billing stays on b, because consumers have used it.* topics unsubscribe persistent:\S+orders --subscription billing$/,
+        ),
       );
       stage.broker('b').unload(stage.topic('b').name);
       expect(await ended(stage, TOPIC)).toEqual([1, ['a billing', 'b billing']]);
@@ -187,9 +189,12 @@ describe('end', () => {
     afterRun(async (stage) => {
       const mirror = stage.topic('b').subscriptions.get('billing');
       if (mirror !== undefined) mirror.counted.messagesOut = 2;
-      const shown = async () => [...((await stage.connect('b').followedTopic(TOPIC).subscriptions())?.get('billing')?.values() ?? [])];
+      const shown = async () => [
+        ...((await stage.connect('b').followedTopic(TOPIC).subscriptions())?.get('billing')?.values() ?? []),
+      ];
       const followed = stage.connect('b').followedTopic(TOPIC);
-      for (const [id, one] of (await shown()).entries()) await followed.store('billing', id, { ...one, properties: { team: 'x' } });
+      for (const [id, one] of (await shown()).entries())
+        await followed.store('billing', id, { ...one, properties: { team: 'x' } });
       for (const _ of ['first', 'again']) {
         const { code, said } = await stage.call(`end ${NAMESPACE}/* --yes`);
         expect([code, left(stage)]).toEqual([0, ['a billing', 'b billing']]);
@@ -199,20 +204,25 @@ describe('end', () => {
       }
     }));
 
-  it.each([`${NAMESPACE}/*`, '--all'])('end %s fails and lists what stays while the configuration selects the topic', (name) =>
-    afterRun(async (stage) => {
-      const { code, said } = await stage.call(`end ${name}`, CLASSIC);
-      expect([code, left(stage)]).toEqual([1, ALL]);
-      for (const text of ['still selects it', 'the subscriptions of the audit stay', 'billing stays on b'])
-        expect(said.join('\n')).toContain(text);
-    }));
+  it.each([`${NAMESPACE}/*`, '--all'])(
+    'end %s fails and lists what stays while the configuration selects the topic',
+    (name) =>
+      afterRun(async (stage) => {
+        const { code, said } = await stage.call(`end ${name}`, CLASSIC);
+        expect([code, left(stage)]).toEqual([1, ALL]);
+        for (const text of ['still selects it', 'the subscriptions of the audit stay', 'billing stays on b'])
+          expect(said.join('\n')).toContain(text);
+      }),
+  );
 
   it('end removes nothing that a running process would create again', () =>
     onStage({}, async (stage) => {
       stage.topic('a').subscribe('billing', 'earliest');
       const program = stage.program('one', CLASSIC);
       await pass(60_000);
-      expect((await stage.call(`end ${TOPIC}`)).said).toEqual([expect.stringContaining('one still audits or syncs it')]);
+      expect((await stage.call(`end ${TOPIC}`)).said).toEqual([
+        expect.stringContaining('one still audits or syncs it'),
+      ]);
       expect(left(stage)).toEqual(ALL);
       await program.stop();
       expect(await ended(stage, TOPIC)).toEqual([0, ['a billing']]);

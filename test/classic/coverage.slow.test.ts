@@ -8,7 +8,10 @@ const SWITCH = `switch ${ALL} --from a --to b`;
 const RETRY = `${TOPIC}-billing-RETRY`;
 const listing = (...subscriptions: string[]) => ({ classicTopics: { [ALL]: { subscriptions, active: 'a' } } });
 const namesOn = (stage: Stage, cluster: string) =>
-  stage.topic(cluster).durable.flatMap(({ name }) => (/^(pulsar|isthmus)\./.test(name) ? [] : name)).sort();
+  stage
+    .topic(cluster)
+    .durable.flatMap(({ name }) => (/^(pulsar|isthmus)\./.test(name) ? [] : name))
+    .sort();
 
 const withSubscriptions = (names: readonly string[], script: (stage: Stage) => Promise<void>) =>
   onStage({ senders: ['a', 'b'] }, async (stage) => {
@@ -23,7 +26,11 @@ async function named(stage: Stage, config: object, line = SWITCH) {
   await pass(40_000);
   const problems = program.status().problems?.map(({ cause }) => cause) ?? [];
   await program.stop();
-  const calls = [await stage.call('check', config), await stage.call(`${line} --dry-run`, config), await stage.call(line, config)];
+  const calls = [
+    await stage.call('check', config),
+    await stage.call(`${line} --dry-run`, config),
+    await stage.call(line, config),
+  ];
   const texts = [problems, ...calls.map(({ said }) => said)].map((lines) =>
     lines.flatMap((text) => /not covered: ([^.\n]*)/.exec(text)?.[1] ?? []).join(),
   );
@@ -42,8 +49,13 @@ it('an excluded subscription and one of a local topic are not named', () =>
     stage.broker('a').disk.namespaces.set('geo/local', { replication: ['a'] });
     stage.broker('a').createClassic('geo/local/x', 0);
     stage.broker('a').topic('persistent://geo/local/x')?.subscribe('other', 'earliest');
-    const config = { classicTopics: { ...listing('billing', '!fr*').classicTopics, 'geo/local/*': { subscriptions: ['billing'] } } };
-    expect(await named(stage, config, 'switch --all --from a --to b')).toEqual({ texts: ['', '', '', ''], codes: [0, 0] });
+    const config = {
+      classicTopics: { ...listing('billing', '!fr*').classicTopics, 'geo/local/*': { subscriptions: ['billing'] } },
+    };
+    expect(await named(stage, config, 'switch --all --from a --to b')).toEqual({
+      texts: ['', '', '', ''],
+      codes: [0, 0],
+    });
   }));
 
 it('the retry topic of a listed subscription is named until it has the setting too', () =>
@@ -51,9 +63,15 @@ it('the retry topic of a listed subscription is named until it has the setting t
     for (const name of ['a', 'b']) stage.broker(name).createClassic(RETRY, 0);
     const line = `switch ${TOPIC} --from a --to b`;
     const config = { classicTopics: { [TOPIC]: { subscriptions: ['billing'] } } };
-    expect(await named(stage, config, line)).toEqual({ texts: Array(4).fill(`the retry topic ${RETRY}`), codes: [1, 1] });
+    expect(await named(stage, config, line)).toEqual({
+      texts: Array(4).fill(`the retry topic ${RETRY}`),
+      codes: [1, 1],
+    });
     const { code, said } = await stage.call(line, listing('billing'));
-    expect([code, said]).toEqual([0, expect.arrayContaining([`not included, so switch it too: the retry topic ${RETRY}`])]);
+    expect([code, said]).toEqual([
+      0,
+      expect.arrayContaining([`not included, so switch it too: the retry topic ${RETRY}`]),
+    ]);
   }));
 
 it('a pattern takes in a new subscription, and no cursor of a reader, of the audit or of the brokers', () =>
@@ -64,7 +82,8 @@ it('a pattern takes in a new subscription, and no cursor of a reader, of the aud
     const config = { classicTopics: { [ALL]: { subscriptions: ['*', '!test-*'], active: 'a', audit: true } } };
     const program = stage.program('one', config);
     await pass(40_000);
-    stage.topic('a').subscribe('fraud', 'earliest').acknowledgeUpTo(stage.topic('a').ledgers.last, 'operator');
+    stage.topic('a').subscribe('fraud', 'earliest');
+    stage.topic('a').subscriptions.get('fraud')?.acknowledgeUpTo(stage.topic('a').ledgers.last, 'operator');
     await pass(90_000);
     const { topics, problems } = program.status();
     expect(topics.flatMap(({ subscriptions }) => subscriptions)).toMatchObject(
@@ -81,7 +100,9 @@ it('the dry run names a permission that the standby lacks, and changes neither i
     expect(await stage.call(`${SWITCH} --dry-run`)).toEqual({ code: 0, said: expect.arrayContaining([line]) });
     expect(JSON.parse((await stage.call(`${SWITCH} --dry-run --json`)).said.at(-1) ?? '').notes).toEqual([line]);
     stage.broker('b').setRights(NAMESPACE, 'shop', ['consume']);
-    expect((await stage.call(`${SWITCH} --dry-run`)).said).toContain('no permission, policy or schema keeps applications from starting on b');
+    expect((await stage.call(`${SWITCH} --dry-run`)).said).toContain(
+      'no permission, policy or schema keeps applications from starting on b',
+    );
   }));
 
 it('a calm topic shows a new subscription within a round', () =>
@@ -91,7 +112,9 @@ it('a calm topic shows a new subscription within a round', () =>
     for (const name of ['x', 'y', 'z']) {
       stage.topic('a').subscribe(name, 'earliest');
       await pass(20_000);
-      expect(program.status().problems?.map(({ cause }) => cause)).toEqual([expect.stringContaining(`subscription ${name} of`)]);
+      expect(program.status().problems?.map(({ cause }) => cause)).toEqual([
+        expect.stringContaining(`subscription ${name} of`),
+      ]);
     }
   }));
 

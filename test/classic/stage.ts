@@ -139,8 +139,14 @@ export class Stage {
       const { serviceUrl, adminUrl } = addressesOf(cluster);
       return [cluster, { serviceUrls: serviceUrl, adminUrls: adminUrl }];
     });
-    const config = loadConfig('isthmus.yaml', JSON.stringify({ name, clusters: Object.fromEntries(urls), ...more }), false);
-    const clusters = new Map(Array.from(config.clusters, ([cluster, one]) => [cluster, new Cluster(cluster, one, config)]));
+    const config = loadConfig(
+      'isthmus.yaml',
+      JSON.stringify({ name, clusters: Object.fromEntries(urls), ...more }),
+      false,
+    );
+    const clusters = new Map(
+      Array.from(config.clusters, ([cluster, one]) => [cluster, new Cluster(cluster, one, config)]),
+    );
     const program = new Program(config, clusters, () => undefined);
     program.start();
     return program;

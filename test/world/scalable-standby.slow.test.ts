@@ -486,15 +486,25 @@ story(
   },
 );
 
-story('a pattern selects the subscription of the application, and none of isthmus', { ...ACTIVE, subscriptions: ['*'] }, async ({ east, west, lines, problems }) => {
-  await east.consume(10);
-  expect([west.backlog(), lines()?.map(({ subscription }) => subscription), problems()]).toEqual([0, [APP], []]);
-});
+story(
+  'a pattern selects the subscription of the application, and none of isthmus',
+  { ...ACTIVE, subscriptions: ['*'] },
+  async ({ east, west, lines, problems }) => {
+    await east.consume(10);
+    expect([west.backlog(), lines()?.map(({ subscription }) => subscription), problems()]).toEqual([0, [APP], []]);
+  },
+);
 
-story('a subscription that is neither listed nor excluded is a problem', { subscriptions: ['other-*'] }, async (stage) => {
-  const { problems } = stage;
-  expect(problems()).toMatchObject([{ code: 'subscriptionNotCovered', cause: `not covered: the subscription ${APP} of ${TOPIC}` }]);
-  await stage.restart({ subscriptions: ['*', `!${APP}`] });
-  await wait();
-  expect(problems()).toEqual([]);
-});
+story(
+  'a subscription that is neither listed nor excluded is a problem',
+  { subscriptions: ['other-*'] },
+  async (stage) => {
+    const { problems } = stage;
+    expect(problems()).toMatchObject([
+      { code: 'subscriptionNotCovered', cause: `not covered: the subscription ${APP} of ${TOPIC}` },
+    ]);
+    await stage.restart({ subscriptions: ['*', `!${APP}`] });
+    await wait();
+    expect(problems()).toEqual([]);
+  },
+);

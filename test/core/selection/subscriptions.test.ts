@@ -21,11 +21,23 @@ it.each<[readonly string[] | undefined, string, string]>([
 });
 
 it('a named subscription is listed before it exists, and a pattern lists only those that are found', () => {
-  expect(listedSubscriptions(['billing', 'shop-*', '!shop-2'], ['shop-1', 'shop-2', 'x'])).toEqual(['billing', 'shop-1']);
+  expect(listedSubscriptions(['billing', 'shop-*', '!shop-2'], ['shop-1', 'shop-2', 'x'])).toEqual([
+    'billing',
+    'shop-1',
+  ]);
 });
 
 it('no pattern selects the subscriptions of isthmus or of the brokers', () => {
-  const names = ['own.b', 'own.audit.to-b', 'other.audit.from-a', 'pulsar.repl.b', 'pulsar.dedup', '__compaction', '__app', 'owner'];
+  const names = [
+    'own.b',
+    'own.audit.to-b',
+    'other.audit.from-a',
+    'pulsar.repl.b',
+    'pulsar.dedup',
+    '__compaction',
+    '__app',
+    'owner',
+  ];
   expect(names.filter((name) => isSelectable(name, 'own'))).toEqual(['__app', 'owner']);
 });
 
@@ -38,12 +50,18 @@ it('retry and dead-letter topics are found in each form of their names', () => {
 it('any number of uncovered subscriptions of a namespace is one short line', () => {
   const all = Array.from({ length: 6_000 }, (_, i) => ({ topic: `t/n/x${i % 499}`, subscription: `s${i % 12}` }));
   expect(uncoveredFindings(all)).toMatchObject([
-    { place: { namespace: 't/n' }, what: expect.stringMatching(/^not covered: the subscription s0 of t.n.x0 and 498 more topics, .{0,600}, and 2 more$/) },
+    {
+      place: { namespace: 't/n' },
+      what: expect.stringMatching(
+        /^not covered: the subscription s0 of t.n.x0 and 498 more topics, .{0,600}, and 2 more$/,
+      ),
+    },
   ]);
 });
 
 it.each(['[billing, !fraud]', '[*]'])('the list %s, which YAML does not read as text, is refused', (list) => {
-  const cluster = (port: number) => `{ serviceUrls: 'pulsar://localhost:${port}', adminUrls: 'http://localhost:${port + 1}' }`;
+  const cluster = (port: number) =>
+    `{ serviceUrls: 'pulsar://localhost:${port}', adminUrls: 'http://localhost:${port + 1}' }`;
   const text = `clusters: { a: ${cluster(1)}, b: ${cluster(3)} }\nclassicTopics:\n  t/n/x:\n    subscriptions: ${list}\n`;
   expect(() => parseConfig(text, 'isthmus.yaml')).toThrow(/quotes/);
 });

@@ -133,7 +133,11 @@ describe('the inventory', () => {
     ],
     ['entry filters', { source: onTopic({ entryFilters: { entryFilterNames: 'jms' } }), move: COPY }, ['policies']],
     ['an unknown policy', { source: onNamespace({ delete_on_sundays: true }), move: COPY }, ['unknown!']],
-    ['an unknown kind of permission', { source: onNamespace({ auth_policies: { group_auth: { shop: ['consume'] } } }), move: COPY }, ['unknown!']],
+    [
+      'an unknown kind of permission',
+      { source: onNamespace({ auth_policies: { group_auth: { shop: ['consume'] } } }), move: COPY },
+      ['unknown!'],
+    ],
     ['an unknown kind of permission that is empty', { source: onNamespace({ auth_policies: { group_auth: {} } }) }, []],
     ['an unknown policy that is off', { source: onNamespace({ delete_on_sundays: false }) }, []],
     [

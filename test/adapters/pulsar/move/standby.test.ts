@@ -10,7 +10,15 @@ const [OLD, NEW] = [recorded('4.0.8'), recorded('5.0.1')];
 type Side = Partial<Parameters<typeof compareSides>[0]>;
 
 function compared(active: Side, standby: Side) {
-  const common = { name: 't/n/x', partitions: 0, broker: {}, tenant: {}, policies: new Map(), properties: {}, schemas: [] };
+  const common = {
+    name: 't/n/x',
+    partitions: 0,
+    broker: {},
+    tenant: {},
+    policies: new Map(),
+    properties: {},
+    schemas: [],
+  };
   const { refusals, doubts } = compareSides(
     { ...common, cluster: 'a', namespace: OLD.newNamespace, ...active },
     { ...common, cluster: 'b', namespace: NEW.newNamespace, ...standby },
@@ -20,7 +28,8 @@ function compared(active: Side, standby: Side) {
 }
 
 const having = (policies: object): Side => ({ namespace: { ...OLD.newNamespace, ...policies } });
-const granting = (actions: readonly string[], more = {}) => having({ auth_policies: { namespace_auth: { shop: actions }, ...more } });
+const granting = (actions: readonly string[], more = {}) =>
+  having({ auth_policies: { namespace_auth: { shop: actions }, ...more } });
 const schemas = (...texts: string[]): Side => ({
   schemas: texts.map((text) => ({ type: 4, name: 'x', data: Buffer.from(text), properties: [] })) as never,
 });
@@ -30,25 +39,75 @@ const SHOP = granting(['consume', 'produce']);
 it.each<[string, Side, Side, string[]]>([
   ['new namespaces of two versions', {}, {}, []],
   ['equal policies of each kind', { namespace: OLD.fullNamespace }, { namespace: NEW.fullNamespace }, []],
-  ['a standby without any limit', { namespace: OLD.fullNamespace }, { ...SHOP, policies: new Map([['schemaCompatibilityStrategy', 'BACKWARD']]) }, []],
+  [
+    'a standby without any limit',
+    { namespace: OLD.fullNamespace },
+    { ...SHOP, policies: new Map([['schemaCompatibilityStrategy', 'BACKWARD']]) },
+    [],
+  ],
   ['a missing permission', SHOP, granting(['consume']), ['the role shop may produce on a, and not on b']],
-  ['a permission on the topic', SHOP, granting(['consume'], { destination_auth: { 'persistent://t/n/x': { shop: ['produce'] } } }), []],
+  [
+    'a permission on the topic',
+    SHOP,
+    granting(['consume'], { destination_auth: { 'persistent://t/n/x': { shop: ['produce'] } } }),
+    [],
+  ],
   ['a role that is an admin on the standby', SHOP, { tenant: { adminRoles: ['shop'] } }, []],
   ['a role that is a super-user there', SHOP, { broker: { superUserRoles: 'admin,shop' } }, []],
   ['an admin only on the active cluster', { tenant: { adminRoles: ['shop'] } }, {}, ['shop may consume and produce']],
   ['a standby that checks no permission', SHOP, { broker: { authorizationEnabled: 'false' } }, []],
-  ['an active cluster that checks none', { broker: { authorizationEnabled: 'false' } }, { broker: { authorizationEnabled: 'true' } }, ['? their roles']],
-  ['a subscription for other roles', granting(['consume']), granting(['consume'], { subscription_auth_roles: { app: ['other'] } }), ['shop may use the subscription app on a']],
-  ['an unknown kind of permission', having({ auth_policies: { group_auth: { shop: 1 } } }), {}, ['? the policy auth_policies.group_auth']],
-  ['a demand for encryption', {}, having({ encryption_required: true }), ['encryptionRequired is true on b, and not set on a']],
+  [
+    'an active cluster that checks none',
+    { broker: { authorizationEnabled: 'false' } },
+    { broker: { authorizationEnabled: 'true' } },
+    ['? their roles'],
+  ],
+  [
+    'a subscription for other roles',
+    granting(['consume']),
+    granting(['consume'], { subscription_auth_roles: { app: ['other'] } }),
+    ['shop may use the subscription app on a'],
+  ],
+  [
+    'an unknown kind of permission',
+    having({ auth_policies: { group_auth: { shop: 1 } } }),
+    {},
+    ['? the policy auth_policies.group_auth'],
+  ],
+  [
+    'a demand for encryption',
+    {},
+    having({ encryption_required: true }),
+    ['encryptionRequired is true on b, and not set on a'],
+  ],
   ['fewer types', {}, having({ subscription_types_enabled: ['Shared'] }), ['subscriptionTypesEnabled']],
-  ['a lower limit of the topic', having({ max_consumers_per_topic: 9 }), { policies: new Map([['maxConsumersPerTopic', 2]]) }, ['is 2 on b, and 9 on a']],
-  ['a lower limit of the brokers', { broker: { maxMessageSize: '900' } }, { broker: { maxMessageSize: '90' } }, ['maxMessageSize']],
-  ['no automatic subscriptions', {}, having({ autoSubscriptionCreationOverride: { allowAutoSubscriptionCreation: false } }), ['autoSubscriptionCreation']],
+  [
+    'a lower limit of the topic',
+    having({ max_consumers_per_topic: 9 }),
+    { policies: new Map([['maxConsumersPerTopic', 2]]) },
+    ['is 2 on b, and 9 on a'],
+  ],
+  [
+    'a lower limit of the brokers',
+    { broker: { maxMessageSize: '900' } },
+    { broker: { maxMessageSize: '90' } },
+    ['maxMessageSize'],
+  ],
+  [
+    'no automatic subscriptions',
+    {},
+    having({ autoSubscriptionCreationOverride: { allowAutoSubscriptionCreation: false } }),
+    ['autoSubscriptionCreation'],
+  ],
   ['a stricter strategy', strategy('BACKWARD'), strategy('FULL'), ['schemaCompatibilityStrategy']],
   ['a milder strategy', strategy('FULL_TRANSITIVE'), strategy('FORWARD'), []],
   ['a schema that clients can add', schemas('1', '2'), schemas('1'), []],
-  ['a schema that they cannot add', { ...schemas('1'), ...having({ is_allow_auto_update_schema: false }) }, having({ is_allow_auto_update_schema: false }), ['b lacks the latest schema']],
+  [
+    'a schema that they cannot add',
+    { ...schemas('1'), ...having({ is_allow_auto_update_schema: false }) },
+    having({ is_allow_auto_update_schema: false }),
+    ['b lacks the latest schema'],
+  ],
   ['a foreign schema', schemas('1'), schemas('3'), ['may be incompatible']],
   ['hidden policies', SHOP, { namespace: 'unreadable' }, ['? the permissions and policies']],
   ['hidden defaults', { broker: { maxMessageSize: '9' } }, { broker: undefined }, ['? the defaults of the brokers']],

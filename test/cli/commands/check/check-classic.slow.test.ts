@@ -78,7 +78,12 @@ describe('check of a classic topic', () => {
     }));
 
   it.each<[object, number, ...RegExp[]]>([
-    [{ subscriptions: ['biling'] }, 1, /not covered: the subscription billing/, /no cluster has the subscription biling. Did you mean billing\?/],
+    [
+      { subscriptions: ['biling'] },
+      1,
+      /not covered: the subscription billing/,
+      /no cluster has the subscription biling. Did you mean billing\?/,
+    ],
     [{ subscriptions: ['billing'] }, 0, /the standby of billing is no mirror/],
     [{ ...FOLLOWED, active: 'b' }, 0, /does not replicate it from the active cluster b/],
   ])('explains the settings %j', (settings, code, ...texts) =>

@@ -318,7 +318,10 @@ describe('many subscriptions', { timeout: 60_000 }, () => {
     // Nothing is synced until `a` is a mirror, and that needs a confirmation.
     expect(await called(a, b, 'switch orders --from a --to b', { prepare })).toEqual({
       code: 1,
-      said: [expect.stringContaining('nothing was changed. With --yes, a would become the standby'), '1 subscription: 1 failed'],
+      said: [
+        expect.stringContaining('nothing was changed. With --yes, a would become the standby'),
+        '1 subscription: 1 failed',
+      ],
     });
     expect(b.left).toEqual([9, 9]);
   });
@@ -328,7 +331,13 @@ describe('many subscriptions', { timeout: 60_000 }, () => {
     const settings = { topics: ['public/default/*'] };
     const lines = ['--all', '--all audit', 'shop/*/*'].map((names) => `switch ${names} --from a --to b`);
     expect(await Promise.all(lines.map((line) => called(a, b, line, settings)))).toEqual([
-      { code: 1, said: ['the configuration lists no subscriptions for any topic. List them there, or name one', expect.stringMatching(/^not covered: the subscription billing of public.default.orders and 1 more topic/)] },
+      {
+        code: 1,
+        said: [
+          'the configuration lists no subscriptions for any topic. List them there, or name one',
+          expect.stringMatching(/^not covered: the subscription billing of public.default.orders and 1 more topic/),
+        ],
+      },
       { code: 1, said: ['no topic has the subscription audit'] },
       { code: 1, said: [expect.stringMatching(/^no topic that matches shop.... is replicated between a and b/)] },
     ]);
