@@ -95,6 +95,10 @@ export interface Policies {
   /** Of each partition. Only the rate in messages counts. */
   publishRate?: { readonly publishThrottlingRateInMsg?: number } | undefined;
   schemaValidationEnforced?: boolean;
+  maxProducersPerTopic?: number;
+  maxMessageSize?: number;
+  delayedDelivery?: { readonly maxDeliveryDelayInMillis?: number };
+  encryptionRequired?: boolean;
   replication?: readonly string[];
   [name: string]: unknown;
 }

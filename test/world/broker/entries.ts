@@ -17,6 +17,7 @@ export interface Content {
   readonly replicateTo?: readonly string[] | undefined;
   readonly deliverAtMs?: number | undefined;
   readonly isMarker: boolean;
+  readonly isEncrypted?: boolean;
   readonly schemaVersion?: number | undefined;
   readonly chunk?: Chunk | undefined;
   /** One text for each message, without its padding. */
@@ -47,7 +48,7 @@ export interface Outgoing {
 }
 
 const FIELD = { producer: 1, sequence: 2, time: 3, origin: 5, key: 6, size: 9, count: 11, marker: 20 } as const;
-const MORE = { codec: 8, schema: 16, uuid: 26, chunks: 27, wholeSize: 28, chunk: 29 } as const;
+const MORE = { codec: 8, keys: 13, schema: 16, uuid: 26, chunks: 27, wholeSize: 28, chunk: 29 } as const;
 const ROUTING = { properties: 4, replicateTo: 7, deliverAt: 19 } as const;
 const STAMP = { lowest: 33, highest: 34 } as const;
 const IN_BATCH = { key: 2, size: 3 } as const;
@@ -88,6 +89,7 @@ export function readEntry(bytes: Uint8Array): Content {
     replicateTo: replicateTo.length === 0 ? undefined : replicateTo,
     deliverAtMs: fields.has(ROUTING.deliverAt) ? Number(fields.get(ROUTING.deliverAt)) : undefined,
     isMarker: fields.has(FIELD.marker),
+    isEncrypted: fields.has(MORE.keys),
     schemaVersion: fields.get(MORE.schema)?.toString().charCodeAt(7),
     chunk:
       uuid === undefined

@@ -70,6 +70,24 @@ export class Ledgers {
     return undefined;
   }
 
+  /**
+   * Searches the entries after a position for the last one that was published before a time. Pulsar takes them for sorted: it tries
+   * the first, then the last, and then bisects. So it can find an old entry that is stored after younger ones.
+   */
+  lastBefore(timeMs: number, after: Position): Entry | undefined {
+    const entries = this.entries.filter(({ position }) => position > after);
+    const isOld = (index: number) => (entries[index]?.publishedAtMs ?? timeMs) < timeMs;
+    if (!isOld(0)) return undefined;
+    let [low, high] = [0, entries.length - 1];
+    if (isOld(high)) return entries[high];
+    while (low < high) {
+      const middle = low + Math.max(1, Math.floor((high - low) / 2));
+      if (isOld(middle)) low = middle;
+      else high = middle - 1;
+    }
+    return entries[low];
+  }
+
   countAfter(position: Position): number {
     const ledgerId = ledgerOf(position);
     const countOf = ({ id, entries }: Ledger) =>

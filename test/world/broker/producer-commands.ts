@@ -49,6 +49,10 @@ export class ProducerCommands {
       },
       onSendError: (sequenceId, { code, message }) =>
         connection.write({ sendError: { producerId, sequenceId, error: code, message } }),
+      onFencedOut: (refusal) => {
+        this.producers.delete(producerId);
+        connection.refuse(requestId, refusal);
+      },
       onClosed: () => {
         this.producers.delete(producerId);
         connection.write({ closeProducer: { producerId, requestId: NO_REQUEST } });
@@ -60,12 +64,12 @@ export class ProducerCommands {
   }
 
   /** A send of a producer that the broker has closed gets no answer. */
-  send({ producerId, sequenceId }: Body<'send'>, entry: Uint8Array): void {
+  send({ producerId, sequenceId, isChunk = false }: Body<'send'>, entry: Uint8Array): void {
     const open = this.producers.get(producerId);
     if (open === undefined) return;
     this.connection.step('send', open.topic.name);
     const content = readEntry(Uint8Array.from(entry));
-    open.topic.producers.send(open.producer, sequenceId, content);
+    open.topic.producers.send(open.producer, sequenceId, content, isChunk);
     this.connection.pause(open.topic.throttle(content));
   }
 

@@ -15,27 +15,26 @@ const POLICIES: Readonly<Record<string, readonly [member: string, onTopic?: stri
   backlogQuota: ['backlog_quota_map'],
   dispatchRate: ['topicDispatchRate'],
   schemaValidationEnforced: ['schema_validation_enforced'],
+  encryptionRequired: ['encryption_required'],
   schemaCompatibilityStrategy: ['schema_compatibility_strategy'],
   maxProducersPerTopic: ['max_producers_per_topic', 'maxProducers'],
+  delayedDelivery: ['delayed_delivery_policies'],
   maxConsumersPerTopic: ['max_consumers_per_topic', 'maxConsumers'],
   maxUnackedMessagesPerConsumer: ['max_unacked_messages_per_consumer', 'maxUnackedMessagesOnConsumer'],
 };
 
 /** No topic of the model has these policies. */
 const UNSET = [
-  ...[
-    'inactiveTopicPolicies',
-    'delayedDelivery',
-    'autoSubscriptionCreation',
-    'subscriptionTypesEnabled',
-    'maxMessageSize',
-  ],
+  ...['inactiveTopicPolicies', 'autoSubscriptionCreation', 'subscriptionTypesEnabled'],
   ...['maxConsumersPerSubscription', 'maxSubscriptionsPerTopic', 'maxUnackedMessagesOnSubscription', 'entryFilters'],
   ...['dispatcherPauseOnAckStatePersistent', 'publishRate', '[^/]+/dispatchRate', 'subscriptionDispatchRate'],
   ...['subscribeRate', 'replication', 'shadowTopics', 'persistence', 'offloadPolicies'],
 ];
 
-const ON_TOPIC = new Map(Object.entries(POLICIES).map(([name, [, path = name]]) => [path, name]));
+const ON_TOPIC = new Map(Object.entries(POLICIES).map(([name, [, path = name]]) => [path, name])).set(
+  'maxMessageSize',
+  'maxMessageSize',
+);
 const oneOf = (names: Iterable<string>) => `(${[...names].join('|')})`;
 const quotasOf = ({ backlogQuota, ageQuota }: Policies) => ({
   destination_storage: backlogQuota,

@@ -92,6 +92,18 @@ export const SUBSCRIPTION_ROUTES: readonly Route[] = [
     }),
   ),
   route(
+    `POST ${PATH}/resetcursor/(\\d+)`,
+    acting(({ more: [, timeMs] }, subscription, { ledgers }) =>
+      subscription.seek((ledgers.lastBefore(Number(timeMs), -1)?.position ?? -2) + 1),
+    ),
+  ),
+  route(
+    `POST ${PATH}/expireMessages/(\\d+)`,
+    acting(({ broker, more: [, seconds] }, { name }, topic) =>
+      topic.expireOf(name, broker.loop.nowMs - 1_000 * Number(seconds)),
+    ),
+  ),
+  route(
     `POST ${PATH}/replicatedSubscriptionStatus`,
     acting((_, { name }, { replication }) => replication.subscriptions.add(name)),
   ),

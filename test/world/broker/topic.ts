@@ -184,17 +184,17 @@ export class Topic {
     for (const one of all) if (!one.isDurable && !one.readsCompacted) one.moveTo(last.position);
   }
 
-  /** Acknowledges the entries that were published before a time, for all durable subscriptions. */
+  /** Acknowledges the entries up to the one that `lastBefore` finds, for all durable subscriptions. */
   expire(beforeMs: number): void {
-    const { entries } = this.ledgers;
-    const young = entries.findIndex(({ publishedAtMs }) => publishedAtMs >= beforeMs);
-    const last = entries[(young < 0 ? entries.length : young) - 1];
-    if (last === undefined) return;
-    for (const [name, subscription] of this.subscriptions) {
-      if (name === COMPACTION || !subscription.isDurable || subscription.cursor.markDelete >= last.position) continue;
-      this.broker.note('expired', () => `expires ${name} of ${this.name} up to ${showPosition(last.position)}`);
-      subscription.expireUpTo(last.position);
-    }
+    for (const name of this.subscriptions.keys()) if (name !== COMPACTION) this.expireOf(name, beforeMs);
+  }
+
+  expireOf(name: string, beforeMs: number): void {
+    const subscription = this.subscriptions.get(name);
+    const last = subscription?.isDurable && this.ledgers.lastBefore(beforeMs, subscription.cursor.markDelete);
+    if (!last) return;
+    this.broker.note('expired', () => `expires ${name} of ${this.name} up to ${showPosition(last.position)}`);
+    subscription.expireUpTo(last.position);
   }
 
   /** Counts a received entry against the publish rate, and returns how long the broker then does not read its connection. */

@@ -124,16 +124,21 @@ export class Lab {
   /** Opens a producer. `events` starts with the answer of the broker. */
   async producer(options: Partial<ProducerOptions> = {}) {
     const events: string[] = [];
-    let answer = (_: EntryPosition | undefined) => {};
+    const answers = new Map<bigint, (at: EntryPosition | undefined) => void>();
+    /** The codes of the refused sends. */
+    const errors: number[] = [];
     const opened = await this.client.openProducer(
       { topic: this.segment, ...options },
       {
-        onReceipt: ({ at }) => answer(at),
-        onSendError: () => answer(undefined),
+        onReceipt: ({ sequenceId, at }) => answers.get(sequenceId)?.(at),
+        onSendError: ({ sequenceId, code }) => {
+          errors.push(code);
+          answers.get(sequenceId)?.(undefined);
+        },
         onReady: (epoch) => events.push(`ready with epoch ${epoch}`),
         onClosed: ({ type }) => {
           events.push(type);
-          answer(undefined);
+          for (const answer of answers.values()) answer(undefined);
         },
       },
     );
@@ -142,16 +147,19 @@ export class Lab {
     events.push(opened.type === 'opened' ? state : outcomeOf(opened));
     let next = 0n;
     /** Sends an entry, or a marker for an empty text, and returns its position. */
-    const send = (text: string, fields: Partial<OuterFields> & { readonly key?: string } = {}) =>
+    const send = (
+      text: string,
+      fields: Partial<OuterFields> & { readonly key?: string; readonly isChunk?: boolean } = {},
+    ) =>
       new Promise<EntryPosition | undefined>((resolve) => {
         const { key: partitionKey, sequenceId = next++ } = fields;
         const isMarker = text === '' && partitionKey === undefined;
-        const outer = { ...fields, producerName: 'author', sequenceId, publishTimeMs: Date.now(), partitionKey };
-        answer = resolve;
+        const outer = { publishTimeMs: Date.now(), ...fields, producerName: 'author', sequenceId, partitionKey };
+        answers.set(sequenceId, resolve);
         const entry = encodeMessage(Buffer.from(text), { outer: { ...outer, ...(isMarker && { markerType: 1000 }) } });
-        producer?.send(sequenceId, 1, entry, isMarker);
+        producer?.send(sequenceId, 1, entry, isMarker, fields.isChunk);
       });
-    return { events, send, maxBytes: producer?.maxMessageBytes, close: async () => producer?.close() };
+    return { events, errors, send, maxBytes: producer?.maxMessageBytes, close: async () => producer?.close() };
   }
 
   /** Sends entries with a producer of its own, and returns their positions. */

@@ -5,7 +5,9 @@ import { addressesOf, onModel, onModels } from '../on-model.js';
 import { ATTRIBUTE_TRAITS, MAX_MESSAGE_BYTES } from './attributes.js';
 import { CLIENT_TRAITS } from './clients.js';
 import { END_TRAITS } from './ends.js';
+import { FENCE_TRAITS } from './fences.js';
 import { Lab, type Site } from './lab.js';
+import { LATE_COPY_TRAITS } from './late-copies.js';
 import { LAYOUT_TRAITS } from './layouts.js';
 import { LEDGER_TRAITS } from './ledgers.js';
 import { LIMIT_TRAITS } from './limits.js';
@@ -14,7 +16,13 @@ import { REPLICATION_TRAITS } from './replication.js';
 import { SUBSCRIPTION_TRAITS } from './subscriptions.js';
 
 /** These need two clusters with tokens: `a` with Pulsar 5.0.1, and `b` with 4.0.8. */
-export const PAIR_TRAITS = { ...REPLICATION_TRAITS, ...SUBSCRIPTION_TRAITS, ...LIMIT_TRAITS };
+export const PAIR_TRAITS = {
+  ...REPLICATION_TRAITS,
+  ...SUBSCRIPTION_TRAITS,
+  ...LIMIT_TRAITS,
+  ...LATE_COPY_TRAITS,
+  ...FENCE_TRAITS,
+};
 
 export const TRAITS = {
   ...{ ...LEDGER_TRAITS, ...CLIENT_TRAITS, ...LAYOUT_TRAITS },

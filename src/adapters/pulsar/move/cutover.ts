@@ -10,7 +10,14 @@ import { ClassicPositions, pulsarSubscriptions, ScalablePositions } from '../sub
 import { directionNames, keeperOf, labelOf, required, topicRequests } from '../topic/index.js';
 import { CompactedView } from './compacted.js';
 import { detach } from './detach.js';
-import { exclusiveProducers, type Fenced, producersOf, whyUnfenceable, whyUnfenced } from './fence-checks.js';
+import {
+  exclusiveProducers,
+  type Fenced,
+  hasWaiters,
+  producersOf,
+  whyUnfenceable,
+  whyUnfenced,
+} from './fence-checks.js';
 import { applicationSubscriptions, unusedSinceLoad } from './fence-consumers.js';
 import { keepsPartitions, MoveInventory, withInventory } from './inventory/index.js';
 import { type Begun, isSameTopic, MoveRecords } from './record.js';
@@ -19,6 +26,8 @@ import { findTopic, partitionsOf } from './topics.js';
 
 /** How long an undo waits for the running process to lift the fence, in milliseconds. */
 const LIFT_MS = 30_000;
+/** The leader drops the waiters of the fence at a check, which comes every 5 s. */
+const SETTLE_MS = 12_000;
 
 type Direction = Pick<Move, 'topic' | 'from' | 'to' | 'as' | 'accept' | 'copyAttributes'>;
 
@@ -218,6 +227,7 @@ async function enter(
   if (stored?.stage === 'fencing' || (await requests.hasSubscription(keeper)))
     await requests.deleteSubscription(keeper, []);
   if (record.stage !== 'terminated') return;
+  await untilSettled(fenced);
   const result = await terminate(from.admin, begun.source);
   // The first request is refused if any is, so nothing was terminated.
   if (result.type === 'unauthorized' && stored?.stage === 'done')
@@ -230,6 +240,13 @@ async function untilLifted(source: Fenced): Promise<void> {
   const { signal } = sharedAbortController();
   if (await pollUntil(systemClock, isLifted, { intervalMs: 100, timeoutMs: LIFT_MS, signal })) return;
   throw new Error('the cut-over is undone, but a process of isthmus still holds the fence. Restart that process');
+}
+
+/** Waiters only change the error that producers get, so the termination does not depend on this. */
+async function untilSettled(source: Fenced): Promise<void> {
+  const { signal } = sharedAbortController();
+  const isSettled = async () => !(await hasWaiters(source).catch(() => false));
+  await pollUntil(systemClock, isSettled, { intervalMs: 100, timeoutMs: SETTLE_MS, signal });
 }
 
 async function terminate(admin: PulsarAdmin, { topic, partitions }: Begun['source']): Promise<AdminResult<void>> {

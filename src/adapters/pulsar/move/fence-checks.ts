@@ -4,7 +4,7 @@ import { isClassic, objectOf, type PulsarAdmin, persistentPath, plainName } from
 import type { AuditedCluster } from '../connection/index.js';
 import { type Refusal, SERVER_ERROR } from '../protocol/index.js';
 import { required, segmentTopic } from '../topic/index.js';
-import { fenceNamePrefix, tryToProduce } from './fence-producer.js';
+import { fenceNamePrefix, isGuarded, tryToProduce } from './fence-producer.js';
 import { segmentStatistics } from './topics.js';
 
 /** The source of a move. */
@@ -45,6 +45,11 @@ export async function producersOf(
 export async function exclusiveProducers(source: Fenced): Promise<readonly string[]> {
   const all = [...(await producersOf(source)).values()].flat();
   return [...new Set(all.flatMap(({ name, isFence, isExclusive }) => (isExclusive && !isFence ? name : [])))];
+}
+
+/** True if a fence still has its waiters. A topic that is terminated then refuses producers as busy, until it is unloaded. */
+export async function hasWaiters(source: Fenced): Promise<boolean> {
+  return [...(await producersOf(source)).values()].flat().some(({ name, isFence }) => isFence && isGuarded(name));
 }
 
 /** Returns why a producer can send to the source now. A terminated segment needs no fence, and cannot have one. */

@@ -1,9 +1,9 @@
 /**
- * Locks all other producers out of one partition or segment. A broker removes the producers that it has fenced a moment later, and
- * then forgets that the new one is exclusive (seen on 4.0.8). So the fence is tried with an ordinary producer for some seconds,
- * and is opened again at once if that one gets in.
+ * Locks all other producers out of one partition or segment. A broker removes a fenced producer only when its last send is stored,
+ * and then forgets that the topic has an exclusive one. If a producer waits for exclusive access, the broker promotes that one
+ * instead. So a new fence is followed by more such waiters than there are producers.
  */
-import { deferred, randomId, sleepOrAbort, systemClock, withSignals } from '../../../platform/index.js';
+import { randomId } from '../../../platform/index.js';
 import {
   type Producer,
   type ProducerOptions,
@@ -14,11 +14,10 @@ import {
 } from '../protocol/index.js';
 import { openLink } from '../remote/index.js';
 
-/**
- * The pauses before each trial, in milliseconds. A broker removes a producer when its last send is stored, or its connection closes.
- * In the second case the client returns after 100 ms and repeats that send, so the first pauses are well below that.
- */
-const TRIALS_MS = [10, 20, 30, 40, 50, 250, 600, 1_500, 3_000];
+/** Waiters for the producers that connect between their count and the fence. */
+const SPARE_WAITERS = 3;
+/** Is in the names of a fence with waiters, and of those. */
+const GUARDED = '.guarded.';
 
 export function fenceNamePrefix(subscriptionPrefix: string): string {
   return `${subscriptionPrefix}.fence.`;
@@ -30,39 +29,92 @@ export interface FencePlace {
   readonly subscriptionPrefix: string;
 }
 
-/**
- * Holds a fence until the broker closes it or the signal aborts, and then closes it. Rejects if it cannot be opened. A terminated topic
- * counts as fenced. `onHeld` gets the name of the producer when it has passed the trials.
- */
-export function holdFence(place: FencePlace, given: AbortSignal, onHeld: (name: string) => void): Promise<void> {
-  const closed = new AbortController();
-  return withSignals([given, closed.signal], async (signal) => {
-    // A terminated topic remembers a fence that it has refused, and then refuses all producers as busy instead of terminated.
-    if (isTerminated(await tryToProduce(place))) return void (await aborted(signal));
-    let held: Producer | undefined;
-    while (!signal.aborted) {
-      const name = `${fenceNamePrefix(place.subscriptionPrefix)}${randomId()}`;
-      const fence = await open(place, { name, access: 'exclusiveWithFencing' }, () => closed.abort());
-      await held?.close();
-      if ('type' in fence) {
-        if (isTerminated(fence)) return void (await aborted(signal));
-        throw new Error(`${place.topic}: ${reasonOf(fence)}`);
-      }
-      held = fence;
-      if (!(await passesTrials(place, signal))) continue;
-      onHeld(name);
-      await aborted(signal);
-    }
-    await held?.close();
-  });
+/** True for a producer of a fence that still has its waiters. */
+export function isGuarded(producerName: string): boolean {
+  return producerName.includes(GUARDED);
 }
 
-async function passesTrials(place: FencePlace, signal: AbortSignal): Promise<boolean> {
-  for (const pauseMs of TRIALS_MS) {
-    await sleepOrAbort(systemClock, pauseMs, signal);
-    if (!signal.aborted && (await tryToProduce(place)) === undefined) return false;
+/** The fence of one Pulsar topic. Calls must not overlap. */
+export class FenceProducers {
+  /** The names of the present fence and of its waiters begin with this. Undefined while no fence is needed or open. */
+  private name: string | undefined;
+  private hasWaiters = false;
+  private present: readonly Producer[] = [];
+  /** They stay open until the next check. The broker can still be promoting one, and its close would then end the lock. */
+  private displaced: readonly Producer[] = [];
+
+  constructor(
+    private readonly place: FencePlace,
+    /** The broker or the network has closed the fence. */
+    private readonly onLost: () => void,
+  ) {}
+
+  get isOpen(): boolean {
+    return this.name !== undefined;
   }
-  return true;
+
+  /** Takes the number of connected producers. Rejects if the fence is refused. A terminated topic counts as fenced. */
+  async open(producers: Promise<number>): Promise<void> {
+    // A terminated topic remembers a fence that it has refused, and then refuses all producers as busy instead of terminated.
+    if (!isTerminated(await tryToProduce(this.place))) await this.guard(await producers);
+  }
+
+  /**
+   * Takes the producers that the broker lists, and sets the fence again if they show a need. With `maySettle`, a fence whose
+   * producers have all left is replaced by one without waiters. Only that removes them: a broker keeps closed ones in its queue.
+   */
+  async check(listed: readonly string[], maySettle: boolean): Promise<void> {
+    const { name, displaced } = this;
+    if (name === undefined) return;
+    if (listed.length === 0 || !listed.every((one) => one.startsWith(name))) await this.guard(listed.length);
+    else if (this.hasWaiters && maySettle) {
+      // At a limit of producers, the broker refuses the replacement. The fence then holds as it is.
+      this.hasWaiters = false;
+      await this.replace(0);
+    }
+    this.displaced = this.displaced.slice(displaced.length);
+    await closeAll(displaced);
+  }
+
+  async close(): Promise<void> {
+    const all = [...this.displaced, ...this.present];
+    [this.name, this.displaced, this.present] = [undefined, [], []];
+    await closeAll(all);
+  }
+
+  private async guard(producers: number): Promise<void> {
+    const refusal = await this.replace(producers + SPARE_WAITERS);
+    if (refusal === undefined) return;
+    await this.close();
+    if (!isTerminated(refusal)) throw new Error(`${this.place.topic}: ${reasonOf(refusal)}`);
+  }
+
+  /** The waiters follow the fence without waiting for its answer, because the first fenced producer leaves within a millisecond. */
+  private async replace(waiters: number): Promise<Refusal | undefined> {
+    const { place } = this;
+    const name = `${fenceNamePrefix(place.subscriptionPrefix)}${randomId()}${waiters > 0 ? GUARDED : ''}`;
+    let isLost = false;
+    const onClosed = () => {
+      isLost = true;
+      if (this.name === name) this.onLost();
+    };
+    const [fence, ...others] = await Promise.all([
+      open(place, { name, access: 'exclusiveWithFencing' }, onClosed),
+      ...Array.from({ length: waiters }, (_, i) =>
+        open(place, { name: `${name}${i}`, access: 'waitForExclusive' }, () => undefined),
+      ),
+    ]);
+    const opened = others.flatMap((one) => ('type' in one ? [] : one));
+    if ('type' in fence) return closeAll(opened).then(() => fence);
+    this.displaced = [...this.displaced, ...this.present];
+    [this.name, this.hasWaiters, this.present] = [name, waiters > 0, [...opened, fence]];
+    if (isLost) this.onLost();
+    return undefined;
+  }
+}
+
+async function closeAll(producers: readonly Producer[]): Promise<void> {
+  await Promise.all(producers.map((one) => one.close()));
 }
 
 /** Opens an ordinary producer, and closes it again. */
@@ -83,11 +135,4 @@ async function open(
   const events = { onReceipt: () => undefined, onSendError: () => undefined, onClosed };
   const opened = await openLink(client, { topic, ...options, connection: 'control' }, events);
   return opened.type === 'opened' ? opened.producer : opened;
-}
-
-function aborted(signal: AbortSignal): Promise<unknown> {
-  const { promise, resolve } = deferred<unknown>();
-  if (signal.aborted) resolve(undefined);
-  else signal.addEventListener('abort', resolve, { once: true });
-  return promise;
 }

@@ -13,7 +13,7 @@ import type { NamedDirection } from '../topic/index.js';
 import { SegmentTopics } from '../topic/index.js';
 import { type Fenced, producersOf } from './fence-checks.js';
 import { ConsumerLocks } from './fence-consumers.js';
-import { holdFence } from './fence-producer.js';
+import { FenceProducers } from './fence-producer.js';
 import type { MoveRecords, StoredCutover } from './record.js';
 import { firstPages } from './topics.js';
 import { unfinishedCutover } from './unfinished.js';
@@ -24,11 +24,12 @@ const CHECK_MS = 5_000;
 /** The interval between two searches for messages that have passed the fence. */
 const WATCH_MS = 10_000;
 
-/** The fence of one segment, while it is open or opening. */
+/** The fence of one segment. */
 interface Held {
-  readonly lifting: AbortController;
-  /** Never rejects. */
-  readonly ended: Promise<void>;
+  readonly producers: FenceProducers;
+  /** The call of `producers` that is under way. Never rejects. */
+  call: Promise<void> | undefined;
+  isLost: boolean;
 }
 
 export class Fence {
@@ -37,8 +38,6 @@ export class Fence {
   private isOutdated = true;
   /** By the Pulsar topic of the segment. */
   private readonly held = new Map<string, Held>();
-  /** The producer names of the fences that have passed their trials, by the Pulsar topic of their segment. */
-  private readonly names = new Map<string, string>();
   /** Why the fence of a Pulsar topic could not be opened the last time. */
   private readonly refusals = new Map<string, string>();
   private readonly changes = new Notifier();
@@ -117,7 +116,7 @@ export class Fence {
     else {
       const isDone = record.stage !== 'fencing';
       const tasks = [
-        this.hold().finally(() => this.check()),
+        this.hold().finally(() => this.check(isDone)),
         ...(isDone ? [this.consumers.hold(), this.watch(record)] : []),
       ];
       await Promise.allSettled(tasks);
@@ -135,6 +134,7 @@ export class Fence {
       const { stage } = this;
       this.record = await this.records.cutover();
       if (this.stage !== stage) this.context.onStage?.();
+      if (this.stage !== stage && stage === 'fencing') this.checkedAtMs = Number.NEGATIVE_INFINITY;
       this.isPassed = false;
       this.watchedAtMs = Number.NEGATIVE_INFINITY;
       this.group = await group;
@@ -145,42 +145,68 @@ export class Fence {
   }
 
   private async hold(): Promise<void> {
-    const { cluster } = this.source;
-    const wanted = await Promise.all(
-      (await this.topics.load()).active.map(({ segmentId }) => this.topics.of(segmentId)),
-    );
+    const layout = await this.topics.load();
+    const wanted = await Promise.all(layout.active.map(({ segmentId }) => this.topics.of(segmentId)));
+    const lost = [...this.held].filter(([, { isLost, call }]) => isLost && call === undefined);
+    for (const [topic, { producers }] of lost) {
+      this.held.delete(topic);
+      void producers.close();
+    }
     const lacking = wanted.flatMap((topic) => (topic === undefined || this.held.has(topic) ? [] : topic));
     for (const topic of this.refusals.keys()) if (!wanted.includes(topic)) this.refusals.delete(topic);
     const [refusal] = this.refusals.values();
-    if (lacking.length > 0) await this.topics.reload();
-    const { client, subscriptionPrefix } = cluster;
-    for (const topic of lacking) {
-      this.refusals.delete(topic);
-      const onEnd = (refused?: unknown) => {
-        this.held.delete(topic);
-        this.names.delete(topic);
-        if (refused === undefined) this.changes.wake();
-        else this.refusals.set(topic, messageOf(refused));
-      };
-      const lifting = new AbortController();
-      const holding = holdFence({ client, topic, subscriptionPrefix }, lifting.signal, (name) => {
-        this.names.set(topic, name);
-      });
-      this.held.set(topic, { lifting, ended: holding.then(onEnd, onEnd) });
-    }
+    if (lacking.length > 0) await this.open(lacking);
     if (refusal !== undefined) throw new Error(refusal);
   }
 
-  /** Ends each fence that is displaced, or has let a producer in. `hold` then opens a new one. */
-  private async check(): Promise<void> {
-    if (this.names.size === 0 || systemClock.now() - this.checkedAtMs < CHECK_MS) return;
+  private async open(topics: readonly string[]): Promise<void> {
+    const { client, subscriptionPrefix } = this.source.cluster;
+    // A fence with too few waiters is better than none.
+    const listing = this.listed().catch(() => undefined);
+    await this.topics.reload();
+    // The fenced producers need a moment to leave. Fences that are open already keep their turn.
+    if (this.held.size === 0) this.checkedAtMs = systemClock.now();
+    for (const topic of topics) {
+      this.refusals.delete(topic);
+      const producers = new FenceProducers({ client, topic, subscriptionPrefix }, () => {
+        held.isLost = true;
+        this.changes.wake();
+      });
+      const held: Held = { producers, call: undefined, isLost: false };
+      this.held.set(topic, held);
+      this.begin(topic, held, producers.open(listing.then((all) => all?.get(topic)?.length ?? 0)));
+    }
+  }
+
+  /** A slow partition must not delay the fences of the others. After a refusal, `hold` opens a new fence. */
+  private begin(topic: string, held: Held, call: Promise<void>): void {
+    const onRefused = (error: unknown) => {
+      this.refusals.set(topic, messageOf(error));
+      held.isLost = true;
+    };
+    held.call = call.catch(onRefused).then(() => {
+      held.call = undefined;
+    });
+  }
+
+  /** The names of the connected producers, by the Pulsar topic of their segment. */
+  private async listed(): Promise<ReadonlyMap<string | undefined, readonly string[]>> {
+    const all = Array.from(
+      await producersOf(this.fenced, await this.topics.load()),
+      async ([{ segmentId }, listed]) => [await this.topics.of(segmentId), listed.map(({ name }) => name)] as const,
+    );
+    return new Map(await Promise.all(all));
+  }
+
+  /** The waiters stay until the cut-over is done, because the command would take the change for a gap in the fence. */
+  private async check(isDone: boolean): Promise<void> {
+    const idle = [...this.held].filter(([, { call, producers }]) => call === undefined && producers.isOpen);
+    if (idle.length === 0 || systemClock.now() - this.checkedAtMs < CHECK_MS) return;
     this.checkedAtMs = systemClock.now();
-    const expected = new Map(this.names);
-    for (const [{ segmentId }, listed] of await producersOf(this.fenced, await this.topics.load())) {
-      const topic = (await this.topics.of(segmentId)) ?? '';
-      const name = expected.get(topic);
-      if (name === undefined || name !== this.names.get(topic)) continue;
-      if (listed.length !== 1 || listed[0]?.name !== name) this.held.get(topic)?.lifting.abort();
+    const all = await this.listed();
+    for (const [topic, held] of idle) {
+      const listed = all.get(topic);
+      if (listed !== undefined && !held.isLost) this.begin(topic, held, held.producers.check(listed, isDone));
     }
   }
 
@@ -188,8 +214,8 @@ export class Fence {
   private async lift(): Promise<void> {
     await this.consumers.release();
     const held = [...this.held.values()];
-    for (const { lifting } of held) lifting.abort();
-    await Promise.all(held.map(({ ended }) => ended));
+    this.held.clear();
+    await Promise.all(held.map(({ call, producers }) => Promise.resolve(call).then(() => producers.close())));
     this.refusals.clear();
   }
 

@@ -5,6 +5,7 @@ import type { EntryBuffers } from '../../../core/entry/index.js';
 import { messageOf } from '../../../core/errors.js';
 import { after, onNextTurn, timeOfDay } from '../../../platform/index.js';
 import { type BaseCommand, type Command, decodeCommand, encodeCommand } from './commands.js';
+import type { SendFlag } from './entry-commands.js';
 import { EntryCommandReader } from './entry-commands.js';
 import { FrameDecoder, FrameWriter } from './frames.js';
 import type { ServiceUrl } from './service-url.js';
@@ -82,8 +83,8 @@ export class BrokerSocket {
     this.writeSoon();
   }
 
-  sendEntry(producerId: bigint, sequenceId: bigint, messages: number, entry: EntryBuffers, isMarker: boolean): void {
-    this.frames.addSend(producerId, sequenceId, messages, entry, isMarker);
+  sendEntry(producerId: bigint, sequenceId: bigint, messages: number, entry: EntryBuffers, flag?: SendFlag): void {
+    this.frames.addSend(producerId, sequenceId, messages, entry, flag);
     this.writeSoon();
   }
 

@@ -97,6 +97,7 @@ const send = message({
   producerId: required(1, uint64),
   sequenceId: required(2, uint64),
   numMessages: optional(3, int32),
+  isChunk: optional(7, bool),
   marker: optional(8, bool),
 });
 

@@ -1,4 +1,5 @@
 /** One connection to a broker. When it ends, its requests, producers and consumers get the reason. It is never reopened. */
+
 import type { EntryBuffers } from '../../../core/entry/index.js';
 import { after, timeOfDay } from '../../../platform/index.js';
 import { type BrokerSocket, DEFAULT_MAX_MESSAGE_BYTES } from './broker-socket.js';
@@ -11,6 +12,7 @@ import {
   refused,
   unreachable,
 } from './commands.js';
+import type { SendFlag } from './entry-commands.js';
 import type { Repeatable } from './repeated-failures.js';
 import type { Target } from './service-url.js';
 import type { Settings } from './settings.js';
@@ -106,9 +108,9 @@ export class Connection {
   }
 
   /** Sends an entry, and adds its size to the bytes in flight. The caller must subtract the size later with `removeInFlight`. */
-  sendEntry(producerId: bigint, sequenceId: bigint, messages: number, entry: EntryBuffers, isMarker: boolean): void {
+  sendEntry(producerId: bigint, sequenceId: bigint, messages: number, entry: EntryBuffers, flag?: SendFlag): void {
     this.inFlightBytes += entry.head.length + entry.payload.length;
-    this.socket.sendEntry(producerId, sequenceId, messages, entry, isMarker);
+    this.socket.sendEntry(producerId, sequenceId, messages, entry, flag);
   }
 
   /** Subtracts an entry's size from the bytes in flight, once the send is answered or abandoned. */

@@ -15,6 +15,10 @@ const TYPE_TAG = 0x08;
 /** The most bytes that a SEND command can have. */
 export const MAX_SEND_BYTES = 40;
 
+/** The tags of the flags of a SEND command. Brokers exempt a chunk from the size limit of a topic only if its send says so. */
+const FLAG_TAGS = { chunk: 0x38, marker: 0x40 } as const;
+export type SendFlag = keyof typeof FLAG_TAGS;
+
 /** Writes a SEND command at an offset, and returns the offset after it. The ids are 0..2^63-1. */
 export function writeSend(
   target: Uint8Array,
@@ -22,7 +26,7 @@ export function writeSend(
   producerId: bigint,
   sequenceId: bigint,
   messages: number,
-  isMarker = false,
+  flag?: SendFlag,
 ): number {
   const sizeAt = start + 3;
   target[start] = TYPE_TAG;
@@ -34,8 +38,8 @@ export function writeSend(
   at = writeId(target, at + 1, sequenceId);
   target[at] = 0x18;
   at = writeId(target, at + 1, messages);
-  if (isMarker) {
-    target[at++] = 0x40;
+  if (flag !== undefined) {
+    target[at++] = FLAG_TAGS[flag];
     target[at++] = 1;
   }
   target[sizeAt] = at - sizeAt - 1;

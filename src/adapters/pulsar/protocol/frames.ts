@@ -3,7 +3,7 @@
  * `total` is the number of bytes after it. Only frames that carry an entry have the last part.
  */
 import { type EntryBuffers, readUint32, writeUint32 } from '../../../core/entry/index.js';
-import { MAX_SEND_BYTES, writeSend } from './entry-commands.js';
+import { MAX_SEND_BYTES, type SendFlag, writeSend } from './entry-commands.js';
 
 const SIZE_BYTES = 4;
 
@@ -41,13 +41,13 @@ export class FrameWriter {
     sequenceId: bigint,
     messages: number,
     { head, payload }: EntryBuffers,
-    isMarker = false,
+    flag?: SendFlag,
   ): void {
     const isCopied = payload.length <= COPIED_PAYLOAD_BYTES;
     this.reserve(2 * SIZE_BYTES + MAX_SEND_BYTES + head.length + (isCopied ? payload.length : 0));
     const { block, end } = this;
     const commandStart = end + 2 * SIZE_BYTES;
-    const commandEnd = writeSend(block, commandStart, producerId, sequenceId, messages, isMarker);
+    const commandEnd = writeSend(block, commandStart, producerId, sequenceId, messages, flag);
     writeUint32(block, end, commandEnd - end - SIZE_BYTES + head.length + payload.length);
     writeUint32(block, end + SIZE_BYTES, commandEnd - commandStart);
     block.set(head, commandEnd);

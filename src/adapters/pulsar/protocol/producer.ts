@@ -106,14 +106,15 @@ class ConnectedProducer extends TopicEndpoint<ProducerEvents> implements Produce
     return this.connection.inFlightBytes;
   }
 
-  send(sequenceId: bigint, messages: number, entry: EntryBuffers, isMarker = false): boolean {
+  send(sequenceId: bigint, messages: number, entry: EntryBuffers, isMarker = false, isChunk = false): boolean {
     const bytes = entry.head.length + entry.payload.length;
     this.checkSend(sequenceId, messages, entry);
     if (this.state === 'closed') return true;
     if (this.lastSent < 0n) this.unansweredSinceMs = this.connection.settings.clock.now();
     this.lastSent = sequenceId;
     this.inFlight.set(sequenceId, bytes);
-    this.connection.sendEntry(this.id, sequenceId, messages, entry, isMarker);
+    const flag = isMarker ? 'marker' : isChunk ? 'chunk' : undefined;
+    this.connection.sendEntry(this.id, sequenceId, messages, entry, flag);
     this.watched?.sent(messages, bytes);
     return this.connection.hasRoom;
   }

@@ -220,9 +220,10 @@ export interface Producer {
    * Sends one entry without waiting. If it returns false, wait for `room()` before the next call. `sequenceId` is 0..2^63-1 and
    * must ascend; `messages` is the entry's `num_messages_in_batch`, at least 1. The buffers must not change until the answer
    * arrives. A closed producer sends nothing. Throws `tooLarge` above `maxMessageBytes`. Set `isMarker` for an entry that
-   * consumers never get; otherwise readers wait for it while it is the last one.
+   * consumers never get; otherwise readers wait for it while it is the last one. Set `isChunk` for a chunk; otherwise the size
+   * limit of a topic applies to it.
    */
-  send(sequenceId: bigint, messages: number, entry: EntryBuffers, isMarker?: boolean): boolean;
+  send(sequenceId: bigint, messages: number, entry: EntryBuffers, isMarker?: boolean, isChunk?: boolean): boolean;
   /** Resolves to false if the broker says that transactions are not enabled. */
   mayHaveTransactions?(): Promise<boolean>;
   /** Resolves when `send` may be called again after it has returned false, or when the producer has closed. */

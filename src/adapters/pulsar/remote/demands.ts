@@ -11,16 +11,23 @@ export interface Traits {
   readonly bytes: number;
   readonly delayMs: number;
   readonly isPlain: boolean;
+  readonly isChunk: boolean;
 }
 
 export function traitsOf({ head, payload }: EntryBuffers): Traits {
   const bytes = head.length + payload.length;
   try {
-    const { numMessagesInBatch = 1, deliverAtMs = 0, publishTimeMs, encrypted } = parseEntry(head).metadata;
+    const { numMessagesInBatch = 1, deliverAtMs = 0, publishTimeMs, encrypted, chunk } = parseEntry(head).metadata;
     const delayMs = Math.max(0, deliverAtMs - publishTimeMs);
-    return { messages: Math.max(1, numMessagesInBatch), bytes, delayMs, isPlain: !encrypted };
+    return {
+      messages: Math.max(1, numMessagesInBatch),
+      bytes,
+      delayMs,
+      isPlain: !encrypted,
+      isChunk: chunk !== undefined,
+    };
   } catch {
-    return { messages: 1, bytes, delayMs: 0, isPlain: true };
+    return { messages: 1, bytes, delayMs: 0, isPlain: true, isChunk: false };
   }
 }
 
@@ -34,7 +41,9 @@ export class Demands {
   private hasPlain = false;
 
   /** Notes an entry. Returns true if it demands more than all earlier ones. */
-  raise({ bytes, delayMs, isPlain }: Traits): boolean {
+  raise({ bytes: size, delayMs, isPlain, isChunk }: Traits): boolean {
+    // Chunks are exempt from the size limit, so a stored one says nothing about it.
+    const bytes = isChunk ? 0 : size;
     if (bytes <= this.bytes && delayMs <= this.delayMs && (this.hasPlain || !isPlain)) return false;
     this.bytes = Math.max(this.bytes, bytes);
     this.delayMs = Math.max(this.delayMs, delayMs);

@@ -244,7 +244,7 @@ class SegmentProducer implements RemoteProducer, ProducerEvents {
       }
       if (this.demands.raise(traits)) this.onTrial = next;
       const isMarker = dropped !== undefined && this.takesMarkers;
-      if (!this.link.send(sequenceId, messages, buffers, isMarker)) this.waitForRoom();
+      if (!this.link.send(sequenceId, messages, buffers, isMarker, traits.isChunk)) this.waitForRoom();
     }
   }
 

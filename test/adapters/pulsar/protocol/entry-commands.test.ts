@@ -32,11 +32,17 @@ it('the optimised SEND encoder produces the same bytes as the generic protobuf e
       id,
       id,
       fc.integer({ min: 1, max: 2 ** 31 - 1 }),
-      fc.boolean(),
-      (producerId, sequenceId, numMessages, isMarker) => {
+      fc.constantFrom(undefined, 'marker', 'chunk'),
+      (producerId, sequenceId, numMessages, flag) => {
         const target = new Uint8Array(2 + MAX_SEND_BYTES);
-        const end = writeSend(target, 2, producerId, sequenceId, numMessages, isMarker);
-        const send = { producerId, sequenceId, numMessages, marker: isMarker || undefined };
+        const end = writeSend(target, 2, producerId, sequenceId, numMessages, flag);
+        const send = {
+          producerId,
+          sequenceId,
+          numMessages,
+          marker: flag === 'marker' || undefined,
+          isChunk: flag === 'chunk' || undefined,
+        };
         expect(target.subarray(2, end)).toEqual(encodeCommand({ send }));
       },
     ),

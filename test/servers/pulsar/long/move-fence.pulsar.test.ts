@@ -33,11 +33,6 @@ async function subscriptionsOf(app: Application, topic: string) {
   return (stats as { subscriptions: Record<string, { consumers: object[] }> }).subscriptions;
 }
 
-async function fenceAgeMs(app: Application, topic: string): Promise<number> {
-  const { publishers } = (await app.admin('GET', topic, 'stats')) as { publishers: { connectedSince: string }[] };
-  return Date.now() - Date.parse(publishers[0]?.connectedSince ?? '');
-}
-
 it('a move whose history exceeds a backlog quota is refused, so producers go on, and it begins when the quota is raised', async () => {
   const [source, destination] = await applications();
   const policy = (name: string, value: object) =>
@@ -80,9 +75,8 @@ it('the fence comes back after a producer has displaced it, after an unload, and
   const isthmus = await startMoves(source, destination);
   await cutOverAll(isthmus, 2);
 
+  await expect.poll(() => producersOn(source, 'single')).toEqual([expect.not.stringContaining('.guarded.')]);
   const [fence] = await producersOn(source, 'single');
-  // The trials of a new fence take under 6 s, and would find the displacement too.
-  await expect.poll(() => fenceAgeMs(source, 'single')).toBeGreaterThan(8_000);
 
   await (await source.producer('single', { access: 'ExclusiveWithFencing' })).close();
   await untilFenced(source, 'single');
