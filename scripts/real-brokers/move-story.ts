@@ -25,7 +25,7 @@ export interface SubscriptionVerdict {
   readonly onDestination: number;
   /** Confirmed messages that no consumer has got. */
   readonly lost: number;
-  /** Messages that the destination has delivered twice, or although the source would not deliver them again. */
+  /** Deliveries of the destination beyond those that the source would make. A fenced producer can store a message twice there. */
   readonly doubled: number;
   /** Messages that came after a later one of their key, on the same topic or across the cut-over. Not judged for Shared. */
   readonly outOfOrder: number;
@@ -154,7 +154,7 @@ export interface Deliveries {
 function describeDoubled({ stored, firstLater, onSource, left, arrived }: Deliveries): readonly string[] {
   return [...new Set(arrived.map(({ number }) => number))].flatMap((number) => {
     const timesIn = (all: readonly Received[]) => all.filter((one) => one.number === number).length;
-    if (timesIn(arrived) === 1 && (number >= firstLater || timesIn(left) > 0)) return [];
+    if (timesIn(arrived) <= (number < firstLater ? timesIn(left) : 1)) return [];
     const sent = `${stored.includes(number) ? 'confirmed' : 'unconfirmed'}; the destination's own begin at ${firstLater}`;
     return `message ${number} (${sent}): consumed ${timesIn(onSource)}, left on the source ${timesIn(left)}, arrived ${timesIn(arrived)}`;
   });
@@ -164,9 +164,20 @@ export function judge({ type }: Pick<ClassicConsumerSettings, 'type'>, deliverie
   const { stored, firstLater, onSource, arrived } = deliveries;
   const numbers = (messages: readonly Received[]) => new Set(messages.map(({ number }) => number));
   const [seen, left] = [numbers([...onSource, ...arrived]), numbers(deliveries.left)];
-  const unwanted = [...numbers(arrived)].filter((number) => number < firstLater && !left.has(number));
+  const due = new Map<number, number>();
+  for (const { number } of deliveries.left) due.set(number, (due.get(number) ?? 0) + 1);
+  const times = new Map<number, number>();
+  let doubled = 0;
+  // A repeat that the source stores too comes after later messages of its key there as well.
+  const ordered = arrived.filter(({ number }) => {
+    const time = (times.get(number) ?? 0) + 1;
+    times.set(number, time);
+    const isDue = time <= (number < firstLater ? (due.get(number) ?? 0) : 1);
+    if (!isDue) doubled++;
+    return time === 1 || !isDue;
+  });
   const latest = new Map<string, number>();
-  const late = [...onSource.filter(({ number }) => !left.has(number)), ...arrived].filter(({ key, number }) => {
+  const late = [...onSource.filter(({ number }) => !left.has(number)), ...ordered].filter(({ key, number }) => {
     const before = latest.get(key) ?? -1;
     latest.set(key, Math.max(before, number));
     return number < before;
@@ -179,7 +190,7 @@ export function judge({ type }: Pick<ClassicConsumerSettings, 'type'>, deliverie
     onSource: onSource.length,
     onDestination: arrived.length,
     lost: stored.filter((number) => !seen.has(number)).length,
-    doubled: arrived.length - numbers(arrived).size + unwanted.length,
+    doubled,
     outOfOrder: type === 'Shared' ? 0 : late.length,
     misplacedKeys: keysWithSeveral(({ partition }) => partition),
     splitKeys: type === 'Key_Shared' ? keysWithSeveral(({ consumer }) => consumer) : 0,

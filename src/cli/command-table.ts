@@ -144,7 +144,8 @@ const TABLE = {
   verify: {
     group: 'Set up and observe',
     takes: ['TOPIC'],
-    options: ['cluster', 'from', 'to', 'last', 'rate', 'repair', 'dry-run', 'verbose', 'log'],
+    options: ['cluster', 'from', 'to', 'last', 'rate', 'repair', 'dry-run', 'yes', 'verbose', 'log'],
+    meanings: { yes: { help: 'with --repair, also send the messages of a classic topic that can do harm' } },
     summary: 'find messages that are missing, changed, stored twice or out of order',
     details:
       'For classic topics that Pulsar replicates itself, the configuration needs only the clusters. Without --repair, nothing is changed.',

@@ -31,6 +31,7 @@ export const NO_LIMITS: RepairFacts = {
   backlogBytes: 0,
   ttlMs: 0,
   acknowledged: new Map(),
+  consumed: [],
 };
 
 export type Outer = Partial<Parameters<typeof encodeMessage>[1]['outer']>;
@@ -183,6 +184,7 @@ export class Pair {
   readonly ports: ClassicRepairPorts = {
     facts: async () => NO_LIMITS,
     replicator: async () => ({ isConnected: true, oldestMs: 0 }),
+    standing: async () => 'known',
     schemas: { translate: async (version) => ({ type: 'translated', version }) },
     open: async ({ segmentId }, onResult) => {
       const log = this.b.log(segmentId);
@@ -258,7 +260,8 @@ export class Pair {
   /** `meanwhile` runs before the comparison, or between it and the repair. */
   repair(options: Partial<RepairOptions> = {}, meanwhile: { before?(): unknown; after?(): unknown } = {}) {
     const { direction, reading, ports } = this;
-    const all = { ...reading, ports, isDryRun: false, isAudited: true, maxNamed: 0, sinceMs: undefined, ...options };
+    const defaults = { isDryRun: false, isAudited: true, maxNamed: 0, sinceMs: undefined, confirm: async () => false };
+    const all = { ...reading, ports, ...defaults, ...options };
     return verifyAndRepair(direction, all, async (more) => {
       await meanwhile.before?.();
       const result = await verifyReplicated(direction, ['a'], { ...reading, sinceMs: all.sinceMs, ...more });

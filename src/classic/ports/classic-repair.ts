@@ -1,7 +1,7 @@
 import type { Segment } from '../../core/layout/index.js';
 import type { SendResult } from '../../core/replication/index.js';
 import type { OpenResult, SchemaTranslator } from '../../ports/index.js';
-import type { RepairFacts, ReplicatorQueue } from '../decide/index.js';
+import type { RepairFacts, ReplicatorQueue, SchemaStanding } from '../decide/index.js';
 
 /** Fills the gaps in one direction of a topic that the brokers replicate themselves. A question rejects if a cluster fails. */
 export interface ClassicRepairPorts {
@@ -10,5 +10,7 @@ export interface ClassicRepairPorts {
   replicator(partition: Segment): Promise<ReplicatorQueue | undefined>;
   /** Opens a producer with a `barrier` on the destination. It is `fenced` while another repair has one. */
   open(partition: Segment, onResult: (result: SendResult) => void): Promise<OpenResult>;
+  /** Changes nothing. Undefined if the source does not have that version. */
+  standing(schemaVersion: Uint8Array): Promise<SchemaStanding | undefined>;
   readonly schemas: SchemaTranslator;
 }

@@ -5,12 +5,13 @@ import { messageOf } from '../../core/errors.js';
 import { ConcurrencyLimit, getOrCreate } from '../../platform/index.js';
 import type { DifferingEntry, ReaderOptions } from '../../runtime/audit/index.js';
 import { withVerdict } from '../../runtime/audit/index.js';
-import { describeMessages, type MissingMessage } from '../decide/index.js';
+import { type CountedConsequence, describeMessages, type MissingMessage } from '../decide/index.js';
 import type { ClassicRepairPorts } from '../ports/index.js';
 import { keepersOf } from '../topics/index.js';
 import type { ClassicDirection, ClassicResult } from '../verify/index.js';
 import { AuditedGaps, type GapState } from './audited-gaps.js';
 import { addTo, PartitionRepair, type RepairCounts } from './partition.js';
+import { RepairPlan, type ShownPlan } from './plan.js';
 
 export interface RepairOptions extends ReaderOptions {
   /** Without them, nothing is sent. */
@@ -22,6 +23,8 @@ export interface RepairOptions extends ReaderOptions {
   readonly maxNamed: number;
   readonly codecs: Codecs;
   readonly sinceMs: number | undefined;
+  /** Called before the first send. The messages that need a confirmation are sent only if it returns true. */
+  confirm(plan: ShownPlan): Promise<boolean>;
 }
 
 export interface RepairResult extends ClassicResult {
@@ -30,6 +33,8 @@ export interface RepairResult extends ClassicResult {
   readonly lost?: number;
   /** The number of messages that a dry run would send. */
   readonly repairable?: number;
+  /** What can follow from the messages that were to be sent. */
+  readonly consequences?: readonly CountedConsequence[];
   /** True if the role may not read the destination's time to live. */
   readonly isTtlUnknown?: boolean;
   readonly refused?: readonly { readonly reason: string; readonly messages: number }[];
@@ -58,7 +63,8 @@ export async function verifyAndRepair(
   const before = ports && (await direction.destination.replication(topic));
   const audit = options.isAudited ? await auditOf(direction, options) : undefined;
   const counts: RepairCounts = { sent: 0, arrived: 0, refused: new Map(), acknowledged: new Map() };
-  const context = ports && { ...options, from, ports, audit, counts };
+  const plan = new RepairPlan();
+  const context = ports && { ...options, from, ports, audit, counts, plan };
   const partitions = new Map<number, PartitionRepair>();
   const named: MissingMessage[] = [];
   const onDiffering = (entry: DifferingEntry) => {
@@ -77,7 +83,11 @@ export async function verifyAndRepair(
   const gaps = ((await audit?.withStates()) ?? []).filter(({ atMs }) => atMs >= (sinceMs ?? 0));
   const gapsThatAre = (state: GapState) => gaps.filter((gap) => gap.state === state);
   const turns = new ConcurrencyLimit(PARTITIONS_AT_ONCE);
-  await Promise.all(Array.from(partitions.values(), (one) => turns.run(() => one.run(comparedAtMs))));
+  const onEach = (step: (one: PartitionRepair) => Promise<void>) =>
+    Promise.all(Array.from(partitions.values(), (one) => turns.run(() => step(one))));
+  await onEach((one) => one.prepare(comparedAtMs));
+  if (!isDryRun && plan.messages > 0) plan.isConfirmed = await options.confirm(plan);
+  await onEach((one) => one.send());
   const coversAll =
     sinceMs === undefined &&
     compared.doubt === undefined &&
@@ -107,6 +117,7 @@ export async function verifyAndRepair(
     ...(ports && {
       ...(isDryRun && { repairable: counts.sent }),
       ...([...partitions.values()].some((one) => one.isTtlUnknown) && { isTtlUnknown: true }),
+      consequences: plan.consequences,
       refused: Array.from(counts.refused, ([reason, messages]) => ({ reason, messages })),
       acknowledged: Array.from(counts.acknowledged, ([subscription, messages]) => ({ subscription, messages })),
     }),

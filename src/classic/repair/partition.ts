@@ -1,12 +1,21 @@
 /**
  * Repairs one partition. The order of the steps keeps any message from being stored twice:
  * 1. Wait until Pulsar's replicator has no send left from before the comparison.
- * 2. Open the producer, which locks other repairs out, and store a barrier.
- * 3. Read what the destination has stored between the comparison and the barrier.
- * 4. Send what is still missing. After a failed send, continue with step 2.
+ * 2. Add the missing entries to the plan, which is shown before any partition goes on.
+ * 3. Open the producer, which locks other repairs out, and store a barrier.
+ * 4. Read what the destination has stored between the comparison and the barrier.
+ * 5. Send what is still missing. After a failed send, continue with step 3.
  */
-import { CopyReader } from '../../core/comparison/index.js';
-import { type Codecs, hasReached, later, positionBefore, type SegmentPlace } from '../../core/entry/index.js';
+import { brokerCopyIn, CopyReader, gapAt } from '../../core/comparison/index.js';
+import {
+  type Codecs,
+  hasReached,
+  isAfter,
+  later,
+  positionBefore,
+  type SegmentPlace,
+  type SourcePosition,
+} from '../../core/entry/index.js';
 import { messageOf } from '../../core/errors.js';
 import type { Segment } from '../../core/layout/index.js';
 import { rangeAt } from '../../core/subscriptions/index.js';
@@ -15,15 +24,22 @@ import type { SchemaTranslation, SendResult } from '../../ports/index.js';
 import type { ReaderOptions, TopicReader } from '../../runtime/audit/index.js';
 import { type DifferingEntry, timeOfDay } from '../../runtime/audit/index.js';
 import {
+  type Consequence,
+  consequencesOf,
   MissingEntries,
   type Original,
+  Rejections,
   type RepairFacts,
+  type SchemaStanding,
   whyHarmful,
   whyNoRoom,
+  whyOutdated,
   whyStillExpected,
+  whyUnlike,
 } from '../decide/index.js';
 import type { ClassicRepairPorts } from '../ports/index.js';
 import type { AuditedGaps } from './audited-gaps.js';
+import type { RepairPlan } from './plan.js';
 import { RepairSender } from './sender.js';
 
 /** Numbers of messages. */
@@ -44,11 +60,16 @@ export interface RepairContext extends ReaderOptions {
   readonly codecs: Codecs;
   readonly isDryRun: boolean;
   readonly counts: RepairCounts;
+  readonly plan: RepairPlan;
 }
 
 /** The sends that may be unanswered. */
 const WINDOW = { sends: 500, bytes: 4 * 2 ** 20 };
+/** A repair stops after this many attempts in a row that settle no message. */
 const MAX_ATTEMPTS = 10;
+
+/** One entry, or the chunks of a message. */
+type Message = readonly [Original, ...Original[]];
 
 export function addTo(counts: Map<string, number>, key: string, messages: number): void {
   if (messages > 0) counts.set(key, (counts.get(key) ?? 0) + messages);
@@ -59,11 +80,16 @@ export class PartitionRepair {
   hasRefused = false;
   isTtlUnknown = false;
   private readonly segment: Segment;
+  private readonly there: Segment | undefined;
   private readonly readers: Readonly<Record<'source' | 'destination', TopicReader>>;
   private readonly sourceAfter: SegmentPlace;
   /** The destination has no copy of a missing entry up to this place. */
   private checked: SegmentPlace;
+  /** The original of the oldest copy that the destination stores. It has deleted no copy of a later entry. */
+  private provenAfter: SourcePosition | undefined;
   private readonly schemas = new Map<string, Promise<SchemaTranslation>>();
+  private readonly standings = new Map<string, Promise<SchemaStanding | undefined>>();
+  private readonly rejections = new Rejections();
 
   /** Takes the first missing entry, and where the destination ended before the comparison. */
   constructor(
@@ -72,49 +98,92 @@ export class PartitionRepair {
     private readonly start: SegmentPlace,
   ) {
     this.segment = segment;
+    this.there = destination.layout.segments.get(segment.segmentId);
     this.readers = compare.readers;
     this.sourceAfter = compare.comparison.placeBeforeMessages(segment.segmentId, stored.position);
     this.checked = later(start, destination.ends.get(segment.segmentId));
   }
 
-  /** Counts each missing message once. Never rejects. */
-  async run(comparedAtMs: number): Promise<void> {
-    const reason = await this.repair(comparedAtMs).catch(messageOf);
-    this.refuse(reason ?? 'the source has deleted them meanwhile', this.missing.messages);
+  /** Adds what can be sent to the plan, and refuses the rest. Changes nothing, and never rejects. */
+  async prepare(comparedAtMs: number): Promise<void> {
+    const reason = await this.addToPlan(comparedAtMs).catch(messageOf);
+    if (reason !== undefined) this.end(reason);
   }
 
-  /** Returns why it has stopped early. */
-  private async repair(comparedAtMs: number): Promise<string | undefined> {
-    const { ports, clock, signal, isDryRun } = this.context;
+  /** Afterwards, each missing message is counted once. Never rejects. */
+  async send(): Promise<void> {
+    const isDone = this.context.isDryRun || this.missing.messages === 0;
+    const reason = isDone ? undefined : await this.repair().catch(messageOf);
+    this.end(reason ?? 'the source has deleted them meanwhile');
+  }
+
+  private end(reason: string): void {
+    this.refuse(reason, this.missing.messages);
+    this.missing.messages = 0;
+  }
+
+  /** Returns why nothing can be sent. */
+  private async addToPlan(comparedAtMs: number): Promise<string | undefined> {
+    const { ports, clock, signal, isDryRun, plan } = this.context;
     const askReplicator = async () => {
       const waitedMs = clock.now() - comparedAtMs;
       return whyStillExpected(await ports.replicator(this.segment), waitedMs);
     };
-    const expected = await retry(askReplicator, RETRY.moment, {
-      clock,
-      signal,
-      isFailure: (reason) => reason !== undefined,
+    const isFailure = (reason: string | undefined) => reason !== undefined;
+    const obstacle =
+      whyUnlike(this.segment, this.there) ?? (await retry(askReplicator, RETRY.moment, { clock, signal, isFailure }));
+    if (obstacle !== undefined) return obstacle;
+    const facts = await this.loadFacts();
+    this.provenAfter = await this.firstCopied();
+    await this.eachAllowed(facts, (originals, consequences) => {
+      plan.add(consequences, this.missing.count(originals));
+      if (isDryRun) this.countSent(originals, facts);
+      return true;
     });
-    if (expected !== undefined) return expected;
-    const facts = await ports.facts(this.segment);
+    return undefined;
+  }
+
+  /** Rejects if the copies could fill a quota. */
+  private async loadFacts(): Promise<RepairFacts> {
+    const facts = await this.context.ports.facts(this.segment);
+    this.standings.clear();
     this.isTtlUnknown = facts.ttlMs === undefined;
     const noRoom = whyNoRoom(facts, this.missing.bytes);
-    if (noRoom !== undefined) return noRoom;
+    if (noRoom !== undefined) throw new Error(noRoom);
+    return facts;
+  }
+
+  /** Only the replicator's own copies are in the order of their originals. */
+  private async firstCopied(): Promise<SourcePosition | undefined> {
+    let original: SourcePosition | undefined;
+    await this.readers.destination.read(this.there ?? this.segment, undefined, this.checked, (stored) => {
+      original = brokerCopyIn(stored, this.context.from)?.position;
+      return original === undefined;
+    });
+    return original;
+  }
+
+  /** Returns why it has stopped early. */
+  private async repair(): Promise<string | undefined> {
+    const { missing } = this;
+    // A person can take long to answer.
+    const facts = await this.loadFacts();
     // A partition in which everything is refused gets no barrier either.
     let hasWork = false;
-    await this.eachHarmless(facts, (originals) => {
-      if (isDryRun) this.countSent(originals, facts);
-      else hasWork = true;
-      return isDryRun;
+    await this.eachConfirmed(facts, () => {
+      hasWork = true;
+      return false;
     });
     if (!hasWork) return undefined;
-    for (let attempt = 1; ; attempt++) {
-      const sender = await RepairSender.open(ports, this.segment, this.context);
+    for (let isFirst = true, attempts = 0; ; isFirst = false) {
+      const before = missing.messages;
+      const sender = await RepairSender.open(this.context.ports, this.segment, this.context);
       try {
-        await this.readNewCopies(sender, attempt === 1 ? undefined : facts);
+        await this.readNewCopies(sender, isFirst ? undefined : facts);
         const failure = await this.sendAll(sender, facts);
-        if (failure === undefined) return undefined;
-        if (attempt === MAX_ATTEMPTS) return `the repair has stopped after ${attempt} failed sends: ${failure}`;
+        if (failure === undefined || missing.messages === 0) return undefined;
+        attempts = missing.messages < before ? 0 : attempts + 1;
+        if (attempts === MAX_ATTEMPTS) return `the repair has stopped after ${attempts} failed sends: ${failure}`;
       } finally {
         await sender.close();
       }
@@ -148,15 +217,19 @@ export class PartitionRepair {
     const sends: Promise<void>[] = [];
     let bytes = 0;
     let failure: string | undefined;
-    const onResult = (originals: readonly Original[], failed: SendResult | undefined) => {
+    const onResult = (originals: Message, failed: SendResult | undefined) => {
       if (failed === undefined) return this.countSent(originals, facts);
       const reason = 'reason' in failed ? failed.reason : failed.type;
       failure ??= reason;
-      if (failed.type === 'rejected' || failed.type === 'tooLarge')
-        this.refuse(`the destination refuses them: ${reason}`, this.settle(originals));
+      if (failed.type !== 'rejected' && failed.type !== 'tooLarge') return;
+      const refusal = `the destination refuses them: ${reason}`;
+      this.rejections.add(originals[0].entry, refusal);
+      this.refuse(refusal, this.settle(originals));
     };
-    const sending = this.eachHarmless(facts, async (originals) => {
-      const schema = await this.translate(originals[0]?.entry.metadata.schemaVersion);
+    const sending = this.eachConfirmed(facts, async (originals) => {
+      const schema = await ofSchema(originals[0], this.schemas, (version) =>
+        this.context.ports.schemas.translate(version),
+      );
       if (schema !== undefined && schema.type !== 'translated') {
         this.refuse(schema.reason, this.settle(originals));
         return true;
@@ -173,29 +246,44 @@ export class PartitionRepair {
     return failure;
   }
 
+  /** Like `eachAllowed`, and also refuses what needs a confirmation that it lacks. */
+  private eachConfirmed(facts: RepairFacts, visit: (originals: Message) => boolean | Promise<boolean>): Promise<void> {
+    return this.eachAllowed(facts, (originals, consequences) => {
+      const reason = this.context.plan.whyUnconfirmed(consequences) ?? this.rejections.foresee(originals[0].entry);
+      if (reason === undefined) return visit(originals);
+      this.refuse(reason, this.settle(originals));
+      return true;
+    });
+  }
+
   /** Reads the source, and visits what may be sent until `visit` returns false. Refuses the rest. */
-  private async eachHarmless(
+  private async eachAllowed(
     facts: RepairFacts,
-    visit: (originals: readonly Original[]) => boolean | Promise<boolean>,
+    visit: (originals: Message, consequences: readonly Consequence[]) => boolean | Promise<boolean>,
   ): Promise<void> {
     const { segment, missing } = this;
-    const { clock, codecs } = this.context;
+    const { clock, codecs, ports } = this.context;
     const { source } = this.readers;
     if (missing.messages === 0) return;
     missing.restart();
     await source.read(segment, this.sourceAfter, await source.end(segment), async (stored) => {
-      const originals = missing.next(stored);
-      const reason = originals[0] && whyHarmful(originals[0].entry, facts, timeOfDay(clock), codecs);
+      const [first, ...others] = missing.next(stored);
+      if (first === undefined) return missing.needsMore(stored.position);
+      const originals = [first, ...others] as const;
+      const schema = await ofSchema(first, this.standings, (version) => ports.standing(version));
+      const nowMs = timeOfDay(clock);
+      const reason = whyHarmful(first.entry, facts, nowMs, codecs) ?? whyOutdated(schema);
+      const circumstances = { nowMs, schema, isProven: originals.some(this.isProven) };
       if (reason !== undefined) this.refuse(reason, this.settle(originals));
-      else if (originals.length > 0 && !(await visit(originals))) return false;
+      else if (!(await visit(originals, [...consequencesOf(first, facts, circumstances)]))) return false;
       return missing.needsMore(stored.position);
     });
   }
 
-  private translate(version: Uint8Array | undefined): Promise<SchemaTranslation> | undefined {
-    if (version === undefined || version.length === 0) return undefined;
-    return getOrCreate(this.schemas, version.join(), () => this.context.ports.schemas.translate(version));
-  }
+  /** The comparison also concludes from the retention that the destination has deleted nothing. A truncation breaks that. */
+  private readonly isProven = ({ position }: Original): boolean =>
+    (this.provenAfter !== undefined && isAfter(position, this.provenAfter)) ||
+    gapAt(this.context.audit?.gaps ?? [], this.segment.segmentId, position) !== undefined;
 
   private countSent(originals: readonly Original[], { acknowledged }: RepairFacts): void {
     const { counts } = this.context;
@@ -215,4 +303,10 @@ export class PartitionRepair {
     this.hasRefused ||= messages > 0;
     addTo(this.context.counts.refused, reason, messages);
   }
+}
+
+/** Asks once for each schema version. Undefined for an entry without a schema. */
+function ofSchema<T>({ entry }: Original, answers: Map<string, T>, ask: (version: Uint8Array) => T): T | undefined {
+  const version = entry.metadata.schemaVersion;
+  return version?.length ? getOrCreate(answers, version.join(), () => ask(version)) : undefined;
 }

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { RepairFacts } from '../../../src/classic/decide/index.js';
+import type { RepairOptions } from '../../../src/classic/repair/direction.js';
 import { AuditedGaps } from '../../../src/classic/repair/index.js';
 import { parseEntry } from '../../../src/core/entry/index.js';
 import type { SendResult, StoredEntry } from '../../../src/ports/index.js';
@@ -93,7 +94,8 @@ describe('a repair', () => {
       ['idle', []],
     ]);
     pair.ports.facts = async () => ({ ...NO_LIMITS, ttlMs: undefined, acknowledged });
-    expect(await pair.repair()).toMatchObject({
+    expect(await pair.repair()).toMatchObject({ repaired: 0, refused: refusal(2, 'need a confirmation') });
+    expect(await pair.repair({ confirm: async () => true })).toMatchObject({
       isTtlUnknown: true,
       acknowledged: [{ subscription: 'early', messages: 1 }],
     });
@@ -171,6 +173,61 @@ describe('a repair that would do harm', () => {
   });
 });
 
+describe('the plan of a repair', () => {
+  const yes = { confirm: async () => true };
+
+  /** The gap `zero` has no older copy. */
+  function withUnproven(partitions = 1): Pair {
+    const pair = new Pair(partitions);
+    for (let id = 0; id < partitions; id++) {
+      pair.lose('zero', id);
+      pair.replicate('one', id);
+      pair.lose(batch(['x', 'y']), id);
+    }
+    return pair;
+  }
+
+  it('is shown once for all partitions before any producer opens, and only the harmless part is sent without a yes', async () => {
+    const pair = withUnproven(2);
+    const shown: unknown[] = [];
+    const confirm: RepairOptions['confirm'] = async ({ messages, unconfirmed, consequences }) => {
+      shown.push([messages, unconfirmed, consequences.map(({ code }) => code), pair.producers.opened]);
+      return false;
+    };
+    expect(await pair.repair({ confirm })).toMatchObject({ repaired: 4, refused: refusal(2, '--yes') });
+    expect(await pair.repair({ confirm, isDryRun: true })).toMatchObject({
+      repairable: 2,
+      consequences: [{ code: 'unproven', messages: 2, needsConfirmation: true }],
+    });
+    expect(await pair.repair(yes)).toMatchObject({ result: 'equal', repaired: 2 });
+    await pair.repair({ confirm });
+    expect(shown).toEqual([[6, 2, ['unproven'], 0]]);
+  });
+
+  it('takes the record of the audit as a proof, but not an older copy that a repair has sent', async () => {
+    const pair = new Pair();
+    pair.copyAsRepair(pair.lose('zero'));
+    pair.lose('one');
+    pair.replicate('two');
+    expect([(await pair.repair()).repaired, pair.producers.opened]).toEqual([0, 0]);
+    await pair.audit([gapOf(1)]);
+    expect((await pair.repair()).repaired).toBe(1);
+  });
+
+  it.for([
+    ['a time to live', { facts: async () => ({ ...NO_LIMITS, ttlMs: 5_000 }) }, 'has changed since it was shown'],
+    ['a later schema', { standing: async () => 'older' as const }, 'their schema is older'],
+  ] as const)('does not cover %s that comes during the question', async ([, ports, words]) => {
+    const pair = new Pair();
+    pair.lose(message('typed', { schemaVersion: Uint8Array.of(1) }));
+    const confirm = async () => {
+      pair.nowMs += 1_000;
+      return Boolean(Object.assign(pair.ports, ports));
+    };
+    expect([(await pair.repair({ confirm })).refused, pair.producers.opened]).toEqual([refusal(1, words), 0]);
+  });
+});
+
 describe('a repair whose first send fails', () => {
   it.for([
     ['is stored without a receipt', 'ambiguous', 2, REPAIRED],
@@ -183,6 +240,27 @@ describe('a repair whose first send fails', () => {
     const refused = repaired === 2 ? [] : refusal(1, 'refuses them: no');
     expect(await pair.repair()).toMatchObject({ missing: 2, repaired, refused });
     expect([pair.b.log().texts.toSorted(), pair.producers.open]).toEqual([texts.toSorted(), 0]);
+  });
+
+  it('goes on for as long as its attempts settle messages', async () => {
+    const pair = new Pair();
+    pair.replicate('one');
+    // Each is smaller than the last, so no refusal can be foreseen.
+    for (let i = 12; i > 0; i--) pair.lose(message('', { properties: [['padding', 'x'.repeat(i)]] }));
+    pair.lose('small');
+    const { open } = pair.ports;
+    let isFirst = true;
+    pair.ports.open = (...given) => {
+      isFirst = true;
+      return open(...given);
+    };
+    pair.answer = () => {
+      if (pair.producers.opened > 12) return { type: 'stored' };
+      const type = isFirst ? 'rejected' : 'unavailable';
+      isFirst = false;
+      return { type, reason: 'no' } as SendResult;
+    };
+    expect(await pair.repair()).toMatchObject({ repaired: 1, refused: refusal(12, 'refuses them') });
   });
 
   it('gives up after ten attempts, and notes that the gap can have copies', async () => {

@@ -34,6 +34,13 @@ describe('the judge of a cut-over', () => {
     });
   });
 
+  it('accepts a duplicate only as often as the source stores it', () => {
+    const twice = { ...before, left: messages(1, 2, 3, 1) };
+    const of = (...arrived: number[]) => judge({ type: 'Key_Shared' }, { ...twice, arrived: messages(...arrived) });
+    expect(of(1, 2, 3, 1, 4, 5)).toMatchObject({ doubled: 0, outOfOrder: 0 });
+    expect(of(1, 2, 3, 1, 1, 2, 4, 5, 5)).toMatchObject({ doubled: 3, outOfOrder: 1 });
+  });
+
   it('counts each kind of fault', () => {
     const elsewhere = { number: 5, key: 'k1', partition: 1, consumer: 1 };
     expect(verdictOf([...messages(1, 4, 0, 3, 3), elsewhere])).toMatchObject({

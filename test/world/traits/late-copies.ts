@@ -1,6 +1,6 @@
 /** The traits that a repair meets: old entries after younger ones, and the policies that refuse a send. */
 import { type Classic, onBothVersions } from './classic.js';
-import type { Lab } from './lab.js';
+import { FIRST, type Lab } from './lab.js';
 
 const MINUTE_MS = 60_000;
 const AVRO = 4;
@@ -42,8 +42,7 @@ export const LATE_COPY_TRAITS: Readonly<Record<string, (lab: Lab) => Promise<voi
     await writeAged(topic, [1, 50], 'key');
     await topic.call('PUT', 'compaction');
     await lab.until('the compaction', async () => (await topic.get('compaction')).status === 'SUCCESS');
-    const from = { ledgerId: -1n, entryId: -1n };
-    const reader = await lab.consumer({ subscription: 'r', durable: false, from, readCompacted: true }, topic.topic);
+    const reader = await lab.consumer({ subscription: 'r', durable: false, from: FIRST, readCompacted: true }, topic.topic);
     reader.flow(10);
     await lab.pause();
     lab.see('a reader', reader.events);

@@ -17,15 +17,18 @@ import {
 } from '../admin/index.js';
 import { openProducer } from '../remote/index.js';
 import { parseCursors } from '../subscriptions/index.js';
-import { schemaTranslator, segmentTopic } from '../topic/index.js';
+import { schemaStanding, schemaTranslator, segmentTopic } from '../topic/index.js';
 import type { ClassicConnection } from './classic-connection.js';
+import { parseSubscription } from './followed-topic.js';
 
 type Cluster = Pick<ClassicConnection, 'name' | 'client' | 'admin'>;
 
 const SEND_TIMEOUT_MS = 60_000;
 const REPLICATOR = z.object({ connected: z.boolean(), replicationDelayInSeconds: z.number() });
 const replicatorsIn = reader(z.object({ replication: z.record(z.string(), REPLICATOR) }));
-const backlogIn = reader(z.object({ backlogSize: z.number() }));
+const statisticsIn = reader(
+  z.looseObject({ backlogSize: z.number(), msgInCounter: z.unknown(), subscriptions: z.record(z.string(), z.unknown()) }),
+);
 
 /** `prefix` is that of our own subscriptions. */
 export function classicRepairPorts(from: Cluster, to: Cluster, topic: string, prefix: string): ClassicRepairPorts {
@@ -35,22 +38,31 @@ export function classicRepairPorts(from: Cluster, to: Cluster, topic: string, pr
   const anyPartition = async () => segmentTopic(topic, resultOf(await to.admin.layout(name)).active[0] as Segment);
   return {
     schemas: schemaTranslator({ client: from.client, topic: name }, { client: to.client, topic: anyPartition }),
+    standing: (version) =>
+      schemaStanding({ client: from.client, topic: name }, { client: to.client, topic: name }, version),
     async facts(partition) {
       const [here, there, statistics, threshold = 0, ttlSeconds] = await Promise.all([
         read(from, partition, 'internalStats', parseCursors),
         read(to, partition, 'internalStats', parseCursors),
-        read(to, partition, 'stats', (value) => value),
+        read(to, partition, 'stats', statisticsIn),
         appliedLimit(to.admin, topic, 'compactionThreshold'),
         appliedLimit(to.admin, topic, 'messageTTL'),
       ]);
       const isShared = (cursor: string) =>
         there.acknowledged.has(cursor) && ![`${prefix}.`, 'pulsar.', COMPACTION].some((own) => cursor.startsWith(own));
+      // An application can be away for a while. Its cluster then still has the role, or has counted its deliveries.
+      const isConsumed = ([cursor, given]: [string, unknown]) => {
+        if (!isShared(cursor)) return false;
+        const { usage, role } = parseSubscription(to.name, given, statistics);
+        return usage.hasConsumers || (role?.mirror === undefined && (usage.delivered > 0 || role?.active === to.name));
+      };
       return {
         isCompacted: threshold > 0 || [here, there].some(({ acknowledged }) => acknowledged.has(COMPACTION)),
         quota: await quotaOf(to.admin, name, statistics),
-        backlogBytes: backlogIn(statistics).backlogSize,
+        backlogBytes: statistics.backlogSize,
         ttlMs: ttlSeconds && ttlSeconds * 1_000,
         acknowledged: new Map([...here.acknowledged].filter(([cursor]) => isShared(cursor))),
+        consumed: Object.entries(statistics.subscriptions).flatMap((one) => (isConsumed(one) ? one[0] : [])),
       };
     },
     async replicator(partition) {

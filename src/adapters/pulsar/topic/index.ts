@@ -19,6 +19,7 @@ export {
   type SchemaDestination,
   type SchemaSource,
   schemaHistory,
+  schemaStanding,
   schemaTranslator,
 } from './schema.js';
 export { SegmentTopics, segmentTopic } from './segment-topics.js';

@@ -62,6 +62,18 @@ export function schemaTranslator(source: SchemaSource, destination: SchemaDestin
   };
 }
 
+/** Tells how a version of the source relates to the schemas of the destination. Undefined if the source does not have it. */
+export async function schemaStanding(source: SchemaSource, destination: SchemaSource, version: Uint8Array) {
+  const [{ first, history }, present] = await Promise.all([numberedSchemas(source), schemaHistory(destination)]);
+  const index = numberOf(version) - first;
+  const places = placesOf(history, present);
+  const place = places[index];
+  if (place === undefined) return undefined;
+  if (place >= 0) return 'known';
+  if (places.slice(index).some((one) => one >= 0)) return 'older';
+  return present.length === 0 || places.includes(present.length - 1) ? 'next' : 'unrelated';
+}
+
 /** The type of the record that a broker stores as the next version when a schema is deleted. */
 const NO_SCHEMA = 0;
 

@@ -42,14 +42,21 @@ export class MissingEntries {
     this.chunks.clear();
   }
 
+  /** The number of missing messages in these entries, if none of them is settled. */
+  count(originals: readonly Original[]): number {
+    return originals
+      .filter(this.isListed)
+      .reduce((sum, { entry }) => sum + (entry.metadata.numMessagesInBatch ?? 1), 0);
+  }
+
   /** Takes an entry off the list, and returns how many missing messages it has. */
   settle(original: Original): number {
-    const { position, entry } = original;
+    const { position } = original;
     const { settled } = this;
     if (!this.isListed(original) || rangeAt(settled, position) !== undefined) return 0;
     const later = settled.splice(settled.findLastIndex(([, last]) => hasReached(position, last)) + 1);
     for (const range of [rangeOfEntry(position), ...later]) appendRange(settled, range);
-    const messages = entry.metadata.numMessagesInBatch ?? 1;
+    const messages = this.count([original]);
     this.messages -= messages;
     return messages;
   }

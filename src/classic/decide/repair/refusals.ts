@@ -1,6 +1,7 @@
 /** The cases in which a repair would harm the destination, or store a message twice. Each function returns its reason for an operator. */
 import { type BacklogSize, GIVE_WAY_AT } from '../../../core/comparison/index.js';
 import type { Codecs, Entry } from '../../../core/entry/index.js';
+import type { Segment } from '../../../core/layout/index.js';
 import type { PositionRanges } from '../../../core/subscriptions/index.js';
 import { mayHaveKey } from './missing-messages.js';
 
@@ -15,7 +16,18 @@ export interface RepairFacts {
   readonly ttlMs: number | undefined;
   /** For each subscription of an application that both clusters have: what it has acknowledged on the source. */
   readonly acknowledged: ReadonlyMap<string, PositionRanges>;
+  /** Those of them whose consumers run on the destination. */
+  readonly consumed: readonly string[];
 }
+
+/**
+ * How a schema of the source relates to those of the destination.
+ * - `known`: the destination has it.
+ * - `older`: the destination lacks it, and has a later version of the source.
+ * - `next`: the destination has no schema, or its latest one is an earlier version of the source.
+ * - `unrelated`: the source does not have the destination's latest schema.
+ */
+export type SchemaStanding = 'known' | 'older' | 'next' | 'unrelated';
 
 /** Pulsar's replicator of one partition. */
 export interface ReplicatorQueue {
@@ -35,10 +47,22 @@ export function whyStillExpected(queue: ReplicatorQueue | undefined, waitedMs: n
   return `Pulsar's replicator ${state}, and may still send them. Repeat the command when it works again`;
 }
 
+/** Takes a partition of the source, and the one with its number on the destination. */
+export function whyUnlike(partition: Segment, there: Segment | undefined): string | undefined {
+  if (there?.legacyTopicName === partition.legacyTopicName) return undefined;
+  return `the topic has other partitions on the destination, so no consumer would read ${partition.legacyTopicName} there. Give it those of the source first`;
+}
+
 export function whyNoRoom({ quota, backlogBytes }: RepairFacts, bytes: number): string | undefined {
   const needed = Math.ceil((backlogBytes + bytes) / GIVE_WAY_AT);
   if (quota.bytes === 0 || needed <= quota.bytes) return undefined;
   return `they could fill the destination's backlog quota of ${quota.bytes} bytes. Raise it to at least ${needed}`;
+}
+
+/** A registry appends a schema that it does not have, and checks later ones against the last. */
+export function whyOutdated(schema: SchemaStanding | undefined): string | undefined {
+  if (schema !== 'older') return undefined;
+  return "their schema is older than one on the destination, and would become its latest. That can stop Pulsar's replicator at the next schema. Publish them again; --json names them";
 }
 
 export function whyHarmful(entry: Entry, facts: RepairFacts, nowMs: number, codecs: Codecs): string | undefined {

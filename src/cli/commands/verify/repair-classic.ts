@@ -1,21 +1,25 @@
 /** What `verify` does about the missing messages of a classic topic: it names them, and with `--repair` sends them again. */
 import { classicRepairPorts } from '../../../adapters/pulsar/classic/index.js';
-import { type RepairResult, verifyAndRepair } from '../../../classic/repair/index.js';
-import { verifyReplicated } from '../../../classic/verify/index.js';
+import { type RepairResult, type ShownPlan, verifyAndRepair } from '../../../classic/repair/index.js';
+import { type ClassicDirection, verifyReplicated } from '../../../classic/verify/index.js';
 import { classicSettingsFor } from '../../../core/selection/index.js';
+import type { Spool } from '../../../runtime/audit/index.js';
 import type { Operator } from '../../operate/operator.js';
 import { plural } from '../../status/index.js';
+import { verificationOf, withOutput } from './verify.js';
 
 /** The most messages that `--json` names for a direction. */
 const MAX_NAMED = 100_000;
 
-export function compareClassic(
+export async function compareClassic(
   operator: Operator,
-  ...[direction, senders, verification]: Parameters<typeof verifyReplicated>
+  direction: ClassicDirection,
+  senders: readonly string[],
+  spool: Spool | undefined,
 ): Promise<RepairResult> {
   const { config, isDryRun, operation } = operator;
   const { topic, from, to } = direction;
-  const { clock, signal, codecs, sinceMs } = verification;
+  const { clock, signal, codecs, sinceMs } = await verificationOf(operator);
   const options = {
     ...{ clock, signal, codecs, sinceMs, isDryRun },
     ports: operation.repair
@@ -23,23 +27,37 @@ export function compareClassic(
       : undefined,
     isAudited: Boolean(classicSettingsFor(config.classicTopics ?? new Map(), topic)?.audit),
     maxNamed: operation.json ? MAX_NAMED : 0,
+    confirm: (plan: ShownPlan) => confirm(operator, direction, plan),
   };
   return verifyAndRepair(direction, options, (more) =>
-    verifyReplicated(direction, senders, { ...verification, ...more }),
+    withOutput(operator, direction, 'partition', (verification) =>
+      verifyReplicated(direction, senders, { ...verification, sinceMs, spool, ...more }),
+    ),
   );
+}
+
+async function confirm(operator: Operator, { topic, from, to }: ClassicDirection, plan: ShownPlan): Promise<boolean> {
+  const place = `${topic}, ${from} -> ${to}`;
+  for (const line of planLines('about to send', to, plan)) operator.progress(`${place}: ${line}`);
+  if (plan.unconfirmed === 0) return true;
+  return operator.output.confirm(`${place}: send the ${plural(plan.unconfirmed, 'message')} that can do harm?`);
+}
+
+function* planLines(verb: string, to: string, plan: Omit<ShownPlan, 'unconfirmed'>): Iterable<string> {
+  yield `${verb} ${plural(plan.messages, 'message')} again to ${to}. Consumers get them after later messages of their keys, and a seek by time can skip the messages before them`;
+  for (const { messages, needsConfirmation, text } of plan.consequences)
+    yield `${plural(messages, 'message')}${needsConfirmation ? ', only after a confirmation' : ''}: ${text}`;
 }
 
 /** The lines that follow the result of a direction. */
 export function* repairLines(
   { operation, suggest }: Operator,
   { from, to }: { readonly from: string; readonly to: string },
-  { missing, lost = 0, repairable = 0, refused = [], acknowledged = [], isTtlUnknown }: RepairResult,
+  { missing, lost = 0, repairable = 0, refused = [], acknowledged = [], consequences = [] }: RepairResult,
 ): Iterable<string> {
   const { topic, last, repair } = operation;
   const place = [topic, '--cluster', from, '--to', to];
-  if (repairable > 0) yield `would send ${plural(repairable, 'message')} again to ${to}`;
-  if (isTtlUnknown)
-    yield `the time to live on ${to} was not checked, because the role may not read it. If repaired messages are older, newer ones can expire with them`;
+  if (repairable > 0) yield* planLines('would send', to, { messages: repairable, consequences });
   for (const { reason, messages } of refused) yield `${plural(messages, 'message')} cannot be sent again: ${reason}`;
   for (const { subscription, messages } of acknowledged)
     yield `${subscription} has already acknowledged ${plural(messages, 'repaired message')} on ${from}. Its consumers on ${to} get them again, unless syncing or a switch acknowledges them first`;

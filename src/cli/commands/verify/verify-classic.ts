@@ -10,7 +10,7 @@ import { Operator } from '../../operate/operator.js';
 import type { Session } from '../../operate/session.js';
 import { namedAmong, namesPattern } from '../../targets.js';
 import { compareClassic, repairLines } from './repair-classic.js';
-import { outcomeOf, reportDoubt, verificationOf, withOutput } from './verify.js';
+import { outcomeOf, reportDoubt, verificationOf } from './verify.js';
 import { resultLines } from './verify-text.js';
 
 const AT_ONCE = 8;
@@ -80,9 +80,7 @@ function verifyTopic(
       reading: await verificationOf(operator),
       async compare(direction, senders, hasReplicator) {
         if (repair && !hasReplicator) throw new Error(SWITCH_ON);
-        return withOutput(operator, direction, 'partition', (verification) =>
-          compareClassic(operator, direction, senders, { ...verification, spool }),
-        );
+        return compareClassic(operator, direction, senders, spool);
       },
     });
     const all: DirectionVerdict[] = [];

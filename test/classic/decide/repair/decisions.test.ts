@@ -1,7 +1,11 @@
 import { describe, expect, it } from 'vitest';
 import {
+  type Circumstances,
+  Consequences,
+  consequencesOf,
   describeMessages,
   MissingEntries,
+  Rejections,
   type RepairFacts,
   whyHarmful,
   whyNoRoom,
@@ -48,6 +52,62 @@ describe('the refusals of a repair', () => {
   ])('%s', ([, bytes, facts, ageMs, words]) => {
     expect(whyHarmful(parseEntry(bytes), { ...NO_LIMITS, ...facts }, NOW_MS + ageMs, {})).toEqual(saying(words));
   });
+});
+
+describe('the consequences of a repair', () => {
+  const original = { position: at(5), entry: parseEntry(message('')) };
+  const of = (facts: Partial<RepairFacts>, ageMs = 0, more: Partial<Circumstances> = {}) => [
+    ...consequencesOf(
+      original,
+      { ...NO_LIMITS, ...facts },
+      { nowMs: NOW_MS + ageMs, isProven: true, schema: undefined, ...more },
+    ),
+  ];
+  const upTo = (id: number) => new Map([['billing', [[undefined, at(id)] as const]]]);
+  const aging = { quota: { bytes: 0, ageMs: 10_000 } };
+
+  it.for<[string, Parameters<typeof of>, string[]]>([
+    ['a proven gap without limits', [{}, 1e9], []],
+    ['a gap without a proof', [{}, 0, { isProven: false }], ['unproven asks']],
+    ['a processed message on a standby', [{ acknowledged: upTo(5) }], []],
+    ['a processed message beside consumers', [{ acknowledged: upTo(5), consumed: ['billing'] }], ['processed asks']],
+    ['an open message beside consumers', [{ acknowledged: upTo(4), consumed: ['billing'] }], []],
+    ['a tenth of the time to live', [{ ttlMs: 10_000 }, 1_000], ['earlyExpiry']],
+    ['more of the time to live', [{ ttlMs: 10_000 }, 1_001], ['earlyExpiry asks']],
+    ['a hidden time to live', [{ ttlMs: undefined }], ['hiddenExpiry asks']],
+    ['a tenth of a quota by age', [aging, 1_000], ['earlyQuota']],
+    ['more of a quota by age', [aging, 1_001], ['earlyQuota asks']],
+    ['a known schema', [{}, 0, { schema: 'known' }], []],
+    ['the next schema', [{}, 0, { schema: 'next' }], ['newSchema']],
+    ['a schema after an unrelated one', [{}, 0, { schema: 'unrelated' }], ['newSchema asks']],
+  ])('%s', ([, given, expected]) => {
+    expect(of(...given).map((one) => one.code + (one.needsConfirmation ? ' asks' : ''))).toEqual(expected);
+  });
+
+  it('are summed by their kind, and name the most life that others can lose', () => {
+    const sums = new Consequences();
+    for (const ageMs of [2_000, 5_000, 3_000, 500]) for (const one of of({ ttlMs: 10_000 }, ageMs)) sums.add(one, 2);
+    expect(sums.all).toMatchObject([
+      { messages: 6, text: saying('up to 5 s early') },
+      { messages: 2, text: saying('up to 1 s early') },
+    ]);
+  });
+});
+
+it.for<[string, Uint8Array, Uint8Array, boolean]>([
+  ['an equal entry', message('xx'), message('yy'), true],
+  ['a smaller entry', message('xx'), message('y'), false],
+  ['a shorter delay', message('', { deliverAtMs: NOW_MS + 9 }), message('', { deliverAtMs: NOW_MS + 8 }), false],
+  ['an encrypted entry', message(''), message('', ENCRYPTED), false],
+  ['a larger plain entry', message('', ENCRYPTED), message('y'.repeat(99)), true],
+  ['a chunk', message(''), chunk(0, 2), false],
+])('the third refusal of an entry decides whether that of %s is foreseen', ([, refused, next, isForeseen]) => {
+  const rejections = new Rejections();
+  const foreseen = [1, 2, 3].map(() => {
+    rejections.add(parseEntry(refused), 'no');
+    return rejections.foresee(parseEntry(next));
+  });
+  expect(foreseen).toEqual([undefined, undefined, isForeseen ? 'no' : undefined]);
 });
 
 describe('the list of missing entries', () => {

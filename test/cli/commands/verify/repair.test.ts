@@ -14,6 +14,8 @@ import { copyOf, readEntry, writeEntry } from '../../../world/broker/entries.js'
 import { showPosition, toMessageId } from '../../../world/broker/position.js';
 import { registerSchema } from '../../../world/broker/schemas.js';
 
+/** Most of these gaps are at the start of their topic, so no older copy proves them. */
+const CONFIRMED = `${REPAIR} --yes`;
 const has = (text: string) => expect.stringContaining(text);
 const copies = (stage: Stage) => stage.topic('b').ledgers.entries.filter(({ isMarker }) => !isMarker);
 const chunks = (stage: Stage) =>
@@ -62,8 +64,8 @@ it('a repair fills the gaps of each partition once, and nothing of it reaches th
       1,
       has(`isthmus verify ${TOPIC} --cluster a --to b --repair`),
     ]);
-    expect(await said(stage, REPAIR)).toEqual([0, has('8 messages sent again')]);
-    await stage.call(REPAIR);
+    expect(await said(stage, CONFIRMED)).toEqual([0, has('8 messages sent again')]);
+    await stage.call(CONFIRMED);
     await expectWhole(stage);
     expect(['a', 'c'].map((name) => stage.topic(name).ledgers.entries.length)).toEqual([6, 6]);
   }));
@@ -89,7 +91,7 @@ it.each([true, false])('a dry run says whether it could read the time to live, w
     await stage.drop(2);
     const [, text] = await said(stage, `${REPAIR} --dry-run`);
     expect(text).toContain('would send 2 messages');
-    expect(String(text).includes('the time to live on b was not checked')).toBe(hasTokens);
+    expect(String(text).includes('if the destination has a time to live')).toBe(hasTokens);
   }),
 );
 
@@ -113,7 +115,7 @@ it('after an unload, a repaired copy has not set the deduplication back', () =>
     stage.setPolicies('b', { deduplication: true });
     await stage.drop(2);
     await stage.write('b', 1, 0, { sequenceId: 500 });
-    await stage.call(REPAIR);
+    await stage.call(CONFIRMED);
     stage.broker('b').unload(stage.topic('b').name);
     expect(stage.topic('b').producers.lastSequenceId('app')).toBe(500n);
     expect(copies(stage).map(({ bytes }) => parseEntry(bytes).metadata.sourcePosition)).toEqual([
@@ -133,7 +135,7 @@ it('a repaired copy has the schema version of the destination, also if that enfo
       stage,
       ['one', 'two'].map((definition) => stage.entry({ schemaVersion: register('a', definition) })),
     );
-    await stage.call(REPAIR);
+    await stage.call(CONFIRMED);
     expect(copies(stage).map(({ schemaVersion }) => schemaVersion)).toEqual([1, 2]);
   }));
 
@@ -145,7 +147,7 @@ it('a repair refuses the messages whose schema the destination refuses, and send
     ] as const)
       registerSchema(stage.broker(name).disk, stage.topic(name).name, { type, definition: 'one' });
     await lose(stage, [stage.entry({ schemaVersion: 0 }), stage.entry()]);
-    expect(await said(stage, REPAIR)).toEqual([
+    expect(await said(stage, CONFIRMED)).toEqual([
       1,
       has('1 message cannot be sent again: the destination refuses the schema'),
     ]);
@@ -163,7 +165,7 @@ it('a repair keeps encryption and delay, removes the transaction, and leaves out
       readEntry(joinBuffers(encodeMessage(Buffer.from('secret'), { outer }))),
       stage.entry({ replicateTo: ['c'] }),
     ]);
-    await stage.call(REPAIR);
+    await stage.call(CONFIRMED);
     const found = copies(stage).map(({ bytes }) => parseEntry(bytes).metadata);
     expect(found.map((one) => [one.encrypted, one.deliverAtMs, one.txn])).toEqual([
       [true, outer.deliverAtMs, undefined],
@@ -178,7 +180,7 @@ it.each([[[0, 1, 2]], [[0]], [[1]], [[2]]])(
         if (lost.includes(id)) await lose(stage, [chunk, stage.entry()]);
         else stage.topic('a').append(chunk);
       }
-      expect((await stage.call(REPAIR)).code).toBe(0);
+      expect((await stage.call(CONFIRMED)).code).toBe(0);
       await expectWhole(stage);
     }),
 );
@@ -186,7 +188,7 @@ it.each([[[0, 1, 2]], [[0]], [[1]], [[2]]])(
 it('a repair continues one that was killed between two chunks', () =>
   onStage({}, async (stage) => {
     storeRepaired(stage, (await lose(stage, [stage.entry(), ...chunks(stage), stage.entry()])).slice(0, 3));
-    expect(await said(stage, REPAIR)).toEqual([0, has('4 messages sent again')]);
+    expect(await said(stage, CONFIRMED)).toEqual([0, has('4 messages sent again')]);
     await expectWhole(stage);
     expect(new Set(copies(stage).flatMap(({ chunk }) => chunk?.uuid ?? [])).size).toBe(2);
   }));
@@ -201,7 +203,7 @@ it('verify finds messages that were repaired twice', () =>
 it('two repairs at once store each message once', () =>
   onStage({}, async (stage) => {
     await stage.drop(20);
-    expect(await Promise.all([stage.call(REPAIR), stage.call(REPAIR)])).toMatchObject([{ code: 0 }, { code: 0 }]);
+    expect(await Promise.all([stage.call(CONFIRMED), stage.call(CONFIRMED)])).toMatchObject([{ code: 0 }, { code: 0 }]);
     await expectWhole(stage);
   }));
 
@@ -209,7 +211,7 @@ it('a repair goes on after an unload that leaves its sends without an answer', (
   onStage({}, async (stage) => {
     await stage.drop(40);
     afterCopies(stage, 5, () => stage.broker('b').unload(stage.topic('b').name));
-    expect(await said(stage, REPAIR)).toEqual([0, has('40 messages sent again')]);
+    expect(await said(stage, CONFIRMED)).toEqual([0, has('40 messages sent again')]);
     expect(stage.topic('b').ledgers.entries.filter(({ isMarker }) => isMarker)).toHaveLength(2);
     await expectWhole(stage);
   }));
@@ -236,7 +238,7 @@ it('a repair does not send what the destination may have deleted, also if it kee
     await stage.write('a', 3);
     stage.roll('b');
     storeRepaired(stage, lost);
-    for (const line of [REPAIR, `${REPAIR} --last 5m`])
+    for (const line of [CONFIRMED, `${CONFIRMED} --last 5m`])
       expect(await said(stage, line)).toEqual([3, has('may have deleted')]);
     expect(delivered(stage, 'b')).toEqual(delivered(stage, 'a'));
   }));
@@ -273,7 +275,7 @@ it.each<readonly [string, (stage: Stage, lost: readonly Entry[]) => unknown]>([
     await pass(60_000);
     prepare(stage, lost);
     const before = stage.topic('b').ledgers.entries.length;
-    for (const line of [`${REPAIR} --dry-run`, REPAIR])
+    for (const line of [`${REPAIR} --dry-run`, CONFIRMED])
       expect(await said(stage, line)).toEqual([
         1,
         expect.stringMatching(`2 messages cannot be sent again: .*${reason}`),
