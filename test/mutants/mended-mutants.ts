@@ -451,6 +451,22 @@ export const MENDED_MUTANTS: readonly TestedMutant[] = [
     title: 'only cut off',
   },
   {
+    what: 'mended: a repair takes the retention for a proof that nothing was deleted',
+    file: 'classic/decide/repair/consequences.ts',
+    from: 'if (!isProven)',
+    to: 'if (false)',
+    test: 'cli/commands/verify/repair-harm.test.ts',
+    title: 'was truncated',
+  },
+  {
+    what: 'mended: the send of a chunk lacks its flag',
+    file: 'adapters/pulsar/remote/producer.ts',
+    from: ', traits.isChunk)',
+    to: ')',
+    test: 'cli/commands/verify/repair-harm.test.ts',
+    title: 'chunks pass',
+  },
+  {
     what: 'mended: a fence has fewer waiters than there are producers',
     file: 'adapters/pulsar/move/fence-producer.ts',
     from: 'producers + SPARE_WAITERS',

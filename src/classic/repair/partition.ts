@@ -273,7 +273,8 @@ export class PartitionRepair {
       const schema = await ofSchema(first, this.standings, (version) => ports.standing(version));
       const nowMs = timeOfDay(clock);
       const reason = whyHarmful(first.entry, facts, nowMs, codecs) ?? whyOutdated(schema);
-      const circumstances = { nowMs, schema, isProven: originals.some(this.isProven) };
+      const isProven = originals.every((one) => this.isProven(one) || missing.count([one]) === 0);
+      const circumstances = { nowMs, schema, isProven };
       if (reason !== undefined) this.refuse(reason, this.settle(originals));
       else if (!(await visit(originals, [...consequencesOf(first, facts, circumstances)]))) return false;
       return missing.needsMore(stored.position);
@@ -281,9 +282,12 @@ export class PartitionRepair {
   }
 
   /** The comparison also concludes from the retention that the destination has deleted nothing. A truncation breaks that. */
-  private readonly isProven = ({ position }: Original): boolean =>
-    (this.provenAfter !== undefined && isAfter(position, this.provenAfter)) ||
-    gapAt(this.context.audit?.gaps ?? [], this.segment.segmentId, position) !== undefined;
+  private isProven({ position }: Original): boolean {
+    return (
+      (this.provenAfter !== undefined && isAfter(position, this.provenAfter)) ||
+      gapAt(this.context.audit?.gaps ?? [], this.segment.segmentId, position) !== undefined
+    );
+  }
 
   private countSent(originals: readonly Original[], { acknowledged }: RepairFacts): void {
     const { counts } = this.context;

@@ -215,6 +215,15 @@ describe('the plan of a repair', () => {
   });
 
   it.for([
+    ['first', 0, 0],
+    ['last', 2, 1],
+  ] as const)('proves the %s chunk of the oldest message only by a copy before it', async ([, lost, repaired]) => {
+    const pair = new Pair();
+    for (const id of [0, 1, 2]) pair[id === lost ? 'lose' : 'replicate'](chunk(id, 3));
+    expect((await pair.repair()).repaired).toBe(repaired);
+  });
+
+  it.for([
     ['a time to live', { facts: async () => ({ ...NO_LIMITS, ttlMs: 5_000 }) }, 'has changed since it was shown'],
     ['a later schema', { standing: async () => 'older' as const }, 'their schema is older'],
   ] as const)('does not cover %s that comes during the question', async ([, ports, words]) => {

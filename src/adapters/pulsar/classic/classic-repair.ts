@@ -27,7 +27,11 @@ const SEND_TIMEOUT_MS = 60_000;
 const REPLICATOR = z.object({ connected: z.boolean(), replicationDelayInSeconds: z.number() });
 const replicatorsIn = reader(z.object({ replication: z.record(z.string(), REPLICATOR) }));
 const statisticsIn = reader(
-  z.looseObject({ backlogSize: z.number(), msgInCounter: z.unknown(), subscriptions: z.record(z.string(), z.unknown()) }),
+  z.looseObject({
+    backlogSize: z.number(),
+    msgInCounter: z.unknown(),
+    subscriptions: z.record(z.string(), z.unknown()),
+  }),
 );
 
 /** `prefix` is that of our own subscriptions. */

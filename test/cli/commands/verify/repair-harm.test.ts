@@ -96,7 +96,10 @@ it('a repair never registers a schema that is older than one of the destination'
     await lose(stage, [stage.entry({ schemaVersion: register(stage, 'a', 'one') }), stage.entry()]);
     await stage.write('a', 1, 0, { schemaVersion: register(stage, 'a', 'two') });
     for (const flag of ['--dry-run', '--yes'])
-      expect(await said(stage, `${REPAIR} ${flag}`)).toEqual([1, has('1 message cannot be sent again: their schema is')]);
+      expect(await said(stage, `${REPAIR} ${flag}`)).toEqual([
+        1,
+        has('1 message cannot be sent again: their schema is'),
+      ]);
     expect([schemaOf(stage.broker('b').disk, stage.topic('b').name)?.definition, delivered(stage, 'b')]).toEqual([
       'two',
       ['message 0', 'message 2', 'message 3'],
