@@ -1,6 +1,6 @@
 /** The traits that a repair meets: old entries after younger ones, and the policies that refuse a send. */
 import { type Classic, onBothVersions } from './classic.js';
-import type { Lab } from './lab.js';
+import { FIRST, type Lab } from './lab.js';
 
 const MINUTE_MS = 60_000;
 const AVRO = 4;
@@ -36,6 +36,20 @@ export const LATE_COPY_TRAITS: Readonly<Record<string, (lab: Lab) => Promise<voi
   'a late entry makes a seek by time pass over younger ones': withLateEntry((topic) =>
     topic.call('POST', `subscription/s/resetcursor/${Date.now() - 10 * MINUTE_MS}`),
   ),
+
+  'a late entry replaces a younger value of its key in a compaction': onBothVersions(async (topic, lab) => {
+    await topic.create('s');
+    await writeAged(topic, [1, 50], 'key');
+    await topic.call('PUT', 'compaction');
+    await lab.until('the compaction', async () => (await topic.get('compaction')).status === 'SUCCESS');
+    const reader = await lab.consumer(
+      { subscription: 'r', durable: false, from: FIRST, readCompacted: true },
+      topic.topic,
+    );
+    reader.flow(10);
+    await lab.pause();
+    lab.see('a reader', reader.events);
+  }),
 
   'a late entry does not age a backlog for a quota': onBothVersions(async (topic, lab) => {
     await topic.create('s');
