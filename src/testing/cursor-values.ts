@@ -25,9 +25,10 @@ export function arbCursorRecord(): fc.Arbitrary<CursorRecord> {
     { ...plain, requiredKeys: ['side', 'atMs'] },
   );
   const fields: {
-    readonly [Name in Exclude<keyof Fields, 'remoteCreatedAtMs' | 'searchedTo' | 'noted' | 'beganAtMs'>]: fc.Arbitrary<
-      Fields[Name]
-    >;
+    readonly [Name in Exclude<
+      keyof Fields,
+      'remoteCreatedAtMs' | 'searchedTo' | 'noted' | 'beganAtMs' | 'copyRun'
+    >]: fc.Arbitrary<Fields[Name]>;
   } = {
     session: fc.oneof({ withCrossShrink: true }, fc.integer({ min: 1, max: 5 }), fc.constant(Number.MAX_SAFE_INTEGER)),
     createdAtMs: time,

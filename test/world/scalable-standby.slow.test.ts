@@ -3,14 +3,8 @@ import { describe, expect, it } from 'vitest';
 import { PulsarConnection, supervisedCluster } from '../../src/adapters/pulsar/cluster/index.js';
 import { DirectionRecords } from '../../src/adapters/pulsar/cluster/stored-direction.js';
 import { declareOnly, replaceLost, switchConsumers } from '../../src/cli/commands/switch/switch.js';
-import {
-  createSupervisor,
-  joinBuffers,
-  resyncSubscription,
-  systemClock,
-  type TopicSettings,
-  writeEntry,
-} from '../../src/index.js';
+import { encodeMessage } from '../../src/core/entry/index.js';
+import { createSupervisor, joinBuffers, resyncSubscription, systemClock, type TopicSettings } from '../../src/index.js';
 import { CODECS } from './actors/product.js';
 import type { Broker } from './broker/broker.js';
 import { type Scalable, segmentName } from './broker/disk.js';
@@ -24,6 +18,12 @@ import { PLAIN, TOPIC } from './plan/plain.js';
 
 const APP = 'app';
 const wait = (seconds = 75) => systemClock.sleep(seconds * 1_000, new AbortController().signal);
+
+interface Sending {
+  readonly seconds?: number;
+  readonly publishTimeMs?: number;
+  readonly replicateTo?: readonly string[];
+}
 
 function siteOf(broker: Broker) {
   const { name, disk, controller } = broker;
@@ -44,10 +44,20 @@ function siteOf(broker: Broker) {
     connect: (process: string) =>
       new PulsarConnection({ name, process, serviceUrls: [serviceUrl], adminUrls: [adminUrl] }),
     backlog: () => subscription() && unacknowledged().length,
-    async send(count: number) {
-      const entry = writeEntry([{ payload: Buffer.from('x') }], { producerName: 'shop', publishTimeMs: Date.now() });
+    async send(count: number, { seconds = 15, ...outer }: Sending = {}) {
+      const entry = encodeMessage(Buffer.from('x'), {
+        outer: { producerName: 'shop', sequenceId: 0n, publishTimeMs: Date.now(), ...outer },
+      });
       for (let i = 0; i < count; i++) topic().append(readEntry(joinBuffers(entry)));
-      await wait(15);
+      await wait(seconds);
+    },
+    /** Returns a function that counts the entries that syncing has read since now, from the backlog or with a reader. */
+    countReads() {
+      let reads = 0;
+      topic().onDelivery = (name) => {
+        if (name === APP || name.startsWith('isthmus.switch')) reads++;
+      };
+      return () => reads;
     },
     /** A consumer connects, acknowledges that many messages, and leaves after `meanwhile`. */
     async consume(count: number, meanwhile: () => Promise<unknown> = wait) {
@@ -151,6 +161,76 @@ function story(
 
 const ACTIVE = { active: 'east' };
 const REFUSAL = /^10 messages .* on east without evidence .* Nothing was changed/;
+
+describe('what the preparation of a failover reads from the standby', () => {
+  /** Publishes 300 messages in a minute. The clock of the producer jumps by up to a day. */
+  const publish = async (site: Site) => {
+    for (let i = 0; i < 60; i++) await site.send(5, { seconds: 1, publishTimeMs: Date.now() + (i % 3) * 43_200_000 });
+  };
+
+  story(
+    'only a first sample is read while only the active cluster has producers',
+    ACTIVE,
+    async ({ east, west, lose }) => {
+      const reads = west.countReads();
+      let sample = 0;
+      await east.consume(1_000, async () => {
+        await publish(east);
+        sample = reads();
+        await publish(east);
+        await wait();
+      });
+      // The sample would show a restore. Its reader also gets the entries of the last second or two.
+      expect(sample).toBeLessThanOrEqual(10);
+      expect([reads(), west.backlog()]).toEqual([sample, 0]);
+      await east.send(7);
+      await lose(east);
+      expect(west.backlog()).toBe(7);
+    },
+  );
+
+  story('a message of the standby costs one read of the stretch before it', ACTIVE, async ({ east, west }) => {
+    const reads = west.countReads();
+    await east.consume(1_000, async () => {
+      await publish(east);
+      await west.send(1, { seconds: 0 });
+      await publish(east);
+      await publish(east);
+      await wait();
+    });
+    expect(west.backlog()).toBe(0);
+    expect(reads()).toBeGreaterThan(0);
+    expect(reads()).toBeLessThan(250);
+  });
+
+  story(
+    'a message that stays on the standby is not acknowledged with the copies around it',
+    ACTIVE,
+    async ({ east, west }) => {
+      await east.consume(1_000, async () => {
+        await publish(east);
+        await west.send(1, { seconds: 0, replicateTo: ['west'] });
+        await publish(east);
+        await wait();
+      });
+      // `backlog` counts from the first unacknowledged message.
+      expect(west.backlog()).toBe(301);
+    },
+  );
+
+  story(
+    'a copy that may be from an earlier topic is not acknowledged with the others',
+    ACTIVE,
+    async ({ east, west }) => {
+      await east.consume(1_000, async () => {
+        await east.send(1, { publishTimeMs: 1 });
+        await east.send(4);
+        await wait();
+      });
+      expect(west.backlog()).toBe(5);
+    },
+  );
+});
 
 describe.each([{}, ACTIVE])('with the settings %j', (settings) => {
   story(

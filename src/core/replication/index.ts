@@ -16,6 +16,7 @@ export {
   type ReplicatorCounters,
   UNSENDABLE,
 } from './counters.js';
+export { copyRunOf } from './cursor/copy-run.js';
 export {
   type Checkpoints,
   checkpointOf,

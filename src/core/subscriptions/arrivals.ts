@@ -8,7 +8,7 @@ import {
   parseSourcePosition,
   type SourcePosition,
 } from '../entry/index.js';
-import { type CursorRecord, sourceStepBacksOf } from '../replication/index.js';
+import { type CopyRun, type CursorRecord, sourceStepBacksOf } from '../replication/index.js';
 
 /** An entry that replication has passed without copying it. */
 export interface Omission extends SourcePosition {
@@ -69,6 +69,13 @@ export function hasArrived(source: string, arrivals: Arrivals, { metadata }: Ent
   if (origin.cluster === source) return arrivals.get(source)?.some(isMissing) !== true;
   if (replicateTo.length > 0 && !replicateTo.includes(source)) return false;
   return arrivals.get(origin.cluster)?.some(isMissing) === false;
+}
+
+/** True if `hasArrived` holds for each copy of a run, whose originals were stored on `source`. */
+export function haveAllArrived(source: string, arrivals: Arrivals, { lowest, earliestMs }: CopyRun): boolean {
+  const isBeforeRun = ({ forgotten, ...end }: Omission) =>
+    forgotten !== undefined && earliestMs >= forgotten.beforeMs && (forgotten.isByTimeOnly || !hasReached(end, lowest));
+  return (arrivals.get(source) ?? []).every(isBeforeRun);
 }
 
 function isForgotten({ position }: Origin, publishTimeMs: number, omission: Omission): boolean {

@@ -29,6 +29,8 @@ export interface ArrivalOptions {
   readonly judged?: string | undefined;
   /** If true, the cursors are not compared with their source. A replicator that runs does that itself. */
   readonly trustsCursors?: boolean;
+  /** The entries after a cursor are read only when it has rested for this time, in milliseconds. Default: one poll. */
+  readonly patienceMs?: number;
   /** Is called for a source that cannot be asked. If it returns true, the arrivals lack that source, and prove none of its entries. */
   readonly mayLeaveOut?: (cluster: string) => boolean;
   /** Called repeatedly while entries are missing, with a sentence for operators. */
@@ -70,7 +72,7 @@ export async function waitForArrivals(to: string, options: ArrivalOptions): Prom
 async function waitFor(
   from: SubscriptionCluster,
   to: SubscriptionCluster,
-  { clock, signal, onWaiting, isMove = false, trustsCursors = false }: ArrivalOptions,
+  { clock, signal, onWaiting, isMove = false, trustsCursors = false, patienceMs = 0 }: ArrivalOptions,
 ): Promise<readonly Omission[] | undefined> {
   while (!trustsCursors) {
     const stale = await staleSegment(from, to, signal);
@@ -83,7 +85,7 @@ async function waitFor(
   const ends = await from.ends();
   const segments = Array.from(
     layout.segments.values(),
-    (segment) => new Tail(from, segment, ends.get(segment.segmentId), isMove),
+    (segment) => new Tail(from, segment, ends.get(segment.segmentId), isMove, patienceMs),
   );
   for (let tails = segments; ; await clock.sleep(POLL_MS, signal)) {
     const records = await cursorsOf(from, to);
@@ -119,6 +121,7 @@ class Tail {
   omissions: readonly Omission[] = [];
   /** The cursor at the previous poll. */
   private seen: { readonly settled: SourcePosition | undefined } | undefined;
+  private restedMs = 0;
   /** An entry that must be replicated, and that the cursor had not passed when it was read. */
   private awaited: SourcePosition | undefined;
 
@@ -127,6 +130,7 @@ class Tail {
     readonly segment: Segment,
     private readonly end: SourcePosition | undefined,
     private readonly isMove: boolean,
+    private readonly patienceMs: number,
   ) {}
 
   async hasArrived(records: ReadonlyMap<number, CursorRecord>, signal: AbortSignal): Promise<boolean> {
@@ -139,7 +143,8 @@ class Tail {
     if (record === undefined && !(await layoutOf(this.from)).segments.has(segment.segmentId)) return true;
     this.seen = { settled };
     const hasMoved = seen === undefined || !hasReached(seen.settled, settled);
-    if (hasMoved || !hasReached(settled, this.awaited)) return false;
+    this.restedMs = hasMoved ? 0 : this.restedMs + POLL_MS;
+    if (hasMoved || this.restedMs < this.patienceMs || !hasReached(settled, this.awaited)) return false;
     // A cursor can rest before markers, or before the copies of a paused topic. Nothing of that has to arrive.
     this.awaited = await this.firstOriginal(settled, end, signal);
     return this.awaited === undefined;

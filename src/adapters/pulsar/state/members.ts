@@ -116,6 +116,22 @@ export class Group implements PausableMembers {
   }
 }
 
+/**
+ * Of the processes in a group, the one that is nearest to the source prepares the failovers, because it counts the messages there.
+ * The lowest name breaks a tie. Earlier releases go by the name alone, so all do while one of those runs.
+ */
+export function chooseFollower(
+  live: readonly (readonly [process: string, member: LiveMember])[],
+  group: string,
+  direction: ProcessPlacement,
+): string | undefined {
+  const members = live.filter(([, { groups }]) => groups.has(group)).sort(([a], [b]) => (a < b ? -1 : 1));
+  const distance = ({ near, refused }: LiveMember) =>
+    refused.has(group) ? Number.MAX_SAFE_INTEGER : distanceOf(near ?? undefined, direction);
+  if (members.every(([, { followsNear }]) => followsNear)) members.sort(([, a], [, b]) => distance(a) - distance(b));
+  return members[0]?.[0];
+}
+
 export function isSilent({ heardMs, intervalMs }: LiveMember, nowMs: number): boolean {
   return nowMs - heardMs > SILENT_INTERVALS * intervalMs;
 }

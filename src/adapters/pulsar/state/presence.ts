@@ -178,6 +178,7 @@ export class Presence {
       groups,
       intervalMs: this.intervalMs,
       readsShared: true,
+      followsNear: true,
       ...(notice?.key !== undefined && { divides: notice.key, calls: notice.calls }),
       ...(near !== undefined && { near }),
       ...(refused.length > 0 && { refused }),

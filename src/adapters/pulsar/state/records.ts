@@ -96,6 +96,8 @@ export interface Heartbeat {
   readonly calls?: readonly string[];
   /** Absent for a process of an earlier release, which ignores shared records. */
   readonly readsShared?: true;
+  /** Absent for a process of an earlier release, see `chooseFollower`. */
+  readonly followsNear?: true;
 }
 
 export function storeKey({ topic, remote }: StoreName): string {
@@ -236,6 +238,7 @@ export const { parse: parseHeartbeat } = stored<Heartbeat>('a heartbeat', {
   divides: plain((json) => (typeof json === 'string' ? json : undefined)),
   calls: optional(list(text)),
   readsShared: plain((json) => json === true || undefined),
+  followsNear: plain((json) => json === true || undefined),
 });
 
 export const { format: formatShared, parse: parseShared } = stored<{ readonly updates: ReadonlyMap<string, object> }>(

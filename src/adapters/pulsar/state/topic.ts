@@ -21,7 +21,7 @@ import { StateCauses } from './causes.js';
 import { StateCursors } from './cursors.js';
 import { type LiveMember, StateFold, type UnreadableRecord } from './fold.js';
 import { StateLog } from './log.js';
-import { isSilent, type PausableMembers, type ProcessPlacement } from './members.js';
+import { chooseFollower, isSilent, type PausableMembers, type ProcessPlacement } from './members.js';
 import { StateNotes } from './notes.js';
 import { Presence } from './presence.js';
 import {
@@ -231,6 +231,12 @@ export class StateTopic {
     return this.live().flatMap(([process, { groups }]) =>
       name === undefined || groups.has(storeKey(name)) ? process : [],
     );
+  }
+
+  /** @internal Returns the process that prepares the failovers of a direction. */
+  async followerOf(name: StoreName, direction: ProcessPlacement): Promise<string | undefined> {
+    await this.log.sync();
+    return chooseFollower(this.live(), storeKey(name), direction);
   }
 
   /** Returns the (topic, remote) pairs that have records in the state topic. */

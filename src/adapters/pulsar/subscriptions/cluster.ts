@@ -60,18 +60,17 @@ export function pulsarSubscriptions(options: PulsarSubscriptionsOptions): Subscr
       const settings = await admin.brokerConfiguration();
       return storedRanges(settings.type === 'ok' ? settings.value : undefined);
     },
-    failoversFrom: (source) => failoverStore(state, storeOf(topic, source, cluster)),
+    failoversFrom: (source) => failoverStore(state, storeOf(topic, source, cluster), { from: source, to: cluster }),
     roles: scalableRoles(options, state),
   };
 }
 
-function failoverStore(state: StateTopic, store: StoreName): FailoverStore {
+function failoverStore(state: StateTopic, store: StoreName, direction: Record<'from' | 'to', string>): FailoverStore {
   return {
     load: async () => new Map(await state.loadSubscriptions(store)),
     peek: (subscription) => state.subscriptions(store).get(subscription),
     write: (subscription, record) => state.writeSubscription(store, subscription, record && withEnds(record)),
-    // Of the live processes that replicate this direction, the one with the lowest name writes.
-    isWriter: async () => (await state.membersOf(store)).toSorted()[0] === state.process,
+    isWriter: async () => (await state.followerOf(store, direction)) === state.process,
   };
 }
 

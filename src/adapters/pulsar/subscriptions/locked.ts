@@ -108,6 +108,7 @@ class Locked implements LockedSubscription {
     const answer = await held.ask();
     const end = entryAt(answer.last);
     if (backlog === 0 && end !== undefined && hasReached(answer.markDelete, end)) return;
+    if (upTo !== undefined && hasReached(answer.markDelete, upTo)) return;
     let first: SourcePosition | undefined;
     let count = 0;
     for (let silentMs = 0; ; ) {

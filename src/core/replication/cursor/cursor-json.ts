@@ -13,7 +13,7 @@ import {
   versioned,
 } from '../../forms/index.js';
 import { parseRange } from '../../ring/index.js';
-import type { CursorRecord, SealCheck, StepBack } from './cursor-record.js';
+import type { CopyRun, CursorRecord, SealCheck, StepBack } from './cursor-record.js';
 import type { SourceLoss } from './losses.js';
 import type { CursorProgress } from './sharing.js';
 
@@ -40,6 +40,9 @@ const PROGRESS: Members<CursorProgress> = {
   lastRead: optional(record({ ...evidence, publishedUpToMs: optional(integer) })),
   noted: optional(position),
   lastCopies: optional(list(record({ segmentId: integer, createdAtMs: integer, ...evidence, range: optional(range) }))),
+  copyRun: optional(
+    record<CopyRun>({ after: optional(position), upTo: position, lowest: position, earliestMs: integer }),
+  ),
 };
 
 /** @internal */
@@ -78,6 +81,7 @@ const CURSOR = versioned(
     beganAtMs: optional(integer),
     lastCopies: PROGRESS.lastCopies,
     sealCheck: optional(record<SealCheck>({ segmentId: integer, createdAtMs: integer, sealed: list(integer) })),
+    copyRun: PROGRESS.copyRun,
     renamed: optional(record<NonNullable<CursorRecord['renamed']>>({ atMs: integer, after: optional(position) })),
     stepBack: optional(stepBack),
     earlierStepBacks: optional(stepBack),

@@ -38,6 +38,15 @@ export interface StepBack {
   readonly to?: SourcePosition;
 }
 
+/** Each entry after `after` and up to `upTo` that consumers see is a copy that isthmus has made from the remote. */
+export interface CopyRun {
+  readonly after?: SourcePosition;
+  readonly upTo: SourcePosition;
+  /** The lowest position and the earliest publish time of their originals. */
+  readonly lowest: SourcePosition;
+  readonly earliestMs: number;
+}
+
 /** How far one source segment is replicated to one remote cluster. A `CursorStore` keeps one for each source segment. */
 export interface CursorRecord {
   /** The fencing token: it increases whenever a process takes over the segment. The store rejects writes with a lower value. */
@@ -116,6 +125,8 @@ export interface CursorRecord {
   readonly lastRead?: Evidence & { readonly publishedUpToMs?: number | undefined };
   /** The position that the note on the source has at least. A store may leave the field out. @internal */
   readonly noted?: SourcePosition;
+  /** See `copyRunOf`. A store may leave the field out. @internal */
+  readonly copyRun?: CopyRun;
   /** Only in the cursor of a deleted segment 0, see `beginningOf`. A store may leave the field out. @internal */
   readonly beganAtMs?: number;
   /** One for each remote segment. If a store leaves the field out, a remote that goes back in time may go unnoticed. */

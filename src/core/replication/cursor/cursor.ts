@@ -9,6 +9,7 @@ import { show } from '../../errors.js';
 import { isLegacy, type Layout, type Segment } from '../../layout/index.js';
 import { createdAtMsOf } from '../continuity/facts.js';
 import type { ResolvedOptions } from '../segment/segment-events.js';
+import { CopyRuns } from './copy-run.js';
 import type { CursorRecord } from './cursor-record.js';
 import { isAlarming, type SourceLoss, withLoss } from './losses.js';
 import { Sharing } from './sharing.js';
@@ -76,6 +77,7 @@ export class Cursor {
   /** See `CursorRecord.caughtUpAtMs`. It is stored with the next write. */
   caughtUpAtMs: number | undefined;
   readonly sharing: Sharing;
+  copyRuns: CopyRuns;
   private emptyUpTo: SourcePosition | undefined;
   /** The last entry before `emptyUpTo` that was unsettled, and the value to store until the cursor has passed that entry. */
   private beforeEmpty: { readonly entry: SourcePosition; readonly emptyUpTo: SourcePosition | undefined } | undefined;
@@ -99,6 +101,7 @@ export class Cursor {
     private readonly options: Pick<ResolvedOptions, 'cursorEntries' | 'cursorDelayMs'>,
   ) {
     this.sharing = new Sharing(options.cursorEntries);
+    this.copyRuns = new CopyRuns(record);
     this.settled = record.settled;
     this.settledAtMs = record.settledAtMs;
     const { session, createdAtMs, firstNewSegmentId } = record;
@@ -138,6 +141,7 @@ export class Cursor {
     this.emptyUpTo = undefined;
     this.beforeEmpty = undefined;
     this.durableSkips = [];
+    this.copyRuns = new CopyRuns();
   }
 
   /** The position after which the source may have entries that this cursor has not passed. */
@@ -155,6 +159,7 @@ export class Cursor {
     if (hasReached(this.readFrom, position)) return;
     this.beforeEmpty = lastUnsettled && { entry: lastUnsettled, emptyUpTo: this.storableEmptyUpTo };
     this.emptyUpTo = position;
+    this.copyRuns.interrupt(position);
     this.isUrgent = true;
   }
 
@@ -167,6 +172,7 @@ export class Cursor {
   /** Records a loss. Call this before the cursor passes its entries. */
   lose(loss: SourceLoss): void {
     if (isAlarming(loss)) this.omit(loss.to);
+    this.copyRuns.interrupt(loss.to);
     this.losses = withLoss(this.losses, loss);
     this.isUrgent = true;
   }
@@ -190,6 +196,7 @@ export class Cursor {
   /** Records that an entry may never reach the remote. Call this before the cursor passes the entry. */
   omit(position: SourcePosition | undefined): void {
     if (!hasReached(this.incompleteUpTo, position)) this.incompleteUpTo = position;
+    this.copyRuns.interrupt(position);
   }
 
   /** True if an operator has skipped this entry, and the stored cursor record says so. */
@@ -222,7 +229,7 @@ export class Cursor {
     this.sharing.begin(this.isUrgent, this.unwritten, passedBytes, nowMs);
     const { settled, settledAtMs, identity, storableEmptyUpTo: emptyUpTo, caughtUpAtMs, losses } = this;
     const passed = this.skipped.length - positionsAfter(settled, this.skipped).length;
-    this.omit(this.skipped[passed - KEPT_SKIPS - 1]);
+    if (passed > KEPT_SKIPS) this.omit(this.skipped[passed - KEPT_SKIPS - 1]);
     this.skipped = this.skipped.slice(Math.max(0, passed - KEPT_SKIPS));
     this.out = {
       ...identity,
@@ -234,6 +241,7 @@ export class Cursor {
       ...(emptyUpTo === undefined || hasReached(settled, emptyUpTo) ? {} : { emptyUpTo }),
       ...(caughtUpAtMs === undefined ? {} : { caughtUpAtMs }),
       ...(losses === undefined ? {} : { losses }),
+      ...(this.copyRuns.latest && { copyRun: this.copyRuns.latest }),
       ...checkpoints.current(),
     };
     this.unwritten = 0;

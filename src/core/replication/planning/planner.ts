@@ -1,4 +1,5 @@
 /** Routes source entries to remote segments. To preserve order, an entry that has to wait blocks all later entries. */
+
 import { type Entry, parseEntry } from '../../entry/index.js';
 import { contains, equalRanges, FULL_RANGE, overlaps, segmentHash } from '../../ring/index.js';
 import {
@@ -10,6 +11,7 @@ import {
   skipReason,
 } from '../../routing/index.js';
 import { count, type HoldReason, type PassReason } from '../counters.js';
+import { originalOn } from '../cursor/copy-run.js';
 import { checksumOf } from '../cursor/evidence.js';
 import type { Lane } from '../lanes/lane.js';
 import type { Lanes } from '../lanes/lanes.js';
@@ -142,6 +144,7 @@ export class Planner {
   private planEntry(record: EntryRecord, entry: Entry, remote: RemoteTopicLayout | undefined): Step {
     const { state } = this;
     this.pathOptions.nowMs = state.timeOfDayMs;
+    if (this.pathOptions.move === undefined) record.original = originalOn(state.start.remoteCluster, entry);
     if (remote === undefined) {
       const reason = skipReason(entry, state.start.remoteCluster, this.pathOptions);
       return reason === undefined ? { for: 'layout' } : this.pass(record, reason);

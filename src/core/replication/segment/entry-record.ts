@@ -2,6 +2,7 @@
 import type { Entry, SourcePosition } from '../../entry/index.js';
 import type { Rectangle } from '../../routing/index.js';
 import type { DuplicateCause, HoldReason } from '../counters.js';
+import type { Original } from '../cursor/copy-run.js';
 import type { Send } from '../remote-values.js';
 
 export interface EntryRecord {
@@ -31,6 +32,8 @@ export interface EntryRecord {
   message: ChunkedMessage | undefined;
   /** True if the entry is a chunk of a message that cannot become complete, because another chunk is missing. */
   isAlone: boolean;
+  /** Only for a copy from the remote. */
+  original?: Original | undefined;
 }
 
 /** The reason why an entry cannot be sent and blocks its segment. */

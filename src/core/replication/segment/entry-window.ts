@@ -87,11 +87,11 @@ export class EntryWindow {
   }
 
   /** Removes the leading run of settled entries. Returns the last entry removed, if any. */
-  trim(passed?: (position: SourcePosition) => void): EntryRecord | undefined {
+  trim(passed?: (position: SourcePosition, record: EntryRecord) => void): EntryRecord | undefined {
     let last: EntryRecord | undefined;
     while (this.head < this.records.length && this.records[this.head]?.settled) {
       last = this.records[this.head] as EntryRecord;
-      passed?.(last.position);
+      passed?.(last.position, last);
       this.passedBytes += last.length;
       this.head++;
       this.firstIndex++;

@@ -301,9 +301,13 @@ export class SegmentReplicator {
 
   private moveCursor(): void {
     const before = this.state.window.size;
-    const last = this.state.window.trim(
-      this.state.found.hasCopies ? (position) => this.state.found.passed(position) : undefined,
-    );
+    const { found, cursor, nowMs } = this.state;
+    const { hasCopies } = found;
+    const last = this.state.window.trim((position, { original }) => {
+      if (hasCopies) found.passed(position);
+      if (original === undefined) cursor.copyRuns.interrupt(position);
+      else cursor.copyRuns.addCopy(position, original, nowMs);
+    });
     if (last !== undefined) {
       const settled = last.position;
       this.state.cursor.advance(settled, before - this.state.window.size, this.state.nowMs, last.publishTimeMs);

@@ -13,6 +13,7 @@ import {
   text,
   versioned,
 } from '../../forms/index.js';
+import type { CopyRun } from '../../replication/index.js';
 import type { Arrivals, Omission } from '../arrivals.js';
 
 /** Every entry up to `ends` that has arrived on the consumers' cluster is acknowledged there. */
@@ -27,6 +28,8 @@ export interface StandbyPosition {
   readonly stepBackMs?: number;
   /** True if the acknowledgements may not be those of the application. A failover then needs a confirmation. */
   readonly isInDoubt?: boolean;
+  /** @internal By segment, copies that are acknowledged on the consumers' cluster, and reach `ends`. They are not stored. */
+  readonly copyRuns?: ReadonlyMap<number, CopyRun>;
 }
 
 const VERSION = 1;

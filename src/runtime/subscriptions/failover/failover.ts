@@ -4,6 +4,7 @@ import { lastStepBackMs } from '../../../core/replication/index.js';
 import {
   hasArrived,
   mayFailOver,
+  type Needed,
   originOf,
   parseStandbyPosition,
   type StandbyPosition,
@@ -95,7 +96,7 @@ async function isOutdated(standby: StandbyPosition, to: SubscriptionCluster, sou
   return lastStepBackMs(await to.cursorsFrom(source)) > (standby.stepBackMs ?? 0);
 }
 
-interface Advance {
+export interface Advance {
   readonly subscription: string;
   /** The name of the consumers' cluster. */
   readonly source: string;
@@ -107,26 +108,30 @@ interface Advance {
   readonly signal: AbortSignal;
 }
 
+/** The ends that still apply to the standby, and what consumers need of an entry there. Call it while the subscription is locked. */
+export async function judgeOf({ source, to, standby }: Advance) {
+  const { segments } = await layoutOf(to);
+  const ends = new Map<number, SourcePosition>();
+  for (const [segmentId, end] of standby === undefined || (await isOutdated(standby, to, source)) ? [] : standby.ends) {
+    if (segments.get(segmentId)?.createdAtMs === standby?.createdAtMs.get(segmentId)) ends.set(segmentId, end);
+  }
+  const needed = (segmentId: number, { position, bytes }: DeliveredEntry): Needed => {
+    if (standby === undefined || !hasReached(ends.get(segmentId), position)) return 'all';
+    const entry = parseEntry(bytes);
+    const origin = originOf(entry, { cluster: to.cluster, position, segmentId });
+    return hasArrived(source, standby.arrivals, entry, origin) ? 'none' : 'unproven';
+  };
+  return { ends, needed };
+}
+
 /**
  * Advances a subscription on the standby. It reads each entry before it acknowledges it, because a position alone would also
  * cover messages that never reached the consumers' cluster.
  */
 export function advanceStandby(advance: Advance): Promise<TransferPlan['counts'] & { readonly messages: number }> {
-  const { subscription, source, to, standby, isDryRun = false, countsAll = false, signal } = advance;
+  const { subscription, to, isDryRun = false, countsAll = false, signal } = advance;
   return withLock(to, subscription, async (locked) => {
-    const { segments } = await layoutOf(to);
-    const ends = new Map<number, SourcePosition>();
-    for (const [segmentId, end] of standby === undefined || (await isOutdated(standby, to, source))
-      ? []
-      : standby.ends) {
-      if (segments.get(segmentId)?.createdAtMs === standby?.createdAtMs.get(segmentId)) ends.set(segmentId, end);
-    }
-    const needed = (segmentId: number, { position, bytes }: DeliveredEntry) => {
-      if (standby === undefined || !hasReached(ends.get(segmentId), position)) return 'all';
-      const entry = parseEntry(bytes);
-      const origin = originOf(entry, { cluster: to.cluster, position, segmentId });
-      return hasArrived(source, standby.arrivals, entry, origin) ? 'none' : 'unproven';
-    };
+    const { ends, needed } = await judgeOf(advance);
     const plan = new TransferPlan();
     const range = { upTo: countsAll ? undefined : ends, signal };
     await locked.read((id, entry) => plan.of(id).addDelivered(entry, needed(id, entry)), range);

@@ -13,8 +13,8 @@ import type { Clock, FailoverRecord, FailoverStore, SubscriptionCluster } from '
 import { clusterOf, type SubscriptionTopic, waitForArrivals } from '../arrival.js';
 import { layoutOf } from '../layout.js';
 import { cursorsOf } from '../stale-cursors.js';
+import { advanceMirror, copyRunsOn } from './advance-mirror.js';
 import { CountLost, MessageCounter } from './counter.js';
-import { advanceStandby } from './failover.js';
 import type { RoleWatch } from './role-watch.js';
 
 /** The steps that can fail independently. */
@@ -39,6 +39,8 @@ const QUIET_MS = 30_000;
 const IDLE_MS = 60_000;
 /** The interval for advancing the subscription on the standby. Consumers cannot connect there meanwhile. */
 const MOVE_MS = 30_000;
+/** A replicator stores its cursor every second. Waiting for that saves a read of the standby, which may be far away. */
+const CURSOR_MS = 2_000;
 
 class Followed {
   readonly tracker = new StandbyTracker();
@@ -144,11 +146,20 @@ export class FollowerSession {
         if (!(await waitForArrivals(this.to.cluster, waiting)).has(this.from.cluster)) {
           throw new Error(`nothing is replicated from ${this.from.cluster} to ${this.to.cluster}`);
         }
-        const { segments } = await layoutOf(this.to);
+        const layout = await layoutOf(this.to);
+        const { segments } = layout;
         const ends = new Map([...(await this.to.ends())].filter(([segmentId]) => segments.has(segmentId)));
         const createdAtMs = new Map(Array.from(segments, ([segmentId, segment]) => [segmentId, segment.createdAtMs]));
-        const arrivals = await waitForArrivals(this.from.cluster, { ...waiting, judged: this.to.cluster });
-        this.prepared = { before, standby: { ends, createdAtMs, arrivals, ...(stepBackMs > 0 && { stepBackMs }) } };
+        const arrivals = await waitForArrivals(this.from.cluster, {
+          ...waiting,
+          judged: this.to.cluster,
+          patienceMs: CURSOR_MS,
+        });
+        const standby = { ends, createdAtMs, arrivals, ...(stepBackMs > 0 && { stepBackMs }) };
+        this.prepared = {
+          before,
+          standby: { ...standby, copyRuns: await copyRunsOn(this.to, this.from, layout, standby) },
+        };
         if (isComplete) covered = version;
         this.reportAll('candidate', undefined);
       } catch (error) {
@@ -232,7 +243,8 @@ export class FollowerSession {
         const { writtenAtMs } = followed;
         if (followed.isUndone(await this.store.load(), writtenAtMs)) return;
         try {
-          const step = () => advanceStandby({ subscription, source: from.cluster, to, standby, signal });
+          const advance = { subscription, source: from.cluster, to, standby, signal };
+          const step = () => advanceMirror(advance, followed.unproven > 0);
           followed.unproven = (await followed.watch.gauge.syncing(step)).unproven;
           followed.advanced = standby;
         } catch (error) {
