@@ -33,6 +33,7 @@ import { sharedPosition } from '../step-backs/shared-notes.js';
 import { witnessedOpen } from '../step-backs/witnessed-producers.js';
 import { type BacklogStatus, BacklogWatch, publishedAtMs } from './backlog.js';
 import type { ChunkTurns } from './chunk-turns.js';
+import { lastLostIn, wasCopied } from './copied-before-crash.js';
 import type { Link } from './link.js';
 import { type PermitContext, Permits } from './permits.js';
 import { SegmentProducers } from './producers.js';
@@ -326,6 +327,8 @@ export class SegmentDriver {
         shared ?? acknowledged,
         signal,
       );
+      const lost = lastLostIn(event, record);
+      const isLastCopied = lost !== undefined && (await wasCopied(context, segment, record, lost, signal));
       if (skipsTo !== undefined) this.checker.evidence.skipped(skipsTo);
       if (resendsUpTo !== undefined) this.backlog.resend(resendsUpTo);
       if (wentBack && !signal.aborted) {
@@ -333,7 +336,7 @@ export class SegmentDriver {
         this.checker.evidence.stepBack = step;
         context.notice(segment.segmentId, { type: 'wentBack', ...step });
       }
-      this.dispatch(event);
+      this.dispatch(isLastCopied ? { ...event, isLastCopied } : event);
     } catch (error) {
       if (!signal.aborted) throw error;
     }

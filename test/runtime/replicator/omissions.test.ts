@@ -65,6 +65,42 @@ it('a cursor records entries that the source has deleted before they were replic
   expect((await replicateOneMore(a, b))?.incompleteUpTo).toEqual(at(1));
 });
 
+it.for([
+  ['window', 2, 'possible'],
+  ['window', 3, 'certain'],
+  ['readBack', 2, 'possible'],
+  ['readBack', 3, 'certain'],
+] as const)(
+  'if a process has copied up to entry 2 to a %s remote and lost its cursor, a deletion up to entry %i is a %s loss',
+  async ([dedup, deletedUpTo, certainty]) => {
+    const [a, b] = clusters();
+    const [cursors, remote] = [a.cursors('b'), b.remote('a', { dedup })];
+    const run = async (last: number) => {
+      const ports = { source: { ...a.source('b'), acknowledge: async () => undefined }, remote, cursors };
+      const replicator = createReplicator(ports, { codecs, cursorDelayMs: 1 });
+      replicator.start();
+      await until(async () => (await cursors.load()).get(0)?.settled?.entryId === BigInt(last));
+      await replicator.stop();
+    };
+    write(a);
+    await run(0);
+    // The record of a clean stop would say that nothing is in flight.
+    const { readBack: _, ...before } = (await cursors.load()).get(0) ?? expect.unreachable();
+    write(a);
+    write(a);
+    await run(2);
+    const { session = 0 } = (await cursors.load()).get(0) ?? {};
+    await cursors.write(new Map([[0, { ...before, session }]]));
+    write(a);
+    a.trim(0, at(deletedUpTo), { force: true });
+    const replicator = createReplicator({ source: a.source('b'), remote, cursors }, { codecs, cursorDelayMs: 1 });
+    replicator.start();
+    await until(() => replicator.status().losses !== undefined);
+    expect(replicator.status().losses).toMatchObject([{ certainty, to: at(deletedUpTo) }]);
+    await replicator.stop();
+  },
+);
+
 it.each([
   [0, undefined],
   [7, at(0)],

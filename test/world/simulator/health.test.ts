@@ -11,6 +11,11 @@ it('the status is never green while messages are overdue, names every loss, and 
   expect(expected.filter((what) => !counts.has(what))).toEqual([]);
 });
 
+it('entries that were copied just before a crash, and have expired since, are no certain loss', async () => {
+  const { failure, counts } = await simulateHealth({ seeds: [77120000], steps: 6 });
+  expect([failure, counts.has('problem messagesMaybeLost')]).toEqual([undefined, true]);
+});
+
 it('entries that expire while a read waits are not lost in silence if that read then fails', async () => {
   const { failure, counts } = await simulateHealth({ seeds: [9060], steps: 6 });
   expect([failure, counts.has('expire')]).toEqual([undefined, true]);

@@ -151,6 +151,8 @@ export type SegmentEvent =
       readonly acknowledged?: SourcePosition | undefined;
       readonly isRebuilt?: boolean;
       readonly onlyMarkers?: boolean;
+      /** True if the remote has a copy of the entry at `acknowledged`, which the source has deleted. */
+      readonly isLastCopied?: boolean;
     }
   /** The replicator's subscription on the source has advanced to this position, possibly through an operator or TTL expiry. */
   | { readonly type: 'acknowledged'; readonly position: SourcePosition }

@@ -194,7 +194,8 @@ export class SegmentReplicator {
     }
   }
 
-  private begin({ acknowledged, isRebuilt = false, onlyMarkers }: Extract<SegmentEvent, { type: 'start' }>): void {
+  private begin(event: Extract<SegmentEvent, { type: 'start' }>): void {
+    const { acknowledged, isRebuilt = false, onlyMarkers, isLastCopied } = event;
     if (this.state.phase !== 'waiting') return;
     if (isRebuilt && this.lanes.copies.dropsRepeats) {
       const message =
@@ -218,7 +219,8 @@ export class SegmentReplicator {
     if (this.state.start.record.session <= 1) return;
     // The source has deleted entries before they were replicated, because of a TTL or an eviction.
     this.state.passedOver();
-    this.gaps.reportLoss(settled, acknowledged);
+    if (isLastCopied) this.gaps.reportDoubt(settled, acknowledged);
+    else this.gaps.reportLoss(settled, acknowledged);
   }
 
   private takeLayout(layout: RemoteTopicLayout): void {

@@ -75,6 +75,13 @@ export class SourceGaps {
     this.record({ certainty: 'certain', atMs: Math.floor(this.state.timeOfDayMs), ...(from && { from }), to });
   }
 
+  /** An earlier process has copied the last deleted entry. Only its lost cursor could prove that it has copied all. */
+  reportDoubt(from: SourcePosition | undefined, to: SourcePosition): void {
+    this.state.hasUnstoredLoss = true;
+    const cause = 'a process has ended without storing its progress. It has copied the last of them, and probably all';
+    this.record({ certainty: 'possible', atMs: Math.floor(this.state.timeOfDayMs), ...(from && { from }), to, cause });
+  }
+
   /** Stores the cursor after a loss without delay, and then lets the lanes send again. */
   storeLoss(): void {
     const { state, lanes } = this;

@@ -187,7 +187,13 @@ export class SegmentTrace implements Wording {
       case 'start':
         return [
           ...(event.acknowledged ? [`> expire ${positionText(event.acknowledged)}`] : []),
-          event.isRebuilt ? '> start rebuilt' : event.onlyMarkers ? '> start markers' : '> start',
+          event.isRebuilt
+            ? '> start rebuilt'
+            : event.onlyMarkers
+              ? '> start markers'
+              : event.isLastCopied
+                ? '> start copied'
+                : '> start',
         ];
       case 'granted':
       case 'store':
