@@ -16,13 +16,15 @@ import {
   allOf,
   type ClassicSide,
   entriesIn,
+  isMeantFor,
   openOn,
   publishedBefore,
   type Reading,
   readRanges,
   sample,
 } from '../sync/twins.js';
-import { type Amount, added, isMeantFor, NOTHING } from './partition-meter.js';
+import { isDeficitExplained } from './deficit.js';
+import { type Amount, added, NOTHING } from './partition-meter.js';
 
 /** A subscription in one partition of two clusters. The replicator had passed `sent` before the standby was read. */
 export interface BacklogPair {
@@ -41,7 +43,7 @@ interface DroppedEntry {
 
 export interface Dropped {
   readonly entries: readonly DroppedEntry[];
-  /** False if a backlog was too long to be read. */
+  /** False if a backlog was too long to be read, and the standby may lack messages of the rest. */
   readonly isComplete: boolean;
 }
 
@@ -65,7 +67,8 @@ export function deficitOf({ source, standby, sent }: BacklogPair): number {
 export function* findDropped({ source, standby, sent }: BacklogPair): Reading<Dropped> {
   const wanted = new Map<string, DroppedEntry>();
   let room = MAX_ENTRIES.source;
-  const sourceCut = yield* readRanges(source, commonRanges(openOn(source), sent), (twin, entry, at) => {
+  const expected = commonRanges(openOn(source), sent);
+  const sourceCut = yield* readRanges(source, expected, (twin, entry, at) => {
     const { numMessagesInBatch: messages = 1 } = entry.metadata;
     if (twin && isMeantFor(standby.cluster, entry)) wanted.set(keyOf(twin), { at, twin, messages, isSkipped: false });
     return twin !== undefined && --room > 0;
@@ -85,10 +88,10 @@ export function* findDropped({ source, standby, sent }: BacklogPair): Reading<Dr
   const mayArrive = (one: DroppedEntry) =>
     ![source.cluster, standby.cluster].includes(one.twin.cluster) && !isPassed(one);
   const entries = absent.map((one) => ({ ...one, isSkipped: !unfound.has(keyOf(one.twin)) }));
-  return {
-    entries: entries.filter((one) => one.isSkipped || !mayArrive(one)),
-    isComplete: sourceCut === undefined && absent.length === wanted.size,
-  };
+  const isComplete =
+    absent.length === wanted.size &&
+    (sourceCut === undefined || (absent.length === 0 && (yield* isDeficitExplained(source, expected, standby))));
+  return { entries: entries.filter((one) => one.isSkipped || !mayArrive(one)), isComplete };
 }
 
 /** Returns the keys of the entries that are not among the acknowledged ones of the standby. */

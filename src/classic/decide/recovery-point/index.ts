@@ -3,6 +3,7 @@
  *
  * - replicator-meter.ts: how far Pulsar's own replicator is behind, and whether it stands still.
  * - dropped.ts: the messages that it has passed, and that consumers would still not get on the standby.
+ * - deficit.ts: whether a long backlog of the standby is smaller only by entries that are not meant for it.
  */
 export * from './dropped.js';
 export type { Amount, MeteredPartition } from './partition-meter.js';

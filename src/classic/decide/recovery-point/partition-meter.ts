@@ -1,7 +1,7 @@
 /** Measures the entries of one partition that Pulsar's replicator has not sent to one cluster. Times are since the epoch. */
-import { type Entry, hasReached, isAfter, type SourcePosition } from '../../../core/entry/index.js';
+import { hasReached, isAfter, type SourcePosition } from '../../../core/entry/index.js';
 import { openRuns, type PositionRanges, rangeAt, unionOf, withoutRanges } from '../../../core/subscriptions/index.js';
-import { allOf, entriesIn, type Reading, readRanges } from '../sync/twins.js';
+import { allOf, entriesIn, isMeantFor, type Reading, readRanges } from '../sync/twins.js';
 
 export interface MeteredPartition {
   readonly ledgers: readonly SourcePosition[];
@@ -25,10 +25,6 @@ export function added(a: Amount, b: Amount): Amount {
     oldestMs: Math.min(a.oldestMs, b.oldestMs),
     isEstimate: a.isEstimate || b.isEstimate,
   };
-}
-
-export function isMeantFor(cluster: string, { metadata: { replicateTo } }: Entry): boolean {
-  return replicateTo.length === 0 || replicateTo.includes(cluster);
 }
 
 /** The entries after the previous mark, up to `end`, were stored between the two times. */

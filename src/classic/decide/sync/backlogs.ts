@@ -103,7 +103,8 @@ function* firstUncopied(source: ClassicSide, destination: ClassicSide, { upTo, k
   // Entries after those of a full sample can have their copies after it.
   const last = next.length < SAMPLE_ENTRIES ? undefined : unionOf(named, []).at(-1)?.[1];
   const first = last === undefined ? open : commonRanges(open, [[undefined, last]]);
-  return yield* sample(source, withoutRanges(first, unionOf(named, [])), { withRepaired: true });
+  const uncopied = withoutRanges(first, unionOf(named, []));
+  return yield* sample(source, uncopied, { withRepaired: true, meantFor: destination.cluster });
 }
 
 /**

@@ -91,6 +91,11 @@ export function identityIn(
   );
 }
 
+/** False if the producer has kept the entry from that cluster. */
+export function isMeantFor(cluster: string, { metadata: { replicateTo } }: Entry): boolean {
+  return replicateTo.length === 0 || replicateTo.includes(cluster);
+}
+
 /** Whether the ledgers have a position that the partition once had. */
 export function positionFact({ ledgers, acknowledged }: ClassicSide, position: SourcePosition): Fact<'entry'> {
   const [first] = ledgers;
@@ -170,12 +175,13 @@ export interface Sampled extends Identity {
 export function* sample(
   side: ClassicSide,
   ranges: PositionRanges,
-  { withRepaired = false } = {},
+  { withRepaired = false, meantFor }: { readonly withRepaired?: boolean; readonly meantFor?: string } = {},
 ): Reading<readonly Sampled[]> {
   const found: Sampled[] = [];
   let count = 0;
   yield* readRanges(side, ranges, (identity, entry, at) => {
-    if (identity !== undefined && (withRepaired || !isRepaired(entry))) found.push({ at, ...identity });
+    const isWanted = (withRepaired || !isRepaired(entry)) && (meantFor === undefined || isMeantFor(meantFor, entry));
+    if (identity !== undefined && isWanted) found.push({ at, ...identity });
     return ++count < SAMPLE_ENTRIES;
   });
   return found;

@@ -70,6 +70,25 @@ describe('the messages that a failover would miss and skip', () => {
     expect(losses(`${'c'.repeat(1_000)}l`)).toBeUndefined();
   });
 
+  it.for([0, 700, 1_000, 4_321, 5_999])(
+    'are none if entry %i of a long backlog is not meant for the standby',
+    (index) => {
+      const { logs, backlogs } = written(`${'c'.repeat(index)}r${'c'.repeat(5_999 - index)}`);
+      const { result, reads } = run(findDropped(backlogs({})), logs);
+      expect(lossesOf(result, backlogs({}))).toBe(NO_LOSSES);
+      expect(reads).toBeLessThan(3_000);
+    },
+  );
+
+  it.for([
+    ['a lost one is next to it', `${'c'.repeat(1_500)}rl${'c'.repeat(500)}`],
+    ['a lost one is far from it', `r${'c'.repeat(1_500)}l${'c'.repeat(500)}`],
+    ['too many are to be read', `${'c'.repeat(1_000)}${`r${'c'.repeat(200)}`.repeat(30)}`],
+    ['the standby has no copy among them', `${'c'.repeat(1_000)}${'r'.repeat(300)}`],
+  ] as const)('stay unknown in a long backlog with an entry that is not meant for the standby, if %s', ([, fates]) => {
+    expect(losses(fates)).toBeUndefined();
+  });
+
   it('are found to be skipped far into the acknowledged entries of the standby', () => {
     expect(losses('c'.repeat(7_000), { onA: 3_500, onB: 7_000 })).toMatchObject({
       missed: { messages: 0 },
