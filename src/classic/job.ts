@@ -59,6 +59,7 @@ class ClassicJob implements Job {
     });
   readonly audits = () => this.auditing.statuses;
   readonly lags = () => this.watches.lags();
+  readonly lastKnown = (cluster: string) => this.watches.lastKnown(cluster);
 
   *conditions(): Iterable<Condition> {
     yield* this.differences;

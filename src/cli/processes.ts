@@ -6,6 +6,7 @@ import { gunzipSync, gzipSync } from 'node:zlib';
 import { directionsTo, type InventoryCluster } from '../adapters/pulsar/cluster/index.js';
 import type { StateTopic } from '../adapters/pulsar/index.js';
 import { messageOf } from '../core/errors.js';
+import { topicsOf } from '../core/health/index.js';
 import type { TopicPage } from '../runtime/index.js';
 import type { Call } from './arguments.js';
 import { matches } from './config/index.js';
@@ -90,8 +91,8 @@ export async function readStatus(
   const status = joinStatus(first, ...others);
   const { topic, all } = call;
   if (topic === undefined || all) return status;
-  const places = [...status.topics, ...(status.lags ?? []), ...(status.problems ?? []).map(({ place }) => place)];
-  const known = places.flatMap((place) => place.topic ?? []);
+  const lines = [...status.topics, ...(status.lags ?? [])];
+  const known = [...lines.map((line) => line.topic), ...(status.problems ?? []).flatMap(topicsOf)];
   const isPattern = namesPattern(call, known);
   const none = isPattern ? `no topic that matches ${topic}` : `no topic ${topic}`;
   const found = statusOf(isPattern ? (name) => matches(topic, name) : topic, status);

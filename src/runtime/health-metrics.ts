@@ -33,6 +33,11 @@ export const HEALTH_METRICS = {
   'audit.verified_up_to_timestamp': ['gauge', 's', 'The audit has compared the messages up to this time.'],
   'audit.compared_messages': ['counter', '{message}', 'Messages that the audit has compared.'],
   'audit.not_compared_messages': ['counter', '{message}', 'Messages that the audit could not compare.'],
+  'audit.duplicate_messages': [
+    'counter',
+    '{message}',
+    "Messages that Pulsar's replicator has stored twice on a destination without deduplication. Absent until there is one.",
+  ],
 } as const satisfies MetricTable;
 
 type Attributes = Record<string, string | number>;
@@ -72,11 +77,12 @@ export function observeHealth(
     if (completeBeforeMs !== undefined) observe('direction.complete_before_timestamp', completeBeforeMs / 1000, at);
   }
   for (const audit of audits) {
-    const { verifiedUpToMs, compared = 0, notCompared = 0 } = audit;
+    const { verifiedUpToMs, compared = 0, notCompared = 0, duplicates } = audit;
     const at = attributesOf(audit);
     if (verifiedUpToMs !== undefined) observe('audit.verified_up_to_timestamp', verifiedUpToMs / 1000, at);
     observe('audit.compared_messages', compared, at);
     observe('audit.not_compared_messages', notCompared, at);
+    if (duplicates !== undefined) observe('audit.duplicate_messages', duplicates, at);
   }
 }
 

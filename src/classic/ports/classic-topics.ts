@@ -37,6 +37,8 @@ export interface ReplicatedTopics {
   storedCursors(topic: string): Promise<number | undefined>;
   /** The version of one broker, and the clusters that it knows. Each is undefined if it cannot be read. */
   brokers(): Promise<{ readonly version: string | undefined; readonly clusters: readonly string[] | undefined }>;
+  /** True if the brokers drop repeated messages in any partition. Undefined if they do not say. */
+  deduplicates?(topic: string): Promise<boolean | undefined>;
   /** With `isFrugal`, a read fetches next to nothing beyond its range, and takes more round trips for that. */
   audited(topic: string, options?: { readonly isFrugal: boolean }): AuditedTopic;
   /** Like `audited`, but reads the result of the last compaction before the log. */

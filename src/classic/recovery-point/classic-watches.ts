@@ -1,5 +1,5 @@
 /** Watches the recovery point of each topic of `classicTopics` that has an audit or subscriptions, and names what nothing checks. */
-import type { Condition, DirectionLag } from '../../core/health/index.js';
+import type { Condition, DirectionLag, LastKnown } from '../../core/health/index.js';
 import {
   type ClassicTopicSettings,
   classicSettingsFor,
@@ -57,6 +57,10 @@ export class ClassicWatches {
 
   lags(): readonly DirectionLag[] {
     return [...this.watches.values()].flatMap((watch) => watch.lags());
+  }
+
+  lastKnown(cluster: string): readonly LastKnown[] {
+    return [...this.watches.values()].flatMap((watch) => watch.lastKnown(cluster));
   }
 
   *conditions(): Iterable<Condition> {

@@ -1,7 +1,8 @@
 /** Reads the cursors of a classic topic on one cluster, and keeps the figures of the directions from there. Its leader does that. */
 import { messageOf } from '../../core/errors.js';
-import type { Condition, DirectionLag, FailoverEffect } from '../../core/health/index.js';
+import type { Condition, DirectionLag, FailoverEffect, LastKnown } from '../../core/health/index.js';
 import { getOrCreate, timeOfDay } from '../../platform/index.js';
+import type { Amount } from '../decide/index.js';
 import { ReplicatorWatch } from './direction.js';
 import type { Cursors, Site, WatchOptions } from './site.js';
 import { SubscriptionWatch } from './subscription.js';
@@ -12,6 +13,8 @@ const CURRENT_MS = 60_000;
 interface Direction {
   readonly replicator: ReplicatorWatch;
   subscriptions: ReadonlyMap<string, SubscriptionWatch>;
+  /** What the replicator has passed and the destination lacks, for each subscription. It outlives their lines. */
+  dropped: readonly Amount[];
   /** The names of the inquiries that are running. */
   readonly running: Set<string>;
 }
@@ -43,6 +46,12 @@ export class SourceWatch {
       replicator.meter.judge(this.failure),
       ...Array.from(subscriptions.values(), (one) => ({ conditions: [...one.conditions()] })),
     ]);
+  }
+
+  lastKnown(): readonly LastKnown[] {
+    return [...this.directions.values()].flatMap(
+      ({ replicator, dropped }) => replicator.meter.lastKnown(dropped) ?? [],
+    );
   }
 
   effectOf(subscription: string, to: string): FailoverEffect {
@@ -96,6 +105,7 @@ export class SourceWatch {
       getOrCreate(this.directions, to.cluster, () => ({
         replicator: new ReplicatorWatch(this.site, to, this.options),
         subscriptions: new Map(),
+        dropped: [],
         running: new Set<string>(),
       })),
     );
@@ -111,6 +121,8 @@ export class SourceWatch {
       subscriptions.set(subscription, one);
     }
     direction.subscriptions = subscriptions;
+    if (this.error === undefined && this.options.leads(this.site.cluster) && this.site.view?.failure === undefined)
+      direction.dropped = [...subscriptions.values()].map((one) => one.dropped);
   }
 
   /** A slow inquiry must not delay the next look. One that fails leaves its figure unknown or estimated, and is repeated. */

@@ -45,6 +45,10 @@ export class SubscriptionWatch {
     private readonly options: WatchOptions,
   ) {}
 
+  get dropped(): Amount {
+    return (this.losses ?? NO_LOSSES).missed;
+  }
+
   get isSearchDue(): boolean {
     const { from, to } = this.direction;
     return this.due.size > 0 && !from.view?.lacksPositions && !to.view?.lacksPositions;
@@ -99,7 +103,7 @@ export class SubscriptionWatch {
   *conditions(): Iterable<Condition> {
     const { meter } = this.direction;
     const { from, to } = meter.place;
-    const { messages, isEstimate } = (this.losses ?? NO_LOSSES).missed;
+    const { messages, isEstimate } = this.dropped;
     if (messages === 0) return;
     const place = { ...meter.place, subscription: this.name };
     const cause = `a failover would miss ${messagesText(Math.round(messages), isEstimate)} that ${to} does not have, and that Pulsar will not send`;

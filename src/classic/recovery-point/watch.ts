@@ -1,5 +1,5 @@
 /** The recovery point of one classic topic. Each cluster is watched separately, so that a lost one does not delay the others. */
-import type { Condition, DirectionLag } from '../../core/health/index.js';
+import type { Condition, DirectionLag, LastKnown } from '../../core/health/index.js';
 import { sharedAbortController, sleepOrAbort } from '../../platform/index.js';
 import type { FollowedSubscription } from '../../runtime/subscriptions/index.js';
 import type { ClassicCluster } from '../ports/index.js';
@@ -51,6 +51,10 @@ export class RecoveryWatch {
 
   lags(): readonly DirectionLag[] {
     return this.judge().flatMap(({ lag }) => lag ?? []);
+  }
+
+  lastKnown(cluster: string): readonly LastKnown[] {
+    return this.sources.get(cluster)?.lastKnown() ?? [];
   }
 
   conditions(): readonly Condition[] {

@@ -61,7 +61,9 @@ export async function classicAuditPorts(
       await Promise.all(keeps);
     }
   };
-  return { ...ports, store: direction.destination.auditStore(topic, from), keep };
+  // Pulsar's replicator repeats its last messages after each unload.
+  const allowsDuplicates = async () => (await direction.destination.deduplicates?.(topic)) === false;
+  return { ...ports, store: direction.destination.auditStore(topic, from), keep, allowsDuplicates };
 }
 
 /** The entries after a place are needed. Without `last`, they are useless once the first of them is given up. */

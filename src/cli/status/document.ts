@@ -12,7 +12,9 @@ import {
   type LossFacts,
   listedAmong,
   type ObstacleFacts,
+  type Outage,
   type Problem,
+  type Remedy,
   remedyForStop,
   type StandbyStatus,
   type StoppedPlace,
@@ -101,6 +103,27 @@ export interface ProblemLine extends Problem {
   readonly commandLine?: string;
 }
 
+export interface OutageLine extends Outage {
+  /** The same in words, as the status and its page show it. */
+  readonly report?: OutageReport;
+}
+
+export interface OutageReport {
+  readonly summary: string;
+  /** The directions with messages that are not replicated, the worst first. */
+  readonly rows: readonly OutageRow[];
+  /** One for the topics without such messages, and one for those without a figure. */
+  readonly rest: readonly OutageRow[];
+  /** What to do, in this order. */
+  readonly steps: readonly (Remedy & { readonly commandLine?: string })[];
+}
+
+export interface OutageRow {
+  readonly name: string;
+  readonly amount: string;
+  readonly completeBeforeMs?: number;
+}
+
 export interface StatusDocument {
   /** Absent means 1. */
   readonly formatVersion?: number;
@@ -122,6 +145,8 @@ export interface StatusDocument {
   readonly audits?: readonly DirectionAudit[];
   /** For each pair of clusters, the sum of the directions that are behind although nothing blocks them. Absent if there is none. */
   readonly catchUps?: NonNullable<Health['catchUps']>;
+  /** The clusters that have stopped answering, and that no process reaches. Absent if there is none. */
+  readonly outages?: readonly OutageLine[];
   /** Present with `sleepAfterSeconds`: the numbers of all topics and directions, and of the sleeping ones that are not listed. */
   readonly totals?: NonNullable<Health['totals']>;
   /** The limits on re-batching, and their use. */

@@ -1,7 +1,7 @@
 /** Says what a failover would do, to one subscription or to many. */
 import { type FailoverEffect, messagesText } from '../../core/health/index.js';
 import type { Suggest } from '../suggest.js';
-import type { SubscriptionLine, TopicLine } from './document.js';
+import type { StatusDocument, SubscriptionLine, TopicLine } from './document.js';
 import { grouped } from './grouped.js';
 import { remedyText } from './remedy.js';
 import { duration, plural } from './words.js';
@@ -21,6 +21,22 @@ function totalEffect(lines: readonly SubscriptionLine[]): Effect {
     skips: total(({ skips }) => skips),
     isEstimate: lines.some(({ isEstimate }) => isEstimate),
   };
+}
+
+/** A failover to a silent cluster is not possible, so its figures would mislead. */
+export function withoutSilentStandbys(status: StatusDocument): StatusDocument {
+  const silent = new Set(status.outages?.map(({ cluster }) => cluster));
+  const blank = ({ subscription, from, to }: SubscriptionLine) => ({
+    subscription,
+    from,
+    to,
+    failure: `${to} does not answer`,
+  });
+  const topics = status.topics.map((topic) => ({
+    ...topic,
+    subscriptions: topic.subscriptions.map((line) => (silent.has(line.to) ? blank(line) : line)),
+  }));
+  return { ...status, topics };
 }
 
 export function isMeasured({ misses, repeats, skips }: Effect): boolean {

@@ -1,10 +1,11 @@
 /** Merges the status documents of several isthmus processes into one. */
-import { type Problem, pairKey, withRecoveryPoints } from '../../core/health/index.js';
+import { type Problem, pairKey, topicsOf, withRecoveryPoints } from '../../core/health/index.js';
 import type { ReplicatorCounters } from '../../core/index.js';
 import { matches, namespaceOf } from '../../core/selection/index.js';
 import { type ClusterLine, type DirectionLine, lagOf, type StatusDocument, type TopicLine } from './document.js';
 import { type Group, grouped } from './grouped.js';
 import { joinHealth } from './join-health.js';
+import { joinOutages } from './outages.js';
 
 /** Merges the status documents of several processes. Fields that describe a single process are taken from `first`. */
 export function joinStatus(first: StatusDocument, ...others: readonly StatusDocument[]): StatusDocument {
@@ -21,8 +22,11 @@ export function joinStatus(first: StatusDocument, ...others: readonly StatusDocu
     all.flatMap((one) => one.topics),
     ({ topic }) => topic,
   );
+  const { outages: _, ...own } = first;
+  const outages = joinOutages(all);
   const joined = {
-    ...first,
+    ...own,
+    ...(outages.length > 0 && { outages }),
     members: members.map(
       (same) => same.find(({ uptimeMs, version }) => (uptimeMs ?? version) !== undefined) ?? same[0],
     ),
@@ -44,9 +48,7 @@ export function statusOf(
 ): StatusDocument | undefined {
   const { problems = [], lags = [], audits = [] } = status;
   const selects = typeof selected === 'string' ? (topic: string) => topic === selected : selected;
-  const known = [...status.topics, ...lags, ...audits, ...problems.map(({ place }) => place)].flatMap(
-    ({ topic }) => topic ?? [],
-  );
+  const known = [...[...status.topics, ...lags, ...audits].map(({ topic }) => topic), ...problems.flatMap(topicsOf)];
   const namespaces = [...new Set(known.filter(selects).map(namespaceOf))];
   const obstacles = status.obstacles.filter(({ where }) => {
     const [, topic] = /^topic (.+?)(?: on cluster \S+| from \S+ to \S+)?$/s.exec(where) ?? [];
@@ -63,15 +65,26 @@ export function statusOf(
   const isOfOthers = ({ code, place }: Problem) => code === 'lagging' && !place.topic && !behind.has(pairKey(place));
   const catchUps = status.catchUps?.filter((one) => behind.has(pairKey(one)));
   // A problem of a cluster or of a process concerns every topic.
-  const concerns = ({ place: { topic, namespace } }: Problem) =>
-    topic === undefined ? namespace === undefined || namespaces.some((one) => matches(namespace, one)) : selects(topic);
+  const concerns = (problem: Problem) => {
+    const [topics, { namespace }] = [topicsOf(problem), problem.place];
+    if (topics.length > 0) return topics.some(selects);
+    return namespace === undefined || namespaces.some((one) => matches(namespace, one));
+  };
+  const outages = status.outages?.map(({ report: _, ...one }) => ({ ...one, lastKnown: own(one.lastKnown) }));
   const health = status.problems && {
     problems: problems.filter((one) => concerns(one) && !isOfOthers(one)),
     lags: own(lags),
     audits: own(audits),
   };
   const { totals: _, ...rest } = status;
-  return { ...rest, topics: own(status.topics), obstacles, ...health, ...(catchUps && { catchUps }) };
+  return {
+    ...rest,
+    topics: own(status.topics),
+    obstacles,
+    ...health,
+    ...(catchUps && { catchUps }),
+    ...(outages && { outages }),
+  };
 }
 
 function joinTopic(same: Group<TopicLine>): TopicLine {

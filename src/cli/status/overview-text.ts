@@ -1,11 +1,18 @@
 /** The parts of the status text that stay readable with thousands of topics: the problems, a summary, and a table. */
-import { type DirectionAudit, type DirectionLag, type Problem, problemPlaceText } from '../../core/health/index.js';
+import {
+  type DirectionAudit,
+  type DirectionLag,
+  type Problem,
+  problemPlaceText,
+  topicsOf,
+} from '../../core/health/index.js';
 import type { Suggest } from '../suggest.js';
 import type { StatusDocument, SubscriptionLine, TopicLine } from './document.js';
 import { failoverCells, isMeasured, unsyncedOf } from './failover-text.js';
 import { grouped } from './grouped.js';
+import { silenceText } from './outage-text.js';
 import { remedyText } from './remedy.js';
-import { duration, plural, timeText } from './words.js';
+import { aligned, duration, plural, timeText } from './words.js';
 
 /** The limits of a short status. They keep its first problem on the screen. */
 const SHORT = { problemsOfCode: 2, rows: 10 };
@@ -15,7 +22,8 @@ const STATES = ['behind', 'unknown', 'upToDate'] as const;
 /** The states of a topic without a problem, the worst first. */
 const VERDICTS = ['behind', 'at risk', 'lag unknown', 'not checked', 'up to date'] as const;
 
-export function summaryLine({ problems, lags = [], topics, totals }: StatusDocument): string {
+export function summaryLine(status: StatusDocument, rows: readonly TopicRow[]): string {
+  const { problems, lags = [], topics, totals, outages = [], atMs } = status;
   if (problems === undefined) return 'the running processes are of an earlier release, which has no list of problems';
   const critical = problems.filter(({ severity }) => severity === 'critical').length;
   const unlisted = { behind: 0, unknown: 0, upToDate: 0, ...totals?.unlisted };
@@ -24,7 +32,11 @@ export function summaryLine({ problems, lags = [], topics, totals }: StatusDocum
     const length = lags.filter((lag) => lag.state === state).length + unlisted[state];
     return length === 0 ? [] : `${length.toLocaleString('en-US')} ${STATE_WORDS[state]}`;
   });
-  const found = problems.length === 0 ? 'no problems' : `${plural(problems.length, 'problem')}, ${critical} critical`;
+  const isUnknown = lags.some(({ state }) => state === 'unknown') || rows.some((row) => row.lags.length === 0);
+  const calm = isUnknown || unlisted.unknown > 0 ? 'not every lag is known' : 'no problems';
+  const found = problems.length === 0 ? calm : `${plural(problems.length, 'problem')}, ${critical} critical`;
+  if (outages.length > 0)
+    return [...outages.map((one) => silenceText(one, atMs)), ...(problems.length > 0 ? [found] : [])].join('; ');
   const directions = `${plural(all, 'direction')}${all === 0 ? '' : `: ${counts.join(', ')}`}`;
   const lines = topics.flatMap(({ subscriptions }) => subscriptions);
   const listed = lines.length + topics.flatMap(unsyncedOf).length;
@@ -73,11 +85,14 @@ export function topicRows({ topics, problems = [], lags = [], audits = [] }: Sta
     new Map(grouped(items, (item) => topicOf(item) ?? '').map((same) => [topicOf(same[0]), same]));
   const own = ({ topic }: { readonly topic: string }) => topic;
   const [lines, lagsOf, auditsOf] = [byTopic(topics, own), byTopic(lags, own), byTopic(audits, own)];
-  const troubled = byTopic(problems, ({ place }) => place.topic);
+  const troubled = byTopic(
+    problems.flatMap((problem) => topicsOf(problem).map((topic) => ({ topic, problem }))),
+    own,
+  );
   const rowOf = (topic: string): TopicRow => ({
     topic,
     line: lines.get(topic)?.[0],
-    problem: troubled.get(topic)?.[0],
+    problem: troubled.get(topic)?.[0].problem,
     lags: lagsOf.get(topic) ?? [],
     audits: auditsOf.get(topic) ?? [],
   });
@@ -119,7 +134,9 @@ export function verifiedText(audits: readonly DirectionAudit[]): string {
   const earliestMs = Math.min(...audits.map(({ verifiedUpToMs = 0 }) => verifiedUpToMs));
   if (audits.some(({ difference }) => difference !== undefined)) return 'differs';
   const sampled = audits.some(({ isSampled }) => isSampled) ? ' (contents sampled)' : '';
-  return earliestMs === 0 ? 'not yet' : timeText(earliestMs) + sampled;
+  const twice = audits.reduce((sum, { duplicates = 0 }) => sum + duplicates, 0);
+  const counted = twice > 0 ? `, ${plural(twice, 'duplicate')}` : '';
+  return earliestMs === 0 ? 'not yet' : timeText(earliestMs) + sampled + counted;
 }
 
 const LAYOUT_WORDS = { converged: 'equal', diverged: 'differ', unknown: '-', asleep: 'asleep' } as const;
@@ -145,11 +162,12 @@ function cellsOf(row: TopicRow): Readonly<Record<string, string>> {
   const { topic, line, problem, lags, audits } = row;
   const lagMs = longestLagMs(row);
   const backlogs = lags.flatMap(({ backlog }) => backlog ?? []);
+  const backlog = backlogs.reduce((sum, one) => sum + one, 0);
   const layouts = LAYOUT_WORDS[line?.isAsleep ? 'asleep' : (line?.convergence.state ?? 'unknown')];
   return {
     STATE: problem?.code ?? verdictOf(row),
     LAG: lagMs === undefined ? '-' : duration(lagMs),
-    BACKLOG: backlogs.length === 0 ? '-' : backlogs.reduce((sum, backlog) => sum + backlog).toLocaleString('en-US'),
+    BACKLOG: backlog === 0 && backlogs.length < Math.max(1, lags.length) ? '-' : backlog.toLocaleString('en-US'),
     ...failoverCells(line?.subscriptions ?? []),
     ...(line && !line.isClassic && { LAYOUTS: line.move ? `move: ${line.move.stage}` : layouts }),
     ...(audits.length > 0 && { 'VERIFIED UP TO': verifiedText(audits) }),
@@ -165,10 +183,10 @@ export function* tableLines(
   totals?: StatusDocument['totals'],
 ): Iterable<string> {
   const all = Math.max(rows.length, (totals?.topics ?? 0) + rows.filter(({ line }) => line?.isClassic).length);
-  if (!isShort || all <= SHORT.rows) return yield* aligned(rows);
+  if (!isShort || all <= SHORT.rows) return yield* table(rows);
   const notable = rows.filter((row) => row.problem !== undefined || row.line?.move || verdictOf(row) !== 'up to date');
   const shown = notable.slice(0, SHORT.rows);
-  yield* aligned(shown);
+  yield* table(shown);
   const healthy = (totals?.unlisted.unknown ? rows.length : all) - notable.length;
   const others = all - shown.length - healthy;
   const counts = [
@@ -178,13 +196,9 @@ export function* tableLines(
   yield `${counts.join(', and ')}. To list everything: ${suggest(['status', '--all'])}`;
 }
 
-function* aligned(rows: readonly TopicRow[]): Iterable<string> {
+function* table(rows: readonly TopicRow[]): Iterable<string> {
   if (rows.length === 0) return;
   const named = rows.map(cellsOf);
   const head = COLUMNS.filter((name) => named.some((cells) => name in cells));
-  const table = [head, ...named.map((cells) => head.map((name) => cells[name] ?? '-'))];
-  const widths = head.map((_, i) => table.reduce((width, cells) => Math.max(width, cells[i]?.length ?? 0), 0));
-  for (const cells of table) {
-    yield cells.map((cell, i) => (i < head.length - 1 ? cell.padEnd(widths[i] ?? 0) : cell)).join('  ');
-  }
+  yield* aligned([head, ...named.map((cells) => head.map((name) => cells[name] ?? '-'))]);
 }

@@ -4,8 +4,15 @@ import { type Suggest, suggester } from '../suggest.js';
 import { catchUpLines } from './catch-up.js';
 import type { Convergence } from './compare.js';
 import type { ClusterLine, DirectionLine, DirectionSegment, StatusDocument } from './document.js';
-import { failoverLines, mirrorAdviceLines, subscriptionLines, unsyncedOf } from './failover-text.js';
+import {
+  failoverLines,
+  mirrorAdviceLines,
+  subscriptionLines,
+  unsyncedOf,
+  withoutSilentStandbys,
+} from './failover-text.js';
 import { grouped } from './grouped.js';
+import { outageLines } from './outage-text.js';
 import { problemLines, summaryLine, type TopicRow, tableLines, topicRows, verifiedText } from './overview-text.js';
 import { CLASSIC_TEXT, duration, plural, printable, timeText } from './words.js';
 
@@ -20,13 +27,16 @@ export interface TextOptions {
   readonly suggest?: Suggest;
 }
 
-/** The problems come first, then the topics, the worst first. */
-export function statusText(status: StatusDocument, options: TextOptions = {}): string {
+/** An outage comes first, then the problems, and then the topics, the worst first. */
+export function statusText(given: StatusDocument, options: TextOptions = {}): string {
+  const status = withoutSilentStandbys(given);
   const { isDetailed = false, isShort = false, suggest = suggester() } = options;
   const rows = topicRows(status);
-  const subscriptions = status.topics.flatMap((topic) => topic.subscriptions);
+  // The topics would push the outage off the screen.
+  const isOutageOnly = isShort && !isDetailed && status.outages !== undefined;
   return [
-    summaryLine(status),
+    summaryLine(status, rows),
+    ...outageLines(status, suggest, isShort),
     ...catchUpLines(status),
     ...problemLines(status, suggest, isShort),
     '',
@@ -35,18 +45,28 @@ export function statusText(status: StatusDocument, options: TextOptions = {}): s
       const running = uptimeMs === undefined ? isMissing : `has been running for ${duration(uptimeMs)}`;
       return `process ${name} ${running}${version === undefined ? '' : ` (isthmus ${version})`}`;
     }),
-    ...(rows.length === 0 ? ['no topic is replicated yet'] : []),
-    ...(rows.length > MAX_PARAGRAPHS
-      ? [
-          '',
-          ...failoverLines(subscriptions),
-          ...mirrorAdviceLines(subscriptions, suggest),
-          ...tableLines(rows, suggest, isShort, status.totals),
-        ]
-      : rows.flatMap((row) => ['', ...topicLines(row, isDetailed, suggest)])),
+    ...(isOutageOnly
+      ? [`To list everything: ${suggest(['status', '--all'])}`]
+      : topicsLines(status, rows, { isDetailed, isShort, suggest })),
   ]
     .map(printable)
     .join('\n');
+}
+
+function topicsLines(
+  { topics, totals }: StatusDocument,
+  rows: readonly TopicRow[],
+  { isDetailed, isShort, suggest }: Required<TextOptions>,
+): readonly string[] {
+  if (rows.length === 0) return ['no topic is replicated yet'];
+  if (rows.length <= MAX_PARAGRAPHS) return rows.flatMap((row) => ['', ...topicLines(row, isDetailed, suggest)]);
+  const subscriptions = topics.flatMap((topic) => topic.subscriptions);
+  return [
+    '',
+    ...failoverLines(subscriptions),
+    ...mirrorAdviceLines(subscriptions, suggest),
+    ...tableLines(rows, suggest, isShort, totals),
+  ];
 }
 
 function* topicLines({ topic, line, lags, audits }: TopicRow, isDetailed: boolean, suggest: Suggest): Iterable<string> {

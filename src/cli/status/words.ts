@@ -19,3 +19,11 @@ export function printable(text: string): string {
 }
 
 export const CLASSIC_TEXT = 'classic topic';
+
+/** Pads all cells except the last of each row. */
+export function aligned(table: readonly (readonly string[])[]): readonly string[] {
+  const widths = table[0]?.map((_, i) => table.reduce((width, cells) => Math.max(width, cells[i]?.length ?? 0), 0));
+  return table.map((cells) =>
+    cells.map((cell, i) => (i < cells.length - 1 ? cell.padEnd(widths?.[i] ?? 0) : cell)).join('  '),
+  );
+}

@@ -68,6 +68,8 @@ export interface AuditProgress {
   /** Numbers of messages, since the audit was first switched on. */
   readonly compared: number;
   readonly notCompared: number;
+  /** The duplicates that are only counted, because the destination allows them. */
+  readonly duplicates?: number | undefined;
   readonly differences?: FoundDifferences | undefined;
   /** Only if the brokers copy the entries themselves. */
   readonly traces?: { readonly source: Trace; readonly destination: Trace } | undefined;
@@ -127,6 +129,7 @@ export const { format: formatAuditProgress, parse: parseAuditProgress } = versio
     traces: optional(record({ source: trace, destination: trace })),
     confirmedAfter: optional(map(integer, place)),
     gaps: optional(list(gap)),
+    duplicates: optional(integer),
     differences: optional(
       record<FoundDifferences>({
         ...{ missing: integer, changed: integer, extra: integer, outOfOrder: integer, unexamined: integer },

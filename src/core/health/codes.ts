@@ -44,7 +44,7 @@ export const PROBLEM_KINDS = Object.freeze({
    * The continuous audit has found messages that are missing, duplicated, changed or out of order on the destination.
    * Do: Run `isthmus verify TOPIC` for the details, and then with `--repair` to send the missing ones. For a topic that
    * Pulsar replicates itself, the source keeps them until then, or until `isthmus accept-loss TOPIC` gives them up.
-   * That command also closes the report of its duplicates, which are usual after the crash of a source's broker.
+   * Its duplicates are this problem only if the destination deduplicates; the same command closes that report.
    */
   copiesDiffer: critical('a repair sends missing messages, and removes no duplicate. First compare the clusters'),
   /**
@@ -68,7 +68,8 @@ export const PROBLEM_KINDS = Object.freeze({
   /**
    * The process has had no connection to the state topic of the cluster for 20 s, or the cluster has not answered since the
    * start.
-   * Do: Check the brokers and the network. Replication from and to the cluster continues by itself.
+   * Do: Check the brokers and the network. Replication from and to the cluster continues by itself. The status shows what only
+   * that cluster has, and how to fail over.
    */
   clusterUnreachable: critical('check that the brokers run, and that this process can reach them', {
     ...FAILING,

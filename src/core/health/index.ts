@@ -16,6 +16,8 @@ export {
 } from './findings.js';
 export * from './lag.js';
 export { hasUnstoredProblem, lagWithLosses, lossText, stepBackText } from './loss-conditions.js';
+export { topicsOf } from './namespaces.js';
+export * from './outages.js';
 export * from './problems.js';
 export * from './remedies.js';
 export type * from './types.js';

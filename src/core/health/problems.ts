@@ -4,6 +4,7 @@ import { PROBLEM_KINDS, type ProblemCode } from './codes.js';
 import { conditionsOf } from './conditions.js';
 import type { HealthFacts } from './facts.js';
 import { conditionOf, conditionOfObstacle, isFault, type ObstacleFacts, type PlacedFinding } from './findings.js';
+import { joinedByNamespace } from './namespaces.js';
 import type { Condition, Problem, ProblemPlace } from './types.js';
 
 /** The conditions of the previous judgement, by code and place. Start with an empty map. */
@@ -33,7 +34,6 @@ const RANKS = new Map(Object.keys(PROBLEM_KINDS).map((code, rank) => [code, rank
 export function judgeHealth(before: HealthState, facts: HealthFacts, nowMs: number): Judgement {
   const state = new Map<string, Tracked>();
   const causes = new Set<string>();
-  const began: Problem[] = [];
   for (const condition of [...conditionsOf(facts)].sort((a, b) => rankOf(a) - rankOf(b))) {
     const key = problemKey(condition);
     if (state.has(key)) continue;
@@ -45,17 +45,25 @@ export function judgeHealth(before: HealthState, facts: HealthFacts, nowMs: numb
     const waitsSinceMs = isHidden ? nowMs : (known?.waitsSinceMs ?? nowMs);
     const hasBegun = known?.hasBegun || (!isHidden && nowMs - waitsSinceMs >= afterMs);
     state.set(key, { problem, hasBegun, waitsSinceMs, lastSeenMs: nowMs });
-    if (hasBegun && !known?.hasBegun) began.push(problem);
     if (hasBegun && isCause) causes.add(scopeOf(condition.place));
   }
-  const ended: Problem[] = [];
   for (const [key, known] of before) {
     if (state.has(key)) continue;
     if (PROBLEM_KINDS[known.problem.code].afterMs && nowMs - known.lastSeenMs < LINGER_MS) state.set(key, known);
-    else if (known.hasBegun) ended.push(known.problem);
   }
-  const problems = [...state.values()].flatMap(({ problem, hasBegun }) => (hasBegun ? problem : []));
+  const [earlier, problems] = [problemsIn(before), problemsIn(state)];
+  const [began, ended] = [without(problems, earlier), without(earlier, problems)];
   return { state, problems: problems.sort(compareProblems), began, ended };
+}
+
+function problemsIn(state: HealthState): Problem[] {
+  const begun = [...state.values()].flatMap(({ problem, hasBegun }) => (hasBegun ? problem : []));
+  return joinedByNamespace(begun, problemKey);
+}
+
+function without(problems: readonly Problem[], others: readonly Problem[]): readonly Problem[] {
+  const keys = new Set(others.map(problemKey));
+  return problems.filter((problem) => !keys.has(problemKey(problem)));
 }
 
 /** Completes a condition with the severity and the general remedy of its code. */
@@ -69,15 +77,21 @@ export function problemsOfFindings(findings: readonly PlacedFinding[], nowMs: nu
   const problems = findings.map((finding): Problem => {
     return { ...problemOf(conditionOf(finding), nowMs), severity: isFault(finding) ? 'critical' : 'warning' };
   });
-  return [...new Map(problems.map((problem) => [JSON.stringify(problem), problem])).values()].sort(compareProblems);
+  const different = [...new Map(problems.map((problem) => [JSON.stringify(problem), problem])).values()];
+  return joinedByNamespace(different, (problem) => problemKey(problem) + problem.cause).sort(compareProblems);
 }
 
 /** Returns a test for the obstacles that are the cause of one of these problems, so that a status can show them once. */
 export function listedAmong(problems: readonly Problem[]): (obstacle: ObstacleFacts) => boolean {
   const causes = new Map(problems.map((problem) => [problemKey(problem), problem.cause]));
+  const joined = new Set(
+    problems.flatMap(({ code, place: { namespace: _, ...place }, topics = [] }) =>
+      topics.map((topic) => problemKey({ code, place: { ...place, topic } })),
+    ),
+  );
   return (obstacle) => {
     const condition = conditionOfObstacle(obstacle);
-    return causes.get(problemKey(condition)) === condition.cause;
+    return causes.get(problemKey(condition)) === condition.cause || joined.has(problemKey(condition));
   };
 }
 

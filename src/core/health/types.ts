@@ -21,6 +21,8 @@ export interface Condition {
   readonly remedy?: string;
   /** The arguments of an `isthmus` command that helps, not quoted, such as `['resume', 'shop/eu/orders']`. */
   readonly command?: readonly string[];
+  /** @internal What to say if many topics of the namespace have the condition, without the figures of this one. */
+  readonly common?: { readonly cause: string; readonly remedy: string };
 }
 
 /** The code and the place identify a problem. Its cause can change while it lasts. */
@@ -29,6 +31,8 @@ export interface Problem extends Condition {
   readonly remedy: string;
   /** When this process first saw the condition, in milliseconds since the epoch. */
   readonly sinceMs: number;
+  /** Present if the problem of a namespace stands for the same finding about these topics. */
+  readonly topics?: readonly string[];
 }
 
 /** All that is needed to say whether replication is well. */
@@ -52,6 +56,28 @@ export interface Health {
     readonly remainingMs?: number;
     /** What most segments wait for. `link` can also be a slow destination. */
     readonly limitedBy: 'link' | 'rate' | 'memory' | 'rebatching' | 'cpu' | 'source';
+  }[];
+  /** The clusters that have stopped answering. Absent if there is none. */
+  readonly outages?: readonly {
+    readonly cluster: string;
+    /** When that was noticed, in milliseconds since the epoch. */
+    readonly sinceMs: number;
+    /** What the cluster had not replicated when it last answered: one for each direction of a classic topic, and for each segment of another. */
+    readonly lastKnown: readonly {
+      readonly topic: string;
+      readonly to: string;
+      readonly segmentId?: number;
+      /** When the figures were taken, in milliseconds since the epoch. */
+      readonly atMs: number;
+      /** Of a classic topic: the messages that the destination lacks. */
+      readonly messages?: number | undefined;
+      /** True if `messages` was estimated from a number of entries. */
+      readonly isEstimate?: boolean | undefined;
+      /** Of a segment: its backlog. */
+      readonly entries?: number | undefined;
+      /** As in the lag. */
+      readonly completeBeforeMs?: number | undefined;
+    }[];
   }[];
   /** Present if topics can sleep. */
   readonly totals?: {
@@ -122,6 +148,8 @@ export interface DirectionAudit {
   readonly notCompared?: number;
   /** Present with `audit: positions`: of the contents, only a sample is compared. */
   readonly isSampled?: true;
+  /** Messages that Pulsar's replicator has stored twice on a destination without deduplication. They are no `difference`. */
+  readonly duplicates?: number;
   /** What differs between the clusters. Absent if nothing does. */
   readonly difference?: string;
   /** Why the comparison does not continue. */

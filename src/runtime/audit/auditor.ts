@@ -27,6 +27,8 @@ export interface KeepingPorts extends RoundPorts {
   readonly store: AuditStore;
   /** Called with each stored progress. Lets both clusters delete what it no longer needs, and nothing else. */
   readonly keep?: (progress: AuditProgress, isCut: boolean) => Promise<void>;
+  /** Asked only if a comparison finds duplicates. True if the brokers store some in ordinary operation. */
+  readonly allowsDuplicates?: () => Promise<boolean>;
 }
 
 export interface AuditorOptions {
@@ -108,6 +110,7 @@ export class Auditor {
         verifiedSinceMs: Math.min(progress.sinceMs, progress.upToMs),
         verifiedUpToMs: progress.upToMs,
       }),
+      ...(progress?.duplicates && { duplicates: progress.duplicates }),
       ...(difference === undefined ? {} : { difference }),
       ...(failure === undefined ? {} : { failure }),
     };
@@ -185,7 +188,7 @@ export class Auditor {
         if (this.isWaiting) this.failure = undefined;
       },
     });
-    const saved = round && (await this.save(ports.store, before, round, signal));
+    const saved = round && (await this.save(ports.store, before, await withDuplicates(round, before, ports), signal));
     this.stalled = saved?.stalled && { cursors: saved.stalled, after: placesOf(saved.progress) };
     if (saved !== undefined) await ports.keep?.(saved.progress, saved.isCut);
     return saved;
@@ -216,6 +219,16 @@ export class Auditor {
       atMs: timeOfDay(this.options.clock),
     };
   }
+}
+
+/** Counts allowed duplicates, and does not report them. A duplicate comes after later messages, so it is out of order too. */
+async function withDuplicates(round: Round, before: AuditProgress | undefined, ports: KeepingPorts): Promise<Round> {
+  const { found, progress, ...rest } = round;
+  const { extra = 0, outOfOrder = 0, missing = 0, changed = 0, unexamined = 0 } = found ?? {};
+  const hasOnlyDuplicates = extra > 0 && outOfOrder <= extra && missing + changed + unexamined === 0;
+  if (hasOnlyDuplicates && (await ports.allowsDuplicates?.()))
+    return { ...rest, progress: { ...progress, duplicates: (before?.duplicates ?? 0) + extra } };
+  return { ...round, progress: { ...progress, duplicates: before?.duplicates } };
 }
 
 function placesOf(progress: AuditProgress | undefined): string {

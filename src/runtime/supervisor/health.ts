@@ -7,9 +7,11 @@ import {
   type HealthState,
   hasConditions,
   judgeHealth,
+  LastBacklogs,
   lagOfSegments,
   lagWithLosses,
   type Problem,
+  silentClusters,
   withRecoveryPoints,
 } from '../../core/health/index.js';
 import { busyMs, callHost, Notifier, sleepOrAbort, timeOfDay } from '../../platform/index.js';
@@ -35,6 +37,9 @@ export class HealthMonitor {
   private problems: readonly Problem[] = [];
   private readonly meter = new CatchUpMeter();
   private catchUps: Pick<Health, 'catchUps'> = {};
+  private readonly lastBacklogs = new LastBacklogs();
+  /** By cluster: since when it has not answered. */
+  private silent: ReadonlyMap<string, number> = new Map();
   private isRunning = false;
   private hasNews = false;
   private judgements = 0;
@@ -90,7 +95,8 @@ export class HealthMonitor {
     const directions = topics.flatMap((topic) => this.directionsOf(topic));
     const problems = this.judge(facts, topics, directions);
     const lags = [...directions.flatMap(({ lag }) => lag ?? []), ...this.topics.job.lags()];
-    const status = { problems, ...this.catchUps, lags, audits, topics: withRecoveryPoints(topics, lags), ...facts };
+    const health = { problems, ...this.catchUps, ...this.outages(), lags, audits };
+    const status = { ...health, topics: withRecoveryPoints(topics, lags), ...facts };
     const asleep = this.topics.sleeping?.page(page);
     if (asleep === undefined) return status;
     return {
@@ -136,11 +142,21 @@ export class HealthMonitor {
     const catchUps = this.meter.measure(directions, clock.now(), busyMs());
     this.catchUps = catchUps.length === 0 ? {} : { catchUps };
     const all = { ...facts, catchUps, topics, directions, reported: this.reported(), nowMs: timeOfDay(clock) };
-    const { state, problems, began, ended } = judgeHealth(this.state, all, clock.now());
+    const nowMs = clock.now();
+    const { state, problems, began, ended } = judgeHealth(this.state, all, nowMs);
     [this.state, this.problems] = [state, problems];
+    this.silent = silentClusters(state, (cluster) => this.topics.ready.has(cluster), nowMs);
+    this.lastBacklogs.forgetOld((cluster) => this.silent.has(cluster), all.nowMs);
     for (const problem of ended) emit({ type: 'problem', change: 'ended', problem });
     for (const problem of began) emit({ type: 'problem', change: 'began', problem });
     return problems;
+  }
+
+  private outages(): Pick<Health, 'outages'> {
+    const outages = Array.from(this.silent, ([cluster, sinceMs]) => {
+      return { cluster, sinceMs, lastKnown: [...this.lastBacklogs.of(cluster), ...this.topics.job.lastKnown(cluster)] };
+    });
+    return outages.length === 0 ? {} : { outages };
   }
 
   private reported(): readonly Condition[] {
@@ -168,7 +184,9 @@ export class HealthMonitor {
       const measured = isStandby ? this.gauges.read(JSON.stringify(place), source, to) : segments;
       // Without the current layout, the replicator can miss new segments.
       const failure = status?.failure ?? source?.failure;
-      const measuredLag = lagOfSegments(place, measured, failure === undefined, timeOfDay(this.context.clock));
+      const nowMs = timeOfDay(this.context.clock);
+      const measuredLag = lagOfSegments(place, measured, failure === undefined, nowMs);
+      if (!this.silent.has(from)) this.lastBacklogs.note(place, measured, Math.floor(nowMs));
       const lag = measuredLag && lagWithLosses(measuredLag, status ?? {});
       const refusal = topic?.direction(from, to)?.failure;
       return {

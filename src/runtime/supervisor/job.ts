@@ -1,5 +1,5 @@
 /** The seam for work that a supervisor hosts without knowing it. The published `createSupervisor` plugs in the classic topics. */
-import type { Condition, DirectionAudit, DirectionLag } from '../../core/health/index.js';
+import type { Condition, DirectionAudit, DirectionLag, LastKnown } from '../../core/health/index.js';
 import type { Selection } from '../../core/selection/index.js';
 import type { SupervisedCluster } from '../../ports/index.js';
 import type { CheckContext } from '../operations/index.js';
@@ -28,5 +28,7 @@ export interface Job {
   topics(): readonly SupervisedTopicStatus[];
   audits(): readonly DirectionAudit[];
   lags(): readonly DirectionLag[];
+  /** What a cluster had not replicated when it last answered. */
+  lastKnown(cluster: string): readonly LastKnown[];
   conditions(): Iterable<Condition>;
 }

@@ -171,6 +171,69 @@ it('after the loss of the source, its lag is unknown, and the status keeps the t
     expect(program.status().problems.map(({ code }) => code)).toEqual(['clusterUnreachable']);
   }));
 
+it.for([0, 700, 1_400])(
+  'one local message at place %i of a backlog of 1,500 raises no alarm, and leaves the figures known',
+  (place) =>
+    onStage(
+      { partitions: 0, east: { entriesPerLedger: 50_000 }, west: { entriesPerLedger: 50_000 } },
+      async ({ east, run }) => {
+        east.publish('before', place);
+        east.publish('local', 1, { replicateTo: ['__local__'] });
+        east.publish('after', 1_500 - place);
+        const program = run();
+        await wait(150);
+        expect([lineOf(program), problemsOf(program)]).toMatchObject([{ misses: 0, skips: 0, failure: undefined }, []]);
+      },
+    ),
+);
+
+it('after the loss of the source, the status says so at once, and keeps what only it has beyond the failover', () =>
+  onStage({ partitions: 0 }, async ({ east, west, network, program: start }) => {
+    const program = start();
+    await wait(40);
+    const route = routeBetween(network, 'east', 'west');
+    const unblock = route.block();
+    east.publish('dropped', 6);
+    east.partitions[0]?.subscriptions.get(cursorName('west'))?.clear();
+    route.cut(true);
+    unblock();
+    await wait(90);
+    route.block();
+    east.publish('waiting', 30);
+    await wait(50);
+    east.broker.end('killed');
+    await wait(1);
+    expect(statusText(program.status())).toMatch(
+      /^east has not answered since .*\n\n.* 36 messages of 1 topic.*Wait for/s,
+    );
+    await wait(30);
+    expect(statusText(program.status())).toContain('Then start its consumers and producers on west.');
+    west.connect();
+    west.publish('new', 1);
+    west.consume();
+    await wait(300);
+    const text = statusText(program.status());
+    expect(text).toContain('only east has 36 messages of 1 topic');
+    expect(text).toContain('1 subscription is active on west');
+    expect(text).not.toContain('would miss 0');
+    east.broker.start();
+    await wait(90);
+    expect(program.status().outages).toBeUndefined();
+  }));
+
+it('a namespace whose policy has lost the standby is one problem, for all its topics', () =>
+  onStage({ partitions: 0 }, async ({ east, west, run }) => {
+    for (const name of 'abcd') for (const { broker } of [east, west]) broker.createClassic(`geo/shop/${name}`, 0);
+    const program = run({ subscriptions: [], audit: true });
+    await wait(60);
+    replicateTo(east, ['east']);
+    east.publish('new', 9);
+    await wait(150);
+    expect(program.status().problems).toMatchObject([
+      { code: 'replicatorMissing', place: { namespace: 'geo/shop' }, topics: expect.objectContaining({ length: 5 }) },
+    ]);
+  }));
+
 it('a mistyped topic, a mistyped subscription and a subscription without an active cluster are problems', () =>
   onStage({}, async ({ west, run }) => {
     west.subscribe();

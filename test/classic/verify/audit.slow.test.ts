@@ -73,8 +73,27 @@ it('the audit finds messages that are dropped after both clusters have deleted a
     ]);
   }));
 
-it('the audit names the partition of a message that is stored twice', () =>
+it('the audit counts the duplicates of a destination without deduplication, and a missing message is still critical', () =>
   onStage(DELETING, async (stage) => {
+    await (await started(stage)).stop();
+    const entries = await stage.write('a', 3);
+    const repeat = () => entries.map((entry) => stage.topic('b').append(copyOf(entry, 'a', entry.position)));
+    repeat();
+    let supervisor = await started(stage);
+    expect(supervisor.status()).toMatchObject({ problems: [], audits: [{ duplicates: 3 }] });
+    await supervisor.stop();
+    repeat();
+    await stage.drop(1);
+    supervisor = await started(stage);
+    expect(supervisor.status()).toMatchObject({
+      problems: [{ code: 'copiesDiffer', severity: 'critical', cause: expect.stringMatching(/^1 message missing;/) }],
+      audits: [{ duplicates: 6 }],
+    });
+  }));
+
+it('the audit names the partition of a message that is stored twice despite deduplication', () =>
+  onStage(DELETING, async (stage) => {
+    stage.setPolicies('b', { deduplication: true });
     await (await started(stage)).stop();
     for (const entry of await stage.write('a', 1)) stage.topic('b').append(copyOf(entry, 'a', entry.position));
     expect((await started(stage)).status().audits[0]?.difference).toMatch(/too many.* in partition 0 of a$/);
@@ -82,6 +101,7 @@ it('the audit names the partition of a message that is stored twice', () =>
 
 it('the audit finds a copy that is stored again later', () =>
   onStage(DELETING, async (stage) => {
+    stage.setPolicies('b', { deduplication: true });
     const supervisor = await started(stage);
     const entries = await stage.write('a', 1);
     await pass(30_000);

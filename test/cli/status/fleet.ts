@@ -45,6 +45,27 @@ export function thousandTopics(seconds = 0): StatusView {
   return { ...view, members: view.members.slice(0, 1), problems: [HELD], lags, audits };
 }
 
+/** East has been silent for 31 s. Topic `i` of the first `stranded` ones had `i + 1` messages that it had not replicated. */
+export function disaster(count: number, stranded: number): StatusView {
+  const names = Array.from({ length: count }, (_, i) => `shop/eu/orders-${i}`);
+  const [sinceMs, atMs] = [nowMs - 31_000, nowMs - 35_000];
+  const lastKnown = names.map((topic, i) => ({
+    ...{ topic, to: 'west', atMs },
+    ...(i < stranded ? { messages: i + 1, completeBeforeMs: nowMs - 90_000 } : { messages: 0, completeBeforeMs: atMs }),
+  }));
+  const view = statusView(names.map((topic) => ({ topic, isClassic: true, clusters: [], directions: [] })));
+  return {
+    ...view,
+    members: view.members.slice(0, 1),
+    problems: [problemOf({ code: 'clusterUnreachable', place: { cluster: 'east' }, cause: 'no connection' }, sinceMs)],
+    lags: names.flatMap((topic): DirectionLag[] => [
+      { topic, from: 'east', to: 'west', state: 'unknown', elsewhere: [] },
+      { topic, from: 'west', to: 'east', state: 'upToDate', lagMs: 0, backlog: 0, elsewhere: [] },
+    ]),
+    outages: [{ cluster: 'east', sinceMs, lastKnown }],
+  };
+}
+
 /** Fifty classic topics. The replicator of one stands still, the standby of one is cleared, and one is not measured yet. */
 export function fiftyClassicTopics(): StatusView {
   const placeOf = (i: number) => ({ topic: `shop/eu/orders-${i}`, from: 'east', to: 'west' });

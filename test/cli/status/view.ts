@@ -238,7 +238,7 @@ export const everyMetric = metricsText({
       problemOf({ code: 'failoverAtRisk', place: { ...A_TO_C, subscription: 'audit' }, cause: 'no answer' }, nowMs),
     ],
     lags: [{ ...A_TO_C, state: 'upToDate', lagMs: 2_500, backlog: 7, completeBeforeMs: nowMs, elsewhere: [] }],
-    audits: [{ ...A_TO_C, verifiedUpToMs: nowMs, compared: 12, notCompared: 0 }],
+    audits: [{ ...A_TO_C, verifiedUpToMs: nowMs, compared: 12, notCompared: 0, duplicates: 1 }],
     totals: { topics: 1, directions: 1, unlisted: { upToDate: 0, unknown: 0 } },
   }),
   obstacles: () => ['cluster d'],

@@ -11,9 +11,11 @@ import {
   startStatusServer,
   statusDocument,
   type TopicView,
+  withOutageReports,
 } from '../../../src/cli/status/index.js';
+import { suggester } from '../../../src/cli/suggest.js';
 import { problemOf } from '../../../src/core/health/index.js';
-import { fiftyClassicTopics, HELD, measured, thousandTopics } from '../../cli/status/fleet.js';
+import { disaster, fiftyClassicTopics, HELD, measured, thousandTopics } from '../../cli/status/fleet.js';
 import {
   convergedTopic,
   divergedTopic,
@@ -57,7 +59,7 @@ async function shown(first: StatusView, { width = 1180, colorScheme = 'light' }:
   let document = statusDocument(first);
   const server = await startStatusServer({
     port: 0,
-    status: () => document,
+    status: () => withOutageReports(document, suggester()),
     isReady: () => true,
     metrics: () => '',
   });
@@ -120,6 +122,24 @@ it('the status page draws each segment at its range, sealed segments below the a
   ]);
   expect(await sealed.locator('[data-segment="0"]').textContent()).toContain('18,204 left');
   expect(complaints).toEqual([]);
+});
+
+it('the status page begins with a silent cluster, the worst of what only it has, and the next steps', async () => {
+  const view = disaster(1_000, 40);
+  const line = { subscription: 'billing', from: 'west', to: 'east', misses: 0, recoveryPointMs: 0 };
+  const topics = view.topics.map((topic) => ({ ...topic, subscriptions: [line] }));
+  const { page, complaints } = await shown({ ...view, topics });
+  const outage = page.getByRole('region', { name: 'outage of east' });
+  expect(await page.title()).toMatch(/^! east does not answer/);
+  expect(await outage.locator('h2').textContent()).toBe('east has not answered since 07:59:29 (31 s)');
+  const rows = () => outage.locator('tbody tr').allInnerTexts();
+  expect((await rows())[0]).toBe('shop/eu/orders-39\t40 messages\t07:58:30');
+  expect((await rows()).at(-1)).toBe('960 other topics\tnone\t07:59:25');
+  const steps = await outage.getByRole('list').boundingBox();
+  expect((steps?.y ?? 800) + (steps?.height ?? 0)).toBeLessThan(800);
+  expect(await page.locator('.tiles > div', { hasText: 'Would miss' }).textContent()).toContain('unknown');
+  await outage.getByRole('button', { name: 'Show 30 more' }).click();
+  expect([(await rows()).length, complaints]).toEqual([41, []]);
 });
 
 it('the status page marks and describes the ranges that differ between clusters, until they are equal', async () => {

@@ -94,6 +94,7 @@ export function topicStatistics(topic: Topic, query = new URLSearchParams()): ob
         accessMode: ACCESS_NAMES[access],
       })),
     terminated: topic.isTerminated,
+    deduplicationStatus: topic.policies.deduplication ? 'Enabled' : 'Disabled',
     ...(topic.name.startsWith('persistent:') && {
       backlogQuotaLimitSize: topic.policies.backlogQuota?.limitSize ?? -1,
       backlogQuotaLimitTime: topic.policies.ageQuota?.limitTime ?? -1,

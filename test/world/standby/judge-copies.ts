@@ -36,6 +36,8 @@ export class CopyJudge {
   /** The clusters on which a policy has taken messages from the audit, or the audit has given way to a quota. */
   private readonly unaudited = new Set<string>();
   private readonly reported = new Set<string>();
+  /** By direction: the duplicates that the audit has counted without a problem. */
+  private readonly counted = new Map<string, number>();
 
   constructor(private readonly world: World) {}
 
@@ -111,6 +113,7 @@ export class CopyJudge {
       if (!this.keptSinceMs.has(keyOf(direction)) && keeps(from, `to-${to}`) && keeps(to, `from-${from}`))
         this.keptSinceMs.set(keyOf(direction), world.loop.nowMs);
       if (world.isOff(from, to)) this.judgeSwitchedOff(statuses, direction);
+      this.judgeDuplicates(statuses, direction);
       const problem = this.problemOf(statuses, direction, 'copiesDiffer');
       if (problem === undefined || this.reported.has(keyOf(direction))) continue;
       this.reported.add(keyOf(direction));
@@ -141,10 +144,25 @@ export class CopyJudge {
       // As for `verify`, a loss that a deletion could explain need only be named as a doubt.
       const isNamed = (entry: Entry) =>
         lost.includes(entry) && !rulesDeletionOut(entry) && this.problemOf(statuses, direction, 'auditGaveWay');
-      const unseen = [...lost, ...doubled].find((entry) => entry.publishedAtMs > sinceMs && !isNamed(entry));
+      const uncounted = this.counted.has(keyOf(direction)) ? [] : doubled;
+      const unseen = [...lost, ...uncounted].find((entry) => entry.publishedAtMs > sinceMs && !isNamed(entry));
       if (unseen !== undefined && !this.reported.has(keyOf(direction)))
         yield ['truth: silent loss', `the audit of ${keyOf(direction)} says nothing about ${idOf(unseen)}`];
     }
+  }
+
+  private judgeDuplicates(statuses: readonly SupervisorStatus[], direction: Direction): void {
+    const key = keyOf(direction);
+    const audits = statuses.flatMap((status) => status.audits).filter((one) => keyOf(one) === key);
+    const count = Math.max(0, ...audits.map(({ duplicates = 0 }) => duplicates));
+    if (count <= (this.counted.get(key) ?? 0)) return;
+    this.counted.set(key, count);
+    this.world.count('audit:counts duplicates');
+    if (
+      count > messagesIn(this.truthOf(direction).doubled) &&
+      ![direction.from, direction.to].some((name) => this.wasSetBack(name))
+    )
+      this.world.report('truth: false difference', `the audit of ${key} counts ${count} duplicates`);
   }
 
   /** The first message that the audit keeps of a partition, unless it is in a reported gap. */

@@ -35,6 +35,11 @@ export function replicatedTopics(cluster: Cluster, reads: ComparisonReads): Repl
       const stored = await admin.classic.storedCursors(`persistent://${topic}`);
       return isAbsent(stored) ? undefined : resultOf(stored);
     },
+    async deduplicates(topic) {
+      const { partitions } = resultOf(await admin.classic.statistics(`persistent://${topic}`));
+      const states = Array.from(partitions.values(), ({ deduplicationStatus }) => deduplicationStatus);
+      return states.includes('Enabled') || (states.every((state) => state === 'Disabled') ? false : undefined);
+    },
     compactedView: (topic) => compactedView(cluster, reads, topic, `${subscriptionPrefix}.verify`),
     async brokers() {
       const [version, clusters] = await Promise.all([admin.version(), admin.read('clusters', texts)]);

@@ -1,10 +1,19 @@
 /** Judges one direction of a topic that Pulsar's own replicator copies, from readings of the source's cursors. */
-import { BEHIND_MS, type Condition, commandFor, type DirectionLag, messagesText } from '../../../core/health/index.js';
+import {
+  BEHIND_MS,
+  type Condition,
+  commandFor,
+  type DirectionLag,
+  type LastKnown,
+  messagesText,
+} from '../../../core/health/index.js';
 import { type Amount, added, type MeteredPartition, NOTHING, PartitionMeter } from './partition-meter.js';
 import type { StallReason } from './stall-reason.js';
 
 type Partitions = ReadonlyMap<number, MeteredPartition>;
 
+const RESTORE_ALL =
+  'put the destination into the replication policy, or unload the topics if it is there. Then send the missing messages with isthmus verify --repair';
 const STILL_MS = 25_000;
 const LAGGING_MS = 60_000;
 
@@ -73,7 +82,7 @@ export class ReplicatorMeter {
       return { lag: { ...common, state: 'unknown' }, conditions: [{ code: 'lagUnknown', place, cause }] };
     if (!this.isExpected) return { conditions: [] };
     const all = [...this.partitions.values()];
-    const waiting = all.map((one) => one.amount([])).reduce(added, NOTHING);
+    const { waiting } = this;
     const lagMs = Math.max(0, this.atMs - waiting.oldestMs);
     const isKnown = lacking.length === 0 && !Number.isNaN(lagMs);
     const lag: DirectionLag = {
@@ -83,6 +92,19 @@ export class ReplicatorMeter {
       ...(all.every(({ passed }) => passed) && { backlog: all.reduce((sum, { backlog }) => sum + backlog, 0) }),
     };
     return { lag, conditions: [...this.conditions(waiting, lagMs)] };
+  }
+
+  /** What the destination lacked at the last reading, if that is known. Subscriptions can find the same `dropped` messages. */
+  lastKnown(dropped: readonly Amount[]): LastKnown | undefined {
+    const { place, atMs, completeBeforeMs } = this;
+    if (!this.wasSeen || [...this.partitions.values()].some(({ passed }) => passed === undefined)) return undefined;
+    const most = dropped.reduce((a, b) => (b.messages > a.messages ? b : a), NOTHING);
+    const { messages, isEstimate } = added(this.waiting, most);
+    return { topic: place.topic, to: place.to, atMs, messages: Math.round(messages), isEstimate, completeBeforeMs };
+  }
+
+  private get waiting(): Amount {
+    return [...this.partitions.values()].map((one) => one.amount([])).reduce(added, NOTHING);
   }
 
   private *conditions({ messages, isEstimate }: Amount, lagMs: number): Iterable<Condition> {
@@ -104,6 +126,7 @@ export class ReplicatorMeter {
         place,
         cause: cause + policy + lacks,
         command: [...commandFor('verify', place), '--repair'],
+        common: { cause: cause + policy, remedy: RESTORE_ALL },
       };
     } else if (still.length > 0) {
       const cause = `Pulsar's replicator stands still${this.where(still)}${reason ? `: ${reason.cause}` : ''}${lacks}`;

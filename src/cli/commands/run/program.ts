@@ -10,7 +10,14 @@ import { type Config, changeOf } from '../../config/index.js';
 import { answerOperators } from '../../operator-requests.js';
 import type { Log } from '../../output.js';
 import { askProcesses, runningIn } from '../../processes.js';
-import { joinStatus, metricsText, type StatusDocument, settingsDigests, statusDocument } from '../../status/index.js';
+import {
+  joinStatus,
+  metricsText,
+  type StatusDocument,
+  settingsDigests,
+  statusDocument,
+  withOutageReports,
+} from '../../status/index.js';
 import { suggester } from '../../suggest.js';
 import { commandLine, eventLine, lineAt } from './event-text.js';
 
@@ -149,12 +156,12 @@ export class Program {
         page,
       );
     }
-    return joinStatus(this.status(page), ...(await this.others));
+    return withOutageReports(joinStatus(this.status(page), ...(await this.others)), this.suggest);
   }
 
   status(page?: TopicPage): StatusDocument {
     const { config, supervisor } = this;
-    const { topics, obstacles, problems, lags, audits, catchUps, totals } = supervisor.status(page);
+    const { topics, obstacles, problems, lags, audits, catchUps, outages, totals } = supervisor.status(page);
     const atMs = Date.now();
     this.digests ??= settingsDigests(config);
     const document = statusDocument(
@@ -167,6 +174,7 @@ export class Program {
         lags,
         audits,
         ...(catchUps && { catchUps }),
+        ...(outages && { outages }),
         ...(totals && { totals }),
         topics: topics.filter(({ directions, isAsleep, isClassic }) => isAsleep || isClassic || directions.length > 0),
         obstacles,

@@ -2,7 +2,7 @@
 import { sleepOrAbort, systemClock } from '../../../platform/index.js';
 import { type Invocation, withClusters } from '../../invocation.js';
 import { readStatus } from '../../processes.js';
-import { type StatusDocument, statusText } from '../../status/index.js';
+import { type StatusDocument, statusText, withOutageReports } from '../../status/index.js';
 
 const WATCH_MS = 2_000;
 
@@ -20,7 +20,7 @@ export function statusCommand(invocation: Invocation): Promise<number> {
       const found = await readStatus(clusters, call, options.isShort && !json);
       if (watch && !json) terminal.clear();
       if (typeof found === 'string') print.error(found);
-      else print.log(json ? JSON.stringify(found) : statusText(found, options));
+      else print.log(json ? JSON.stringify(withOutageReports(found, call.suggest)) : statusText(found, options));
       return typeof found === 'string' || failsOn(call['fail-on'], found) ? 1 : 0;
     };
     if (!watch) return show();

@@ -12,7 +12,8 @@ const stateOf = (lags) => Object.keys(STATES).find((state) => lags.some((lag) =>
 const chip = (text, tone) => el('span', { class: `chip ${tone}` }, text);
 const toneOf = ({ severity }) => (severity === 'critical' ? 'bad' : 'warn');
 const lagText = (ms) => (ms === undefined ? '–' : ms === 0 ? 'none' : duration(ms));
-const backlogText = (lags) => (lags.some(({ backlog }) => backlog !== undefined) ? count(sum(lags.map(({ backlog = 0 }) => backlog))) : '–');
+// A backlog is 0 only if that of each direction is known.
+const backlogText = (lags) => (lags.some(({ backlog }) => backlog > 0) || (lags.length > 0 && lags.every(({ backlog }) => backlog === 0)) ? count(sum(lags.map(({ backlog = 0 }) => backlog))) : '–');
 const entriesOf = (counts) => sum(Object.values(counts));
 
 function bytes(value) {

@@ -54,7 +54,8 @@ const inState = ({ lags, totals }, state) => count(lags.filter((lag) => lag.stat
 const inAll = ({ lags, totals }) => count(lags.length + sum(Object.values(totals?.unlisted ?? {})));
 
 function titleOf(status) {
-  const { problems } = status;
+  const { problems, outages } = status;
+  if (outages !== undefined) return `! ${outages.map(({ cluster }) => `${cluster} does not answer`).join(', ')}`;
   if (problems.length === 0) return `${inState(status, 'upToDate')} of ${inAll(status)} directions up to date`;
   const [{ code, place }] = problems;
   return `! ${[code, place.topic ?? placeText(place)].filter(Boolean).join(': ')}${problems.length > 1 ? ` and ${count(problems.length - 1)} more` : ''}`;
@@ -98,7 +99,7 @@ function member({ name, version, uptimeMs, leads, lastSeenMsAgo }) {
 // The table. Topics with problems come first, in the order of these. Then come those that lag most, and the others by name.
 function topicRows({ topics, problems, lags, audits }) {
   const [lines, lagsOf, auditsOf] = [topics, lags, audits].map((all) => groupBy(all, ({ topic }) => topic));
-  const troubled = groupBy(problems.filter(({ place }) => place.topic !== undefined), ({ place }) => place.topic);
+  const troubled = groupBy(problems.flatMap((one) => (one.topics ?? [one.place.topic ?? []].flat()).map((topic) => ({ ...one, topic }))), ({ topic }) => topic);
   const rowOf = (topic) => {
     const own = lagsOf.get(topic) ?? [];
     const line = lines.get(topic)?.[0];
@@ -186,7 +187,9 @@ function verifiedText(audits) {
   if (audits.some(({ difference }) => difference !== undefined)) return 'differs';
   const earliestMs = Math.min(...audits.map(({ verifiedUpToMs = 0 }) => verifiedUpToMs));
   const sampled = audits.some(({ isSampled }) => isSampled) ? ' (contents sampled)' : '';
-  return earliestMs === 0 ? 'not yet' : timeText(earliestMs) + sampled;
+  const twice = sum(audits.map(({ duplicates = 0 }) => duplicates));
+  const counted = twice > 0 ? `, ${plural(twice, 'duplicate')}` : '';
+  return earliestMs === 0 ? 'not yet' : timeText(earliestMs) + sampled + counted;
 }
 
 // In the time zone of the browser.

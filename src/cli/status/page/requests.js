@@ -29,7 +29,7 @@ async function ask() {
 }
 
 function show(answer) {
-  const status = { problems: [], lags: [], audits: [], ...answer };
+  const status = withoutSilentStandbys({ problems: [], lags: [], audits: [], ...answer });
   latest = { status, rows: topicRows(status) };
   everyMs = Math.max(EVERY_MS, MS_PER_TOPIC * status.topics.length);
   takeRates(status);
@@ -43,7 +43,7 @@ function draw() {
   if (latest === undefined) return;
   const { status, rows } = latest;
   const members = el('ul', { class: 'members', 'aria-label': 'processes that share the topics' }, status.members.map(member));
-  patch(document.getElementById('view'), el('div', {}, problemList(status), catchUpList(status), cutoverList(status), tiles(status), members));
+  patch(document.getElementById('view'), el('div', {}, outageList(status), problemList(status), catchUpList(status), cutoverList(status), tiles(status), members));
   patch(document.getElementById('topics'), el('div', {}, topicTable(rows, status.totals)));
 }
 

@@ -109,6 +109,19 @@ describe('the lag of a direction', () => {
     ]);
   });
 
+  it('keeps what the destination lacked at the last look, with the most that one subscription has found dropped', () => {
+    const dropped = [2, 6, 3].map((messages) => ({ messages, oldestMs: 0, isEstimate: false }));
+    const last = { topic: 't', to: 'b', atMs: 20_000, completeBeforeMs: 10_000 };
+    expect(meterAfter(looks('1/1 5/1')).lastKnown(dropped)).toEqual({ ...last, messages: 10, isEstimate: true });
+    expect(meterAfter(looks('1/1 5/5')).lastKnown([])).toMatchObject({ messages: 0, isEstimate: false });
+  });
+
+  it('has no last figure unless each partition has had a replicator', () => {
+    const partly = meterAfter([]);
+    partly.add(new Map(looks('1/1 9').map(partition).entries()), 10_000);
+    expect([meterAfter([]), partly].map((meter) => meter.lastKnown([]))).toEqual([undefined, undefined]);
+  });
+
   it('is unknown after a failed reading, also before the first one', () => {
     for (const meter of [meterAfter([[1, 1]]), meterAfter([])])
       expect(meter.judge('down')).toMatchObject({
@@ -129,6 +142,7 @@ describe('the lag of a direction', () => {
       {
         cause: 'it has copies. Its replication policy has only a, c',
         command: expect.arrayContaining(['verify', '--repair']),
+        common: { cause: 'it has copies. Its replication policy has only a, c' },
       },
     ]);
     meter.add(new Map([[0, partition([5, 5])]]), 20_000);
