@@ -219,8 +219,8 @@ export class SegmentReplicator {
     if (this.state.start.record.session <= 1) return;
     // The source has deleted entries before they were replicated, because of a TTL or an eviction.
     this.state.passedOver();
-    if (isLastCopied) this.gaps.reportDoubt(settled, acknowledged);
-    else this.gaps.reportLoss(settled, acknowledged);
+    const doubt = 'a process has ended without storing its progress. It has copied the last of them, and probably all';
+    this.gaps.reportLoss(settled, acknowledged, isLastCopied ? doubt : undefined);
   }
 
   private takeLayout(layout: RemoteTopicLayout): void {

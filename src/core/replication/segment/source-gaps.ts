@@ -70,16 +70,11 @@ export class SourceGaps {
     this.state.settle(record);
   }
 
-  reportLoss(from: SourcePosition | undefined, to: SourcePosition): void {
+  /** `doubt` says why the loss is only possible. */
+  reportLoss(from: SourcePosition | undefined, to: SourcePosition, doubt?: string): void {
     this.state.hasUnstoredLoss = true;
-    this.record({ certainty: 'certain', atMs: Math.floor(this.state.timeOfDayMs), ...(from && { from }), to });
-  }
-
-  /** An earlier process has copied the last deleted entry. Only its lost cursor could prove that it has copied all. */
-  reportDoubt(from: SourcePosition | undefined, to: SourcePosition): void {
-    this.state.hasUnstoredLoss = true;
-    const cause = 'a process has ended without storing its progress. It has copied the last of them, and probably all';
-    this.record({ certainty: 'possible', atMs: Math.floor(this.state.timeOfDayMs), ...(from && { from }), to, cause });
+    const loss = { atMs: Math.floor(this.state.timeOfDayMs), ...(from && { from }), to };
+    this.record(doubt ? { certainty: 'possible', ...loss, cause: doubt } : { certainty: 'certain', ...loss });
   }
 
   /** Stores the cursor after a loss without delay, and then lets the lanes send again. */
