@@ -54,7 +54,7 @@ it('audit: positions finds a loss and a duplicate, keeps the gap, and a repair c
     const entries = await stage.write('a', 5);
     for (const entry of entries.slice(2, 3)) stage.topic('b').append(copyOf(entry, 'a', entry.position));
     await pass(30_000);
-    expect(difference()).toMatch(/^1 message too many/);
+    expect(supervisor.status().audits.find(({ from }) => from === 'a')?.duplicates).toBe(1);
   }));
 
 it('an audit continues with the stored progress when its setting changes to positions', () =>
