@@ -1,5 +1,4 @@
 /** Makes one problem of the same finding about many topics of a namespace. */
-import { namespaceOf } from '../selection/index.js';
 import type { ProblemCode } from './codes.js';
 import type { Problem } from './types.js';
 
@@ -13,7 +12,8 @@ const MAX_APART = 3;
 /** What a problem says about the namespace of its topic. Undefined if it needs a command for that topic. */
 function widened({ common, command, place: { topic, ...place }, ...problem }: Problem): Problem | undefined {
   if (topic === undefined || !CODES.has(problem.code) || (command && !common)) return undefined;
-  return { ...problem, ...common, place: { ...place, namespace: namespaceOf(topic.replace(/^[\w-]+:\/\//, '')) } };
+  const namespace = /^(?:[\w-]+:\/\/)?(.+)\//s.exec(topic)?.[1];
+  return namespace === undefined ? undefined : { ...problem, ...common, place: { ...place, namespace } };
 }
 
 /** `keyOf` identifies a problem. If two findings about a namespace would get the same key, only the first is joined. */
