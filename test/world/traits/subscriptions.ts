@@ -79,6 +79,17 @@ export const SUBSCRIPTION_TRAITS: Readonly<Record<string, (lab: Lab) => Promise<
   'the counters of an exclusive subscription ignore operators, and begin anew at a load': counters(false),
   'the counters of a shared subscription ignore operators, and begin anew at a load': counters(true),
 
+  'the time of the newest ledger changes with a load, and not with a write': onBothVersions(async (topic, lab) => {
+    await topic.create('s');
+    const began = async () => (await topic.get('internalStats')).lastLedgerCreatedTimestamp;
+    const first = await began();
+    await topic.write(3);
+    await lab.pause();
+    const written = await began();
+    await topic.reload();
+    lab.see('its type, and whether it stays', [typeof first, written === first, (await began()) === first]);
+  }),
+
   'the counters show an expiry, and no eviction': onBothVersions(async (topic, lab) => {
     await topic.create('s');
     const look = watch(topic, 's');
