@@ -35,6 +35,8 @@ export class ClassicFollower {
   readonly roles: Roles;
   private readonly directions: readonly Rounds[];
   private readonly pace: Pace;
+  /** Those of the stored roles, which each command raises. */
+  private terms = '';
   private readonly stopping = sharedAbortController();
 
   constructor(private readonly options: ClassicFollowerOptions) {
@@ -97,7 +99,9 @@ export class ClassicFollower {
           return hasConsumers && role?.stop === undefined && roles.activeOf(one, name) !== one;
         }),
       );
-      if (isBlocked || view.failure !== undefined) pace.wake(clock.now());
+      const terms = roles.views.map((one) => subscriptions.map((name) => one.of(name).role?.term)).join();
+      if (isBlocked || view.failure !== undefined || terms !== this.terms) pace.wake(clock.now());
+      this.terms = terms;
       const isCalm = pace.isCalm(clock.now());
       if (isCalm && count % CALM_EVERY > 0) continue;
       // A slow round counts too for a while, because more requests would slow busy brokers further.
