@@ -10,14 +10,25 @@ import {
   whyHarmful,
   whyNoRoom,
   whyStillExpected,
+  whyUnlike,
 } from '../../../../src/classic/decide/index.js';
 import { GIVE_WAY_AT } from '../../../../src/core/comparison/index.js';
 import { parseEntry } from '../../../../src/core/entry/index.js';
+import type { Segment } from '../../../../src/core/layout/index.js';
 import { at, batch, chunk, ENCRYPTED, message, NO_LIMITS, NOW_MS } from '../../pair.js';
 
 const saying = (words: string | undefined) => (words === undefined ? undefined : expect.stringContaining(words));
 
 describe('the refusals of a repair', () => {
+  it.for([
+    ['the same name', 'orders-partition-0', undefined],
+    ['no partitions', 'orders', 'other partitions'],
+    ['no such partition', undefined, 'other partitions'],
+  ] as const)('a destination with %s', ([, name, words]) => {
+    const named = (legacyTopicName: string) => ({ legacyTopicName }) as Segment;
+    expect(whyUnlike(named('orders-partition-0'), name === undefined ? name : named(name))).toEqual(saying(words));
+  });
+
   it.for([
     ['is missing', undefined, 'does not replicate'],
     ['is not connected', { isConnected: false, oldestMs: 0 }, 'is not connected'],

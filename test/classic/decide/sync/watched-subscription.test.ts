@@ -123,6 +123,40 @@ describe('a mirror', () => {
     expect(one.facts().isOutOfSight).toBe(true);
   });
 
+  it.each([
+    ['a deletion, with the cursor beyond it', [at(9, 3)], at(-1, 3), true],
+    ['the deletion of all ledgers', [], at(-1, 3), true],
+    ['a deletion, with the cursor in its place', [at(9, 3)], at(9), false],
+    ['a new ledger, with the cursor at its start', [at(9), at(9, 3)], at(-1, 3), false],
+  ])('that was consumed to its end has, after %s, moved: %s %s %s', (_, ledgers, upTo, hasMoved) => {
+    const now = { cluster: 'west', ledgers, acknowledged: [[undefined, upTo]] as const };
+    expect(first({ role: MIRROR, upTo: 9 }).hasMoved(0, now)).toBe(hasMoved);
+  });
+
+  it('has moved in a partition that gains or loses it', () => {
+    const one = watched({});
+    expect([one.hasMoved(1, cursorOf({})), one.hasMoved(1, undefined), one.hasMoved(0, undefined)]).toEqual([
+      true,
+      false,
+      true,
+    ]);
+    one.add(0, undefined);
+    expect(one.hasMoved(0, undefined)).toBe(false);
+  });
+
+  it.each<[Partition[], string]>([
+    [[{ role: MIRROR, newestLedger: 2n }, { role: MIRROR }], 'unsure'],
+    [[{ role: MIRROR }, { usage: LEFT }], 'used'],
+  ])('is judged by its worst partition (%#)', (partitions, sight) => {
+    expect(first(...partitions).sight).toBe(sight);
+  });
+
+  it('is out of sight until its cursor was read', () => {
+    const one = new WatchedSubscription('west');
+    show(one, [{ role: MIRROR }]);
+    expect(one.sight).toBe('unsure');
+  });
+
   it('takes a moved cursor for that of another process, if that one is the writer', () => {
     expect(watched({ upTo: 5, usage: LEFT }).facts(undefined, 0, true).consumers).toBe('none');
   });
@@ -196,6 +230,7 @@ describe('the roles that a decision stores', () => {
       role: 'replaced',
       isReloaded: true,
     });
+    expect(read(east, { newestLedger: 2n, added: 0 }, {}).facts(west).isReloaded).toBe(true);
     expect(read(east, { role: { ...MIRROR, active: 'west', term: 2 } }).facts(west).role).toBe('mirror');
     expect(read(new WatchedSubscription('north'), {}).facts(west).role).toBeUndefined();
   });
@@ -214,6 +249,7 @@ it.each([
 it('the highest term holds, a tie goes by name, and a stop without an active cluster counts as none', () => {
   const role = (active: string, term: number) => ({ active, term });
   expect(activationOf([role('a', 1), undefined, role('c', 2), role('b', 2), role('d', 2)])).toEqual(role('b', 2));
+  expect(activationOf([role('b', 2), role('a', 1)])).toEqual(role('b', 2));
   expect(activationOf([role('a', 0)])).toBeUndefined();
 });
 
