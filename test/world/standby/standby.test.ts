@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import { describeFailure, drawPlan, runWorld, search } from './search.js';
 
 /** With the next test, they also find each mutant of `standby-mutants.ts`. */
-const SEEDS = [2, 5, 8, 20, 23, 25, 31, 53, 67, 68, 100, 7_020, 14_492];
+const SEEDS = [2, 5, 8, 20, 23, 25, 31, 53, 67, 68, 100, 161, 7_020, 14_492];
 
 /** The events that these seeds must have, so that the judges have something to judge. */
 const EVENTS = [
