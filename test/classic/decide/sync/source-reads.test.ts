@@ -135,3 +135,27 @@ it('a message of a third cluster is found deep in the backlog of the standby', a
   north.send(west);
   expect(await flow(0, 1_000)).toMatchObject({ messages: 1 });
 });
+
+it('a second copy from a third cluster is acknowledged, although the first one is forgotten', async () => {
+  const [east, west, north] = threeLogs();
+  const round = follower(east, west, north);
+  north.publish(3);
+  north.send(east);
+  north.send(west, 3, 'twice');
+  east.consume(east.open);
+  expect(await round()).toMatchObject({ messages: 3 });
+  north.send(west);
+  expect(await round()).toMatchObject({ messages: 3, unproven: 0 });
+});
+
+it('a read that a transaction holds back leaves the messages after it for a later round', async () => {
+  const [east, west] = threeLogs(2);
+  const round = follower(east, west);
+  west.publish(4);
+  west.send(east);
+  east.consume(east.open);
+  east.openTransaction = east.entries[2];
+  expect(await round()).toMatchObject({ messages: 2, unproven: 0 });
+  east.openTransaction = undefined;
+  expect(await round()).toMatchObject({ messages: 2, unproven: 0 });
+});
