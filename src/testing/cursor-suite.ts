@@ -200,7 +200,7 @@ export function testCursorStore(setup: CursorStoreFactory, test: RegisterTest): 
 const at = parseSourcePosition;
 
 /** The type makes this record have every field that a host's store gets. */
-const FULL_RECORD: Required<Omit<CursorRecord, 'noted' | 'beganAtMs' | 'copyRun'>> = {
+const FULL_RECORD: Required<Omit<CursorRecord, 'noted' | 'beganAtMs'>> = {
   session: 2,
   createdAtMs: 1_700_000_000_000,
   settled: at('7:12'),
@@ -222,6 +222,7 @@ const FULL_RECORD: Required<Omit<CursorRecord, 'noted' | 'beganAtMs' | 'copyRun'
   lastRead: { position: at('7:13'), checksum: 2 ** 32 - 1, publishedUpToMs: 1_700_000_000_007 },
   lastCopies: [{ segmentId: 12, createdAtMs: 1_700_000_000_001, position: at('30:99'), checksum: 0 }],
   sealCheck: { segmentId: 14, createdAtMs: 1_700_000_000_003, sealed: [11, 12] },
+  copyRun: { after: at('7:4'), upTo: at('7:13'), lowest: at('3:0'), earliestMs: 1_700_000_000_002 },
   renamed: { atMs: 1_700_000_000_005, after: at('7:4') },
   stepBack: { side: 'source', atMs: 1_700_000_000_005, from: at('7:4'), to: at('7:40') },
   earlierStepBacks: { side: 'source', atMs: 1_700_000_000_004, from: at('7:2'), to: at('7:9') },
@@ -230,7 +231,7 @@ const FULL_RECORD: Required<Omit<CursorRecord, 'noted' | 'beganAtMs' | 'copyRun'
 
 /** A store may leave these fields out. Their comments in `CursorRecord` say what that costs. */
 const OPTIONAL_FIELDS: readonly string[] = [
-  ...['emptyUpTo', 'caughtUpAtMs', 'losses', 'searchedTo', 'readBack', 'firstNewSegmentId'],
+  ...['emptyUpTo', 'caughtUpAtMs', 'losses', 'searchedTo', 'readBack', 'firstNewSegmentId', 'copyRun'],
   ...['lastRead', 'lastCopies', 'sealCheck', 'renamed', 'stepBack', 'earlierStepBacks', 'acceptedUpToMs'],
 ];
 
