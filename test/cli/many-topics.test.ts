@@ -149,6 +149,7 @@ describe('what destroys data', () => {
   const preview = [
     wouldEnd(ORDERS),
     wouldEnd(RETURNS),
+    `${VISITS}: the configuration still selects it. Remove it there first`,
     'dry run of 3 topics: 2 to do, 1 with nothing to do; 1,400 entries not replicated',
   ];
 
@@ -174,7 +175,7 @@ describe('what destroys data', () => {
         return answer;
       };
       const { code, said } = await call('end --all', { admins, config, confirm });
-      expect(said.slice(0, 3)).toEqual(preview);
+      expect(said.slice(0, 4)).toEqual(preview);
       expect({ asked, code, last: said.at(-1), left: [...subscribed] }).toEqual({
         asked: [3],
         code: answer ? 0 : 1,
