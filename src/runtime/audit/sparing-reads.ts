@@ -96,7 +96,7 @@ export class SparingReads implements Reads {
 
   async destination(segment: Segment, from: SegmentPlace, through: SegmentPlace, visit: Visit): Promise<void> {
     const { destination } = this.compare.readers;
-    const walk = new Walk(from, (upTo) =>
+    const walk: Walk = new Walk(from, (upTo) =>
       destination.read(segment, walk.at, upTo, (entry) => walk.take(entry, visit(entry))),
     );
     // A restore can have taken a run. A read up to a position without an entry ends only at a later entry.
