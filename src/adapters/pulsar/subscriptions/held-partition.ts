@@ -18,6 +18,8 @@ import { acknowledgeOn } from './acknowledge.js';
 export const POLL_MS = 500;
 /** A backlog can end with entries that are never delivered, such as markers and the messages of aborted transactions. */
 const SILENT_POLLS = 6;
+/** A first delivery that the broker owes gets this many polls, because old entries come from the disks of the bookies. */
+const FIRST_POLLS = 60;
 /** A long read asks for a quarter of what it has got so far, up to this many messages. */
 const MAX_PERMITS = 20_000;
 
@@ -108,10 +110,15 @@ export class HeldPartition implements ConsumerEvents {
     let [messages, entries] = [0, 0];
     const isFar = () => messages >= BATCH_DISTANCE.messages && entries >= BATCH_DISTANCE.entries;
     try {
-      for (let polls = 0; isAfter(last, this.at) && !isFar() && polls < SILENT_POLLS; polls++) {
+      for (let polls = 0, patience = SILENT_POLLS; isAfter(last, this.at) && !isFar() && polls < patience; polls++) {
         const delivered = await this.next(signal);
-        if (delivered.length > 0) polls = 0;
-        else if (!isAfter(last, await this.position())) return;
+        if (delivered.length > 0) [polls, patience] = [0, SILENT_POLLS];
+        else {
+          const now = await this.ask();
+          if (!isAfter(last, boundAt(now.markDelete))) return;
+          const isOwed = this.at === undefined && isAfter(boundAt(now.last), boundAt(now.markDelete));
+          patience = isOwed ? FIRST_POLLS : SILENT_POLLS;
+        }
         for (const entry of delivered) {
           if (entry.ackSet !== undefined) visit(entry);
           const isPlain = entry.ackSet === undefined && isAfter(entry.position, acknowledged);
