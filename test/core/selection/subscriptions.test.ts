@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest';
+import { coverageOf } from '../../../src/adapters/pulsar/check/subscriptions.js';
 import { parseConfig } from '../../../src/cli/config/index.js';
 import { uncoveredFindings } from '../../../src/core/health/index.js';
 import { coverOf, isSelectable, listedSubscriptions, retryTopicFinder } from '../../../src/core/selection/index.js';
@@ -65,3 +66,23 @@ it.each(['[billing, !fraud]', '[*]'])('the list %s, which YAML does not read as 
   const text = `clusters: { a: ${cluster(1)}, b: ${cluster(3)} }\nclassicTopics:\n  t/n/x:\n    subscriptions: ${list}\n`;
   expect(() => parseConfig(text, 'isthmus.yaml')).toThrow(/quotes/);
 });
+
+it.each([
+  ['t/n/orders', [{ topic: 't/n/orders', subscription: 'fraud' }, { topic: 't/n/orders-billing-RETRY' }]],
+  ['t/n/*', [{ topic: 't/n/orders', subscription: 'fraud' }]],
+])(
+  'with subscriptions on the scalable topics %s, the uncovered ones and their retry topics are named',
+  (entry, expected) => {
+    const cluster = (host: string) => ({ serviceUrls: [`pulsar://${host}:6650`], adminUrls: [`http://${host}:8080`] });
+    const file = {
+      clusters: { a: cluster('a'), b: cluster('b') },
+      topics: { [entry]: { subscriptions: ['billing'] } },
+    };
+    const uncoveredOn = coverageOf(
+      parseConfig(JSON.stringify(file), 'isthmus.json'),
+      ['t/n/orders-billing-RETRY'],
+      false,
+    );
+    expect(uncoveredOn('t/n/orders', ['billing', 'fraud'])).toEqual(expected);
+  },
+);
