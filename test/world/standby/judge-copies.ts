@@ -144,7 +144,8 @@ export class CopyJudge {
       // As for `verify`, a loss that a deletion could explain need only be named as a doubt.
       const isNamed = (entry: Entry) =>
         lost.includes(entry) && !rulesDeletionOut(entry) && this.problemOf(statuses, direction, 'auditGaveWay');
-      const uncounted = this.counted.has(keyOf(direction)) ? [] : doubled;
+      const audited = doubled.filter((entry) => entry.publishedAtMs > sinceMs);
+      const uncounted = (this.counted.get(keyOf(direction)) ?? 0) < messagesIn(audited) ? audited : [];
       const unseen = [...lost, ...uncounted].find((entry) => entry.publishedAtMs > sinceMs && !isNamed(entry));
       if (unseen !== undefined && !this.reported.has(keyOf(direction)))
         yield ['truth: silent loss', `the audit of ${keyOf(direction)} says nothing about ${idOf(unseen)}`];

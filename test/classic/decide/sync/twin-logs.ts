@@ -1,6 +1,7 @@
 /** One partition on clusters that copy it themselves, as plain lists. It is fast enough for random courses and long backlogs. */
 import { expect } from 'vitest';
 import type { Stored as Properties } from '../../../../src/classic/decide/index.js';
+import type { ClassicSide, Reading } from '../../../../src/classic/decide/sync/twins.js';
 import { UNUSED } from '../../../../src/classic/decide/sync/usage.js';
 import type { FollowedTopic } from '../../../../src/classic/ports/index.js';
 import { ClusterView } from '../../../../src/classic/sync/cluster-view.js';
@@ -17,6 +18,7 @@ import {
 } from '../../../../src/core/entry/index.js';
 import { type PositionRanges, rangeOfEntry, unionOf } from '../../../../src/core/subscriptions/index.js';
 import { ConcurrencyLimit, systemClock } from '../../../../src/platform/index.js';
+import { batch } from '../../pair.js';
 
 export const SUBSCRIPTION = 'billing';
 
@@ -37,6 +39,9 @@ export class Log implements FollowedTopic {
   reads = 0;
   /** The first entry of an open transaction. Readers get nothing from there on. */
   openTransaction: Stored | undefined;
+  createdAtMs = 0;
+  /** The broker is so old that its copies lack the position of their original. */
+  isOld = false;
   private added = 0;
   private restores = 0;
   private next = { ledgerId: 1n, entryId: 0n };
@@ -52,15 +57,20 @@ export class Log implements FollowedTopic {
     for (const other of others) this.unsent.set(other, []);
   }
 
-  publish(count: number, stepMs = 10, skewMs = 0): void {
+  publish(
+    count: number,
+    stepMs = 10,
+    skewMs = 0,
+    { messages = 1, ...more }: { messages?: number; replicateTo?: string[] } = {},
+  ): void {
     for (let i = 0; i < count; i++) {
       this.time.nowMs += stepMs;
-      const outer = { producerName: 'app', sequenceId: 1n, publishTimeMs: this.time.nowMs + skewMs };
-      const entry = this.append(
-        joinBuffers(encodeMessage(new Uint8Array(1), { outer })),
-        this.time.nowMs,
-        this.cluster,
-      );
+      const outer = { producerName: 'app', sequenceId: 1n, publishTimeMs: this.time.nowMs + skewMs, ...more };
+      const bytes =
+        messages > 1
+          ? batch(Array(messages).fill(''), outer)
+          : joinBuffers(encodeMessage(new Uint8Array(1), { outer }));
+      const entry = this.append(bytes, this.time.nowMs, this.cluster);
       for (const queue of this.unsent.values()) queue.push(entry);
     }
   }
@@ -74,7 +84,17 @@ export class Log implements FollowedTopic {
     const queue = this.unsent.get(to) ?? [];
     const entries = fate === 'twice' ? queue.slice(0, count) : queue.splice(0, count);
     for (const { bytes, position: sourcePosition, id } of fate === 'lost' ? [] : entries) {
-      const copy = restamp(parseEntry(bytes), { replicatedFrom: this.cluster, sourcePosition });
+      const entry = parseEntry(bytes);
+      const copy = this.isOld
+        ? encodeMessage(new Uint8Array(1), {
+            outer: {
+              producerName: 'app',
+              sequenceId: 1n,
+              publishTimeMs: entry.metadata.publishTimeMs,
+              replicatedFrom: this.cluster,
+            },
+          })
+        : restamp(entry, { replicatedFrom: this.cluster, sourcePosition });
       to.append(joinBuffers(copy), id, this.cluster);
     }
     return entries;
@@ -97,6 +117,14 @@ export class Log implements FollowedTopic {
     this.entries = this.entries.filter(({ position }) => position.ledgerId < this.next.ledgerId);
     this.next = { ...this.next, entryId: 0n };
     this.restores++;
+    for (const queue of this.unsent.values()) queue.length = 0;
+  }
+
+  /** Deletes the topic, and creates it a minute later. */
+  recreate(): void {
+    this.entries = [];
+    this.roll();
+    this.createdAtMs = this.time.nowMs += 60_000;
     for (const queue of this.unsent.values()) queue.length = 0;
   }
 
@@ -152,7 +180,7 @@ export class Log implements FollowedTopic {
           newestLedger: this.next.ledgerId,
           newestLedgerBegan: `${this.next.ledgerId} after ${this.restores} restores`,
           added: this.added,
-          createdAtMs: async () => 0,
+          createdAtMs: async () => this.createdAtMs,
         },
       ],
     ]);
@@ -167,7 +195,7 @@ export class Log implements FollowedTopic {
   readonly isLost = () => expect.unreachable();
   readonly hasQuota = () => expect.unreachable();
   readonly remove = () => expect.unreachable();
-  readonly lacksPositions = async () => false;
+  readonly lacksPositions = async () => this.isOld;
   readonly expiryMs = () => expect.unreachable();
 
   async read(...[, { after, through, onHeldBack }, visit]: Parameters<FollowedTopic['read']>): Promise<void> {
@@ -205,6 +233,25 @@ export function threeLogs(linked: 2 | 3 = 3): readonly [east: Log, west: Log, no
   const used = logs.slice(0, linked);
   for (const log of used) log.replicateTo(...used.filter((other) => other !== log));
   return logs;
+}
+
+export async function sideOf(log: Log): Promise<ClassicSide> {
+  const { ledgers, acknowledged } = (await log.partitions()).get(0) ?? expect.unreachable();
+  return { cluster: log.cluster, ledgers, acknowledged: acknowledged.get(SUBSCRIPTION) ?? [] };
+}
+
+/** Makes the reads that a procedure asks for. */
+export async function resultOf<Result>(reading: Reading<Result>, ...logs: Log[]): Promise<Result> {
+  for (let step = reading.next(false); ; ) {
+    if (step.done) return step.value;
+    const { side, after, through, visit } = step.value;
+    let isHeldBack = false;
+    const onHeldBack = () => {
+      isHeldBack = true;
+    };
+    await logs.find(({ cluster }) => cluster === side.cluster)?.read(0, { after, through, onHeldBack }, visit);
+    step = reading.next(isHeldBack);
+  }
 }
 
 /** Returns a function that makes one round of a follower. */
