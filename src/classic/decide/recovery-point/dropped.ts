@@ -157,7 +157,9 @@ export function* copiesAtEnd(source: ClassicSide, destination: ClassicSide): Rea
     const tail = withoutRanges(allOf(side), allBefore(side, side.ledgers.at(-1), MAX_ENTRIES.tail));
     return (yield* sample(side, tail)).findLast(({ cluster }) => cluster === source.cluster)?.position;
   }
-  const copied = yield* lastOn(destination);
+  // The source is usually the standby of a one-way setup, so the destination is across the link.
+  const own = yield* lastOn(source);
+  const copied = own && (yield* lastOn(destination));
   if (copied === undefined) return 'none';
-  return isAfter(yield* lastOn(source), copied) ? 'outrun' : 'current';
+  return isAfter(own, copied) ? 'outrun' : 'current';
 }

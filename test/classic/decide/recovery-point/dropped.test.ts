@@ -136,3 +136,8 @@ it.for([
   const { logs } = written(fates);
   expect(run(copiesAtEnd(sideOf('a', logs.a), sideOf('b', logs.b)), logs).result).toBe(expected);
 });
+
+it('the end of the active cluster is not read while the standby has only copies', () => {
+  const { logs } = written('c'.repeat(50));
+  expect(run(copiesAtEnd(sideOf('b', logs.b), sideOf('a', logs.a)), logs)).toEqual({ result: 'none', reads: 20 });
+});
