@@ -27,8 +27,8 @@ export interface LinkPrice {
 
 /** In bytes a second, for one partition on one distant cluster. The rounds of a busy topic come four times as often. */
 const SYNCING = { thin: 100, busy: 400, busyAbove: 7_000 };
-/** For one partition at one end of one direction, in each interval. */
-const AUDIT = { idleBytes: 4_000, comparisonBytes: 12_000, sampledEntries: 4, receivingIntervals: 3 };
+/** For one partition at one end of one direction, in each interval. An answer with statistics has about 1 KB. */
+const AUDIT = { idleBytes: 2_000, comparisonBytes: 9_000, sampledEntries: 4, receivingIntervals: 3 };
 /** The protocol adds this to each entry that is read. */
 const FRAME_BYTES = 60;
 const SECONDS_PER_DAY = 86_400;
