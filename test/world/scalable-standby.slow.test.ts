@@ -588,3 +588,23 @@ story(
     expect(problems()).toEqual([]);
   },
 );
+
+story(
+  'consumers that return to the source of a one-way topic without a switch are reported, until that switch',
+  { ...ACTIVE, directions: [['east', 'west']] },
+  async ({ east, west, problems, switchFrom, declareStandby }) => {
+    await east.consume(2);
+    await switchFrom(east);
+    await wait();
+    expect(problems()).toEqual([]);
+    await east.consume(8, async () => {
+      await wait();
+      expect(problems()).toMatchObject([
+        { code: 'syncingStopped', command: ['switch', TOPIC, APP, '--from', 'west', '--to', 'east'] },
+      ]);
+      await declareStandby(west, true);
+      await wait();
+    });
+    expect([problems(), east.backlog(), west.backlog()]).toEqual([[], 0, 0]);
+  },
+);

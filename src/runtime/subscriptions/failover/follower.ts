@@ -102,8 +102,12 @@ export class SubscriptionFollower {
   lines(): readonly FollowedSubscription[] {
     const { topic, from, to } = this.options;
     const store = topic.cluster(to)?.failoversFrom(from);
-    return this.watches.flatMap((watch) => {
-      const { subscription, gauge } = watch;
+    return this.watches.flatMap((watch): FollowedSubscription | [] => {
+      const { subscription, gauge, reverseStop } = watch;
+      if (reverseStop !== undefined) {
+        const unknown = { repeats: undefined, ageMs: undefined, failure: undefined };
+        return { subscription, from: to, to: from, ...unknown, ...reverseStop };
+      }
       const record = store?.peek(subscription);
       const [, fault] = [...(this.failures.get(subscription) ?? [])].find(([step]) => step !== 'rule') ?? [];
       const standby = withFault(watch.standby, fault);

@@ -36,6 +36,8 @@ export class RoleWatch {
   active: string | undefined;
   /** The state of `to`; undefined while the consumers belong on another cluster than `from`. */
   standby: (StandbyReport & { readonly isNearQuota?: boolean }) | undefined;
+  /** The stop of `from`, if consumers have used it while `to` is active, and no direction from `to` can report that. */
+  reverseStop: StandbyReport | undefined;
   readonly gauge: BacklogGauge;
   private roles: ClusterRoles | undefined;
   private survey: RoleSurvey | undefined;
@@ -154,6 +156,16 @@ export class RoleWatch {
       isOwn && verdict && standbyReport(verdict, { ...situation, isConnected: { from: isOn(from), to: isOn(to) } });
     this.standby = report ? { ...report, ...(isNearQuota && report.state !== 'mirror' && { isNearQuota }) } : undefined;
     this.active = active;
+    const isOneWay = !topic.directions().some(([source, destination]) => source === to && destination === from);
+    const reverse = {
+      ...situation,
+      from: to,
+      to: from,
+      isStored: true,
+      isConnected: { from: isOn(to), to: isOn(from) },
+    };
+    const isStopped = isOneWay && roles.active === to && roleOf(roles, from) === 'used';
+    this.reverseStop = isStopped ? standbyReport({ state: 'stopped', reason: 'used' }, reverse) : undefined;
     const isChange = this.roles !== undefined && roles.active !== this.roles.active;
     this.roles = roles;
     if (!isChange || roles.active === undefined) return;
