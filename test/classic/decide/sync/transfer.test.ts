@@ -144,6 +144,44 @@ describe('a follower', () => {
     expect(await round()).toMatchObject({ unproven: 0, lacksPositions: false });
   });
 
+  it('does not trust a position in the copy of an old broker, because a retry can have passed it on', async () => {
+    const { east, west } = await running();
+    east.publish(3);
+    east.send(west);
+    east.consume(east.open);
+    east.isOld = true;
+    expect(await follower(east, west)()).toMatchObject({ messages: 0, lacksPositions: true });
+  });
+
+  it('acknowledges the copies whose originals are consumed and deleted', async () => {
+    const { east, west, round } = await running();
+    east.publish(3);
+    consumeAndDelete(east);
+    east.publish(2);
+    east.send(west);
+    expect(await round()).toMatchObject({ messages: 3, unproven: 0 });
+  });
+
+  it('forgets what the source had acknowledged before the application has sought backwards', async () => {
+    const { east, west, round } = await running();
+    west.publish(1);
+    west.send(east);
+    east.consume(east.open);
+    await round();
+    for (const log of [east, west]) for (const entry of log.entries) entry.isAcknowledged = false;
+    expect(await round()).toMatchObject({ messages: 0 });
+  });
+
+  it('does not report a skip for a message that its producer has kept from the mirror', async () => {
+    const { east, west, round } = await running();
+    east.publish(1, 10, 0, { replicateTo: ['east'] });
+    east.send(west, 1, 'lost');
+    east.publish(2);
+    east.send(west);
+    east.consume(east.open.slice(1));
+    for (let i = 0; i < 4; i++) expect(await round()).toMatchObject({ skips: false });
+  });
+
   it('acknowledges again what a crash of the mirror has forgotten', async () => {
     const { east, west, round } = await running();
     east.publish(5);
