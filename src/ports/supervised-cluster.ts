@@ -144,7 +144,7 @@ export interface SupervisedTopic {
   connect?(destination: SupervisedTopic, notify: Notify, nearCluster?: string): Promise<DirectionConnection>;
   /**
    * Returns the number of entries that each segment keeps for a destination, by segment id. Needed to measure the lag of a direction
-   * whose replicator cannot start. Empty if the topic has no subscription for that destination.
+   * whose replicator cannot start. If the topic has no subscription for that destination, it is empty or rejects.
    */
   backlogs?(to: string): Promise<ReadonlyMap<number, number>>;
   /** Needed for `verify` and the setting `audit`. Called before each comparison with the topic on the cluster `to`. */

@@ -8,7 +8,7 @@ import type {
   SegmentBacklogs,
 } from '../../../core/subscriptions/index.js';
 import type { TopicSubscription } from '../admin/index.js';
-import { topicPath } from '../admin/index.js';
+import { isClassic, topicPath } from '../admin/index.js';
 import { CLIENT_VERSION, type PulsarClient } from '../protocol/index.js';
 import { askConsumer, boundAt } from '../reading/index.js';
 import { noteStatistics } from './names.js';
@@ -46,7 +46,11 @@ export async function observeSubscription(options: PulsarSubscriptionOptions): P
   const topics = await segmentTopicsOf(options);
   const { backlogs } = await statisticsOf(options);
   const observations = Array.from(topics, async ([segmentId, topic]) => {
-    const observed = backlogs.get(segmentId) === 0 ? { backlog: 0 } : await observeSegment(options, segmentId, topic);
+    const backlog = backlogs.get(segmentId);
+    // The partitions of a classic topic have no statistics of a segment.
+    const isAll = backlog === 0 || isClassic(options.topic);
+    const counted = backlog === undefined ? undefined : { backlog };
+    const observed = isAll ? counted : await observeSegment(options, segmentId, topic);
     return observed === undefined ? [] : [[segmentId, observed] as const];
   });
   return new Map((await Promise.all(observations)).flat());

@@ -107,6 +107,7 @@ describe('a cluster of Pulsar', () =>
       ...{ cluster: reopen(), reopen, topics: [`${namespace}/one`, `${namespace}/two`], patienceMs: 60_000 },
       create: async (topic) => expectOk(await onA.admin.createScalable(topic, 1)),
       remove: async (topic) => expectOk(await onA.admin.deleteScalable(topic)),
+      publish: async (topic) => expect(await send(`segment://${topic}/0000-ffff-0`)).toBe(true),
       teardown: async () => void (await Promise.all(opened.map((cluster) => cluster.close?.()))),
     };
   }, it));

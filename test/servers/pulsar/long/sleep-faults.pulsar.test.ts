@@ -186,8 +186,8 @@ it('the commands merge and end reach a sleeping topic', async () => {
   expect(await one.call('merge', topic, ...ids, '--cluster', 'a')).toMatchObject({ code: 0 });
   await waitFor('both have merged', haveSegments(1));
   const withoutTopic = { topics: { [topic]: { directions: [] } } };
-  two.configure(withoutTopic);
   await untilAsleep(one, 1, Date.now());
+  two.configure(withoutTopic);
   expect(await two.call('end', topic, '--yes')).toMatchObject({
     code: 1,
     output: expect.stringContaining('one still replicates it'),
