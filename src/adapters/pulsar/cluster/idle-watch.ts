@@ -71,6 +71,8 @@ class Watch implements IdleWatch, ConsumerEvents {
   ) {}
 
   onEntry(): void {
+    // A broker with transactions can go on reporting the old end.
+    this.state = '';
     this.noteEmpty();
     this.onChange('work');
   }

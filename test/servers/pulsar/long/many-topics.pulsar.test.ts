@@ -148,8 +148,9 @@ it.concurrent('one call of isthmus switch moves all listed subscriptions, planne
   });
   expect(await backlogs()).toEqual([15, 15, 15, 15]);
 
-  expect(await replicator.call('switch', '--all', '--from', 'b', '--to', 'a')).toMatchObject({ code: 0 });
   const consumers = await consume(15);
+  const back = await replicator.call('switch', '--all', '--from', 'b', '--to', 'a', '--yes');
+  expect(back.code, back.output).toBe(0);
   for (const [topic, name] of pairs)
     await waitFor('all is consumed', async () => (await backlogOn(stage.a, topic, name)) === 0);
   const sinceMs = Date.now();
