@@ -214,7 +214,9 @@ export function testTopicAdmin(setup: TopicAdminFactory, test: RegisterTest): vo
       if (admin.addAttributes === undefined) skip('the admin has no `addAttributes`');
       const seen = new Looking(admin, { ...namespace, name: 'orders' });
       const wanted = attributes(kind);
-      checkType(await seen.create(creation), 'done', 'the creation of a topic');
+      // Pulsar takes the properties of a scalable topic only with its creation.
+      const first = kind === 'scalable' ? { ...wanted, policies: {}, subscriptions: {} } : undefined;
+      checkType(await seen.create(creation, first), 'done', 'the creation of a topic');
       for (const what of ['adding attributes', 'adding the same attributes again']) {
         const adding = admin.addAttributes(seen.topic, kind, wanted, new AbortController().signal);
         checkType(await asValue(adding), 'done', what);
