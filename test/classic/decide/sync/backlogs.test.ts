@@ -95,7 +95,10 @@ describe('a new mirror', () => {
       west.publish(1);
       east.send(west);
       const side = await sideOf(west);
-      const moved = await resultOf(startBeforeOthers(side, side.ledgers[0], 'east', unsent), west);
+      const moved = await resultOf(
+        startBeforeOthers(side, side.ledgers[0] ?? expect.unreachable(), 'east', unsent),
+        west,
+      );
       expect(countAfter(west, moved)).toBe(kept);
     },
   );

@@ -249,7 +249,9 @@ export async function resultOf<Result>(reading: Reading<Result>, ...logs: Log[])
     const onHeldBack = () => {
       isHeldBack = true;
     };
-    await logs.find(({ cluster }) => cluster === side.cluster)?.read(0, { after, through, onHeldBack }, visit);
+    await logs
+      .find(({ cluster }) => cluster === side.cluster)
+      ?.read(0, { after, through, onHeldBack }, visit, new AbortController().signal);
     step = reading.next(isHeldBack);
   }
 }
