@@ -1,5 +1,5 @@
 /**
- * Each test file belongs to a project. `npm test` runs `quick`. The gate adds `slow`, `mocked`, `simulations`, `postgres` and `brokers`, and
+ * Each test file belongs to a project. `npm test` runs `quick`. The gate adds `slow`, `postgres` and `brokers`, and
  * `npm run test:long` has the others.
  */
 import { fileURLToPath } from 'node:url';
@@ -25,13 +25,14 @@ const SLOW = [
   'test/cli/{health,suggested,commands/{operate,switch/switch,verify/verify}}.test.ts',
   // Tests with very many cases, messages or topics.
   'test/**/{fuzz,many-topics,comparison,host-conventions}.test.ts',
-  'test/adapters/pulsar/{source/ledgers,layout/layouts}.test.ts',
+  'test/adapters/pulsar/layout/layouts.test.ts',
   'test/runtime/replicator/{rebuilt-source,claims,replicator-gates}.test.ts',
   'test/core/replication/fingerprint.test.ts',
 ];
-const SIMULATIONS = 'test/world/{simulator/**/*,worlds,mended,stories,standby/*}.test.ts';
+/** Tests that need no server, and take too long for the gate. */
+const HEAVY = 'test/**/*.heavy.test.ts';
 /** A mock reaches only the modules that are loaded after it, so this test shares none with others. */
-const MOCKED = 'test/testing/asked-calls.slow.test.ts';
+const MOCKED = 'test/testing/asked-calls.heavy.test.ts';
 const MUTANTS = 'test/mutants/mutants.test.ts';
 const COMPILED = 'test/**/*.compiled.test.ts';
 
@@ -57,12 +58,12 @@ const PROJECTS: Readonly<Record<string, Options>> = {
   quick: {
     ...IN_PROCESS,
     include: ['test/**/*.test.ts'],
-    exclude: [...SLOW, SIMULATIONS, MUTANTS, COMPILED, 'test/**/*.pulsar.test.ts'],
+    exclude: [...SLOW, HEAVY, MUTANTS, COMPILED, 'test/**/*.pulsar.test.ts'],
   },
   // Many of these mostly wait for timers or disks.
-  slow: { ...IN_PROCESS, include: SLOW, exclude: [COMPILED, MOCKED], maxWorkers: 3 },
+  slow: { ...IN_PROCESS, include: SLOW, exclude: [HEAVY, COMPILED], maxWorkers: 3 },
+  heavy: { ...IN_PROCESS, include: [HEAVY], exclude: [MOCKED] },
   mocked: { ...IN_PROCESS, include: [MOCKED], isolate: true },
-  simulations: { ...IN_PROCESS, include: [SIMULATIONS] },
   postgres: {
     include: ['test/servers/postgres/**/*.postgres.ts'],
     maxWorkers: 2,
@@ -88,6 +89,7 @@ const OF_MUTATION: Options = {
   include: [`test/${mutatedFolder}/**/*.test.ts`],
   exclude: [
     ...SLOW,
+    HEAVY,
     'test/core/convergence/convergence.test.ts',
     'test/core/layout/model.test.ts',
     'test/core/subscriptions/cuts.test.ts',
@@ -101,7 +103,7 @@ const OF_MUTATION: Options = {
 
 /** The files that take longest. Those that start brokers of their own are spread out, because together they overload two cores. */
 const LONG = [
-  'worlds simulator/simulation stories switching audit/simulation',
+  'simulator/simulation worlds scalable-standby standby/standby switching stories',
   'deployments limits takeovers losses moves scenarios switch messages recreated outages policies mesh older-releases',
 ].flatMap((names) => names.split(' '));
 

@@ -9,7 +9,7 @@ import { fileURLToPath } from 'node:url';
 
 /** The modules through which a test gets the seed or the number of its cases. */
 const RANDOM = /fast-check|\/(testing|simulator)\b|\/cases\.js/;
-const PROJECTS = ['quick', 'slow', 'mocked', 'simulations'].map((name) => `--project=${name}`);
+const PROJECTS = ['quick', 'slow', 'heavy', 'mocked'].map((name) => `--project=${name}`);
 const SIMULATIONS = [
   '--seeds 300',
   ...['move', 'cutover', 'restore'].map((scenario) => `--seeds 100 --scenario ${scenario}`),

@@ -23,6 +23,7 @@ jobs:
           - deployments
           - adapter
           - faults
+          - heavy
           - seeds
           - world
           - mutants

@@ -1,6 +1,6 @@
 /** The areas of `npm run test:long`. Together they have every test that the gate does not run. */
 import { readdirSync } from 'node:fs';
-import { project } from './common.js';
+import { project, script } from './common.js';
 import type { Tool } from './provide.js';
 import type { Step } from './steps.js';
 
@@ -58,6 +58,17 @@ export const AREAS: Readonly<Record<string, Area>> = {
     minutes: 20,
     tools: ['pulsar'],
     steps: [faultRun('faults', ''), faultRun('faults:restores', '--restores'), faultRun('faults:moves', '--move')],
+  },
+  heavy: {
+    about: 'without Pulsar: all fixed seeds, large loads, killed processes, and the types of the tests',
+    minutes: 15,
+    tools: ['postgres'],
+    steps: [
+      project('heavy'),
+      project('mocked'),
+      project('postgres', { env: { ISTHMUS_CASES: 'all' } }),
+      script('types'),
+    ],
   },
   seeds: {
     about: 'all random cases and each simulated world, with a new seed',

@@ -7,6 +7,10 @@ export function provide(...tools: readonly Tool[]): Step {
   return { name: `tools:${tools[0]}`, command: `tsx scripts/checks/provide.ts ${tools.join(' ')}` };
 }
 
+export function script(name: string): Step {
+  return { name, command: `npm run --silent ${name}` };
+}
+
 /** Runs one project of vitest.config.ts. */
 export function project(name: string, more: Partial<Step> = {}): Step {
   return { name, command: `vitest run --project ${name}`, hasTests: true, ...more };

@@ -4,6 +4,7 @@
  */
 import { spawnSync } from 'node:child_process';
 import { findPostgres } from '../postgres/server.js';
+import { brokerTools } from '../real-brokers/brokers.js';
 import { javaTools4 } from '../real-brokers/java.js';
 import { findJava, MIN_JAVA } from '../real-brokers/java-home.js';
 
@@ -75,7 +76,10 @@ function provide({ what, isThere, debianPackage }: Need): void {
 for (const tool of process.argv.slice(2)) {
   if (!Object.hasOwn(TOOLS, tool)) throw new Error(`${tool} is no tool: they are ${Object.keys(TOOLS).join(', ')}`);
   for (const need of TOOLS[tool as Tool]) provide(need);
-  // This fetches the jars of both versions.
-  if (tool === 'pulsar') await javaTools4();
+  if (tool === 'pulsar') {
+    // This fetches the jars of both versions, and makes the archive with which brokers start faster.
+    await javaTools4();
+    await brokerTools();
+  }
   console.log(`${tool} is ready`);
 }

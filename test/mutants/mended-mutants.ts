@@ -23,7 +23,7 @@ export const MENDED_MUTANTS: readonly TestedMutant[] = [
     file: 'adapters/pulsar/state/members.ts',
     from: 'if (this.isCutOff) return;',
     to: 'if (this.isCutOff || this.live === 1) return;',
-    test: 'world/stories.test.ts',
+    test: 'world/stories.heavy.test.ts',
     title: 'to one that starts afterwards',
   },
   {
@@ -31,7 +31,7 @@ export const MENDED_MUTANTS: readonly TestedMutant[] = [
     file: 'runtime/replicator/shared-ownership.ts',
     from: 'this.mayMissRestart ||= ',
     to: 'void ',
-    test: 'world/mended.test.ts',
+    test: 'world/mended.slow.test.ts',
     title: 'a process without claims',
   },
   {
@@ -39,7 +39,7 @@ export const MENDED_MUTANTS: readonly TestedMutant[] = [
     file: 'runtime/subscriptions/arrival.ts',
     from: 'options.mayLeaveOut?.(name) !== true',
     to: 'true',
-    test: 'world/mended.test.ts',
+    test: 'world/mended.slow.test.ts',
     title: 'a third cluster is gone',
   },
   {
@@ -47,7 +47,7 @@ export const MENDED_MUTANTS: readonly TestedMutant[] = [
     file: 'adapters/pulsar/move/open.ts',
     from: 'void keepWritable(',
     to: 'void (',
-    test: 'world/mended.test.ts',
+    test: 'world/mended.slow.test.ts',
     title: 'a move replaces',
   },
   {
@@ -63,7 +63,7 @@ export const MENDED_MUTANTS: readonly TestedMutant[] = [
     file: 'adapters/pulsar/cluster/stored-direction.ts',
     from: 'systemTimer(LAYOUT_CHANGE_MS, end)',
     to: 'end()',
-    test: 'world/mended.test.ts',
+    test: 'world/mended.slow.test.ts',
     title: 'a segment that is being created',
   },
   {
@@ -71,7 +71,7 @@ export const MENDED_MUTANTS: readonly TestedMutant[] = [
     file: 'adapters/pulsar/cluster/operations.ts',
     from: 'if (!again.hasFoundOne) return result;',
     to: 'return result;',
-    test: 'world/stories.test.ts',
+    test: 'world/stories.heavy.test.ts',
     title: 'a reset to the end begins',
   },
   {
@@ -183,7 +183,7 @@ export const MENDED_MUTANTS: readonly TestedMutant[] = [
     file: 'adapters/pulsar/remote/pin.ts',
     from: 'return entryUpTo(place, last);',
     to: 'return entryAt(last);',
-    test: 'world/stories.test.ts',
+    test: 'world/stories.heavy.test.ts',
     title: 'terminated at an empty ledger is searched',
   },
   {
@@ -263,7 +263,7 @@ export const MENDED_MUTANTS: readonly TestedMutant[] = [
     file: 'runtime/step-backs/check.ts',
     from: 'endsAfter(gap.upTo, signal)',
     to: 'true',
-    test: 'world/mended.test.ts',
+    test: 'world/mended.slow.test.ts',
     title: 'that is sealed again',
   },
   {
@@ -279,7 +279,7 @@ export const MENDED_MUTANTS: readonly TestedMutant[] = [
     file: 'core/replication/continuity/facts.ts',
     from: 'segmentFact(layout, segment.segmentId, thenMs)',
     to: "'same'",
-    test: 'world/mended.test.ts',
+    test: 'world/mended.slow.test.ts',
     title: 'the id of a forgotten segment',
   },
   {
@@ -303,7 +303,7 @@ export const MENDED_MUTANTS: readonly TestedMutant[] = [
     file: 'core/replication/continuity/pruned.ts',
     from: 'hasReached(own.settled, note.last)',
     to: 'true',
-    test: 'world/stories.test.ts',
+    test: 'world/stories.heavy.test.ts',
     title: 'seals again and prunes',
   },
   {
@@ -311,7 +311,7 @@ export const MENDED_MUTANTS: readonly TestedMutant[] = [
     file: 'runtime/segment/driver.ts',
     from: 'isStart: record.settled !== undefined',
     to: 'isStart: false',
-    test: 'world/mended.test.ts',
+    test: 'world/mended.slow.test.ts',
     title: 'stands at the start of a ledger',
   },
   {
@@ -327,7 +327,7 @@ export const MENDED_MUTANTS: readonly TestedMutant[] = [
     file: 'runtime/segment/start.ts',
     from: "typeof loss === 'object'",
     to: 'false',
-    test: 'adapters/pulsar/source/ledgers.test.ts',
+    test: 'adapters/pulsar/source/ledgers.heavy.test.ts',
     title: 'are not taken for markers',
   },
   {
@@ -367,7 +367,7 @@ export const MENDED_MUTANTS: readonly TestedMutant[] = [
     file: 'runtime/replicator/topic-replicator.ts',
     from: 'unclaimed, ports.laggingPolls',
     to: 'unclaimed',
-    test: 'runtime/supervisor/memory.slow.test.ts',
+    test: 'runtime/supervisor/memory.heavy.test.ts',
     title: '400 topics that lag',
   },
   {
@@ -511,7 +511,7 @@ export const MENDED_MUTANTS: readonly TestedMutant[] = [
     file: 'adapters/pulsar/protocol/client.ts',
     from: 'isMovable && throttling.isApart(topic)',
     to: 'false',
-    test: 'world/catch-up.slow.test.ts',
+    test: 'world/catch-up.heavy.test.ts',
     title: 'its broker throttles',
   },
 ];

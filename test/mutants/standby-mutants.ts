@@ -1,7 +1,7 @@
 /** Mutants that the judges of the worlds with Pulsar's own replicator must find. */
 import type { TestedMutant } from './mutants.js';
 
-const test = 'world/standby/standby.test.ts';
+const test = 'world/standby/standby.heavy.test.ts';
 
 export const STANDBY_MUTANTS: readonly TestedMutant[] = [
   {

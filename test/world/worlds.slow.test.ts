@@ -4,54 +4,16 @@ import { KNOWN_FAULTS, knownFault } from './known-faults.js';
 import type { Happening } from './plan/happening.js';
 import { describeFailure, drawPlan, runWorld, search, shrink } from './search.js';
 
-/** The first seeds, and then each one that has a feature or a kind of happening for the first time, in a move or outside of one. */
-function fixedSeeds(): number[] {
-  const seen = new Set<string>();
-  return Array.from({ length: 1_000 }, (_, i) => i + 1).filter((seed) => {
-    const { mix, happenings } = drawPlan(seed);
-    const before = seen.size;
-    for (const feature of mix.features ?? []) seen.add(`${feature} ${mix.move === undefined}`);
-    for (const { kind } of happenings) seen.add(kind);
-    return seed <= 24 || seen.size > before;
-  });
-}
-
-/** The events that the fixed seeds must have, so that the judges have something to judge. */
-const EVENTS = [
-  ...[
-    'broker:split',
-    'broker:merge',
-    'broker:pruned',
-    'broker:trimmed',
-    'broker:closeOvertakes',
-    'broker:subscriptionExpired',
-  ],
-  ...['killProcess', 'killBroker', 'restore', 'recreateTopic', 'processHangsForEver'],
-  ...['switch:applied', 'acknowledgedForApplication', 'cutOver:applied', 'verify:equal'],
-  ...[
-    'broker:tokenChallenged',
-    'cutOver:applied with running clients',
-    'cutOver:terminated',
-    'undo:applied after a cut-over',
-  ],
-  ...['check:ready', 'pause:applied', 'skip:applied', 'reset:applied', 'repair:sent', 'end:applied'],
-];
-
 async function traceOf(seed: number): Promise<string[]> {
   const lines: string[] = [];
   await runWorld(drawPlan(seed), (line) => lines.push(line));
   return lines;
 }
 
-it('no judge objects to the worlds of the fixed seeds', { timeout: 900_000 }, async () => {
-  const events = new Set<string>();
-  for (const seed of fixedSeeds()) {
-    for await (const { failure, counts } of search(seed, 1)) {
-      if (failure !== undefined) expect.fail(describeFailure(await shrink(failure)));
-      for (const event of counts.keys()) events.add(event);
-    }
-  }
-  expect(EVENTS.filter((event) => !events.has(event))).toEqual([]);
+it.each([1, 2, 3, 4, 5, 6])('no judge objects to the world of seed %i', async (seed) => {
+  const failures = [];
+  for await (const { failure } of search(seed, 1)) failures.push(failure && describeFailure(failure));
+  expect(failures).toEqual([undefined]);
 });
 
 it('a seed gives the same trace again, also after another world has run', { timeout: 300_000 }, async () => {
