@@ -60,14 +60,15 @@ export const AREAS: Readonly<Record<string, Area>> = {
     steps: [faultRun('faults', ''), faultRun('faults:restores', '--restores'), faultRun('faults:moves', '--move')],
   },
   heavy: {
-    about: 'without Pulsar: all fixed seeds, large loads, killed processes, and the types of the tests',
+    about:
+      'without Pulsar: all fixed seeds, large loads, killed processes, the types of the tests, and the API reference',
     minutes: 15,
     tools: ['postgres'],
     steps: [
       project('heavy'),
       project('mocked'),
       project('postgres', { env: { ISTHMUS_CASES: 'all' } }),
-      script('types'),
+      ...['types', 'docs', 'demo:remote'].map(script),
     ],
   },
   seeds: {

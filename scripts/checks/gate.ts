@@ -7,10 +7,7 @@ import { TESTS } from './gate-tests.js';
 import { exitOnSignals, Steps } from './steps.js';
 
 /** The longest come first. */
-const SCRIPTS = [
-  ...['packages', 'old-programs', 'demo', 'types:src', 'demo:nats', 'docs'],
-  ...['surface', 'layers', 'demo:remote', 'portable'],
-];
+const SCRIPTS = ['packages', 'old-programs', 'demo', 'types:src', 'demo:nats', 'surface', 'layers', 'portable'];
 
 exitOnSignals();
 const steps = new Steps();

@@ -47,3 +47,10 @@ it('no judge objects to a one-way world whose replicator stands still for long',
   expect(violations).toEqual([]);
   expect([...counts.keys()]).toEqual(expect.arrayContaining(['recovery point:lags', 'recovery point:lacks']));
 });
+
+it('a seed gives the same trace again', { timeout: 300_000 }, async () => {
+  const traces: string[][] = [[], []];
+  for (const lines of traces) await runWorld(drawPlan(25), (line) => lines.push(line));
+  expect(traces[1]).toEqual(traces[0]);
+  expect(traces[0]?.some((line) => / p\d acknowledges .* for billing /.test(line))).toBe(true);
+});
