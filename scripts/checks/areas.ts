@@ -67,7 +67,7 @@ export const AREAS: Readonly<Record<string, Area>> = {
     steps: [
       project('heavy'),
       project('mocked'),
-      project('postgres', { env: { ISTHMUS_CASES: 'all' } }),
+      { ...project('postgres'), command: 'vitest run --project postgres killed', env: { ISTHMUS_CASES: 'all' } },
       ...['types', 'docs', 'demo:remote'].map(script),
     ],
   },
