@@ -81,10 +81,10 @@ export const AREAS: Readonly<Record<string, Area>> = {
     minutes: 20,
     tools: ['pulsar'],
     steps: [
-      { name: 'world:traits', command: 'npm run --silent world:traits' },
+      script('world:traits'),
       { name: 'world:marks', command: 'npm run --silent world -- --first 100400 --seeds 300 --marks' },
       { name: 'world:standby-marks', command: 'npm run --silent world -- --standby --seeds 120 --marks' },
-      { name: 'world:past', command: 'npm run --silent world:past' },
+      script('world:past'),
     ],
   },
   mutants: {
