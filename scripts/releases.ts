@@ -6,7 +6,7 @@ import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 
 /** The commits that were released, oldest first. */
-export const RELEASES = ['7aaa885', 'a25858d3', '851e82d6', '8bb6baa4', '10d153bc', 'dca5fb83'] as const;
+export const RELEASES = ['7aaa885', 'a25858d3', '851e82d6', '8bb6baa4', '10d153bc', 'dca5fb83', '1a2edbd7'] as const;
 export type Release = (typeof RELEASES)[number];
 
 /** The version of each release in the changelog. */
@@ -17,6 +17,7 @@ export const VERSIONS: Readonly<Record<Release, string>> = {
   '8bb6baa4': '0.3.0',
   '10d153bc': '0.4.0',
   dca5fb83: '0.5.0',
+  '1a2edbd7': '0.6.0',
 };
 
 const ROOT = fileURLToPath(new URL('..', import.meta.url));

@@ -18,6 +18,8 @@ import {
   consume,
   DEPLOYMENTS,
   type Deployment,
+  DRILLS,
+  MOVE_SETTINGS,
   publish,
   type Sample,
   SCALABLE_SETTINGS,
@@ -36,6 +38,13 @@ const run = (settings: SupervisorSettings) => start({ createSupervisor, pulsarCl
 const runClassic = (settings: NonNullable<SupervisorSettings['classicTopics']>[string]) =>
   run({ topics: {}, classicTopics: { [TOPIC]: settings } });
 const storedOn = ({ disk }: Broker) => disk.history.flatMap(({ entry }) => entry.payloads);
+
+/** What a further consumer gets on a cluster. */
+async function receivedOn(broker: Broker): Promise<readonly string[]> {
+  const received = consume(broker);
+  await wait(1);
+  return received;
+}
 
 function onSample(
   release: Release,
@@ -146,13 +155,6 @@ describe.each(RELEASES.slice(5))('the clusters of release %s', { timeout: 60_000
     return { program, active, standby };
   }
 
-  /** What a further consumer gets on a cluster. */
-  async function receivedOn(broker: Broker): Promise<readonly string[]> {
-    const received = consume(broker);
-    await wait(1);
-    return received;
-  }
-
   it.each(mirrors)('on %s, a consumer on the standby gets only what is unprocessed', (story, deployment) =>
     onSample(release, story, async (brokers) => {
       const { program, active, standby } = await goOn(brokers, deployment);
@@ -195,7 +197,13 @@ describe.each(RELEASES.slice(5))('the clusters of release %s', { timeout: 60_000
       await wait(60);
       await program.stop();
       active.end('killed');
-      await command(main, `switch ${TOPIC} billing --lost east --to west`, settingsOf(DEPLOYMENTS[NO_MIRROR]));
+      // Since 0.6.0, the stored position of a standby that is no mirror needs a confirmation.
+      const consent = release === 'dca5fb83' ? '' : ' --yes';
+      await command(
+        main,
+        `switch ${TOPIC} billing --lost east --to west${consent}`,
+        settingsOf(DEPLOYMENTS[NO_MIRROR]),
+      );
       expect(await receivedOn(standby)).toEqual(['unprocessed']);
     }));
 
@@ -228,5 +236,26 @@ describe.each(RELEASES.slice(5))('the clusters of release %s', { timeout: 60_000
       const processed = consume(east, 2);
       await wait(60);
       expect([processed, await receivedOn(west)]).toEqual([['before', 'lost'], ['after']]);
+    }));
+});
+
+describe.each(RELEASES.slice(6))('the clusters of release %s', { timeout: 60_000 }, (release) => {
+  it.each(Object.entries(DRILLS))('on %s, syncing stays stopped, and the backlog stays', (story, deployment) =>
+    onSample(release, story, async ({ east }) => {
+      const program = run(settingsOf(deployment));
+      await wait(120);
+      expect(program.status().problems.map(({ code }) => code)).toContain('syncingStopped');
+      expect(await receivedOn(east)).toEqual(['open']);
+    }),
+  );
+
+  it('a move that was killed goes on without a duplicate, and its cut-over hands the subscription over', () =>
+    onSample(release, 'moving', async ({ east, west }) => {
+      publish(east.topic(CLASSIC), 'new');
+      run(MOVE_SETTINGS);
+      await wait(60);
+      await command(main, `cutover ${TOPIC}`, MOVE_SETTINGS);
+      expect(storedOn(west)).toEqual(['processed', 'open', 'new']);
+      expect(await receivedOn(west)).toEqual(['open', 'new']);
     }));
 });

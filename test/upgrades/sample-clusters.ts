@@ -31,6 +31,13 @@ export const DEPLOYMENTS = {
   'a scalable topic whose standby is no mirror': { consumers: 'east' },
 } as const satisfies Record<string, Deployment>;
 
+export const DRILLS = {
+  'a classic topic after a drill': { isClassic: true, active: 'east', consumers: 'east' },
+  'a scalable topic after a drill': { active: 'east', consumers: 'east' },
+} as const satisfies Record<string, Deployment>;
+
+export const MOVE_SETTINGS: SupervisorSettings = { topics: {}, moves: { [TOPIC]: { from: 'east', to: 'west' } } };
+
 export interface Deployment {
   readonly isClassic?: boolean;
   readonly isCreated?: boolean;
