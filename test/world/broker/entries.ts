@@ -17,6 +17,7 @@ export interface Content {
   readonly replicateTo?: readonly string[] | undefined;
   readonly deliverAtMs?: number | undefined;
   readonly isMarker: boolean;
+  readonly markerType?: number | undefined;
   readonly isEncrypted?: boolean;
   readonly schemaVersion?: number | undefined;
   readonly chunk?: Chunk | undefined;
@@ -89,6 +90,7 @@ export function readEntry(bytes: Uint8Array): Content {
     replicateTo: replicateTo.length === 0 ? undefined : replicateTo,
     deliverAtMs: fields.has(ROUTING.deliverAt) ? Number(fields.get(ROUTING.deliverAt)) : undefined,
     isMarker: fields.has(FIELD.marker),
+    markerType: fields.has(FIELD.marker) ? Number(fields.get(FIELD.marker)) : undefined,
     isEncrypted: fields.has(MORE.keys),
     schemaVersion: fields.get(MORE.schema)?.toString().charCodeAt(7),
     chunk:

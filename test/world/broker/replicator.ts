@@ -11,6 +11,7 @@ import type { Topic } from './topic.js';
 
 const PREFIX = 'pulsar.repl.';
 export const BY_REPLICATOR = 'replicator';
+const LAST_MARKER_TYPE = 23;
 const RETRY_MS = { first: 100, last: 10_000 };
 
 export const cursorName = (remote: string): string => PREFIX + remote;
@@ -93,6 +94,8 @@ export class Replicator {
       onWaiting: () => undefined,
       onReceipt: (position) =>
         answer(() => {
+          // The other broker stores a marker of an unknown type, but answers with an error.
+          if ((topic.ledgers.after(Number(position) - 1)?.markerType ?? 0) > LAST_MARKER_TYPE) return this.disconnect();
           this.unanswered.delete(Number(position));
           subscription.acknowledge(Number(position), BY_REPLICATOR);
         }),

@@ -80,7 +80,7 @@ export function classicRepairPorts(from: Cluster, to: Cluster, topic: string, pr
         topic: segmentTopic(topic, partition),
         // A broker admits one producer of a name. It has no prefix, so that repairs with different settings exclude each other too.
         name: `isthmus.repair.${from.name}`,
-        barrierOrigin: from.name,
+        sourceCluster: from.name,
         clock: systemClock,
         sendTimeoutMs: SEND_TIMEOUT_MS,
         maxEntryBytes: (bytes: number) => bytes,

@@ -36,8 +36,11 @@ export interface ProducerPlace {
   readonly client: PulsarClient;
   readonly topic: string;
   readonly name: string;
-  /** Marks barriers as copies from this cluster, so that Pulsar's own replicator does not send them on. */
-  readonly barrierOrigin?: string;
+  /**
+   * Barriers are marked as copies from this cluster. Otherwise Pulsar's own replicator would send them on. The other broker stores
+   * such a marker and answers with an error, so the replicator would repeat it, and all sends on its connection, for ever.
+   */
+  readonly sourceCluster: string;
   /** See `ProducerOptions.isMovable`. */
   readonly isMovable?: boolean;
   readonly clock: Clock;
@@ -146,7 +149,7 @@ class SegmentProducer implements RemoteProducer, ProducerEvents {
       sequenceId: this.nextSequenceId,
       // A seek by time and a time to live find nothing if the first entry of a topic is younger than the time that they search.
       publishTimeMs: Math.min(publishTimeMs, clock.timeOfDay?.() ?? clock.now()),
-      replicatedFrom: this.place.barrierOrigin,
+      replicatedFrom: this.place.sourceCluster,
       markerType: BARRIER_MARKER_TYPE,
       encryptionKeys: BARRIER_KEYS,
     };

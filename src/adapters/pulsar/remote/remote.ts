@@ -181,7 +181,18 @@ class TopicRemote implements PulsarRemote {
       return this.maxEntryBytes;
     };
     const onClosing = (closed: Promise<void>) => this.noteClosing(key, closed);
-    const place = { client, topic, name, clock, sendTimeoutMs, maxEntryBytes, onClosing, onEnd, isMovable: true };
+    const place = {
+      client,
+      topic,
+      name,
+      sourceCluster,
+      clock,
+      sendTimeoutMs,
+      maxEntryBytes,
+      onClosing,
+      onEnd,
+      isMovable: true,
+    };
     const [opened, failure] = await Promise.all([openProducer(place, onResult), pinned.registered]);
     if (failure !== undefined && opened.type === 'opened') await opened.producer.close();
     return failure ?? opened;
