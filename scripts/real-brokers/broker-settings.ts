@@ -3,7 +3,7 @@ import type { OtherRelease } from './java.js';
 import type { Certificate } from './secrets.js';
 
 export interface BrokerOptions {
-  /** The version of Pulsar: 4 is 4.0.8, and the default 5 is 5.0.1. Only standalone brokers can have another one than 5. */
+  /** The version of Pulsar: 4 is 4.0.8, and the default 5 is 5.0.2. Only standalone brokers can have another one than 5. */
   readonly version?: 4 | 5 | OtherRelease;
   /** If true, the broker checks more often for expired messages, retention, quotas, idle topics and automatic layout changes. */
   readonly shortChecks?: boolean;

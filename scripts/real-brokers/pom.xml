@@ -1,6 +1,6 @@
 <?xml version="1.0" encoding="UTF-8"?>
 <!--
-  The brokers and the Java clients of the tests on real brokers and of the demo: copies the jars of Pulsar 5.0.1 into a folder,
+  The brokers and the Java clients of the tests on real brokers and of the demo: copies the jars of Pulsar 5.0.2 into a folder,
   and compiles the program in java/ with them. java.ts runs it once, and again after each change in this folder.
 -->
 <project xmlns="http://maven.apache.org/POM/4.0.0">
@@ -13,7 +13,7 @@
   <properties>
     <maven.compiler.release>21</maven.compiler.release>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
-    <pulsar.version>5.0.1</pulsar.version>
+    <pulsar.version>5.0.2</pulsar.version>
     <!-- Where everything goes that is made here; lib/ and classes/ in it are what is run. -->
     <out>${project.basedir}/../../node_modules/.cache/isthmus-pulsar</out>
   </properties>
