@@ -38,7 +38,9 @@ export function joinStatus(first: StatusDocument, ...others: readonly StatusDocu
     }),
   };
   const health = joinHealth(joined, all);
-  return { ...joined, ...health, topics: withRecoveryPoints(joined.topics, health?.lags ?? []) };
+  // The subscriptions of a moved topic are those under `classicTopics`, whose figures are complete.
+  const completed = withRecoveryPoints(joined.topics, health?.lags ?? []);
+  return { ...joined, ...health, topics: joined.topics.map((one, i) => (one.move ? one : (completed[i] ?? one))) };
 }
 
 /** The status of one topic, or of those that a function selects. Undefined if the program has none of them. */

@@ -79,7 +79,9 @@ function* topicLines({ topic, line, lags, audits }: TopicRow, isDetailed: boolea
     const isHere = (one: Pair) => arrowOf(one) === pair;
     const [direction, audit] = [directions.find(isHere), audits.find(isHere)];
     const lag = lags.find(isHere);
-    yield `  ${pair.padEnd(width)}  ${progressText(line?.isClassic ? { state: 'running' } : direction, lag)}`;
+    // Pulsar can replicate a topic that is moved, too.
+    const isPulsars = direction === undefined && (line?.isClassic || line?.move !== undefined);
+    yield `  ${pair.padEnd(width)}  ${progressText(isPulsars ? { state: 'running' } : direction, lag)}`;
     if (lag?.state === 'unknown' && lag.completeBeforeMs !== undefined)
       yield `    replicated up to: ${timeText(lag.completeBeforeMs)}`;
     if (direction?.failure !== undefined) yield `    does not continue: ${direction.failure}`;

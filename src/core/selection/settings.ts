@@ -7,10 +7,7 @@ import type { Selection } from './types.js';
  * ones, and the defaults come last. A topic that matches no name or pattern is not replicated.
  */
 export function settingsFor(selection: Selection, topic: string): TopicSettings {
-  const { topics } = selection;
-  // If two topic patterns have the same length, the later one takes precedence.
-  const entries = [...patternsOf(topics).matching(topic), ...(topics.has(topic) && !isPattern(topic) ? [topic] : [])];
-  const settings = Object.assign({}, selection.defaults, ...entries.map((entry) => topics.get(entry))) as GivenSettings;
+  const { entries, settings } = givenFor(selection, topic);
   const namespace = namespaceOf(topic);
   const isInternal = [selection, ...selection.clusters.values()].some((one) => one.stateNamespace === namespace);
   const isReplicated = entries.length > 0 && !isInternal;
@@ -18,6 +15,20 @@ export function settingsFor(selection: Selection, topic: string): TopicSettings 
   // Ignore unknown clusters: a namespace policy or a changed configuration can name one.
   const directions = given.filter((pair) => isReplicated && pair.every((cluster) => selection.clusters.has(cluster)));
   return { ...settings, directions };
+}
+
+function givenFor({ topics, defaults }: Selection, topic: string): { entries: string[]; settings: GivenSettings } {
+  // If two topic patterns have the same length, the later one takes precedence.
+  const entries = [...patternsOf(topics).matching(topic), ...(topics.has(topic) && !isPattern(topic) ? [topic] : [])];
+  return { entries, settings: Object.assign({}, defaults, ...entries.map((entry) => topics.get(entry))) };
+}
+
+/** The names and patterns under `topics` that can have a direction from or to a cluster. */
+export function entriesOn(selection: Selection, cluster: string): readonly string[] {
+  return [...selection.topics.keys()].filter((entry) => {
+    const { directions } = givenFor(selection, entry).settings;
+    return directions === 'policy' || directions.some((pair) => pair.includes(cluster));
+  });
 }
 
 /** The map of a selection never changes, so its patterns are indexed once. */
@@ -39,7 +50,7 @@ export function clustersOf(selection: Selection, topic: string): ReadonlySet<str
 /** False if a cluster takes part only in moves or with classic topics, and so needs no scalable topics. */
 export function replicates(selection: Selection, cluster: string): boolean {
   if (!selection.moves?.size && !selection.classicTopics?.size) return true;
-  return [...selection.topics.keys()].some((entry) => clustersOf(selection, entry).has(cluster));
+  return entriesOn(selection, cluster).length > 0;
 }
 
 /** The directions derived from namespace policies: each cluster replicates to those in its own `replication_clusters`. */
@@ -72,9 +83,9 @@ export function namedTopics(selection: Selection): readonly string[] {
 }
 
 /** The namespaces of a cluster in which topics can match a pattern. */
-export function watchedNamespaces({ topics, policies }: Selection, cluster: string): readonly string[] {
-  const known = [...(policies.get(cluster)?.keys() ?? [])];
-  const namespaces = [...topics.keys()].filter(isPattern).map(namespaceOf);
+export function watchedNamespaces(selection: Selection, cluster: string): readonly string[] {
+  const known = [...(selection.policies.get(cluster)?.keys() ?? [])];
+  const namespaces = entriesOn(selection, cluster).filter(isPattern).map(namespaceOf);
   return [...new Set(namespaces.flatMap((one) => (isPattern(one) ? known.filter((name) => matches(one, name)) : one)))];
 }
 

@@ -89,10 +89,11 @@ export class HealthMonitor {
   /** Judges the present facts. Before the start and after the stop, there is nothing to judge. */
   status(page: TopicPage = {}): SupervisorStatus {
     const facts = this.facts();
-    const topics = [...this.topics.all().map((topic) => topic.status()), ...this.topics.job.topics()];
+    const copied = this.topics.all().map((topic) => topic.status());
+    const topics = [...copied, ...this.topics.job.topics()];
     const audits = [...topics.flatMap((topic) => topic.audits ?? []), ...this.topics.job.audits()];
     if (!this.isRunning || this.context.stopping.aborted) return { problems: [], lags: [], audits, topics, ...facts };
-    const directions = topics.flatMap((topic) => this.directionsOf(topic));
+    const directions = copied.flatMap((topic) => this.directionsOf(topic));
     const problems = this.judge(facts, topics, directions);
     const lags = [...directions.flatMap(({ lag }) => lag ?? []), ...this.topics.job.lags()];
     const health = { problems, ...this.catchUps, ...this.outages(), lags, audits };

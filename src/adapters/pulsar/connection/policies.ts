@@ -1,6 +1,7 @@
 /** Reads the settings that come from Pulsar's namespace policies: the replication clusters and the message TTL. */
 import type { DeletingLimit } from '../../../core/replication/index.js';
 import {
+  entriesOn,
   isPattern,
   matches,
   type NamespacePolicies,
@@ -26,7 +27,7 @@ export async function readPolicies(
     const remedy = type === 'unauthorized' ? RIGHTS : 'look into the logs of the brokers';
     findings.push({ severity: 'fault', where: `cluster ${name}`, what: `${what}: ${reason}`, remedy });
   };
-  for (const namespace of await namespacesOn(admin, selection, fault)) {
+  for (const namespace of await namespacesOn(admin, entriesOn(selection, name), fault)) {
     const isSelected = (topic: string) => [...selection.topics.keys()].some((entry) => matches(entry, topic));
     const [limits, own] = await Promise.all([
       readNamespace(admin, namespace, (...read) => ({
@@ -84,10 +85,10 @@ function usesPolicy({ topics, defaults }: Selection, namespace: string): boolean
 
 async function namespacesOn(
   admin: PulsarAdmin,
-  { topics }: Selection,
+  entries: readonly string[],
   fault: (what: string, failure: AdminFailure) => void,
 ): Promise<ReadonlySet<string>> {
-  const wanted = new Set([...topics.keys()].map(namespaceOf));
+  const wanted = new Set(entries.map(namespaceOf));
   const found = new Set([...wanted].filter((namespace) => !isPattern(namespace)));
   const patterns = [...wanted].filter(isPattern);
   const tenants = new Set(patterns.map((pattern) => pattern.split('/')[0] ?? ''));
