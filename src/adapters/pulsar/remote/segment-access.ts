@@ -58,6 +58,8 @@ function open({ client, topic, segment, name }: SegmentAccess, onResult: (result
     client,
     topic: segmentTopic(topic, segment),
     name: newReaderName(name),
+    // This producer writes no barrier.
+    sourceCluster: name,
     clock: systemClock,
     sendTimeoutMs: SEND_TIMEOUT_MS,
     maxEntryBytes: (bytes: number) => bytes,
