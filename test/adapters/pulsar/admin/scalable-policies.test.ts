@@ -32,7 +32,7 @@ it.each([
   const admin = broker(offers);
   const selection: Selection = {
     clusters: new Map(),
-    defaults: defaultSettings([]),
+    defaults: defaultSettings(['a', 'b']),
     topics: new Map([['t/n/*', {}]]),
     policies: new Map(),
   };
