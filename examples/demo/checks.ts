@@ -12,6 +12,7 @@ import {
 } from 'isthmus/core';
 import type { Cluster } from './cluster.js';
 import type { FlightRecord } from './flights.js';
+import { figure } from './screen.js';
 
 export interface Check {
   readonly name: string;
@@ -43,19 +44,19 @@ export async function checkCluster(cluster: Cluster, written: Written, codecs: C
   const { seen, repeated, wrong, disordered, straddling, corrupt } = reader;
   return [
     {
-      name: `${cluster.name}: has every message of every cluster once`,
+      name: `${cluster.name} has each flight exactly once`,
       passed: seen === total && repeated === 0 && wrong === 0 && corrupt === 0,
-      detail: `${seen} of ${total}, ${repeated} twice, ${wrong} with another value, ${corrupt} checksums wrong`,
+      detail: `${figure(seen)} of ${figure(total)}; ${repeated} duplicates, ${wrong} changed, ${corrupt} corrupt`,
     },
     {
-      name: `${cluster.name}: messages of each key are in order`,
+      name: `${cluster.name} has the flights of each key in order`,
       passed: disordered === 0,
-      detail: `${disordered} messages out of order`,
+      detail: `${disordered} out of order`,
     },
     {
-      name: `${cluster.name}: each entry belongs to one bucket of its segment`,
+      name: `${cluster.name} has each batch in the segment and bucket of its keys`,
       passed: straddling === 0,
-      detail: `${straddling} entries`,
+      detail: `${straddling} misplaced`,
     },
   ];
 }

@@ -7,7 +7,6 @@ import type { ExchangeHandler, PeerChannel, SupervisedCluster } from 'isthmus';
 import { createHttpExchangeHandler, createHttpPeerChannel, nodeListener } from 'isthmus/adapters/http';
 import { lmdbStorage } from 'isthmus/adapters/lmdb';
 import { type BrokerTopic, openBroker } from 'isthmus/adapters/storage';
-import { shapeOf } from 'isthmus/core';
 import { channelOver, Link } from './link.js';
 
 export const TOPIC = 'public/default/flights';
@@ -90,14 +89,10 @@ export async function openClusters(
   return { list, linkOf };
 }
 
-/** Describes the layout of each cluster by its numbers of segments and buckets. */
-export async function describe(clusters: readonly Cluster[]): Promise<string> {
-  const texts = clusters.map(async ({ name, topic }) => {
-    const { cells } = shapeOf(await topic.loadLayout());
-    const buckets = cells.reduce((sum, { entryBucketSplits }) => sum + entryBucketSplits.length + 1, 0);
-    return `${name} ${cells.length} segments, ${buckets} buckets`;
-  });
-  return (await Promise.all(texts)).join('; ');
+/** For example `a has 1, b has 2, c has 3`. */
+export async function segmentCounts(clusters: readonly Cluster[]): Promise<string> {
+  const texts = clusters.map(async ({ name, topic }) => `${name} has ${(await topic.loadLayout()).active.length}`);
+  return (await Promise.all(texts)).join(', ');
 }
 
 async function listen(server: Server): Promise<Server> {

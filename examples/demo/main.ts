@@ -5,14 +5,15 @@
 import { fork } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
+import { tell } from './screen.js';
 
 const FOLDER = 'demo-data';
 const RUN = fileURLToPath(new URL('./run.ts', import.meta.url));
 
-/** The kill schedule: a step of the demo, and the delay in milliseconds from the start of that step. */
-const KILLS: readonly { readonly act: string; readonly afterMs: number }[] = [
-  { act: 'c is cut off', afterMs: 400 },
-  { act: 'c is back', afterMs: 500 },
+/** The kill schedule: the printed number of a step, and the delay in milliseconds from the start of that step. */
+const KILLS: readonly { readonly step: number; readonly afterMs: number }[] = [
+  { step: 3, afterMs: 400 },
+  { step: 4, afterMs: 500 },
 ];
 
 if (existsSync(FOLDER)) console.log(`continuing an earlier demo that was killed (remove ${FOLDER} to start again)`);
@@ -35,9 +36,9 @@ function live(): Promise<number | 'killed'> {
     env: { ...process.env, ISTHMUS_DEMO_LIVES: String(lives) },
   });
   let dying: NodeJS.Timeout | undefined;
-  child.on('message', ({ what }: { readonly what: string }) => {
+  child.on('message', (step) => {
     const [kill] = kills;
-    if (kill === undefined || dying !== undefined || !what.startsWith(kill.act)) return;
+    if (kill === undefined || dying !== undefined || step !== kill.step) return;
     dying = setTimeout(() => {
       kills.shift();
       child.kill('SIGKILL');
@@ -47,9 +48,7 @@ function live(): Promise<number | 'killed'> {
     child.on('exit', (code, signal) => {
       clearTimeout(dying);
       if (signal !== 'SIGKILL') return resolve(code ?? 1);
-      console.log(
-        `${process.stdout.isTTY ? '\r\u001b[K' : ''}kill -9 ${child.pid}: the process has ended; restarting it`,
-      );
+      tell('   kill -9! The process dies in the middle of its work. A new one continues from the disk.');
       resolve('killed');
     });
   });

@@ -9,9 +9,9 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { createSupervisor, defaultCodecs, type LayoutController, type Supervisor } from 'isthmus';
 import { equalShapes, equalWidthSplits, shapeOf } from 'isthmus/core';
 import { type Check, checkCluster, countCopies } from './checks.js';
-import { type Cluster, describe, openClusters, TOPIC } from './cluster.js';
+import { type Cluster, openClusters, segmentCounts, TOPIC } from './cluster.js';
 import { type FlightRecord, readFlights } from './flights.js';
-import { Progress, printTable } from './screen.js';
+import { figure, printTable, showProgress, tell } from './screen.js';
 
 const RECORDS = 200_000;
 /** The number of records in one send. */
@@ -23,12 +23,16 @@ const BUDGET = { bytesPerSecond: 32 * 1024 * 1024, slots: 2 };
 const REPLAY_BUDGET = { ...BUDGET, bytesPerSecond: 1024 * 1024 };
 
 const folder = process.argv[2] ?? 'demo-data';
-const progress = new Progress();
+const isRestarted = Number(process.env.ISTHMUS_DEMO_LIVES ?? 1) > 1;
 // End this process when its parent ends.
 const dieAlone = () => process.exit(1);
 process.on('disconnect', dieAlone);
 
-progress.say(`reading ${RECORDS.toLocaleString('en')} flights`);
+if (!isRestarted) {
+  tell(`Producers write ${figure(RECORDS)} flights to the clusters a, b and c, which replicate to each other.`);
+  tell('A batch that fits the key ranges of its destination is copied verbatim. Any other is re-batched.\n');
+}
+showProgress('reading the flights');
 const [records, codecs] = await Promise.all([readFlights(RECORDS), defaultCodecs()]);
 
 // The three clusters start with different numbers of segments and buckets.
@@ -63,7 +67,6 @@ const supervisor: Supervisor = createSupervisor(
     controller: { retryMaxMs: 500 },
   },
 );
-const begun = performance.now();
 const stageFile = join(folder, 'stage');
 const first = stage();
 // If the demo was restarted during the simulated outage, disconnect cluster `c` again.
@@ -74,106 +77,101 @@ while ([...supervisor.replicators()].length < directions) await sleep(5);
 const replicators = Array.from(supervisor.replicators(), ({ replicator }) => replicator);
 
 /** The steps of the demo. If the process is killed during a step, the next process starts this step again. */
-const acts: readonly (readonly [what: string, act: (what: string) => Promise<void>])[] = [
-  ['layouts differ', (what) => write(0, 0.2, what)],
+const acts: readonly (readonly [event: string, act: () => Promise<void>])[] = [
+  [`Each cluster cuts the keys into its own segments: ${await segmentCounts(clusters)}.`, () => write(0, 0.2)],
   [
-    'layouts become equal',
-    async (what) => {
-      await write(0.2, 0.35, what);
+    'The clusters exchange their boundaries, and split until their segments are equal.',
+    async () => {
+      await write(0.2, 0.35);
       await meet(clusters);
+      tell(`   They agree: ${await segmentCounts(clusters)}.`);
     },
   ],
   [
-    'c is cut off, and b splits a segment',
-    async (what) => {
+    'The network to c fails. Meanwhile b splits a segment, and all producers keep writing.',
+    async () => {
       for (const link of linksOfC) link.isCut = true;
-      (await controllerOf(b)).operate({
-        type: 'split',
-        segmentId: (await b.topic.loadLayout()).active[0]?.segmentId ?? 0,
-      });
-      await write(0.35, 0.6, what);
+      const controller = await controllerOf(b);
+      const { active } = await b.topic.loadLayout();
+      // A process that was killed during this step may have made the split.
+      if (active.length === (await c.topic.loadLayout()).active.length)
+        controller.operate({ type: 'split', segmentId: active[0]?.segmentId ?? 0 });
+      await write(0.35, 0.6);
       await meet([a, b]);
+      tell(`   Only a can follow: ${await segmentCounts(clusters)}.`);
     },
   ],
   [
-    'c is back, and its backlog is replayed at a limited rate',
-    async (what) => {
+    'The network is back. The backlog of c no longer fits, and is re-batched at a limited rate.',
+    async () => {
       supervisor.slowPath.configure(REPLAY_BUDGET);
       for (const link of linksOfC) link.isCut = false;
-      await write(0.6, 0.7, what);
+      await write(0.6, 0.7);
       await meet(clusters);
-      await drained(what);
+      await drained();
+      tell(`   All have caught up, and agree again: ${await segmentCounts(clusters)}.`);
     },
   ],
   [
-    'c raises the buckets of a segment',
-    async (what) => {
+    'Cluster c divides a segment into more buckets, for more consumers. The others follow.',
+    async () => {
       const controller = await controllerOf(c);
       const segment = (await c.topic.loadLayout()).active[1];
       const splits = equalWidthSplits(24);
       // A process that was killed during this step may have made the change, and a repeat would be refused.
       if (!splits.every((split) => segment?.entryBucketSplits.includes(split)))
         controller.operate({ type: 'rebucket', segmentId: segment?.segmentId ?? 0, splits });
-      await write(0.7, 0.8, what);
+      await write(0.7, 0.8);
       await meet(clusters);
-      await drained(what);
+      await drained();
     },
   ],
 ];
 const convergesFrom = 1;
-for (const [i, [what, act]] of acts.entries()) {
+for (const [i, [event, act]] of acts.entries()) {
   if (i === convergesFrom) supervisor.change({ topics: { [TOPIC]: {} } });
   if (i >= first) {
-    await act(`${what} (${await describe(clusters)})`);
+    if (i > first || !isRestarted) tell(`${i + 1}. ${event}`);
+    process.send?.(i + 1);
+    await act();
     // Write a new file and rename it, so that the change is atomic.
     writeFileSync(`${stageFile}.new`, String(i + 1));
     renameSync(`${stageFile}.new`, stageFile);
   }
 }
-await drained('draining');
+await drained();
 const rebatchedBefore = sum('rebatchedEntries');
 const verbatimBefore = sum('verbatimEntries');
-await write(0.8, 1, `layouts are equal (${await describe(clusters)})`);
-await drained('draining');
-const seconds = (performance.now() - begun) / 1000;
+tell(`${acts.length + 1}. The producers write the last flights. Now every batch fits.`);
+await write(0.8, 1);
+await drained();
 await supervisor.stop();
 
-progress.say('reading every cluster back');
+tell(`${acts.length + 2}. The demo reads each cluster, and compares it with what the producers wrote.\n`);
 const checks: Check[] = (await Promise.all(clusters.map((cluster) => checkCluster(cluster, written, codecs)))).flat();
 const copies = await Promise.all(clusters.map(countCopies));
 const rebatchedAfter = sum('rebatchedEntries') - rebatchedBefore;
 const verbatimAfter = sum('verbatimEntries') - verbatimBefore;
 checks.push({
-  name: 'entries are copied unchanged after the layouts are equal',
+  name: 'with equal segments, nothing is re-batched',
   passed: rebatchedAfter === 0 && verbatimAfter > 0,
-  detail: `${verbatimAfter} entries verbatim, ${rebatchedAfter} re-batched`,
+  detail: `${figure(verbatimAfter)} batches verbatim, ${rebatchedAfter} re-batched`,
 });
-const lives = Number(process.env.ISTHMUS_DEMO_LIVES ?? 1);
-progress.end();
 
 printTable(
-  ['stored on', 'of', 'verbatim', 'parts', 'MB'],
-  clusters.flatMap(({ name }, i) =>
-    [...(copies[i] ?? [])].map(([origin, { verbatim, parts, bytes }]) => [
-      name,
-      origin,
-      verbatim,
-      parts,
-      (bytes / 1e6).toFixed(1),
-    ]),
-  ),
+  ['direction', 'batches copied verbatim', 'batches made by re-batching', 'MB stored'],
+  clusters
+    .flatMap(({ name }, i) =>
+      [...(copies[i] ?? [])].map(([origin, { verbatim, parts, bytes }]) => [
+        `${origin} -> ${name}`,
+        figure(verbatim),
+        figure(parts),
+        (bytes / 1e6).toFixed(1),
+      ]),
+    )
+    .sort(),
 );
-const throttledMs = sum('throttledMs');
-const duplicates = replicators.reduce(
-  (total, replicator) => total + Object.values(replicator.status().counters.duplicates).reduce((n, m) => n + m, 0),
-  0,
-);
-const found = sum('foundStored');
-console.log(
-  `\nin the last of ${lives} processes, ${seconds.toFixed(1)} s: ${sum('skipped').toLocaleString('en')} entries skipped as replicated, ` +
-    `${found} found stored by an earlier process and ${duplicates} sent again after the kills, ` +
-    `${(throttledMs / 1000).toFixed(1)} s of waiting for the slow-path budget (${REPLAY_BUDGET.bytesPerSecond / 2 ** 20} MiB/s)\n`,
-);
+console.log();
 for (const { name, passed, detail } of checks) console.log(`${passed ? 'passed' : 'FAILED'}  ${name} (${detail})`);
 const failed = checks.filter(({ passed }) => !passed).length;
 console.log(`${checks.length - failed} checks passed, ${failed} failed`);
@@ -196,7 +194,7 @@ function stage(): number {
  * Produces a part of each cluster's records. `from` and `to` are fractions of the total, 0 to 1. Each send has a number, so the
  * broker ignores those that a killed process has stored already.
  */
-async function write(from: number, to: number, what: string): Promise<void> {
+async function write(from: number, to: number): Promise<void> {
   for (let slice = Math.floor(slices * from); slice < Math.floor(slices * to); slice++) {
     const first = slice * SLICE;
     for (const [name, producer] of producers) {
@@ -205,7 +203,7 @@ async function write(from: number, to: number, what: string): Promise<void> {
       });
       await producer.send(messages, { sequence: slice + 1 });
     }
-    show(what, slice / slices);
+    showProgress(`${Math.round((100 * slice) / slices)} % of the flights are written`);
   }
 }
 
@@ -225,20 +223,12 @@ async function meet(some: readonly Cluster[]): Promise<void> {
   }
 }
 
-/** Waits until all that is written is replicated, and shows the progress meanwhile. */
-async function drained(what: string): Promise<void> {
-  const showing = setInterval(() => show(what, undefined), 20);
-  await supervisor.untilReplicated(TOPIC).finally(() => clearInterval(showing));
+/** Waits until all that is written is replicated. */
+async function drained(): Promise<void> {
+  showProgress('catching up');
+  await supervisor.untilReplicated(TOPIC);
 }
 
-function show(what: string, part: number | undefined): void {
-  progress.show(what, part, sum('verbatimEntries'), sum('rebatchedEntries'));
-  process.send?.({ what, part });
-}
-
-function sum(counter: 'verbatimEntries' | 'rebatchedEntries' | 'foundStored' | 'skipped' | 'throttledMs'): number {
-  return replicators.reduce((total, replicator) => {
-    const { counters } = replicator.status();
-    return total + (counter === 'skipped' ? (counters.skipped.replicated ?? 0) : counters[counter]);
-  }, 0);
+function sum(counter: 'verbatimEntries' | 'rebatchedEntries'): number {
+  return replicators.reduce((total, replicator) => total + replicator.status().counters[counter], 0);
 }

@@ -1,27 +1,18 @@
-/** Prints the progress in one line, and a table at the end. */
+/** Prints the story of the demo: a line for each event, the progress below it, and a table at the end. */
 
-export class Progress {
-  private lastShown = 0;
-  private lastPhase = '';
+const CLEAR_LINE = process.stdout.isTTY ? '\r\x1b[K' : '';
 
-  say(what: string): void {
-    if (process.stdout.isTTY) process.stdout.write(`\r\x1b[K${what} ...`);
-    else console.log(`${what} ...`);
-  }
+export function tell(event: string): void {
+  console.log(`${CLEAR_LINE}${event}`);
+}
 
-  /** Shows the progress of a step: several times per second in a terminal, otherwise once per step. */
-  show(what: string, share: number | undefined, verbatim: number, rebatched: number): void {
-    const now = performance.now();
-    if (process.stdout.isTTY ? now - this.lastShown < 100 : what === this.lastPhase) return;
-    this.lastShown = now;
-    this.lastPhase = what;
-    const percent = share === undefined ? '' : ` ${String(Math.round(share * 100)).padStart(3)} %`;
-    this.say(`${what}:${percent} ${verbatim} entries verbatim, ${rebatched} re-batched`);
-  }
+/** Only a terminal shows the progress, and the next event replaces it. */
+export function showProgress(text: string): void {
+  if (process.stdout.isTTY) process.stdout.write(`${CLEAR_LINE}   ${text} ...`);
+}
 
-  end(): void {
-    if (process.stdout.isTTY) process.stdout.write('\r\x1b[K');
-  }
+export function figure(count: number): string {
+  return count.toLocaleString('en');
 }
 
 export function printTable(head: readonly string[], rows: readonly (readonly (string | number)[])[]): void {
