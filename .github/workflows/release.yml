@@ -1,4 +1,4 @@
-# Builds the tarball and the container image of a tag, and keeps both with the run. It publishes to no registry.
+# Builds the tarball and the container image of a tag, and attaches the tarball to the tag's release. It publishes to no registry.
 name: release
 
 on:
@@ -34,3 +34,29 @@ jobs:
             deploy/isthmus-*.tgz
             deploy/isthmus-image.tar
           if-no-files-found: error
+
+  # Only this job may write to the repository, and it runs no code of the project or its dependencies.
+  attach:
+    needs: build
+    runs-on: ubuntu-24.04
+    timeout-minutes: 10
+    permissions:
+      contents: write
+    env:
+      GH_TOKEN: ${{ github.token }}
+      GH_REPO: ${{ github.repository }}
+    steps:
+      - uses: actions/download-artifact@v4
+        with:
+          name: isthmus-${{ github.ref_name }}
+      - run: |
+          tarball="isthmus-${GITHUB_REF_NAME#v}.tgz"
+          if [ ! -f "$tarball" ]; then
+            echo "the tag $GITHUB_REF_NAME is not the version in package.json" >&2
+            exit 1
+          fi
+          if gh release view "$GITHUB_REF_NAME" > /dev/null; then
+            gh release upload "$GITHUB_REF_NAME" "$tarball" --clobber
+          else
+            gh release create "$GITHUB_REF_NAME" "$tarball" --verify-tag --notes "Install it with: npm install -g ./$tarball"
+          fi
