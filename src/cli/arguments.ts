@@ -10,6 +10,7 @@ import {
   DEFAULT_CONFIG,
   formOf,
   isCommand,
+  JOB_WORDS,
   OPTIONS,
   type Option,
   optionsOf,
@@ -77,6 +78,8 @@ interface Flag {
 
 function commandNamed(name: string | undefined, flags: readonly Flag[] = []): CommandName {
   if (name !== undefined && isCommand(name)) return name;
+  const [, answer] = JOB_WORDS.find(([word]) => word.test(name ?? '')) ?? [];
+  if (answer !== undefined) throw new UsageError(`there is no command ${name}. ${answer}`);
   const names = Object.keys(COMMANDS);
   const unknown = flags.find((flag) => !Object.hasOwn(OPTIONS, flag.name));
   if (unknown !== undefined) {

@@ -91,10 +91,18 @@ export type OptionName = keyof typeof OPTIONS;
 
 type Argument = 'TOPIC' | 'SEGMENT' | 'SUBSCRIPTION' | 'COMMAND';
 
-export const GROUPS = ['Set up and observe', 'Intervene', 'Move applications'] as const;
+/** The headings of the help. */
+export const GROUPS = {
+  setup: 'Set up and run',
+  verify: 'Verify and repair',
+  recovery: 'Disaster recovery (failover and failback)',
+  migration: 'Migration',
+  replication: 'Control the copying of scalable topics and migrations',
+  cleanup: 'Clean up',
+} as const;
 
 export interface Command {
-  readonly group: (typeof GROUPS)[number];
+  readonly group: keyof typeof GROUPS;
   /** The arguments. Those in brackets are optional. */
   readonly takes: readonly (Argument | `[${Argument}]` | '[TOPIC...]')[];
   /** The options besides the common ones, and besides those that come with the argument TOPIC. */
@@ -112,15 +120,15 @@ export const TOPIC_OPTIONS: readonly OptionName[] = ['all', 'encoded'];
 
 const TABLE = {
   init: {
-    group: 'Set up and observe',
+    group: 'setup',
     takes: [],
     options: ['from-client-conf', 'schema'],
-    summary: 'write a configuration file that explains every setting',
+    summary: 'write a configuration file with an example for each job',
     details: 'It does not overwrite a file.',
     examples: ['init', 'init --from-client-conf east=east/client.conf --from-client-conf west=west/client.conf'],
   },
   check: {
-    group: 'Set up and observe',
+    group: 'setup',
     takes: ['[TOPIC]'],
     options: ['verbose'],
     summary: 'read the clusters, and say what is wrong and how to fix it',
@@ -128,60 +136,37 @@ const TABLE = {
       'It changes nothing. With TOPIC, it leaves out the findings about other topics. If the configuration has only clusters, TOPIC names classic topics to check.',
   },
   run: {
-    group: 'Set up and observe',
+    group: 'setup',
     takes: [],
     options: ['log', 'trace'],
     meanings: { json: { help: 'the same as --log json' } },
-    summary: 'replicate until the program is stopped',
+    summary: 'sync, audit, migrate and replicate, as the configuration says',
   },
   status: {
-    group: 'Set up and observe',
+    group: 'setup',
     takes: ['[TOPIC]'],
     options: ['watch', 'fail-on'],
-    summary: 'show what is replicated, what lags, and what it waits for',
+    summary: 'show problems, lags and the recovery point (RPO)',
     examples: ['status', "status 'shop/eu/*' --watch"],
   },
-  verify: {
-    group: 'Set up and observe',
-    takes: ['TOPIC'],
-    options: ['cluster', 'from', 'to', 'last', 'rate', 'repair', 'dry-run', 'yes', 'verbose', 'log'],
-    meanings: { yes: { help: 'with --repair, also send the messages of a classic topic that can do harm' } },
-    summary: 'find messages that are missing, changed, stored twice or out of order',
-    details:
-      'For classic topics that Pulsar replicates itself, the configuration needs only the clusters. Without --repair, nothing is changed.',
-    examples: ['verify shop/eu/orders', 'verify --all --to west --last 1h', 'verify shop/eu/orders --repair --dry-run'],
-  },
   help: {
-    group: 'Set up and observe',
+    group: 'setup',
     takes: ['[COMMAND]'],
     options: [],
     summary: 'list the commands, or explain one',
   },
-  skip: {
-    group: 'Intervene',
-    takes: ['TOPIC', '[SEGMENT]'],
-    options: ['cluster', 'from', 'to', 'dry-run', 'yes'],
-    summary: 'skip the entries that cannot be stored on the destination',
-    details: 'They are never replicated.',
-    examples: ['skip shop/eu/orders 2 --cluster east --to west'],
-  },
-  pause: {
-    group: 'Intervene',
-    takes: ['TOPIC', '[SEGMENT]'],
-    options: ['cluster', 'from', 'to', 'dry-run'],
-    summary: 'stop replicating until resume, also after restarts',
-    details: 'The source keeps the messages.',
-    examples: ['pause shop/eu/orders', 'pause --all --to west'],
-  },
-  resume: {
-    group: 'Intervene',
-    takes: ['TOPIC', '[SEGMENT]'],
-    options: ['cluster', 'from', 'to', 'dry-run'],
-    summary: 'continue after a pause',
-    examples: ["resume 'shop/*/*'"],
+  verify: {
+    group: 'verify',
+    takes: ['TOPIC'],
+    options: ['cluster', 'from', 'to', 'last', 'rate', 'repair', 'dry-run', 'yes', 'verbose', 'log'],
+    meanings: { yes: { help: 'with --repair, also send the messages of a classic topic that can do harm' } },
+    summary: 'compare the clusters; with --repair, send missing messages again',
+    details:
+      'It finds messages that are missing, changed, duplicated or out of order. For classic topics that Pulsar replicates itself, the configuration needs only the clusters. Without --repair, nothing is changed.',
+    examples: ['verify shop/eu/orders', 'verify --all --to west --last 1h', 'verify shop/eu/orders --repair --dry-run'],
   },
   'accept-loss': {
-    group: 'Intervene',
+    group: 'verify',
     takes: ['TOPIC'],
     options: ['cluster', 'from', 'to', 'dry-run', 'yes'],
     summary: 'close the reports of lost messages and of restored clusters',
@@ -189,15 +174,83 @@ const TABLE = {
       'A later loss is reported again. The audit of a classic topic stops keeping its missing messages, so the command asks first, or needs --yes.',
     examples: ['accept-loss shop/eu/orders --dry-run', "accept-loss 'shop/eu/*' --to west"],
   },
-  merge: {
-    group: 'Intervene',
-    takes: ['TOPIC', 'SEGMENT', 'SEGMENT'],
-    options: ['cluster', 'from', 'dry-run'],
-    summary: 'merge two neighbouring segments on all clusters',
-    examples: ['merge shop/eu/orders 3 4 --cluster east'],
+  switch: {
+    group: 'recovery',
+    takes: ['TOPIC', '[SUBSCRIPTION]'],
+    options: ['from', 'cluster', 'lost', 'to', 'dry-run', 'force', 'yes', 'verbose'],
+    meanings: {
+      from: { help: 'the cluster on which the consumers have stopped' },
+      cluster: { help: 'the same as --from' },
+      lost: { help: 'in place of --from: the cluster is lost, and is not contacted' },
+      to: { help: 'the cluster on which the consumers continue' },
+    },
+    summary: 'fail over or fail back: make another cluster the active one',
+    details:
+      'Consumers continue there where they stopped. Stop them first. Without SUBSCRIPTION, it switches all subscriptions that the configuration lists.',
+    examples: [
+      'switch shop/eu/orders billing --from east --to west',
+      'switch --all --lost east --to west',
+      'switch --all --from east --to west --dry-run',
+    ],
+  },
+  resync: {
+    group: 'recovery',
+    takes: ['TOPIC', '[SUBSCRIPTION]'],
+    options: ['from', 'cluster', 'to', 'dry-run', 'yes'],
+    meanings: {
+      from: { help: 'the active cluster, which is only read' },
+      cluster: { help: 'the same as --from' },
+      to: { help: 'the standby' },
+      yes: { help: 'do not ask. Without a terminal, the command needs it' },
+    },
+    summary: 'let a standby follow the active cluster again, as after a drill',
+    details:
+      'Stop the consumers on the standby first. It rewinds what they have consumed. Without SUBSCRIPTION, it takes all subscriptions that the configuration lists.',
+    examples: ['resync shop/eu/orders billing --from east --to west', 'resync --all --from east --to west --dry-run'],
+  },
+  cutover: {
+    group: 'migration',
+    takes: ['TOPIC', '[TOPIC...]'],
+    options: ['dry-run', 'keep-clients', 'switch-address', 'redirect', 'undo', 'terminate', 'force', 'yes', 'verbose'],
+    meanings: {
+      force: { help: 'continue although the topics differ, or messages would stay behind' },
+      yes: { help: 'do not ask before a source is terminated, or before running clients are sent on' },
+    },
+    summary: 'finish a migration: hand subscriptions and producers over',
+    details:
+      'All named topics are cut over, or none. It says when to stop the consumers, and stops the producers itself. It can be interrupted and repeated.',
+    examples: [
+      'cutover shop/eu/orders --dry-run',
+      'cutover shop/eu/orders shop/eu/payments',
+      'cutover --all --switch-address ./switch.sh',
+      'cutover shop/eu/orders --terminate',
+    ],
+  },
+  pause: {
+    group: 'replication',
+    takes: ['TOPIC', '[SEGMENT]'],
+    options: ['cluster', 'from', 'to', 'dry-run'],
+    summary: 'stop replicating until resume, also after restarts',
+    details: 'The source keeps the messages.',
+    examples: ['pause shop/eu/orders', 'pause --all --to west'],
+  },
+  resume: {
+    group: 'replication',
+    takes: ['TOPIC', '[SEGMENT]'],
+    options: ['cluster', 'from', 'to', 'dry-run'],
+    summary: 'continue after a pause',
+    examples: ["resume 'shop/*/*'"],
+  },
+  skip: {
+    group: 'replication',
+    takes: ['TOPIC', '[SEGMENT]'],
+    options: ['cluster', 'from', 'to', 'dry-run', 'yes'],
+    summary: 'skip the entries that cannot be stored on the destination',
+    details: 'They are never replicated.',
+    examples: ['skip shop/eu/orders 2 --cluster east --to west'],
   },
   reset: {
-    group: 'Intervene',
+    group: 'replication',
     takes: ['TOPIC'],
     options: ['cluster', 'to', 'from', 'dry-run', 'yes'],
     meanings: {
@@ -211,8 +264,15 @@ const TABLE = {
     details: 'By default, replication starts after the last acknowledged entry.',
     examples: ['reset shop/eu/orders --cluster east --to west', 'reset --all --from latest --dry-run'],
   },
+  merge: {
+    group: 'replication',
+    takes: ['TOPIC', 'SEGMENT', 'SEGMENT'],
+    options: ['cluster', 'from', 'dry-run'],
+    summary: 'merge two neighbouring segments on all clusters',
+    examples: ['merge shop/eu/orders 3 4 --cluster east'],
+  },
   end: {
-    group: 'Intervene',
+    group: 'cleanup',
     takes: ['TOPIC'],
     options: ['cluster', 'from', 'to', 'lost', 'dry-run', 'yes'],
     meanings: { lost: { help: 'this cluster is lost for good: also remove what keeps messages for it' } },
@@ -221,58 +281,28 @@ const TABLE = {
       'It removes the subscriptions and cursors of isthmus, and lets the clusters merge segments again. Of a classic topic, it also removes the unused mirrors that isthmus has created, and lists what stays.',
     examples: ['end shop/eu/orders', 'end --all --dry-run'],
   },
-  switch: {
-    group: 'Move applications',
-    takes: ['TOPIC', '[SUBSCRIPTION]'],
-    options: ['from', 'cluster', 'lost', 'to', 'dry-run', 'force', 'yes', 'verbose'],
-    meanings: {
-      from: { help: 'the cluster on which the consumers have stopped' },
-      cluster: { help: 'the same as --from' },
-      lost: { help: 'in place of --from: the cluster is lost, and is not contacted' },
-      to: { help: 'the cluster on which the consumers continue' },
-    },
-    summary: 'let consumers continue on another cluster where they stopped',
-    details: 'Stop them first. Without SUBSCRIPTION, it switches all subscriptions that the configuration lists.',
-    examples: ['switch shop/eu/orders billing --from east --to west', 'switch --all --lost east --to west'],
-  },
-  resync: {
-    group: 'Move applications',
-    takes: ['TOPIC', '[SUBSCRIPTION]'],
-    options: ['from', 'cluster', 'to', 'dry-run', 'yes'],
-    meanings: {
-      from: { help: 'the active cluster, which is only read' },
-      cluster: { help: 'the same as --from' },
-      to: { help: 'the standby' },
-      yes: { help: 'do not ask. Without a terminal, the command needs it' },
-    },
-    summary: 'make a standby a mirror again, for example after a drill',
-    details:
-      'Stop the consumers on the standby first. It rewinds what they have consumed. Without SUBSCRIPTION, it takes all subscriptions that the configuration lists.',
-    examples: ['resync shop/eu/orders billing --from east --to west', 'resync --all --from east --to west --dry-run'],
-  },
-  cutover: {
-    group: 'Move applications',
-    takes: ['TOPIC', '[TOPIC...]'],
-    options: ['dry-run', 'keep-clients', 'switch-address', 'redirect', 'undo', 'terminate', 'force', 'yes', 'verbose'],
-    meanings: {
-      force: { help: 'continue although the topics differ, or messages would stay behind' },
-      yes: { help: 'do not ask before a source is terminated, or before running clients are sent on' },
-    },
-    summary: 'end a move: hand subscriptions and producers over to its destination',
-    details:
-      'All named topics are cut over, or none. It says when to stop the consumers, and stops the producers itself. It can be interrupted and repeated.',
-    examples: [
-      'cutover shop/eu/orders --dry-run',
-      'cutover shop/eu/orders shop/eu/payments',
-      'cutover --all --switch-address ./switch.sh',
-      'cutover shop/eu/orders --terminate',
-    ],
-  },
 } as const satisfies Record<string, Command>;
 
 export type CommandName = keyof typeof TABLE;
 
 export const COMMANDS: Readonly<Record<CommandName, Command>> = TABLE;
+
+/** Users try the name of a job as a command. Each answer says which commands do that job. */
+export const JOB_WORDS: readonly (readonly [word: RegExp, answer: string])[] = [
+  [
+    /^(fail-?over|promote)$/i,
+    'To fail over, start the consumers on the standby, and run: isthmus switch --all --lost ACTIVE --to STANDBY',
+  ],
+  [
+    /^(fail-?back|switch-?over)$/i,
+    'While both clusters answer, stop the consumers, and run: isthmus switch --all --from ACTIVE --to STANDBY',
+  ],
+  [
+    /^(migrate|migration|move)$/i,
+    'To migrate a topic, list it under moves in the configuration, start isthmus run, and finish with: isthmus cutover TOPIC',
+  ],
+  [/^repair$/i, 'To send missing messages again, run: isthmus verify TOPIC --repair'],
+];
 
 export const EXIT_CODES = {
   0: 'success',

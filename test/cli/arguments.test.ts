@@ -19,7 +19,7 @@ describe('a wrong call', () => {
     ['constructor', `there is no command constructor: use ${NAMES.join(', ')}`],
     ['stauts', 'there is no command stauts. Did you mean status?'],
     ['Pause x', 'there is no command Pause. Did you mean pause?'],
-    ['res x', 'there is no command res. Did you mean resume or reset or resync?'],
+    ['res x', 'there is no command res. Did you mean resync or resume or reset?'],
     ['help swich', 'there is no command swich. Did you mean switch?'],
     ['version', 'there is no command version. Did you mean --version?'],
     ['--confg a.yaml check', 'there is no option --confg. Did you mean --config?'],
@@ -67,6 +67,27 @@ describe('the help', () => {
     for (const command of NAMES) expect(out).toMatch(new RegExp(`^  ${command} `, 'm'));
     expect(out.split('\n').filter((line) => line.length > 110)).toEqual([]);
     for (const flag of ['--help', '-h']) expect((await called([flag])).out).toBe(out);
+  });
+
+  it.each([
+    ['failover', 'switch'],
+    ['failback', 'switch'],
+    ['migration', 'cutover'],
+    ['repair', 'verify'],
+  ])('a heading with the word %s leads to the command %s', async (word, command) => {
+    expect((await called(['help'])).out).toMatch(new RegExp(`${word}.*:\\n  ${command} `, 'i'));
+  });
+
+  it.each([
+    ['failover', { command: 'switch', lost: 'ACTIVE' }],
+    ['help fail-over', { command: 'switch', lost: 'ACTIVE' }],
+    ['failback', { command: 'switch', from: 'ACTIVE' }],
+    ['migrate orders --into west', { command: 'cutover' }],
+    ['repair --all', { command: 'verify', repair: true }],
+  ])('isthmus %s is refused with the command that does this job', async (line, call) => {
+    const { code, errors } = await called(line.split(' '));
+    expect(code).toBe(2);
+    expect(parsed(/: isthmus (.*)/.exec(errors)?.[1] ?? '')).toMatchObject(call);
   });
 
   it.each(NAMES)('help %s explains the command and exactly its options, and its examples are valid', async (name) => {

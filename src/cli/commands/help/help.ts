@@ -17,9 +17,8 @@ const WIDTH = 100;
 const TOPIC_HELP = `TOPIC is tenant/namespace/name, with or without topic:// or persistent://, or a name in public/default.
 In a pattern, * stands for any text without a slash. Quote it, so that the shell leaves it alone.`;
 
-const PURPOSE = `isthmus replicates and moves the topics of unmodified Apache Pulsar clusters.
-It replicates scalable topics, compares the copies, and switches consumers between clusters.
-It moves live topics, classic or scalable, to another cluster, name or number of partitions.`;
+const PURPOSE = `isthmus adds disaster recovery, migration and replication to unmodified Apache Pulsar clusters.
+To begin, run isthmus init, and choose a job in the file that it writes.`;
 
 const NAMES = Object.keys(COMMANDS).filter(isCommand);
 
@@ -49,7 +48,9 @@ function overview(): readonly string[] {
   return [
     PURPOSE,
     'usage: isthmus COMMAND [OPTIONS]',
-    ...GROUPS.map((group) => section(group, NAMES.filter((name) => COMMANDS[name].group === group).map(rowOf), width)),
+    ...Object.entries(GROUPS).map(([group, title]) =>
+      section(title, NAMES.filter((name) => COMMANDS[name].group === group).map(rowOf), width),
+    ),
     section('Options of every command', common),
     TOPIC_HELP,
     section('Exit codes', Object.entries(EXIT_CODES)),
