@@ -51,7 +51,7 @@ it('isthmus init writes a valid configuration, and does not overwrite a file', a
     code: 0,
     out: expect.stringContaining(`check --config ${file}`),
   });
-  expect(loadConfig(file).clusters.size).toBeGreaterThan(1);
+  expect(loadConfig(file, undefined, false).clusters.size).toBeGreaterThan(1);
   writeFileSync(file, 'mine');
   expect(await called(['init', '--config', file])).toMatchObject({
     code: 1,

@@ -51,6 +51,8 @@ export interface Place {
 
 export interface ConfigDocument {
   readonly value: unknown;
+  /** Valid YAML that probably does not mean what it was meant to. */
+  readonly slips: readonly Fault[];
   /** The place of a value, or of its nearest parent if it is missing. */
   placeOf(path: Path): Place;
 }
@@ -74,7 +76,7 @@ export function readDocument(text: string, file: string): ConfigDocument {
   const values = new Values(file, lineAt);
   const value = values.of(first?.contents);
   if (values.faults.length > 0) throw errorOf(file, values.faults);
-  return { value, placeOf: (path) => values.placeOf(value, path) };
+  return { value, slips: values.slips, placeOf: (path) => values.placeOf(value, path) };
 }
 
 const NOT_YAML = 'the file is neither YAML nor JSON';
@@ -127,6 +129,16 @@ function isEmpty(node: unknown): boolean {
 
 const NEEDS_QUOTES = 'a text that begins with * needs quotes';
 
+/** Word processors and chats put these in place of straight quotes. */
+const TYPOGRAPHIC_QUOTE = /^[\u2018-\u201f«»‹›]|[\u2018-\u201f«»‹›]$/;
+
+/** The message does not show the value, because that may be a secret. */
+function slipIn({ tag, type, source = '' }: Scalar): string | undefined {
+  if (tag === '!') return "YAML drops a ! before a space; write an exclusion in quotes and without the space: '!name'";
+  if (type !== 'PLAIN' || !TYPOGRAPHIC_QUOTE.test(source)) return undefined;
+  return `YAML takes typographic quotes for a part of the text; use ' or "`;
+}
+
 /** Removes the excerpt of the file from a message of the YAML library, because it may contain a secret. */
 function withoutValue({ message }: YAMLError): string {
   if (message.startsWith('Unresolved tag')) return 'a text that begins with ! needs quotes';
@@ -148,6 +160,7 @@ function unmasked(text: string): string {
 /** Converts the nodes of one document. All uses of an anchor share its value. */
 class Values {
   readonly faults: Fault[] = [];
+  readonly slips: Fault[] = [];
   private readonly anchors = new Map<string, { readonly value: unknown; readonly count: number }>();
   private readonly places = new Map<unknown, ReadonlyMap<PropertyKey, Place>>();
   private count = 0;
@@ -196,6 +209,8 @@ class Values {
 
   private scalar(node: Scalar): unknown {
     const { value, source = '' } = node;
+    const slip = slipIn(node);
+    if (slip !== undefined) this.slip(this.lineAt(node), slip);
     if (typeof value === 'number' && String(value) !== source) return new Numeral(value, source);
     if (typeof value !== 'string') return typeof value === 'object' && value !== null ? source : value;
     if (value.includes('\ufffd')) this.fault(node, 'a character is not valid UTF-8; save the file as UTF-8');
@@ -241,6 +256,10 @@ class Values {
     if (key === null || typeof key !== 'object') return String(key ?? '');
     this.fault(node, 'a key must be a text; is {{ ... }} a template that was not rendered?');
     return '';
+  }
+
+  private slip(line: number, text: string): void {
+    if (this.slips.length < MAX_FAULTS && this.slips.at(-1)?.line !== line) this.slips.push({ line, text });
   }
 
   private fault(node: unknown, text: string): void {

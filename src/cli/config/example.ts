@@ -1,8 +1,6 @@
-/** The configuration that `isthmus init` writes. It shows each optional setting of the schema as a comment. */
+/** The configuration that `isthmus init` writes: the clusters, and an example for each job as a comment. */
+import { stringify } from 'yaml';
 import { type ClusterText, clustersFrom } from './client-conf.js';
-import { type Described, described, type Setting, settingsOf } from './json-schema.js';
-
-const WIDTH = 120;
 
 const EXAMPLE_CLUSTERS: readonly ClusterText[] = [
   {
@@ -15,19 +13,30 @@ const EXAMPLE_CLUSTERS: readonly ClusterText[] = [
   },
 ];
 
-const HEAD = `# The topics that isthmus replicates between Pulsar clusters. Before you run it: isthmus check
-# A running program applies changes of this file, and logs which of them need a restart.
-# Values can have units (16MiB, 1h) and variables (\${NAME}). Relative file names start at the folder of this file.
-# For completion in an editor, run \`isthmus init --schema > isthmus.schema.json\`, and begin this file with the comment
-# "yaml-language-server: $schema=isthmus.schema.json".`;
+const HEAD = `# Enter your clusters, and uncomment the jobs that you need. Then run "isthmus check" and "isthmus run".
+# All settings are in docs/reference/settings.md, and "isthmus init --schema" prints them for an editor.
 
-const TOPICS = `topics:
-  public/default/orders:
-    # subscriptions: [billing]
-  public/flights/*:
-    # startAt: latest
-  # public/flights/tmp-*:
-  #   directions: []`;
+# Use the names that the clusters have in Pulsar. If a cluster needs a token, add "token: { file: NAME }".
+clusters:`;
+
+/** Each example has a namespace of its own, so that they also work together. */
+function jobs([first, second]: readonly string[]): string {
+  return `## Verifying and repairing the topics that Pulsar replicates needs only the clusters: isthmus verify 'shop/eu/*'
+
+## Disaster recovery for classic (persistent://) topics that Pulsar replicates.
+## The acknowledgements of these subscriptions are synced from the active cluster to the standby.
+# classicTopics:
+#   shop/eu/*: { subscriptions: [billing], active: ${first} }
+
+## Migration of live topics, with their policies and permissions. Finish it with: isthmus cutover 'shop/us/*'
+# moves:
+#   shop/us/*: { from: ${first}, to: ${second}, copyAttributes: true }
+
+## Replication of the scalable (topic://) topics of Pulsar 5, in all directions.
+# topics:
+#   public/default/orders: { createTopics: true, copyAttributes: true }
+`;
+}
 
 export interface InitialFile {
   readonly text: string;
@@ -40,42 +49,10 @@ export function initialFile(clientConfs: readonly string[] = []): InitialFile {
   const { clusters: given, notes } = clustersFrom(clientConfs);
   const missing = EXAMPLE_CLUSTERS.filter(({ name }) => !given.some((cluster) => cluster.name === name));
   const clusters = [...given, ...missing].slice(0, Math.max(2, given.length));
-  const sections = settingsOf(described()).map((setting) => {
-    const { name, schema } = setting;
-    if (name === 'topics') return [...comment(setting), TOPICS];
-    if (name === 'clusters') return [...comment(setting), 'clusters:', ...indented(clusterLines(clusters, schema))];
-    if (name !== 'defaults') return explained(setting);
-    return [...comment(setting), `${name}:`, ...indented(paragraphs(settingsOf(schema).map(explained)))];
-  });
-  return { text: `${paragraphs([[HEAD], ...sections]).join('\n')}\n`, notes };
-}
-
-/** The last cluster shows the settings that it does not have. */
-function clusterLines(clusters: readonly ClusterText[], schema: Described): readonly string[] {
-  return clusters.flatMap(({ name, values }, i) => {
-    const own = Object.entries(values).map(([key, value]) => `${key}: ${value}`);
-    const others = i < clusters.length - 1 ? [] : settingsOf(schema).filter((setting) => !(setting.name in values));
-    return [`${name}:`, ...indented(paragraphs([own, ...others.map(explained)]))];
-  });
-}
-
-function explained(setting: Setting): readonly string[] {
-  const inner = setting.isSpread ? settingsOf(setting.schema) : [];
-  const shown = (one: Setting) => `${one.name}: ${one.example ?? one.usual}`;
-  const line = setting.isSpread ? `${setting.name}: { ${inner.map(shown).join(', ')} }` : shown(setting);
-  return [...comment(setting), ...inner.map(({ name, about }) => `# - ${name}: ${about}.`), `# ${line}`];
-}
-
-function comment({ about, absent, example }: Setting): readonly string[] {
-  const isShown = absent === undefined || example === undefined || absent === `\`${example}\``;
-  const text = `${about}.${isShown ? '' : ` Default: ${absent}.`}`;
-  return Array.from(text.matchAll(new RegExp(`(.{1,${WIDTH}})(?: |$)`, 'g')), ([, line]) => `# ${line}`);
-}
-
-function paragraphs(parts: readonly (readonly string[])[]): readonly string[] {
-  return parts.flatMap((lines, i) => (i === 0 ? lines : ['', ...lines]));
-}
-
-function indented(lines: readonly string[]): readonly string[] {
-  return lines.map((line) => line && `  ${line}`);
+  const names = clusters.map(({ name }) => stringify(name).trim());
+  const lines = clusters.flatMap(({ values }, i) => [
+    `  ${names[i]}:`,
+    ...Object.entries(values).map(([key, value]) => `    ${key}: ${value}`),
+  ]);
+  return { text: [HEAD, ...lines, '', jobs(names)].join('\n'), notes };
 }

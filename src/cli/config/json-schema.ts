@@ -1,10 +1,11 @@
 /** Derives the JSON Schema for editors, and the tables of the manual, from the schema of the configuration. */
+import { parse } from 'yaml';
 import { z } from 'zod';
 import { configSchema } from './schema.js';
 import type { Help } from './values.js';
 
 /** The part of a JSON Schema that describes settings. */
-export interface Described {
+interface Described {
   readonly help?: Help;
   readonly default?: unknown;
   readonly properties?: Readonly<Record<string, Described>>;
@@ -14,12 +15,12 @@ export interface Described {
 }
 
 /** The JSON Schema, in which each setting has its `help`. */
-export function described(): Described {
+function described(): Described {
   const schema = configSchema({ folder: '.', clusters: [], warn: () => undefined });
   return z.toJSONSchema(schema, { io: 'input', target: 'draft-7' }) as Described;
 }
 
-export interface Setting extends Help {
+interface Setting extends Help {
   readonly name: string;
   /** The default as YAML. Undefined if there is none, or if the setting is a group. */
   readonly usual: string | undefined;
@@ -27,7 +28,7 @@ export interface Setting extends Help {
 }
 
 /** The settings of a group. For a group of named entries, such as `clusters`, those of each entry. */
-export function settingsOf(schema: Described): readonly Setting[] {
+function settingsOf(schema: Described): readonly Setting[] {
   const { properties = {}, additionalProperties: entry, anyOf = [], allOf = [] } = schema;
   const own = Object.entries(properties).flatMap(([name, one]) => {
     const usual = typeof one.default === 'object' || one.default === undefined ? undefined : String(one.default);
@@ -43,7 +44,11 @@ export function jsonSchema(): object {
       if (key === 'default' && value === null) return undefined;
       if (typeof value !== 'object' || value === null || !('help' in value)) return value;
       const { help, ...rest } = value as { readonly help: Help };
-      return { description: `${help.about}.${help.absent === undefined ? '' : ` Default: ${help.absent}.`}`, ...rest };
+      return {
+        description: `${help.about}.${help.absent === undefined ? '' : ` Default: ${help.absent}.`}`,
+        ...(help.example !== undefined && { examples: [parse(help.example)] }),
+        ...rest,
+      };
     },
   );
   return JSON.parse(text) as object;

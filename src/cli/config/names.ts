@@ -44,7 +44,16 @@ function whyNoTopic(name: string): string | undefined {
 }
 
 export function subscriptionName(warn: Warn): Kind<string> {
-  return { ...text(/\S/, 'the name of a subscription'), onUnset: keptAsText(warn) };
+  const kind = text(/\S/, 'the name of a subscription');
+  return {
+    ...kind,
+    onUnset: keptAsText(warn),
+    read(given) {
+      if (/^!\s/.test(given))
+        warn(`'${shortened(given)}' excludes only names that begin with a space; remove the space`);
+      return kind.read(given);
+    },
+  };
 }
 
 export function clusterName(clusters: readonly string[]): Kind<string> {

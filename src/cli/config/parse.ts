@@ -62,14 +62,12 @@ function read(
 ): Config {
   const document = readDocument(text, file);
   const refusal = (problems: readonly Problem[]) =>
-    errorOf(
-      file,
-      problems.map((problem) => faultOf(problem, document)),
-    );
+    errorOf(file, [...document.slips, ...problems.map((problem) => faultOf(problem, document))]);
   const other = otherFile(document.value);
   if (other !== undefined) throw refusal([{ path: [], text: other }]);
   const { value, hints: deprecated } = translateSettings(document);
-  const hints = new Set(deprecated);
+  // A slip alone refuses no file, because earlier releases start with it.
+  const hints = new Set([...deprecated, ...document.slips.map(({ line, text }) => `line ${line}: ${text}`)]);
   const schema = configSchema({
     folder: dirname(resolve(file)),
     clusters: Object.keys(isGroup(value.clusters) ? value.clusters : {}).map((name) => expand(name).text),

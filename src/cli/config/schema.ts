@@ -1,6 +1,6 @@
 /**
- * All settings of the configuration file; those of a topic are in `TOPIC_SETTINGS`. The types, the defaults, the JSON Schema,
- * the file of `isthmus init` and the tables in docs/reference/settings.md come from here. After a change:
+ * All settings of the configuration file; those of a topic are in `TOPIC_SETTINGS`. The types, the defaults, the JSON Schema
+ * and the tables in docs/reference/settings.md come from here. After a change:
  * `UPDATE_DOCS=1 npx vitest run project/reference`.
  */
 import { hostname } from 'node:os';
@@ -215,7 +215,12 @@ function topicsSchema(settings: ReturnType<typeof topicSchema>, warn: Warn) {
     z
       .preprocess((given, context) => (isList(given) ? given : refuse(context, OTHER_FORM)), several(name))
       .transform((names) => names.map((name, key): TopicEntry => ({ key, name, settings: {} }))),
-    table(name, settings, 1, 'at least one topic is needed; to replicate none, write topics: {}').transform((entries) =>
+    table(
+      name,
+      settings,
+      1,
+      'at least one topic is needed, here or under classicTopics or moves; for none, write topics: {}',
+    ).transform((entries) =>
       Object.entries(entries).map(
         ([key, settings]): TopicEntry => ({ key, name: withoutScheme(expand(key).text), settings }),
       ),
@@ -274,7 +279,7 @@ export function configSchema(surroundings: Surroundings) {
     }),
     topics: required(hasMoves || hasClassic || !needsTopics ? z.union([NO_TOPICS, topics]) : topics, {
       about:
-        'The topics to replicate, as `tenant/namespace/topic`, where `*` stands for any text. Or `policy`, for the namespaces whose `replication_clusters` say so',
+        'The scalable topics to replicate, as `tenant/namespace/topic`, where `*` stands for any text. Or `policy`, for the namespaces whose `replication_clusters` say so',
       absent: '`run` needs it, unless there are moves or classic topics. For none, write `topics: {}`',
     }),
     moves: optional(movesSchema(surroundings.clusters, surroundings.warn, RATE), {
@@ -290,7 +295,8 @@ export function configSchema(surroundings: Surroundings) {
       table: 'classicTopics',
     }),
     defaults: withDefault(settings, null, {
-      about: 'The settings of all topics. A topic or a pattern can have each of them too, and its own value wins',
+      about:
+        "The settings of all entries of `topics`; an entry's own value wins. `classicTopics` take only the interval and rate of the audit from here",
       absent: 'those of a topic',
       table: 'topics',
     }),

@@ -208,13 +208,13 @@ export function table<Value extends z.ZodType>(
   return z.preprocess(counted, z.record(name, value));
 }
 
-/** The description of a setting for the manual, the file of `isthmus init`, and editors. */
+/** The description of a setting for the manual and for editors. */
 export interface Help {
   /** One or two sentences of Markdown, without the last full stop. */
   readonly about: string;
   /** The default in words, if the schema has none. */
   readonly absent?: string;
-  /** The value that `isthmus init` shows, in YAML. Default: the default. */
+  /** A value in YAML, which editors offer. */
   readonly example?: string;
   /** Set on a group that has a table of its own in the manual. */
   readonly table?: string;

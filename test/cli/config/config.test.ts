@@ -9,7 +9,6 @@ import {
   ConfigFollower,
   changeOf,
   clustersOf,
-  initialFile,
   loadConfig,
   messageTtlSeconds,
   parseConfig,
@@ -139,20 +138,22 @@ http: false
   expect(config.http).toBeUndefined();
 });
 
-it('the file that `isthmus init` writes is valid, also with every setting that it shows as a comment', () => {
-  const { text } = initialFile();
-  expect(parse(text).topics.size).toBe(2);
-  const config = parse(
-    text.replace(/^( *)# (?= *[a-z][\w./*-]*:( |$))/gm, '$1').replace('startAt: latest', '$&\n    subscriptions: []'),
-  );
-  expect(config).toMatchObject({ name: 'isthmus-1', defaults: { messageTtlSeconds: 3600 } });
-  expect(config.clusters.get('west')).toMatchObject({
-    certificate: {},
-    token: { file: '/etc/isthmus/west.token' },
-    layoutToken: { oauth2: { client: { id: 'isthmus' } } },
-    rate: { bytesPerSecond: 50_000_000 },
-  });
-  expect(settingsFor(config, 'public/flights/tmp-1')).toMatchObject({ startAt: 'latest', directions: [] });
+it.each([
+  ["['*', ! test-*]", /^line 5: YAML drops a ! before a space/],
+  ["['*', '! test-*']", /^'! test-\*' excludes only names that begin with a space/],
+  ['[‘*’, ‘!test-*’]', /^line 5: YAML takes typographic quotes/],
+  ['[„billing“]', /^line 5: YAML takes typographic quotes/],
+  ["['*', '!test-*', '“billing”', anna’s]", undefined],
+])('the subscriptions %s get the warning %s', (list, warning) => {
+  const { hints } = parse(`${CLUSTERS}classicTopics:\n  t/n/*: { subscriptions: ${list} }`);
+  expect(hints).toEqual(warning && [expect.stringMatching(warning)]);
+});
+
+it('a value that is refused because of its typographic quotes gets that cause first', () => {
+  expect(faults('topics: [“t/n/x”, “t/n/y”]').slice(0, 2)).toEqual([
+    expect.stringMatching(/^4: YAML takes typographic quotes/),
+    expect.stringMatching(/^4: topics\[0\]/),
+  ]);
 });
 
 it('with `topics: policy`, each cluster replicates a namespace to the clusters listed in its own namespace policy', () => {
@@ -300,7 +301,12 @@ describe('errors name the line, the setting, the value and the rule', () => {
       topics,
       ['2: clusters.east.token.oauth2: either clientId and clientSecret or a credentialsFile is needed'],
     ],
-    ['no topics', CLUSTERS, '', ['1: topics: at least one topic is needed; to replicate none, write topics: {}']],
+    [
+      'no topics',
+      CLUSTERS,
+      '',
+      ['1: topics: at least one topic is needed, here or under classicTopics or moves; for none, write topics: {}'],
+    ],
     ['a pattern without quotes', CLUSTERS, 'topics:\n  */*/x:\n', ['5: a text that begins with * needs quotes']],
     [
       'a topic without its namespace',
@@ -363,7 +369,7 @@ describe('errors name the line, the setting, the value and the rule', () => {
       '',
       [
         '1: clusters: at least 2 clusters are needed',
-        '1: topics: at least one topic is needed; to replicate none, write topics: {}',
+        '1: topics: at least one topic is needed, here or under classicTopics or moves; for none, write topics: {}',
       ],
     ],
   ])(

@@ -58,7 +58,8 @@ describe('init --from-client-conf', () => {
     ['useKeyStoreTls=true\ntlsTrustStorePassword=hunter2', {}, 'reads no key stores'],
   ])('%j gives the cluster %j, and no secret is copied', (lines, settings, note) => {
     const { text, notes } = initialFile([`eu-1=${clientConf(URLS + lines)}`]);
-    const { rate, caps, ...cluster } = parseConfig(text, 'isthmus.yaml').clusters.get('eu-1') ?? expect.unreachable();
+    const { rate, caps, ...cluster } =
+      parseConfig(`${text}topics: {}`, 'isthmus.yaml').clusters.get('eu-1') ?? expect.unreachable();
     const urls = { serviceUrls: ['pulsar://a:6650', 'pulsar://b:6650'], adminUrls: ['http://a:8080'] };
     expect(cluster).toEqual({ ...urls, ...settings });
     expect(notes).toEqual(note === undefined ? [] : [expect.stringContaining(note)]);
@@ -73,7 +74,9 @@ describe('init --from-client-conf', () => {
       code: 0,
       out: expect.stringContaining('called west'),
     });
-    expect(Array.from(loadConfig(file).clusters, ([name, { adminUrls }]) => [name, ...adminUrls])).toEqual([
+    expect(
+      Array.from(loadConfig(file, undefined, false).clusters, ([name, { adminUrls }]) => [name, ...adminUrls]),
+    ).toEqual([
       ['west', 'http://a:8080'],
       ['east', 'http://c'],
     ]);
@@ -103,4 +106,24 @@ it('the JSON Schema of init --schema accepts valid files, finds wrong names and 
     required: ['clusters'],
   });
   expect(json.properties.stateNamespace).toMatchObject({ default: 'public/isthmus', description: /cursors/ });
+});
+
+it('the examples that the JSON Schema offers make a valid configuration', async () => {
+  const { properties } = JSON.parse((await called('init', '--schema')).out);
+  const examplesOf = (settings: Record<string, { examples?: unknown[] }>) =>
+    Object.fromEntries(Object.entries(settings).map(([name, { examples }]) => [name, examples?.[0]]));
+  const { clusters } = parse(initialFile().text);
+  const west = { ...examplesOf(properties.clusters.additionalProperties.properties), ...clusters.west };
+  const given = {
+    ...examplesOf(properties),
+    clusters: { ...clusters, west },
+    defaults: examplesOf(properties.defaults.properties),
+  };
+  const config = parseConfig(JSON.stringify(given), '/etc/isthmus.yaml');
+  expect(config).toMatchObject({ name: 'isthmus-1', defaults: { messageTtlSeconds: 3600 } });
+  expect(config.clusters.get('west')).toMatchObject({
+    token: { file: '/etc/west.token' },
+    layoutToken: { oauth2: { client: { id: 'isthmus' } } },
+    rate: { bytesPerSecond: 50_000_000 },
+  });
 });

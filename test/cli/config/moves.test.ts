@@ -155,11 +155,15 @@ describe('a wrong move', () => {
 });
 
 it.each([
-  ['no topics', TWO, 'topics: at least one topic is needed; to replicate none, write topics: {}'],
+  [
+    'no topics',
+    TWO,
+    'topics: at least one topic is needed, here or under classicTopics or moves; for none, write topics: {}',
+  ],
   [
     'a key `topics` without a value',
     `${TWO}topics:`,
-    'topics: at least one topic is needed; to replicate none, write topics: {}',
+    'topics: at least one topic is needed, here or under classicTopics or moves; for none, write topics: {}',
   ],
   ['an empty list of topics', `${TWO}topics: []`, 'topics: an empty list is not a list with at least one element'],
   ['one cluster', `${ONE}topics: [t/n/x]`, 'clusters: at least 2 clusters are needed'],

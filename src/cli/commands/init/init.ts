@@ -17,7 +17,7 @@ export function init({ call, print }: Invocation): number {
     print.error(code === 'EEXIST' ? `${file} exists already and was not changed` : `cannot write ${message}`);
     return 1;
   }
-  const next = `wrote ${file}. Name your clusters and topics in it, then run: ${suggest(['check'])}`;
+  const next = `wrote ${file}. Enter your clusters, uncomment a job, and run: ${suggest(['check'])}`;
   if (json) print.log(JSON.stringify({ file, ...(notes.length > 0 && { notes }) }));
   else for (const line of [...notes, next]) print.log(line);
   return 0;
