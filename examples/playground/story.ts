@@ -12,16 +12,16 @@ const first = (world: World, name: string) => world.clusters.get(name)?.layout.a
 
 export const STORY: readonly Step[] = [
   {
-    text: 'Both clusters have the same segments (columns) and buckets (rows). A batch holds messages of one bucket, so it fits on the other cluster and is forwarded unchanged.',
+    text: 'Both clusters have the same segments (columns) and buckets (rows). A batch holds messages of one bucket, so it fits on the other cluster and is copied verbatim.',
     ms: 6_000,
   },
   {
-    text: 'east splits its first segment. Batches from west no longer fit there: isthmus opens them and regroups their messages (orange), so that each key stays in one bucket.',
+    text: 'east splits its first segment. Batches from west no longer fit there: isthmus opens them and re-batches their messages (orange), so that each key stays in one bucket.',
     ms: 4_000,
     act: (world) => world.split('east', first(world, 'east')),
   },
   {
-    text: 'The clusters exchange their layouts. west adds the new boundary too, and batches are forwarded unchanged again.',
+    text: 'The clusters exchange their layouts. west adds the new boundary too, and batches are copied verbatim again.',
     ms: 7_000,
   },
   {

@@ -28,6 +28,7 @@ export const NOTES: readonly string[] = [
   ...pagesIn('scripts/chaos'),
   'api/README.md',
   'bench/pulsar/README.md',
+  'examples/nats/README.md',
   'test/field-reports.md',
 ];
 

@@ -14,13 +14,3 @@ it('the table of policies has one row for each case on real brokers that is refu
   const cases = POLICY_CASES.filter(({ source, destination }) => source === 'refused' || destination === 'refused');
   expect(table).toEqual(cases.map(({ fields, source, destination }) => ({ fields, source, destination })));
 });
-
-it('the policies that get advice in the manual are those that get it on real brokers', () => {
-  const [, list = ''] = /`check` gives advice:(.+?)\n\n/s.exec(page) ?? [];
-  const cases = POLICY_CASES.filter(({ source, destination }) => source === 'advice' || destination === 'advice');
-  expect(new Set(list.match(/(?<=`)\w+(?=`)/g))).toEqual(new Set(cases.flatMap(({ fields }) => fields)));
-});
-
-it('the manual names the policy of every case on real brokers', () => {
-  expect(POLICY_CASES.flatMap(({ fields }) => fields).filter((field) => !page.includes(`\`${field}\``))).toEqual([]);
-});

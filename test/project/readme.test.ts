@@ -5,7 +5,7 @@ import { PAGES, proseOf, read, root } from './manual.js';
 
 it('the manual gives a reason for each dependency, and lists no other packages', () => {
   const { dependencies, peerDependencies } = JSON.parse(read('package.json')) as Record<string, Record<string, string>>;
-  const named = firstColumnOf('docs/concepts.md', 'dependency');
+  const named = columnOf('CONTRIBUTING.md', 'dependency', 0);
   expect(named.sort()).toEqual(Object.keys({ ...dependencies, ...peerDependencies }).sort());
 });
 
@@ -13,16 +13,15 @@ it('the files and folders that the pages name exist', () => {
   const named = PAGES.flatMap(
     (page) => proseOf(page).match(/(?<=`)(?:docs|src|examples|test|scripts|deploy|api)\/[\w./-]+(?=`)/g) ?? [],
   );
-  const folders = firstColumnOf('docs/internals/architecture.md', 'in `src`').map((folder) => `src/${folder}`);
+  const folders = ['src', 'src', 'src/adapters/pulsar'].flatMap((base, i) => columnOf('docs/internals/architecture.md', 'feature', i + 1).map((path) => `${base}/${path}`));
   expect(folders.length).toBeGreaterThan(10);
   // `npm run docs` writes docs/api.
   expect([...named, ...folders].filter((path) => path !== 'docs/api' && !existsSync(join(root, path)))).toEqual([]);
 });
 
-/** The names in the first column of the table that has this head. */
-function firstColumnOf(page: string, head: string): string[] {
+/** The names in a column of the table whose head begins with `head`. */
+function columnOf(page: string, head: string, column: number): string[] {
   const [table = ''] = read(page).split(`\n| ${head} |`)[1]?.split('\n\n') ?? [];
-  return (table.match(/(?<=\n)\|[^|]+/g) ?? []).flatMap((cell) =>
-    Array.from(cell.matchAll(/`(.+?)`/g), ([, name = '']) => name),
-  );
+  const cells = table.split('\n').map((row) => row.split('|')[column + 1] ?? '');
+  return cells.flatMap((cell) => Array.from(cell.matchAll(/`(.+?)`/g), ([, name = '']) => name));
 }

@@ -4,8 +4,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { PAGES, read, root } from './manual.js';
-import { continuityParts } from './reference/continuity.js';
-import { deprecatedParts, statusParts } from './reference/declarations.js';
+import { statusParts } from './reference/declarations.js';
 import { fill } from './reference/markdown.js';
 import { errorParts, problemParts, reasonParts } from './reference/problems.js';
 import { commandParts, metricParts, settingParts } from './reference/program.js';
@@ -18,12 +17,10 @@ const REFERENCE: Record<string, () => Record<string, string>> = {
   'docs/reference/metrics.md': metricParts,
   'docs/reference/status.md': statusParts,
   'docs/reference/errors.md': errorParts,
-  'docs/reference/deprecated.md': deprecatedParts,
-  'docs/internals/runtime.md': continuityParts,
 };
 
 /** These pages take their sentences from comments. Only their names are compared, so that an edited comment fails no test. */
-const FROM_COMMENTS = /reference\/(problems|reasons|status|errors|deprecated)/;
+const FROM_COMMENTS = /reference\/(problems|reasons|status|errors)/;
 
 /** The headings, the severities, and the names in the first column of each table. */
 function namesOf(page: string): string[] {

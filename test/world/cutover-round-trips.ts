@@ -1,6 +1,29 @@
 /**
  * Counts the round trips in a row for which a cut-over stops applications, as `round-trips.ts` does for starts. The operator acts
  * at once. A message is sent in each round trip, and the subscriptions acknowledge up to the last moment.
+ *
+ * A small move with stopped consumers has these round trips:
+ * - 5: see that the consumers are gone, and not just reconnecting. It waits because their acknowledgements must be final.
+ * - 17: wait until the cursors have passed the ends of the source; they are stored once a second. It waits because only a stored
+ *   copy can be acknowledged.
+ * - 5: read the subscriptions of the destination, and then those of the source. It waits because the source must know the ledger of
+ *   each copy.
+ * - 4: lock the subscriptions, and look for transactions and partly acknowledged batches. It waits because only a lock keeps that
+ *   answer true.
+ * - 5: read the new copies, and work out the positions. It waits because those batches decide which parts are acknowledged.
+ * - 3: try a producer on the source. It waits because its backlog may have reached a quota since.
+ * - 3: store the stage `fencing`, with the permissions and producers that the fence takes. It waits because no producer is stopped
+ *   for a cut-over that cannot end.
+ * - 6: the leader opens the fence, and the command sees it. It waits because the leader learns the stage from the state topic.
+ * - 20: compare: the ends of both topics, the source, the cursors, the destination. It waits because only the fence lets the source
+ *   end.
+ * - 8: check the fence, and compare again. It waits because a write can be under way when the fence is set.
+ * - 3: check the fence, and then late subscriptions and what is left behind. It waits because the fence must hold after the last
+ *   comparison.
+ * - 4: store `committing` and `done`, and unlock the subscriptions. It waits because after that, no failure lifts the fence.
+ * The inventory and a comparison of the latest messages run beside the steps before the fence. The acknowledgements are sent beside
+ * the later ones. With many partitions, reading the subscriptions takes a round trip for each 16 partitions of each topic, and the
+ * source's are locked 16 at a time. A switched address needs a second in which no client may come back.
  */
 import { groupMember } from '../../src/adapters/pulsar/cluster/index.js';
 import { cutOverGroup } from '../../src/runtime/index.js';

@@ -1,6 +1,36 @@
 /**
  * Counts the round trips in a row that an application waits for. Both clusters are one round trip away, each packet takes the same
  * time, and brokers answer at once. So the count is the waiting time divided by that of a round trip, and includes fixed pauses.
+ *
+ * All situations have the steps of a waking, with these round trips:
+ * - 1: read the statistics of the source. Beside it: the cursors, the layouts, the identity of both topics.
+ * - 1: register the subscription. It waits because afterwards, nothing shows that it was missing. Beside it: look up the brokers,
+ *   and connect.
+ * - 1: lock the segment. It waits because the consumer would create a missing subscription without a check.
+ * - 2: read the sessions, and store a higher one. It waits because only the owner may do that, and the cursor counts only after
+ *   earlier owners are fenced. Beside it: open the reader at the last known cursor, and ask where it stands.
+ * - 1: compare the cursor with the source-side cursor and the subscription. It waits because a restored source needs another
+ *   cursor. Beside it: get the entry, which is used only if the cursor is the expected one.
+ * - 1: create the pin on the segments. It waits because a direction without an entry has none. Beside it: the statistics of the
+ *   destination.
+ * - 1: open the producer. It waits because it could create a deleted topic, which the pin's consumer cannot. Beside it: register
+ *   the pin on the topic.
+ * - 2: check the last copy. It waits because only a restore after the producer has opened closes it. Beside it: ask for the end of
+ *   the source, if a search follows.
+ * - 1: store a barrier. It waits because it could take the position of a lost copy, and the pin must keep it.
+ * - 1: store a cursor with its position. It waits because a successor searches from there.
+ * - 1: send the copy. It waits because a successor must be able to find it.
+ * The other situations add these steps:
+ * - A process needs 5 round trips to connect and to check the clusters, and 3 to read their state topics. Meanwhile it reads the
+ *   policies and checks the topic. It connects to a state topic only after the checks, because exchanged URLs would lead it to that
+ *   of another cluster. A first start also creates the state topics.
+ * - After a crash, the process searches the destination for copies.
+ * - A takeover begins when the stopping process has deleted its pin, so that it does not delete the one of its successor.
+ * - After a split, 9 round trips show that the parent has ended and that both clusters still have its entries, and store that. Only
+ *   then may a child send, which keeps each key in order. The child then needs up to 5 to rule out that its first ledger was
+ *   deleted. Pulsar also halves the buckets at a split, and isthmus restores their number, which replaces the new segments once
+ *   more. Pulsar has no request that does both. A busy producer writes into both generations, which are then replicated one after
+ *   the other.
  */
 import { Loop } from './machine/loop.js';
 import { withSimulatedNode } from './machine/replace-node.js';

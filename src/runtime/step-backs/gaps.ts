@@ -1,4 +1,12 @@
-/** Collects the facts about a range of entries, or a whole segment, that the source has deleted. */
+/**
+ * Collects the facts about a range of entries, or a whole segment, that the source has deleted.
+ *
+ * An ordinary unload also leaves deleted ledgers. So a range of unknown content is reported only with a cause:
+ * - a time to live, a quota or an expiry that the outage has exceeded, also if the limit has been removed since;
+ * - a subscription that was missing, that something else has moved, or of which the broker has counted expired messages;
+ * - a restored destination;
+ * - limits that cannot be read, unless the outage was brief.
+ */
 import { hasReached, isAfter, later, type SourcePosition } from '../../core/entry/index.js';
 import { messageOf } from '../../core/errors.js';
 import {

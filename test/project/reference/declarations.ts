@@ -1,15 +1,10 @@
-/** The parts of the reference that come from types: the status document, and the deprecated names. */
+/** The reference of the status document, which comes from its types. */
 import { join } from 'node:path';
 import ts from 'typescript';
-import { read, root } from '../manual.js';
+import { root } from '../manual.js';
 import { code, table } from './markdown.js';
 
 const STATUS = join(root, 'src/cli/status/document.ts');
-
-const { exports } = JSON.parse(read('package.json')) as { exports: Record<string, { default?: string }> };
-const ENTRY_POINTS = Object.entries(exports).flatMap(([path, { default: built }]) =>
-  built ? { name: `isthmus${path.slice(1)}`, file: join(root, built.replace(/dist(.*)\.js/, 'src$1.ts')) } : [],
-);
 
 /** Loads only `src`. The types of Node and of packages would take most of the time, and are not needed. */
 function load(): ts.Program {
@@ -21,7 +16,7 @@ function load(): ts.Program {
         ? { resolvedFileName: join(from, '..', text.replace(/js$/, 'ts')), extension: ts.Extension.Ts }
         : undefined,
     }));
-  return ts.createProgram([STATUS, ...ENTRY_POINTS.map(({ file }) => file)], options, host);
+  return ts.createProgram([STATUS], options, host);
 }
 
 const program = load();
@@ -89,25 +84,4 @@ export function statusParts(): Record<string, string> {
     sections.push(`## ${path ? code(path) : 'Top level'}\n\n${table(['field', 'type', 'meaning'], rows)}`);
   }
   return { fields: sections.join('\n\n') };
-}
-
-/** The text of the tag `@deprecated` on an export, or on anything that it re-exports. */
-function adviceFor(symbol: ts.Symbol | undefined): string | undefined {
-  if (symbol === undefined) return undefined;
-  const tag = symbol.declarations?.map(ts.getJSDocDeprecatedTag).find((one) => one !== undefined);
-  if (tag) return (ts.getTextOfJSDocComment(tag.comment) ?? '').replace(/\s+/g, ' ').trim();
-  return symbol.flags & ts.SymbolFlags.Alias ? adviceFor(checker.getImmediateAliasedSymbol(symbol)) : undefined;
-}
-
-export function deprecatedParts(): Record<string, string> {
-  const sections = ENTRY_POINTS.flatMap(({ name, file }) => {
-    const byAdvice = new Map<string, string[]>();
-    for (const symbol of exportsOf(file).sort((a, b) => (a.name < b.name ? -1 : 1))) {
-      const advice = adviceFor(symbol);
-      if (advice !== undefined) byAdvice.set(advice, [...(byAdvice.get(advice) ?? []), code(symbol.name)]);
-    }
-    const rows = Array.from(byAdvice, ([advice, names]) => [names.join(', '), advice]);
-    return rows.length === 0 ? [] : `### ${code(name)}\n\n${table(['deprecated', 'in its place'], rows)}`;
-  });
-  return { names: sections.join('\n\n') };
 }

@@ -1,6 +1,5 @@
 /** The tables of the program: commands, settings and metrics. */
-import { COMMANDS, EXIT_CODES, formOf, isCommand, OPTIONS, type Option } from '../../../src/cli/command-table.js';
-import { flagText } from '../../../src/cli/commands/help/help.js';
+import { COMMANDS, EXIT_CODES, formOf, isCommand } from '../../../src/cli/command-table.js';
 import { referenceTables } from '../../../src/cli/config/index.js';
 import { everyMetric } from '../../cli/status/view.js';
 import { code, table } from './markdown.js';
@@ -10,21 +9,11 @@ const prose = (text: string) => text.replace(/--[\w-]+|\b[A-Z_]{4,}\b(?<!JSON)|%
 export function commandParts(): Record<string, string> {
   const names = Object.keys(COMMANDS).filter(isCommand);
   const commands = names.map((name) => {
-    const { summary, details, options } = COMMANDS[name];
-    const effect = details === undefined ? summary : `${summary}. ${details.replace(/\.$/, '')}`;
-    return [code(formOf(name)), prose(effect), options.map((option) => code(`--${option}`)).join(', ')];
-  });
-  const options = Object.entries<Option>(OPTIONS).map(([name, option]) => {
-    const special = names.flatMap((command) =>
-      Object.entries(COMMANDS[command].meanings ?? {}).flatMap(([key, { help }]) =>
-        key === name ? `For ${code(command)}: ${help}` : [],
-      ),
-    );
-    return [code(flagText(name, option)), prose([option.help, ...special].join('. '))];
+    const { summary, options } = COMMANDS[name];
+    return [code(formOf(name)), prose(summary), options.map((option) => code(`--${option}`)).join(', ')];
   });
   return {
     commands: table(['command', 'effect', 'options'], commands),
-    options: table(['option', 'meaning'], options),
     exitCodes: table(['exit code', 'meaning'], Object.entries(EXIT_CODES)),
   };
 }

@@ -36,9 +36,9 @@ async function until(page: Page, what: string, isTrue: () => Promise<boolean | u
 }
 
 const segments = (page: Page, cluster: string) => page.getByLabel(cluster, { exact: true }).locator('.segment').count();
-const regrouped = async (page: Page) => {
+const rebatched = async (page: Page) => {
   const texts = await page.locator('section .soft').allTextContents();
-  return texts.reduce((sum, text) => sum + Number(/(\d+) regrouped/.exec(text)?.[1]), 0);
+  return texts.reduce((sum, text) => sum + Number(/(\d+) re-batched/.exec(text)?.[1]), 0);
 };
 
 it('the playground tour shows a split that reaches the other cluster, then a network partition, then a merge on both clusters', async () => {
@@ -49,7 +49,7 @@ it('the playground tour shows a split that reaches the other cluster, then a net
   await page.click('#tour');
   await until(page, 'both clusters have two segments', haveSegments(2));
   await page.click('#next');
-  await until(page, 'batches are regrouped', async () => (await regrouped(page)) > 0);
+  await until(page, 'batches are re-batched', async () => (await rebatched(page)) > 0);
   const { SCREENSHOTS } = process.env;
   if (SCREENSHOTS !== undefined) await page.screenshot({ path: `${SCREENSHOTS}/playground.png` });
   await until(page, 'the split reaches west', haveSegments(3));

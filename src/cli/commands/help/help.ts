@@ -37,7 +37,7 @@ export function helpDocument(command?: CommandName): object {
 }
 
 /** For example `-c, --config FILE`. */
-export function flagText(name: string, { short, value }: Option): string {
+function flagText(name: string, { short, value }: Option): string {
   return `${short === undefined ? '' : `-${short}, `}--${name}${value === undefined ? '' : ` ${value}`}`;
 }
 

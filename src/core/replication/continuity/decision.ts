@@ -1,6 +1,10 @@
 /**
  * Decides whether a log continues where isthmus has stopped. The replicator, sleep, the audit, switches and cut-overs all ask this
- * one table. Each names its question, which says what facts it must bring. The manual prints the table.
+ * one table. Each names its question, which says what facts it must bring.
+ *
+ * After `new`, a replicator starts at the first entry. After `wentBack`, it stores an earlier cursor, and starts as a new process
+ * would. After `lost` or `maybeLost`, it stores a report and goes on. A switch acknowledges no message of a deleted topic, and none
+ * that a restore has removed.
  */
 
 /** The facts that are fetched so far. */
