@@ -113,10 +113,7 @@ function withTypeOnlyClasses(report: string, values: object): string {
   );
 }
 
-/**
- * The differences that a later release introduced before this check existed. docs/operating/upgrading-early-versions.md
- * explains them.
- */
+/** The differences that a later release introduced before this check existed. The changelog explains them. */
 export function knownBreaks(release: Release): ReadonlySet<string> {
   const file = join(recordsFolder(release), 'known-breaks.txt');
   return new Set(existsSync(file) ? readFileSync(file, 'utf8').split('\n') : []);

@@ -13,7 +13,9 @@ it('the files and folders that the pages name exist', () => {
   const named = PAGES.flatMap(
     (page) => proseOf(page).match(/(?<=`)(?:docs|src|examples|test|scripts|deploy|api)\/[\w./-]+(?=`)/g) ?? [],
   );
-  const folders = ['src', 'src', 'src/adapters/pulsar'].flatMap((base, i) => columnOf('docs/internals/architecture.md', 'feature', i + 1).map((path) => `${base}/${path}`));
+  const folders = ['src', 'src', 'src/adapters/pulsar'].flatMap((base, i) =>
+    columnOf('docs/internals/architecture.md', 'feature', i + 1).map((path) => `${base}/${path}`),
+  );
   expect(folders.length).toBeGreaterThan(10);
   // `npm run docs` writes docs/api.
   expect([...named, ...folders].filter((path) => path !== 'docs/api' && !existsSync(join(root, path)))).toEqual([]);

@@ -47,7 +47,7 @@ export interface HttpAnswer {
 
 /** The limits for the use of a remote. They apply to each member of the cluster separately. */
 export interface StoredLimits {
-  /** The maximum number of requests with records in flight per node: 1 to 256, default 16. */
+  /** The maximum number of requests with records in flight per node: 1 to 256, default 16. Checks use 4 more connections. */
   readonly maxInFlight: number;
   /** The time limit of a request in milliseconds: 5,000 to 120,000, default 30,000. */
   readonly requestTimeoutMs: number;
@@ -57,6 +57,7 @@ export interface StoredLimits {
   readonly idleConnTimeoutMs: number;
   /** A connection older than this serves no further request: 10,000 to 3,600,000 ms, default 300,000. */
   readonly connMaxAgeMs: number;
+  /** Default `none`. With `zstd`, a body is compressed if that saves 10 %. */
   readonly compression: 'none' | 'zstd';
 }
 

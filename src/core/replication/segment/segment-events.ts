@@ -322,6 +322,7 @@ export type SegmentNotice =
       readonly hash: number;
       readonly range: HashRange;
     }
+  /** A chunked message never became complete. Its producer has probably crashed. */
   | { readonly type: 'chunksGivenUp'; readonly uuid: string; readonly position: SourcePosition };
 
 /** The reason why a segment does not make progress at the moment. */
