@@ -19,22 +19,22 @@ const HEAD = `# Enter your clusters, and uncomment the jobs that you need. Then 
 # Use the names that the clusters have in Pulsar. If a cluster needs a token, add "token: { file: NAME }".
 clusters:`;
 
-/** Each example has a namespace of its own, so that they also work together. */
+/** Each example has a namespace of its own, so that they also work together. Removing the `#` must leave valid YAML. */
 function jobs([first, second]: readonly string[]): string {
-  return `## Verifying and repairing the topics that Pulsar replicates needs only the clusters: isthmus verify 'shop/eu/*'
+  return `# Verifying and repairing the topics that Pulsar replicates needs only the clusters: isthmus verify 'shop/eu/*'
 
-## Disaster recovery for classic (persistent://) topics that Pulsar replicates.
-## The acknowledgements of these subscriptions are synced from the active cluster to the standby.
-# classicTopics:
-#   shop/eu/*: { subscriptions: [billing], active: ${first} }
+# Disaster recovery for classic (persistent://) topics that Pulsar replicates.
+# The acknowledgements of these subscriptions are synced from the active cluster to the standby.
+#classicTopics:
+#  shop/eu/*: { subscriptions: [billing], active: ${first} }
 
-## Migration of live topics, with their policies and permissions. Finish it with: isthmus cutover 'shop/us/*'
-# moves:
-#   shop/us/*: { from: ${first}, to: ${second}, copyAttributes: true }
+# Migration of live topics, with their policies and permissions. Finish it with: isthmus cutover 'shop/us/*'
+#moves:
+#  shop/us/*: { from: ${first}, to: ${second}, copyAttributes: true }
 
-## Replication of the scalable (topic://) topics of Pulsar 5, in all directions.
-# topics:
-#   public/default/orders: { createTopics: true, copyAttributes: true }
+# Replication of the scalable (topic://) topics of Pulsar 5, in all directions.
+#topics:
+#  public/default/orders: { createTopics: true, copyAttributes: true }
 `;
 }
 

@@ -24,7 +24,7 @@ function configure(...jobs: readonly string[]): void {
     writeFileSync(join(folder, name), `brokerServiceUrl=${serviceUrl}\nwebServiceUrl=${adminUrl}`);
     return `${name}=${join(folder, name)}`;
   });
-  const examples = new RegExp(`^# (${jobs.join('|')}):\\n# `, 'gm');
+  const examples = new RegExp(`^#(${jobs.join('|')}):\\n#`, 'gm');
   writeFileSync(file, initialFile(clientConfs).text.replace(examples, '$1:\n'));
 }
 
