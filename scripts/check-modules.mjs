@@ -16,8 +16,10 @@ const LIMITS = {
   're-batcher': 40,
   'dedup-keys': 12,
   'merge-rule': 14,
-  forwarding: 12,
+  forwarding: 22,
 };
+/** The same with gzip, where the manual states it. */
+const GZIP_LIMITS = { forwarding: 8 };
 
 const project = resolve(process.argv[2]);
 cpSync(join(project, 'node_modules/isthmus/examples/modules'), join(project, 'modules'), { recursive: true });
@@ -27,9 +29,10 @@ for (const [name, limit] of Object.entries(LIMITS)) {
   writeFileSync(whole, `export * from 'isthmus/${name}';`);
   const code = await bundle(whole, 'iife');
   const size = Buffer.byteLength(code) / 1_000;
-  console.log(
-    `isthmus/${name}: ${size.toFixed(1)} kB minified, ${(gzipSync(code).length / 1_000).toFixed(1)} kB with gzip`,
-  );
+  const zipped = gzipSync(code).length / 1_000;
+  console.log(`isthmus/${name}: ${size.toFixed(1)} kB minified, ${zipped.toFixed(1)} kB with gzip`);
+  if (zipped >= GZIP_LIMITS[name])
+    throw new Error(`isthmus/${name} has ${zipped} kB with gzip; the limit is ${GZIP_LIMITS[name]} kB`);
   if (size > limit) throw new Error(`the bundle of isthmus/${name} has ${size} kB; the limit is ${limit} kB`);
 
   const example = join(project, 'modules', `${name}.ts`);

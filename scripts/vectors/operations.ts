@@ -35,6 +35,7 @@ import { joinBuffers, type MessageHashes, planParts, type Rectangle, rebatch } f
 import { readBatch } from '../../src/core/entry/index.js';
 import { IsthmusError } from '../../src/core/errors.js';
 import { bucketHash, hashKey, PARTITION_HASHES, partitionHashOf, segmentHash } from '../../src/core/ring/index.js';
+import { FORWARDING_OPERATIONS } from './forwarding-operations.js';
 
 export interface RemoteJson extends Pick<RemoteLayout, 'cluster' | 'partitioner'> {
   readonly active: readonly (Cell & { readonly segmentId: number; readonly legacyTopicName?: string })[];
@@ -167,6 +168,7 @@ export const OPERATIONS = {
   siblingBoundaries: ({ shape, base }: { readonly shape: Shape; readonly base: readonly number[] }) =>
     siblingBoundaries(shape, base),
   nextShape: (input: NextShapeInput) => nextShape(input),
+  ...FORWARDING_OPERATIONS,
 };
 
 export type Operation = keyof typeof OPERATIONS;

@@ -38,9 +38,13 @@ export type Racing = <A, B>(call: () => Promise<A>, rival: () => Promise<B>) => 
 
 /**
  * Returns a test that first runs with the rival after the call, to measure it, and then once for each statement of the call. The
- * test is skipped, with the reason, if no race can take place.
+ * test is skipped, with the reason, if no race can take place. With `ifUnseen`, that includes a call whose statements
+ * `intercept` does not report.
  */
-export function raceEachStep<Made extends StepSetup>(test: (made: Made, racing: Racing) => Promise<void>): Work<Made> {
+export function raceEachStep<Made extends StepSetup>(
+  test: (made: Made, racing: Racing) => Promise<void>,
+  ifUnseen?: string,
+): Work<Made> {
   let aloneMs = 0;
   let hasWaited = false;
   const measuring: Racing = async (call, rival) => {
@@ -50,23 +54,25 @@ export function raceEachStep<Made extends StepSetup>(test: (made: Made, racing: 
     aloneMs = performance.now() - startMs;
     return [first, second];
   };
-  const race = eachStep<Made>((made, interrupted) =>
-    test(made, async (call, rival) => {
-      let started: ReturnType<typeof rival> | undefined;
-      const start = () => {
-        started ??= Promise.resolve().then(rival);
-        return started;
-      };
-      let isOver = false;
-      const wait = async () => {
-        const waitMs = Math.min(RIVAL.mostMs, Math.max(RIVAL.leastMs, RIVAL.factor * aloneMs));
-        await Promise.race([start().then(noResult, noResult), pause(waitMs)]);
-        hasWaited ||= !isOver;
-      };
-      const first = await interrupted(call, wait);
-      isOver = true;
-      return [first, await start()];
-    }),
+  const race = eachStep<Made>(
+    (made, interrupted) =>
+      test(made, async (call, rival) => {
+        let started: ReturnType<typeof rival> | undefined;
+        const start = () => {
+          started ??= Promise.resolve().then(rival);
+          return started;
+        };
+        let isOver = false;
+        const wait = async () => {
+          const waitMs = Math.min(RIVAL.mostMs, Math.max(RIVAL.leastMs, RIVAL.factor * aloneMs));
+          await Promise.race([start().then(noResult, noResult), pause(waitMs)]);
+          hasWaited ||= !isOver;
+        };
+        const first = await interrupted(call, wait);
+        isOver = true;
+        return [first, await start()];
+      }),
+    ifUnseen,
   );
   return async (made, round): Promise<'again' | undefined> => {
     if (round === 0) {
@@ -86,7 +92,10 @@ export function raceEachStep<Made extends StepSetup>(test: (made: Made, racing: 
 type Interrupted = <Result>(call: () => Promise<Result>, interrupt: () => Promise<void>) => Promise<Result>;
 
 /** In round n, `interrupted` interrupts statement n. The rounds end with the first call that has fewer statements. */
-function eachStep<Made extends StepSetup>(test: (made: Made, interrupted: Interrupted) => Promise<void>): Work<Made> {
+function eachStep<Made extends StepSetup>(
+  test: (made: Made, interrupted: Interrupted) => Promise<void>,
+  ifUnseen?: string,
+): Work<Made> {
   return async (made, round): Promise<'again' | undefined> => {
     check(round < MAX_STEPS, `one call has sent more than ${MAX_STEPS} statements`);
     let onStep: (() => Promise<void> | undefined) | undefined;
@@ -100,6 +109,7 @@ function eachStep<Made extends StepSetup>(test: (made: Made, interrupted: Interr
         onStep = undefined;
       }
     });
+    if (steps === 0 && ifUnseen !== undefined) skip(ifUnseen);
     check(steps > 0, 'the hook `intercept` does not report the statements of a call');
     return steps > round ? 'again' : undefined;
   };

@@ -2,12 +2,15 @@
 import { cutRange, equalRanges, FULL_RANGE, overlaps } from 'isthmus/core';
 import {
   admitOffer,
+  admitSpan,
   type BatchOffer,
   type Destination,
   type HashRange,
   hashKey,
   inheritWindows,
   type SourceWindow,
+  type SpanDestination,
+  type SpanOffer,
 } from 'isthmus/forwarding';
 import type { ForwardingStoreSetup } from 'isthmus/testing';
 
@@ -31,7 +34,27 @@ export type StoreFault =
   | 'inherits nothing'
   | 'inherits from the first parent'
   | 'forgets by prefix'
-  | 'reverses a batch';
+  | 'reverses a batch'
+  | 'reads the windows before the seal'
+  | 'opens a child without its windows'
+  | 'inherits 100 windows'
+  | 'inherits no time'
+  | 'writes 100 records at a time'
+  | 'drops sourceRange'
+  | 'drops partitions'
+  | 'takes a span for a numbered batch'
+  | 'ignores the start of a span'
+  | 'takes each span for a first one'
+  | 'skips empty spans'
+  | 'rounds positions'
+  | 'loses the positions of records';
+
+type Offer = BatchOffer<Order> | SpanOffer<Order>;
+type Admit<Given, Answer> = (
+  offer: Given,
+  window: SourceWindow | undefined,
+  host: Parameters<typeof admitSpan<Order>>[2],
+) => { records: readonly Order[] | undefined; window: SourceWindow; answer: Answer };
 
 export interface StoredShard {
   readonly segmentId: number;
@@ -42,7 +65,7 @@ export interface StoredShard {
   isSealed: boolean;
 }
 
-export class OrderStore implements Destination<Order> {
+export class OrderStore implements Destination<Order>, SpanDestination<Order> {
   readonly shards: StoredShard[] = [];
   /** Runs before each statement, and after the commit. */
   step: () => Promise<void> | undefined = () => undefined;
@@ -67,20 +90,60 @@ export class OrderStore implements Destination<Order> {
     return typeof this.cut === 'number' ? { partitions: this.cut } : this.active;
   }
 
+  readonly positionOf = ({ id }: Order) => id;
+
   store(offer: BatchOffer<Order>, step = () => this.step()) {
-    const stored = this.fault === 'has no lock' ? this.write(offer, step) : this.locked(() => this.write(offer, step));
-    return this.fault === 'hides a failure' ? stored.catch(() => 'stored' as const) : stored;
+    const sent = this.fault === 'drops sourceRange' ? { ...offer, sourceRange: undefined } : offer;
+    return this.transact(sent, admitOffer<Order>, 'stored', step);
   }
 
-  private async write(offer: BatchOffer<Order>, step: OrderStore['step']) {
+  async storeSpan(offer: SpanOffer<Order>, step = () => this.step()) {
+    const { fault } = this;
+    const success = { has: offer.upTo };
+    if (fault === 'takes a span for a numbered batch')
+      return this.store({ ...offer, position: Number(offer.upTo) }) as never;
+    if (fault === 'skips empty spans' && offer.records.length === 0) return success;
+    const sent = {
+      ...offer,
+      ...(fault === 'ignores the start of a span' && { after: '-1' }),
+      ...(fault === 'takes each span for a first one' && { isFirst: true }),
+      ...(fault === 'rounds positions' && { upTo: `${BigInt(Number(offer.upTo))}` }),
+    };
+    return this.transact(sent, admitSpan<Order>, success, step);
+  }
+
+  private async transact<Given extends Offer, Answer>(
+    given: Given,
+    admit: Admit<Given, Answer>,
+    success: NoInfer<Answer>,
+    step: OrderStore['step'],
+  ): Promise<Answer | 'sealed'> {
+    const { fault } = this;
+    if (fault === 'writes 100 records at a time' && given.records.length > 100) {
+      await this.transact({ ...given, records: given.records.slice(0, 100) }, admit, success, step);
+      return this.transact({ ...given, records: given.records.slice(100) }, admit, success, step);
+    }
+    const write = () =>
+      this.write(fault === 'drops partitions' ? { ...given, partitions: undefined } : given, admit, step);
+    const stored = fault === 'has no lock' ? write() : this.locked(write);
+    if (fault === 'always answers stored') return stored.then(() => success);
+    return fault === 'hides a failure' ? stored.catch(() => success) : stored;
+  }
+
+  private async write<Given extends Offer, Answer>(
+    offer: Given,
+    admit: Admit<Given, Answer>,
+    step: OrderStore['step'],
+  ): Promise<Answer | 'sealed'> {
     const { fault } = this;
     await step();
     const shard = this.shards[offer.segmentId];
     if (shard === undefined || (shard.isSealed && fault !== 'ignores a seal')) return 'sealed';
     const name = fault === 'ignores the case of a source' ? offer.source.toLowerCase() : offer.source;
     const known = shard.windows.get(name);
-    const host = { hashOf: this.hashOf, nowMs: Date.now() };
-    const { records, window, answer } = admitOffer(offer, known && { ...known, source: offer.source }, host);
+    const positionOf = fault === 'loses the positions of records' ? () => 0 : this.positionOf;
+    const host = { hashOf: this.hashOf, positionOf, nowMs: Date.now() };
+    const { records, window, answer } = admit(offer, known && { ...known, source: offer.source }, host);
     await step();
     if (records !== undefined) {
       const chosen = fault === 'stores the whole offer' ? offer.records : records;
@@ -91,24 +154,46 @@ export class OrderStore implements Destination<Order> {
     if (!skips) shard.windows.set(name, window);
     if (fault === 'keeps 128 sources' && shard.windows.size > 128) shard.windows.clear();
     await step();
-    return fault === 'always answers stored' ? 'stored' : answer;
+    return answer;
   }
 
   /** Seals the shards that these boundaries lack, and creates the others. */
-  change(boundaries: readonly number[]): void {
+  change(boundaries: readonly number[], windowsOf = (shard: StoredShard) => [...shard.windows.values()]): void {
     const [before, ranges] = [this.active, cutRange(FULL_RANGE, boundaries)];
     for (const shard of before) shard.isSealed = !ranges.some((range) => equalRanges(range, shard.range));
     for (const range of ranges.filter((one) => !before.some((shard) => equalRanges(one, shard.range)))) {
       const count = this.fault === 'inherits nothing' ? 0 : this.fault === 'inherits from the first parent' ? 1 : 99;
       const parents = before.filter((shard) => overlaps(shard.range, range)).slice(0, count);
+      const windows = parents.flatMap(windowsOf).slice(0, this.fault === 'inherits 100 windows' ? 100 : undefined);
+      const inherited = inheritWindows(windows, range);
       this.add(
         range,
-        inheritWindows(
-          parents.flatMap(({ windows }) => [...windows.values()]),
-          range,
-        ),
+        this.fault === 'inherits no time' ? inherited.map((one) => ({ ...one, seenAtMs: 0 })) : inherited,
       );
     }
+  }
+
+  /** Changes the boundaries as a host does, with a statement that can be delayed. */
+  private async changeInSteps(boundaries: readonly number[]): Promise<void> {
+    const { fault, shards } = this;
+    if (fault === 'splits without the lock') return this.change(boundaries);
+    const early = shards.map(({ windows }) => [...windows.values()]);
+    if (fault === 'opens a child without its windows') {
+      this.change(boundaries, () => []);
+      await this.step();
+      for (const { range, windows } of shards.slice(early.length))
+        for (const window of inheritWindows(early.flat(), range)) windows.set(window.source, window);
+      return;
+    }
+    await this.step();
+    const isEarly = fault === 'reads the windows before the seal';
+    await this.locked(() => this.change(boundaries, isEarly ? ({ segmentId }) => early[segmentId] ?? [] : undefined));
+  }
+
+  /** Returns a function that restores the present state. */
+  backUp(): () => void {
+    const copy = structuredClone(this.shards);
+    return () => void this.shards.splice(0, Infinity, ...copy);
   }
 
   private add(range: HashRange, inherited: readonly SourceWindow[]): void {
@@ -122,7 +207,7 @@ export class OrderStore implements Destination<Order> {
     return result;
   }
 
-  setup(): ForwardingStoreSetup<Order> {
+  setup(): ForwardingStoreSetup<Order, Destination<Order> & SpanDestination<Order>> {
     const rangeOf = (segmentId: number) => this.shards[segmentId]?.range ?? FULL_RANGE;
     const starts = () => this.active.slice(1).map(({ range }) => range.start);
     const forget = async (isGone: (window: SourceWindow) => boolean) => {
@@ -131,7 +216,7 @@ export class OrderStore implements Destination<Order> {
     };
     const split = async (segmentId: number) => {
       const { start, end } = rangeOf(segmentId);
-      this.change([...starts(), (start + end + 1) >> 1].sort((a, b) => a - b));
+      await this.changeInSteps([...starts(), (start + end + 1) >> 1].sort((a, b) => a - b));
     };
     return {
       destination: this,
@@ -139,7 +224,9 @@ export class OrderStore implements Destination<Order> {
       idsIn: async (segmentId) => (this.shards[segmentId]?.batches ?? []).flat().map(({ id }) => id),
       reopen: () => ({
         hashOf: this.hashOf,
+        positionOf: this.positionOf,
         layout: () => this.layout(),
+        storeSpan: (offer) => this.storeSpan(offer, () => undefined),
         store: (offer) => this.store(offer, () => undefined),
       }),
       forget: (source) =>
@@ -149,8 +236,8 @@ export class OrderStore implements Destination<Order> {
         this.step = step;
       },
       ...(typeof this.cut !== 'number' && {
-        split: this.fault === 'splits without the lock' ? split : (segmentId) => this.locked(() => split(segmentId)),
-        merge: async (_, upperId) => this.change(starts().filter((start) => start !== rangeOf(upperId).start)),
+        split,
+        merge: async (_, upperId) => this.changeInSteps(starts().filter((start) => start !== rangeOf(upperId).start)),
         prune: async (segmentId) => this.shards[segmentId]?.windows.clear(),
       }),
     };

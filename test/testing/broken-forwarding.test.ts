@@ -1,6 +1,12 @@
 /** The laws of forwarding and the suite for its store pass for right code, and fail for each broken duty. */
 import * as forwarding from 'isthmus/forwarding';
-import { type Forwarding, type RegisterTest, testForwarding, testForwardingStore } from 'isthmus/testing';
+import {
+  type Forwarding,
+  type RegisterTest,
+  testForwarding,
+  testForwardingStore,
+  testSpanStore,
+} from 'isthmus/testing';
 import { describe, expect, it } from 'vitest';
 import { OrderStore, type StoreFault } from '../support/forwarding-store.js';
 
@@ -16,15 +22,19 @@ describe.concurrent.each([
   ['two segments', [0x8000]],
   ['one segment', []],
   ['three partitions', 3],
-])('a store with %s', (_, cut) => testForwardingStore(() => new OrderStore(cut).setup(), it));
+])('a store with %s', (_, cut) => {
+  testForwardingStore(() => new OrderStore(cut).setup(), it);
+  testSpanStore(() => new OrderStore(cut).setup(), it);
+});
 
-it.concurrent.each<[StoreFault, string, RegExp]>([
-  ['writes no window', 'a repetition stores nothing', /answer of admitOffer/],
-  ['always answers stored', 'a repetition stores nothing', /answer of admitOffer/],
+type Case = [fault: StoreFault, title: string, rule: RegExp];
+const setupOf = (fault: StoreFault) => () => new OrderStore(fault === 'drops partitions' ? 3 : [0x8000], fault).setup();
+
+const OF_BOTH: Case[] = [
+  ['always answers stored', 'a repetition stores nothing', /answer of admit/],
   ['reverses a batch', 'a repetition stores nothing', /records of each key/],
   ['writes the window only with records', 'an idle source', /window of a repetition is not stored/],
-  ['stores the whole offer', 'only the lower parent', /ignores admitOffer/],
-  ['ignores the case of a source', 'a window of its own', /taken for another/],
+  ['stores the whole offer', 'only the lower parent', /ignores admit/],
   ['keeps 128 sources', 'a window of its own', /is forgotten/],
   ['has no lock', 'at the same time', /without a lock/],
   ['has no lock', 'race with the first batch', /without a lock/],
@@ -33,15 +43,42 @@ it.concurrent.each<[StoreFault, string, RegExp]>([
   ['ignores a seal', 'answers sealed', /sealed segment takes/],
   ['splits without the lock', 'races with a split', /still takes a write/],
   ['inherits nothing', 'after a split', /does not inherit/],
-  ['inherits from the first parent', 'only the upper parent', /both parents/],
   ['forgets by prefix', 'on request', /wrong sources/],
+  ['reads the windows before the seal', 'a split that races', /before the seal/],
+  ['reads the windows before the seal', 'a merge that races', /before the seal/],
+  ['opens a child without its windows', 'a split that races', /takes a write without them/],
+  ['inherits 100 windows', 'many sources, with their times', /not inherited/],
+  ['inherits no time', 'many sources, with their times', /seenAtMs/],
+  ['writes 100 records at a time', 'a large batch', /one transaction/],
+  ['drops partitions', 'number of partitions', /does not reach/],
+];
+
+it.concurrent.each<Case>([
+  ...OF_BOTH,
+  ['writes no window', 'a repetition stores nothing', /answer of admitOffer/],
+  ['inherits from the first parent', 'only the upper parent', /both parents/],
+  ['ignores the case of a source', 'a window of its own', /taken for another/],
+  ['drops sourceRange', 'keeps its sourceRange', /does not reach/],
 ])('a store that %s fails the test "%s"', (fault, title, rule) =>
-  expect(
-    run((test) => testForwardingStore(() => new OrderStore([0x8000], fault).setup(), test), title),
-  ).rejects.toThrow(rule),
+  expect(run((test) => testForwardingStore(setupOf(fault), test), title)).rejects.toThrow(rule),
 );
 
-const { admitOffer, createForwarder, inheritWindows } = forwarding;
+it.concurrent.each<Case>([
+  ...OF_BOTH,
+  ['writes no window', 'a repetition stores nothing', /unknownSource/],
+  ['inherits from the first parent', 'only the upper parent', /unknownSource/],
+  ['ignores the case of a source', 'a window of its own', /overtaken/],
+  ['takes a span for a numbered batch', 'a repetition stores nothing', /returns "stored", and not the answer/],
+  ['ignores the start of a span', 'after a gap', /does not report a gap/],
+  ['takes each span for a first one', 'only a first span', /unknown source is accepted/],
+  ['skips empty spans', 'an empty span', /is skipped/],
+  ['rounds positions', '56 digits', /is rounded/],
+  ['loses the positions of records', 'overlaps a stored one', /positionOf/],
+])('a store of spans that %s fails the test "%s"', (fault, title, rule) =>
+  expect(run((test) => testSpanStore(setupOf(fault), test), title)).rejects.toThrow(rule),
+);
+
+const { admitOffer, admitSpan, createForwarder, forwardLog, inheritWindows } = forwarding;
 
 it.each<[string, string, Partial<Forwarding>]>([
   ['inherits nothing', 'once and in order', { inheritWindows: () => [] }],
@@ -91,6 +128,26 @@ it.each<[string, string, Partial<Forwarding>]>([
       admitOffer: (offer, window, host) =>
         admitOffer(offer, window, { hashOf: host.hashOf, nowMs: window?.seenAtMs ?? host.nowMs }),
     },
+  ],
+  [
+    'ignores gaps',
+    'rivals that read',
+    { admitSpan: (offer, ...rest) => admitSpan({ ...offer, after: '-1' }, ...rest) },
+  ],
+  [
+    'begins each source anew',
+    'a forgotten source',
+    { admitSpan: (offer, ...rest) => admitSpan({ ...offer, isFirst: true }, ...rest) },
+  ],
+  [
+    'hides a trimmed log',
+    'a restored store',
+    { forwardLog: (...args) => forwardLog(...args).then(() => ({ type: 'ended' })) },
+  ],
+  [
+    'opens each span',
+    'pass verbatim',
+    { forwardLog: (log, ...rest) => forwardLog({ ...log, sourceRange: undefined }, ...rest) },
   ],
 ])('forwarding that %s breaks the law "%s"', (_, title, broken) =>
   expect(run((test) => testForwarding({ ...forwarding, ...broken }, test), title)).rejects.toThrow(/Counterexample/),

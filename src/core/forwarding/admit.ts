@@ -1,8 +1,18 @@
-/** The storing side: decides which records of an offer are new. */
-import { checkInteger, IsthmusError, show } from '../errors.js';
+/** The storing side: decides which records of a numbered batch are new. */
+import { checkInteger, show } from '../errors.js';
 import { checkRange, contains, coverTogether, type HashRange, overlaps } from '../ring/index.js';
-import { type BatchOffer, checkBatch, checkPartitions, type HashOf, placeOf } from './batch.js';
-import { type Floor, floorsOf, formatFloors, type SourceWindow } from './window.js';
+import {
+  type BatchOffer,
+  checkFunctions,
+  checkPartitions,
+  checkRecords,
+  clipped,
+  type HashOf,
+  originOf,
+  placeOf,
+  refuse,
+} from './batch.js';
+import { type Floor, floorsOf, formatFloors, isOfSpan, type SourceWindow } from './window.js';
 
 /** What to do with an offer. Write `records` and `window` in one transaction, and then return `answer` to the forwarder. */
 export interface Admission<Item, Whole extends Iterable<Item> = readonly Item[]> {
@@ -16,7 +26,7 @@ export interface Admission<Item, Whole extends Iterable<Item> = readonly Item[]>
 
 /**
  * Decides which records of an offer are new. Call it inside the transaction that stores them, after you have locked the segment
- * and seen that it is not sealed. `window` is undefined if the segment has none of this source. The records are opened only if an
+ * and seen that it is not sealed. `window` is undefined or null if the segment has none of this source. The records are opened only if an
  * earlier segment has stored some of them. Throws `invalidArgument` or `invalidState`, and changes nothing.
  *
  * @example
@@ -34,7 +44,7 @@ export interface Admission<Item, Whole extends Iterable<Item> = readonly Item[]>
  */
 export function admitOffer<Item, Whole extends Iterable<Item> = readonly Item[]>(
   offer: BatchOffer<Item, Whole>,
-  window: SourceWindow | undefined,
+  window: SourceWindow | undefined | null,
   host: {
     /** The same function as that of the `Destination`. */
     readonly hashOf: (record: Item) => number | undefined;
@@ -42,20 +52,11 @@ export function admitOffer<Item, Whole extends Iterable<Item> = readonly Item[]>
     readonly nowMs: number;
   },
 ): Admission<Item, Whole> {
-  checkBatch(offer);
-  const { source, position, range, partitions } = offer;
-  checkRange(range, 'the range of an offer', 'invalidArgument');
-  if (partitions !== undefined)
-    checkInteger('the partition of an offer', range.end, 0, checkPartitions(partitions) - 1);
-  checkInteger('nowMs', host?.nowMs);
-  if (typeof host.hashOf !== 'function') {
-    throw new IsthmusError('invalidArgument', `hashOf is ${show(host.hashOf)}: must be a function`);
-  }
-  if (window !== undefined && window?.source !== source) {
-    const rule = `must be that of the source ${show(source)}, or undefined`;
-    throw new IsthmusError('invalidArgument', `the window is ${show(window)}: ${rule}`);
-  }
-  const reached = window === undefined ? [] : floorsOf(window).filter((floor) => floor.position >= position);
+  const known = checkedFloors(offer, window, host);
+  const { source, range, partitions } = offer;
+  const position = checkInteger('position', offer.position);
+  if (known.some(isOfSpan)) refuse('source', source, 'it has sent spans, so numbered batches need another name');
+  const reached = known.filter((floor) => floor.position >= position);
   const later = reached.filter((floor) => floor.position > position);
   const isKnown = isCovered(range, reached, partitions);
   const floors = isKnown ? reached : [...later, { start: range.start, end: range.end, position, partitions }];
@@ -64,6 +65,26 @@ export function admitOffer<Item, Whole extends Iterable<Item> = readonly Item[]>
     window: { source, floors: formatFloors(floors), seenAtMs: Math.max(host.nowMs, window?.seenAtMs ?? 0) },
     answer: later.length > 0 ? 'overtaken' : 'stored',
   };
+}
+
+/** Checks the arguments that both kinds of offers have, and returns the floors of the window. */
+export function checkedFloors<Item>(
+  offer: Omit<BatchOffer<Item, Iterable<Item>>, 'position'>,
+  window: SourceWindow | undefined | null,
+  host: { readonly hashOf: HashOf<Item>; readonly nowMs: number },
+): Floor[] {
+  const { source } = originOf(offer);
+  const { range, partitions } = offer;
+  checkRecords(offer.records);
+  checkRange(range, 'the range of an offer', 'invalidArgument');
+  if (partitions !== undefined)
+    checkInteger('the partition of an offer', range.end, 0, checkPartitions(partitions) - 1);
+  checkInteger('nowMs', host?.nowMs);
+  checkFunctions('host', host, 'hashOf');
+  if (window === undefined || window === null) return [];
+  if (window.source !== source)
+    refuse('the window', window, `must be that of the source ${show(source)}, or undefined`);
+  return floorsOf(window);
 }
 
 function isCovered(range: HashRange, floors: readonly Floor[], partitions: number | undefined): boolean {
@@ -77,7 +98,7 @@ function newRecords<Item, Whole extends Iterable<Item>>(
   floors: readonly Floor[],
   hashOf: HashOf<Item>,
 ): Whole | readonly Item[] | undefined {
-  const own = { start: Math.max(range.start, sourceRange.start), end: Math.min(range.end, sourceRange.end) };
+  const own = partitions === undefined ? clipped(range, sourceRange) : range;
   if (floors.every((floor) => floor.partitions === partitions && !overlaps(floor, own))) return records;
   if (isCovered(own, floors, partitions)) return undefined;
   // Each floor is read with its own number of partitions, so that added partitions never hide a new record.

@@ -13,9 +13,17 @@ export interface SourceBatch<Item, Whole extends Iterable<Item> = readonly Item[
    * never change. The records themselves are not copied.
    */
   readonly records: Whole;
-  /** A promise that all hashes, or all partitions, of the records are in this range. The batch can then pass unopened. */
+  /**
+   * The hashes, or the numbers of partitions, from which the records were read. It promises that all records are in this range, so
+   * that the batch can pass verbatim. Numbers of partitions promise that only together with `sourcePartitions`.
+   */
   readonly sourceRange?: HashRange | undefined;
+  /** The number of partitions of the source. If the destination has as many, `hashOf` must be the hash that the source uses. */
+  readonly sourcePartitions?: number | undefined;
 }
+
+/** Where records come from. */
+export type Origin = Pick<SourceBatch<unknown>, 'source' | 'sourceRange' | 'sourcePartitions'>;
 
 /** The records of a batch that belong to one segment. All members but `records` are plain JSON; keep them all in a transport. */
 export interface BatchOffer<Item, Whole extends Iterable<Item> = readonly Item[]>
@@ -35,20 +43,34 @@ const SOURCE_NAME = /^[^\0\p{Surrogate}]{1,256}$/u;
 
 export function checkSource(source: unknown): void {
   if (typeof source === 'string' && SOURCE_NAME.test(source)) return;
-  const rule = 'must be a text of 1..256 characters, without NUL or a lone surrogate';
-  throw new IsthmusError('invalidArgument', `source is ${show(source)}: ${rule}`);
+  refuse('source', source, 'must be a text of 1..256 characters, without NUL or a lone surrogate');
 }
 
-export function checkBatch(batch: SourceBatch<unknown, Iterable<unknown>>): void {
-  checkSource(batch?.source);
-  checkInteger('position', batch.position);
-  if (batch.sourceRange !== undefined) checkRange(batch.sourceRange, 'sourceRange', 'invalidArgument');
-  const { records } = batch;
+/** Returns a checked copy. */
+export function originOf(origin: Origin): Origin {
+  checkSource(origin?.source);
+  const { source, sourceRange: range, sourcePartitions } = origin;
+  if (range !== undefined) checkRange(range, 'sourceRange', 'invalidArgument');
+  if (sourcePartitions !== undefined)
+    checkInteger('sourcePartitions', sourcePartitions, (range?.end ?? 0) + 1, RING_END + 1);
+  return { source, sourceRange: range && { start: range.start, end: range.end }, sourcePartitions };
+}
+
+export function checkRecords(records: Iterable<unknown>): void {
   if (Array.isArray(records)) return;
   // An iterator would be empty in a repetition, which would lose its records.
   if (typeof records === 'object' && typeof records?.[Symbol.iterator] === 'function' && !('next' in records)) return;
-  const rule = 'must be a list, or an object that can be iterated more than once';
-  throw new IsthmusError('invalidArgument', `records is ${show(records)}: ${rule}`);
+  refuse('records', records, 'must be a list, or an object that can be iterated more than once');
+}
+
+export function checkFunctions<Owner>(name: string, owner: Owner, ...members: (keyof Owner & string)[]): void {
+  for (const member of members) {
+    if (typeof owner?.[member] !== 'function') refuse(`${name}.${member}`, owner?.[member], 'must be a function');
+  }
+}
+
+export function refuse(name: string, value: unknown, rule: string): never {
+  throw new IsthmusError('invalidArgument', `${name} is ${show(value)}: ${rule}`);
 }
 
 export function checkPartitions(partitions: unknown): number {
@@ -60,4 +82,9 @@ export function placeOf(hash: number | undefined, partitions: number | undefined
   if (hash === undefined) return keyless;
   if (partitions !== undefined) return checkInteger('the result of hashOf', hash) % partitions;
   return isRingHash(hash) ? hash : checkInteger('the result of hashOf', hash, 0, RING_END);
+}
+
+/** The part of a range that lies in another, which must overlap it. */
+export function clipped(range: HashRange, to: HashRange): HashRange {
+  return { start: Math.max(range.start, to.start), end: Math.min(range.end, to.end) };
 }

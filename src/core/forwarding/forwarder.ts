@@ -1,8 +1,9 @@
 /** The sending side: offers the parts of a batch to their segments, and repeats those that are not confirmed. */
-import { IsthmusError, show } from '../errors.js';
+import { checkInteger, show } from '../errors.js';
 import type { HashRange } from '../ring/index.js';
-import { type BatchOffer, checkBatch, type SourceBatch } from './batch.js';
-import { divide, type Targets, targetsOf } from './divide.js';
+import { type BatchOffer, checkFunctions, checkRecords, originOf, refuse, type SourceBatch } from './batch.js';
+import { offersOf } from './divide.js';
+import { sharedLayout, type Targets, targetsOf } from './targets.js';
 
 /** The store to which batches are forwarded. `testForwardingStore` of `isthmus/testing` checks yours. */
 export interface Destination<Item, Whole extends Iterable<Item> = readonly Item[]> {
@@ -13,7 +14,8 @@ export interface Destination<Item, Whole extends Iterable<Item> = readonly Item[
   readonly hashOf: (record: Item) => number | undefined;
   /**
    * The segments that take writes, in any order, or the number of fixed partitions. The ranges cover 0..65535 exactly once, and an
-   * id is never used again. It is called for the first batch, and after a store has failed or was sealed.
+   * id is never used again. It is called for the first batch, and after a store has failed or was sealed. Concurrent batches
+   * share one call, so give it a time limit.
    */
   layout(): Promise<
     readonly { readonly segmentId: number; readonly range: HashRange }[] | { readonly partitions: number }
@@ -41,7 +43,7 @@ export type Forwarded =
 const ATTEMPTS = 3;
 
 /**
- * Returns a function that forwards one batch: unopened if it fits into one segment, and otherwise divided. It tries up to three
+ * Returns a function that forwards one batch: verbatim if it fits into one segment, and otherwise divided. It tries up to three
  * times. A source must wait for the result before it sends its next batch; different sources need not wait for each other. The
  * function keeps only a copy of the layout, so any process can repeat a batch. It rejects with `invalidArgument` or
  * `invalidLayout`.
@@ -58,13 +60,8 @@ const ATTEMPTS = 3;
 export function createForwarder<Item, Whole extends Iterable<Item> = readonly Item[]>(
   destination: Destination<Item, Whole>,
 ): (batch: SourceBatch<Item, Whole>) => Promise<Forwarded> {
-  for (const name of ['hashOf', 'layout', 'store'] as const) {
-    if (typeof destination?.[name] === 'function') continue;
-    throw new IsthmusError(
-      'invalidArgument',
-      `destination.${name} is ${show(destination?.[name])}: must be a function`,
-    );
-  }
+  checkFunctions('destination', destination, 'hashOf', 'layout', 'store');
+  const readLayout = sharedLayout(destination);
   const hashOf = (record: Item) => destination.hashOf(record);
   let known: Targets | undefined;
   /** The positions that are being forwarded, by source. */
@@ -72,24 +69,27 @@ export function createForwarder<Item, Whole extends Iterable<Item> = readonly It
 
   async function deliver(batch: SourceBatch<Item, Whole | readonly Item[]>): Promise<Forwarded> {
     const confirmed = new Set<number>();
-    let [isOvertaken, cause]: [boolean, unknown] = [false, undefined];
+    let isOvertaken = false;
+    let cause: unknown;
+    let tried: Targets | undefined;
     for (let attempt = 0; attempt < ATTEMPTS; attempt++) {
-      if (known === undefined) {
-        const [layout] = await Promise.allSettled([(async () => destination.layout())()]);
-        if (layout.status === 'rejected') {
-          cause = layout.reason;
-          continue;
-        }
-        known = targetsOf(layout.value);
+      cause = undefined;
+      // Another batch may have read a newer layout meanwhile. If none can be read, the old one still serves healthy segments.
+      if (known === tried) {
+        const [layout] = await Promise.allSettled([readLayout()]);
+        if (layout.status === 'rejected') cause = layout.reason;
+        else if (known === tried) known = targetsOf(layout.value);
       }
+      if (known === undefined) continue;
+      tried = known;
       // The number of a partition means other keys after partitions were added, so only ranges can be left out.
       if (known.partitions !== undefined) confirmed.clear();
-      const offers = divide(batch, known, hashOf).filter(({ segmentId }) => !confirmed.has(segmentId));
+      const offers = offersOf(batch, known, hashOf).filter(({ segmentId }) => !confirmed.has(segmentId));
       const results = await Promise.allSettled(offers.map(async (offer) => destination.store(offer)));
       for (const [i, result] of results.entries()) {
         const { segmentId } = offers[i] as BatchOffer<Item, Whole>;
         if (result.status === 'rejected') cause = result.reason;
-        else if (checkAnswer(result.value) === 'sealed') cause = new Error(`segment ${segmentId} is sealed`);
+        else if (checkAnswer(result.value) === 'sealed') cause ??= new Error(`segment ${segmentId} is sealed`);
         else {
           confirmed.add(segmentId);
           isOvertaken ||= result.value === 'overtaken';
@@ -97,14 +97,14 @@ export function createForwarder<Item, Whole extends Iterable<Item> = readonly It
       }
       if (offers.every(({ segmentId }) => confirmed.has(segmentId)))
         return { type: isOvertaken ? 'overtaken' : 'stored' };
-      known = undefined;
     }
     return { type: 'interrupted', cause };
   }
 
   return async (batch) => {
-    checkBatch(batch);
-    const { source, position } = batch;
+    const { source, sourceRange, sourcePartitions } = originOf(batch);
+    const position = checkInteger('position', batch.position);
+    checkRecords(batch.records);
     const records = Array.isArray(batch.records) ? (batch.records.slice() as Item[]) : batch.records;
     if (Array.isArray(records) && records.length === 0) return { type: 'stored' };
     const positions = running.get(source) ?? [];
@@ -116,8 +116,7 @@ export function createForwarder<Item, Whole extends Iterable<Item> = readonly It
     positions.push(position);
     running.set(source, positions);
     try {
-      const sourceRange = batch.sourceRange && { start: batch.sourceRange.start, end: batch.sourceRange.end };
-      return await deliver({ source, position, records, sourceRange });
+      return await deliver({ source, position, records, sourceRange, sourcePartitions });
     } finally {
       positions.splice(positions.indexOf(position), 1);
       if (positions.length === 0) running.delete(source);
@@ -127,6 +126,5 @@ export function createForwarder<Item, Whole extends Iterable<Item> = readonly It
 
 function checkAnswer(answer: unknown): unknown {
   if (answer === 'stored' || answer === 'overtaken' || answer === 'sealed') return answer;
-  const rule = 'must be `sealed`, or the `answer` of admitOffer';
-  throw new IsthmusError('invalidArgument', `the result of destination.store is ${show(answer)}: ${rule}`);
+  return refuse('the result of destination.store', answer, 'must be `sealed`, or the `answer` of admitOffer');
 }

@@ -1,7 +1,8 @@
 /** What one segment remembers of one source, as a list of floors, and what new segments inherit of that. */
 import { checkInteger, checkVersion, IsthmusError, show } from '../errors.js';
 import { checkRange, type HashRange, isRange, overlaps } from '../ring/index.js';
-import { checkSource } from './batch.js';
+import { checkSource, clipped, refuse } from './batch.js';
+import { isPositionText, type Position } from './span.js';
 
 /**
  * What one segment remembers of one source. Store it under the segment and the source, so that a push reads and writes one small
@@ -15,26 +16,36 @@ export interface SourceWindow {
   readonly seenAtMs: number;
 }
 
-/** All batches up to `position` are stored, as far as their records have a place in the range. */
+/** All records up to `position` are stored, as far as they have a place in the range. */
 export interface Floor extends HashRange {
-  readonly position: number;
+  /** The number of a batch, or as a bigint the end of a span. A window never has both kinds. */
+  readonly position: Position;
   /** The number of partitions that the range refers to; undefined for a range of hashes. */
   readonly partitions?: number | undefined;
 }
 
-const VERSION = 1;
+/** The formats. Numbered batches keep the first, so that earlier releases can share their windows. */
+const NUMBERED = 1;
+const SPANS = 2;
+
+export const isOfSpan = ({ position }: Floor): boolean => typeof position === 'bigint';
 
 export function formatFloors(floors: readonly Floor[]): string {
-  const texts = floors.map(
-    ({ start, end, position, partitions }) => `[${start},${end},${position}${partitions ? `,${partitions}` : ''}]`,
-  );
-  return `[${VERSION},${texts.join(',')}]`;
+  const version = floors.every(isOfSpan) ? SPANS : NUMBERED;
+  const quote = version === SPANS ? '"' : '';
+  let text = `[${version}`;
+  for (const { start, end, position, partitions } of floors)
+    text += `,[${start},${end},${quote}${position}${quote}${partitions ? `,${partitions}` : ''}]`;
+  return `${text}]`;
 }
 
 /** Throws `invalidState` for a window that this module has not written. */
 export function floorsOf(window: SourceWindow): Floor[] {
   const malformed = () =>
-    new IsthmusError('invalidState', `the window is ${show(window)}: must be as admitOffer has returned it`);
+    new IsthmusError(
+      'invalidState',
+      `the window is ${show(window)}: must be as admitOffer has returned it, or admitSpan`,
+    );
   let json: unknown;
   try {
     json = JSON.parse(window.floors);
@@ -42,14 +53,17 @@ export function floorsOf(window: SourceWindow): Floor[] {
     throw malformed();
   }
   if (!Array.isArray(json)) throw malformed();
-  checkVersion('a window of forwarding', json[0], VERSION);
-  if (json.length < 2) throw malformed();
+  checkVersion('a window of forwarding', json[0], SPANS);
+  const hasSpans = json[0] === SPANS;
+  if (json.length < 2 && !hasSpans) throw malformed();
   checkInteger('seenAtMs of a window', window.seenAtMs, 0, undefined, 'invalidState');
   return json.slice(1).map((item: unknown) => {
-    if (!Array.isArray(item) || item.length < 3 || !item.every(Number.isSafeInteger)) throw malformed();
+    if (!Array.isArray(item)) throw malformed();
     const [start, end, position, partitions] = item as [number, number, number, number?];
-    if (!isRange({ start, end }) || position < 0 || (partitions ?? Infinity) <= end) throw malformed();
-    return { start, end, position, partitions };
+    const isPosition = hasSpans ? isPositionText(position) : Number.isSafeInteger(position) && position >= 0;
+    const isCount = partitions === undefined || (Number.isSafeInteger(partitions) && partitions > end);
+    if (!isRange({ start, end }) || !isPosition || !isCount) throw malformed();
+    return { start, end, position: hasSpans ? BigInt(position) : position, partitions };
   });
 }
 
@@ -73,25 +87,28 @@ export function inheritWindows(parents: Iterable<SourceWindow>, range: HashRange
     checkSource(window?.source);
     const floors = floorsOf(window);
     if (floors.some(({ partitions }) => partitions !== undefined)) {
-      const rule = 'it belongs to a fixed partition, which no segment can replace';
-      throw new IsthmusError('invalidArgument', `the window is ${show(window)}: ${rule}`);
+      refuse('the window', window, 'it belongs to a fixed partition, which no segment can replace');
     }
     const known = sources.get(window.source) ?? { floors: [], seenAtMs: 0 };
     for (const floor of floors.filter((one) => overlaps(one, range))) {
-      known.floors.push({ ...floor, start: Math.max(floor.start, range.start), end: Math.min(floor.end, range.end) });
+      known.floors.push({ ...floor, ...clipped(floor, range) });
     }
     known.seenAtMs = Math.max(known.seenAtMs, window.seenAtMs);
     if (known.floors.length > 0) sources.set(window.source, known);
   }
   return Array.from(sources, ([source, { floors, seenAtMs }]) => {
-    return { source, floors: formatFloors(joined(floors)), seenAtMs };
+    // A source that has begun with spans in one parent sends no more numbered batches.
+    const current = floors.some(isOfSpan) ? floors.filter(isOfSpan) : floors;
+    return { source, floors: formatFloors(joined(current)), seenAtMs };
   });
 }
 
 /** Joins adjacent floors of one position, so that the window of an idle source does not grow with each split and merge. */
-function joined(floors: readonly Floor[]): Floor[] {
+export function joined(floors: readonly Floor[]): Floor[] {
   const result: Floor[] = [];
-  for (const floor of floors.toSorted((a, b) => a.position - b.position || a.start - b.start)) {
+  for (const floor of floors.toSorted(
+    (a, b) => Number(a.position > b.position) - Number(a.position < b.position) || a.start - b.start,
+  )) {
     const last = result.at(-1);
     if (last?.position !== floor.position || floor.start > last.end + 1) result.push(floor);
     else result[result.length - 1] = { ...last, end: Math.max(last.end, floor.end) };

@@ -3,7 +3,7 @@
  * the bucket. Keys are hashed without copying them.
  */
 
-import { checkInteger } from '../errors.js';
+import { checkInteger, IsthmusError, show } from '../errors.js';
 
 /**
  * Chooses the segment of a partition key, for a broker that does not use MurmurHash3. Returns an integer of 0..0xFFFF. All
@@ -61,8 +61,9 @@ export function hashBytes(bytes: Uint8Array, start: number, end: number): number
  * ```
  */
 export function hashKey(key: Uint8Array | string): number {
-  if (typeof key !== 'string') return hashBytes(key, 0, key.length);
-  const bytes = keyBytes(key);
+  const bytes = typeof key === 'string' ? keyBytes(key) : key;
+  if (typeof bytes?.length !== 'number')
+    throw new IsthmusError('invalidArgument', `the key is ${show(key)}: must be a text or a Uint8Array`);
   return hashBytes(bytes, 0, bytes.length);
 }
 

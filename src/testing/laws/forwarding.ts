@@ -1,135 +1,10 @@
 import fc from 'fast-check';
-import type {
-  Admission,
-  BatchOffer,
-  Destination,
-  Forwarded,
-  SourceBatch,
-  SourceWindow,
-} from '../../core/forwarding/index.js';
-import { contains, cutRange, equalRanges, FULL_RANGE, type HashRange, overlaps } from '../../core/ring/index.js';
+import type { SourceBatch } from '../../core/forwarding/index.js';
+import { contains, FULL_RANGE, type HashRange } from '../../core/ring/index.js';
 import { check, checkEqual, type RegisterTest } from '../suite/index.js';
+import { BOUNDARIES, type Fault, type Forwarding, HASHES, type Item, Store } from './forwarding-model.js';
 import { lawsOf } from './law.js';
-
-/** An implementation of `isthmus/forwarding`. `admitOffer` and `inheritWindows` may answer with a promise. */
-export interface Forwarding {
-  createForwarder<Item>(destination: Destination<Item>): (batch: SourceBatch<Item>) => Promise<Forwarded>;
-  admitOffer<Item>(
-    offer: BatchOffer<Item>,
-    window: SourceWindow | undefined,
-    host: { readonly hashOf: (record: Item) => number | undefined; readonly nowMs: number },
-  ): Admission<Item> | Promise<Admission<Item>>;
-  inheritWindows(parents: SourceWindow[], range: HashRange): SourceWindow[] | Promise<SourceWindow[]>;
-}
-
-interface Item {
-  readonly source: string;
-  readonly hash: number | undefined;
-  readonly id: number;
-}
-
-/** The boundaries of segments, or a number of partitions. */
-type Cut = readonly number[] | number;
-/** What happens to one call of `store`. With boundaries, the layout changes just before it. */
-type Fault = 'none' | 'fails' | 'losesAnswer' | 'arrivesLate' | readonly number[];
-
-const BOUNDARIES = [0x4000, 0x5555, 0x8000, 0xc000];
-const HASHES = [undefined, 0, 0xffff, ...BOUNDARIES.flatMap((at) => [at - 1, at])];
-
-/** A store that deletes the windows of a segment as soon as it is sealed. */
-class Store implements Destination<Item> {
-  /** All stored records in their order, each with the range of its segment. */
-  readonly log: { readonly record: Item; readonly range: HashRange }[] = [];
-  readonly late: BatchOffer<Item>[] = [];
-  faults: Fault[] = [];
-  nowMs = 0;
-  hashed = 0;
-  active: { segmentId: number; range: HashRange; windows: Map<string, SourceWindow> }[] = [];
-  private nextId = 0;
-  private turn: Promise<unknown> = Promise.resolve();
-
-  constructor(
-    private readonly tested: Forwarding,
-    private readonly cut: Cut,
-  ) {
-    const ranges =
-      typeof cut === 'number'
-        ? Array.from({ length: cut }, (_, at) => ({ start: at, end: at }))
-        : cutRange(FULL_RANGE, cut);
-    this.active = ranges.map((range) => ({ segmentId: this.nextId++, range, windows: new Map() }));
-  }
-
-  readonly hashOf = ({ hash }: Item) => {
-    this.hashed++;
-    return hash;
-  };
-
-  async layout() {
-    if (typeof this.cut === 'number') return { partitions: this.cut };
-    return this.active.map(({ segmentId, range }) => ({ segmentId, range }));
-  }
-
-  store(offer: BatchOffer<Item>) {
-    const result = this.turn.then(async () => {
-      const fault = this.faults.shift() ?? 'none';
-      if (typeof fault === 'object') await this.change(fault);
-      if (fault === 'arrivesLate') this.late.push(offer);
-      if (fault === 'fails' || fault === 'arrivesLate') throw new Error('the store has not answered');
-      const answer = await this.write(offer);
-      if (fault === 'losesAnswer') throw new Error('the answer is lost');
-      return answer;
-    });
-    this.turn = result.catch(() => undefined);
-    return result;
-  }
-
-  async change(boundaries: readonly number[]): Promise<void> {
-    if (typeof this.cut === 'number') return;
-    const before = this.active;
-    const after = [];
-    for (const range of cutRange(FULL_RANGE, boundaries)) {
-      const same = before.find((segment) => equalRanges(segment.range, range));
-      const parents = before.filter((segment) => overlaps(segment.range, range));
-      const inherited = await this.tested.inheritWindows(
-        parents.flatMap(({ windows }) => [...windows.values()]),
-        range,
-      );
-      const windows = new Map(inherited.map((window) => [window.source, window]));
-      after.push(same ?? { segmentId: this.nextId++, range, windows });
-    }
-    this.active = after;
-  }
-
-  private async write(offer: BatchOffer<Item>) {
-    const segment = this.active.find(({ segmentId }) => segmentId === offer.segmentId);
-    if (segment === undefined) return 'sealed';
-    const admission = await this.tested.admitOffer(offer, segment.windows.get(offer.source), this);
-    for (const record of admission.records ?? []) this.log.push({ record, range: segment.range });
-    segment.windows.set(offer.source, JSON.parse(JSON.stringify(admission.window)));
-    return admission.answer;
-  }
-
-  /** Each call uses a new forwarder, as another process would. */
-  forward(batch: SourceBatch<Item>): Promise<Forwarded> {
-    return this.tested.createForwarder(this)(batch);
-  }
-
-  /** Throws unless the log has exactly the records of these batches, each in its segment and in the order of its key. */
-  expect(batches: readonly SourceBatch<Item>[]): void {
-    const byKey = (records: readonly Item[]) => {
-      const ids: Record<string, number[]> = {};
-      for (const { source, hash, id } of records) ids[`${source} ${hash}`] = [...(ids[`${source} ${hash}`] ?? []), id];
-      return ids;
-    };
-    const sent = byKey(batches.flatMap(({ records }) => records));
-    checkEqual(byKey(this.log.map(({ record }) => record)), sent, 'a record is lost, stored twice or out of order');
-    for (const { record, range } of this.log) {
-      if (record.hash === undefined) continue;
-      const place = typeof this.cut === 'number' ? record.hash % this.cut : record.hash;
-      check(contains(range, place), `the record with the hash ${record.hash} is in a wrong segment`);
-    }
-  }
-}
+import { spanLaws } from './spans.js';
 
 /**
  * Registers the laws of forwarding as property tests: each record is stored once, in its segment and in the order of its key,
@@ -137,7 +12,7 @@ class Store implements Destination<Item> {
  *
  * @example
  * ```ts
- * testForwarding({ createForwarder, admitOffer, inheritWindows }, it);
+ * testForwarding({ createForwarder, admitOffer, inheritWindows, forwardLog, admitSpan }, it);
  * ```
  */
 export function testForwarding(tested: Forwarding, test: RegisterTest): void {
@@ -180,7 +55,7 @@ export function testForwarding(tested: Forwarding, test: RegisterTest): void {
         }
         store.expect(batches);
         store.faults = [];
-        for (const offer of store.late) await store.store(offer);
+        for (const deliver of store.late) await deliver();
         store.expect(batches);
       }
     },
@@ -223,4 +98,6 @@ export function testForwarding(tested: Forwarding, test: RegisterTest): void {
     const times = store.active.flatMap(({ windows }) => [...windows.values()].map(({ seenAtMs }) => seenAtMs));
     checkEqual([...new Set(times)], [2_000], 'a living source could be forgotten');
   });
+
+  if (tested.forwardLog !== undefined || tested.admitSpan !== undefined) spanLaws(tested, law, { cut, hashes, fault });
 }

@@ -1,7 +1,7 @@
 /** The laws of forwarding, and what they leave open: refusals, limits and the stored form of a window. */
 import * as forwarding from 'isthmus/forwarding';
 import { testForwarding } from 'isthmus/testing';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { type Order, OrderStore } from '../../support/forwarding-store.js';
 
 const { admitOffer, createForwarder, inheritWindows } = forwarding;
@@ -121,12 +121,74 @@ describe('a forwarder', () => {
     await expect(async () => createForwarder<Order>({ ...to, ...wrong })(batch)).rejects.toThrow(message);
   });
 
-  it('copies a partition unopened to the partition of its source range, and refuses one that does not exist', async () => {
+  it('copies a partition verbatim among equally many, and refuses one that does not exist', async () => {
     const store = new OrderStore(3);
-    await createForwarder(store)({ ...batch, sourceRange: { start: 2, end: 2 } });
+    const equal = { ...batch, sourcePartitions: 3 };
+    await createForwarder(store)({ ...equal, sourceRange: { start: 2, end: 2 } });
     expect(store.shards.map(({ batches }) => batches.length)).toEqual([0, 0, 1]);
-    await expect(createForwarder(store)({ ...batch, sourceRange: ALL })).rejects.toThrow(/partitions of 0..2/);
+    await expect(createForwarder(store)({ ...equal, sourceRange: ALL })).rejects.toThrow(/sourcePartitions is 3/);
   });
+
+  it.each([
+    { from: 3, to: 5, isGiven: false },
+    { from: 3, to: 5, isGiven: true },
+    { from: 5, to: 3, isGiven: false },
+    { from: 3, to: [0x8000], isGiven: true },
+  ])('places each record by its key, from $from partitions to $to', async ({ from, to, isGiven }) => {
+    const store = new OrderStore(to);
+    const all = ordersFrom(0, 300);
+    for (let turn = 0; turn < 2 * from; turn++) {
+      const at = turn % from;
+      const records = all.filter((order) => store.hashOf(order) % from === at);
+      const origin = {
+        source: `p${at}`,
+        sourceRange: { start: at, end: at },
+        sourcePartitions: isGiven ? from : undefined,
+      };
+      await createForwarder(store)({ ...origin, position: 0, records });
+    }
+    expect(idsOf(store)).toEqual(all.map(({ id }) => id));
+    for (const { range, batches } of store.shards) {
+      const places = batches.flat().map((order) => store.hashOf(order) % (typeof to === 'number' ? to : Infinity));
+      expect(places.filter((place) => place < range.start || place > range.end)).toEqual([]);
+    }
+  });
+
+  it('passes on an encoded partition whose keys all stay in it, also without sourcePartitions', async () => {
+    const records = new Set([2, 5, undefined]);
+    const store = vi.fn(async (_: { records: unknown }) => 'stored' as const);
+    const forward = createForwarder<number | undefined, typeof records>({
+      hashOf: (hash) => hash,
+      layout: async () => ({ partitions: 3 }),
+      store,
+    });
+    await forward({ ...batch, records, sourceRange: { start: 2, end: 2 } });
+    expect(store.mock.calls.map(([offer]) => offer.records === records)).toEqual([true]);
+  });
+
+  it('reads the layout once for all clients, and serves healthy segments while it cannot be read', async () => {
+    const store = new OrderStore([0x8000]);
+    const layout = vi.spyOn(store, 'layout');
+    const forward = createForwarder(store);
+    const pushAll = async (position: number) => {
+      const results = await Promise.all(
+        Array.from({ length: 100 }, (_, i) => forward({ ...batch, source: `c${i}`, position })),
+      );
+      expect(results.filter(({ type }) => type !== 'stored')).toEqual([]);
+    };
+    await pushAll(0);
+    store.change([0x4000, 0x8000]);
+    await pushAll(1);
+    expect(layout).toHaveBeenCalledTimes(2);
+    layout.mockRejectedValue(new Error('throttled'));
+    vi.spyOn(store, 'store').mockRejectedValueOnce(new Error('timeout'));
+    for (const position of [2, 3]) await pushAll(position);
+    expect(layout).toHaveBeenCalledTimes(3);
+  });
+});
+
+it.each([null, undefined, 7])('hashKey refuses %s with the IsthmusError of the entry point', (key) => {
+  expect(() => forwarding.hashKey(key as never)).toThrow(forwarding.IsthmusError);
 });
 
 describe('a window', () => {
@@ -140,6 +202,10 @@ describe('a window', () => {
       window: windowOf('[1,[0,32767,8],[0,65535,7]]'),
       answer: 'overtaken',
     });
+  });
+
+  it('that is null counts as missing', () => {
+    expect(admitOffer(offer, null, host)).toEqual(admitOffer(offer, undefined, host));
   });
 
   it('does not grow when the segments of an idle source are split and merged', () => {
@@ -166,11 +232,19 @@ describe('a window', () => {
 
   it.each<[object, RegExp]>([
     [{ source: 'b' }, /must be that of the source "a"/],
-    [{ floors: '[2]' }, /A later version of isthmus wrote it/],
+    [{ floors: '[3]' }, /A later version of isthmus wrote it/],
     [{ seenAtMs: '9' }, /seenAtMs of a window is "9"/],
-    ...['', '{}', '[1]', '[1,[0,1]]', '[1,[5,4,0]]', '[1,[0,1,"2"]]', '[1,[0,0,1,0]]'].map(
-      (floors): [object, RegExp] => [{ floors }, /as admitOffer has returned it/],
-    ),
+    ...[
+      '',
+      '{}',
+      '[1]',
+      '[1,[0,1]]',
+      '[1,[5,4,0]]',
+      '[1,[0,1,"2"]]',
+      '[1,[0,0,1,0]]',
+      '[2,[0,1,2]]',
+      '[2,[0,1,"02"]]',
+    ].map((floors): [object, RegExp] => [{ floors }, /as admitOffer has returned it/]),
   ])('with %o is refused', (wrong, message) => {
     expect(() => admitOffer(offer, { ...windowOf('[1,[0,1,2]]'), ...wrong }, host)).toThrow(message);
   });

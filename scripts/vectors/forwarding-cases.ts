@@ -1,0 +1,104 @@
+/** The inputs of forwarding.json. */
+import type { Inputs } from './operations.js';
+
+const ALL = { start: 0, end: 0xffff };
+const LOWER = { start: 0, end: 0x7fff };
+const UPPER = { start: 0x8000, end: 0xffff };
+const HALVES = [
+  { segmentId: 5, range: UPPER },
+  { segmentId: 4, range: LOWER },
+];
+const only = (at: number) => ({ start: at, end: at });
+const HUGE = 10n ** 40n;
+
+const records = [0x7fff, 0x8000, undefined, 0xffff].map((hash, i) => ({ hash, position: `${10 + i}` }));
+const batch = { source: 'a', position: 7, records };
+const windowOf = (floors: string, seenAtMs = 1_000, source = 'a') => ({ source, floors, seenAtMs });
+const onto = (floors?: string) => ({ window: floors === undefined ? undefined : windowOf(floors), nowMs: 2_000 });
+const numbered = (floors?: string, more = {}) => ({
+  offer: { ...batch, segmentId: 0, range: ALL, ...more },
+  ...onto(floors),
+});
+const span = (floors?: string, more = {}) => ({
+  offer: { source: 'a', segmentId: 0, range: ALL, after: '9', upTo: '14', isFirst: false, records, ...more },
+  ...onto(floors),
+});
+const ofPartition = {
+  range: only(0),
+  partitions: 3,
+  records: [6, 3].map((hash, i) => ({ hash, position: `${10 + i}` })),
+};
+
+export const FORWARDING: Inputs = {
+  divideBatch: {
+    'records go to the segment of their hash': { batch, layout: HALVES },
+    'a batch that fits is not checked': { batch: { ...batch, sourceRange: UPPER }, layout: HALVES },
+    'a record outside the source range': {
+      batch: { ...batch, sourceRange: { start: 1, end: 0x8000 } },
+      layout: HALVES,
+    },
+    'equal partitions': { batch: { ...batch, sourceRange: only(1), sourcePartitions: 3 }, layout: { partitions: 3 } },
+    'fewer partitions': { batch: { ...batch, sourceRange: only(4), sourcePartitions: 5 }, layout: { partitions: 3 } },
+    'an unknown number of partitions': { batch: { ...batch, sourceRange: only(1) }, layout: { partitions: 5 } },
+    'from a partition to ranges': { batch: { ...batch, sourceRange: only(1), sourcePartitions: 3 }, layout: HALVES },
+    'a layout with a gap': { batch, layout: HALVES.slice(1) },
+  },
+  admitOffer: {
+    'a new source': numbered(),
+    'a later batch': numbered('[1,[0,65535,3]]'),
+    'a repetition': numbered('[1,[0,65535,7]]'),
+    'an earlier batch': numbered('[1,[0,65535,8]]'),
+    'one parent has the batch': numbered('[1,[32768,65535,6],[0,32767,7]]'),
+    'one parent has a later batch': numbered('[1,[32768,65535,8]]'),
+    'a parent has the source range': numbered('[1,[32768,65535,7]]', { sourceRange: UPPER, records: records.slice(1) }),
+    'partitions were added': numbered('[1,[0,0,7,2]]', ofPartition),
+    'a window of spans': numbered('[2,[0,65535,"3"]]'),
+  },
+  admitSpan: {
+    'a first span': span(undefined, { isFirst: true }),
+    'an empty first span before all records': span(undefined, { isFirst: true, after: '-1', upTo: '-1', records: [] }),
+    'an unknown source': span(),
+    'a source that only one parent knew': span('[2,[0,32767,"9"]]'),
+    'a first span that one parent has': span('[2,[0,32767,"14"]]', { isFirst: true }),
+    'the next span': span('[2,[0,65535,"9"]]'),
+    'a gap': span('[2,[0,65535,"8"]]'),
+    'a first span passes no gap': span('[2,[0,65535,"8"]]', { isFirst: true }),
+    'a gap in one parent': span('[2,[32768,65535,"8"],[0,32767,"20"]]'),
+    'an overlap': span('[2,[0,65535,"11"]]'),
+    'a repetition': span('[2,[0,65535,"14"]]'),
+    'an earlier span': span('[2,[0,65535,"100"]]'),
+    'parents with different positions': span('[2,[32768,65535,"11"],[0,32767,"20"]]'),
+    'floors outside the range stay': span('[2,[0,65535,"9"]]', { range: UPPER, records: records.slice(1) }),
+    'a gap of one at 41 digits': span(`[2,[0,65535,"${HUGE}"]]`, {
+      after: `${HUGE + 1n}`,
+      upTo: `${HUGE + 2n}`,
+      records: [],
+    }),
+    'a window of numbered batches': span('[1,[0,65535,70]]'),
+    'a first span replaces numbered batches': span('[1,[0,65535,70]]', { isFirst: true }),
+    'an overlap in a partition': span('[2,[0,0,"10",3]]', ofPartition),
+    'partitions were added': span('[2,[0,0,"10",2]]', ofPartition),
+    'a clock that went back': { ...span('[2,[0,65535,"9"]]'), nowMs: 5 },
+    'an end before the start': span(undefined, { upTo: '8' }),
+    'a position that is no text': span(undefined, { after: 9 }),
+    'falling positions in an overlap': span('[2,[0,65535,"11"]]', { records: records.toReversed() }),
+    'a later format': span('[3]'),
+  },
+  inheritWindows: {
+    'a split': { windows: [windowOf('[1,[0,65535,7]]'), windowOf('[2,[0,65535,"7"]]', 5, 'b')], range: UPPER },
+    'a source outside the range': { windows: [windowOf('[2,[0,32767,"7"]]'), windowOf('[2]', 5, 'b')], range: UPPER },
+    'a merge of equal positions': {
+      windows: [windowOf('[2,[0,32767,"7"]]'), windowOf('[2,[32768,65535,"7"]]', 5)],
+      range: ALL,
+    },
+    'a merge of different positions': {
+      windows: [windowOf('[2,[0,32767,"10"]]'), windowOf('[2,[32768,65535,"9"]]')],
+      range: ALL,
+    },
+    'a merge of both formats': {
+      windows: [windowOf('[1,[0,32767,70]]'), windowOf('[2,[32768,65535,"9"]]')],
+      range: ALL,
+    },
+    'a partition': { windows: [windowOf('[2,[0,0,"7",3]]')], range: ALL },
+  },
+};

@@ -1,0 +1,3 @@
+/** For the suites, which send single offers. */
+export { divide, offersOf } from './divide.js';
+export { type Target, type Targets, targetsOf } from './targets.js';

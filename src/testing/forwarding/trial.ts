@@ -1,0 +1,177 @@
+/** Sends batches to a store under test, as numbered batches or as spans, and compares its segments with them. */
+import type { Destination } from '../../core/forwarding/index.js';
+import { type Target, type Targets, targetsOf } from '../../core/forwarding/internal.js';
+import { contains } from '../../core/ring/index.js';
+import type { StepSetup } from '../steps.js';
+import { check, checkEqual, needed, type RegisterTest, type SuiteSetup, testsOf } from '../suite/index.js';
+
+/** An empty store with two or more segments or partitions, if it can have them, and the hooks of the suite. */
+export interface ForwardingStoreSetup<Item, To = Destination<Item>> extends SuiteSetup, StepSetup {
+  readonly destination: To;
+  /** Makes a record of your format, with this key, from which `idsIn` can read the id. For spans, the id is also its position. */
+  readonly recordOf: (key: string, id: number) => Item;
+  /** The ids of the records in one segment, also a sealed one, in their stored order. There are at most 1,000. */
+  readonly idsIn: (segmentId: number) => Promise<readonly number[]>;
+  /** Opens the same data as another process would, without `intercept`. */
+  readonly reopen?: (() => Promise<To> | To) | undefined;
+  /** Replaces a segment by two. Let it run beside a `store` of `destination`, and let `intercept` see its statements. */
+  readonly split?: ((segmentId: number) => Promise<void>) | undefined;
+  /** Replaces two adjacent segments by one, in the same way. */
+  readonly merge?: ((lowerId: number, upperId: number) => Promise<void>) | undefined;
+  /** Deletes a sealed segment with its windows. */
+  readonly prune?: ((segmentId: number) => Promise<void>) | undefined;
+  /** Deletes the windows of one source. */
+  readonly forget?: ((source: string) => Promise<void>) | undefined;
+  /** Deletes the windows whose `seenAtMs` is before this time of `Date.now()`. */
+  readonly forgetBefore?: ((timeMs: number) => Promise<void>) | undefined;
+}
+
+/** A batch has so many keys, so that each of a few segments gets some. */
+const KEYS = 48;
+/** A batch has each key twice, so that the order within a batch shows. */
+export const RECORDS = 2 * KEYS;
+/** A store may resolve a conflict by failing, so a push is tried as often as a forwarder tries it. */
+const ATTEMPTS = 3;
+
+export type Sharded<Item> = Pick<Destination<Item>, 'hashOf' | 'layout'>;
+
+/** `position` numbers the batch. As a span, it has the ids after `after`, up to `upTo`. */
+export interface Batch<Item> {
+  readonly source: string;
+  readonly position: number;
+  readonly after: number;
+  readonly upTo: number;
+  readonly records: readonly Item[];
+}
+
+interface Offered<Item> extends Target {
+  readonly partitions?: number | undefined;
+  readonly records: readonly Item[];
+}
+
+/** What differs between numbered batches and spans. */
+export interface Protocol<Item, To, Offer> {
+  readonly title: string;
+  offersOf(batch: Batch<Item>, targets: Targets, hashOf: Sharded<Item>['hashOf']): (Offer & Offered<Item>)[];
+  /** Returns `stored`, `overtaken`, `sealed`, or another refusal. */
+  store(to: To, offer: Offer): Promise<string>;
+}
+
+/** A position of the source `a`; or a position, its source, and the number of its records. */
+type Pushed = number | readonly [position: number, source: string, count?: number];
+
+export function trialsOf<Item, To extends Sharded<Item>, Offer>(
+  protocol: Protocol<Item, To, Offer>,
+  setup: () => Promise<ForwardingStoreSetup<Item, To>> | ForwardingStoreSetup<Item, To>,
+  test: RegisterTest,
+) {
+  const withTrial = async () => {
+    const made = await setup();
+    return { ...made, trial: new Trial(protocol, made) };
+  };
+  return testsOf(protocol.title, withTrial, test);
+}
+
+export class Trial<Item, To extends Sharded<Item>, Offer> {
+  /** Each segment that was seen, parents first. A pruned one has its last content. */
+  private readonly seen = new Map<number, Target & { ids?: readonly number[] }>();
+  private readonly batches: (Batch<Item> & { readonly ids: readonly number[] })[] = [];
+
+  constructor(
+    private readonly protocol: Protocol<Item, To, Offer>,
+    private readonly setup: ForwardingStoreSetup<Item, To>,
+  ) {}
+
+  async targets(to: To = this.setup.destination): Promise<Targets> {
+    const targets = targetsOf(await to.layout());
+    for (const { segmentId, range } of targets.segments) {
+      const known = this.seen.get(segmentId) ?? { segmentId, range };
+      check(known.ids === undefined, `the id ${segmentId} of a deleted segment is used again`);
+      checkEqual(range, known.range, `the id ${segmentId} is used again for another range`);
+      this.seen.set(segmentId, known);
+    }
+    return targets;
+  }
+
+  /** The id of the segment with the lowest range. */
+  async first(): Promise<number> {
+    return ((await this.targets()).segments[0] as Target).segmentId;
+  }
+
+  /** The two segments with the lowest ranges. A single one is split first. */
+  async pair(): Promise<readonly [Target, Target]> {
+    if ((await this.targets()).segments.length < 2) await needed(this.setup.split, 'split')(await this.first());
+    const [lower, upper] = (await this.targets()).segments;
+    check(lower !== undefined && upper !== undefined, 'the layout does not show a split');
+    return [lower, upper];
+  }
+
+  store(offer: Offer, to: To = this.setup.destination): Promise<string> {
+    return this.protocol.store(to, offer);
+  }
+
+  async push(position: number, source = 'a', count = RECORDS, to: To = this.setup.destination): Promise<void> {
+    for (let attempt = 1; ; attempt++) {
+      const offers = await this.offersOf(position, source, count, to);
+      const results = await Promise.allSettled(offers.map((offer) => this.store(offer, to)));
+      if (attempt < ATTEMPTS && results.some((one) => one.status === 'rejected' || one.value === 'sealed')) continue;
+      for (const result of results) {
+        if (result.status === 'rejected') throw result.reason;
+        checkEqual(result.value, 'stored', `batch ${position} of ${source} gets a wrong answer`);
+      }
+      return;
+    }
+  }
+
+  /** The offers of a batch in the order of their ranges, without storing them. */
+  async offersOf(position: number, source = 'a', count = RECORDS, to: To = this.setup.destination) {
+    const batch = this.batchOf(position, source, count);
+    const offers = this.protocol.offersOf(batch, await this.targets(to), (record) => to.hashOf(record));
+    return offers.sort((a, b) => a.range.start - b.range.start) as [Offer & Offered<Item>, ...typeof offers];
+  }
+
+  /** Deletes the sealed segments, if the setup can. */
+  async pruneSealed(): Promise<void> {
+    const { prune, idsIn } = this.setup;
+    const active = (await this.targets()).segments.map(({ segmentId }) => segmentId);
+    for (const segment of this.seen.values()) {
+      if (prune === undefined || active.includes(segment.segmentId)) continue;
+      segment.ids = await idsIn(segment.segmentId);
+      await prune(segment.segmentId);
+    }
+  }
+
+  /** Throws unless the segments have exactly these batches, each record in its segment and in the order of its key. */
+  async expect(batches: readonly Pushed[], rule: string): Promise<void> {
+    const { partitions } = await this.targets();
+    const { destination, idsIn, recordOf } = this.setup;
+    const found: number[] = [];
+    for (const { segmentId, range, ids } of this.seen.values()) {
+      for (const id of ids ?? (await idsIn(segmentId))) {
+        const hash = destination.hashOf(recordOf(keyOf(id), id)) ?? 0;
+        const place = partitions === undefined ? hash : hash % partitions;
+        check(contains(range, place), `segment ${segmentId} has a record of another one`);
+        found.push(id);
+      }
+    }
+    const sent = batches.flatMap((one) => (typeof one === 'number' ? this.batchOf(one) : this.batchOf(...one)).ids);
+    checkEqual(found.length, sent.length, `${rule}; the number of stored records`);
+    const byKey = (ids: readonly number[]) => ids.toSorted((a, b) => (a % KEYS) - (b % KEYS));
+    checkEqual(byKey(found), byKey(sent), `${rule}; the stored records of each key`);
+  }
+
+  /** Ids rise in the order in which batches are first named. */
+  batchOf(position: number, source = 'a', count = RECORDS): Batch<Item> & { readonly ids: readonly number[] } {
+    const own = this.batches.filter((batch) => batch.source === source);
+    const known = own.find((batch) => batch.position === position);
+    if (known !== undefined) return known;
+    const first = KEYS * Math.ceil(((this.batches.at(-1)?.upTo ?? -1) + 1) / KEYS);
+    const ids = Array.from({ length: count }, (_, i) => first + i);
+    const records = ids.map((id) => this.setup.recordOf(keyOf(id), id));
+    const batch = { source, position, after: own.at(-1)?.upTo ?? -1, upTo: first + count - 1, ids, records };
+    this.batches.push(batch);
+    return batch;
+  }
+}
+
+const keyOf = (id: number) => `key-${id % KEYS}`;
