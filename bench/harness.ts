@@ -67,7 +67,7 @@ export interface Row {
   readonly measure: string;
   readonly against: string;
   /** The unit of this row's measurements; default nanoseconds. */
-  readonly unit?: 'bytes' | 'count';
+  readonly unit?: 'bytes' | 'count' | 'Mbit/s';
   /** The benchmark result of isthmus. */
   readonly ns: number;
   /** The benchmark result of the baseline that isthmus is compared with. */
@@ -101,6 +101,7 @@ export function printRows(rows: readonly Row[]): void {
 
 function amount(value: number, unit: Row['unit']): string {
   if (unit === undefined) return duration(value);
+  if (unit === 'Mbit/s') return `${value.toFixed(1)} ${unit}`;
   return unit === 'bytes' ? `${(value / 1e6).toFixed(0)} MB` : value.toFixed(0);
 }
 

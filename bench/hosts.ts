@@ -12,7 +12,7 @@ import { median, type Row, rowOf } from './harness.js';
 import type { Host, HostTopic } from './hosts/host.js';
 import { memoryLog } from './hosts/memory-log.js';
 import { postgresTable } from './hosts/postgres-table.js';
-import { forwarding, naiveLoop, ports } from './hosts/ways.js';
+import { forwarding, naiveLoop, ports, spans } from './hosts/ways.js';
 
 const [FROM, TO] = [3, 5];
 /** The records of each source partition. */
@@ -22,7 +22,7 @@ const ROUNDS = 3;
 const WARM_UPS = 2;
 
 export async function hostRows(): Promise<Row[]> {
-  const rows = await copyRows(memoryLog, 300);
+  const rows = await copyRows(memoryLog, 300, 10);
   if (findPostgres() === undefined) {
     console.error(NOT_INSTALLED);
     return rows;
@@ -46,7 +46,8 @@ async function cpuNs(work: () => Promise<unknown>): Promise<number> {
   return (user + system) * 1_000;
 }
 
-async function copyRows(host: Host, batch: number): Promise<Row[]> {
+/** A host whose rounds take only milliseconds needs `repeats` times as many for a steady result. */
+async function copyRows(host: Host, batch: number, repeats = 1): Promise<Row[]> {
   const from = await host.createTopic(FROM);
   const keys = Array.from({ length: 997 }, () => randomBytes(12));
   for (let first = 0; first < FROM * RECORDS; first += batch) {
@@ -55,18 +56,18 @@ async function copyRows(host: Host, batch: number): Promise<Row[]> {
     });
     await from.append(Math.floor(first / RECORDS), records);
   }
-  const ways = [naiveLoop, forwarding, ports].map((way) => ({ way, times: [] as number[] }));
-  for (let round = 0; round < WARM_UPS + ROUNDS; round++) {
+  const ways = [naiveLoop, spans, forwarding, ports].map((way) => ({ way, times: [] as number[] }));
+  for (let round = 0; round < repeats * (WARM_UPS + ROUNDS); round++) {
     for (const { way, times } of ways) {
       const to = await host.createTopic(TO);
       times.push((await cpuNs(() => way(from, to, RECORDS / batch))) / (FROM * RECORDS));
       if (round === 0) await checkCopies(to);
     }
   }
-  const [naive = Number.NaN, ...others] = ways.map(({ times }) => median(times.slice(WARM_UPS)));
+  const [naive = Number.NaN, ...others] = ways.map(({ times }) => median(times.slice(repeats * WARM_UPS)));
   return others.map((ns, i) =>
     rowOf(
-      `CPU of ${['forwarding', 'the ports'][i]}, ${host.name}, a record in batches of ${batch}`,
+      `CPU of ${['spans', 'numbered batches', 'the ports'][i]}, ${host.name}, a record in batches of ${batch}`,
       'a naive loop',
       ns,
       naive,

@@ -18,6 +18,7 @@ import { readBackRows } from './read-back.js';
 import { rebatchRows } from './rebatch.js';
 import { replicatorRows } from './replicator.js';
 import { senderRows } from './sender.js';
+import { spanRows } from './spans.js';
 import { stormRows } from './storm.js';
 import { verbatimRows } from './verbatim.js';
 
@@ -31,6 +32,7 @@ const suites = {
   dedup: dedupRows,
   replicator: replicatorRows,
   hosts: hostRows,
+  spans: spanRows,
   readBack: readBackRows,
   postgres: postgresRows,
   storageTopics: postgresTopicRows,

@@ -4,6 +4,8 @@ export interface HostRecord {
   readonly key: Buffer;
   readonly value: Buffer;
   readonly timeMs: number;
+  /** Its position in the partition from which it was read. Only spans set it, and it is not stored. */
+  offset?: number;
 }
 
 /** What a write appends to a partition, and the state that it stores beside that. */

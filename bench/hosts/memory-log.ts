@@ -51,6 +51,7 @@ function decode(batch: Buffer): HostRecord[] {
       key: batch.subarray(at + HEAD_BYTES, keyEnd),
       value: batch.subarray(keyEnd, end),
       timeMs: batch.readDoubleBE(at + 6),
+      offset: 0,
     });
     at = end;
   }

@@ -1,5 +1,7 @@
-/** Three ways to copy a topic of a host to one with other partitions. Each source partition has `batches` batches. */
+/** Four ways to copy a topic of a host to one with other partitions. Each source partition has `batches` batches. */
+
 import { once } from 'node:events';
+import { setTimeout as wait } from 'node:timers/promises';
 import {
   byKeyBytes,
   type CopyStore,
@@ -15,7 +17,15 @@ import {
 } from 'isthmus';
 import { createHttpExchangeHandler, createHttpRemoteTopic } from 'isthmus/adapters/http';
 import { MemoryTopic } from 'isthmus/adapters/memory';
-import { admitOffer, createForwarder, type Destination, hashKey } from 'isthmus/forwarding';
+import {
+  admitOffer,
+  admitSpan,
+  createForwarder,
+  type Destination,
+  forwardLog,
+  hashKey,
+  type SpanDestination,
+} from 'isthmus/forwarding';
 import type { HostRecord, HostTopic } from './host.js';
 
 export type Way = (from: HostTopic, to: HostTopic, batches: number) => Promise<unknown>;
@@ -66,7 +76,45 @@ export const forwarding: Way = (from, to, batches) => {
   });
 };
 
-/** The cursors stay in memory, as those of the two loops do. */
+/** The position of a record is the index of its batch times this, plus its index in the batch. */
+const STRIDE = 4_096;
+const positionOf = ({ offset = -1 }: HostRecord) => offset;
+
+export const spans: Way = (from, to, batches) => {
+  /** A pool runs transactions in any order. So those of one partition wait for each other here, as the manual advises. */
+  const turns: Promise<unknown>[] = [];
+  const destination: SpanDestination<HostRecord> = {
+    hashOf,
+    positionOf,
+    layout: async () => ({ partitions: to.partitions }),
+    async storeSpan(offer) {
+      let answer: ReturnType<typeof admitSpan>['answer'] = 'unknownSource';
+      const write = () =>
+        to.update(offer.segmentId, offer.source, (state) => {
+          const admission = admitSpan(offer, state && JSON.parse(state), { hashOf, positionOf, nowMs: Date.now() });
+          answer = admission.answer;
+          return { records: admission.records ?? [], state: JSON.stringify(admission.window) };
+        });
+      turns[offer.segmentId] = turns[offer.segmentId]?.then(write, write) ?? write();
+      await turns[offer.segmentId];
+      return answer;
+    },
+  };
+  const copy = (partition: number) => {
+    const read = async (after: bigint) => {
+      const index = Math.floor(Number(after) / STRIDE) + 1;
+      const records = await from.read(partition, index);
+      let offset = index * STRIDE;
+      for (const record of records) record.offset = offset++;
+      return { records, bytes: 120 * records.length, ended: index === batches - 1 };
+    };
+    const log = { source: `east ${partition}`, cursor: { startAfter: -1 }, read, saveCursor: () => undefined };
+    return forwardLog(log, destination, { wait, onError: console.error });
+  };
+  return Promise.all(upTo(from.partitions).map(copy));
+};
+
+/** The cursors stay in memory, as those of the loops do. */
 export const ports: Way = async (from, to, batches) => {
   const peer = { url: 'http://in-process.invalid', token: 'token-of-this-process' };
   const copies = copyStore(to);

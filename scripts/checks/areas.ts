@@ -63,17 +63,18 @@ export const AREAS: Readonly<Record<string, Area>> = {
     about:
       'without Pulsar: all fixed seeds, large loads, killed processes, the types of the tests, and the API reference',
     minutes: 15,
-    tools: ['postgres'],
+    tools: ['postgres', 'redis'],
     steps: [
       project('heavy'),
       project('mocked'),
       { ...project('postgres'), command: 'vitest run --project postgres killed', env: { ISTHMUS_CASES: 'all' } },
-      ...['types', 'docs', 'demo:remote'].map(script),
+      ...['types', 'docs', 'demo:remote', 'demo:redis'].map(script),
     ],
   },
   seeds: {
     about: 'all random cases and each simulated world, with a new seed',
     minutes: 15,
+    tools: ['redis'],
     steps: [{ name: 'seeds', command: 'npm run --silent test:random', hasTests: true }],
   },
   world: {

@@ -13,7 +13,7 @@ exitOnSignals();
 const steps = new Steps();
 await steps.runInPairs([
   [{ name: 'npm test', command: 'npm test', hasTests: true }],
-  [provide('pulsar', 'postgres', 'nats'), build(steps.scratch), script('lint')],
+  [provide('pulsar', 'postgres', 'nats', 'redis'), build(steps.scratch), script('lint')],
 ]);
 await steps.runInPairs([[TESTS.slow], [TESTS.postgres], ...SCRIPTS.map((name) => [script(name)])]);
 // Brokers miss their timeouts if other work runs beside them.

@@ -3,6 +3,7 @@
  * installs those that are missing. It fails if one is still missing, so that no check passes because it could not run.
  */
 import { spawnSync } from 'node:child_process';
+import { findServer } from '../../examples/redis/server.js';
 import { findPostgres } from '../postgres/server.js';
 import { brokerTools } from '../real-brokers/brokers.js';
 import { javaTools4 } from '../real-brokers/java.js';
@@ -46,6 +47,7 @@ const TOOLS = {
       debianPackage: 'nats-server',
     },
   ],
+  redis: [{ what: 'Redis or Valkey', isThere: () => findServer() !== undefined, debianPackage: 'redis-server' }],
   prometheus: [program('prometheus', 'prometheus'), program('promtool', 'prometheus')],
   haproxy: [
     {

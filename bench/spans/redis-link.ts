@@ -1,0 +1,39 @@
+/** The example replicator between two real servers, through a relay that delays and limits the connection to the destination. */
+import { rangesOf } from '../../examples/redis/converge.js';
+import { copyShard } from '../../examples/redis/copy-shard.js';
+import { connect, startServer } from '../../examples/redis/server.js';
+import { StreamLog } from '../../examples/redis/stream-log.js';
+import { Link } from '../../scripts/chaos/link.js';
+import { LINK_MBITS } from './virtual-link.js';
+
+const MESSAGES = 200_000;
+const MESSAGE_BYTES = 1_000;
+
+/** The Mbit/s of keys and values, while one sealed shard is copied from its start to its end. */
+export async function redisRate(): Promise<number> {
+  const east = await startServer();
+  const west = await startServer();
+  const link = new Link(40, { isLikeTcp: true });
+  link.bytesPerSecond = (LINK_MBITS * 1e6) / 8;
+  try {
+    const from = new StreamLog(east.call);
+    const to = new StreamLog(await connect(await link.relayTo(west.port)));
+    for (const log of [from, to]) await log.reshape(rangesOf([]));
+    const messages = Array.from({ length: 1_000 }, (_, i) => ({
+      key: `${i}`.padStart(10),
+      value: 'v'.repeat(MESSAGE_BYTES - 10),
+    }));
+    for (let sent = 0; sent < MESSAGES; sent += messages.length) await from.produce(messages);
+    const shards = await from.layout();
+    await from.reshape(rangesOf([0x8000]));
+    const startMs = performance.now();
+    for (const shard of shards) await copyShard(shard, from, to);
+    const ms = performance.now() - startMs;
+    const stored = await west.call<number>(['XLEN', `stream:${(await to.layout())[0]?.segmentId}`]);
+    if (stored !== MESSAGES) throw new Error(`${stored} of ${MESSAGES} messages are stored`);
+    return (8 * MESSAGES * MESSAGE_BYTES) / ms / 1_000;
+  } finally {
+    link.close();
+    await Promise.all([east.kill(), west.kill()]);
+  }
+}

@@ -1,0 +1,80 @@
+/** Replicates two sharded logs in both directions, through splits, merges, killed replicators and a failover. */
+import { fork } from 'node:child_process';
+import { setTimeout as wait } from 'node:timers/promises';
+import { isDeepStrictEqual } from 'node:util';
+import { rangesOf } from './converge.js';
+import { findServer, NOT_INSTALLED, type Server, startServer } from './server.js';
+import { StreamLog } from './stream-log.js';
+
+if (findServer() === undefined) {
+  console.error(NOT_INSTALLED);
+  process.exit(1);
+}
+for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => process.exit(1));
+const east = await startServer();
+let west = await startServer();
+const replica = await startServer();
+await replica.call(['REPLICAOF', '127.0.0.1', west.port]);
+for (const { call } of [east, west]) await new StreamLog(call).reshape(rangesOf([]));
+
+const start = (from: Server, to: Server) =>
+  fork(new URL('replicator.ts', import.meta.url), [`${from.port}`, `${to.port}`]);
+let replicators = [start(east, west), start(west, east)];
+function restart(): void {
+  for (const replicator of replicators) replicator.kill('SIGKILL');
+  replicators = [start(east, west), start(west, east)];
+}
+process.prependListener('exit', () => replicators.map((replicator) => replicator.kill()));
+
+const sent: { key: string; value: string }[] = [];
+async function produce(...servers: readonly Server[]): Promise<void> {
+  for (const { call, port } of servers) {
+    const messages = Array.from({ length: 1_000 }, (_, i) => ({
+      key: `${port}/${i % 50}`,
+      value: `${sent.length + i}`,
+    }));
+    await new StreamLog(call).produce(messages);
+    sent.push(...messages);
+  }
+}
+
+/** Waits until both logs have so many shards, and each message once and in the order of its key. */
+async function show(event: string, shards: number): Promise<void> {
+  const byKey = (all: typeof sent) => all.toSorted((a, b) => a.key.localeCompare(b.key)).map(({ value }) => value);
+  const isComplete = async (log: StreamLog) => {
+    const reads = await Promise.all((await log.shards()).map(({ segmentId }) => log.read(segmentId, -1n, 1e6)));
+    const found = reads.flatMap(({ messages }) => messages);
+    return (await log.layout()).length === shards && isDeepStrictEqual(byKey(found), byKey(sent));
+  };
+  for (const { call } of [east, west]) {
+    for (let tries = 0; !(await isComplete(new StreamLog(call))); tries++) {
+      if (tries === 200) throw new Error(`${event}: the logs do not agree`);
+      await wait(300);
+    }
+  }
+  console.log(`${event}: both have ${shards} shards and ${sent.length} messages, each once and in order`);
+}
+
+await produce(east, west);
+await east.call(['SADD', 'needed', 0x4000, 0x8000]);
+await west.call(['SADD', 'needed', 0x8000, 0xc000]);
+await show('east and west split differently', 4);
+
+await produce(east, west);
+restart();
+await show('both replicators are killed', 4);
+
+await west.call(['WAIT', 1, 0]);
+await replica.call(['REPLICAOF', 'NO', 'ONE']);
+await produce(east);
+await show('the replica of west misses 1000 messages', 4);
+await west.kill();
+west = replica;
+restart();
+await show('west fails over to that replica', 4);
+
+await east.call(['SREM', 'needed', 0x4000, 0x8000]);
+await west.call(['SREM', 'needed', 0xc000]);
+await produce(east, west);
+await show('only west still needs one boundary', 2);
+process.exit();
