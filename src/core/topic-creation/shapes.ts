@@ -75,15 +75,17 @@ export function describeShape(shape: TopicShape): string {
     case 'nonPartitioned':
       return shape.partitionNamed ? 'a plain topic named like a partition' : 'a plain topic';
     case 'partitioned':
-      return `${shape.partitions} partitions${listed(', missing', shape.absent)}${listed(', in excess', shape.beyond)}`;
+      return `${counted(shape.partitions, 'partition')}${listed(', missing', shape.absent)}${listed(', in excess', shape.beyond)}`;
     case 'orphans':
       return `no partitioned topic${listed(', but partitions', shape.indices)}`;
     case 'mixed':
-      return `${shape.partitions} partitions and a plain topic`;
+      return `${counted(shape.partitions, 'partition')} and a plain topic`;
     case 'scalable':
-      return shape.starts.length === 0 ? 'a scalable topic' : `a scalable topic of ${shape.starts.length} segments`;
+      return shape.starts.length === 0
+        ? 'a scalable topic'
+        : `a scalable topic of ${counted(shape.starts.length, 'segment')}`;
     case 'scalablePartial':
-      return `a scalable topic of ${shape.starts.length} segments${listed(', missing', shape.absent)}`;
+      return `a scalable topic of ${counted(shape.starts.length, 'segment')}${listed(', missing', shape.absent)}`;
     case 'both':
       return 'a scalable and a classic topic';
     case 'namespaceMissing':
@@ -91,6 +93,10 @@ export function describeShape(shape: TopicShape): string {
     case 'unknown':
       return `unknown (${shape.failure}: ${shape.reason})`;
   }
+}
+
+function counted(count: number, noun: string): string {
+  return `${count} ${noun}${count === 1 ? '' : 's'}`;
 }
 
 function listed(word: string, numbers: readonly number[] = []): string {

@@ -99,6 +99,7 @@ it('the example for a scalable topic creates it on the other cluster, and copies
     configure('topics');
     const { controller } = stage.broker('a');
     controller.create(SCALABLE, 1);
+    expect(await isthmus('check')).toContain('a has a scalable topic of 1 segment; b has no topic');
     await whileRunning(async () => {
       controller.segmentsOf(SCALABLE)[0]?.append(stage.entry());
       await pass();
