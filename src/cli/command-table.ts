@@ -291,7 +291,7 @@ export const COMMANDS: Readonly<Record<CommandName, Command>> = TABLE;
 export const JOB_WORDS: readonly (readonly [word: RegExp, answer: string])[] = [
   [
     /^(fail-?over|promote)$/i,
-    'To fail over, start the consumers on the standby, and run: isthmus switch --all --lost ACTIVE --to STANDBY',
+    'To fail over, run this, and then start the consumers on the standby: isthmus switch --all --lost ACTIVE --to STANDBY',
   ],
   [
     /^(fail-?back|switch-?over)$/i,
