@@ -1,0 +1,69 @@
+/** Deliberate bugs in forwarding, each with the test that then fails. */
+import type { TestedMutant } from './mutants.js';
+
+export const FORWARDING_MUTANTS: readonly TestedMutant[] = [
+  {
+    what: 'forwarding: a segment takes a span after a gap',
+    file: 'core/forwarding/admit-span.ts',
+    from: 'if (has < after)',
+    to: 'if (false)',
+    test: 'core/forwarding/interleavings.slow.test.ts',
+    title: 'every order',
+  },
+  {
+    what: 'forwarding: a partition is copied verbatim to another number of partitions',
+    file: 'core/forwarding/divide.ts',
+    from: ' && sourcePartitions === partitions',
+    to: '',
+    test: 'core/forwarding/forwarding.test.ts',
+    title: 'by its key',
+  },
+  {
+    what: 'forwarding: each batch reads the layout for itself',
+    file: 'core/forwarding/targets.ts',
+    from: 'pending ??=',
+    to: 'pending =',
+    test: 'core/forwarding/forwarding.test.ts',
+    title: 'once for all clients',
+  },
+  {
+    what: 'forwarding: an idle segment is never checked',
+    file: 'core/forwarding/forward-log.ts',
+    from: 'this.#every(checkEveryMs, () => this.#check());',
+    to: '',
+    test: 'core/forwarding/forward-log.test.ts',
+    title: 'while the log is idle',
+  },
+  {
+    what: 'forwarding: a new pipeline begins a forgotten source anew',
+    file: 'core/forwarding/forward-log.ts',
+    from: 'isNew && this.#opened === undefined',
+    to: 'isNew',
+    test: 'core/forwarding/forward-log.test.ts',
+    title: 'forgets the source',
+  },
+  {
+    what: 'forwarding: a log ends without a last check',
+    file: 'core/forwarding/forward-log.ts',
+    from: 'pipeline.check();\n    return',
+    to: 'return',
+    test: 'core/forwarding/forward-log.test.ts',
+    title: 'does not end before',
+  },
+  {
+    what: 'forwarding: reading ignores its limit',
+    file: 'core/forwarding/forward-log.ts',
+    from: 'pipeline.heldBytes < this.#maxBytesInFlight',
+    to: 'true',
+    test: 'core/forwarding/forward-log.test.ts',
+    title: 'up to its limit',
+  },
+  {
+    what: 'forwarding: a lane keeps its depth after a gap',
+    file: 'core/forwarding/lane.ts',
+    from: 'if (!this.#mustRepeat) this.#depth',
+    to: 'if (false) this.#depth',
+    test: 'core/forwarding/forward-log.test.ts',
+    title: 'maxJoinedBytes',
+  },
+];
