@@ -42,7 +42,7 @@ export class BatchTable {
       refuse(`declares ${count} messages, which do not fit into its ${bytes.length} bytes`);
     }
     const rows = Math.min(count, capacity);
-    const columns = new Int32Array(rows * 9);
+    const columns = new Int32Array(rows * 9 + Math.ceil(rows / 4));
     const column = (i: number) => columns.subarray(i * rows, (i + 1) * rows);
     this.start = column(0);
     this.end = column(1);
@@ -53,9 +53,9 @@ export class BatchTable {
     this.orderingKeyEnd = column(6);
     this.sequenceHigh = column(7);
     this.sequenceLow = column(8);
-    this.hasSequenceId = new Uint8Array(rows);
-    let at = 0;
-    let found = 0;
+    this.hasSequenceId = new Uint8Array(columns.buffer, rows * 9 * 4, rows);
+    let found = this.locateUsual(rows);
+    let at = found === 0 ? 0 : (this.end[found - 1] as number);
     const reader = new WireReader(bytes, 0, 0, 'undecodableBatch', 'the metadata of a message');
     for (; found < count && at < bytes.length; found++) at = this.locate(reader, found, at);
     // A batch may contain fewer messages than it declares only if compaction has removed the others.
@@ -69,6 +69,60 @@ export class BatchTable {
   /** False if no message has this flag, or properties. @internal */
   uses(field: number): boolean {
     return (this.usedFields & (1 << field)) !== 0;
+  }
+
+  /**
+   * A shortcut for the messages at the start that are valid and have only the usual fields. Returns their number. `locate` reads the
+   * rest, or names its fault. This is faster because it keeps everything in local variables, even its constants.
+   */
+  private locateUsual(rows: number): number {
+    const { bytes, start, end, metadataEnd, keyStart, keyEnd, sequenceLow, hasSequenceId } = this;
+    const { length } = bytes;
+    const keyTag = (Inner.partitionKey << 3) | BYTES;
+    const propertyTag = (Inner.properties << 3) | BYTES;
+    const sizeTag = (Inner.payloadSize << 3) | VARINT;
+    const sequenceTag = (Inner.sequenceId << 3) | VARINT;
+    const timeTag = (Inner.eventTime << 3) | VARINT;
+    const base64Tag = (Inner.partitionKeyB64 << 3) | VARINT;
+    for (const column of [keyStart, keyEnd, this.orderingKeyStart, this.orderingKeyEnd]) column.fill(-1);
+    let at = 0;
+    for (let index = 0; index < rows; index++) {
+      start[index] = at;
+      if (at + 4 > length || bytes[at] !== 0 || bytes[at + 1] !== 0) return index;
+      const stop = at + 4 + (((bytes[at + 2] as number) << 8) | (bytes[at + 3] as number));
+      if (stop > length) return index;
+      let payloadSize = -1;
+      for (at += 4; at + 1 < stop; ) {
+        const tag = bytes[at++] as number;
+        let byte = bytes[at++] as number;
+        let value = byte & 0x7f;
+        for (let shift = 7; byte > 0x7f; shift += 7) {
+          // A value may have 28 bits. An event time is longer, but is only skipped.
+          if (at === stop || shift > (tag === timeTag ? 56 : 21)) return index;
+          byte = bytes[at++] as number;
+          value |= (byte & 0x7f) << shift;
+        }
+        if (tag === sizeTag) payloadSize = value;
+        else if (tag === sequenceTag) {
+          sequenceLow[index] = value;
+          hasSequenceId[index] = 1;
+        } else if (tag === keyTag) {
+          keyStart[index] = at;
+          at += value;
+          keyEnd[index] = at;
+        } else if (tag === propertyTag && value <= stop - at) {
+          locateKeyValue(bytes, at, at + value, 'undecodableBatch');
+          at += value;
+          this.usedFields |= 1 << (tag >> 3);
+        } else if (tag === timeTag || tag === base64Tag) this.usedFields |= 1 << (tag >> 3);
+        else return index;
+      }
+      if (at !== stop || payloadSize < 0 || payloadSize > length - stop) return index;
+      at += payloadSize;
+      metadataEnd[index] = stop;
+      end[index] = at;
+    }
+    return rows;
   }
 
   private locate(reader: WireReader, index: number, at: number): number {

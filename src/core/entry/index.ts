@@ -22,7 +22,7 @@ export {
   restamp,
 } from './restamp.js';
 export type { RestampOptions } from './stamp.js';
-export { BYTES, RunCopier, readUint32, VARINT, WireReader, WireWriter, writeUint32 } from './wire.js';
+export { BYTES, copyOf, RunCopier, readUint32, VARINT, WireReader, WireWriter, writeUint32 } from './wire.js';
 
 // The following exports are for other folders of the core, not for users of the package.
 

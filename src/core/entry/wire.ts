@@ -32,6 +32,7 @@ export class WireReader {
   /** Repositions the reader on the protobuf message at `[start..end)` of the same buffer. */
   moveTo(start: number, end: number): void {
     this.at = start;
+    this.tagStart = start;
     this.end = end;
   }
 
@@ -137,6 +138,14 @@ export function allocate(length: number): Uint8Array {
   const memory = new Uint8Array(slab, slabUsed, length);
   slabUsed += length;
   return memory;
+}
+
+/** Copies bytes. Small copies share one `ArrayBuffer`, and large ones are not filled with zeros first. */
+export function copyOf(bytes: Uint8Array): Uint8Array {
+  if (bytes.length > SLAB_BYTES / 8) return new Uint8Array(bytes);
+  const copy = allocate(bytes.length);
+  copy.set(bytes);
+  return copy;
 }
 
 const encoder = new TextEncoder();

@@ -12,14 +12,14 @@ import { checkInteger, IsthmusError, show } from '../errors.js';
  */
 export type SegmentHash = (key: Uint8Array) => number;
 
-const C1 = 0xcc9e2d51;
-const C2 = 0x1b873593;
-
 const encoder = new TextEncoder();
 const LONE_SURROGATE = /[\uD800-\uDBFF](?![\uDC00-\uDFFF])|(?<![\uD800-\uDBFF])[\uDC00-\uDFFF]/g;
 
 /** Hashes the bytes from `start` up to, but not including, `end`. */
 export function hashBytes(bytes: Uint8Array, start: number, end: number): number {
+  // A bundler turns the constants of a module into variables, which the engine loads and checks at each use.
+  const C1 = 0xcc9e2d51 | 0;
+  const C2 = 0x1b873593;
   let h = 0;
   let at = start;
   for (const blocksEnd = end - ((end - start) & 3); at < blocksEnd; at += 4) {

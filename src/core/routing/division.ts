@@ -18,12 +18,17 @@ import type { Routes, SourceSegment } from './routes.js';
 
 /** The hashes of the messages of a batch. */
 export interface HashedBatch {
-  readonly count: number;
-  /** A hash of 32 bits, whose high half chooses the segment; -1 without a key. */
-  keyHash(index: number): number;
-  bucketHash(index: number, keyHash: number): number;
+  /** For each message, a hash of 32 bits whose high half chooses the segment; -1 without a key. */
+  readonly keyHashes: Float64Array;
+  readonly bucketHashes: Uint16Array;
   /** The hash that chooses the partition of a classic topic; -1 without a key. Absent if the keys are not known. */
   partitionHash?(index: number, hash: PartitionHash): number;
+}
+
+/** Allocates the hashes of so many messages. */
+export function hashColumns(count: number): Pick<HashedBatch, 'keyHashes' | 'bucketHashes'> {
+  const memory = new ArrayBuffer(10 * count);
+  return { keyHashes: new Float64Array(memory, 0, count), bucketHashes: new Uint16Array(memory, 8 * count) };
 }
 
 /** The messages of one part. `indexes` are their places in the batch, ascending. */
@@ -33,13 +38,6 @@ export interface Portion {
   /** The part index. */
   readonly part: number;
   readonly indexes: Int32Array;
-}
-
-export interface Division {
-  /** In the order of the remote segments and buckets. */
-  readonly portions: readonly Portion[];
-  /** The bucket hash of each message of the batch. */
-  readonly bucketHashes: Uint16Array;
 }
 
 /** The messages for one bucket of one remote segment, or for one bucket hash of one partition. */
@@ -56,19 +54,21 @@ interface Group {
 
 const NO_MESSAGES = new Int32Array(0);
 
-/** Groups messages by remote segment and bucket. Leaves out those that are `done`, or whose index is not in `only`. */
+/** Groups messages by remote segment and bucket, in their order. Leaves out those that are `done`, or whose index is not in `only`. */
 export function divide(
   batch: HashedBatch,
   source: SourceSegment,
   routes: Routes,
   done: readonly Rectangle[] = [],
   only?: ReadonlySet<number>,
-): Division {
+): Portion[] {
   checkRectangles(done);
-  const { count } = batch;
-  const bucketHashes = new Uint16Array(count);
-  const groupOf = new Int32Array(count);
-  const groupOfCell = routes.scratch;
+  const { keyHashes, bucketHashes } = batch;
+  const count = keyHashes.length;
+  const memory = new Int32Array(2 * count);
+  const groupOf = memory.subarray(0, count);
+  const { segments, firstCell, scratch: groupOfCell } = routes;
+  const isFiltered = only !== undefined || done.length > 0;
   // Key_Shared subscriptions choose the consumer by the same 16 bits as buckets do, so keys with one bucket hash can share a part.
   const groupOfKey = routes.separatesKeys(source) ? new Map<number, number>() : undefined;
   const groups: Group[] = [];
@@ -81,18 +81,18 @@ export function divide(
     coversMessage(done, source, keyHash, bucketHash, batch.partitionHash?.bind(batch, i));
   try {
     for (let i = 0; i < count; i++) {
-      const keyHash = batch.keyHash(i);
-      const bucketHash = batch.bucketHash(i, keyHash);
-      bucketHashes[i] = bucketHash;
-      if (only?.has(i) === false || (done.length > 0 && isStored(i, keyHash, bucketHash))) {
+      const keyHash = keyHashes[i] as number;
+      const bucketHash = bucketHashes[i] as number;
+      if (isFiltered && (only?.has(i) === false || (done.length > 0 && isStored(i, keyHash, bucketHash)))) {
         groupOf[i] = -1;
         continue;
       }
       const hash = isOwnHash ? (batch.partitionHash?.(i, routes.hash) ?? keyHash) : keyHash;
-      const keyedIndex = hash < 0 ? unkeyedIndex : isOwnHash ? hash % routes.segments.length : routes.indexOfKey(hash);
-      const segmentIndex = coverIndex >= 0 ? coverIndex : keyedIndex;
-      const segment = routes.segments[segmentIndex] as Segment;
-      const cell = (routes.firstCell[segmentIndex] as number) + bucketIndex(segment.entryBucketSplits, bucketHash);
+      let segmentIndex = coverIndex;
+      if (segmentIndex < 0)
+        segmentIndex = hash < 0 ? unkeyedIndex : isOwnHash ? hash % segments.length : routes.indexOfKey(hash);
+      const segment = segments[segmentIndex] as Segment;
+      const cell = (firstCell[segmentIndex] as number) + bucketIndex(segment.entryBucketSplits, bucketHash);
       const key = cell * 0x10000 + bucketHash;
       let number = (groupOfKey === undefined ? groupOfCell[cell] : groupOfKey.get(key)) ?? 0;
       if (number === 0) {
@@ -112,15 +112,14 @@ export function divide(
       const group = groups[number - 1] as Group;
       groupOf[i] = number - 1;
       group.size++;
-      group.hasUnkeyed ||= hash < 0;
+      if (hash < 0) group.hasUnkeyed = true;
     }
   } finally {
     for (const { cell } of groups) groupOfCell[cell] = 0;
   }
-  fillIndexes(groups, groupOf);
+  fillIndexes(groups, groupOf, memory.subarray(count));
   groups.sort((a, b) => a.cell - b.cell || a.bucketHash - b.bucketHash);
-  const portions = groups.map((group) => portionOf(group.segment, rectangleOf(group, routes, source), group.indexes));
-  return { portions, bucketHashes };
+  return groups.map((group) => portionOf(group.segment, rectangleOf(group, routes, source), group.indexes));
 }
 
 /**
@@ -150,9 +149,8 @@ function portionOf(segment: Segment, rectangle: Rectangle, indexes: Int32Array):
   return { segment, rectangle, part: rectangle.buckets.end, indexes };
 }
 
-/** `groupOf` has the index of each message's group, or -1. */
-function fillIndexes(groups: readonly Group[], groupOf: Int32Array): void {
-  const order = new Int32Array(groupOf.length);
+/** `groupOf` has the index of each message's group, or -1. The indexes of all groups are written into `order`. */
+function fillIndexes(groups: readonly Group[], groupOf: Int32Array, order: Int32Array): void {
   let total = 0;
   for (const group of groups) {
     group.indexes = order.subarray(total, total + group.size);

@@ -15,12 +15,12 @@ import {
   Outer,
   PARTITION_PROPERTY,
   type RestampOptions,
-  RunCopier,
   readKeyValue,
   type SourcePosition,
   stampOf,
   WireWriter,
 } from '../entry/index.js';
+import { Gatherer, kept } from './gather.js';
 import { formatResidue, type Residue } from './rectangle.js';
 
 /** Options for re-batching, which splits a batch into smaller batches (parts). */
@@ -68,17 +68,12 @@ export function partitionProperty(residue: Residue): Uint8Array {
   return keyValue(PARTITION_PROPERTY, formatResidue(residue));
 }
 
-/** The messages of a part are gathered here if only their compressed form is kept. That spares the garbage collector much work. */
-const SCRATCH = new Uint8Array(256 * 1024);
-
 export class PartEncoder {
   private readonly shared = new WireWriter();
   /** The sequence ids of the original batch. A part uses them if its messages have no sequence ids. */
   private readonly sourceSequence = new WireWriter();
   private readonly writer = new WireWriter();
-  private memory: { readonly regions: Uint8Array; readonly copier: RunCopier } | undefined;
-  private used = 0;
-  private toScratch: RunCopier | undefined;
+  private readonly gatherer: Gatherer;
   private partition: Uint8Array | undefined;
   private readonly compression: CompressionType;
 
@@ -89,6 +84,7 @@ export class PartEncoder {
     private readonly options: PartOptions,
   ) {
     const { bytes, metadata } = entry;
+    this.gatherer = new Gatherer(table);
     this.compression = metadata.compression;
     const remove = fieldsToRemove(metadata, options.stamp);
     const reader = metadata.fields();
@@ -107,55 +103,17 @@ export class PartEncoder {
     this.partition = partition;
     const { compression } = this;
     const { keepCodec = true, maxEntryBytes } = this.options;
-    const mayStayPlain = compression === 'none' || !keepCodec;
-    const region = this.copyRecords(messages, mayStayPlain);
-    if (mayStayPlain) {
-      const plain = this.frame(messages, position, region, undefined);
+    const region = this.gatherer.gather(messages);
+    if (compression === 'none' || !keepCodec) {
+      const plain = this.frame(messages, position, kept(region), undefined);
       if (compression === 'none' || plain.length <= maxEntryBytes) return plain;
     }
     const compressed = compressPayload(region, compression, this.options.codecs);
-    const kept = this.frame(messages, position, outOfScratch(compressed), region.length);
-    if (kept.length <= maxEntryBytes || compressed.length <= region.length) return kept;
+    // A codec may return its input.
+    const packed = this.frame(messages, position, kept(compressed), region.length);
+    if (packed.length <= maxEntryBytes || compressed.length <= region.length) return packed;
     // Compression made the payload larger, and the batch exceeds the remote's size limit, so encode the batch uncompressed.
-    return this.frame(messages, position, outOfScratch(region), undefined);
-  }
-
-  private copyRecords(messages: Int32Array, isKept: boolean): Uint8Array {
-    const { start, end } = this.table;
-    let length = 0;
-    for (const i of messages) length += (end[i] as number) - (start[i] as number);
-    if (!isKept && length <= SCRATCH.length) {
-      this.toScratch ??= new RunCopier(SCRATCH, this.table.bytes);
-      return SCRATCH.subarray(0, this.copyRuns(messages, this.toScratch, 0));
-    }
-    const { regions, copier } = this.reserve(length);
-    const regionStart = this.used;
-    this.used = this.copyRuns(messages, copier, regionStart);
-    return regions.subarray(regionStart, this.used);
-  }
-
-  /** Returns the offset after the last message. */
-  private copyRuns(messages: Int32Array, copier: RunCopier, offset: number): number {
-    const { start, end } = this.table;
-    let at = offset;
-    for (let m = 0; m < messages.length; ) {
-      const from = start[messages[m] as number] as number;
-      let to = end[messages[m] as number] as number;
-      // Copy adjacent messages together, which is faster.
-      for (m++; m < messages.length && start[messages[m] as number] === to; m++)
-        to = end[messages[m] as number] as number;
-      at = copier.copy(at, from, to);
-    }
-    return at;
-  }
-
-  private reserve(length: number): { readonly regions: Uint8Array; readonly copier: RunCopier } {
-    const { memory, table } = this;
-    if (memory !== undefined && this.used + length <= memory.regions.length) return memory;
-    const regions = new Uint8Array(memory === undefined ? table.bytes.length : length);
-    this.used = 0;
-    this.memory = { regions, copier: new RunCopier(regions, table.bytes) };
-    return this.memory;
+    return this.frame(messages, position, kept(region), undefined);
   }
 
   private frame(
@@ -167,8 +125,8 @@ export class PartEncoder {
     const { writer, entry, bucketHashes } = this;
     let lowestHash = 0xffff;
     let highestHash = 0;
-    for (const i of messages) {
-      const hash = bucketHashes[i] as number;
+    for (let m = 0; m < messages.length; m++) {
+      const hash = bucketHashes[messages[m] as number] as number;
       if (hash < lowestHash) lowestHash = hash;
       if (hash > highestHash) highestHash = hash;
     }
@@ -195,7 +153,8 @@ export class PartEncoder {
     let high = 0;
     let low = 0;
     let found = false;
-    for (const i of messages) {
+    for (let m = 0; m < messages.length; m++) {
+      const i = messages[m] as number;
       if (hasSequenceId[i] === 0) continue;
       const h = sequenceHigh[i] as number;
       const l = (sequenceLow[i] as number) >>> 0;
@@ -220,9 +179,4 @@ export class PartEncoder {
       if (outer !== undefined) this.writer.retagged(outer, reader, this.table.bytes);
     }
   }
-}
-
-/** A codec may return its input, which the next part would overwrite. */
-function outOfScratch(bytes: Uint8Array): Uint8Array {
-  return bytes.buffer === SCRATCH.buffer ? new Uint8Array(bytes) : bytes;
 }

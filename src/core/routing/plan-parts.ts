@@ -1,7 +1,7 @@
 /** The re-batcher for messages of any format: it needs only their hashes, and leaves the writing of the parts to its caller. */
 import { checkInteger, IsthmusError, show } from '../errors.js';
 import { type HashRange, isRingHash, RING_END } from '../ring/index.js';
-import { divide, type HashedBatch, shrink } from './division.js';
+import { divide, type HashedBatch, hashColumns, shrink } from './division.js';
 import type { Rectangle } from './rectangle.js';
 import { type RemoteSegments, routesOf, sourceOfRange } from './routes.js';
 
@@ -53,12 +53,9 @@ export function planParts<Message extends MessageHashes>(
     const rule = 'they are chosen by the key, so only `rebatch` can divide a batch for them';
     throw new IsthmusError('invalidLayout', `${show(remote.cluster)} has partitions of a classic topic: ${rule}`);
   }
-  const { portions, bucketHashes } = divide(
-    new GivenHashes(messages),
-    sourceOfRange(sourceRange),
-    routes,
-    options.done,
-  );
+  const hashes = hashesOf(messages);
+  const { bucketHashes } = hashes;
+  const portions = divide(hashes, sourceOfRange(sourceRange), routes, options.done);
   const parts: PlannedPart<Message>[] = [];
   for (const portion of portions) {
     shrink(portion, bucketHashes, ({ segment, rectangle, part, indexes }) => {
@@ -77,34 +74,17 @@ export function planParts<Message extends MessageHashes>(
 }
 
 /** Checks and copies the hashes, so that no code of the caller runs during the division. */
-class GivenHashes implements HashedBatch {
-  readonly count: number;
-  /** -1 for a message without a key. */
-  private readonly segmentHashes: Int32Array;
-  private readonly bucketHashes: Uint16Array;
-
-  constructor(messages: readonly MessageHashes[]) {
-    if (!Array.isArray(messages)) {
-      throw new IsthmusError('invalidArgument', `messages is ${show(messages)}: must be an array`);
-    }
-    this.count = messages.length;
-    this.segmentHashes = new Int32Array(this.count);
-    this.bucketHashes = new Uint16Array(this.count);
-    for (let i = 0; i < this.count; i++) {
-      const { segmentHash, bucketHash }: Partial<MessageHashes> = messages[i] ?? {};
-      this.segmentHashes[i] = segmentHash === undefined ? -1 : checkHash(segmentHash, i, 'segmentHash');
-      this.bucketHashes[i] = checkHash(bucketHash, i, 'bucketHash');
-    }
+function hashesOf(messages: readonly MessageHashes[]): HashedBatch {
+  if (!Array.isArray(messages)) {
+    throw new IsthmusError('invalidArgument', `messages is ${show(messages)}: must be an array`);
   }
-
-  keyHash(index: number): number {
-    const segmentHash = this.segmentHashes[index] as number;
-    return segmentHash < 0 ? -1 : segmentHash * 0x10000;
+  const { keyHashes, bucketHashes } = hashColumns(messages.length);
+  for (let i = 0; i < keyHashes.length; i++) {
+    const { segmentHash, bucketHash }: Partial<MessageHashes> = messages[i] ?? {};
+    keyHashes[i] = segmentHash === undefined ? -1 : checkHash(segmentHash, i, 'segmentHash') * 0x10000;
+    bucketHashes[i] = checkHash(bucketHash, i, 'bucketHash');
   }
-
-  bucketHash(index: number): number {
-    return this.bucketHashes[index] as number;
-  }
+  return { keyHashes, bucketHashes };
 }
 
 function checkHash(hash: unknown, index: number, name: string): number {

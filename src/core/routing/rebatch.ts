@@ -10,8 +10,8 @@ import {
 } from '../entry/index.js';
 import { IsthmusError, show } from '../errors.js';
 import { isLegacy, type Segment } from '../layout/index.js';
-import type { PartitionHash } from '../ring/index.js';
-import { divide, type HashedBatch, type Portion, shrink } from './division.js';
+import { hashBytes } from '../ring/index.js';
+import { divide, type HashedBatch, hashColumns, type Portion, shrink } from './division.js';
 import { PartEncoder, type PartOptions, partitionProperty } from './part.js';
 import { messagePartitionHash } from './partitions.js';
 import type { Rectangle, Residue } from './rectangle.js';
@@ -63,7 +63,9 @@ export function rebatch(
   }
   const routes = routesOf(remote);
   const table = openBatch(entry, options.codecs, options.limits);
-  const { portions, bucketHashes } = divide(new TableHashes(table, source), source, routes, done, only);
+  const hashes = hashesOf(table, source);
+  const { bucketHashes } = hashes;
+  const portions = divide(hashes, source, routes, done, only);
   const encoder = new PartEncoder(entry, table, bucketHashes, options);
   const { sourcePosition: whole } = options.stamp;
   const { ledgerId, entryId } = typeof whole === 'string' ? parseSourcePosition(whole) : whole;
@@ -97,25 +99,22 @@ export function rebatch(
 const ALL_KEYS: Residue = { modulus: 1, remainder: 0 };
 
 /** Hashes the keys of a batch where they lie in its payload. */
-class TableHashes implements HashedBatch {
-  readonly count: number;
-
-  constructor(
-    private readonly table: BatchTable,
-    private readonly source: SourceSegment,
-  ) {
-    this.count = table.count;
+function hashesOf(table: BatchTable, source: SourceSegment): HashedBatch {
+  const { count, bytes, keyStart, keyEnd, orderingKeyStart } = table;
+  const { keyHashes, bucketHashes } = hashColumns(count);
+  const hasOwnHash = source.segmentHash !== undefined;
+  for (let i = 0; i < count; i++) {
+    const start = keyStart[i] as number;
+    if (start >= 0 && !hasOwnHash && (orderingKeyStart[i] as number) < 0) {
+      // The usual message has one hash for both. Calls through the table would allocate it, because it has 32 bits.
+      const hash = hashBytes(bytes, start, keyEnd[i] as number);
+      keyHashes[i] = hash;
+      bucketHashes[i] = hash & 0xffff;
+    } else {
+      const hash = messageKeyHash(table, i, source);
+      keyHashes[i] = hash;
+      bucketHashes[i] = table.bucketHash(i, hash);
+    }
   }
-
-  keyHash(index: number): number {
-    return messageKeyHash(this.table, index, this.source);
-  }
-
-  bucketHash(index: number, keyHash: number): number {
-    return this.table.bucketHash(index, keyHash);
-  }
-
-  partitionHash(index: number, hash: PartitionHash): number {
-    return messagePartitionHash(this.table, index, hash);
-  }
+  return { keyHashes, bucketHashes, partitionHash: (index, hash) => messagePartitionHash(table, index, hash) };
 }
