@@ -1,6 +1,6 @@
 /** Removes what the audit and the follower have left on a classic topic, as far as the settings no longer ask for it. */
 import { type ClassicTopicSettings, coverOf } from '../core/selection/index.js';
-import { activationOf, type ClassicSubscription, hasConsumers, latestOf } from './decide/index.js';
+import { activationOf, type ClassicSubscription, hasConsumers, latestOf, WatchedSubscription } from './decide/index.js';
 import type { FollowedTopic, ReplicatedTopics, Replication } from './ports/index.js';
 import { removeMirrors } from './sync/index.js';
 import { directionOfKeeper } from './topics/index.js';
@@ -31,8 +31,8 @@ export type ClassicEndStep = { readonly from: string; readonly to: string; reado
   | { readonly type: 'mirrorKept'; readonly subscription: string; readonly reason: KeptReason }
 );
 
-/** `foreign`: nothing shows that isthmus has created the subscription. */
-export type KeptReason = 'selected' | 'used' | 'foreign' | 'activeMissing' | 'unconfirmed';
+/** `foreign`: nothing shows that isthmus has created the subscription. `named`: the setting `active` names its cluster. */
+export type KeptReason = 'selected' | 'used' | 'named' | 'foreign' | 'activeMissing' | 'unconfirmed';
 
 /** Undefined if the cluster lacks the topic. */
 export async function classicRemains(
@@ -43,7 +43,9 @@ export async function classicRemains(
   const facts = await ports.replication(topic);
   if (facts === undefined) return undefined;
   const all = [...((await followed.subscriptions()) ?? [])];
-  const own = all.filter(([name, shown]) => roleOf(shown) !== undefined || followed.isSelectable?.(name) !== false);
+  const own = all.filter(
+    ([name, statistics]) => roleOf(statistics) !== undefined || followed.isSelectable?.(name) !== false,
+  );
   return { ports, followed, facts, subscriptions: new Map(own) };
 }
 
@@ -52,12 +54,12 @@ export function hasRemains(clusters: ReadonlyMap<string, ClassicRemains>): boole
   return [...clusters].some(
     ([cluster, { facts, subscriptions }]) =>
       facts.keepers.size > 0 ||
-      [...subscriptions].some(([name, shown]) => roleOf(shown) ?? otherOf(clusters, cluster, name)),
+      [...subscriptions].some(([name, statistics]) => roleOf(statistics) ?? otherOf(clusters, cluster, name)),
   );
 }
 
-function roleOf(shown: ClassicSubscription | undefined) {
-  return latestOf(Array.from(shown?.values() ?? [], ({ role }) => role));
+function roleOf(statistics: ClassicSubscription | undefined) {
+  return latestOf(Array.from(statistics?.values() ?? [], ({ role }) => role));
 }
 
 /** The cluster whose subscription the one on `cluster` follows, or may have followed. Undefined if that is the active one. */
@@ -114,7 +116,7 @@ async function* endSubscription(
   // The roles belong together, and a later call needs them to know a mirror.
   let keepsRoles = isSelected || !ending.isComplete;
   for (const [cluster, { followed, subscriptions }] of [...left]) {
-    const [from, shown = new Map()] = [otherOf(clusters, cluster, name), subscriptions.get(name)];
+    const [from, statistics = new Map()] = [otherOf(clusters, cluster, name), subscriptions.get(name)];
     if (from === undefined) continue;
     const place = { from, to: cluster, cluster, subscription: name };
     keepsRoles ||= !ending.isNamed(place);
@@ -123,11 +125,13 @@ async function* endSubscription(
     if (isSelected) reason = 'selected';
     // Without its active cluster, a mirror has the only backlog that is left.
     else if (!clusters.has(from)) reason = 'activeMissing';
-    else if (roleOf(shown)?.isCreated) reason = await removeMirror(followed, name, shown, ending);
+    else if (roleOf(statistics)?.isCreated) reason = await removeMirror(followed, name, statistics, ending);
     else reason = 'foreign';
     if (reason === undefined) left.delete(cluster);
     keepsRoles ||= reason === 'unconfirmed' || reason === 'activeMissing';
-    yield reason === undefined ? { type: 'mirrorRemoved', ...place } : { type: 'mirrorKept', reason, ...place };
+    yield reason === undefined
+      ? { type: 'mirrorRemoved', ...place }
+      : { type: 'mirrorKept', reason: reasonToTell(reason, cluster, statistics, ending), ...place };
   }
   for (const [cluster, { followed, subscriptions }] of keepsRoles ? [] : left) {
     const from = roleOf(subscriptions.get(name))?.active;
@@ -135,6 +139,20 @@ async function* endSubscription(
     if (!ending.isDryRun) await removeRole(followed, name);
     yield { type: 'roleRemoved', from, to: cluster, cluster, subscription: name };
   }
+}
+
+/** A role can be older than a failover or a move, so each sign of an application comes before the advice to delete. */
+function reasonToTell(
+  reason: KeptReason,
+  cluster: string,
+  statistics: ClassicSubscription,
+  { settings }: ClassicEnding,
+): KeptReason {
+  if (reason !== 'foreign' && reason !== 'activeMissing') return reason;
+  const one = new WatchedSubscription(cluster);
+  one.noteStatistics(statistics, 0);
+  if (one.role?.stop !== undefined || one.facts().consumers !== 'none') return 'used';
+  return settings.active === cluster ? 'named' : reason;
 }
 
 /** A write replaces all properties, so those of the application are read again just before it. */
@@ -148,7 +166,7 @@ async function removeRole(followed: FollowedTopic, name: string): Promise<void> 
 async function removeMirror(
   followed: FollowedTopic,
   name: string,
-  shown: ClassicSubscription,
+  statistics: ClassicSubscription,
   { topic, isDryRun, confirm }: ClassicEnding,
 ): Promise<'used' | 'unconfirmed' | undefined> {
   const removes = async (isDryRun: boolean) =>
@@ -157,7 +175,9 @@ async function removeMirror(
   if (isDryRun) return undefined;
   // The counters that would show a consumer begin anew when a broker loads the topic, and that begins a ledger.
   const partitions = await followed.partitions();
-  const isSure = [...shown].every(([id, { role }]) => role?.mirror?.newestLedger === partitions.get(id)?.newestLedger);
+  const isSure = [...statistics].every(
+    ([id, { role }]) => role?.mirror?.newestLedger === partitions.get(id)?.newestLedger,
+  );
   const question = `${followed.cluster} no longer shows whether consumers have used ${name} of ${topic}. Remove that subscription and its backlog?`;
   if (!isSure && !(await confirm(question))) return 'unconfirmed';
   return (await removes(false)) ? undefined : 'used';

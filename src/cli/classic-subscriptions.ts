@@ -1,7 +1,7 @@
 import type { ClassicSubscription } from '../classic/decide/index.js';
 import { classicNames } from '../classic/topics/index.js';
 import { isUnrelatedTopic } from '../classic/verify/index.js';
-import { classicSettingsFor, listedSubscriptions } from '../core/selection/index.js';
+import { classicSettingsFor, coverOf, listedSubscriptions, subscriptionsFor } from '../core/selection/index.js';
 import { sharedAbortController, systemClock } from '../platform/index.js';
 import type { Call } from './arguments.js';
 import type { Cluster } from './cluster.js';
@@ -46,6 +46,19 @@ export function isDeclared({ config }: ClassicMove, topic: string, subscription:
   return listedSubscriptions(config.classicTopics?.get(topic)?.subscriptions).includes(subscription);
 }
 
+/** True if only a pattern of the settings has selected the subscription for this call. */
+export function isByPattern(
+  { call, config }: ClassicMove,
+  topic: string,
+  subscription: string,
+  isClassic: boolean,
+): boolean {
+  const entries = subscriptionsFor(config, topic, isClassic);
+  return (
+    call.subscription === undefined && coverOf(entries, subscription) === 'listed' && !entries?.includes(subscription)
+  );
+}
+
 export function commandOptions(move: ClassicMove, topic: string, subscription: string, report: Report) {
   const { source, destination, clusters, config } = move;
   const others = [...clusters.values()].filter((one) => one !== source && one !== destination);
@@ -54,6 +67,7 @@ export function commandOptions(move: ClassicMove, topic: string, subscription: s
     to: destination.followedTopic(topic),
     others: others.map((one) => one.followedTopic(topic)),
     subscription,
+    isByPattern: isByPattern(move, topic, subscription, true),
     isDryRun: report.isDryRun,
     active: classicSettingsFor(config.classicTopics ?? new Map(), topic)?.active,
     ...{ onWaiting: report.progress, clock: systemClock, signal: sharedAbortController().signal },

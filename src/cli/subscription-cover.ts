@@ -1,18 +1,25 @@
 /** Finds the subscriptions of one topic that `switch` or `resync` takes, and what it leaves behind. */
+
+import { isAbsent, plainName, resultOf } from '../adapters/pulsar/admin/index.js';
 import { applicationSubscriptions } from '../adapters/pulsar/cluster/index.js';
+import { pulsarSubscriptions } from '../adapters/pulsar/index.js';
+import { type ClassicSubscription, isSynced } from '../classic/decide/index.js';
 import { messageOf } from '../core/errors.js';
 import { retryTopicText, type Uncovered, uncoveredText } from '../core/health/index.js';
 import {
+  classicSettingsFor,
   hasSubscriptionPattern,
   isSelectable,
   listedSubscriptions,
   namespaceOf,
   retryTopicFinder,
+  settingsFor,
   subscriptionsFor,
   unlistedSubscriptions,
 } from '../core/selection/index.js';
 import { ConcurrencyLimit, getOrCreate, orUndefined } from '../platform/index.js';
-import { type ClassicMove, isDeclared, whyUnrelated } from './classic-subscriptions.js';
+import { unknownToActive } from '../runtime/index.js';
+import { type ClassicMove, isByPattern, isDeclared, whyUnrelated } from './classic-subscriptions.js';
 import type { Closing } from './jobs.js';
 
 export interface Cover {
@@ -39,22 +46,54 @@ export async function classicCover(move: ClassicMove, topic: string): Promise<Co
   const named = subscription === undefined ? listedSubscriptions(entries) : [subscription];
   const takesAll = move.call['dry-run'] && command === 'switch' && subscription === undefined && !entries?.length;
   const cluster = askedOf(move);
-  let all: readonly string[];
+  let all: ReadonlyMap<string, ClassicSubscription>;
   try {
     // Statistics would load a topic without subscriptions, and the broker would then delete it.
     const hasCursors = await cluster.classicTopics.storedCursors(topic);
-    all = [...((hasCursors && (await cluster.followedTopic(topic).subscriptions())) || new Map()).keys()];
+    all = (hasCursors && (await cluster.followedTopic(topic).subscriptions())) || new Map();
   } catch (error) {
     if (takesAll || (subscription === undefined && hasSubscriptionPattern(entries))) throw error;
     // With names, each switch tries again and reports its own failure.
     return { ...cover, names: named.toSorted(), ...(subscription === undefined && { failure: messageOf(error) }) };
   }
-  const found = all.filter((name) => isSelectable(name, move.config.subscriptionPrefix));
+  const found = [...all.keys()].filter((name) => isSelectable(name, move.config.subscriptionPrefix));
   if (takesAll) return { ...cover, names: found.toSorted() };
-  const isThere = (name: string) => lost !== undefined || all.includes(name) || isDeclared(move, topic, name);
+  const isThere = (name: string) => lost !== undefined || all.has(name) || isDeclared(move, topic, name);
   if (subscription !== undefined) return { ...cover, names: named.filter(isThere) };
   const names = listedSubscriptions(entries, found).filter(isThere).sort();
-  return { ...cover, names, unlisted: unlistedSubscriptions(entries, found) };
+  const inDoubt = names.filter((name) => isByPattern(move, topic, name, true) && !hasSyncedRole(all.get(name)));
+  // Only the lost cluster knows whether it had them. The stored role says so, and plants nothing there.
+  const own = lost === undefined ? await ownOfClassicStandby(move, topic, inDoubt) : [];
+  return without(own, { ...cover, names, unlisted: unlistedSubscriptions(entries, found) });
+}
+
+const hasSyncedRole = (one: ClassicSubscription | undefined) =>
+  [...(one?.values() ?? [])].some(({ role }) => isSynced(role));
+
+/** Those of the source's subscriptions that the cluster of the setting `active` lacks. */
+async function ownOfClassicStandby({ config, clusters, source }: ClassicMove, topic: string, names: readonly string[]) {
+  const active = clusters.get(classicSettingsFor(config.classicTopics ?? new Map(), topic)?.active ?? '');
+  if (names.length === 0 || active === undefined || active === source) return [];
+  const there = await active.followedTopic(topic).subscriptions();
+  return names.filter((name) => there?.has(name) === false);
+}
+
+async function ownOfScalableStandby(move: ClassicMove, topic: string, names: readonly string[]) {
+  const { name: cluster, client, admin, state } = askedOf(move);
+  const active = move.clusters.get(settingsFor(move.config, topic).active ?? '');
+  const unknown = await unknownToActive(
+    pulsarSubscriptions({ cluster, client, admin, state, topic }),
+    names,
+    active?.name,
+  );
+  if (unknown.length === 0 || active === undefined || active.name === move.call.lost) return unknown;
+  const there = resultOf(await active.admin.subscriptions(topic));
+  return unknown.filter((name) => !there.has(name));
+}
+
+/** A pattern does not select the subscriptions that a standby has for itself. */
+function without(own: readonly string[], cover: Cover): Cover {
+  return { ...cover, names: cover.names.filter((name) => !own.includes(name)), unlisted: [...cover.unlisted, ...own] };
 }
 
 /** With a pattern of topics, a named subscription is taken where it is listed or exists. */
@@ -76,7 +115,13 @@ export async function scalableCover(move: ClassicMove, topic: string, isManyTopi
   try {
     if (listed.type !== 'ok') throw new Error(listed.reason);
     const found = await applicationSubscriptions(admin, topic, move.config.subscriptionPrefix, listed.value, named);
-    return { ...cover, names: listedSubscriptions(entries, found), unlisted: unlistedSubscriptions(entries, found) };
+    const names = listedSubscriptions(entries, found);
+    const own = await ownOfScalableStandby(
+      move,
+      topic,
+      names.filter((name) => isByPattern(move, topic, name, false)),
+    );
+    return without(own, { ...cover, names, unlisted: unlistedSubscriptions(entries, found) });
   } catch (error) {
     if (hasSubscriptionPattern(entries)) throw error;
     return { ...cover, names: named, failure: messageOf(error) };
@@ -95,7 +140,10 @@ export async function leftBehind(move: ClassicMove, covers: readonly Cover[]): P
   const finders = new Map<string, Promise<ReturnType<typeof retryTopicFinder>>>();
   const finderOf = ({ topic, isClassic }: Cover) =>
     getOrCreate(finders, `${isClassic} ${namespaceOf(topic)}`, () =>
-      topicsIn(move, namespaceOf(topic), isClassic).then(retryTopicFinder),
+      topicsIn(move, namespaceOf(topic), isClassic).then(retryTopicFinder, (error: unknown) => {
+        unknown.push(`the retry topics in ${namespaceOf(topic)} cannot be listed: ${messageOf(error)}`);
+        return retryTopicFinder([]);
+      }),
     );
   const taken = new Set(covers.map(({ topic }) => topic));
   const uncovered: Uncovered[] = [];
@@ -126,8 +174,8 @@ export async function leftBehind(move: ClassicMove, covers: readonly Cover[]): P
 
 /** Empty if the role has its permissions only on single topics. It cannot use a retry topic then. */
 async function topicsIn(move: ClassicMove, namespace: string, isClassic: boolean): Promise<readonly string[]> {
-  const { admin, classicTopics } = askedOf(move);
-  if (isClassic) return (await orUndefined(() => classicTopics.names(namespace))) ?? [];
-  const listed = await admin.scalableTopics(namespace);
-  return listed.type === 'ok' ? listed.value.map((name) => name.replace(/^topic:\/\//, '')) : [];
+  const { admin } = askedOf(move);
+  const listed = await (isClassic ? admin.persistentTopics(namespace) : admin.scalableTopics(namespace));
+  if (listed.type === 'unauthorized' || isAbsent(listed)) return [];
+  return resultOf(listed).map((name) => plainName(name).replace(/-partition-\d+$/, ''));
 }

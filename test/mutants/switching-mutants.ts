@@ -124,7 +124,7 @@ const ROLE_CHANGES = [
   {
     what: 'a stop is not stored',
     file: ROLES,
-    from: '...used.map(({ cluster }) => cluster), ',
+    from: ', ...used.map(({ cluster }) => cluster)',
     to: '',
     title: 'without a switch stop the syncing',
   },
@@ -138,7 +138,7 @@ const ROLE_CHANGES = [
   {
     what: 'the acknowledgements on a mirror while no follower runs are excused',
     file: ROLES,
-    from: 'last === (stored ?? last)',
+    from: 'last === (baseline ?? last)',
     to: 'last === (before ?? last)',
     title: 'while no follower runs',
   },

@@ -1,147 +1,10 @@
 /** What people do to the subscription of a scalable topic, while isthmus follows it between two simulated Pulsar clusters. */
 import { describe, expect, it } from 'vitest';
-import { PulsarConnection, supervisedCluster } from '../../src/adapters/pulsar/cluster/index.js';
 import { DirectionRecords } from '../../src/adapters/pulsar/cluster/stored-direction.js';
-import { declareOnly, replaceLost, switchConsumers } from '../../src/cli/commands/switch/switch.js';
-import { encodeMessage } from '../../src/core/entry/index.js';
-import { createSupervisor, joinBuffers, resyncSubscription, systemClock, type TopicSettings } from '../../src/index.js';
-import { CODECS } from './actors/product.js';
-import type { Broker } from './broker/broker.js';
-import { type Scalable, segmentName } from './broker/disk.js';
-import { readEntry } from './broker/entries.js';
-import type { Consumer, Subscription } from './broker/subscription.js';
-import type { Topic } from './broker/topic.js';
-import { addressesOf, onModels } from './on-model.js';
-import { furnish } from './plan/furnish.js';
-import { NAMESPACE } from './plan/mix.js';
-import { PLAIN, TOPIC } from './plan/plain.js';
-
-const APP = 'app';
-const wait = (seconds = 75) => systemClock.sleep(seconds * 1_000, new AbortController().signal);
-
-interface Sending {
-  readonly seconds?: number;
-  readonly publishTimeMs?: number;
-  readonly replicateTo?: readonly string[];
-}
-
-function siteOf(broker: Broker) {
-  const { name, disk, controller } = broker;
-  furnish(broker, PLAIN);
-  controller.create(TOPIC, 1);
-  const layout = disk.scalables.get(TOPIC) as Scalable;
-  controller.subscribe(TOPIC, layout, APP, 'STREAM');
-  const [segment = ''] = Array.from(layout.segments.values(), (one) => segmentName(TOPIC, one));
-  const topic = () => broker.topic(segment) as Topic;
-  const subscription = () => topic().subscriptions.get(APP) as Subscription;
-  const unacknowledged = () =>
-    topic().ledgers.entries.filter((one) => !one.isMarker && one.position > subscription().cursor.markDelete);
-  const last = (count: number) => unacknowledged().slice(0, count).at(-1)?.position ?? 0;
-  const { serviceUrl, adminUrl } = addressesOf(name);
-  return {
-    name,
-    broker,
-    connect: (process: string) =>
-      new PulsarConnection({ name, process, serviceUrls: [serviceUrl], adminUrls: [adminUrl] }),
-    backlog: () => subscription() && unacknowledged().length,
-    async send(count: number, { seconds = 15, ...outer }: Sending = {}) {
-      const entry = encodeMessage(Buffer.from('x'), {
-        outer: { producerName: 'shop', sequenceId: 0n, publishTimeMs: Date.now(), ...outer },
-      });
-      for (let i = 0; i < count; i++) topic().append(readEntry(joinBuffers(entry)));
-      await wait(seconds);
-    },
-    /** Returns a function that counts the entries that syncing has read since now, from the backlog or with a reader. */
-    countReads() {
-      let reads = 0;
-      topic().onDelivery = (name) => {
-        if (name === APP || name.startsWith('isthmus.switch')) reads++;
-      };
-      return () => reads;
-    },
-    /** A consumer connects, acknowledges that many messages, and leaves after `meanwhile`. */
-    async consume(count: number, meanwhile: () => Promise<unknown> = wait) {
-      while (subscription().consumers.size > 0) await wait(1);
-      let left = count;
-      const consumer: Consumer = {
-        ...{ clientVersion: 'Java', address: `${Date.now()}`, permits: 1_000 },
-        ...{ onEndOfTopic: () => undefined, onClosed: () => undefined },
-        onEntry: ({ position }) => void (left-- > 0 && subscription().acknowledgeUpTo(position, consumer)),
-      };
-      subscription().add(consumer, 'Exclusive');
-      subscription().deliverSoon();
-      await meanwhile();
-      subscription().remove(consumer);
-    },
-    clear: () => subscription().clear(),
-    skip: () => void subscription().skip(1_000),
-    expire: () => subscription().expireUpTo(last(1_000)),
-    rewind: () => subscription().seek(topic().ledgers.entries[0]?.position ?? 0),
-    /** Sets a quota of which the backlog is that share. */
-    setQuota(share: number) {
-      const limitSize = Math.round(topic().quotas.backlogBytes / share);
-      disk.namespaces.set(NAMESPACE, {
-        ...disk.namespaces.get(NAMESPACE),
-        backlogQuota: { limitSize, limitTime: -1, policy: 'producer_exception' },
-      });
-    },
-    expireSubscriptions: () =>
-      disk.namespaces.set(NAMESPACE, { ...disk.namespaces.get(NAMESPACE), subscriptionExpirationTime: 1 }),
-  };
-}
-type Site = ReturnType<typeof siteOf>;
-
-function stageOf(brokers: Record<'east' | 'west', Broker>) {
-  const east = siteOf(brokers.east);
-  const west = siteOf(brokers.west);
-  const notices: string[] = [];
-  let supervisor: ReturnType<typeof createSupervisor> | undefined;
-  const command = (source: Site, answer: boolean) => {
-    const from = source.connect(`command${Date.now()}`);
-    const to = (source === east ? west : east).connect(`command${Date.now()}`);
-    return {
-      ...{ topic: TOPIC, subscription: APP, subscriptionPrefix: 'isthmus', from, to, clusters: [from, to] },
-      ...{ directions: undefined, isDryRun: false, isForced: false, log: () => undefined, confirm: async () => answer },
-    };
-  };
-  return {
-    ...{ east, west, notices },
-    lines: () => supervisor?.status().topics.flatMap(({ subscriptions }) => subscriptions),
-    problems: () => supervisor?.status().problems,
-    direction: () => supervisor?.topic(TOPIC)?.direction('east', 'west'),
-    stop: () => supervisor?.stop(),
-    async start(settings: Partial<TopicSettings>) {
-      const clusters = [east, west].map((site) => supervisedCluster(site.connect(`p${Date.now()}`)));
-      const topics = { [TOPIC]: { subscriptions: [APP], convergeLayouts: false, ...settings } };
-      const started = createSupervisor({ clusters }, { codecs: CODECS, topics });
-      supervisor = started;
-      started.start();
-      void (async () => {
-        for await (const event of started)
-          if (event.type === 'notice' && event.message.includes('active')) notices.push(event.message);
-      })();
-      await wait(25);
-    },
-    async restart(settings: Partial<TopicSettings>) {
-      await this.stop();
-      await this.start(settings);
-    },
-    switchFrom: (site: Site, { yes = false, isDryRun = false } = {}) =>
-      switchConsumers({ ...command(site, yes), isDryRun }),
-    lose: (site: Site, yes = false) => replaceLost({ ...command(site, yes), lost: site.name }),
-    resync(active: Site, more = {}) {
-      const { from, to } = command(active, false);
-      const [source, standby] = [from, to].map((one) => supervisedCluster(one).subscriptions?.(TOPIC));
-      return source && standby && resyncSubscription({ subscription: APP, from: source, to: standby, ...more });
-    },
-    /** Stores the roles as release 0.5.0 has. */
-    async store(roles: object) {
-      const record = { version: 1, declaredAtMs: 0, moves: 0, mirrors: [], used: [], ...roles };
-      for (const site of [east, west]) await site.connect('old').state.writeRoles(TOPIC, APP, record);
-    },
-    declareStandby: (site: Site, yes: boolean) => declareOnly(command(site, yes)),
-  };
-}
+import type { TopicSettings } from '../../src/index.js';
+import { onModels } from './on-model.js';
+import { TOPIC } from './plan/plain.js';
+import { APP, type Site, stageOf, wait } from './scalable-stage.js';
 
 /** Both clusters begin with a backlog of 10 messages. */
 function story(
@@ -443,21 +306,6 @@ story('no file is stronger than a switch, whichever value it had before', ACTIVE
   expect([west.backlog(), lines()]).toMatchObject([9, [{ from: 'west', state: 'mirror', advice }]]);
 });
 
-story('consumers that start on a mirror while the active cluster is lost make it active', ACTIVE, async (stage) => {
-  const { east, west, lines, resync } = stage;
-  await east.consume(10);
-  await east.send(8);
-  east.broker.end('stopped');
-  await west.consume(8, () => wait(120));
-  east.broker.start();
-  await west.consume(0, () => wait(150));
-  const failure = expect.stringContaining('east was the active cluster');
-  expect([east.backlog(), lines()]).toMatchObject([8, [{ from: 'west', state: 'stopped', failure }]]);
-  await resync(west);
-  await west.consume(0);
-  expect(east.backlog()).toBe(0);
-});
-
 story('a switch after the consumers have moved makes the old cluster a mirror', ACTIVE, async (stage) => {
   const { east, west, lines, declareStandby } = stage;
   await east.consume(10);
@@ -569,7 +417,8 @@ story(
 story(
   'a pattern selects the subscription of the application, and none of isthmus',
   { ...ACTIVE, subscriptions: ['*'] },
-  async ({ east, west, lines, problems }) => {
+  async ({ east, west, lines, problems, resync }) => {
+    await resync(east, { confirm: async () => true });
     await east.consume(10);
     expect([west.backlog(), lines()?.map(({ subscription }) => subscription), problems()]).toEqual([0, [APP], []]);
   },

@@ -39,11 +39,6 @@ export function subscriptionRoles(topic: TopicStore): SubscriptionRoles {
           transaction.put(key, [...all.filter((one) => one !== own), { ...own, name, roles }]);
         },
       ),
-    answers: () =>
-      topic.records.read([key]).then(
-        () => true,
-        () => false,
-      ),
     async rewind(name) {
       const own = topic.keys.subscription('consumers', name);
       await topic.records.update([own, aheadKeyOf(own)], (transaction) => {

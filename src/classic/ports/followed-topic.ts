@@ -36,8 +36,6 @@ export interface FollowedTopic {
   create(subscription: string, partition: number, after: SourcePosition | undefined, stored: Stored): Promise<void>;
   /** Leaves all entries after a position unacknowledged, and all others acknowledged. It disconnects the consumers. */
   rewind(subscription: string, partition: number, after: SourcePosition | undefined): Promise<void>;
-  /** Asks the whole cluster, and not this topic. True if none of its brokers answers within some seconds. Never rejects. */
-  isLost(): Promise<boolean>;
   /** Deletes a subscription in all partitions. Rejects if a consumer is connected. */
   remove(subscription: string): Promise<void>;
   /** True if a backlog quota applies, or if that cannot be read. */

@@ -67,7 +67,7 @@ export class SubscriptionWatch {
       const partition = meter.partitions.get(id);
       if (partition === undefined || !here.acknowledged.has(name)) continue;
       const source = sideOf(from.cluster, name, here);
-      const batchSize = (from.view?.of(name).shown.get(id)?.usage.published ?? 0) / here.added;
+      const batchSize = (from.view?.of(name).statistics.get(id)?.usage.published ?? 0) / here.added;
       waiting.push(partition.amount(source.acknowledged, Number.isFinite(batchSize) ? Math.max(1, batchSize) : 1));
       const sent = partition.passed === undefined ? allOf(source) : partition.passedBefore;
       // The replicator's first cursor can be newer than those of the standby.

@@ -16,6 +16,7 @@ import {
 import type { FollowedTopic } from '../ports/index.js';
 import { ClusterView, type Partitions, sideOf } from './cluster-view.js';
 import { StandbyDirection, sumOf } from './direction.js';
+import { groupOf } from './groups.js';
 import { storeRoles } from './mirrors.js';
 import { runReadings } from './reads.js';
 
@@ -27,6 +28,8 @@ export interface CommandOptions {
   readonly subscription: string;
   /** The setting `active`. */
   readonly active?: string | undefined;
+  /** True if neither the call nor the settings name the subscription, but only a pattern. */
+  readonly isByPattern?: boolean;
   /** If true, nothing is changed, and consumers may run. */
   readonly isDryRun: boolean;
   /** Asks whether this many messages may be acknowledged without evidence that consumers have processed them. */
@@ -76,6 +79,13 @@ export class Attempt {
     return activationOf([this.from, this.to, ...this.others].map((view) => view.of(this.name).role));
   }
 
+  /** True if the stored active cluster is no longer part of the topic. Call it after a survey. */
+  async isActiveRetired(): Promise<boolean> {
+    const { from, to, others, name, stored } = this;
+    await Promise.allSettled(others.map((view) => view.refresh(() => false)));
+    return groupOf(to, name, [from, to, ...others]).every(({ cluster }) => cluster !== stored?.active);
+  }
+
   next({ cluster }: ClusterView): Activation {
     return nextActivation(this.stored, { active: cluster, setting: this.options.active }, 'command');
   }
@@ -103,7 +113,7 @@ export class Attempt {
   /** Refuses if the source lacks the subscription, or if consumers run on one of `idle`. Returns the partitions of the source. */
   async refuseRunning(...idle: readonly ClusterView[]): Promise<readonly number[]> {
     const { from, to, name } = this;
-    const shown = [from, to].map(async (view) => {
+    const statistics = [from, to].map(async (view) => {
       const { cluster, topic } = view;
       const all = await topic.subscriptions();
       if (all === undefined) throw new IsthmusError('invalidOperation', `${cluster} does not have the topic`);
@@ -111,7 +121,7 @@ export class Attempt {
         throw new IsthmusError('invalidOperation', `applications consume ${name} on ${cluster}. Stop them first`);
       return all;
     });
-    const [sources] = await allEnded(shown);
+    const [sources] = await allEnded(statistics);
     const source = sources?.get(name);
     if (source !== undefined) return [...source.keys()];
     const names = [...(sources?.keys() ?? [])].sort().join(', ') || 'none';

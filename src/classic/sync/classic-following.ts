@@ -1,6 +1,10 @@
 /** Runs a follower for each topic of `classicTopics` that has `subscriptions`. The leader of the active cluster follows. */
+
+import type { Condition } from '../../core/health/index.js';
 import { classicSettingsFor, type Selection } from '../../core/selection/index.js';
+import { replicatedSubscriptionText } from '../../core/subscriptions/index.js';
 import { ConcurrencyLimit, getOrCreate } from '../../platform/index.js';
+import { isReplicatedByPulsar } from '../decide/index.js';
 import type { Context } from '../topics/index.js';
 import { ClassicFollower } from './follower.js';
 import { Roster } from './roster.js';
@@ -25,18 +29,38 @@ export class ClassicFollowing {
 
   /** The subscriptions that the setting of a topic selects. */
   listedOn(topic: string): readonly string[] {
-    return this.rosters.get(topic)?.names ?? [];
+    const roles = this.of(topic)?.roles;
+    const names = this.rosters.get(topic)?.names ?? [];
+    return names.filter((name) => roles?.views.some((view) => !roles.isLeftOut(view, name)));
   }
 
   /** The subscriptions that it neither selects nor excludes. */
   unlistedOn(topic: string): readonly string[] {
-    return this.rosters.get(topic)?.unlisted ?? [];
+    const roles = this.of(topic)?.roles;
+    const { names = [], unlisted = [] } = this.rosters.get(topic) ?? {};
+    if (!roles?.views.every(({ hasTopic }) => hasTopic !== undefined)) return unlisted;
+    const isOfStandby = (name: string) =>
+      roles.views.some((view) => view.of(name).exists && roles.isLeftOut(view, name));
+    return [...unlisted, ...names.filter(isOfStandby)];
   }
 
   /** True if one of the clusters has shown a replicator to another. */
   isReplicated(topic: string): boolean {
     const views = this.of(topic)?.roles.views ?? [];
     return views.some((from) => views.some((to) => from.sendsTo(to)));
+  }
+
+  /** The synced subscriptions that Pulsar replicates too. */
+  *conflictsOn(topic: string): Iterable<Condition> {
+    const views = this.of(topic)?.roles.views ?? [];
+    for (const subscription of this.isReplicated(topic) ? this.listedOn(topic) : []) {
+      const clusters = views.flatMap((view) =>
+        isReplicatedByPulsar(view.of(subscription).statistics) ? view.cluster : [],
+      );
+      if (clusters.length === 0) continue;
+      const text = replicatedSubscriptionText(topic, subscription, clusters);
+      yield { code: 'subscriptionReplicated', place: { topic, subscription }, ...text };
+    }
   }
 
   /** Adds the topics that were found. A follower remembers consumers, so it outlives a failure of the search, and a change of `active`. */
@@ -73,6 +97,10 @@ export class ClassicFollowing {
         const message = `to stay below a backlog quota, the subscription ${name} on ${to} has given up entries that ${from} does not have: ${entries}`;
         emit({ type: 'notice', place: { topic, from, to }, message });
       };
+      const onDeleted = (name: string, from: string, to: string) => {
+        const message = `the subscription ${name} was deleted on ${from}, so its unused mirror on ${to} is deleted too`;
+        emit({ type: 'notice', place: { topic, from, to }, message });
+      };
       const backlogsOf = async (cluster: string, prefix: string) =>
         (await clusters.get(cluster)?.classicTopics?.auditBacklogs(topic, prefix)) ?? [];
       const { leads } = this;
@@ -85,12 +113,14 @@ export class ClassicFollowing {
           topics,
           subscriptions: roster.names,
           roster,
+          isByPattern: (name) => !subscriptions.includes(name),
           active: () => this.settings.get(topic),
           leads,
           turns,
           onBegun,
           onActive,
           onGivenUp,
+          onDeleted,
           backlogsOf,
           clock,
           random,

@@ -13,6 +13,8 @@ export interface ViewOptions extends ReadOptions {
   readonly subscriptions: readonly string[];
   /** Learns which subscriptions exist, and may add some to `subscriptions`. */
   readonly roster?: Roster;
+  /** Called after each reading, failure and write that changes what the view knows. */
+  readonly onChange?: (view: ClusterView) => void;
   readonly clock: Clock;
   /** Limits the partitions that are read at once. */
   readonly turns: ConcurrencyLimit;
@@ -51,16 +53,16 @@ export class ClusterView {
   failure: string | undefined;
   /** Why the last reading lacks a partition that exists. */
   omission: string | undefined;
-  lookedAtMs = Number.NEGATIVE_INFINITY;
+  statisticsAskedAtMs = Number.NEGATIVE_INFINITY;
   private readonly watched = new Map<string, WatchedSubscription>();
   /** A reading must not overlap an acknowledgement, which would then look like that of a consumer. */
   private readonly steps = new Sequence();
   /** Orders the requests for statistics and the changes of properties, so that a late answer replaces nothing newer. */
-  private readonly requests = { begun: 0, shown: 0 };
+  private readonly requests = { begun: 0, applied: 0 };
   private last = {
     counters: '',
     readAtMs: 0,
-    shownAtMs: Number.NEGATIVE_INFINITY,
+    statisticsAtMs: Number.NEGATIVE_INFINITY,
     checkedAtMs: Number.POSITIVE_INFINITY,
   };
   private wasDown = false;
@@ -81,7 +83,7 @@ export class ClusterView {
 
   /** Both the cursors and the statistics were requested at this time or later. */
   get currentAtMs(): number {
-    return Math.min(this.askedAtMs, this.last.shownAtMs);
+    return Math.min(this.askedAtMs, this.last.statisticsAtMs);
   }
 
   of(name: string): WatchedSubscription {
@@ -102,18 +104,18 @@ export class ClusterView {
     return countEntries(runs);
   }
 
-  /** Reads the statistics. */
-  async look(): Promise<void> {
+  async readStatistics(): Promise<void> {
     const atMs = this.options.clock.now();
     const request = ++this.requests.begun;
-    this.lookedAtMs = atMs;
+    this.statisticsAskedAtMs = atMs;
     const all = await this.noting(this.topic.subscriptions(this.tolerating([])));
-    if (request < this.requests.shown) return;
-    this.requests.shown = request;
-    this.last.shownAtMs = atMs;
+    if (request < this.requests.applied) return;
+    this.requests.applied = request;
+    this.last.statisticsAtMs = atMs;
     this.hasTopic = all !== undefined;
     this.options.roster?.note(this.topic, all?.keys() ?? []);
-    for (const name of this.options.subscriptions) this.of(name).show(all?.get(name), atMs);
+    for (const name of this.options.subscriptions) this.of(name).noteStatistics(all?.get(name), atMs);
+    this.options.onChange?.(this);
   }
 
   /** Reads the cursors, and then the statistics if others have moved one that needs them. */
@@ -127,6 +129,7 @@ export class ClusterView {
       this.failure = undefined;
       this.wasDown = false;
       this.last.checkedAtMs = this.options.clock.now();
+      this.options.onChange?.(this);
       return partitions;
     });
   }
@@ -148,7 +151,7 @@ export class ClusterView {
     const nowMs = this.options.clock.now();
     const isDue = (id: number) =>
       nowMs - (this.touchedAtMs.get(`${id} ${name}`) ?? Number.NEGATIVE_INFINITY) >= everyMs;
-    const due = () => (this.of(name).hasConsumers ? [] : [...this.of(name).shown.keys()].filter(isDue));
+    const due = () => (this.of(name).hasConsumers ? [] : [...this.of(name).statistics.keys()].filter(isDue));
     const connect = async (id: number) => {
       await this.topic.acknowledge(name, id, [], 'brief');
       this.touchedAtMs.set(`${id} ${name}`, nowMs);
@@ -156,7 +159,7 @@ export class ClusterView {
     if (due().length === 0) return;
     await this.steps.run(async () => {
       // A consumer would create a deleted subscription again, without its role.
-      await this.look();
+      await this.readStatistics();
       await allEnded(due().map(connect));
     });
   }
@@ -169,17 +172,22 @@ export class ClusterView {
     if (changesOf().size === 0) return;
     const one = this.of(name);
     const write = async ([partition, change]: readonly [number, Partial<Stored>]) => {
-      const before = one.shown.get(partition);
+      const before = one.statistics.get(partition);
       if (before === undefined) return;
       // A broker takes the properties of a consumer only while its subscription has none.
-      const properties = before.properties ?? model?.of(name).shown.get(partition)?.properties;
+      const properties = before.properties ?? model?.of(name).statistics.get(partition)?.properties;
       await this.topic.store(name, partition, { ...before, ...change, properties });
-      one.shown = new Map(one.shown).set(partition, { ...before, ...one.shown.get(partition), ...change, properties });
-      this.requests.shown = ++this.requests.begun;
+      one.statistics = new Map(one.statistics).set(partition, {
+        ...before,
+        ...one.statistics.get(partition),
+        ...change,
+        properties,
+      });
+      this.requests.applied = ++this.requests.begun;
     };
     await this.steps.run(async () => {
-      await this.look();
-      await allEnded(Array.from(changesOf(), write));
+      await this.readStatistics();
+      await allEnded(Array.from(changesOf(), write)).finally(() => this.options.onChange?.(this));
     });
   }
 
@@ -188,10 +196,10 @@ export class ClusterView {
     const isLarge = [...(this.partitions?.values() ?? [])].some(({ acknowledged }) =>
       [...acknowledged.values()].some(({ length }) => length > MANY_RANGES),
     );
-    const looks = isLarge || this.wasDown || !this.hasTopic;
-    if (looks) await this.look();
-    const before = new Map(subscriptions.map((name) => [name, this.of(name).shown]));
-    const counters = looks
+    const readsStatistics = isLarge || this.wasDown || !this.hasTopic;
+    if (readsStatistics) await this.readStatistics();
+    const before = new Map(subscriptions.map((name) => [name, this.of(name).statistics]));
+    const counters = readsStatistics
       ? JSON.stringify([...before.values()].map((one) => [...one.values()].map(({ usage }) => usage)))
       : '';
     const atMs = clock.now();
@@ -200,14 +208,14 @@ export class ClusterView {
     const omissions: string[] = [];
     const partitions: Partitions = this.hasTopic ? await this.topic.partitions(this.tolerating(omissions)) : new Map();
     this.omission = omissions[0];
-    if (this.options.roster?.hasNewCursor(this.topic, partitions.values())) await this.look();
+    if (this.options.roster?.hasNewCursor(this.topic, partitions.values())) await this.readStatistics();
     const moved = subscriptions.filter((name) => this.hasMoved(name, partitions));
-    if (moved.some((name) => needs(name) || this.isOutdated(name, partitions))) await this.look();
+    if (moved.some((name) => needs(name) || this.isOutdated(name, partitions))) await this.readStatistics();
     for (const [id, partition] of partitions) {
-      const { newestLedger, added } = partition;
+      const { newestLedger } = partition;
       for (const name of subscriptions) {
         const departed = before.get(name)?.get(id)?.usage.departed ?? 0;
-        const cursor = { newestLedger, added, departed, ...sideOf(this.cluster, name, partition) };
+        const cursor = { newestLedger, departed, ...sideOf(this.cluster, name, partition) };
         this.of(name).add(id, partition.acknowledged.has(name) ? cursor : undefined);
       }
     }
@@ -228,13 +236,16 @@ export class ClusterView {
 
   /** True if a partition has gained or lost the subscription since the last statistics. */
   private isOutdated(name: string, partitions: Partitions): boolean {
-    return [...partitions].some(([id, { acknowledged }]) => acknowledged.has(name) !== this.of(name).shown.has(id));
+    return [...partitions].some(
+      ([id, { acknowledged }]) => acknowledged.has(name) !== this.of(name).statistics.has(id),
+    );
   }
 
   private noting<T>(request: Promise<T>): Promise<T> {
     return request.catch((error: unknown) => {
       this.failure = messageOf(error);
       this.wasDown = true;
+      this.options.onChange?.(this);
       throw error;
     });
   }

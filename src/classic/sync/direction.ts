@@ -63,15 +63,21 @@ export class StandbyDirection {
       }
       const replicated = prefixOf(here.replicated.get(to.cluster) ?? []);
       const { oldestLedger, newestLedgerBegan } = here;
-      const facts = { sent, replicated, oldestLedger, newestLedgerBegan, createdAtMs: await here.createdAtMs() };
+      const receivers = [...here.replicated.keys()];
+      const facts = {
+        sent,
+        receivers,
+        replicated,
+        oldestLedger,
+        newestLedgerBegan,
+        createdAtMs: await here.createdAtMs(),
+      };
       const transfers = new Map<string, ClassicTransfer>();
       for (const name of names.filter((one) => there !== undefined && here.acknowledged.has(one))) {
-        const isReplaced = to.of(name).isReplacedBy(from.of(name));
-        const synced = isReplaced ? from.of(name).shown.get(id)?.role?.replaced?.acknowledged : undefined;
-        const { marks = {} } = to.of(name).shown.get(id) ?? {};
+        const { marks = {} } = to.of(name).statistics.get(id) ?? {};
         // The spreads come last, because V8 creates a new hidden class each time that a literal begins with one and adds to it.
         const source = { oldClusters, ...facts, ...sideOf(from.cluster, name, here) };
-        const destination = { synced, marks, oldClusters, ...sideOf(to.cluster, name, there) };
+        const destination = { marks, oldClusters, ...sideOf(to.cluster, name, there) };
         transfers.set(
           name,
           before.get(id)?.get(name)?.with(source, destination) ?? new ClassicTransfer(source, destination),
@@ -101,9 +107,9 @@ export class StandbyDirection {
     name: string,
     plans: readonly Planned[],
   ): Pick<ClusterFacts, 'difference'> & { readonly unsynced: number } {
-    const { shown } = this.from.of(name);
+    const { statistics } = this.from.of(name);
     const unsynced = plans.reduce((sum, one) => sum + one.unsynced.messages, 0);
-    const isProven = plans.every((one) => isProcessed(one.unsynced, shown.get(one.partition)?.usage ?? UNUSED));
+    const isProven = plans.every((one) => isProcessed(one.unsynced, statistics.get(one.partition)?.usage ?? UNUSED));
     return { difference: unsynced === 0 ? 'none' : isProven ? 'processed' : 'unproven', unsynced };
   }
 
@@ -111,7 +117,7 @@ export class StandbyDirection {
   storeMarks(name: string, plans: readonly Planned[], kinds: readonly (keyof Marks)[]): Promise<void> {
     const changesOf = () =>
       plans.flatMap(({ partition, marks }) => {
-        const stored = this.to.of(name).shown.get(partition)?.marks;
+        const stored = this.to.of(name).statistics.get(partition)?.marks;
         const isNew = stored !== undefined && kinds.some((kind) => isAfter(marks[kind], stored[kind]));
         return isNew ? [[partition, { marks: laterMarks(stored, marks) }] as const] : [];
       });

@@ -23,7 +23,7 @@ export interface ClassicFollowerOptions extends RolesOptions, RoundsOptions, Pic
  * Statistics cost a broker much, so in a steady state only one of this many rounds asks for them. The standby's show a new role too, so
  * the active cluster of a calm topic is asked less often.
  */
-const LOOK_EVERY = { usual: CALM_EVERY, calmActive: 5 * CALM_EVERY };
+const STATISTICS_EVERY = { usual: CALM_EVERY, calmActive: 5 * CALM_EVERY };
 const SLOW_ROUND_MS = 15_000;
 /** The shortest expiry of Pulsar is a minute. A namespace without one can have topics with their own. */
 const TOUCH = { shortestMs: 25_000, longestMs: 600_000, shareOfExpiry: 0.4 };
@@ -42,7 +42,10 @@ export class ClassicFollower {
   constructor(private readonly options: ClassicFollowerOptions) {
     const { topics, turns } = options;
     const reading = { signal: this.stopping.signal, isImpatient: true };
-    const views = topics.map((one) => new ClusterView(one, { ...options, ...reading, turns: turns(one.cluster) }));
+    const onChange = (view: ClusterView) => this.roles.decideAll(view);
+    const views = topics.map(
+      (one) => new ClusterView(one, { ...options, ...reading, onChange, turns: turns(one.cluster) }),
+    );
     this.roles = new Roles(views, options);
     this.pace = new Pace(options.clock.now());
     this.directions = views.flatMap((from) =>
@@ -74,11 +77,11 @@ export class ClassicFollower {
   private async start(): Promise<void> {
     const { views } = this.roles;
     // Neither the rounds of many topics nor their requests for statistics may come together.
-    const offset = this.options.random.next() * LOOK_EVERY.calmActive;
+    const offset = this.options.random.next() * STATISTICS_EVERY.calmActive;
     await this.pause((offset % 1) * ROUND_MS);
     if (this.stopping.signal.aborted) return;
     // The first readings are compared with the stored roles.
-    await Promise.race([Promise.allSettled(views.map((view) => view.look())), this.pause(2 * ROUND_MS)]);
+    await Promise.race([Promise.allSettled(views.map((view) => view.readStatistics())), this.pause(2 * ROUND_MS)]);
     for (const view of views) {
       void this.watch(view, Math.floor(offset));
       void this.preventExpiry(view);
@@ -96,7 +99,9 @@ export class ClassicFollower {
       const isBlocked = roles.views.some((one) =>
         subscriptions.some((name) => {
           const { hasConsumers, role } = one.of(name);
-          return hasConsumers && role?.stop === undefined && roles.activeOf(one, name) !== one;
+          return (
+            hasConsumers && role?.stop === undefined && roles.activeOf(one, name) !== one && !roles.isLeftOut(one, name)
+          );
         }),
       );
       const terms = roles.views.map((one) => subscriptions.map((name) => one.of(name).role?.term)).join();
@@ -110,14 +115,14 @@ export class ClassicFollower {
         clock.now() - attendedAtMs < ((isCalm ? CALM_EVERY : 1) + 0.5) * ROUND_MS || (isRunning && isRecent);
       const isAttended = view.failure === undefined && own.some(attends);
       // A calm round asks for the statistics of its standby itself.
-      const every = LOOK_EVERY[isCalm && isAttended ? 'calmActive' : 'usual'];
-      const isShown = isCalm && own.some((one) => one.direction.to === view && attends(one));
-      const isLookDue = (count % every === 0 && !isShown) || (isLeading && isBlocked);
-      const looking = isLookDue ? view.look().catch(ignore) : undefined;
-      if (isLeading && isBlocked) await looking;
-      if (isLeading && (isBlocked || !isAttended)) await Promise.all([looking, roles.refresh(view).catch(ignore)]);
+      const every = STATISTICS_EVERY[isCalm && isAttended ? 'calmActive' : 'usual'];
+      const isReadByRound = isCalm && own.some((one) => one.direction.to === view && attends(one));
+      const areStatisticsDue = (count % every === 0 && !isReadByRound) || (isLeading && isBlocked);
+      const reading = areStatisticsDue ? view.readStatistics().catch(ignore) : undefined;
+      if (isLeading && isBlocked) await reading;
+      if (isLeading && (isBlocked || !isAttended)) await Promise.all([reading, roles.refresh(view).catch(ignore)]);
       for (const one of own) if (one.direction.from === view) void one.start();
-      await looking;
+      await reading;
     }
   }
 

@@ -36,7 +36,7 @@ export async function createMissing(
   const create = async ([id, there]: (typeof lacking)[number]) => {
     const after = start === 'searched' ? await startOfNew(direction, name, id, snapshot) : undefined;
     const mirror = { newestLedger: there.newestLedger, departed: 0 };
-    const properties = from.of(name).shown.get(id)?.properties;
+    const properties = from.of(name).statistics.get(id)?.properties;
     await to.topic.create(name, id, after, {
       role: { active, term, setting, mirror, isCreated, isGuess },
       marks: {},
@@ -101,9 +101,9 @@ export async function removeMirrors(
   topic: FollowedTopic,
   { isKept, isDryRun }: { readonly isKept: (name: string) => boolean; readonly isDryRun: boolean },
 ): Promise<readonly string[]> {
-  const unused = [...((await topic.subscriptions()) ?? [])].filter(([name, shown]) => {
+  const unused = [...((await topic.subscriptions()) ?? [])].filter(([name, statistics]) => {
     const one = new WatchedSubscription(topic.cluster);
-    one.show(shown, 0);
+    one.noteStatistics(statistics, 0);
     return !isKept(name) && one.role?.isCreated && !isUsed(one.facts()) && !one.hasConsumers;
   });
   const names = unused.map(([name]) => name).sort();

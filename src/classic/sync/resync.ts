@@ -1,7 +1,7 @@
 /** Makes a standby a mirror again. It only reads the active cluster, so the application keeps running. */
 import { earliest } from '../../core/entry/index.js';
 import { IsthmusError } from '../../core/errors.js';
-import { prefixOf } from '../../core/subscriptions/index.js';
+import { isSureMirror, prefixOf } from '../../core/subscriptions/index.js';
 import { allEnded } from '../../platform/index.js';
 import { type Attempt, attempts, type CommandOptions } from './attempt.js';
 import { sideOf } from './cluster-view.js';
@@ -27,16 +27,16 @@ export function resyncClassic(options: CommandOptions): Promise<ResyncResult> {
     const partitions = await attempt.refuseRunning(to);
     const { direction, snapshot, plans } = await attempt.survey(from, to);
     const { differences, stillMissing: missing } = await attempt.compare(partitions, false);
-    refuseOtherActive(attempt);
+    await refuseOtherActive(attempt);
     const result = { rewound: sumOf(differences, 'skipped'), acknowledged: sumOf(plans, 'messages'), missing };
-    const { role, consumers, isOutOfSight, isGuess } = to.of(name).facts(from.of(name));
-    const isMirror = role === 'mirror' && consumers === 'none' && !isOutOfSight && !isGuess;
+    const facts = to.of(name).facts(from.of(name));
+    const isMirror = attempt.stored?.active === from.cluster && isSureMirror(facts) && facts.consumers === 'none';
     if (isMirror && result.rewound === 0) return { ...result, outcome: 'unchanged' };
     if (options.isDryRun) return { ...result, outcome: 'done' };
     if (!(await attempt.options.confirm(result.acknowledged))) return { ...result, outcome: 'unconfirmed' };
     // A cursor does not show a partly acknowledged batch, so each partition is rewound, whatever the comparison has found.
     const starts = await allEnded(
-      Array.from(to.of(name).shown.keys(), async (id) => {
+      Array.from(to.of(name).statistics.keys(), async (id) => {
         const needed = await direction.options.turns.run(() => searchStart(direction, name, id, snapshot));
         return [id, earliest(needed, prefixOf(sideOf(to.cluster, name, to.partitions?.get(id)).acknowledged))] as const;
       }),
@@ -45,10 +45,10 @@ export function resyncClassic(options: CommandOptions): Promise<ResyncResult> {
     await attempt.refuseRunning(to);
     await allEnded(starts.map(([id, after]) => to.topic.rewind(name, id, after)));
     const rest = await attempt.survey(from, to);
-    refuseOtherActive(attempt);
+    await refuseOtherActive(attempt);
     const activation = attempt.next(from);
     await to.acknowledge(
-      rest.plans.filter(({ partition }) => to.of(name).shown.has(partition)),
+      rest.plans.filter(({ partition }) => to.of(name).statistics.has(partition)),
       'stored',
     );
     await attempt.store(to, activation, 'mirror');
@@ -57,8 +57,9 @@ export function resyncClassic(options: CommandOptions): Promise<ResyncResult> {
   });
 }
 
-function refuseOtherActive({ from, name, stored }: Attempt): void {
-  if (stored === undefined || stored.active === from.cluster) return;
+async function refuseOtherActive(attempt: Attempt): Promise<void> {
+  const { from, name, stored } = attempt;
+  if (stored === undefined || stored.active === from.cluster || (await attempt.isActiveRetired())) return;
   const what = `the active cluster of ${name} is ${stored.active}, and not ${from.cluster}`;
   throw new IsthmusError('invalidOperation', `${what}. Nothing was changed. Only isthmus switch turns the direction`);
 }

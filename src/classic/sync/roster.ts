@@ -7,6 +7,8 @@ const READER = /[rR]eader-[0-9a-f]{10}$/;
 
 export class Roster {
   /**
+   * The names that match on any cluster. `Roles` leaves out those that a pattern finds only on a standby.
+   *
    * The follower shares this list, so it takes up a new subscription without forgetting the consumers of the others. The list only
    * grows. A cluster adds a name when it first shows it, so a cluster without facts about a name has lacked it at its last reading.
    */

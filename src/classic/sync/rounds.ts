@@ -3,12 +3,13 @@ import { messageOf } from '../../core/errors.js';
 import { type Pace, ROUND_MS } from '../decide/index.js';
 import { type Planned, type Snapshot, type StandbyDirection, sumOf } from './direction.js';
 import { createMissing } from './mirrors.js';
+import { Orphans, type OrphansOptions } from './orphans.js';
 import { QuotaRelief, type ReliefOptions } from './quota-relief.js';
 import { quotaReason, reasonOf } from './reasons.js';
 import type { Roles } from './roles.js';
 import { LATE_MS, type LinesOptions, StandbyLines } from './standby-lines.js';
 
-export interface RoundsOptions extends ReliefOptions, LinesOptions {
+export interface RoundsOptions extends ReliefOptions, LinesOptions, OrphansOptions {
   readonly subscriptions: readonly string[];
   /** Called when a subscription begins to follow in a direction. */
   readonly onBegun: (subscription: string, from: string, to: string) => void;
@@ -27,6 +28,7 @@ export class Rounds {
   /** The work and the states at the last round. */
   private states = '';
   private readonly relief: QuotaRelief;
+  private readonly orphans: Orphans;
   /** By subscription: when the last round has ended that acknowledged something. */
   private readonly flowedAtMs = new Map<string, number>();
   private markedAtMs = Number.NEGATIVE_INFINITY;
@@ -37,7 +39,8 @@ export class Rounds {
     private readonly pace: Pace,
     private readonly options: RoundsOptions,
   ) {
-    this.lines = new StandbyLines(direction, roles, options);
+    this.orphans = new Orphans(direction, options);
+    this.lines = new StandbyLines(direction, roles, this.orphans, options);
     this.relief = new QuotaRelief(direction, options);
   }
 
@@ -50,6 +53,7 @@ export class Rounds {
       const names = options.subscriptions.filter((name) => lines.workOn(name) !== undefined);
       if (lines.isEmpty) direction.reset();
       if (names.length < options.subscriptions.length) void this.watchQuotas();
+      await this.followDeletions();
       if (names.length > 0) await this.run(names, atMs);
       const states = options.subscriptions.map((name) => `${lines.workOn(name)} ${lines.of(name)?.state}`).join();
       if (states !== this.states) this.pace.wake(options.clock.now());
@@ -71,7 +75,7 @@ export class Rounds {
     const { direction, roles, lines, pace } = this;
     const { from, to } = direction;
     const others = roles.views.filter((one) => one !== from && one !== to);
-    if (pace.isCalm(atMs)) await to.look();
+    if (pace.isCalm(atMs)) await to.readStatistics();
     let snapshot = await direction.snapshot(roles.refresh, others);
     // The copies that are on their way may be acknowledged already.
     pace.flow(Math.max(...roles.views.map((one) => one.unsentTo(to))), atMs);
@@ -97,14 +101,14 @@ export class Rounds {
     const { direction, roles } = this;
     if (names.length === 0) return;
     // The deliveries have to include those of the last acknowledgement that was read.
-    await direction.from.look();
+    await direction.from.readStatistics();
     for (const name of names) {
       const plans = direction.plan(name);
-      if (plans.length < direction.from.of(name).shown.size) continue;
+      if (plans.length < direction.from.of(name).statistics.size) continue;
       const { difference } = direction.differenceOf(name, plans);
       const isAhead =
-        direction.to.of(name).sight === 'unsure' && difference === 'none' && plans.some(({ skips }) => skips);
-      await roles.settle(direction.to, name, isAhead ? 'processed' : difference);
+        direction.to.of(name).mirrorUse === 'unknown' && difference === 'none' && plans.some(({ skips }) => skips);
+      await roles.noteComparison(direction.to, name, isAhead ? 'processed' : difference);
     }
     void this.watchQuotas();
   }
@@ -114,14 +118,14 @@ export class Rounds {
     const { to } = direction;
     const { clock } = this.options;
     // A role that could not be stored would not outlast this process.
-    const isMirror = (name: string) => lines.workOn(name) === 'acknowledge' && to.of(name).sight === 'sure';
+    const isMirror = (name: string) => lines.workOn(name) === 'acknowledge' && to.of(name).mirrorUse === 'unused';
     const all = new Map(names.filter(isMirror).map((name) => [name, direction.plan(name)]));
     // A switch changes roles, which only the statistics show. It needs stopped consumers, so a steady flow can do without them.
     const isFlowing = (name: string) => atMs - (this.flowedAtMs.get(name) ?? Number.NEGATIVE_INFINITY) < 1.5 * ROUND_MS;
     const resumes = [...all].some(([name, plans]) => sumOf(plans, 'entries') > 0 && !isFlowing(name));
     const isOld = clock.now() - atMs > LATE_MS;
     if (isOld) await roles.refresh(to);
-    if (isOld || (resumes && to.lookedAtMs < atMs)) await to.look();
+    if (isOld || (resumes && to.statisticsAskedAtMs < atMs)) await to.readStatistics();
     for (const [name, plans] of all) {
       if (to.of(name).hasConsumers && plans.some(({ added }) => added.length > 0)) lines.holdUp(name);
       if (!isMirror(name)) all.delete(name);
@@ -152,12 +156,22 @@ export class Rounds {
       (await this.relief
         .run(name, plans, snapshot)
         .then((isFull) => (isFull ? quotaReason(place) : undefined), messageOf));
-    const failure = this.roles.failureOf(to, name) ?? reasonOf(plans, from.of(name).shown.size, place) ?? quota;
+    const failure = this.roles.failureOf(to, name) ?? reasonOf(plans, from.of(name).statistics.size, place) ?? quota;
     if (sumOf(plans, 'entries') > 0) this.flowedAtMs.set(name, this.options.clock.now());
     if (snapshot !== undefined) this.pace.flow(sumOf(plans, 'messages'), atMs);
     if (this.lines.of(name)?.repeats === undefined) this.options.onBegun(name, from.cluster, to.cluster);
     const repeats = sumOf(plans, 'messages') + sumOf(plans, 'unproven');
     this.lines.note(name, { atMs, repeats, failure, isSkipping: plans.some(({ skips }) => skips) });
+  }
+
+  private async followDeletions(): Promise<void> {
+    const { lines, orphans } = this;
+    for (const name of this.options.subscriptions) {
+      const line = lines.of(name);
+      const onFailure = (error: unknown) => lines.note(name, { failure: messageOf(error), advice: undefined });
+      if (line === undefined || line.state === 'stopped') orphans.forget(name);
+      else await orphans.follow(name, line.isNearQuota === true).catch(onFailure);
+    }
   }
 
   /** A standby that waits or has stopped collects a backlog. If its quota cannot be read, the last answer stays. */

@@ -1,9 +1,12 @@
 /** Says which subscriptions of one direction a round may work on, and keeps their lines of the status. */
-import { standbyReport } from '../../core/subscriptions/index.js';
+import { type StandbySituation, standbyReport } from '../../core/subscriptions/index.js';
 import type { Clock } from '../../ports/index.js';
 import type { FollowedSubscription } from '../../runtime/subscriptions/index.js';
+import { DELETION_DELAY_MINUTES } from '../decide/index.js';
 import type { StandbyDirection } from './direction.js';
-import { areLinked, type Roles } from './roles.js';
+import { areLinked } from './groups.js';
+import type { Orphans } from './orphans.js';
+import type { Roles } from './roles.js';
 
 export interface LinesOptions {
   readonly topic: string;
@@ -28,6 +31,7 @@ export class StandbyLines {
   constructor(
     private readonly direction: StandbyDirection,
     private readonly roles: Roles,
+    private readonly orphans: Orphans,
     private readonly options: LinesOptions,
   ) {}
 
@@ -58,7 +62,7 @@ export class StandbyLines {
     this.heldUp.add(name);
   }
 
-  /** Applies the rule with the latest facts, and notes why a subscription cannot follow now. */
+  /** Takes up the latest decision of the rule, and notes why a subscription cannot follow now. */
   workOn(name: string): Work | undefined {
     const { from, to } = this.direction;
     const verdict = this.roles.verdictOf(to, name);
@@ -77,7 +81,11 @@ export class StandbyLines {
     if (isMirror) return this.unless(name, failure ?? this.obstacleOf(name), verdict.isGuess ? 'keep' : 'acknowledge');
     // Its growing backlog would hide what the consumers of a stopped standby have taken, so that is searched for.
     this.note(name, { failure: state === 'stopped' ? held : (failure ?? held), isSkipping: state === 'stopped' });
-    const isCompared = ['uncompared', 'unproven', 'outOfSight', 'unconfirmed'].includes(verdict.reason);
+    if (verdict.reason === 'orphaned' && this.orphans.willDelete(name)) {
+      const remedy = `wait: isthmus deletes this mirror ${DELETION_DELAY_MINUTES} minutes after its original. To keep it, take it out of subscriptions`;
+      this.note(name, { advice: { remedy } });
+    }
+    const isCompared = ['uncompared', 'unproven', 'unobserved', 'unconfirmed'].includes(verdict.reason);
     return isCompared && failure === undefined && from.of(name).exists && to.of(name).exists ? 'compare' : undefined;
   }
 
@@ -89,7 +97,11 @@ export class StandbyLines {
 
   private isWanted(name: string): boolean {
     const { from, to } = this.direction;
-    if (this.roles.activeOf(from, name) !== from || !this.options.leads(from.cluster)) return false;
+    const { leads } = this.options;
+    // A cluster that is down has no leader, and its stopped standby needs a command just then.
+    const standsIn =
+      from.failure !== undefined && leads(to.cluster) && this.roles.verdictOf(to, name)?.state === 'stopped';
+    if (this.roles.activeOf(from, name) !== from || !(leads(from.cluster) || standsIn)) return false;
     // Of three clusters, two need not replicate with each other. A stop is shown nevertheless.
     const isUnlinked = this.roles.views.length > 2 && from.hasTopic && from.partitions && !areLinked(from, to);
     const isUnrelated = isUnlinked && to.of(name).role?.stop === undefined;
@@ -99,8 +111,6 @@ export class StandbyLines {
 
   private obstacleOf(name: string): string | undefined {
     const { from, to } = this.direction;
-    if (!from.of(name).exists)
-      return `the active cluster ${from.cluster} lacks the subscription, so its backlog on ${to.cluster} grows. If no application needs ${name} any more, unsubscribe it on ${to.cluster} too`;
     if (!to.of(name).hasConsumers) this.heldUp.delete(name);
     else if (from.of(name).hasConsumers || this.heldUp.has(name)) {
       const where = from.of(name).hasConsumers ? `${from.cluster} and on` : 'the standby';
@@ -109,12 +119,14 @@ export class StandbyLines {
     return undefined;
   }
 
-  private situationOf(name: string) {
+  private situationOf(name: string): StandbySituation {
     const { from, to } = this.direction;
     const { topic, active } = this.options;
+    const answer = from.of(name).exists ? 'present' : 'absent';
     return {
       ...{ topic, subscription: name, from: from.cluster, to: to.cluster, setting: active() },
-      isStored: this.roles.stored(from, name) !== undefined,
+      stored: this.roles.stored(from, name)?.active,
+      presence: from.failure === undefined && from.hasTopic !== undefined ? answer : 'unknown',
       isConnected: { from: from.of(name).hasConsumers, to: to.of(name).hasConsumers },
     };
   }

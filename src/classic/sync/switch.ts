@@ -1,8 +1,9 @@
 /** The planned switch for a topic that the brokers replicate themselves, and what a failover would do now. */
 import { IsthmusError } from '../../core/errors.js';
-import { maySwitchUnasked } from '../../core/subscriptions/index.js';
+import { isSureMirror, maySwitchUnasked } from '../../core/subscriptions/index.js';
 import { allEnded } from '../../platform/index.js';
 import type { SwitchResult } from '../../runtime/subscriptions/index.js';
+import { isSynced, type Replaced, type WatchedSubscription } from '../decide/index.js';
 import { type Attempt, attempts, type CommandOptions } from './attempt.js';
 import { sumOf } from './direction.js';
 import { createMissing } from './mirrors.js';
@@ -47,14 +48,14 @@ async function trySwitch(
   const skipped = sumOf(differences, 'skipped');
   const { direction, snapshot, plans, difference, unsynced } = await attempt.survey(from, to);
   const facts = { ...to.of(name).facts(from.of(name)), difference };
-  const withoutEvidence = maySwitchUnasked(isFromActive(attempt), facts) ? 0 : unsynced;
+  const withoutEvidence = maySwitchUnasked(isFromActive(attempt), facts, attempt.options.isByPattern) ? 0 : unsynced;
   const isPossible = !isDryRun && (missing + skipped === 0 || isForced);
   const isApplied = isPossible && (withoutEvidence === 0 || (await attempt.options.confirm(withoutEvidence)));
   if (isApplied) {
     // The question can have taken any time.
     if (withoutEvidence > 0) await attempt.refuseRunning(from, to);
     onBegun();
-    if (await createMissing(direction, name, attempt.next(from), snapshot, 'earliest')) await to.look();
+    if (await createMissing(direction, name, attempt.next(from), snapshot, 'earliest')) await to.readStatistics();
     await to.acknowledge(plans, 'stored');
     await direction.storeMarks(name, plans, ['forgotten']);
     // A mirror would lose the messages that a forced switch leaves behind.
@@ -88,7 +89,7 @@ async function turn(attempt: Attempt, left: 'mirror' | 'kept'): Promise<void> {
   await attempt.store(attempt.from, activation, left);
   await attempt.store(attempt.to, activation, 'active');
   // A follower may have overwritten the first role. It repairs that of the active cluster itself, but makes no used cluster a mirror.
-  await attempt.from.look();
+  await attempt.from.readStatistics();
   await attempt.store(attempt.from, activation, left);
 }
 
@@ -99,14 +100,14 @@ async function turn(attempt: Attempt, left: 'mirror' | 'kept'): Promise<void> {
 export function declareStandby(options: CommandOptions): Promise<number | undefined> {
   return attempts(options, async (attempt) => {
     const { from, to, name } = attempt;
-    await allEnded([from.look(), to.look()]);
+    await allEnded([from.readStatistics(), to.readStatistics()]);
     const isStored = attempt.stored?.active === to.cluster;
     // A consumer that only looks must not turn the application's cluster into a standby.
-    const isActive = to.of(name).isAcknowledging || isStored;
+    const isActive = to.of(name).isAcknowledging || to.of(name).role?.stop === 'used' || isStored;
     if (!isActive || !from.of(name).exists || from.of(name).hasConsumers) return undefined;
     const { plans, unsynced } = await attempt.survey(to, from);
     if (
-      (isStored && from.of(name).sight === 'sure' && !from.of(name).role?.isGuess) ||
+      (isStored && from.of(name).mirrorUse === 'unused' && !from.of(name).role?.isGuess) ||
       !(await attempt.options.confirm(unsynced))
     )
       return undefined;
@@ -116,16 +117,40 @@ export function declareStandby(options: CommandOptions): Promise<number | undefi
   });
 }
 
-/**
- * Makes `to` the active cluster without contacting `from`. Returns false if that needs no command, because `to` is active already,
- * or is a mirror, which becomes active with its first acknowledgement.
- */
-export function replaceLostCluster(options: CommandOptions): Promise<boolean> {
+/** `elsewhere`: nothing was stored, because the consumers belong on a third cluster, which the command has not declared lost. */
+export type Replacement =
+  | { readonly type: 'wasMirror' | 'wasNoMirror' | 'wasActive' }
+  | { readonly type: 'elsewhere'; readonly active: string };
+
+/** Makes `to` the active cluster without contacting `from`. */
+export function replaceLostCluster(options: CommandOptions): Promise<Replacement> {
+  const { others, clock, isDryRun } = options;
   return attempts(options, async (attempt) => {
     const { from, to, name } = attempt;
-    await to.look();
-    if (attempt.stored?.active === to.cluster || to.of(name).role?.mirror !== undefined) return false;
-    if (!options.isDryRun) await attempt.store(to, attempt.next(to), { replaces: from.of(name) });
-    return true;
+    await to.refresh(() => true);
+    const standby = to.of(name);
+    if (!standby.exists) throw new IsthmusError('invalidOperation', `${to.cluster} has no subscription ${name}`);
+    const { active = from.cluster } = attempt.stored ?? {};
+    if (others.some(({ cluster }) => cluster === active)) return { type: 'elsewhere', active };
+    const replaced = active === to.cluster ? undefined : replacementOf(from.cluster, standby);
+    const next = attempt.next(to);
+    // The lost cluster may have a term that this one has never heard of. The time outranks it.
+    const term = Math.max(next.term, Math.floor(clock.timeOfDay?.() ?? 0));
+    const isStored = replaced === undefined && standby.role?.replaced !== undefined;
+    if (!isDryRun && !isStored) {
+      const store = () => attempt.store(to, { ...next, term }, replaced ?? 'active');
+      await store();
+      // A follower may have overwritten the role, and no other cluster has it.
+      await to.readStatistics();
+      await store();
+    }
+    if (replaced === undefined) return { type: 'wasActive' };
+    return { type: replaced.by === 'mirror' ? 'wasMirror' : 'wasNoMirror' };
   });
+}
+
+function replacementOf(lost: string, standby: WatchedSubscription): Replaced {
+  if (!isSynced(standby.role)) return { cluster: lost, by: 'unsynced' };
+  const isMirror = standby.role?.active === lost && isSureMirror(standby.facts());
+  return { cluster: lost, by: isMirror ? 'mirror' : undefined };
 }

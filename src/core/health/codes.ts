@@ -321,12 +321,18 @@ export const PROBLEM_KINDS = Object.freeze({
   /**
    * A consumer has acknowledged on the standby of a subscription, or a former active cluster has kept its backlog. isthmus
    * acknowledges nothing between these two clusters until you choose, and the backlog of the unused one grows.
-   * Do: If the consumers have moved, run `isthmus switch`. If it was a drill, run `isthmus resync TOPIC --from ACTIVE --to STANDBY`. If both regions need every
+   * Do: If the consumers have moved, run `isthmus switch`, with `--lost` while the active cluster is down. If it was a drill, run `isthmus resync TOPIC --from ACTIVE --to STANDBY`. If both regions need every
    * message, take the subscription out of `subscriptions`.
    */
   syncingStopped: warning('run isthmus switch if the consumers have moved, or isthmus resync after a drill', {
     afterMs: 10_000,
   }),
+  /**
+   * A synced subscription is also a replicated subscription of Pulsar. Pulsar carries acknowledgements in both directions, so test
+   * consumers on the standby would erase the backlog of the active cluster.
+   * Do: Remove `replicateSubscriptionState` from the consumers. Then run the command of `pulsar-admin` that the status names.
+   */
+  subscriptionReplicated: warning("switch Pulsar's replication of the subscription off"),
   /**
    * For a minute, the acknowledgements of a subscription under `subscriptions` have not been synced, or its standby has lacked
    * unacknowledged messages that no replicator will send. A failover would redeliver more messages, or miss or skip some.

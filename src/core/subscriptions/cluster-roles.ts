@@ -3,7 +3,7 @@
  * (standby-rule.ts). Each cluster stores a copy, and the copies are joined when they are read.
  */
 import { integer, list, optional, record, text, versioned } from '../forms/index.js';
-import { type ClusterFacts, maySwitchUnasked, type RoleDecision } from './standby-rule.js';
+import { type ClusterFacts, isSureMirror, maySwitchUnasked, type RoleDecision } from './standby-rule.js';
 
 interface Baseline {
   readonly cluster: string;
@@ -13,7 +13,7 @@ interface Baseline {
 export interface ClusterRoles {
   /** The time of the latest command; 0 without one. It replaces all that was observed before it, so no follower sets it. */
   readonly declaredAtMs: number;
-  /** The number of failovers since then. */
+  /** The number of failovers without a command since then. Only releases up to 0.6.0 have made those. */
   readonly moves: number;
   readonly active: string | undefined;
   readonly mirrors: readonly string[];
@@ -93,6 +93,17 @@ export function declareRoles(
   });
 }
 
+/**
+ * `switch --lost` has named the active cluster. Unless that was its mirror, the lost cluster may have messages that only it would
+ * deliver, so it returns stopped.
+ */
+export function declareFailover(roles: ClusterRoles, lost: string, to: ConsumerReport, nowMs: number): ClusterRoles {
+  const declared = declareRoles(roles, { active: to.cluster, mirror: lost, baseline: undefined }, nowMs);
+  if (roles.active === to.cluster) return { ...roles, declaredAtMs: declared.declaredAtMs };
+  if (roles.active === lost && isSureMirror(factsOf(roles, to))) return declared;
+  return tidied({ ...declared, used: [...declared.used, lost], replaced: lost });
+}
+
 /** What a cluster knows about the acknowledgements of a subscription. */
 export interface Provenance {
   /** True if nothing but processed messages can count as acknowledged: no clear, skip, expiry or late start. */
@@ -102,7 +113,7 @@ export interface Provenance {
 }
 
 /** What a cluster shows of a subscription. The port `SubscriptionRoles` explains the members. */
-export interface Sighting extends Provenance {
+export interface ConsumerReport extends Provenance {
   readonly cluster: string;
   readonly isConnected: boolean;
   readonly hadConsumers: boolean;
@@ -113,17 +124,19 @@ export interface Sighting extends Provenance {
 export function roleOf({ mirrors, used, replaced }: ClusterRoles, cluster: string): ClusterFacts['role'] {
   if (mirrors.includes(cluster)) return 'mirror';
   if (!used.includes(cluster)) return undefined;
-  return cluster === replaced ? 'replaced' : 'used';
+  return cluster === replaced ? 'kept' : 'used';
 }
 
-/** `before` is the `lastAcknowledgement` of the previous look. No cluster shows a reload, so a replaced one always stops. */
-export function factsOf(roles: ClusterRoles, sighting: Sighting, before?: number): ClusterFacts {
-  const { cluster, isConnected, hadConsumers, lastAcknowledgement: last } = sighting;
+/** `before` is the `lastAcknowledgement` of the previous report. */
+export function factsOf(roles: ClusterRoles, report: ConsumerReport, before?: number): ClusterFacts {
+  const { cluster, isConnected, hadConsumers, lastAcknowledgement: last } = report;
   const role = roleOf(roles, cluster);
   const stored = roles.baselines?.find((one) => one.cluster === cluster)?.lastAcknowledgement;
-  const isExcused = role === 'mirror' && sighting.remembersConsumers && last === (stored ?? last);
+  // A former active cluster remembers the consumers that it had then.
+  const baseline = role === 'kept' ? before : stored;
+  const isExcused = (role === 'mirror' || role === 'kept') && report.remembersConsumers && last === (baseline ?? last);
   const facts = { cluster, presence: 'present', role } as const;
-  if (last === 0 || isExcused) return { ...facts, consumers: isConnected || hadConsumers ? 'seen' : 'none' };
+  if (last === 0 || isExcused) return { ...facts, consumers: isConnected || hadConsumers ? 'visited' : 'none' };
   return { ...facts, consumers: isConnected || last !== (before ?? last) ? 'acknowledging' : 'acknowledged' };
 }
 
@@ -133,22 +146,24 @@ export const isAccountedFor = (from: Provenance, to: Provenance): boolean => fro
 /** The roles to store after a decision of the rule. */
 export function afterDecision(
   roles: ClusterRoles,
-  { active, replaced, standbys }: RoleDecision,
-  { sightings, setting }: { readonly sightings: readonly Sighting[]; readonly setting: string | undefined },
+  { active, standbys }: RoleDecision,
+  {
+    consumerReports,
+    setting,
+  }: { readonly consumerReports: readonly ConsumerReport[]; readonly setting: string | undefined },
 ): ClusterRoles {
   const mirrors = [...standbys].flatMap(([cluster, { state }]) => (state === 'mirror' ? cluster : []));
-  const isStored = roles.active !== undefined || mirrors.length > 0;
+  const storedActive = roles.active ?? (mirrors.length > 0 ? active : undefined);
   // The active cluster is noted too, so that a later setting that names another one finds it used.
-  const used = sightings.filter((one) => factsOf(roles, one).consumers.startsWith('acknowledg'));
-  const baselines = sightings
+  const used = consumerReports.filter((one) => factsOf(roles, one).consumers.startsWith('acknowledg'));
+  const baselines = consumerReports
     .filter((one) => one.remembersConsumers && !roles.baselines?.some(({ cluster }) => cluster === one.cluster))
     .map(({ cluster, lastAcknowledgement }) => ({ cluster, lastAcknowledgement }));
   return tidied({
     ...roles,
-    ...(isStored && { active, setting: roles.setting ?? setting }),
-    ...(replaced !== undefined && { replaced, moves: roles.moves + 1 }),
+    ...(storedActive !== undefined && { active: storedActive, setting: roles.setting ?? setting }),
     mirrors: [...roles.mirrors, ...mirrors],
-    used: namesOf([...roles.used, ...used.map(({ cluster }) => cluster), replaced]),
+    used: namesOf([...roles.used, ...used.map(({ cluster }) => cluster)]),
     baselines: [...(roles.baselines ?? []), ...baselines],
   });
 }
@@ -157,18 +172,21 @@ export function afterDecision(
  * True if a planned switch that acknowledges messages needs no confirmation. The command says that the consumers were on `from`,
  * so a trace of them there is evidence enough.
  */
-export function maySwitch(roles: ClusterRoles, from: Sighting, to: Sighting): boolean {
+export function maySwitch(roles: ClusterRoles, from: ConsumerReport, to: ConsumerReport, isByPattern = false): boolean {
   const isProcessed = from.isProcessed || from.hadConsumers || roles.used.includes(from.cluster);
   const difference = isAccountedFor({ ...from, isProcessed }, to) ? 'processed' : 'unproven';
-  const facts = factsOf(roles, to);
-  const role = facts.role === 'replaced' ? 'kept' : facts.role;
   const isActive = roles.active === undefined ? undefined : roles.active === from.cluster;
-  return maySwitchUnasked(isActive, { ...facts, role, difference });
+  return maySwitchUnasked(isActive, { ...factsOf(roles, to), difference }, isByPattern);
 }
 
 /** False if the roles contradict a record from `lost` that was not in doubt when it was written. */
-export function mayFailOver(roles: ClusterRoles, lost: string, to: Sighting): boolean {
+export function mayFailOver(roles: ClusterRoles, lost: string, to: ConsumerReport): boolean {
   // Without roles, the record is from a cluster that stores none, or from a release before 0.5.0.
   if (roles.active === undefined) return !to.isRewound && !roles.used.includes(to.cluster);
   return maySwitchUnasked(roles.active === lost, { ...factsOf(roles, to), difference: 'unproven' });
+}
+
+/** True if the roles show that the cluster which the setting `active` names has had the subscription, or that it is synced. */
+export function isKnownTo({ active, used }: ClusterRoles, setting: string): boolean {
+  return active !== undefined || used.includes(setting);
 }

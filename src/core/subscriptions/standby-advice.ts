@@ -1,5 +1,5 @@
 /** Says why a standby gets no acknowledgements, and names the one command that fits. */
-import type { StandbyState, StandbyVerdict, Wait } from './standby-rule.js';
+import type { ClusterFacts, StandbyState, StandbyVerdict, Stop, Wait } from './standby-rule.js';
 
 export interface StandbySituation {
   readonly topic: string;
@@ -7,8 +7,10 @@ export interface StandbySituation {
   /** The active cluster, and the standby. */
   readonly from: string;
   readonly to: string;
-  /** True if a stored role names `from`. */
-  readonly isStored: boolean;
+  /** The active cluster of the stored roles. It differs from `from` only if it has left the topic. */
+  readonly stored: string | undefined;
+  /** That of the subscription on `from`. */
+  readonly presence: ClusterFacts['presence'];
   /** The setting `active`. */
   readonly setting: string | undefined;
   /** Whether consumers are connected there. */
@@ -24,9 +26,12 @@ export interface StandbyReport {
 }
 
 export function standbyReport(verdict: StandbyVerdict, situation: StandbySituation): StandbyReport {
-  const { from, to, setting = from } = situation;
+  const { from, to, stored, setting = from } = situation;
   const { state } = verdict;
-  const overruled = setting === from ? '' : `the setting active names ${setting}, but the stored role of ${from} holds`;
+  const overruled =
+    setting === from || stored !== from
+      ? ''
+      : `the setting active names ${setting}, but the stored role of ${from} holds`;
   if (state === 'mirror') {
     const remedy = `${overruled}. To move the consumers to ${setting}, stop them and switch`;
     return overruled ? { state, advice: { remedy, command: commandOf('switch', situation, setting) } } : { state };
@@ -39,18 +44,20 @@ export function standbyReport(verdict: StandbyVerdict, situation: StandbySituati
     state === 'stopped'
       ? `syncing has stopped, because ${stops[verdict.reason]}`
       : `syncing waits ${waitText(verdict.reason, situation)}`;
-  const advice = state === 'stopped' ? choiceOf(situation) : waitAdvice(verdict.reason, situation);
+  const advice = adviceOf(verdict.reason, situation);
   return { state, failure: overruled ? `${cause}; ${overruled}` : cause, advice };
 }
 
-function waitText(reason: Wait, { from, to }: StandbySituation): string {
+function waitText(reason: Wait, { from, to, stored }: StandbySituation): string {
   const texts: Readonly<Record<Wait, string>> = {
     unanswered: `until ${from} and ${to} answer`,
-    orphaned: `until ${from} has the subscription`,
+    orphaned: `and the backlog on ${to} grows, because the active cluster ${from} lacks the subscription`,
+    retired: `for a decision, because the stored active cluster ${stored} is no longer part of the topic`,
+    preexisting: `for a decision, because only a pattern selects the subscription, and ${to} had it already`,
     visited: `for a decision, because consumers have used the standby ${to}`,
     contested: 'for a decision, because consumers have used another standby',
     idle: `until consumers acknowledge on ${from}`,
-    outOfSight: `until consumers acknowledge on ${from}, because others may have used ${to} unobserved`,
+    unobserved: `until consumers acknowledge on ${from}, because others may have used ${to} unobserved`,
     unconfirmed: `until consumers acknowledge on ${from}, or the setting active names it`,
     uncompared: `until the backlogs of ${from} and ${to} are compared`,
     unproven: `for a decision, because nothing shows that consumers have processed all that is acknowledged on ${from}`,
@@ -60,37 +67,72 @@ function waitText(reason: Wait, { from, to }: StandbySituation): string {
 
 type Advice = NonNullable<StandbyReport['advice']>;
 
-function waitAdvice(reason: Wait, situation: StandbySituation): Advice {
-  const { subscription, from, to, isStored } = situation;
-  if (reason === 'unanswered' || reason === 'uncompared') return { remedy: 'check that both clusters answer' };
+const BOTH = 'If both regions need every message, take it out of subscriptions';
+
+function adviceOf(reason: Wait | Stop, situation: StandbySituation): Advice {
+  const { from, to, stored = from, presence, isConnected } = situation;
+  if (presence === 'absent') return withoutOriginal(reason, situation);
+  if (presence === 'unknown' && reason === 'used') {
+    const remedy = `if this is a drill, resync when ${from} answers. If ${from} is lost, and the application has moved to ${to}, switch`;
+    return { remedy, command: failoverOf(situation) };
+  }
+  if (presence === 'unknown' || reason === 'unanswered' || reason === 'uncompared')
+    return { remedy: 'check that both clusters answer' };
   if (reason === 'contested') return { remedy: 'settle that standby first' };
   if (reason === 'unproven' || reason === 'unconfirmed')
     return { remedy: `if the application runs on ${from}, set active to ${from}` };
-  if (reason === 'orphaned' && isStored)
-    return {
-      remedy: `create it on ${from}. If no application needs ${subscription} any more, unsubscribe it on ${to}`,
-    };
-  if (reason === 'orphaned') return { remedy: `if the application runs on ${to}, correct the setting active` };
-  return choiceOf(situation);
+  if (isConnected.from || stored !== from || reason === 'preexisting') return resyncAdvice(situation);
+  return whileActiveRests(reason, situation);
 }
 
-/** Only a person knows where the application belongs. The connected consumers choose which command is named. */
-function choiceOf(situation: StandbySituation): Advice {
-  const { from, to, isStored, isConnected } = situation;
-  const moved = isStored ? `switch to ${to}` : `set active to ${to}`;
+/** A planned switch and a resync both need the subscription on `from`. */
+function withoutOriginal(reason: Wait | Stop, situation: StandbySituation): Advice {
+  const { subscription, from, to, stored } = situation;
+  if (stored !== from) return { remedy: `if the application runs on ${to}, correct the setting active` };
+  const create = `if the application belongs on ${from}, create it there`;
+  if (reason === 'used')
+    return { remedy: `${create}. If it has moved to ${to}, switch`, command: failoverOf(situation) };
+  return { remedy: `${create}. If no application needs ${subscription} any more, unsubscribe it on ${to}` };
+}
+
+/** Only a person knows where the application belongs, so no command is singled out unless the consumers speak for it. */
+function whileActiveRests(reason: Wait | Stop, situation: StandbySituation): Advice {
+  const { from, to, stored, isConnected } = situation;
   // Only the setting speaks for `from` then, and a resync would take the backlog of `to`.
-  if (!isStored && !isConnected.from)
-    return { remedy: `if the application runs on ${to}, ${moved}. Otherwise start its consumers on ${from}` };
-  const both = 'If both regions need every message, take it out of subscriptions';
-  if (isStored && isConnected.to && !isConnected.from) {
-    const remedy = `if this is a drill, stop its consumers and resync. ${both}. If the application has moved to ${to}, switch`;
-    return { remedy, command: commandOf('switch', situation) };
-  }
+  if (stored === undefined)
+    return {
+      remedy: `if the application runs on ${to}, set active to ${to}. Otherwise start its consumers on ${from}`,
+    };
+  if (reason !== 'used' && !isConnected.to) return resyncAdvice(situation);
+  const drill = `if this is a drill, stop its consumers and resync from ${from} to ${to}`;
+  const remedy = `${drill}. ${BOTH}. If the application has moved to ${to}, switch`;
+  if (reason === 'used' && isConnected.to) return { remedy, command: commandOf('switch', situation) };
+  return { remedy: `${remedy} from ${from} to ${to} while its consumers work there` };
+}
+
+function resyncAdvice(situation: StandbySituation): Advice {
+  const { from, to, stored, isConnected } = situation;
+  const moved = stored === from ? `switch to ${to}` : `set active to ${to}`;
   const first = isConnected.to ? `stop the consumers on ${to}, and ` : '';
-  const remedy = `if the application runs on ${to}, ${moved}. ${both}. If it belongs on ${from}, ${first}make ${to} a mirror`;
+  const remedy = `if the application runs on ${to}, ${moved}. ${BOTH}. If it belongs on ${from}, ${first}make ${to} a mirror`;
   return { remedy, command: commandOf('resync', situation) };
+}
+
+function failoverOf({ topic, subscription, from, to }: StandbySituation) {
+  return ['switch', topic, subscription, '--lost', from, '--to', to];
 }
 
 function commandOf(name: string, { topic, subscription, from, to }: StandbySituation, destination = to) {
   return [name, topic, subscription, '--from', from, '--to', destination];
+}
+
+/** For a synced subscription that is also a replicated subscription of Pulsar on some clusters. */
+export function replicatedSubscriptionText(topic: string, subscription: string, clusters: readonly string[]) {
+  const where = clusters.join(' and on ');
+  const name = /^[\w.:-]+$/.test(subscription) ? subscription : `'${subscription.replaceAll("'", "'\\''")}'`;
+  const command = `pulsar-admin topics set-replicated-subscription-status persistent://${topic} --subscription ${name} --disable`;
+  return {
+    cause: `${subscription} is also a replicated subscription of Pulsar on ${where}, so a drill on the standby would erase the backlog of the active cluster`,
+    remedy: `remove replicateSubscriptionState from its consumers, and then run this on ${where}: ${command}`,
+  };
 }

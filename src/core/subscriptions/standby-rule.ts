@@ -1,9 +1,9 @@
 /**
  * The rule of syncing, for every kind of topic. Acknowledgements flow one way: from the active cluster to its mirrors. If a consumer
- * acknowledges on a mirror, syncing stops. Only a switch, or the loss of the active cluster, turns the direction.
+ * acknowledges on a mirror, syncing stops. Only a switch turns the direction.
  *
- * A deployment, a drill and a failover look alike to a broker, and an acknowledgement cannot be undone. So the rule never concludes
- * from consumers that an application has left a cluster which still answers.
+ * An acknowledgement cannot be undone. To isthmus, a drill looks like a failover, and an empty token file like an outage. So the
+ * rule never concludes that an application has left its cluster.
  */
 
 /** Only a `mirror` gets acknowledgements. `waiting` can end by itself, and `stopped` ends only with a command. */
@@ -15,23 +15,21 @@ export type Stop = 'used' | 'kept';
 /** One subscription on one cluster. */
 export interface ClusterFacts {
   readonly cluster: string;
-  /** `lost`: the whole cluster does not answer. `unknown`: this subscription cannot be read for another reason. */
-  readonly presence: 'present' | 'absent' | 'unknown' | 'lost';
-  /** What is stored about it. `replaced`: it was the active cluster when it was lost, and has got no role since. */
-  readonly role?: 'mirror' | 'replaced' | Stop | undefined;
+  /** `unknown`: the subscription cannot be read, for whatever reason. */
+  readonly presence: 'present' | 'absent' | 'unknown';
+  /** What is stored about it. */
+  readonly role?: 'mirror' | Stop | undefined;
   /**
-   * The strongest sign of consumers; on a mirror, since it became one. `seen`: they are connected, or have got messages.
+   * The strongest sign of consumers; on a mirror, since it became one. `visited`: they are connected, or have got messages.
    * `acknowledged`: they may have acknowledged, and have left.
    */
-  readonly consumers: 'none' | 'seen' | 'acknowledged' | 'acknowledging';
+  readonly consumers: 'none' | 'visited' | 'acknowledged' | 'acknowledging';
   /** True if the cursor of a mirror may have moved unobserved, and the counters that would show a consumer have begun anew. */
-  readonly isOutOfSight?: boolean | undefined;
+  readonly isUnobserved?: boolean | undefined;
   /** True for a mirror that was created while no setting and no consumer confirmed the active cluster. */
   readonly isGuess?: boolean | undefined;
   /** For a cluster that lacks the subscription: false if a new one would begin at the first entry. */
   readonly hasHistory?: boolean | undefined;
-  /** True if a replaced cluster is known to have loaded the topic since it was lost. */
-  readonly isReloaded?: boolean | undefined;
   /**
    * How it differs from the active cluster; undefined if they were not compared. `processed`: consumers account for all that only
    * the active cluster has acknowledged, so a switch would not ask.
@@ -40,26 +38,31 @@ export interface ClusterFacts {
 }
 
 export interface RoleFacts {
-  /** The active cluster of the stored roles. */
+  /** The active cluster of the stored roles. It is not among `clusters` if it has left the topic. */
   readonly stored: string | undefined;
   /** The setting `active`. */
   readonly setting: string | undefined;
+  /** True if only a pattern selects the subscription. A listed name is the operator's order to make each standby a mirror. */
+  readonly isByPattern: boolean;
   readonly clusters: readonly ClusterFacts[];
 }
 
 /**
  * - `unanswered`: one of the two clusters cannot be read. `orphaned`: the active cluster lacks the subscription.
+ * - `retired`: the stored active cluster has left the topic. `preexisting`: a pattern has found the subscription on the standby too.
  * - `visited`: the standby shows a trace of consumers. `contested`: another standby does, and no role is stored yet.
- * - `idle`, `outOfSight`: no consumer acknowledges on the active cluster. `unconfirmed`: none ever has, and no setting names it.
+ * - `idle`, `unobserved`: no consumer acknowledges on the active cluster. `unconfirmed`: none ever has, and no setting names it.
  * - `uncompared`, `unproven`: see `difference`.
  */
 export type Wait =
   | 'unanswered'
   | 'orphaned'
+  | 'retired'
+  | 'preexisting'
   | 'visited'
   | 'contested'
   | 'idle'
-  | 'outOfSight'
+  | 'unobserved'
   | 'unconfirmed'
   | 'uncompared'
   | 'unproven';
@@ -73,8 +76,6 @@ export type StandbyVerdict =
 export interface RoleDecision {
   /** Undefined if nothing shows it. Without a stored one, store it only together with the first mirror. */
   readonly active: string | undefined;
-  /** Set for a failover: the cluster that was active. */
-  readonly replaced?: string;
   /** By cluster, for all but the active one. Store each `mirror` and each `stopped`. */
   readonly standbys: ReadonlyMap<string, StandbyVerdict>;
 }
@@ -87,19 +88,16 @@ const stopped = (reason: Stop) => ({ state: 'stopped', reason }) as const;
 /** True if consumers have acknowledged there, or may have. */
 export const isUsed = ({ role, consumers }: ClusterFacts) =>
   role === 'used' || consumers === 'acknowledged' || consumers === 'acknowledging';
-const hasTrace = (one: ClusterFacts) => isUsed(one) || one.consumers === 'seen';
+const hasTrace = (one: ClusterFacts) => isUsed(one) || one.consumers === 'visited';
 
 export function decideRoles(facts: RoleFacts): RoleDecision {
   const { stored, setting, clusters } = facts;
-  const isLost = clusters.some(({ cluster, presence }) => cluster === stored && presence === 'lost');
-  const successor = clusters.find(
-    ({ role, consumers }) => isLost && role === 'mirror' && consumers === 'acknowledging',
-  );
-  const active = successor?.cluster ?? stored ?? setting ?? onlyCandidate(clusters);
-  const source = clusters.find(({ cluster }) => cluster === active);
-  const standbys = clusters.filter((one) => one !== source);
-  const verdicts = standbys.map((one) => [one.cluster, verdictOf(one, source, standbys, facts)] as const);
-  return { active, ...(successor && stored !== undefined && { replaced: stored }), standbys: new Map(verdicts) };
+  const isRetired = stored !== undefined && clusters.every(({ cluster }) => cluster !== stored);
+  const name = (isRetired ? undefined : stored) ?? setting ?? onlyCandidate(clusters);
+  const active = clusters.find(({ cluster }) => cluster === name);
+  const standbys = clusters.filter((one) => one !== active);
+  const context = { active, standbys, isRetired, ...facts };
+  return { active: name, standbys: new Map(standbys.map((one) => [one.cluster, verdictOf(one, context)])) };
 }
 
 /** The only cluster on which consumers have acknowledged, or else the only one with the subscription. */
@@ -109,54 +107,76 @@ function onlyCandidate(clusters: readonly ClusterFacts[]): string | undefined {
   return other === undefined && only?.presence === 'present' ? only.cluster : undefined;
 }
 
-function verdictOf(
-  one: ClusterFacts,
-  active: ClusterFacts | undefined,
-  standbys: readonly ClusterFacts[],
-  { stored, setting }: RoleFacts,
-): StandbyVerdict {
-  if (one.presence === 'unknown' || one.presence === 'lost') return unreadVerdict(one);
-  if (isUsed(one)) return stopped('used');
-  if (one.role === 'kept') return stopped('kept');
-  const isConsumed = active?.consumers === 'acknowledging';
-  const isConfirmed = active !== undefined && (active.cluster === setting || isUsed(active));
-  if (one.role === 'mirror' && one.isGuess && !isConfirmed)
-    return (one.difference ?? 'none') === 'none' ? GUESS : waiting('unconfirmed');
-  if (one.role === 'mirror')
-    return !one.isOutOfSight || isConsumed || one.difference === 'none' ? MIRROR : waiting('outOfSight');
-  const isReplaced = one.role === 'replaced' && one.presence === 'present';
-  if (isReplaced && !one.isReloaded) return stopped('kept');
-  if (active === undefined) return waiting('idle');
-  if (active.presence !== 'present') return waiting(active.presence === 'absent' ? 'orphaned' : 'unanswered');
-  if (hasTrace(one)) return waiting('visited');
-  if (stored === undefined && standbys.some(hasTrace)) return waiting('contested');
-  if (one.presence === 'absent') {
-    if (stored !== undefined) return MIRROR;
-    // The first mirror stores the active cluster. A wrong setting must not do that while the application has another cluster.
-    if (!isConsumed && standbys.some(({ presence }) => presence === 'present')) return waiting('idle');
-    if (isConfirmed) return MIRROR;
-    return hasTrace(active) || one.hasHistory === false ? GUESS : waiting('unconfirmed');
-  }
-  if (!isReplaced && !isConsumed) return waiting('idle');
-  if (!isReplaced && (stored ?? setting) !== undefined) return MIRROR;
-  if (one.difference === undefined) return waiting('uncompared');
-  if (one.difference !== 'unproven') return MIRROR;
-  return isReplaced ? stopped('kept') : waiting('unproven');
+interface Context extends RoleFacts {
+  readonly active: ClusterFacts | undefined;
+  readonly standbys: readonly ClusterFacts[];
+  readonly isRetired: boolean;
 }
 
-function unreadVerdict({ role, isGuess }: ClusterFacts): StandbyVerdict {
-  if (role === 'used' || role === 'kept') return stopped(role);
-  if (role !== 'mirror') return waiting('unanswered');
-  return isGuess ? GUESS : MIRROR;
+const isConsumed = ({ active }: Context) => active?.consumers === 'acknowledging';
+const isConfirmed = ({ active, setting }: Context) =>
+  active !== undefined && (active.cluster === setting || isUsed(active));
+
+function verdictOf(one: ClusterFacts, context: Context): StandbyVerdict {
+  if (isUsed(one)) return stopped('used');
+  if (one.role === 'kept') return stopped('kept');
+  if (context.isRetired) return waiting('retired');
+  if (one.role === undefined) return withoutRole(one, context);
+  if (context.active?.presence === 'absent') return waiting('orphaned');
+  return one.isGuess ? ofGuessedMirror(one, context) : ofMirror(one, context);
+}
+
+/** An unobserved mirror may have become the application's cluster, unless that runs elsewhere, or nothing is at stake. */
+function ofMirror(one: ClusterFacts, context: Context): StandbyVerdict {
+  const isInDoubt = one.presence === 'present' && one.isUnobserved;
+  return !isInDoubt || isConsumed(context) || one.difference === 'none' ? MIRROR : waiting('unobserved');
+}
+
+function ofGuessedMirror(one: ClusterFacts, context: Context): StandbyVerdict {
+  if (one.presence === 'present' && isConfirmed(context)) return ofMirror(one, context);
+  return (one.difference ?? 'none') === 'none' ? GUESS : waiting('unconfirmed');
+}
+
+function withoutRole(one: ClusterFacts, context: Context): StandbyVerdict {
+  const { active, standbys, stored } = context;
+  if (one.presence === 'unknown' || active?.presence === 'unknown') return waiting('unanswered');
+  if (active === undefined) return waiting('idle');
+  if (active.presence === 'absent') return waiting('orphaned');
+  // An unload resets the counters of a subscription, so one without a trace can belong to a job that is between its runs.
+  if (context.isByPattern && one.presence === 'present') return waiting('preexisting');
+  if (hasTrace(one)) return waiting('visited');
+  if (stored === undefined && standbys.some(hasTrace)) return waiting('contested');
+  return one.presence === 'absent' ? toCreate(one, active, context) : toTakeOver(one, context);
+}
+
+function toCreate(one: ClusterFacts, active: ClusterFacts, context: Context): StandbyVerdict {
+  if (context.stored !== undefined) return MIRROR;
+  // The first mirror stores the active cluster. A wrong setting must not do that while the application has another cluster.
+  if (!isConsumed(context) && context.standbys.some(({ presence }) => presence === 'present')) return waiting('idle');
+  if (isConfirmed(context)) return MIRROR;
+  return hasTrace(active) || one.hasHistory === false ? GUESS : waiting('unconfirmed');
+}
+
+function toTakeOver({ difference }: ClusterFacts, context: Context): StandbyVerdict {
+  if (!isConsumed(context)) return waiting('idle');
+  if ((context.stored ?? context.setting) !== undefined) return MIRROR;
+  if (difference === undefined) return waiting('uncompared');
+  return difference === 'unproven' ? waiting('unproven') : MIRROR;
+}
+
+/** True if the facts of this cluster alone show that it has got only the acknowledgements of a confirmed active cluster. */
+export function isSureMirror(one: ClusterFacts): boolean {
+  return one.role === 'mirror' && !isUsed(one) && !one.isUnobserved && !one.isGuess;
 }
 
 /**
  * True if a switch may acknowledge on `to` without a question. `isActive` says whether its source is the active cluster, and is
  * undefined without a stored role. `to.difference` compares the two.
  */
-export function maySwitchUnasked(isActive: boolean | undefined, to: ClusterFacts): boolean {
+export function maySwitchUnasked(isActive: boolean | undefined, to: ClusterFacts, isByPattern = false): boolean {
   if (to.difference === 'none') return true;
   if (isActive === false || isUsed(to) || to.role === 'kept') return false;
-  if (isActive && (to.presence === 'absent' || (to.role === 'mirror' && !to.isOutOfSight && !to.isGuess))) return true;
+  if (isActive && (to.presence === 'absent' || isSureMirror(to))) return true;
+  if (isByPattern && to.presence === 'present' && to.role === undefined) return false;
   return to.difference === 'processed' && (isActive === true || !hasTrace(to));
 }

@@ -5,8 +5,6 @@ export interface SubscriptionRoles {
   /** The stored JSON; undefined if there is none. */
   load(subscription: string): Promise<unknown>;
   write(subscription: string, roles: object): Promise<void>;
-  /** False if the whole cluster does not answer. */
-  answers(): Promise<boolean>;
   provenance(subscription: string): Promise<Provenance>;
   /** A number that grows when a consumer of an application acknowledges. It is 0 if the cluster remembers no such event. */
   lastAcknowledgement(subscription: string): Promise<number>;

@@ -16,8 +16,8 @@ export {
   type SubscriptionFollowerOptions,
 } from './failover/follower.js';
 export { type ResyncOptions, type ResyncResult, resyncSubscription } from './failover/resync.js';
-export { SubscriptionRoster } from './roster.js';
-export { declareMirror, loadRoles } from './stored-roles.js';
+export { SubscriptionRoster, unknownToActive } from './roster.js';
+export { declareLost, declareMirror, loadRoles } from './stored-roles.js';
 export { type SwitchOptions, type SwitchResult, switchSubscription } from './switch/switch.js';
 export {
   type PlannedTransfer,

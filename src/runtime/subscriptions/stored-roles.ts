@@ -2,10 +2,11 @@
 import {
   CLUSTER_ROLES,
   type ClusterRoles,
+  type ConsumerReport,
+  declareFailover,
   declareRoles,
   joinRoles,
   NO_ROLES,
-  type Sighting,
 } from '../../core/subscriptions/index.js';
 import { systemClock } from '../../platform/index.js';
 import type { Clock, SubscriptionCluster } from '../../ports/index.js';
@@ -29,8 +30,7 @@ export async function storeRoles(cluster: SubscriptionCluster, subscription: str
 interface Declaration {
   readonly subscription: string;
   readonly active: SubscriptionCluster;
-  /** A lost cluster is only named. */
-  readonly mirror: SubscriptionCluster | string;
+  readonly mirror: SubscriptionCluster;
   /** If true, nothing is written on the active cluster. A follower copies the roles there. */
   readonly sparesActive?: boolean;
   readonly clock?: Clock | undefined;
@@ -39,23 +39,33 @@ interface Declaration {
 /** Stores the roles that a command has named. */
 export async function declareMirror(declaration: Declaration): Promise<void> {
   const { subscription, active, mirror, sparesActive = false, clock = systemClock } = declaration;
-  const [name, standby] = typeof mirror === 'string' ? [mirror] : [mirror.cluster, mirror];
-  const clusters = standby === undefined ? [active] : [active, standby];
-  const baseline = standby?.roles?.remembersConsumers
-    ? await standby.roles.lastAcknowledgement(subscription)
-    : undefined;
+  const clusters = [active, mirror];
+  const baseline = mirror.roles?.remembersConsumers ? await mirror.roles.lastAcknowledgement(subscription) : undefined;
   const before = await loadRoles(clusters, subscription);
-  const named = { active: active.cluster, mirror: name, baseline };
+  const named = { active: active.cluster, mirror: mirror.cluster, baseline };
   const roles = CLUSTER_ROLES.format(declareRoles(before, named, clock.timeOfDay?.() ?? clock.now()));
   for (const cluster of clusters.slice(sparesActive ? 1 : 0)) await cluster.roles?.write(subscription, roles);
 }
 
+/** Stores that `to` is active in place of a lost cluster. Consumers may run there. */
+export async function declareLost(
+  subscription: string,
+  lost: string,
+  to: SubscriptionCluster,
+  clock: Clock = systemClock,
+): Promise<void> {
+  const before = await loadRoles([to], subscription);
+  const report = await readConsumerReport(to, subscription, { isConnected: false, hadConsumers: false });
+  const roles = declareFailover(before, lost, report, clock.timeOfDay?.() ?? clock.now());
+  await to.roles?.write(subscription, CLUSTER_ROLES.format(roles));
+}
+
 /** A host without roles promises that `observe` and its backlog show only what may be carried. */
-export async function sightingOf(
+export async function readConsumerReport(
   { cluster, roles }: SubscriptionCluster,
   subscription: string,
-  known: Pick<Sighting, 'isConnected' | 'hadConsumers'>,
-): Promise<Sighting> {
+  known: Pick<ConsumerReport, 'isConnected' | 'hadConsumers'>,
+): Promise<ConsumerReport> {
   return {
     cluster,
     ...known,

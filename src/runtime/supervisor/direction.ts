@@ -84,6 +84,8 @@ export class Direction implements DirectionControl {
         const message = `the active cluster of the subscription ${subscription} is now ${cluster}`;
         context.emit({ type: 'notice', place: { topic: place.topic }, message });
       },
+      isByPattern: (subscription) => this.roster.isByPattern(subscription),
+      unresolved: () => this.roster.lines(place),
       onFailure: (subscription, reason) => context.emit({ type: 'failoverAtRisk', ...place, subscription, reason }),
     });
     this.roster = new SubscriptionRoster(
@@ -129,7 +131,7 @@ export class Direction implements DirectionControl {
     const [wasRunning, isRunning] = [before?.runsHere === true, plan?.runsHere === true];
     this.rate.configure(plan?.rate ?? {});
     this.audit.change(isRunning ? plan : undefined);
-    this.roster.change(plan?.runsHere ? plan.subscriptions : []);
+    this.roster.change(plan?.runsHere ? plan.subscriptions : [], plan?.active);
     if (isRunning) this.follow();
     else if (wasRunning) this.followerStopped = this.follower.stop();
     if (isSameReplicator(before, plan)) return;

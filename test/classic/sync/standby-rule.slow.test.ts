@@ -10,6 +10,7 @@ const FOUR = ['m0', 'm1', 'm2', 'm3'];
 const EAST = { active: 'east' };
 const TO_WEST = `${TOPIC} billing --from east --to west`;
 const TO_EAST = `${TOPIC} billing --from west --to east`;
+const LOST = `${TOPIC} billing --lost east --to west`;
 const RESYNC = `resync ${TO_WEST}`;
 
 function story(title: string, options: StageOptions, script: (stage: Stage) => Promise<void>) {
@@ -410,11 +411,11 @@ describe('consumers that move while both clusters answer', () => {
 });
 
 describe('a failover', () => {
-  /** East is killed, and the consumers process all but `m3` on west. */
+  /** East is killed and declared lost, and the consumers process all but `m3` on west. */
   async function failOver(stage: Stage): Promise<Supervisor> {
     const program = await inSync(stage);
     stage.east.broker.end('killed');
-    await wait(5);
+    await stage.command(LOST);
     stage.west.connect();
     stage.west.consume('m3');
     await wait(20);
@@ -446,6 +447,7 @@ describe('a failover', () => {
       east.publish('new', 2);
       await wait(4);
       east.broker.end('killed');
+      await stage.command(LOST);
       west.connect();
       west.consume();
       await wait(20);
@@ -456,13 +458,13 @@ describe('a failover', () => {
     },
   );
 
-  story('leaves the old cluster stopped if a backlog was dropped meanwhile', {}, async (stage) => {
+  story('leaves the old cluster stopped if consumers have used the standby before the command', {}, async (stage) => {
     const { east, west } = stage;
     const program = await inSync(stage);
     east.broker.end('killed');
     west.clear();
     await work(west);
-    await wait(20);
+    await stage.command(LOST);
     east.broker.start();
     await wait(60);
     expect([east.open, lineOf(program)]).toMatchObject([expect.arrayContaining(FOUR), { state: 'stopped' }]);
@@ -495,7 +497,7 @@ describe('a failover', () => {
     await wait(120);
     east.unload();
     await wait(30);
-    expect([east.open, lineOf(program)]).toMatchObject([FOUR, { from: 'west', state: 'stopped' }]);
+    expect([east.open, lineOf(program)]).toMatchObject([FOUR, { from: 'east', state: 'stopped' }]);
   });
 
   story('is not concluded from a topic that does not answer', {}, async (stage) => {
@@ -520,13 +522,14 @@ describe('a failover', () => {
     await wait(20);
     await stage.west.look(20);
     stage.east.broker.end('killed');
+    await stage.command(LOST);
     await drill(stage);
     const pattern = /the active cluster of the subscription billing is now (\w+)/;
     expect(log.flatMap((line) => pattern.exec(line)?.[1] ?? [])).toEqual(['east', 'west']);
   });
 });
 
-story('a mirror that was out of sight waits until consumers acknowledge on the active cluster', {}, async (stage) => {
+story('a mirror that was unobserved waits until consumers acknowledge on the active cluster', {}, async (stage) => {
   const { east, west } = stage;
   const first = await inSync(stage);
   east.disconnect();

@@ -25,7 +25,7 @@ function following(title: string, options: StageOptions, script: (stage: Stage, 
 describe('the follower', { timeout: 60_000 }, () => {
   for (const options of [{}, { partitions: 0 }, { isOneWay: true }]) {
     const title = `keeps only the open message on the standby, and follows back after a failover, with ${JSON.stringify(options)}`;
-    following(title, options, async ({ east, west }, program) => {
+    following(title, options, async ({ east, west, command }, program) => {
       east.publish('m', 20);
       await wait(1);
       east.consume('m1', 'm18', 'm19');
@@ -33,6 +33,7 @@ describe('the follower', { timeout: 60_000 }, () => {
       expect(west.open).toEqual(['m1', 'm18', 'm19']);
       expect(linesOf(program)).toMatchObject([{ from: 'east', to: 'west', repeats: 0, failure: undefined }]);
       east.broker.end('stopped');
+      await command(`${TOPIC} billing --lost east --to west`);
       west.connect();
       west.consume('m19');
       await wait(30);
@@ -46,13 +47,14 @@ describe('the follower', { timeout: 60_000 }, () => {
   following(
     'follows the messages of three clusters, and from the second when the first is lost',
     { hasNorth: true },
-    async ({ east, west, north }) => {
+    async ({ east, west, north, command }) => {
       for (const site of [east, west, north]) site.publish(site.broker.name, 6);
       await wait(1);
       east.consume('east0', 'west1', 'north2');
       await wait(7);
       expect([west.open, north.open]).toEqual([east.open, ['east0', 'north2', 'west1']]);
       east.broker.end('killed');
+      await command(`${TOPIC} billing --lost east --to west`);
       west.connect();
       west.consume('west1');
       await wait(7);
@@ -454,7 +456,8 @@ describe('isthmus switch', { timeout: 60_000 }, () => {
     }));
 
   it("finds the repeats of Pulsar's own replicated subscription after one open message", () =>
-    onStage({ partitions: 0 }, async ({ east, command }) => {
+    onStage({ partitions: 0 }, async ({ east, west, command }) => {
+      west.subscribe();
       east.partitions[0]?.replication.subscriptions.add('billing');
       for (let i = 0; i < 10; i++, await wait(1)) east.publish(`m${i}.`, 10);
       east.consume('m0.0');
@@ -489,14 +492,14 @@ describe('isthmus switch', { timeout: 60_000 }, () => {
       ]);
     }));
 
-  it('says without the lost cluster that a failover to a mirror needs no command', () =>
+  it('makes a mirror the active cluster without the lost one', () =>
     onStage({}, async ({ east, run, command }) => {
-      run();
+      run({ active: 'east' });
       await wait(20);
       east.broker.end('killed');
       expect(await command(`${TOPIC} billing --lost east --to west`)).toEqual({
         code: 0,
-        said: [expect.stringContaining('needs no command')],
+        said: [expect.stringContaining('east returns as its mirror')],
       });
     }));
 
@@ -509,7 +512,7 @@ describe('isthmus switch', { timeout: 60_000 }, () => {
       expect((await lost()).said.at(-1)).toContain('west does not have billing');
       west.subscribe();
       expect(await lost()).toEqual({ code: 0, said: [expect.stringContaining('west is now the active cluster')] });
-      expect(await lost()).toEqual({ code: 0, said: [expect.stringContaining('needs no command')] });
+      expect(await lost()).toEqual({ code: 0, said: [expect.stringContaining('already')] });
       west.connect();
       west.consume();
       east.broker.start();

@@ -5,6 +5,7 @@ import {
   CLUSTER_ROLES,
   type ClusterRoles,
   decideRoles,
+  declareFailover,
   declareRoles,
   factsOf,
   joinRoles,
@@ -14,19 +15,32 @@ import {
 
 /** A follower finds consumers that acknowledge on one of the clusters a, b and c. */
 function look(roles: ClusterRoles, consumed: string, setting?: string, lost?: string): ClusterRoles {
-  const sightings = ['a', 'b', 'c']
+  const consumerReports = ['a', 'b', 'c']
     .filter((cluster) => cluster !== lost)
     .map((cluster) => ({
       ...{ cluster, isConnected: cluster === consumed, lastAcknowledgement: Number(cluster === consumed) },
       ...{ hadConsumers: false, remembersConsumers: false, isProcessed: false, isRewound: false },
     }));
-  const silent = lost === undefined ? [] : [{ cluster: lost, presence: 'lost', consumers: 'none' } as const];
-  const clusters = [...sightings.map((one) => factsOf(roles, one)), ...silent];
-  return afterDecision(roles, decideRoles({ stored: roles.active, setting, clusters }), { sightings, setting });
+  const silent = lost === undefined ? [] : [{ cluster: lost, presence: 'unknown', consumers: 'none' } as const];
+  const clusters = [...consumerReports.map((one) => factsOf(roles, one)), ...silent];
+  return afterDecision(roles, decideRoles({ stored: roles.active, setting, clusters, isByPattern: false }), {
+    consumerReports,
+    setting,
+  });
 }
 
 const switched = (roles: ClusterRoles, mirror: string, active: string) =>
   declareRoles(roles, { active, mirror, baseline: undefined }, 0);
+const IDLE = {
+  cluster: 'b',
+  isConnected: false,
+  lastAcknowledgement: 0,
+  hadConsumers: false,
+  remembersConsumers: false,
+  isProcessed: false,
+  isRewound: false,
+};
+const failedOver = (roles: ClusterRoles) => declareFailover(roles, 'a', IDLE, 0);
 const summary = (roles: ClusterRoles) =>
   ['a', 'b', 'c'].map((name) => (name === roles.active ? 'active' : (roleOf(roles, name) ?? 'none'))).join(' ');
 const FIRST = look(NO_ROLES, 'a', 'a');
@@ -35,9 +49,18 @@ it.each([
   ['a setting stores no active cluster without a mirror', look(NO_ROLES, 'a', 'b'), 'used none none'],
   ['a setting makes the first mirrors', FIRST, 'active mirror mirror'],
   ['a consumer stops its own mirror', look(FIRST, 'b'), 'active used mirror'],
-  ['a failover stops the lost cluster', look(FIRST, 'b', 'a', 'a'), 'replaced active mirror'],
+  ['a consumer stops its mirror in an outage too', look(FIRST, 'b', 'a', 'a'), 'active used mirror'],
+  ['a failover to a mirror makes the lost cluster one', failedOver(FIRST), 'mirror active mirror'],
+  ['a repeated failover changes no role', failedOver(failedOver(FIRST)), 'mirror active mirror'],
+  ['a failover to a stopped standby stops the lost cluster', failedOver(look(FIRST, 'b')), 'kept active mirror'],
+  ['a failover without roles stops the lost cluster', failedOver(NO_ROLES), 'kept active none'],
+  [
+    'a cluster that release 0.6.0 has replaced is stopped',
+    { ...NO_ROLES, moves: 1, active: 'b', used: ['a', 'b'], replaced: 'a' },
+    'kept active none',
+  ],
   ['a switch keeps the other mirrors', switched(FIRST, 'a', 'b'), 'mirror active mirror'],
-  ['a switch between two standbys stops the active cluster', switched(FIRST, 'c', 'b'), 'replaced active mirror'],
+  ['a switch between two standbys stops the active cluster', switched(FIRST, 'c', 'b'), 'kept active mirror'],
 ])('%s', (_, roles, expected) => {
   expect(summary(roles)).toBe(expected);
   expect(summary(CLUSTER_ROLES.parse(CLUSTER_ROLES.format(roles)))).toBe(expected);
@@ -46,7 +69,7 @@ it.each([
 it.each([
   ['first mirrors', look(NO_ROLES, 'a', 'a'), switched(NO_ROLES, 'a', 'b')],
   ['a stop', look(FIRST, 'b'), switched(FIRST, 'a', 'b')],
-  ['a failover', look(FIRST, 'c', 'a', 'a'), switched(FIRST, 'a', 'b')],
+  ['a stop in an outage', look(FIRST, 'c', 'a', 'a'), switched(FIRST, 'a', 'b')],
 ])('a process that stores %s from an old view does not undo a switch', (_, old, declared) => {
   expect([joinRoles(old, declared), joinRoles(declared, old)]).toEqual([declared, declared]);
 });
@@ -56,5 +79,5 @@ it('two processes that make first mirrors by opposite settings leave neither of 
 });
 
 it('a failover keeps the setting that release 0.5.0 would otherwise apply again', () => {
-  expect(CLUSTER_ROLES.format(look(FIRST, 'b', 'a', 'a'))).toMatchObject({ version: 1, active: 'b', setting: 'a' });
+  expect(CLUSTER_ROLES.format(failedOver(FIRST))).toMatchObject({ version: 1, active: 'b', setting: 'a' });
 });

@@ -1,5 +1,5 @@
 /**
- * Applications on topics that Pulsar replicates. They change their cluster while traffic runs, and nobody runs a command. For each
+ * Applications on topics that Pulsar replicates. They change their cluster while traffic runs, without a planned switch. For each
  * case, client and type there are two subscriptions: one that isthmus follows, and one that Pulsar replicates.
  */
 import { setTimeout as sleep } from 'node:timers/promises';

@@ -1,7 +1,7 @@
 /** The operator, who runs commands. Each command is a process of its own. None of them repairs a fault. */
 import { supervisedCluster } from '../../../src/adapters/pulsar/cluster/index.js';
 import { failOverSubscription, type SubscriptionCluster, switchSubscription } from '../../../src/index.js';
-import { declareMirror } from '../../../src/runtime/index.js';
+import { declareMirror, loadRoles } from '../../../src/runtime/index.js';
 import { BILLING } from '../plan/mix.js';
 import type { World } from '../world.js';
 import { Commands } from './commands.js';
@@ -26,10 +26,12 @@ export class Operator extends Commands<World> {
     const home = consumers.get(topic)?.broker.name;
     if (!this.strayed.has(topic) || this.running > 0 || (home !== from && home !== to)) return;
     const declare = async (process: string) => {
-      const connection = product.connect(process).get(home);
-      const active = connection && supervisedCluster(connection).subscriptions?.(topic);
-      if (active !== undefined)
-        await declareMirror({ subscription: BILLING, active, mirror: home === from ? to : from });
+      const connections = product.connect(process);
+      const [active, mirror] = [home, home === from ? to : from].map((name) => {
+        const connection = connections.get(name);
+        return connection && supervisedCluster(connection).subscriptions?.(topic);
+      });
+      if (active && mirror) await declareMirror({ subscription: BILLING, active, mirror });
     };
     this.run('declare', declare, () => undefined);
   }
@@ -45,8 +47,12 @@ export class Operator extends Commands<World> {
   failOver(topic: string, choice: number): void {
     this.moveConsumer('failOver', topic, choice, async (cluster, lost, to) => {
       const standby = cluster(to);
+      const roles = standby && (await loadRoles([standby], BILLING));
+      const wasMirror = roles?.active === lost && roles.mirrors.includes(to);
       const result = standby && (await failOverSubscription({ subscription: BILLING, lost, to: standby }));
-      return result !== undefined && result.unconfirmed === undefined;
+      // A failover to a standby that was no mirror leaves the old cluster stopped.
+      if (!wasMirror) this.strayed.add(topic);
+      return standby !== undefined && result?.unconfirmed === undefined;
     });
   }
 

@@ -27,15 +27,9 @@ export type AutoScalePolicy = Readonly<Record<string, number | boolean>>;
 /** The result of an admin REST request. The promise rejects only for invalid arguments or an aborted signal. */
 export type AdminReply<T> = Promise<AdminResult<T>>;
 
-const SILENCE_MS = 5_000;
-/** The answers of a proxy or a load balancer that reaches no broker. */
-const NO_BROKER = [502, 503, 504];
-
 /** A client for the parts of Pulsar's admin REST that replication needs. */
 export class PulsarAdmin {
   private readonly http: AdminHttp;
-  /** All topics share the question that is under way. */
-  private silence: Promise<boolean> | undefined;
   /** @internal */
   readonly idle = new IdleWatch(() => this.topicActivity());
 
@@ -232,24 +226,6 @@ export class PulsarAdmin {
   /** @internal The version of the answering broker, such as `4.0.8`. */
   async version(): AdminReply<string> {
     return this.http.call({ method: 'GET', path: 'brokers/version', as: 'data' });
-  }
-
-  /** @internal True if no known broker answers in time. The requests have their own queues, which waiting ones cannot fill. */
-  isSilent(): Promise<boolean> {
-    const ask = async (url: string) => {
-      const http = new AdminHttp({ ...this.options, urls: [url], timeoutMs: SILENCE_MS });
-      const answer = await http.send({ method: 'GET', path: 'brokers/version', as: 'data', isOnce: true });
-      return answer.type !== 'answered' || NO_BROKER.includes(answer.status);
-    };
-    this.silence ??= Promise.all(this.http.urls.map(ask))
-      .then(
-        (all) => all.every(Boolean),
-        () => false,
-      )
-      .finally(() => {
-        this.silence = undefined;
-      });
-    return this.silence;
   }
 
   /** @internal Asks each known broker about all topics that it serves, and omits brokers that fail. Needs a super-user. */

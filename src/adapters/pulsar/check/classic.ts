@@ -5,6 +5,7 @@ import { placeText, type Uncovered } from '../../../core/health/index.js';
 import {
   type ClassicTopicSettings,
   classicSettingsFor,
+  coverOf,
   isSelectable,
   listedSubscriptions,
   namespaceOf,
@@ -59,9 +60,11 @@ export async function checkClassicTopics(
     const names = uses.flatMap((use) => [...use.subscriptions.keys()]);
     subscriptions.set(topic, uses.length === 0 ? 'absent' : names);
     const found = names.filter((name) => isSelectable(name, subscriptionPrefix));
+    const own = [...new Set(found)].filter((name) => isOfStandbyAlone(name, sites, given));
+    const selectable = found.filter((name) => !own.includes(name));
     if (sites.some((site) => destinationsOf(site)?.some((to) => configured.includes(to))))
-      uncovered.push(...uncoveredOn(topic, found));
-    const listed = listedSubscriptions(given.subscriptions, found);
+      uncovered.push(...uncoveredOn(topic, selectable), ...own.map((subscription) => ({ topic, subscription })));
+    const listed = listedSubscriptions(given.subscriptions, selectable);
     // A pattern that selects no subscription yet still needs the topic to be replicated.
     const settings = listed.length > 0 || uses.length > 0 ? { ...given, subscriptions: listed } : given;
     return [
@@ -76,6 +79,17 @@ export async function checkClassicTopics(
   }));
   const unknown = await unknownSubscriptions(wanted, async (topic) => subscriptions.get(topic));
   return { findings: [...unlisted, ...ofTopics, ...unknown], uncovered };
+}
+
+/** True for a subscription that matches a pattern, but is not selected, because the active cluster lacks it. */
+function isOfStandbyAlone(
+  name: string,
+  sites: readonly Site[],
+  { subscriptions, active }: ClassicTopicSettings,
+): boolean {
+  if (coverOf(subscriptions, name) !== 'listed' || subscriptions?.includes(name)) return false;
+  const isLacking = sites.find(({ cluster }) => cluster === active)?.use?.subscriptions.has(name) === false;
+  return isLacking && !sites.some(({ use }) => use?.subscriptions.get(name)?.isSynced);
 }
 
 /** False for a topic that isthmus only creates. */

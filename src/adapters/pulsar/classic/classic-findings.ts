@@ -1,6 +1,7 @@
 /** Decides what the policies and subscriptions of a classic topic mean for `verify`, the audit, syncing and `switch`. */
 import { placeText } from '../../../core/health/index.js';
 import type { ClassicTopicSettings } from '../../../core/selection/index.js';
+import { replicatedSubscriptionText } from '../../../core/subscriptions/index.js';
 import type { PlacedFinding } from '../../../ports/index.js';
 import type { Site } from './classic-sites.js';
 
@@ -56,7 +57,7 @@ export function classicFindings(facts: ClassicFacts): readonly PlacedFinding[] {
     ];
     return at({ topic, cluster: site.cluster }, notes);
   });
-  return [...ofSites, ...at({ topic }, [...activeNotes(facts, sources), ...stopNotes(facts)])];
+  return [...ofSites, ...at({ topic }, [...activeNotes(facts, sources), ...stopNotes(facts), ...conflictNotes(facts)])];
 }
 
 function* wrongName({ cluster, rules }: Site): Iterable<Note> {
@@ -222,5 +223,13 @@ function* stopNotes({ settings: { subscriptions = [] }, sites }: ClassicFacts): 
         `the syncing of ${name} has stopped on ${stopped.join(' and on ')}`,
         'run isthmus switch if the consumers have moved, or isthmus resync after a drill',
       );
+  }
+}
+
+function* conflictNotes({ topic, settings: { subscriptions = [] }, sites }: ClassicFacts): Iterable<Note> {
+  for (const name of subscriptions) {
+    const clusters = sites.flatMap(({ cluster, use }) => (use?.subscriptions.get(name)?.isReplicated ? cluster : []));
+    const { cause, remedy } = replicatedSubscriptionText(topic, name, clusters);
+    if (clusters.length > 0) yield note('fault', 'subscriptionReplicated')(cause, remedy);
   }
 }

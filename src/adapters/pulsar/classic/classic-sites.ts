@@ -1,5 +1,6 @@
 /** Reads what one cluster has of a classic topic. Each function rejects if the cluster fails. */
 
+import { isSynced } from '../../../classic/decide/index.js';
 import type { ClassicTopics } from '../../../classic/ports/index.js';
 import { namespaceOf } from '../../../core/selection/index.js';
 import { getOrCreate } from '../../../platform/index.js';
@@ -34,6 +35,10 @@ export interface Site {
 interface SubscriptionUse {
   readonly mirrorOf: string | undefined;
   readonly isStopped: boolean;
+  /** True if a stored role shows that isthmus syncs it. */
+  readonly isSynced?: boolean | undefined;
+  /** True for a replicated subscription of Pulsar. */
+  readonly isReplicated?: boolean | undefined;
   /** True if a connected consumer has acknowledged. */
   readonly isConsumed: boolean;
 }
@@ -99,6 +104,8 @@ export class Sites {
         subscriptions.set(name, {
           mirrorOf: role?.mirror ? role.active : known?.mirrorOf,
           isStopped: known?.isStopped || role?.stop !== undefined,
+          isSynced: known?.isSynced || isSynced(role),
+          isReplicated: known?.isReplicated || usage.isReplicated,
           isConsumed: known?.isConsumed || usage.acknowledgedAtMs > 0,
         });
       }

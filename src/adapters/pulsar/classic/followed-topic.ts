@@ -36,6 +36,8 @@ const SUBSCRIPTION = z.object({
   msgBacklog: COUNTER,
   totalMsgExpired: COUNTER,
   lastMarkDeleteAdvancedTimestamp: COUNTER,
+  replicated: z.boolean().catch(false),
+  isReplicated: z.boolean().catch(false),
   subscriptionProperties: z.record(z.string(), z.string()).nullish(),
 });
 
@@ -45,7 +47,8 @@ type Connection = Omit<PositionOptions, 'cluster' | 'topic'> & Record<'name' | '
 /** Makes no request when it is created, and has nothing to close. */
 export class PulsarFollowedTopic implements FollowedTopic {
   readonly cluster: string;
-  private isPartitioned = true;
+  /** Undefined until the statistics or the cursors were read. */
+  private isPartitioned: boolean | undefined;
   /** True if the cursors of all partitions do not fit into one answer. */
   private isLarge = false;
   private readonly readers = new Map<string, RepeatedReads>();
@@ -66,7 +69,9 @@ export class PulsarFollowedTopic implements FollowedTopic {
     const read = await this.options.admin.classic.statistics(this.topic, onOmitted);
     if (isAbsent(read)) return undefined;
     const found = new Map<string, Map<number, Stored & { readonly usage: Usage }>>();
-    for (const [partition, statistics] of required(read, this.cluster).partitions) {
+    const { isWhole, partitions } = required(read, this.cluster);
+    this.isPartitioned = !isWhole;
+    for (const [partition, statistics] of partitions) {
       for (const [name, given] of Object.entries(objectOf(statistics.subscriptions ?? {}))) {
         if (objectOf(given).isDurable === false || name === COMPACTION) continue;
         getOrCreate(found, name, () => new Map()).set(partition, parseSubscription(this.cluster, given, statistics));
@@ -81,7 +86,7 @@ export class PulsarFollowedTopic implements FollowedTopic {
 
   async partitions(onOmitted?: OnOmitted): ReturnType<FollowedTopic['partitions']> {
     const read = (id: number) => this.options.admin.read(`${persistentPath(this.nameOf(id))}/internalStats`, objectOf);
-    if (!this.isPartitioned) {
+    if (this.isPartitioned === false) {
       const whole = await read(0);
       // The topic may have been created again with partitions.
       if (whole.type === 'ok' || whole.type === 'unavailable')
@@ -156,10 +161,6 @@ export class PulsarFollowedTopic implements FollowedTopic {
     required(answer, `${subscription} on ${this.cluster}`);
   }
 
-  isLost(): Promise<boolean> {
-    return this.options.admin.isSilent();
-  }
-
   async remove(subscription: string): Promise<void> {
     const answer = await this.options.admin.done('DELETE', pathOf(this.topic, subscription), { as: 'data' });
     if (answer.type !== 'notFound') required(answer, `${subscription} on ${this.cluster}`);
@@ -207,6 +208,7 @@ export class PulsarFollowedTopic implements FollowedTopic {
   }
 
   private nameOf(partition: number): string {
+    if (this.isPartitioned === undefined) throw new Error(`the partitions of ${this.topic} were not read yet`);
     return this.isPartitioned ? `${this.topic}-partition-${partition}` : this.topic;
   }
 }
@@ -241,5 +243,6 @@ function usageOf(one: z.output<typeof SUBSCRIPTION>, published: number): Usage {
     advancedAtMs: one.lastMarkDeleteAdvancedTimestamp,
     backlog: one.msgBacklog,
     published,
+    isReplicated: one.replicated || one.isReplicated,
   };
 }

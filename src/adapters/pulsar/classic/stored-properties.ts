@@ -21,13 +21,7 @@ const STORED_ROLE = z.object({
   isCreated: z.boolean().optional(),
   isGuess: z.boolean().optional(),
   stop: z.enum(['used', 'kept']).optional(),
-  replaced: z
-    .object({
-      cluster: z.string(),
-      newestLedger: z.coerce.bigint().optional(),
-      acknowledged: z.string().transform(parseSourcePosition).optional(),
-    })
-    .optional(),
+  replaced: z.object({ cluster: z.string(), by: z.enum(['mirror', 'unsynced']).optional() }).optional(),
 });
 
 export function parseStored(cluster: string, all: Readonly<Record<string, string>>): Stored {
@@ -55,15 +49,9 @@ function parseRole(here: string, text: string | undefined): Role | undefined {
 
 export function propertiesOf(cluster: string, { role, marks, properties }: Stored): object {
   const mirror = role?.mirror && { ...role.mirror, newestLedger: String(role.mirror.newestLedger) };
-  const { newestLedger, acknowledged } = role?.replaced ?? {};
-  const replaced = role?.replaced && {
-    ...role.replaced,
-    newestLedger: newestLedger?.toString(),
-    acknowledged: acknowledged && entryKey(acknowledged),
-  };
   return {
     ...properties,
     ...Object.fromEntries(MARKS.map((mark) => [`isthmus.${mark}`, marks[mark] && entryKey(marks[mark])])),
-    [ROLE]: role && JSON.stringify({ version: VERSION, cluster, ...role, mirror, replaced }),
+    [ROLE]: role && JSON.stringify({ version: VERSION, cluster, ...role, mirror }),
   };
 }

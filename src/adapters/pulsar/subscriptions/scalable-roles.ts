@@ -28,7 +28,6 @@ export function scalableRoles(
   return {
     load: async (subscription) => (await state.loadRoles(topic)).get(subscription),
     write: (subscription, roles) => state.writeRoles(topic, subscription, roles),
-    answers: async () => (await options.admin.version()).type !== 'unavailable',
     async rewind(subscription) {
       const path = `scalable/${topicPath(topic)}/subscriptions/${encodeURIComponent(subscription)}/seek?timestamp=0`;
       const answer = await options.admin.done('POST', path, { as: 'data' });

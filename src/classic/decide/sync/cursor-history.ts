@@ -5,8 +5,6 @@ import { type ClassicSide, entriesIn, keepsLedgers } from './twins.js';
 export interface CursorReading extends ClassicSide {
   /** A broker begins a new ledger when it loads a topic. */
   readonly newestLedger: bigint;
-  /** The entries that were stored since the topic was loaded. */
-  readonly added: number;
   /** The counter `departed`, from before the cursor was read. */
   readonly departed: number;
 }

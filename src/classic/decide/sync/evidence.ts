@@ -213,8 +213,16 @@ export class TwinEvidence {
     if (this.hasUnread || this.wanted.size > 0) return this.postpone(twin);
     if (publishTimeMs <= this.unnamedMs) return 'unnamed';
     const place = this.deleted.placeOf(twin);
-    if (place === 'ahead') return 'open';
+    if (place === 'ahead') return this.mayGetCopiesOf(cluster) ? 'open' : 'unproven';
     return place === 'deleted' && !mayBeForgotten && !mayBeLost ? 'acknowledged' : 'unproven';
+  }
+
+  /** False for a cluster that has left the topic. A move has brought its messages to the source under other identities. */
+  private mayGetCopiesOf(origin: string): boolean {
+    const { sent, receivers } = this.source;
+    return (
+      origin === this.standby || sent.has(origin) || this.highest.has(origin) || receivers?.includes(origin) !== false
+    );
   }
 
   private postpone({ cluster, position }: Identity): TwinState {

@@ -6,6 +6,7 @@
  */
 export * from './backlogs.js';
 export * from './cursor-history.js';
+export * from './deletion.js';
 export * from './pace.js';
 export * from './roles.js';
 export * from './start.js';

@@ -53,7 +53,7 @@ export class StandbyPass {
   /** Positions at which readers get nothing. A marker there would keep the mark-delete position from advancing. */
   hidden: PositionRanges = [];
   /** All entries up to here were judged at least once. */
-  seen: SourcePosition | undefined;
+  judgedUpTo: SourcePosition | undefined;
   /** Why the last pass has ended early. `ahead`: the source has acknowledged nothing after that. */
   stop: 'ahead' | 'transaction' | undefined;
   readonly repaired = new RepairedOnStandby();
@@ -68,16 +68,16 @@ export class StandbyPass {
   }
 
   *run(standby: ClassicSide, evidence: TwinEvidence, judge: Judge): Reading<void> {
-    const { seen, index, latest } = this;
+    const { judgedUpTo, index, latest } = this;
     const open = this.openOn(standby);
     index.keepOnly(open);
-    const unseen = withoutRanges(open, seen ? [[undefined, seen]] : []);
+    const unseen = withoutRanges(open, judgedUpTo ? [[undefined, judgedUpTo]] : []);
     const changed = commonRanges(open, index.rangesWith(evidence.isOutdated ? 'all' : evidence.fresh));
     const visited: Range[] = [];
     let openInARow = 0;
     let isAhead = false;
     const stoppedAt = yield* readRanges(standby, unionOf(changed, unseen), (twin, entry, at) => {
-      const isNew = isAfter(at, seen);
+      const isNew = isAfter(at, judgedUpTo);
       const state = judge(twin, entry, at, isNew);
       if (state !== 'open' && state !== 'passed') this[state === 'acknowledged' ? state : 'unproven'].add(at, entry);
       if (!isNew) return true;
@@ -93,8 +93,8 @@ export class StandbyPass {
       return !isAhead;
     });
     this.stop = stoppedAt && (isAhead ? 'ahead' : 'transaction');
-    this.seen = later(seen, stoppedAt ?? standby.ledgers.at(-1));
-    const covered = commonRanges(unseen, this.seen ? [[undefined, this.seen]] : []);
+    this.judgedUpTo = later(judgedUpTo, stoppedAt ?? standby.ledgers.at(-1));
+    const covered = commonRanges(unseen, this.judgedUpTo ? [[undefined, this.judgedUpTo]] : []);
     this.hidden = unionOf(this.hidden, withoutRanges(covered, visited));
     yield* this.judgeRepaired(standby, withoutRanges(unseen, covered), evidence, judge);
     this.acknowledged.settle();

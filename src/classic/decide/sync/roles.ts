@@ -2,9 +2,7 @@
  * The stored roles of one subscription of a classic topic. Each standby stores its role with its subscription, so that neither a
  * restart nor a second process changes it.
  */
-import type { SourcePosition } from '../../../core/entry/index.js';
 import type { Stop } from '../../../core/subscriptions/index.js';
-import type { CursorReading } from './cursor-history.js';
 import type { Usage } from './usage.js';
 
 export interface Activation {
@@ -22,12 +20,14 @@ export interface MirrorCheck {
   readonly departed: number;
 }
 
-/** The cluster that was lost in a failover, with the last reading of its partition, if there was one. */
+/** The cluster that `switch --lost` has named. It cannot store its new role, so the active cluster does. */
 export interface Replaced {
   readonly cluster: string;
-  readonly newestLedger?: bigint | undefined;
-  /** Its last acknowledgement. A crash forgets the latest ones, which the mirror has already got. */
-  readonly acknowledged?: SourcePosition | undefined;
+  /**
+   * What the active cluster was before. Only after `mirror`, the lost cluster returns as one. `unsynced`: it had no role, so the lost
+   * cluster may never have had the subscription.
+   */
+  readonly by?: 'mirror' | 'unsynced' | undefined;
 }
 
 /** Stored with each partition of a subscription. The term is 0 for a stop from before any cluster was active. */
@@ -53,7 +53,7 @@ export function activationOf<One extends Activation>(all: readonly (One | undefi
   return latestOf(all.filter((one) => one?.term));
 }
 
-/** A command skips a term, so that it outranks a failover which a cut-off process stores at the same time. */
+/** A command skips a term, so that it outranks a first mirror which a process stores at the same time. */
 export function nextActivation(
   latest: Activation | undefined,
   { active, setting = latest?.setting }: Omit<Activation, 'term'>,
@@ -63,27 +63,22 @@ export function nextActivation(
 }
 
 /**
- * `used`: a consumer may have acknowledged, and has left. `unsure`: the cursor may have moved, and the counters that would show a
+ * `used`: a consumer may have acknowledged, and has left. `unknown`: the cursor may have moved, and the counters that would show a
  * consumer may have begun anew.
  */
-export type MirrorSight = 'sure' | 'unsure' | 'used';
+export type MirrorUse = 'unused' | 'unknown' | 'used';
 
 /** Judges a partition of a mirror. `isDisturbed` is false if only this process has acknowledged since the last check. */
-export function mirrorSight(
+export function mirrorUseOf(
   checked: MirrorCheck | undefined,
   now: Pick<Usage, 'departed'> & { readonly newestLedger: bigint | undefined; readonly isDisturbed: boolean },
-): MirrorSight {
-  if (!now.isDisturbed) return 'sure';
+): MirrorUse {
+  if (!now.isDisturbed) return 'unused';
   if (now.departed > 0 && now.departed !== checked?.departed) return 'used';
-  return checked !== undefined && checked.newestLedger === now.newestLedger ? 'sure' : 'unsure';
+  return checked !== undefined && checked.newestLedger === now.newestLedger ? 'unused' : 'unknown';
 }
 
-/** A full ledger is followed by a new one too, but only a load restarts the count of added entries. */
-export function isReloaded(
-  { newestLedger: before }: Replaced,
-  { newestLedger, ledgers, added }: Pick<CursorReading, 'newestLedger' | 'ledgers' | 'added'>,
-): boolean {
-  if (before === undefined || before === newestLedger) return false;
-  const newer = ledgers.filter(({ ledgerId }) => ledgerId > before);
-  return added <= newer.reduce((sum, { entryId }) => sum + Number(entryId) + 1, 0);
+/** True if a role shows that the subscription is synced. A pattern then selects it, whichever cluster has it. */
+export function isSynced(role: Role | undefined): boolean {
+  return role !== undefined && role.term > 0 && role.replaced?.by !== 'unsynced';
 }

@@ -18,7 +18,7 @@ import {
 } from '../../../core/subscriptions/index.js';
 import { hasPassedOpen } from './backlogs.js';
 import { TwinEvidence } from './evidence.js';
-import { type Judge, StandbyPass, Tally } from './pass.js';
+import { type Judge, StandbyPass } from './pass.js';
 import {
   type ClassicSide,
   type ClassicSource,
@@ -32,8 +32,6 @@ import type { Unsynced } from './usage.js';
 
 export interface ClassicDestination extends ClassicSide {
   readonly marks: Marks;
-  /** On a cluster that a failover has replaced: it had acknowledged up to here, and isthmus had carried that to the source. */
-  readonly synced?: SourcePosition | undefined;
 }
 
 export interface ClassicPlan {
@@ -42,7 +40,7 @@ export interface ClassicPlan {
   readonly added: PositionRanges;
   readonly entries: number;
   readonly messages: number;
-  /** The part of those messages that isthmus has not itself acknowledged on the source. */
+  /** What the counters of the source have to account for. */
   readonly unsynced: Unsynced;
   /** An upper bound on the messages that stay although consumers may have processed them. */
   readonly unproven: number;
@@ -63,7 +61,6 @@ export interface ClassicPlan {
 export class ClassicTransfer {
   private readonly evidence: TwinEvidence;
   private readonly pass = new StandbyPass();
-  private readonly unsynced = new Tally();
   private publishedAtMs = 0;
   private lacksPositions = false;
   private isBlocked = false;
@@ -108,15 +105,14 @@ export class ClassicTransfer {
   /** Reads what is new on both clusters. The facts of the destination must be older than those of the source. */
   *survey(): Reading<void> {
     const { source, destination, evidence, pass } = this;
-    const { seen } = pass;
+    const { judgedUpTo } = pass;
     this.marks = laterMarks(this.marks, destination.marks);
     pass.drop(destination.acknowledged);
-    this.unsynced.settle(destination.acknowledged);
     yield* this.judgeTwins(pass.stop !== 'ahead');
     yield* this.followRepairs();
-    if (pass.stop !== 'transaction') evidence.skipUnneeded(destination, pass.stop === 'ahead', pass.seen);
+    if (pass.stop !== 'transaction') evidence.skipUnneeded(destination, pass.stop === 'ahead', pass.judgedUpTo);
     evidence.deleted.settle(evidence.passed, pass.latest);
-    this.isBlocked = pass.stop === 'transaction' && hasReached(seen, pass.seen);
+    this.isBlocked = pass.stop === 'transaction' && hasReached(judgedUpTo, pass.judgedUpTo);
     this.lacksPositions &&= pass.unproven.ranges.length > 0;
     // A message that the destination has dropped can reach the source later, so one that stays unacknowledged is checked too.
     const [first] = openRuns(source.acknowledged, source.ledgers);
@@ -138,7 +134,6 @@ export class ClassicTransfer {
     do {
       if (isDue) yield* pass.run(destination, evidence, this.judge);
       evidence.settle(pass.latest);
-      this.unsynced.settle();
       yield* evidence.gather(destination, pass.stop === 'ahead');
       isDue = evidence.hasNews;
     } while (isDue);
@@ -173,16 +168,13 @@ export class ClassicTransfer {
     const upTo = runs.findLast(([, last]) => hasReached(prefixOf(this.expected), last))?.[1];
     const plan = new SegmentPlan(ledgers, acknowledged, unionOf(upTo ? [[undefined, upTo]] : [], runs));
     const [first] = openRuns(acknowledged, ledgers);
+    const messages = pass.acknowledged.messagesOn(destination);
     return {
       acknowledgements: () => plan.acknowledgements(),
       added: runs.length > 0 ? added : [],
       entries: entriesIn(destination, twins),
-      messages: pass.acknowledged.messagesOn(destination),
-      unsynced: {
-        messages: this.unsynced.messagesOn(destination),
-        publishedAtMs,
-        hasGaps: source.acknowledged.length > 1,
-      },
+      messages,
+      unsynced: { messages, publishedAtMs, hasGaps: source.acknowledged.length > 1 },
       unproven: pass.unproven.messagesOn(destination),
       ranges: this.expected.filter(([after]) => after !== undefined).length,
       lacksPositions: this.lacksPositions,
@@ -215,10 +207,7 @@ export class ClassicTransfer {
     // Later copies may be forgotten too, although new entries have got the positions of their originals.
     if ((state === 'forgotten' || wasOld) && isAfter(at, marks.forgotten))
       this.marks = { ...marks, forgotten: destination.ledgers.at(-1) };
-    if (state === 'acknowledged' && isAfter(at, destination.synced)) {
-      this.unsynced.add(at, entry);
-      this.publishedAtMs = Math.max(this.publishedAtMs, publishTimeMs);
-    }
+    if (state === 'acknowledged') this.publishedAtMs = Math.max(this.publishedAtMs, publishTimeMs);
     return state;
   };
 }

@@ -46,6 +46,8 @@ export interface ClassicSide {
 }
 
 export interface ClassicSource extends ClassicSide {
+  /** The clusters to which it has a replicator. */
+  readonly receivers?: readonly string[];
   readonly createdAtMs: number;
   /** The first ledger that is not deleted. It can be empty. */
   readonly oldestLedger: bigint;

@@ -16,6 +16,8 @@ export interface Usage {
   readonly backlog: number;
   /** The messages that the partition has stored. */
   readonly published: number;
+  /** True for a replicated subscription of Pulsar. Unlike the counters, that outlasts a load. */
+  readonly isReplicated?: boolean;
 }
 
 export const UNUSED: Usage = {

@@ -1,7 +1,7 @@
 /** All that a process knows about one subscription on one cluster: the facts for the rule, and the roles that its partitions store. */
 import type { ClusterFacts, Stop } from '../../../core/subscriptions/index.js';
 import { CursorHistory, type CursorReading } from './cursor-history.js';
-import { type Activation, isReloaded, latestOf, type MirrorSight, mirrorSight, type Role } from './roles.js';
+import { type Activation, latestOf, type MirrorUse, mirrorUseOf, type Replaced, type Role } from './roles.js';
 import type { ClassicSide, Marks } from './twins.js';
 import { hasAcknowledgedBetween, type Usage } from './usage.js';
 
@@ -16,8 +16,8 @@ export interface Stored {
 /** By partition, for those that have the subscription. */
 export type ClassicSubscription = ReadonlyMap<number, Stored & { readonly usage: Usage }>;
 
-/** `replaces`: the cluster becomes the active one in place of a lost one. */
-export type RoleKind = 'active' | 'mirror' | 'guess' | Stop | { readonly replaces: WatchedSubscription };
+/** With `Replaced`, the cluster becomes the active one in place of a lost one. */
+export type RoleKind = 'active' | 'mirror' | 'guess' | Stop | Replaced;
 
 /** A consumer that has acknowledged and left counts as running for this long. */
 const RECENT_MS = 10_000;
@@ -26,14 +26,18 @@ export function hasConsumers(subscription: ClassicSubscription | undefined): boo
   return [...(subscription?.values() ?? [])].some(({ usage }) => usage.hasConsumers);
 }
 
+export function isReplicatedByPulsar(subscription: ClassicSubscription | undefined): boolean {
+  return [...(subscription?.values() ?? [])].some(({ usage }) => usage.isReplicated);
+}
+
 /** Each round asks for these many times, and they change only with the statistics. */
-function summaryOf(shown: ClassicSubscription) {
-  const usages = Array.from(shown.values(), ({ usage }) => usage);
-  const roles = Array.from(shown.values(), ({ role }) => role);
+function summaryOf(statistics: ClassicSubscription) {
+  const usages = Array.from(statistics.values(), ({ usage }) => usage);
+  const roles = Array.from(statistics.values(), ({ role }) => role);
   const latest = latestOf(roles);
   return {
-    shown,
-    hasConsumers: hasConsumers(shown),
+    statistics,
+    hasConsumers: hasConsumers(statistics),
     hasDelivered: usages.some(({ delivered }) => delivered > 0),
     hasAdvanced: usages.some(({ delivered, advancedAtMs }) => delivered > 0 && advancedAtMs > 0),
     isAcknowledging: usages.some(({ acknowledgedAtMs }) => acknowledgedAtMs > 0),
@@ -44,24 +48,24 @@ function summaryOf(shown: ClassicSubscription) {
 export class WatchedSubscription {
   readonly histories = new Map<number, CursorHistory>();
   /** The strongest sign of consumers on this standby in a term. Its broker can lose the counters, or the subscription. */
-  private trace: { readonly term: number; readonly consumers: 'seen' | 'acknowledged' } | undefined;
+  private trace: { readonly term: number; readonly consumers: 'visited' | 'acknowledged' } | undefined;
   private leftAtMs = Number.NEGATIVE_INFINITY;
   private summary = summaryOf(new Map());
 
   constructor(readonly cluster: string) {}
 
   /** The latest statistics. */
-  get shown(): ClassicSubscription {
-    return this.summary.shown;
+  get statistics(): ClassicSubscription {
+    return this.summary.statistics;
   }
 
-  set shown(shown: ClassicSubscription) {
-    this.summary = summaryOf(shown);
+  set statistics(statistics: ClassicSubscription) {
+    this.summary = summaryOf(statistics);
     if ((this.role?.term ?? 0) > (this.trace?.term ?? 0)) this.trace = undefined;
   }
 
   get exists(): boolean {
-    return this.shown.size > 0;
+    return this.statistics.size > 0;
   }
 
   get hasConsumers(): boolean {
@@ -79,25 +83,25 @@ export class WatchedSubscription {
   }
 
   /** Undefined unless the stored role is that of a mirror. */
-  get sight(): MirrorSight | undefined {
+  get mirrorUse(): MirrorUse | undefined {
     if (this.role?.mirror === undefined) return undefined;
-    let worst: MirrorSight = 'sure';
-    for (const [partition, { role, usage }] of this.shown) {
+    let worst: MirrorUse = 'unused';
+    for (const [partition, { role, usage }] of this.statistics) {
       const { isDisturbed = true, last } = this.histories.get(partition) ?? {};
       const now = { departed: usage.departed, isDisturbed, newestLedger: last?.newestLedger };
-      const sight = mirrorSight(role?.mirror, now);
-      if (sight === 'used') return sight;
-      if (sight === 'unsure') worst = sight;
+      const mirrorUse = mirrorUseOf(role?.mirror, now);
+      if (mirrorUse === 'used') return mirrorUse;
+      if (mirrorUse === 'unknown') worst = mirrorUse;
     }
     return worst;
   }
 
-  show(shown: ClassicSubscription | undefined, atMs: number): void {
-    for (const [partition, { usage }] of shown ?? []) {
-      const before = this.shown.get(partition)?.usage;
+  noteStatistics(statistics: ClassicSubscription | undefined, atMs: number): void {
+    for (const [partition, { usage }] of statistics ?? []) {
+      const before = this.statistics.get(partition)?.usage;
       if (before !== undefined && hasAcknowledgedBetween(before, usage)) this.leftAtMs = atMs;
     }
-    this.shown = shown ?? new Map();
+    this.statistics = statistics ?? new Map();
     if (this.role?.mirror !== undefined && this.isAcknowledging) this.remember('acknowledged');
   }
 
@@ -105,7 +109,7 @@ export class WatchedSubscription {
   remember(consumers: ClusterFacts['consumers']): void {
     const term = this.role?.term ?? 0;
     if (consumers === 'acknowledged' || consumers === 'acknowledging') this.trace = { term, consumers: 'acknowledged' };
-    else if (consumers === 'seen' && this.role?.mirror === undefined) this.trace ??= { term, consumers };
+    else if (consumers === 'visited' && this.role?.mirror === undefined) this.trace ??= { term, consumers };
   }
 
   /** The consumers of the active cluster are those of the application. */
@@ -131,42 +135,55 @@ export class WatchedSubscription {
     for (const history of this.histories.values()) history.isDisturbed = false;
   }
 
-  /** True if `active` has taken over from this cluster in a failover, and this one has got no role since. */
-  isReplacedBy({ role }: WatchedSubscription): boolean {
-    return role?.replaced?.cluster === this.cluster && (this.role?.term ?? 0) < role.term;
-  }
-
-  /** Only with `nowMs`, a consumer that has just left counts as running. With `hasOtherWriter`, a mirror's cursor shows no consumer. */
+  /**
+   * `active` is the subscription on the active cluster. Only with `nowMs`, a consumer that has just left counts as running.
+   * `hasOtherWriter` says that another process acknowledges on this mirror, so a cursor that has moved is no sign of a consumer.
+   */
   facts(active?: WatchedSubscription, nowMs = Number.POSITIVE_INFINITY, hasOtherWriter = false): ClusterFacts {
-    const isReplaced = active !== undefined && this.isReplacedBy(active);
-    const sight = isReplaced ? undefined : this.sight;
-    const hasReloaded = ([partition, { last }]: readonly [number, CursorHistory]) => {
-      const replaced = active?.shown.get(partition)?.role?.replaced;
-      return replaced !== undefined && isReloaded(replaced, last);
-    };
+    const replaced = this.replacementIn(active?.role);
+    if (replaced !== undefined) return this.factsAfterLoss(replaced, nowMs);
+    const { mirrorUse } = this;
     return {
       cluster: this.cluster,
       presence: this.exists ? 'present' : 'absent',
-      role: isReplaced ? 'replaced' : (this.role?.stop ?? (sight && 'mirror')),
-      consumers: this.consumersAt(nowMs, hasOtherWriter && sight ? 'sure' : sight),
+      role: this.role?.stop ?? (mirrorUse && 'mirror'),
+      consumers: this.consumersAt(nowMs, hasOtherWriter && mirrorUse ? 'unused' : mirrorUse),
       isGuess: this.role?.isGuess,
-      isOutOfSight: sight === 'unsure',
-      isReloaded: isReplaced && [...this.histories].some(hasReloaded),
+      isUnobserved: mirrorUse === 'unknown',
     };
   }
 
-  private consumersAt(nowMs: number, sight: MirrorSight | undefined): ClusterFacts['consumers'] {
+  /** Undefined unless `switch --lost` has named this cluster, and its subscription has got no role since. */
+  private replacementIn(role: Role | undefined): Replaced | undefined {
+    const isNewer = role !== undefined && this.exists && (this.role?.term ?? 0) < role.term;
+    return isNewer && role.replaced?.cluster === this.cluster ? role.replaced : undefined;
+  }
+
+  /** No counter was stored at the loss, so each consumer that the broker remembers may have come after it. */
+  private factsAfterLoss({ by }: Replaced, nowMs: number): ClusterFacts {
+    const hasDeparted = [...this.statistics.values()].some(({ usage }) => usage.departed > 0);
+    return {
+      cluster: this.cluster,
+      presence: 'present',
+      role: by === 'mirror' ? 'mirror' : 'kept',
+      consumers: this.consumersAt(nowMs, hasDeparted ? 'used' : 'unknown'),
+      isUnobserved: true,
+    };
+  }
+
+  private consumersAt(nowMs: number, mirrorUse: MirrorUse | undefined): ClusterFacts['consumers'] {
     const { hasConsumers, hasDelivered, hasAdvanced, isAcknowledging } = this.summary;
-    const isMirror = sight !== undefined;
+    const isMirror = mirrorUse !== undefined;
     if (isAcknowledging || (!isMirror && nowMs - this.leftAtMs < RECENT_MS)) return 'acknowledging';
-    if (this.trace?.consumers === 'acknowledged' || (isMirror ? sight === 'used' : hasAdvanced)) return 'acknowledged';
-    return hasConsumers || this.trace !== undefined || (!isMirror && hasDelivered) ? 'seen' : 'none';
+    if (this.trace?.consumers === 'acknowledged' || (isMirror ? mirrorUse === 'used' : hasAdvanced))
+      return 'acknowledged';
+    return hasConsumers || this.trace !== undefined || (!isMirror && hasDelivered) ? 'visited' : 'none';
   }
 
   /** The roles of the partitions, without those that are stored already. */
   rolesFor({ active, term, setting }: Activation, kind: RoleKind): Map<number, Role> {
     const roles = new Map<number, Role>();
-    for (const [partition, { role }] of this.shown) {
+    for (const [partition, { role }] of this.statistics) {
       const own = this.partOf(partition, kind);
       const wanted = own && { active, term, setting, ...own };
       if (wanted !== undefined && !isSame(wanted, role)) roles.set(partition, wanted);
@@ -178,13 +195,9 @@ export class WatchedSubscription {
   private partOf(partition: number, kind: RoleKind): Partial<Role> | undefined {
     if (kind === 'active') return {};
     if (kind === 'used' || kind === 'kept') return { stop: kind };
-    if (typeof kind === 'object') {
-      const { cluster, histories } = kind.replaces;
-      const { newestLedger, acknowledged } = histories.get(partition)?.last ?? {};
-      return { replaced: { cluster, newestLedger, acknowledged: acknowledged?.at(-1)?.[1] } };
-    }
+    if (typeof kind === 'object') return { replaced: kind };
     const { last } = this.histories.get(partition) ?? {};
-    const { role, usage } = this.shown.get(partition) ?? {};
+    const { role, usage } = this.statistics.get(partition) ?? {};
     if (last === undefined || usage === undefined) return undefined;
     // Only the stored counter, and that from before the cursor was read, are known to be harmless.
     const { departed } = usage.departed === role?.mirror?.departed ? usage : last;

@@ -149,7 +149,8 @@ function textOf(step: ClassicEndStep, { config, isDryRun, operation }: Operator)
   const removal = `Its backlog grows unless consumers use it there. To remove it: ${pulsarAdmin(config, cluster, ...words)}`;
   const reasons = {
     selected: 'the configuration has it under subscriptions',
-    used: `consumers have used it. ${removal}`,
+    used: 'consumers have used it. Its backlog grows unless they go on',
+    named: 'the setting active names that cluster',
     foreign: `it may belong to an application. ${removal}`,
     activeMissing: `the topic on ${from} cannot be read, and a failover needs it. ${removal}`,
     unconfirmed: 'the brokers no longer show whether consumers have used it. If none has, add --yes',

@@ -1,6 +1,7 @@
 /** `resync` for one subscription of a scalable topic. */
 import { pulsarSubscriptions } from '../../../adapters/pulsar/index.js';
 import { resyncSubscription } from '../../../runtime/index.js';
+import { clustersOf } from '../../config/index.js';
 import type { Job, Report } from '../../jobs.js';
 import type { Move } from '../../subscription-jobs.js';
 import { CHANGES, consentError, hasConsent } from './consent.js';
@@ -8,18 +9,20 @@ import { CHANGES, consentError, hasConsent } from './consent.js';
 const entriesText = (count: number) => `${count} ${count === 1 ? 'entry' : 'entries'}`;
 
 export async function resyncScalable(
-  { call, config: { subscriptionPrefix }, source, destination }: Move,
+  { call, config, source, destination }: Move,
   topic: string,
   subscription: string,
   report: Report,
 ): ReturnType<Job['run']> {
   const { isDryRun, log } = report;
+  const { subscriptionPrefix } = config;
   const [from, to] = [source.name, destination.name];
   const portOf = ({ name: cluster, client, admin, state }: typeof source) =>
     pulsarSubscriptions({ cluster, client, admin, state, topic, subscriptionPrefix });
   const where = `${subscription} of ${topic}`;
   const { isApplied, lacking } = await resyncSubscription({
     ...{ subscription, from: portOf(source), to: portOf(destination), onWaiting: report.progress },
+    clusters: [...clustersOf(config, topic), to],
     // A refusal comes before the lack of consent.
     isDryRun: isDryRun || !hasConsent(call, report),
     confirm: async () => true,

@@ -16,11 +16,13 @@ export function switchBrief(to: string, isDryRun: boolean): BriefForm {
         return { group: `consumers run on ${to} already` };
       // These lines have a warning, or are about a change of roles.
       if (total('unstoredRanges', 'settled') > 0 || results.length === 0) return { weight: 0, lines };
-      if (total('needsNoCommand') > 0) return { group: `consumers continue on ${to} without a command` };
+      if (total('needsNoCommand') > 0) return { group: `active on ${to} already` };
       const weight = total(isForecast ? 'repeated' : 'repeats');
       const repeats = isForecast ? 'a failover would repeat messages' : 'messages may be repeated';
       const notes = [
         total('lacksSubscription') > 0 ? `${to} lacks the subscription` : [],
+        total('wasNoMirror') > 0 ? 'it was no mirror' : [],
+        total('isUnprepared') > 0 ? 'not prepared, so consumers get the whole backlog there' : [],
         weight > 0 || total('atMs') > 0 ? repeats : [],
         total('missing') > 0 ? 'messages are on their way' : [],
         isDryRun && total('withoutEvidence') > 0 ? 'a switch would ask first' : [],

@@ -1,12 +1,14 @@
 /** `switch` for the classic topics that Pulsar's own replicator copies. It needs neither `run` nor the state of isthmus. */
 import { storedRanges } from '../../../adapters/pulsar/admin/index.js';
-import { hasConsumers } from '../../../classic/decide/index.js';
+import { hasConsumers, isReplicatedByPulsar } from '../../../classic/decide/index.js';
 import {
   declareStandby,
   LACKS_POSITIONS,
   replaceLostCluster,
   switchClassic as switchSubscription,
 } from '../../../classic/sync/index.js';
+import { coverOf, subscriptionsFor } from '../../../core/selection/index.js';
+import { replicatedSubscriptionText } from '../../../core/subscriptions/index.js';
 import { orUndefined, RETRY, retry } from '../../../platform/index.js';
 import {
   type ClassicMove,
@@ -53,17 +55,7 @@ async function switchOne(
       throw new NotApplicable(`not on ${to.cluster}. If ${from.cluster} had it, create it at the earliest position`);
     if (there === undefined)
       throw new Error(`${to.cluster} does not have ${where}. Create it there at the earliest position`);
-    if (
-      await replaceLostCluster({ ...commandOptions(move, topic, subscription, report), confirm: async () => false })
-    ) {
-      const role = `${to.cluster} ${isDryRun ? 'would become' : 'is now'} the active cluster of ${where}`;
-      log(`${role}. It was no mirror, so its consumers get all that is unacknowledged there`);
-      report.add({ from: from.cluster, to: to.cluster, needsNoCommand: false });
-      return 'done';
-    }
-    log(`${where} needs no command: its consumers continue on ${to.cluster} from the position that it has there`);
-    report.add({ from: from.cluster, to: to.cluster, needsNoCommand: true });
-    return 'unchanged';
+    return failOver(move, topic, subscription, report);
   }
   if (all === undefined || (namesPattern(call) && !hasRole(there))) {
     // After a failure, the switch itself tries again and reports it.
@@ -99,10 +91,20 @@ async function switchOne(
     if (isMany) return 'unchanged';
   }
   const confirm = (messages: number) => report.confirm(`${doubt(messages, to.cluster, from.cluster)}. Continue?`);
-  const { failover, lost, lacksPositions, withoutEvidence, ...result } = await switchSubscription({
+  const {
+    failover: compared,
+    lost,
+    lacksPositions,
+    withoutEvidence,
+    ...result
+  } = await switchSubscription({
     ...given,
     confirm,
   });
+  // By default, a consumer creates a missing subscription at the latest position.
+  const unsubscribed = there === undefined ? Math.max(0, result.remaining - result.unproven) : 0;
+  const failover = { ...compared, skipped: compared.skipped + unsubscribed };
+  const conflict = isDryRun ? await conflictOf(move, topic, subscription) : undefined;
   const doubted = doubt(withoutEvidence, to.cluster, from.cluster);
   if (!isDryRun && !result.isApplied && (result.notDelivered === 0 || call.force))
     throw new Error(`${doubted}. Nothing was changed. If the application has run on ${from.cluster}, add --yes`);
@@ -116,6 +118,7 @@ async function switchOne(
     if (withoutEvidence > 0) log(`a switch would ask first: ${doubted}`);
     if (there === undefined)
       log(`${to.cluster} lacks ${where}. Consumers that create it at the latest position skip all messages there`);
+    if (conflict !== undefined) log(conflict);
   }
   const isBrief = isDryRun && !call.force;
   const options = {
@@ -129,9 +132,50 @@ async function switchOne(
   const facts = { ...describeSwitch(result, { ...options, log: isBrief ? () => undefined : log }), withoutEvidence };
   report.add(isDryRun ? { ...facts, failover, ...failover, lost, lacksSubscription: there === undefined } : facts);
   if (isBrief && lacksPositions) return 'cannotTell';
-  if (isBrief && lost > 0) return 'different';
+  if (isBrief && (lost > 0 || there === undefined || conflict !== undefined)) return 'different';
   const isSafe = isDryRun && there !== undefined && result.acknowledged + result.notDelivered + failover.repeated === 0;
   return isSafe ? 'unchanged' : 'done';
+}
+
+async function failOver(
+  move: ClassicMove,
+  topic: string,
+  subscription: string,
+  report: Report,
+): ReturnType<Job['run']> {
+  const from = move.source.name;
+  const to = move.destination.name;
+  const result = await replaceLostCluster({
+    ...commandOptions(move, topic, subscription, report),
+    confirm: async () => false,
+  });
+  if (result.type === 'elsewhere') throw new NotApplicable(`the active cluster is ${result.active}, and not ${from}`);
+  const role = `the active cluster of ${subscription} of ${topic}`;
+  const change = `${to} ${report.isDryRun ? 'would become' : 'is now'} ${role}`;
+  const lines = {
+    wasActive: `${to} is ${role} already`,
+    wasMirror: `${change}, and ${from} returns as its mirror`,
+    wasNoMirror: `${change}. It was no mirror, so its consumers get all that is unacknowledged there, and ${from} returns as stopped`,
+  };
+  report.log(lines[result.type]);
+  report.add({ from, to, needsNoCommand: result.type === 'wasActive', wasNoMirror: result.type === 'wasNoMirror' });
+  return result.type === 'wasActive' ? 'unchanged' : 'done';
+}
+
+/** Says how to switch Pulsar's own replication of a synced subscription off. Undefined if it is off. */
+async function conflictOf(
+  { config, source, destination }: ClassicMove,
+  topic: string,
+  subscription: string,
+): Promise<string | undefined> {
+  if (coverOf(subscriptionsFor(config, topic, true), subscription) !== 'listed') return undefined;
+  const clusters: string[] = [];
+  for (const cluster of [source, destination]) {
+    const all = await retry(() => cluster.followedTopic(topic).subscriptions(), RETRY.moment);
+    if (isReplicatedByPulsar(all?.get(subscription))) clusters.push(cluster.name);
+  }
+  const { cause, remedy } = replicatedSubscriptionText(topic, subscription, clusters);
+  return clusters.length > 0 ? `${cause}. Remedy: ${remedy}` : undefined;
 }
 
 async function refuseAbsent(move: ClassicMove, topic: string): Promise<never> {

@@ -1,5 +1,7 @@
 import { coverOf } from '../../../core/selection/index.js';
+import { RETRY, retry } from '../../../platform/index.js';
 import { briefOf } from '../../brief.js';
+import { isByPattern } from '../../classic-subscriptions.js';
 import type { Cluster } from '../../cluster.js';
 import { type Config, clustersOf, followsPolicies, settingsFor } from '../../config/index.js';
 import type { Invocation } from '../../invocation.js';
@@ -51,22 +53,27 @@ async function moveOne(move: Move, topic: string, subscription: string, report: 
   const { config, clusters, source, destination } = move;
   const { lost, force: isForced } = move.invocation.call;
   const { isDryRun, log, progress, confirm } = report;
-  const hasConsumers = async ({ admin }: Cluster) => {
-    const found = await admin.subscriptions(topic);
-    return found.type === 'ok' && (found.value.get(subscription)?.consumers ?? 0) > 0;
-  };
+  const hasConsumers = ({ name, admin }: Cluster) =>
+    retry(async () => {
+      const found = await admin.subscriptions(topic);
+      // The switch itself reports a missing topic.
+      if (found.type === 'notFound') return false;
+      if (found.type !== 'ok') throw new Error(`${name}: ${found.reason}`);
+      return (found.value.get(subscription)?.consumers ?? 0) > 0;
+    }, RETRY.moment);
   const { subscriptionPrefix } = config;
   const options = { topic, subscription, subscriptionPrefix, to: destination, isDryRun, log, progress, confirm };
-  const hasMoved = (await hasConsumers(destination)) && (lost !== undefined || !(await hasConsumers(source)));
+  if (lost !== undefined) {
+    const others = [...clustersOf(config, topic)].filter((name) => name !== lost && name !== destination.name);
+    report.add(await replaceLost({ ...options, lost, others, isRunning: await hasConsumers(destination) }));
+    return 'done';
+  }
+  const hasMoved = (await hasConsumers(destination)) && !(await hasConsumers(source));
   const isFollowed = coverOf(settingsFor(config, topic).subscriptions, subscription) === 'listed';
-  if (hasMoved && isFollowed && lost === undefined && (await declareOnly({ ...options, from: source }))) return 'done';
+  if (hasMoved && isFollowed && (await declareOnly({ ...options, from: source }))) return 'done';
   if (move.isMany && hasMoved) {
     log(`${subscription} of ${topic} has consumers on ${destination.name} already, and stays as it is`);
     return 'unchanged';
-  }
-  if (lost !== undefined) {
-    report.add(await replaceLost({ ...options, lost }));
-    return 'done';
   }
   const { startAt, directions } = settingsFor(config, topic);
   if (startAt === 'latest') {
@@ -84,6 +91,7 @@ async function moveOne(move: Move, topic: string, subscription: string, report: 
     clusters: [...clusters.values()].filter(({ name }) => names.has(name)),
     directions: followsPolicies(config) ? undefined : directions,
     isForced,
+    isByPattern: isByPattern(move, topic, subscription, false),
   });
   report.add(startAt === 'latest' ? { ...facts, notDelivered: null } : facts);
   return 'done';

@@ -4,6 +4,7 @@ import { subscriptionsOf } from '../../../adapters/pulsar/cluster/index.js';
 import { pulsarSubscriptions } from '../../../adapters/pulsar/index.js';
 import { defaultCodecs } from '../../../platform/index.js';
 import {
+  declareLost,
   declareMirror,
   failOverSubscription,
   loadRoles,
@@ -12,7 +13,7 @@ import {
 } from '../../../runtime/index.js';
 import type { Cluster } from '../../cluster.js';
 import type { Direction } from '../../config/index.js';
-import type { Facts } from '../../jobs.js';
+import { type Facts, NotApplicable } from '../../jobs.js';
 import { plural } from '../../status/index.js';
 
 export type TopicCluster = Pick<Cluster, 'name' | 'admin' | 'client' | 'state'>;
@@ -40,6 +41,8 @@ export interface SwitchOptions extends CommandOptions {
   readonly directions: readonly Direction[] | undefined;
   /** If true, `isthmus switch` proceeds even if consumers will miss some messages. */
   readonly isForced: boolean;
+  /** True if only a pattern selects the subscription. */
+  readonly isByPattern?: boolean;
 }
 
 /** Moves a subscription to another cluster. Unless forced, rejects without changes if consumers would miss messages. */
@@ -57,12 +60,29 @@ export async function switchConsumers(options: SwitchOptions): Promise<Facts> {
     codecs: await defaultCodecs(),
     isDryRun,
     isForced,
+    isByPattern: options.isByPattern,
     onWaiting: options.progress ?? log,
     confirm: doubt.confirm,
   });
   const { withoutEvidence, isApplied, notDelivered } = result;
+  if (
+    notDelivered > 0 &&
+    !isForced &&
+    result.acknowledged + result.divided === 0 &&
+    (await isMirrorOfDestination(options))
+  ) {
+    // A failback finds an idle subscription like this if nobody has run `--lost`. Its mirror only lags.
+    log(`${to} is the active cluster of ${subscription} of ${options.topic} already`);
+    return { from, to, needsNoCommand: true };
+  }
   if (withoutEvidence !== undefined && !isApplied && (notDelivered === 0 || isForced)) doubt.report(withoutEvidence);
   return { ...describeSwitch(result, { ...options, from, to }), ...(withoutEvidence && { withoutEvidence }) };
+}
+
+async function isMirrorOfDestination(options: CommandOptions & Pick<SwitchOptions, 'from'>): Promise<boolean> {
+  const { from, to, subscription } = options;
+  const { active, mirrors } = await loadRoles([portOf(from, options), portOf(to, options)], subscription);
+  return active === to.name && mirrors.includes(from.name);
 }
 
 /** The question before messages are acknowledged without evidence, and the report if that has not happened. */
@@ -83,8 +103,7 @@ export async function declareOnly(options: CommandOptions & Pick<SwitchOptions, 
   const { topic, subscription, isDryRun, log } = options;
   const from = portOf(options.from, options);
   const to = portOf(options.to, options);
-  const { active, mirrors } = await loadRoles([from, to], subscription);
-  if (active === to.cluster && mirrors.includes(from.cluster)) return false;
+  if (await isMirrorOfDestination(options)) return false;
   const entries = [...(await from.observe(subscription)).values()].reduce((sum, { backlog }) => sum + backlog, 0);
   const question = `${from.cluster} would become the standby of ${to.cluster}, and up to ${entries} entries of ${subscription} of ${topic} would be acknowledged on ${from.cluster} without evidence that a consumer has processed them`;
   if (isDryRun) {
@@ -142,22 +161,43 @@ async function startedDirections({
   return directions;
 }
 
+interface LostOptions extends CommandOptions {
+  readonly lost: string;
+  /** The other clusters of the topic. */
+  readonly others?: readonly string[];
+  /** True if consumers are connected on `to`. They keep their position. */
+  readonly isRunning?: boolean;
+}
+
 /** Fails a subscription over from the cluster `lost`, which is not contacted. */
-export async function replaceLost(options: CommandOptions & { readonly lost: string }): Promise<Facts> {
-  const { topic, subscription, lost, isDryRun, log } = options;
+export async function replaceLost(options: LostOptions): Promise<Facts> {
+  const { topic, subscription, lost, others = [], isDryRun, log } = options;
   const to = options.to.name;
+  const port = portOf(options.to, options);
+  const { active = lost } = others.length > 0 ? await loadRoles([port], subscription) : {};
+  if (others.includes(active)) throw new NotApplicable(`the active cluster is ${active}, and not ${lost}`);
+  const change = `${to} ${isDryRun ? 'would become' : 'is now'} the active cluster of ${subscription} of ${topic}`;
+  if (options.isRunning) {
+    if (!isDryRun) await declareLost(subscription, lost, port);
+    log(`${change}. It has consumers on ${to} already, and they keep their position`);
+    return { from: lost, to };
+  }
   const doubt = doubtOf(options, lost);
   const result = await failOverSubscription({
     confirm: doubt.confirm,
     subscription,
     lost,
-    to: portOf(options.to, options),
+    to: port,
     isDryRun,
     onWaiting: options.progress ?? log,
   });
   if (result === undefined) {
-    const reason = `${to} does not know what ${subscription} has acknowledged on ${lost}`;
-    throw new Error(`${reason}. Its consumers can start on ${to}, and get everything that is unacknowledged there`);
+    // This rejects if the subscription is missing. No role was stored then.
+    await port.consumers(subscription);
+    log(
+      `${change}. It does not know what was acknowledged on ${lost}, so consumers get everything that is unacknowledged on ${to}`,
+    );
+    return { from: lost, to, repeats: null, isUnprepared: true };
   }
   if (result.unconfirmed !== undefined) doubt.report(result.unconfirmed);
   const at = new Date(result.atMs).toISOString();

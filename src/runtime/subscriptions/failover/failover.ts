@@ -1,5 +1,6 @@
 /** The failover: lets the consumers of a lost cluster continue on a standby, from the record that a follower has stored there. */
 import { hasReached, parseEntry, type SourcePosition } from '../../../core/entry/index.js';
+import { IsthmusError } from '../../../core/errors.js';
 import { lastStepBackMs } from '../../../core/replication/index.js';
 import {
   hasArrived,
@@ -15,7 +16,7 @@ import type { Clock, DeliveredEntry, SubscriptionCluster } from '../../../ports/
 import { applyPlan } from '../apply-plan.js';
 import { eachOnce, withAttempts, withLock } from '../attempts.js';
 import { layoutOf } from '../layout.js';
-import { declareMirror, loadRoles, sightingOf, traceOf } from '../stored-roles.js';
+import { declareLost, loadRoles, readConsumerReport, traceOf } from '../stored-roles.js';
 
 /** The options of `failOverSubscription`. */
 export interface FailoverOptions {
@@ -48,7 +49,10 @@ export interface FailoverResult {
   readonly unconfirmed?: number;
 }
 
-/** Acknowledges on `to` what is proven to be acknowledged on `lost`. Returns undefined if `to` has no record. Safe to repeat. */
+/**
+ * Acknowledges on `to` what is proven to be acknowledged on `lost`, and makes `to` the active cluster. If `to` has no record, it
+ * only stores that role, and returns undefined. Safe to repeat.
+ */
 export async function failOverSubscription(options: FailoverOptions): Promise<FailoverResult | undefined> {
   const {
     subscription,
@@ -58,15 +62,19 @@ export async function failOverSubscription(options: FailoverOptions): Promise<Fa
     clock = systemClock,
     signal = new AbortController().signal,
   } = options;
+  const onRetry = eachOnce(options.onWaiting);
+  const repeated = <T>(task: () => Promise<T>) => withAttempts(task, { clock, signal }, onRetry);
+  const declare = () => repeated(() => declareLost(subscription, lost, to, clock));
   const record = (await to.failoversFrom(lost).load()).get(subscription);
-  if (record === undefined) return undefined;
+  if (record === undefined) {
+    if (!isDryRun && (await repeated(() => hasSubscription(to, subscription)))) await declare();
+    return undefined;
+  }
   const stored = parseStandbyPosition(record.evidence);
   const standby = stored === undefined || (await isOutdated(stored, to, lost)) ? undefined : stored;
   const bound = standby && record.repeats;
   // Without a bound from the follower, any message of the backlog may be a repeat, so the whole backlog is counted.
   const advance = { subscription, source: lost, to, standby, isDryRun, countsAll: bound === undefined, signal };
-  const onRetry = eachOnce(options.onWaiting);
-  const repeated = <T>(task: () => Promise<T>) => withAttempts(task, { clock, signal }, onRetry);
   const resultOf = ({ remaining, unproven }: TransferPlan['counts'], kept = 0) => ({
     atMs: record.atMs,
     repeats: kept + (bound === undefined ? remaining : bound + unproven),
@@ -74,7 +82,11 @@ export async function failOverSubscription(options: FailoverOptions): Promise<Fa
   });
   const fitsRoles = async () => {
     const roles = await loadRoles([to], subscription);
-    return mayFailOver(roles, lost, await sightingOf(to, subscription, { isConnected: false, hadConsumers: false }));
+    return mayFailOver(
+      roles,
+      lost,
+      await readConsumerReport(to, subscription, { isConnected: false, hadConsumers: false }),
+    );
   };
   const { hideLock } = await repeated(() => traceOf(to, subscription));
   const count = () => repeated(() => advanceStandby({ ...advance, isDryRun: true }).finally(hideLock));
@@ -85,8 +97,17 @@ export async function failOverSubscription(options: FailoverOptions): Promise<Fa
   }
   if (isDryRun) return resultOf(await count());
   const counts = await repeated(() => advanceStandby(advance));
-  await repeated(() => declareMirror({ subscription, active: to, mirror: lost, clock }));
+  await declare();
   return resultOf(counts);
+}
+
+async function hasSubscription(cluster: SubscriptionCluster, subscription: string): Promise<boolean> {
+  try {
+    return cluster.roles !== undefined && (await cluster.consumers(subscription)) >= 0;
+  } catch (error) {
+    if (error instanceof IsthmusError) return false;
+    throw error;
+  }
 }
 
 /** True if a cluster has gone back in time since the position was taken. */

@@ -209,7 +209,7 @@ export class FollowerSession {
     const counted = this.counter.tallies;
     const observed = await this.from.observe(followed.name);
     // Consumers may acknowledge and leave between two regular looks.
-    if (followed.watch.awaitsConsumers) await followed.watch.look();
+    if (followed.watch.awaitsConsumers) await followed.watch.applyRule();
     followed.hasBacklog = [...observed.values()].some(({ backlog }) => backlog > 0);
     followed.observedAtMs = atMs;
     return () => followed.tracker.observe(layout, counted, observed);
@@ -238,7 +238,7 @@ export class FollowerSession {
         const { name: subscription, tracker, advanced } = followed;
         const { standby } = tracker;
         if (signal.aborted || (await to.consumers(subscription)) > 0 || standby === advanced) return;
-        await followed.watch.look();
+        await followed.watch.applyRule();
         if (!followed.watch.allows.advance) return;
         const { writtenAtMs } = followed;
         if (followed.isUndone(await this.store.load(), writtenAtMs)) return;

@@ -28,6 +28,10 @@ export interface SubscriptionFollowerOptions {
   readonly to: string;
   /** Called when a subscription cannot be prepared for failover, once for each reason. The follower keeps trying. */
   readonly onFailure?: (subscription: string, reason: string) => void;
+  /** @internal True for a subscription that only a pattern selects. */
+  readonly isByPattern?: (subscription: string) => boolean;
+  /** @internal The lines of the patterns that cannot be resolved now. */
+  readonly unresolved?: () => readonly FollowedSubscription[];
   /** @internal Called when the active cluster of a subscription has changed. */
   readonly onActive?: (subscription: string, cluster: string) => void;
   /** @internal The entries that each segment of `from` keeps for `to`. Without it, only the repeats are measured. */
@@ -69,7 +73,8 @@ export class SubscriptionFollower {
    * cluster of the consumers until the clusters have stored their roles.
    */
   change(subscriptions: readonly string[], startAt: 'earliest' | 'latest' = 'earliest', active?: string): void {
-    const settings = JSON.stringify([subscriptions, startAt, active]);
+    const byPattern = subscriptions.filter((name) => this.options.isByPattern?.(name));
+    const settings = JSON.stringify([subscriptions, byPattern, startAt, active]);
     if (settings === this.settings) return;
     this.settings = settings;
     this.failures = new Map(subscriptions.map((name) => [name, new Map()]));
@@ -77,7 +82,14 @@ export class SubscriptionFollower {
     this.stopping = sharedAbortController();
     const { signal } = this.stopping;
     const watches = subscriptions.map(
-      (name) => new RoleWatch(name, { ...this.options, clock: this.clock, setting: active, signal }),
+      (name) =>
+        new RoleWatch(name, {
+          ...this.options,
+          clock: this.clock,
+          setting: active,
+          isByPattern: byPattern.includes(name),
+          signal,
+        }),
     );
     this.watches = watches;
     if (startAt === 'earliest')
@@ -102,7 +114,7 @@ export class SubscriptionFollower {
   lines(): readonly FollowedSubscription[] {
     const { topic, from, to } = this.options;
     const store = topic.cluster(to)?.failoversFrom(from);
-    return this.watches.flatMap((watch): FollowedSubscription | [] => {
+    const lines = this.watches.flatMap((watch): FollowedSubscription | [] => {
       const { subscription, gauge, reverseStop } = watch;
       if (reverseStop !== undefined) {
         const unknown = { repeats: undefined, ageMs: undefined, failure: undefined };
@@ -117,6 +129,9 @@ export class SubscriptionFollower {
       const ageMs = record && (this.clock.timeOfDay?.() ?? this.clock.now()) - record.atMs;
       return { subscription, from, to, repeats, ageMs, ...standby, failure, ...gauge.effect };
     });
+    // In an outage, the subscriptions report the cause themselves.
+    const hasFailure = lines.some(({ failure }) => failure !== undefined);
+    return hasFailure ? lines : [...lines, ...(this.options.unresolved?.() ?? [])];
   }
 
   private isActive({ subscription, active }: RoleWatch): boolean {

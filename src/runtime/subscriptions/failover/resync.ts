@@ -16,6 +16,8 @@ export interface ResyncOptions {
   readonly from: SubscriptionCluster;
   /** The standby. */
   readonly to: SubscriptionCluster;
+  /** @internal The clusters of the topic. A stored active cluster that is not among them can be replaced. */
+  readonly clusters?: readonly string[];
   /** If true, nothing is changed. */
   readonly isDryRun?: boolean;
   /** Asked if no stored role names `from` as the active cluster, with the backlog of `to` in entries. Default: the answer is no. */
@@ -61,26 +63,40 @@ export async function resyncSubscription(options: ResyncOptions): Promise<Resync
     return { isApplied: false, ...doubt, lacking: before.lacking };
   await repeated(async () => {
     await checkResync(options);
-    const standby = parseStandbyPosition((await to.failoversFrom(from.cluster).load()).get(subscription)?.evidence);
-    await to.roles?.rewind(subscription);
-    // The rewind brings back all that a retention has kept, which could fill a quota before a follower advances the mirror.
-    await advanceStandby({ subscription, source: from.cluster, to, standby, signal });
+    await rewind(options, signal);
     await checkResync(options);
     await declareMirror({ subscription, active: from, mirror: to, sparesActive: true, clock });
   });
   return { isApplied: true, ...doubt, lacking: (await repeated(compare)).lacking };
 }
 
+/**
+ * A rewind brings back all that a retention has kept, which could fill a quota before a follower advances the mirror. So the prepared
+ * position is applied, unless it leaves less than the active cluster's backlog. The consumers may then have sought backwards since.
+ */
+async function rewind({ subscription, from, to }: ResyncOptions, signal: AbortSignal): Promise<void> {
+  const records = to.failoversFrom(from.cluster);
+  const standby = parseStandbyPosition((await records.load()).get(subscription)?.evidence);
+  await to.roles?.rewind(subscription);
+  const advance = { subscription, source: from.cluster, to, standby, signal };
+  const needed = totalOf(await backlogsOn(from, subscription));
+  const { acknowledged } = await advanceStandby({ ...advance, isDryRun: true });
+  const left = totalOf(await backlogsOn(to, subscription)) - acknowledged;
+  if (acknowledged === 0) return;
+  if (left >= needed) await advanceStandby(advance);
+  else await records.write(subscription, undefined);
+}
+
 /** Returns true if a stored role names `from`. */
-async function checkResync({ subscription, from, to }: ResyncOptions): Promise<boolean> {
+async function checkResync({ subscription, from, to, clusters }: ResyncOptions): Promise<boolean> {
   const refusal = (why: string) => new IsthmusError('invalidOperation', why);
   if (to.roles === undefined) throw refusal(`${to.cluster} stores no roles, so only a switch makes it a mirror`);
   const { active } = await loadRoles([from, to], subscription);
-  if (active !== undefined && active !== from.cluster)
+  if (active !== undefined && active !== from.cluster && clusters?.includes(active) !== false)
     throw refusal(
       `the active cluster of ${subscription} is ${active}, not ${from.cluster}. Only a switch changes that`,
     );
   if ((await to.consumers(subscription)) > 0)
     throw refusal(`applications consume ${subscription} on ${to.cluster}. Stop them first`);
-  return active !== undefined;
+  return active === from.cluster;
 }

@@ -2,26 +2,26 @@
 import {
   type ClusterFacts,
   type ClusterRoles,
+  type ConsumerReport,
   factsOf,
   isAccountedFor,
   joinRoles,
   NO_ROLES,
   roleOf,
-  type Sighting,
 } from '../../../core/subscriptions/index.js';
 import type { SubscriptionCluster } from '../../../ports/index.js';
-import { loadRoles, sightingOf } from '../stored-roles.js';
+import { loadRoles, readConsumerReport } from '../stored-roles.js';
 
-/** One look at a subscription. */
+/** One reading of a subscription. */
 export interface RoleSurvey {
   readonly roles: ClusterRoles;
   /** The copy of each cluster that has answered. */
   readonly copies: ReadonlyMap<SubscriptionCluster, ClusterRoles>;
-  readonly sightings: readonly Sighting[];
+  readonly consumerReports: readonly ConsumerReport[];
   readonly clusters: readonly ClusterFacts[];
   /** Why a cluster could not be read. */
   readonly errors: ReadonlyMap<string, unknown>;
-  /** True if no cluster may have `roles` yet. The next look keeps them, because the consumers that caused a stop may have left. */
+  /** True if no cluster may have `roles` yet. The next survey keeps them, because the consumers that caused a stop may have left. */
   readonly isUnstored?: boolean;
 }
 
@@ -51,25 +51,21 @@ export async function surveyRoles(
   const asked = joined().active === undefined ? others : [];
   for (const [port, copy] of await load(asked)) copies.set(port, copy);
   const roles = joined();
-  const seen = await ask([...copies.keys()], async (port) => {
+  const answers = await ask([...copies.keys()], async (port) => {
     const isConnected = (await port.consumers(subscription)) > 0;
     const isOpen = !isConnected && port.cluster !== roles.active && roleOf(roles, port.cluster) === undefined;
     const hadConsumers = isOpen && (await port.roles?.hadConsumers(subscription)) === true;
-    return sightingOf(port, subscription, { isConnected, hadConsumers });
+    return readConsumerReport(port, subscription, { isConnected, hadConsumers });
   });
-  const sightings = seen.map(([, sighting]) => sighting);
-  const clusters = [...pair, ...asked].map(async (port): Promise<ClusterFacts> => {
-    const { cluster } = port;
-    const own = sightings.find((one) => one.cluster === cluster);
-    if (own === undefined) {
-      const isLost = cluster === roles.active && !copies.has(port) && (await port.roles?.answers()) === false;
-      return { cluster, presence: isLost ? 'lost' : 'unknown', role: roleOf(roles, cluster), consumers: 'none' };
-    }
-    const before = previous?.sightings.find((one) => one.cluster === cluster)?.lastAcknowledgement;
+  const consumerReports = answers.map(([, report]) => report);
+  const clusters = [...pair, ...asked].map(({ cluster }): ClusterFacts => {
+    const own = consumerReports.find((one) => one.cluster === cluster);
+    if (own === undefined) return { cluster, presence: 'unknown', role: roleOf(roles, cluster), consumers: 'none' };
+    const before = previous?.consumerReports.find((one) => one.cluster === cluster)?.lastAcknowledgement;
     // The rule uses the difference only if one cluster has all the consumers.
-    const source = sightings.find((one) => one !== own && one.lastAcknowledgement > 0);
+    const source = consumerReports.find((one) => one !== own && one.lastAcknowledgement > 0);
     const difference = source && (isAccountedFor(source, own) ? 'processed' : 'unproven');
     return { ...factsOf(roles, own, before), difference };
   });
-  return { roles, copies, sightings, clusters: await Promise.all(clusters), errors };
+  return { roles, copies, consumerReports, clusters, errors };
 }

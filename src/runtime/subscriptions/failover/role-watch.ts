@@ -2,6 +2,7 @@
 import { messageOf } from '../../../core/errors.js';
 import {
   afterDecision,
+  type ClusterFacts,
   type ClusterRoles,
   decideRoles,
   isAccountedFor,
@@ -15,7 +16,7 @@ import {
 import { allEnded, orUndefined, Sequence } from '../../../platform/index.js';
 import type { SubscriptionCluster } from '../../../ports/index.js';
 import { clusterOf } from '../arrival.js';
-import { isSameRoles, loadRoles, sightingOf, storeRoles } from '../stored-roles.js';
+import { isSameRoles, loadRoles, readConsumerReport, storeRoles } from '../stored-roles.js';
 import { BacklogGauge, type GaugeOptions } from './backlog-gauge.js';
 import { type RoleSurvey, surveyRoles } from './role-facts.js';
 
@@ -23,6 +24,8 @@ interface WatchOptions extends GaugeOptions {
   readonly topicName?: string;
   /** The setting `active`. */
   readonly setting: string | undefined;
+  /** See `RoleFacts`. */
+  readonly isByPattern: boolean;
   readonly onActive?: (subscription: string, cluster: string) => void;
 }
 
@@ -30,7 +33,7 @@ interface WatchOptions extends GaugeOptions {
 const KEEP_MS = 25_000;
 
 export class RoleWatch {
-  /** Whether the standby may be advanced, and whether a failover needs no confirmation, as of the last look. */
+  /** Whether the standby may be advanced, and whether a failover needs no confirmation, as of the last decision. */
   allows = { advance: false, failover: false };
   /** The cluster that the rule takes for the active one. */
   active: string | undefined;
@@ -43,7 +46,7 @@ export class RoleWatch {
   private survey: RoleSurvey | undefined;
   private isNearQuota = false;
   private keptAtMs = Number.NEGATIVE_INFINITY;
-  private readonly looks = new Sequence();
+  private readonly decisions = new Sequence();
 
   constructor(
     readonly subscription: string,
@@ -58,27 +61,27 @@ export class RoleWatch {
   }
 
   /** Rejects if one of the two clusters does not answer, after it has noted what happens on the other one. */
-  look(): Promise<void> {
-    return this.looks.run(() => (this.withoutRoles === undefined ? this.decide() : this.trustHost()));
+  applyRule(): Promise<void> {
+    return this.decisions.run(() => (this.withoutRoles === undefined ? this.decide() : this.trustHost()));
   }
 
-  /** Looks, and keeps the standby's subscription from expiring. Returns a failure that concerns this direction. */
+  /** Applies the rule, and keeps the standby's subscription from expiring. Returns a failure that concerns this direction. */
   async tend(): Promise<string | undefined> {
     const { from, to, clock, setting } = this.options;
     const { subscription, withoutRoles } = this;
     const [source, standby] = this.pair;
     // If the standby is lost, this may be the only follower that sees the other cluster.
     if ((await orUndefined(async () => standby.failoversFrom(from).isWriter?.())) === false) {
-      if (withoutRoles === undefined) await this.looks.run(() => this.readStored());
+      if (withoutRoles === undefined) await this.decisions.run(() => this.readStored());
       return undefined;
     }
-    const failure = await this.look().then(() => undefined, messageOf);
+    const failure = await this.applyRule().then(() => undefined, messageOf);
     if (setting && withoutRoles) return `the setting active has no effect, because ${withoutRoles} stores no roles`;
     const isOwn = withoutRoles ? standby.roles && (await source.consumers(subscription)) > 0 : this.standby;
     if (!isOwn) return undefined;
     if (clock.now() - this.keptAtMs >= KEEP_MS) {
       // The connection of `keep` would erase the trace for which a standby waits.
-      const isVisited = this.survey?.sightings.some((one) => one.cluster === to && one.hadConsumers);
+      const isVisited = this.survey?.consumerReports.some((one) => one.cluster === to && one.hadConsumers);
       if (!isVisited) await standby.roles?.keep?.(subscription);
       this.isNearQuota = !this.allows.advance && (await standby.roles?.isNearQuota?.(subscription)) === true;
       this.keptAtMs = clock.now();
@@ -97,21 +100,25 @@ export class RoleWatch {
 
   private async decide(): Promise<void> {
     const { subscription, pair } = this;
-    const { topic, from, to, signal } = this.options;
+    const { topic, from, to, signal, isByPattern } = this.options;
     const names = new Set(topic.directions().flat());
     const setting = [...names].find((name) => name === this.options.setting);
     const others = [...names].flatMap((name) => (name === from || name === to ? [] : (topic.cluster(name) ?? [])));
     const survey = await surveyRoles(subscription, { pair, others }, this.survey);
-    const { roles: before, clusters, copies, sightings, errors } = survey;
-    const decision = decideRoles({ stored: before.active, setting, clusters });
-    const roles = afterDecision(before, decision, { sightings, setting });
+    const { roles: before, clusters, copies, consumerReports, errors } = survey;
+    const isUnasked = (name: string) => name === before.active && clusters.every(({ cluster }) => cluster !== name);
+    const unasked = [...names]
+      .filter(isUnasked)
+      .map((cluster) => ({ cluster, presence: 'unknown', consumers: 'none' }) as const);
+    const decision = decideRoles({ stored: before.active, setting, isByPattern, clusters: [...clusters, ...unasked] });
+    const roles = afterDecision(before, decision, { consumerReports, setting });
     signal.throwIfAborted();
     const outdated = [...copies].filter(([, copy]) => !isSameRoles(copy, roles));
     this.survey = { ...survey, roles, isUnstored: true };
     const verdict = decision.standbys.get(to);
     const isMirror = decision.active === from && verdict?.state === 'mirror';
     this.allows = { advance: false, failover: isMirror && this.allows.failover };
-    this.show(roles, decision.active, verdict);
+    this.noteStatus(roles, decision.active, verdict);
     await allEnded(outdated.map(([port]) => storeRoles(port, subscription, roles)));
     this.survey = { ...survey, roles };
     const failed = [from, to].find((name) => errors.has(name));
@@ -124,9 +131,9 @@ export class RoleWatch {
     const { to } = this.options;
     const roles = await loadRoles([this.pair[1]], this.subscription);
     const role = roleOf(roles, to);
-    const stop = { state: 'stopped', reason: role === 'replaced' ? 'kept' : 'used' } as const;
+    const verdict = role === 'mirror' ? { state: role } : role && ({ state: 'stopped', reason: role } as const);
     this.survey = undefined;
-    this.show(roles, roles.active, roles.active && role ? (role === 'mirror' ? { state: role } : stop) : undefined);
+    this.noteStatus(roles, roles.active, roles.active === undefined ? undefined : verdict);
   }
 
   /** The rule needs the consumers of both clusters. A host that cannot show them promises that only consumers acknowledge. */
@@ -134,8 +141,8 @@ export class RoleWatch {
     const { subscription, pair } = this;
     const roles = await loadRoles(pair, subscription);
     const hadConsumers = (await pair[0].roles?.hadConsumers(subscription)) ?? false;
-    const from = await sightingOf(pair[0], subscription, { isConnected: false, hadConsumers });
-    const to = await sightingOf(pair[1], subscription, { isConnected: false, hadConsumers: false });
+    const from = await readConsumerReport(pair[0], subscription, { isConnected: false, hadConsumers });
+    const to = await readConsumerReport(pair[1], subscription, { isConnected: false, hadConsumers: false });
     const advance = (roles.active === from.cluster && roles.mirrors.includes(to.cluster)) || isAccountedFor(from, to);
     this.allows = { advance, failover: advance || maySwitch(NO_ROLES, from, to) };
     const failure = `the backlog on ${to.cluster} grows: it is no mirror, and nothing is acknowledged there without evidence`;
@@ -145,13 +152,23 @@ export class RoleWatch {
     this.standby = !advance && hadConsumers ? { state: 'waiting', failure, advice } : undefined;
   }
 
-  private show(roles: ClusterRoles, active: string | undefined, verdict: StandbyVerdict | undefined): void {
+  private noteStatus(roles: ClusterRoles, active: string | undefined, verdict: StandbyVerdict | undefined): void {
     const { subscription, isNearQuota } = this;
     const { topic, topicName = 'TOPIC', from, to, setting, onActive } = this.options;
     const isOn = (name: string) =>
-      this.survey?.sightings.some((one) => one.cluster === name && one.isConnected) === true;
+      this.survey?.consumerReports.some((one) => one.cluster === name && one.isConnected) === true;
     const isOwn = active === undefined ? isOn(from) || roles.used.includes(from) : active === from;
-    const situation = { topic: topicName, subscription, from, to, setting, isStored: roles.active === from };
+    const presenceOn = (name: string): ClusterFacts['presence'] =>
+      this.survey?.errors.has(name) ? 'unknown' : 'present';
+    const situation = {
+      topic: topicName,
+      subscription,
+      from,
+      to,
+      setting,
+      stored: roles.active,
+      presence: presenceOn(from),
+    };
     const report =
       isOwn && verdict && standbyReport(verdict, { ...situation, isConnected: { from: isOn(from), to: isOn(to) } });
     this.standby = report ? { ...report, ...(isNearQuota && report.state !== 'mirror' && { isNearQuota }) } : undefined;
@@ -161,7 +178,7 @@ export class RoleWatch {
       ...situation,
       from: to,
       to: from,
-      isStored: true,
+      presence: presenceOn(to),
       isConnected: { from: isOn(to), to: isOn(from) },
     };
     const isStopped = isOneWay && roles.active === to && roleOf(roles, from) === 'used';

@@ -8,7 +8,7 @@ import type { Clock } from '../../../ports/index.js';
 import { clusterOf, type SubscriptionTopic, waitForArrivals } from '../arrival.js';
 import { eachOnce, withAttempts, withLock } from '../attempts.js';
 import { layoutOf } from '../layout.js';
-import { declareMirror, loadRoles, sightingOf, traceOf } from '../stored-roles.js';
+import { declareMirror, loadRoles, readConsumerReport, traceOf } from '../stored-roles.js';
 import { type PlannedTransfer, planCountedTransfer } from './transfer.js';
 
 /** The options of `switchSubscription`. */
@@ -20,6 +20,8 @@ export interface SwitchOptions {
   /** The cluster on which they will continue. */
   readonly to: string;
   readonly codecs: Codecs;
+  /** @internal True if only a pattern selects the subscription. */
+  readonly isByPattern?: boolean | undefined;
   /** If true, nothing is changed. */
   readonly isDryRun?: boolean;
   /** If true, the switch is applied even if consumers will miss messages. */
@@ -121,12 +123,12 @@ async function attempt(
         onReading: (cluster) => onWaiting(`reading the backlog of ${subscription} on ${cluster}`),
       });
       const roles = await loadRoles([source, destination], subscription);
-      const old = await sightingOf(source, subscription, { isConnected: false, hadConsumers });
+      const old = await readConsumerReport(source, subscription, { isConnected: false, hadConsumers });
       // A trace on the destination does not count, because a switch that was killed leaves one.
-      const next = await sightingOf(destination, subscription, { isConnected: false, hadConsumers: false });
+      const next = await readConsumerReport(destination, subscription, { isConnected: false, hadConsumers: false });
       // A host without roles promises that only consumers acknowledge.
       const isTrusted = (source.roles === undefined || destination.roles === undefined) && isAccountedFor(old, next);
-      const isInDoubt = messages > 0 && !isTrusted && !maySwitch(roles, old, next);
+      const isInDoubt = messages > 0 && !isTrusted && !maySwitch(roles, old, next, options.isByPattern);
       const counts = { ...planned, ...(isInDoubt && { withoutEvidence: messages }) };
       if (isDryRun || (counts.notDelivered > 0 && !isForced) || (isInDoubt && !isConfirmed))
         return { ...counts, isApplied: false };

@@ -3,7 +3,6 @@ import { describe, expect, it } from 'vitest';
 import {
   activationOf,
   isProcessed,
-  isReloaded,
   nextActivation,
   type Role,
   UNUSED,
@@ -21,12 +20,11 @@ interface Partition {
   /** The last acknowledged entry of ten. */
   readonly upTo?: number;
   readonly newestLedger?: bigint;
-  readonly added?: number;
 }
 
-const cursorOf = ({ upTo = 0, newestLedger = 1n, added = 10, usage }: Partition) => ({
+const cursorOf = ({ upTo = 0, newestLedger = 1n, usage }: Partition) => ({
   ...{ cluster: 'west', ledgers: [at(9)], acknowledged: [[undefined, at(upTo)]] as const },
-  ...{ newestLedger, added, departed: usage?.departed ?? 0 },
+  ...{ newestLedger, departed: usage?.departed ?? 0 },
 });
 
 function show(one: WatchedSubscription, partitions: readonly Partition[], atMs = 0): void {
@@ -34,7 +32,7 @@ function show(one: WatchedSubscription, partitions: readonly Partition[], atMs =
     ...{ role, marks: {}, properties: undefined },
     usage: { ...UNUSED, ...usage },
   });
-  one.show(new Map(partitions.map((partition, id) => [id, stored(partition)])), atMs);
+  one.noteStatistics(new Map(partitions.map((partition, id) => [id, stored(partition)])), atMs);
 }
 
 function read(one: WatchedSubscription, ...partitions: readonly Partition[]): WatchedSubscription {
@@ -56,8 +54,8 @@ describe('the consumers of a subscription that is no mirror', () => {
   it.each<[Partial<Usage>, string]>([
     [{}, 'none'],
     [{ advancedAtMs: 5 }, 'none'],
-    [{ hasConsumers: true }, 'seen'],
-    [{ delivered: 3, departed: 3 }, 'seen'],
+    [{ hasConsumers: true }, 'visited'],
+    [{ delivered: 3, departed: 3 }, 'visited'],
     [{ delivered: 3, departed: 3, advancedAtMs: 5 }, 'acknowledged'],
     [{ hasConsumers: true, acknowledgedAtMs: 5 }, 'acknowledging'],
   ])('are, with the counters %j in one partition, %s', (usage, consumers) => {
@@ -80,13 +78,13 @@ describe('the consumers of a subscription that is no mirror', () => {
 
   it.each([
     [['none'], 'none'],
-    [['seen'], 'seen'],
+    [['visited'], 'visited'],
     [['acknowledging'], 'acknowledged'],
-    [['acknowledged', 'seen'], 'acknowledged'],
+    [['acknowledged', 'visited'], 'acknowledged'],
   ] as const)('that were %j are remembered as %s after a deletion, until the cluster is active', (all, consumers) => {
     const one = first({});
     for (const each of all) one.remember(each);
-    one.show(undefined, 0);
+    one.noteStatistics(undefined, 0);
     expect(one.facts()).toMatchObject({ presence: 'absent', consumers });
     one.forgetConsumers();
     expect(one.facts().consumers).toBe('none');
@@ -98,7 +96,7 @@ describe('a mirror', () => {
 
   it.each<[string, Partition, string, boolean]>([
     ['nothing happens', {}, 'none', false],
-    ['a consumer is connected', { usage: { hasConsumers: true, delivered: 3 } }, 'seen', false],
+    ['a consumer is connected', { usage: { hasConsumers: true, delivered: 3 } }, 'visited', false],
     ['a consumer has only looked', { usage: { ...LEFT, advancedAtMs: 5 } }, 'none', false],
     ['its backlog is cleared', { upTo: 9 }, 'none', false],
     ['it is rewound after a look', { upTo: -1, usage: LEFT }, 'none', false],
@@ -106,8 +104,8 @@ describe('a mirror', () => {
     ['its cursor has moved, and its topic is loaded anew', { upTo: 5, newestLedger: 2n }, 'none', true],
     ['its cursor has moved, and a consumer has left', { upTo: 5, usage: LEFT }, 'acknowledged', false],
     ['a connected consumer has acknowledged', { usage: { acknowledgedAtMs: 5 } }, 'acknowledging', false],
-  ])('shows its consumers when %s', (_, next, consumers, isOutOfSight) => {
-    expect(watched(next).facts(undefined, 0)).toMatchObject({ role: 'mirror', consumers, isOutOfSight });
+  ])('shows its consumers when %s', (_, next, consumers, isUnobserved) => {
+    expect(watched(next).facts(undefined, 0)).toMatchObject({ role: 'mirror', consumers, isUnobserved });
   });
 
   it('is not disturbed by the acknowledgements of this process', () => {
@@ -120,7 +118,7 @@ describe('a mirror', () => {
   it('is disturbed by a restore that leaves its cursor where it was', () => {
     const one = watched({});
     one.add(0, { ...cursorOf({ newestLedger: 2n }), ledgers: [at(3)] });
-    expect(one.facts().isOutOfSight).toBe(true);
+    expect(one.facts().isUnobserved).toBe(true);
   });
 
   it.each([
@@ -145,16 +143,16 @@ describe('a mirror', () => {
   });
 
   it.each<[Partition[], string]>([
-    [[{ role: MIRROR, newestLedger: 2n }, { role: MIRROR }], 'unsure'],
+    [[{ role: MIRROR, newestLedger: 2n }, { role: MIRROR }], 'unknown'],
     [[{ role: MIRROR }, { usage: LEFT }], 'used'],
-  ])('is judged by its worst partition (%#)', (partitions, sight) => {
-    expect(first(...partitions).sight).toBe(sight);
+  ])('is judged by its worst partition (%#)', (partitions, mirrorUse) => {
+    expect(first(...partitions).mirrorUse).toBe(mirrorUse);
   });
 
-  it('is out of sight until its cursor was read', () => {
+  it('is unobserved until its cursor was read', () => {
     const one = new WatchedSubscription('west');
     show(one, [{ role: MIRROR }]);
-    expect(one.sight).toBe('unsure');
+    expect(one.mirrorUse).toBe('unknown');
   });
 
   it('takes a moved cursor for that of another process, if that one is the writer', () => {
@@ -162,12 +160,12 @@ describe('a mirror', () => {
   });
 
   it.each<[Partition, string]>([
-    [{ role: { ...EAST, mirror: { newestLedger: 1n, departed: 3 } }, usage: LEFT }, 'sure'],
+    [{ role: { ...EAST, mirror: { newestLedger: 1n, departed: 3 } }, usage: LEFT }, 'unused'],
     [{ role: MIRROR, usage: LEFT }, 'used'],
-    [{ role: MIRROR, newestLedger: 2n }, 'unsure'],
-    [{}, 'unsure'],
-  ])('is judged by its stored counters after a restart (%#)', (partition, sight) => {
-    expect(first({ role: MIRROR }, partition).sight).toBe(sight);
+    [{ role: MIRROR, newestLedger: 2n }, 'unknown'],
+    [{}, 'unknown'],
+  ])('is judged by its stored counters after a restart (%#)', (partition, mirrorUse) => {
+    expect(first({ role: MIRROR }, partition).mirrorUse).toBe(mirrorUse);
   });
 
   it('remembers an acknowledgement beyond an unload, until a command gives it a higher term', () => {
@@ -178,7 +176,7 @@ describe('a mirror', () => {
 
   it('does not remember a look', () => {
     const one = watched({});
-    one.remember('seen');
+    one.remember('visited');
     expect(one.facts().consumers).toBe('none');
   });
 
@@ -219,31 +217,22 @@ describe('the roles that a decision stores', () => {
     expect([...one.rolesFor(EAST, 'mirror')]).toMatchObject([[0, { mirror: { departed: 3 } }]]);
   });
 
-  it('of a failover have the last reading of the lost cluster, which then counts as replaced until it has a role', () => {
-    const east = read(new WatchedSubscription('east'), { upTo: 4 });
-    const west = first({ role: MIRROR });
-    const role = west.rolesFor({ active: 'west', term: 2 }, { replaces: east }).get(0);
-    expect(role?.replaced).toEqual({ cluster: 'east', newestLedger: 1n, acknowledged: at(4) });
-    read(west, { role });
-    expect(east.facts(west)).toMatchObject({ role: 'replaced', isReloaded: false });
-    expect(read(east, { newestLedger: 2n, added: 0 }).facts(west)).toMatchObject({
-      role: 'replaced',
-      isReloaded: true,
-    });
-    expect(read(east, { newestLedger: 2n, added: 0 }, {}).facts(west).isReloaded).toBe(true);
-    expect(read(east, { role: { ...MIRROR, active: 'west', term: 2 } }).facts(west).role).toBe('mirror');
-    expect(read(new WatchedSubscription('north'), {}).facts(west).role).toBeUndefined();
-  });
-});
-
-it.each([
-  ['the same ledger', 1n, 1n, 0, false],
-  ['no earlier reading', undefined, 2n, 0, false],
-  ['a new ledger with all added entries', 1n, 2n, 3, true],
-  ['a new ledger with fewer than the added entries', 1n, 2n, 4, false],
-])('a topic with %s counts as loaded anew: %s %s %s %s', (_, before, newestLedger, added, expected) => {
-  const now = { newestLedger, added, ledgers: [at(9), at(2, 2)] };
-  expect(isReloaded({ cluster: 'east', newestLedger: before }, now)).toBe(expected);
+  it.each([
+    ['mirror', {}, { role: 'mirror', consumers: 'none', isUnobserved: true }],
+    ['mirror', { departed: 1 }, { role: 'mirror', consumers: 'acknowledged' }],
+    ['unsynced', {}, { role: 'kept' }],
+    [undefined, {}, { role: 'kept' }],
+  ] as const)(
+    'of a failover to a former %s give the lost cluster with %j its facts, until it has a role',
+    (by, usage, facts) => {
+      const east = read(new WatchedSubscription('east'), { usage });
+      const west = first({ role: MIRROR });
+      read(west, { role: west.rolesFor({ active: 'west', term: 2 }, { cluster: 'east', by }).get(0) });
+      expect(east.facts(west)).toMatchObject(facts);
+      expect(read(east, { role: { active: 'west', term: 2, stop: 'used' } }).facts(west).role).toBe('used');
+      expect(read(new WatchedSubscription('north'), {}).facts(west).role).toBeUndefined();
+    },
+  );
 });
 
 it('the highest term holds, a tie goes by name, and a stop without an active cluster counts as none', () => {
@@ -253,14 +242,14 @@ it('the highest term holds, a tie goes by name, and a stop without an active clu
   expect(activationOf([role('a', 0)])).toBeUndefined();
 });
 
-it('a command outranks a failover that begins from the same role, and both keep the last setting', () => {
+it('a command outranks a follower that begins from the same role, and both keep the last setting', () => {
   const latest = { ...EAST, setting: 'east' };
-  const [switched, failedOver] = [
+  const [switched, followed] = [
     nextActivation(latest, { active: 'west' }, 'command'),
     nextActivation(latest, { active: 'north' }, 'follower'),
   ];
-  expect(activationOf([failedOver, switched])).toMatchObject({ active: 'west', setting: 'east' });
-  expect(activationOf([latest, failedOver])?.active).toBe('north');
+  expect(activationOf([followed, switched])).toMatchObject({ active: 'west', setting: 'east' });
+  expect(activationOf([latest, followed])?.active).toBe('north');
 });
 
 it.each<[string, object, Partial<Usage>, boolean]>([

@@ -196,9 +196,7 @@ async function failOver(b: MemoryCluster, isDryRun = false, changes?: { left: nu
 it('isthmus switch --lost moves the subscription on the surviving cluster to the saved failover position, even if it is killed and rerun', async () => {
   const [a, b, ends] = await clusters();
   await a.state.close();
-  await expect(failOver(b)).rejects.toThrow(
-    /^b does not know what billing has acknowledged on a\. Its consumers can start/,
-  );
+  expect(await failOver(b, true)).toEqual([expect.stringContaining('does not know what was acknowledged on a')]);
 
   const createdAtMs = new Map(Array.from(ends.keys(), (segmentId) => [segmentId, 0]));
   const evidence = formatStandbyPosition({ ends, createdAtMs, arrivals: new Map() });
@@ -301,20 +299,20 @@ describe('many subscriptions', { timeout: 60_000 }, () => {
       expect.stringMatching(/^billing of public.default.orders continues on b/),
       expect.stringMatching(/^billing of public.default.orders: up to 214 messages will be redelivered/),
       expect.stringMatching(/^not covered: the subscription billing of public.default.reverse/),
-      expect.stringMatching(/^audit of public.default.reverse: b does not know what audit has acknowledged on a/),
+      expect.stringMatching(/^audit of public.default.reverse: b has no subscription audit/),
       '2 subscriptions: 1 done, 1 failed; up to 214 messages repeated on b',
     ]);
     expect(b.left).toEqual([5, 3]);
   });
 
-  it('a subscription whose consumers already run on the destination stays as it is', async () => {
+  it('a subscription whose consumers already run on the destination keeps its position', async () => {
     const [a, b] = await prepared();
     const used = { type: 'STREAM', backlogs: new Map(), consumers: 1, uncovered: [], unavailable: [] };
     const prepare = (_: PulsarAdmin, admin: PulsarAdmin) => {
       admin.subscriptions = async () => ({ type: 'ok', value: new Map([['billing', used]]) });
     };
     const lost = await called(a, b, 'switch orders --lost a --to b', { prepare });
-    expect([lost.code, lost.said.at(-1)]).toEqual([0, '1 subscription: 1 with nothing to do']);
+    expect([lost.code, lost.said.at(-1)]).toEqual([0, '1 subscription: 1 done']);
     // Nothing is synced until `a` is a mirror, and that needs a confirmation.
     expect(await called(a, b, 'switch orders --from a --to b', { prepare })).toEqual({
       code: 1,

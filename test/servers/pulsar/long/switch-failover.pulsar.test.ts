@@ -1,6 +1,6 @@
 /**
- * Pulsar 4.0.8 and 5.0.1 replicate classic topics. `east` is killed while traffic runs, the applications continue on `west`, and they
- * go back when `east` has returned. The test prints how isthmus and Pulsar's replicated subscriptions compare.
+ * Pulsar 4.0.8 and 5.0.1 replicate classic topics. `east` is killed while traffic runs, and declared lost. The applications continue on
+ * `west`, and go back when `east` has returned. The test prints how isthmus and Pulsar's replicated subscriptions compare.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, it } from 'vitest';
@@ -44,6 +44,7 @@ beforeAll(async () => {
 
   const killedAtMs = Date.now();
   await east.kill();
+  expect(await program.call('switch', '--all', '--lost', east.name, '--to', west.name)).toMatchObject({ code: 0 });
   await failover.move(killedAtMs, [west], false);
   await east.restart();
   await failover.produce(both);

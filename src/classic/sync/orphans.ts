@@ -1,0 +1,58 @@
+/** Deletes a mirror whose original was deleted. Otherwise it would fill the standby's quota, and then block the active cluster. */
+import { allEnded } from '../../platform/index.js';
+import type { Clock } from '../../ports/index.js';
+import { isDeletionDue, nextOriginal, type OriginalState, type TopicReading, UNEXPLAINED } from '../decide/index.js';
+import { type Partitions, sideOf } from './cluster-view.js';
+import type { StandbyDirection } from './direction.js';
+import { removeMirrors } from './mirrors.js';
+
+export interface OrphansOptions {
+  readonly onDeleted: (subscription: string, from: string, to: string) => void;
+  readonly clock: Clock;
+}
+
+export class Orphans {
+  private readonly originals = new Map<string, OriginalState>();
+
+  constructor(
+    private readonly direction: StandbyDirection,
+    private readonly options: OrphansOptions,
+  ) {}
+
+  willDelete(name: string): boolean {
+    const { mirrorUse, hasConsumers } = this.direction.to.of(name);
+    return this.originals.get(name)?.state === 'deleted' && mirrorUse === 'unused' && !hasConsumers;
+  }
+
+  forget(name: string): void {
+    this.originals.delete(name);
+  }
+
+  /** Call this before each round, because the original can go while its mirror is created. It uses the readings that the follower has made anyway. */
+  async follow(name: string, isNearQuota: boolean): Promise<void> {
+    const { from, to } = this.direction;
+    const { clock, onDeleted } = this.options;
+    if (to.of(name).exists && !to.of(name).role?.isCreated) return this.forget(name);
+    if (from.partitions === undefined || (from.failure ?? from.omission) !== undefined) return;
+    const reading = await readingOf(from.cluster, name, from.partitions);
+    const original = nextOriginal(this.originals.get(name) ?? UNEXPLAINED, reading, clock.now());
+    this.originals.set(name, original);
+    if (!isDeletionDue(original, clock.now(), isNearQuota) || !this.willDelete(name)) return;
+    const removed = await removeMirrors(to.topic, { isKept: (other) => other !== name, isDryRun: false });
+    this.forget(name);
+    if (removed.length > 0) onDeleted(name, from.cluster, to.cluster);
+  }
+}
+
+async function readingOf(cluster: string, name: string, partitions: Partitions): Promise<TopicReading> {
+  const all = Array.from(partitions, async ([id, one]) => {
+    const reading = {
+      hasSubscription: one.acknowledged.has(name),
+      createdAtMs: await one.createdAtMs(),
+      newestLedger: one.newestLedgerBegan && `${one.newestLedger} ${one.newestLedgerBegan}`,
+      ...sideOf(cluster, name, one),
+    };
+    return [id, reading] as const;
+  });
+  return new Map(await allEnded(all));
+}
