@@ -1,4 +1,4 @@
-/** Mutants that the judges of the worlds with Pulsar's own replicator must find. */
+/** Mutants that the judges of the worlds with Pulsar's own replicator must find, and those for the stories of the rule. */
 import type { TestedMutant } from './mutants.js';
 
 const test = 'world/standby/standby.heavy.test.ts';
@@ -80,5 +80,85 @@ export const STANDBY_MUTANTS: readonly TestedMutant[] = [
     from: 'this.wasSeen || this.expectation !== undefined',
     to: 'true',
     test,
+  },
+  {
+    what: 'stories: a pattern takes over the subscription of a standby',
+    file: 'core/subscriptions/standby-rule.ts',
+    from: "context.isByPattern && one.presence === 'present'",
+    to: 'false',
+    test: 'world/stories/rule.slow.test.ts',
+    title: 'a pattern takes over no',
+  },
+  {
+    what: 'stories: a lost cluster always returns as a mirror',
+    file: 'classic/sync/switch.ts',
+    from: "isMirror ? 'mirror' : undefined",
+    to: "'mirror'",
+    test: 'world/stories/rule.slow.test.ts',
+    title: 'fail over without a command',
+  },
+  {
+    what: 'stories: resync applies a position from before a replay',
+    file: 'runtime/subscriptions/failover/resync.ts',
+    from: 'left >= needed',
+    to: 'true',
+    test: 'world/stories/rule.slow.test.ts',
+    title: 'after a replay',
+  },
+  {
+    what: 'stories: a restore counts as the deletion of a subscription',
+    file: 'classic/decide/sync/deletion.ts',
+    from: 'return keepsLedger ?',
+    to: 'return true ?',
+    test: 'world/stories/classic.slow.test.ts',
+    title: 'as after a restore',
+  },
+  {
+    what: 'stories: a new topic counts as the deletion of a subscription',
+    file: 'classic/decide/sync/deletion.ts',
+    from: ' || !isSameTopic(before.last, now)',
+    to: '',
+    test: 'world/stories/classic.slow.test.ts',
+    title: 'created again meanwhile',
+  },
+  {
+    what: 'stories: an orphan waits for its five minutes at a full quota',
+    file: 'classic/decide/sync/deletion.ts',
+    from: '(isNearQuota || ',
+    to: '(',
+    test: 'world/stories/classic.slow.test.ts',
+    title: 'before it fills a quota',
+  },
+  {
+    what: 'stories: a failback takes the subscriptions of the standby',
+    file: 'cli/subscription-cover.ts',
+    from: 'there?.has(name) === false',
+    to: 'false',
+    test: 'world/stories/classic.slow.test.ts',
+    title: 'plant no subscription',
+  },
+  {
+    what: 'stories: the copies from a former primary are no repeats',
+    file: 'classic/decide/sync/evidence.ts',
+    from: 'this.mayGetCopiesOf(cluster)',
+    to: 'true',
+    test: 'world/stories/classic.slow.test.ts',
+    title: 'the old mirror gets nothing',
+  },
+  {
+    what: 'stories: a failed read means that no consumer runs',
+    file: 'cli/commands/switch/switch-command.ts',
+    from: "found.type === 'notFound'",
+    to: "found.type !== 'ok'",
+    test: 'world/stories/scalable.slow.test.ts',
+    title: 'no single failed read',
+  },
+  {
+    what: 'stories: a failed listing has no retry topics',
+    file: 'cli/subscription-cover.ts',
+    from: "listed.type === 'unauthorized'",
+    to: "listed.type !== 'ok'",
+    test: 'world/stories/classic.slow.test.ts',
+    title: 'retry topics cannot be listed',
   },
 ];

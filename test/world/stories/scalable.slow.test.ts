@@ -1,0 +1,85 @@
+/** The stories of syncing that only a scalable topic has. */
+import { expect, it } from 'vitest';
+import type { Scalable } from '../broker/disk.js';
+import { onModels } from '../on-model.js';
+import { TOPIC } from '../plan/plain.js';
+import { APP, stageOf, wait } from '../scalable-stage.js';
+import { failRequests, runCommand } from './command-line.js';
+
+const NAMED = { subscriptions: [APP], active: 'east' };
+const ALL = { subscriptions: ['*'], active: 'east' };
+const run = (line: string, settings = NAMED) => runCommand(line, { topics: { [TOPIC]: settings } });
+const isStatistics = (path: string) => path.endsWith(`${TOPIC}/stats`);
+
+function story(title: string, script: (stage: ReturnType<typeof stageOf>) => Promise<void>) {
+  it(title, () => onModels({ east: {}, west: {} }, (brokers) => script(stageOf(brokers))), 120_000);
+}
+
+story('--lost stores the role while consumers run on the standby', async (stage) => {
+  await stage.start(NAMED);
+  await stage.east.send(2);
+  await stage.west.consume(2, async () => {
+    expect((await run('switch --all --lost east --to west')).code).toBe(0);
+    await wait(20);
+  });
+  expect([stage.east.backlog(), stage.lines()]).toMatchObject([2, [{ from: 'west', state: 'stopped' }]]);
+});
+
+story('--lost stores the role of a subscription that has never had a consumer', async (stage) => {
+  await stage.start(NAMED);
+  expect(await run('switch --all --lost east --to west')).toMatchObject({
+    code: 0,
+    said: expect.stringContaining('consumers get everything'),
+  });
+  await wait(20);
+  expect(stage.lines()).toMatchObject([{ from: 'west', state: 'stopped' }]);
+});
+
+story('a failback needs no --force for a mirror that only lags', async (stage) => {
+  await stage.start(NAMED);
+  await stage.resync(stage.east, { confirm: async () => true });
+  await stage.east.send(2);
+  stage.east.clear();
+  expect(await run('switch --all --from west --to east')).toMatchObject({
+    code: 0,
+    said: expect.stringContaining('east is the active cluster'),
+  });
+});
+
+story('no single failed read lets a switch turn the direction under running consumers', async ({ east, west }) => {
+  const tryEach = async () => {
+    for (const failed of [1, 2, 3]) {
+      let count = 0;
+      const mend = failRequests(east.broker, (path) => isStatistics(path) && ++count === failed);
+      expect(await run('switch --all --from east --to west --yes')).toMatchObject({
+        code: 1,
+        said: expect.stringContaining('Stop them first'),
+      });
+      mend();
+    }
+  };
+  await east.consume(0, () => west.consume(0, tryEach));
+});
+
+story('a pattern whose subscriptions cannot be listed is a problem', async (stage) => {
+  await stage.start({ subscriptions: ['new-*', `!${APP}`], active: 'east' });
+  const mend = failRequests(stage.east.broker, isStatistics);
+  await wait(120);
+  expect(stage.problems()).toContainEqual(
+    expect.objectContaining({ cause: expect.stringContaining('pattern may miss') }),
+  );
+  mend();
+  await wait(30);
+  expect(stage.lines()).toEqual([]);
+});
+
+story('a pattern names a subscription of the standby alone as not covered, and no switch takes it', async (stage) => {
+  const { controller, disk } = stage.west.broker;
+  controller.subscribe(TOPIC, disk.scalables.get(TOPIC) as Scalable, 'report', 'STREAM');
+  await stage.start(ALL);
+  const cause = `not covered: the subscription report of ${TOPIC}`;
+  expect([stage.lines(), stage.problems()]).toMatchObject([[{ subscription: APP }], [{ cause }]]);
+  const { said } = await run('switch --all --from west --to east', ALL);
+  expect(said).toContain(cause);
+  expect(said).toContain('1 subscription: 1 done');
+});
