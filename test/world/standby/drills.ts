@@ -93,6 +93,41 @@ export const DRILLS: Readonly<Record<string, Kind>> = {
       drill(world, { ...happening, ms: happening.ms / 2 });
     },
   },
+  /** The cluster of the application is down for maintenance, and a drill takes place meanwhile. The application waits. */
+  drillInMaintenance: {
+    share: 0.3,
+    most: 1,
+    ms: [40_000, 100_000],
+    disturbs: true,
+    apply(world, happening) {
+      const application = world.application(happening.topic);
+      application.stop(happening.ms + 40_000);
+      application.produce(3_000);
+      world.later(5_000, () => {
+        world.interrupt(application.home, 'stopped', happening.ms - 5_000);
+        consumeOn(world, standbyOf(world, happening), { ...happening, ms: happening.ms / 2 });
+      });
+    },
+  },
+  /** A disaster by the runbook: `switch --lost`, and then the consumers. */
+  runbook: {
+    share: 0.5,
+    most: 1,
+    ms: [20_000, 120_000],
+    disturbs: true,
+    apply(world, happening) {
+      const application = world.application(happening.topic);
+      const { home, topic } = application;
+      const standby = standbyOf(world, happening);
+      if (application.isStopped || !standby.isUp || !world.areRelated(home.name, standby.name)) return;
+      application.stops++;
+      world.interrupt(home, 'killed', happening.ms);
+      world.operator.failOver(topic, [home.name, standby.name], () => {
+        application.stops--;
+        application.moveTo(standby);
+      });
+    },
+  },
   /** One process gets a file that names any cluster, or none. */
   editFile: {
     share: 0.3,

@@ -56,6 +56,8 @@ export class HarmJudge {
  * cluster has consumers, or has the only subscription and is named by the setting.
  */
 function isMistakenForStandby(world: World, { broker, topic, others, isCreated }: SubscriptionRecord): boolean {
+  // A pattern takes over no subscription, whatever the brokers show.
+  if (world.product.isByPattern && !isCreated) return false;
   const hasTrace = partitionsOf(broker, topic).some(
     ({ subscriptions }) => subscriptions.get(BILLING)?.counted.messagesOut,
   );

@@ -1,7 +1,7 @@
 /** The commands of the operator. Each is a process of its own, and a judge gets its result. */
 
 import type { FollowedTopic } from '../../../src/classic/ports/index.js';
-import { declareStandby, resyncClassic, switchClassic } from '../../../src/classic/sync/index.js';
+import { declareStandby, replaceLostCluster, resyncClassic, switchClassic } from '../../../src/classic/sync/index.js';
 import { findClassic } from '../../../src/classic/topics/classic-topics.js';
 import {
   coveredBy,
@@ -91,21 +91,55 @@ export class Operator extends Commands<World> {
   }
 
   /** Runs the command that the status names. The consumers go on. */
-  follow([command, topic = '', , , from = '', , to = '']: readonly string[]): void {
+  follow([command, topic = '', , flag, from = '', , to = '']: readonly string[]): void {
     const { world } = this;
     const { home } = world.application(topic);
-    world.count(`advice:${command}`);
+    world.count(`advice:${flag === '--lost' ? flag : command}`);
+    const onEnd = (isAccepted: boolean | undefined) => {
+      if (!isAccepted) world.report('progress: command', `the advised ${command} from ${from} to ${to} is refused`);
+    };
     if (home.name !== (command === 'switch' ? to : from))
       world.report(
         'truth: false alarm',
         `the application runs on ${home.name}, and the status advises ${command} from ${from} to ${to}`,
       );
-    else if (command === 'switch') this.runSwitch(topic, [from, to], { isForced: false, confirms: true });
-    else this.resync(topic, [from, to], true);
+    else if (flag === '--lost') this.failOver(topic, [from, to]);
+    else if (command === 'switch') this.runSwitch(topic, [from, to], { isForced: false, confirms: true }, onEnd);
+    else this.resync(topic, [from, to], true, onEnd);
+  }
+
+  /** `switch --lost`. Only a failover to a mirror lets isthmus acknowledge on the lost cluster. */
+  failOver(topic: string, names: readonly [string, string], onEnd?: () => void): void {
+    const { world } = this;
+    const lost = world.record(world.broker(names[0]), topic);
+    const to = world.record(world.broker(names[1]), topic);
+    const mayBeMirror = !to.isKnownToBeUsed;
+    if (mayBeMirror) lost.commands++;
+    world.setActive(topic, undefined);
+    const work = (process: string) => {
+      world.loop.trace(() => `${process} begins for ${topic} from ${names.join(' to ')}`);
+      world.readOnly.set(process, names[0]);
+      return replaceLostCluster(this.optionsOf(process, topic, names, {}));
+    };
+    this.run('failOver', work, (result) => {
+      world.count(`failOver:${result?.type ?? 'failed'}`);
+      if (mayBeMirror) lost.commands--;
+      // An attempt may have stored the role, and lost its answer.
+      if (mayBeMirror && result?.type !== 'wasNoMirror' && result?.type !== 'elsewhere') lost.giveUp();
+      to.isMirror = false;
+      lost.isMirror = false;
+      world.switchedAtMs = world.loop.nowMs;
+      onEnd?.();
+    });
   }
 
   /** Without `confirms`, the clusters may be swapped. The command rightly refuses that, and consumers on the standby. */
-  resync(topic: string, names: readonly [string, string], confirms: boolean): void {
+  resync(
+    topic: string,
+    names: readonly [string, string],
+    confirms: boolean,
+    onEnd?: (isAccepted: boolean) => void,
+  ): void {
     const { world } = this;
     const [from, to] = names.map((name) => world.record(world.broker(name), topic));
     if (from === undefined || to === undefined || !world.areRelated(...names)) return;
@@ -124,6 +158,7 @@ export class Operator extends Commands<World> {
       (result) => {
         if (confirms) to.commands--;
         world.count(`resync:${result?.outcome ?? 'refused'}`);
+        onEnd?.(result !== undefined);
         if (!world.writers.has(name)) return;
         if (confirms) to.giveUp();
         to.isMirror = result?.outcome === 'done' && to.visitors === 0 && world.application(topic).home !== to.broker;
@@ -230,6 +265,7 @@ export class Operator extends Commands<World> {
     return {
       ...{ from, to, others: all.filter((one) => one !== from && one !== to), subscription: BILLING },
       active: this.world.product.activeOf(process),
+      isByPattern: this.world.product.isByPattern,
       confirm: async () => false,
       ...{ isDryRun: false, isForced: false, storedRanges: 10_000, onWaiting: () => undefined, ...running(), ...flags },
     };

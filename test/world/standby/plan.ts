@@ -21,6 +21,12 @@ export interface Mix {
   readonly audit: boolean | 'positions';
   /** The application begins on `a`, so another value is wrong. */
   readonly active: string | undefined;
+  /** If true, a pattern selects the subscription. */
+  readonly isByPattern?: boolean;
+  /** If true, the subscription on `b` begins as the mirror of a cluster from which the topic was moved to `a`. */
+  readonly hasOldRole?: boolean;
+  /** If true, the operator reads the status during an outage too. */
+  readonly isOnCall?: boolean;
   readonly type: SubscriptionType;
   readonly isCumulative: boolean;
   /** How many messages a consumer gets before it processes them. */
@@ -61,7 +67,15 @@ export function drawPlan(seed: number): Plan {
   const file = new Dice(seed, 'standby file');
   const active = drawn.follows && file.chance(0.35) ? file.pick(['a', 'a', 'b']) : drawn.active;
   const audit = drawn.audit && new Dice(seed, 'standby audit').pick([true, 'positions'] as const);
-  const mix = { ...drawn, active, audit };
+  const roles = new Dice(seed, 'standby roles');
+  const mix = {
+    ...drawn,
+    active,
+    audit,
+    isByPattern: roles.chance(0.25),
+    isOnCall: roles.chance(0.5),
+    hasOldRole: roles.chance(0.15) && drawn.isPrepared,
+  };
   const manner = new Dice(seed, 'standby manner');
   const [lengthMs, unrest] = [manner.span(40_000, 240_000), manner.pick([0.25, 1])];
   const happenings = Object.entries(KINDS).flatMap(([kind, { share, most = 3, ms, disturbs, isSudden, fits }]) => {

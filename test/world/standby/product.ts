@@ -15,8 +15,11 @@ export class Product {
   readonly named = new Set<string | undefined>();
   /** By process: the setting `active`, if its file is not the first one. */
   private readonly files = new Map<string, string | undefined>();
+  /** False once the operator has listed the name. */
+  isByPattern: boolean;
 
   constructor(private readonly mix: Mix) {
+    this.isByPattern = mix.isByPattern === true;
     this.named.add(mix.active);
   }
 
@@ -53,7 +56,11 @@ export class Product {
     return {
       topics: {},
       classicTopics: {
-        [`${NAMESPACE}/*`]: { subscriptions: follows ? [BILLING] : [], audit, ...(active && { active }) },
+        [`${NAMESPACE}/*`]: {
+          subscriptions: follows ? [this.isByPattern ? `${BILLING}*` : BILLING] : [],
+          audit,
+          ...(active && { active }),
+        },
       },
       defaults: { auditIntervalSeconds: 30 },
     };

@@ -12,7 +12,7 @@ export const ROUND_MS = 6_000;
 /** The longest time between two readings of the counters. */
 const NOTICE_MS = 20_000;
 
-/** Consumers have acknowledged since the last command or failover that could make this subscription a mirror. */
+/** Consumers have acknowledged since the last command that could make this subscription a mirror. */
 interface Use {
   /** The loaded partitions whose counters show them, each since when. */
   readonly partitions: Map<Topic, number>;
@@ -34,7 +34,7 @@ export class SubscriptionRecord {
   /** True if isthmus has ever created the subscription. */
   isCreated = false;
   hadConsumers = false;
-  /** True once a command or a failover has let it become a mirror. */
+  /** True once a command has let it become a mirror. */
   wasGivenUp = false;
   /** True while isthmus must treat it as a mirror of the active cluster: no consumer can have acknowledged since it became one. */
   isMirror = false;
@@ -43,16 +43,14 @@ export class SubscriptionRecord {
   /** The consumers of people that are connected, and among them those of a second region. */
   visitors = 0;
   regions = 0;
-  /** When this cluster was last lost to isthmus while consumers began to acknowledge on another one. */
-  private lostAtMs: number | undefined;
-  private loaded = { partitions: [] as readonly Topic[], atMs: 0 };
 
   constructor(
     private readonly world: World,
     readonly broker: Broker,
     readonly topic: string,
   ) {
-    this.isMirror = world.mix.isPrepared && world.mix.active === 'a' && broker.name !== 'a';
+    const { isPrepared, active, isByPattern, hasOldRole } = world.mix;
+    this.isMirror = isPrepared && !isByPattern && !hasOldRole && active === 'a' && broker.name !== 'a';
   }
 
   /** The same subscription on the other clusters. */
@@ -70,22 +68,14 @@ export class SubscriptionRecord {
 
   /** Call this once in a second, and before a judgement. */
   observe(): void {
-    const { world, broker, use, loaded } = this;
+    const { world, use } = this;
     const { nowMs } = world.loop;
-    const partitions = [...broker.loaded.values()].filter(({ name }) => name.includes(this.topic));
-    if (partitions.some((one) => !loaded.partitions.includes(one))) this.loaded = { partitions, atMs: nowMs };
     const isRead = ([partition, sinceMs]: readonly [Topic, number]) =>
       this.isLoaded(partition) && nowMs - Math.max(sinceMs, world.calmAtMs) > NOTICE_MS;
     if (use !== undefined && world.mix.follows) use.isNoticed ||= [...use.partitions].some(isRead);
-    if (world.isLost(broker) && this.others.some((other) => other.use?.isNoticed === false)) this.lostAtMs = nowMs;
-    // A real failover: the cluster was lost while the consumers began elsewhere, and has loaded the topic anew.
-    if (this.lostAtMs === undefined || this.loaded.atMs < world.unrestSinceMs(this.lostAtMs)) return;
-    this.lostAtMs = undefined;
-    if (![...(use?.partitions.keys() ?? [])].some((one) => this.isLoaded(one) && partitions.length === 1))
-      this.giveUp();
   }
 
-  /** A command or a real failover allows the subscription to become a mirror. */
+  /** Only a confirmed command allows the subscription to become a mirror. */
   giveUp(): void {
     this.use = undefined;
     this.wasGivenUp = true;
@@ -123,7 +113,6 @@ export class SubscriptionRecord {
     this.use ??= { partitions: new Map(), isNoticed: false };
     if (isWhole && !this.use.partitions.has(partition)) this.use.partitions.set(partition, world.loop.nowMs);
     if (world.active(this.topic) !== this.broker) world.setActive(this.topic, undefined);
-    for (const other of this.others) other.observe();
   }
 
   onUpset(): void {

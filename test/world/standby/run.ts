@@ -2,6 +2,7 @@
 import type { SupervisorStatus } from '../../../src/index.js';
 import { Loop } from '../machine/loop.js';
 import { type Outcome, runGuarded } from '../run.js';
+import { adviceIn, follow } from './advice.js';
 import type { Plan } from './plan.js';
 import { NO_LIMITS } from './policies.js';
 import { World } from './world.js';
@@ -11,6 +12,8 @@ const TICK_MS = 1_000;
 const VISIT_MS = 16_000;
 const OUTAGE_MS = 100_000;
 const SETTLE_MS = 300_000;
+/** Enough for a problem that shows after a minute, a new file, and two commands for each standby. */
+const MAX_STEPS = 14;
 
 export async function runWorld(plan: Plan, onLine?: (line: string) => void): Promise<Outcome> {
   const world = new World(new Loop(plan.seed, onLine), plan.mix);
@@ -63,20 +66,14 @@ async function live(world: World, { mix, happenings }: Plan): Promise<void> {
     application.send();
   }
   await pass(VISIT_MS);
-  // The operator names the cluster of the application in each file, and runs the commands that the status names.
-  for (const program of world.programs) {
-    world.product.editFile(program.name, 'a');
-    program.reload();
-  }
-  for (let count = 0; mix.follows && count < 2 * mix.clusters.length * mix.topics.length; count++) {
+  // Each problem of syncing must end when the operator does what the status says.
+  for (let count = 0; mix.follows && count < MAX_STEPS; count++) {
     await pass(VISIT_MS);
-    const lines = (await observe(world)).flatMap(({ topics }) => topics).flatMap(({ subscriptions }) => subscriptions);
+    const statuses = await observe(world);
     // Of three clusters, a stopped standby can still follow a cluster that the consumers have left.
-    const held = lines
-      .filter(({ state }) => state !== 'mirror')
-      .sort((x, y) => Number(y.to === 'a') - Number(x.to === 'a'));
-    if (held.length === 0) break;
-    if (held[0]?.advice?.command !== undefined) operator.follow(held[0].advice.command);
+    const all = adviceIn(statuses).sort((x, y) => Number(y.to === 'a') - Number(x.to === 'a'));
+    if (all.length === 0 && [...world.consumers.unsettled(statuses)].length === 0) break;
+    all.some((advice) => follow(world, advice));
     await until(() => operator.running === 0);
   }
   await settle(world);
@@ -111,5 +108,7 @@ async function observe(world: World): Promise<readonly SupervisorStatus[]> {
   world.consumers.judgeStatus(statuses);
   world.copies.judgeStatus(statuses);
   world.recoveryPoint.judgeStatus(statuses);
+  if (world.mix.isOnCall && world.operator.running === 0)
+    adviceIn(statuses).some((advice) => advice.remedy.includes(' is lost') && follow(world, advice));
   return statuses;
 }

@@ -12,6 +12,7 @@ import type { Happening } from '../plan/happening.js';
 import { BILLING, NAMESPACE } from '../plan/mix.js';
 import { describeHappening } from '../plan/plan.js';
 import { Application } from './application.js';
+import { partitionsOf } from './disks.js';
 import { judgeAuthority } from './judge-authority.js';
 import { ConsumerJudge } from './judge-consumers.js';
 import { CopyJudge } from './judge-copies.js';
@@ -91,6 +92,7 @@ export class World {
     if ((mix.active ?? 'a') === 'a') for (const topic of mix.topics) this.setActive(topic, this.broker('a'));
     introduce(this.brokers, this.network);
     for (const broker of this.brokers) this.furnish(broker);
+    if (mix.hasOldRole) this.storeOldRole();
     this.programs = mix.processes.map((name) => new Program(loop, this.product, name));
     this.applications = mix.topics.map((topic) => new Application(this, topic, this.broker('a')));
   }
@@ -128,17 +130,6 @@ export class World {
 
   setActive(topic: string, broker: Broker | undefined): void {
     this.actives.set(topic, broker);
-  }
-
-  /** True if a process of isthmus may get no answer from a whole cluster. */
-  isLost(broker: Broker): boolean {
-    const isCutOff = this.mix.processes.some((process) => this.network.route(process, broker.name).isBlocked);
-    return !broker.isUp || isCutOff || this.loop.nowMs < broker.overloadedUntilMs;
-  }
-
-  /** When the disturbances began from which isthmus had not recovered at some time. */
-  unrestSinceMs(atMs: number): number {
-    return Math.min(atMs, ...this.disturbances.flatMap((one) => (one.calmAtMs >= atMs ? one.atMs : []))) - ROUND_MS;
   }
 
   /** True if a fault can have delayed an acknowledgement that isthmus has planned for a cluster at about that time. */
@@ -343,6 +334,13 @@ export class World {
     this.setPolicies(broker, { ...retentionOf(retentionMinutes), ...limits[broker.name] });
     broker.setRights(NAMESPACE, READER, ['consume']);
     for (const topic of topics) this.create(broker, topic);
+  }
+
+  private storeOldRole(): void {
+    const role = { version: 1, cluster: 'b', active: 'old', term: 1, mirror: { newestLedger: '0', departed: 0 } };
+    for (const { stored } of this.mix.topics.flatMap((topic) => partitionsOf(this.broker('b'), topic)))
+      stored.subscriptionProperties = new Map([[BILLING, { 'isthmus.role': JSON.stringify(role) }]]);
+    this.actives.clear();
   }
 
   private setReplication(broker: Broker): void {
