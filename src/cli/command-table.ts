@@ -186,7 +186,7 @@ const TABLE = {
     },
     summary: 'fail over or fail back: make another cluster the active one',
     details:
-      'Consumers continue there where they stopped. Stop them first. Without SUBSCRIPTION, it switches all subscriptions that the configuration lists.',
+      'Consumers continue there where they stopped. Stop them first. For a drill, use --dry-run. Without SUBSCRIPTION, it switches all subscriptions that the configuration lists.',
     examples: [
       'switch shop/eu/orders billing --from east --to west',
       'switch --all --lost east --to west',
