@@ -25,7 +25,7 @@ const CORE = {
   'core/selection': ['core/ring'],
   'core/inventory': ['core/selection'],
   'core/health': ['core/entry', 'core/replication', 'core/convergence'],
-  'core/recovery-point': [],
+  'core/recovery-point': ['core/entry'],
 };
 
 /** The classic topics. Only the published supervisor, the program and three folders of the Pulsar adapter import them. */

@@ -6,7 +6,7 @@ import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { SOURCE_POSITION_PROPERTY } from '../../src/core/entry/index.js';
+import { MOVED_POSITION_PROPERTY, SOURCE_POSITION_PROPERTY } from '../../src/core/entry/index.js';
 import type { Cluster } from './brokers.js';
 import { CLIENT_STACK, javaTools, javaTools4 } from './java.js';
 
@@ -175,7 +175,7 @@ export interface RawEntry {
 
 type Call = Readonly<Record<string, unknown>>;
 
-const IGNORED_PROPERTIES = [SOURCE_POSITION_PROPERTY];
+const IGNORED_PROPERTIES = [SOURCE_POSITION_PROPERTY, MOVED_POSITION_PROPERTY];
 
 /**
  * Time limit for an answer of the Java process, in milliseconds. It is shorter than the time limit of a test, so that a failure

@@ -6,7 +6,7 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import type { Cluster } from './brokers.js';
 import { type OrderShape, type Orders, startOrders } from './orders.js';
-import { addressOf, replicatedNamespace } from './replicating.js';
+import { replicatedNamespace, sharedTenant } from './replicating.js';
 import { ReplicatorProcess } from './replicator.js';
 import { rest } from './rest.js';
 
@@ -49,12 +49,7 @@ export async function runRepairStory(story: RepairStory): Promise<RepairVerdict>
   const orders = await startOrders(topic);
   let isthmus: ReplicatorProcess | undefined;
   try {
-    for (const cluster of clusters) {
-      const known = (await rest(cluster, 'GET', 'clusters')) as readonly string[];
-      for (const other of clusters.filter(({ name }) => !known.includes(name)))
-        await rest(cluster, 'PUT', `clusters/${other.name}`, addressOf(other));
-      await rest(cluster, 'PUT', `tenants/${tenant}`, { allowedClusters: clusters.map(({ name }) => name) });
-    }
+    await sharedTenant(clusters, tenant);
     await replicatedNamespace(clusters, namespace);
     for (const cluster of clusters) await rest(cluster, 'POST', `namespaces/${namespace}/deduplication`, true);
     // Only the claim about the sequence id needs this. A broker deduplicates copies by their source position, under the name of the

@@ -13,16 +13,28 @@ export async function startReplicating(
   const settings = { systemTopicEnabled: true, topicLevelPoliciesEnabled: true, ...options.settings };
   const brokers = await startNamed(names, (i) => ({ ...options, settings, version: versions[i] ?? 5 }));
   try {
-    for (const cluster of brokers.all) {
-      for (const other of brokers.all) {
-        if (other !== cluster) await rest(cluster, 'PUT', `clusters/${other.name}`, addressOf(other));
-      }
-      await rest(cluster, 'PUT', 'tenants/geo', { allowedClusters: names });
-    }
+    await sharedTenant(brokers.all, 'geo');
     return brokers;
   } catch (error) {
     await brokers.stop();
     throw error;
+  }
+}
+
+/** Makes the clusters known to each other, and creates a tenant that may use all of them. */
+export async function sharedTenant(
+  clusters: readonly Cluster[],
+  tenant: string,
+  adminRoles: readonly string[] = [],
+): Promise<void> {
+  for (const cluster of clusters) {
+    for (const other of clusters.filter((one) => one !== cluster)) {
+      await rest(cluster, 'PUT', `clusters/${other.name}`, addressOf(other)).catch(async (error: unknown) => {
+        // Other tests share these clusters.
+        if (!((await rest(cluster, 'GET', 'clusters')) as readonly string[]).includes(other.name)) throw error;
+      });
+    }
+    await rest(cluster, 'PUT', `tenants/${tenant}`, { adminRoles, allowedClusters: clusters.map(({ name }) => name) });
   }
 }
 

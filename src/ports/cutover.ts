@@ -67,6 +67,10 @@ export interface CutoverPorts {
   leftBehind?(options: { readonly carries: boolean }): Promise<readonly InventoryItem[]>;
   /** Returns sentences for the operator about what the cut-over cannot do with these ports. */
   warnings?(): Promise<readonly string[]>;
+  /** After `leftBehind`: why the destination would lose new messages, and the way out. @internal */
+  objection?(): string | undefined;
+  /** Returns why the hand-over to the destination would fail now, and the way out. @internal */
+  whyUnready?(): Promise<string | undefined>;
   /** Returns why the source would refuse a fence now, and the way out; undefined if nothing is known against it. */
   whyUnfenceable?(): Promise<string | undefined>;
   /** Returns why a producer can send to the source now; undefined if the fence holds. */

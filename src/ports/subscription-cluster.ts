@@ -25,6 +25,10 @@ export interface SubscriptionCluster {
   ): Promise<SegmentReader>;
   /** @internal A restored Pulsar topic continues in a new ledger, so its end can be after forgotten entries. */
   entry?(segmentId: number, evidence: Evidence): Promise<Fact<'entry'>>;
+  /** @internal The last position of each ledger of a segment. `known` is an earlier answer, which saves requests. */
+  ledgers?(segmentId: number, known: readonly SourcePosition[]): Promise<readonly SourcePosition[]>;
+  /** @internal The first entry after a position that consumers would see. It costs less than `read`. */
+  entryAfter?(segmentId: number, after: SourcePosition | undefined): Promise<StoredEntry | undefined>;
   /** @internal See `EntrySource.notes`. */
   notesTo?(destination: string): Promise<SourceNotes>;
   /** @internal The durable subscriptions of applications. Without it, the setting `subscriptions` can have no pattern. */

@@ -185,6 +185,8 @@ export interface MoveContext {
   readonly notify: Notify;
   /** Returns all configured moves. */
   readonly moves?: () => Moves;
+  /** @internal */
+  readonly selection?: () => Selection;
   /** True while this process is the leader of the source's cluster. */
   readonly isLeader: () => boolean;
   /** Call this when a topic was deleted, or has another number of partitions. The move is closed, and opened again. */
@@ -207,6 +209,8 @@ export interface OpenedMove {
   readonly group?:
     | { readonly name: string; readonly phase: 'preparing' | 'stopping' | 'committing' | 'done' | 'undoing' }
     | undefined;
+  /** See `MoveOptions`. @internal */
+  readonly usesMovedPosition?: boolean | undefined;
   /** The problems of the move that the adapter knows. Must not wait. */
   conditions?(): Iterable<Condition>;
   /** Called when the replicator has stopped. */

@@ -27,6 +27,7 @@ export const TOPIC = 't/n/x';
 export const NOW_MS = 1_700_000_000_000;
 export const NO_LIMITS: RepairFacts = {
   isCompacted: false,
+  hasShadows: false,
   quota: { bytes: 0, ageMs: 0 },
   backlogBytes: 0,
   ttlMs: 0,
@@ -183,7 +184,7 @@ export class Pair {
   readonly producers = { opened: 0, open: 0 };
   readonly ports: ClassicRepairPorts = {
     facts: async () => NO_LIMITS,
-    replicator: async () => ({ isConnected: true, oldestMs: 0 }),
+    replicator: async () => ({ isConnected: true, backlog: 0, oldestMs: 0 }),
     standing: async () => 'known',
     schemas: { translate: async (version) => ({ type: 'translated', version }) },
     open: async ({ segmentId }, onResult) => {

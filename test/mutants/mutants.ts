@@ -6,6 +6,7 @@
 import type { SimulateOptions } from 'isthmus/simulator';
 import { ADAPTER_MUTANTS } from './adapter-mutants.js';
 import { AUDIT_MUTANTS } from './audit-mutants.js';
+import { BYSTANDER_MUTANTS } from './bystander-mutants.js';
 import { FORWARDING_MUTANTS } from './forwarding-mutants.js';
 import { HEALTH_MUTANTS } from './health-mutants.js';
 import { SIMULATED_LOSS_MUTANTS, TESTED_LOSS_MUTANTS } from './loss-mutants.js';
@@ -856,6 +857,7 @@ export const ALL_MUTANTS = [
   ...TESTED_RESTORE_MUTANTS,
   ...MENDED_MUTANTS,
   ...FORWARDING_MUTANTS,
+  ...BYSTANDER_MUTANTS,
   {
     what: 'cut-over: a subscription that is created meanwhile is left behind',
     file: 'runtime/cutover/cutover.ts',

@@ -137,7 +137,9 @@ export class SourceWatch {
     const update = () => this.update(direction);
     begin('explain', () => replicator.explain());
     if (replicator.meter.late.length > 0) begin('count', () => replicator.count().finally(update));
-    for (const [name, one] of subscriptions)
+    for (const [name, one] of subscriptions) {
+      if (one.heads.isDue) begin(`head ${name}`, () => one.heads.read(this.site).finally(update));
       if (one.isSearchDue) begin(`search ${name}`, () => one.search().finally(update));
+    }
   }
 }

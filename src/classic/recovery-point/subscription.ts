@@ -1,5 +1,11 @@
 /** Works out what a failover of one subscription would miss and skip. It reads entries only if the standby seems to lack some. */
-import { type Condition, commandFor, type FailoverEffect, messagesText } from '../../core/health/index.js';
+import {
+  type Condition,
+  commandFor,
+  type FailoverEffect,
+  messagesText,
+  movedCondition,
+} from '../../core/health/index.js';
 import { commonRanges, type PositionRanges } from '../../core/subscriptions/index.js';
 import { timeOfDay } from '../../platform/index.js';
 import {
@@ -11,6 +17,7 @@ import {
   deficitOf,
   effectOf,
   entriesIn,
+  estimatedLosses,
   findDropped,
   type Losses,
   lossesOf,
@@ -18,6 +25,7 @@ import {
   openOn,
 } from '../decide/index.js';
 import { type Partitions, sideOf } from '../sync/index.js';
+import { BacklogHeads } from './backlog-heads.js';
 import type { ReplicatorWatch } from './direction.js';
 import type { WatchOptions } from './site.js';
 
@@ -33,6 +41,8 @@ interface Search {
 
 export class SubscriptionWatch {
   effect: FailoverEffect = {};
+  readonly heads = new BacklogHeads();
+  private hasMoved = false;
   private losses: Losses | undefined;
   private isSkipping = false;
   /** Both by partition. */
@@ -62,6 +72,7 @@ export class SubscriptionWatch {
     const waiting: Amount[] = [];
     let losses: Losses | undefined = NO_LOSSES;
     this.isSkipping = isSkipping;
+    this.hasMoved = false;
     this.due = new Map();
     for (const [id, here] of partitions) {
       const partition = meter.partitions.get(id);
@@ -108,6 +119,7 @@ export class SubscriptionWatch {
     const place = { ...meter.place, subscription: this.name };
     const cause = `a failover would miss ${messagesText(Math.round(messages), isEstimate)} that ${to} does not have, and that Pulsar will not send`;
     const remedy = `let the consumers on ${from} process them before a failover`;
+    if (this.hasMoved) return yield movedCondition(place, Math.round(messages), isEstimate);
     const repair = {
       remedy: `${remedy}. If the replicator has lost them, send them again`,
       command: [...commandFor('verify', place), '--repair'],
@@ -128,7 +140,12 @@ export class SubscriptionWatch {
     const losses = last && lossesOf(last.dropped, pair);
     // New messages can make up the deficit, so only another search ends a finding.
     const hasLosses = losses !== undefined && losses !== NO_LOSSES;
-    if (deficit <= 0 && !isSkipping && !isUnreplicated && !hasLosses) return NO_LOSSES;
+    // Consumers that keep up have no entry left from the reading before.
+    const isLagging = entriesIn(pair.source, commonRanges(openOn(pair.source), pair.sent)) > 0;
+    const isMoved = isLagging && this.heads.update(id, pair.source);
+    this.hasMoved ||= isMoved === true;
+    if (deficit <= 0 && !isSkipping && !isUnreplicated && !hasLosses && !isMoved)
+      return isMoved === false ? NO_LOSSES : undefined;
     // A backlog whose beginning lacks nothing would only be read again.
     const isWorse =
       last === undefined || (deficit > last.deficit && last.dropped.isComplete) || (isSkipping && !last.isSkipping);
@@ -139,6 +156,6 @@ export class SubscriptionWatch {
       (last.dropped.entries.length > 0 && (deficit !== last.deficit || isSkipping !== last.isSkipping));
     if (ageMs >= (isChanged ? SEARCH_MS.least : SEARCH_MS.most))
       this.due.set(id, { deficit, sent: passed ?? pair.sent });
-    return isWorse && !hasLosses ? undefined : losses;
+    return (isWorse && !hasLosses ? undefined : losses) ?? (isMoved ? estimatedLosses(deficit) : undefined);
   }
 }

@@ -4,13 +4,13 @@ import {
   type Codecs,
   crc32c,
   type Entry,
+  isPositionName,
   isRepaired,
   openBatch,
   parseEntry,
   parseSourcePosition,
   repairedPosition,
   SENT_AGAIN_PROPERTY,
-  SOURCE_POSITION_PROPERTY,
   type SourcePosition,
 } from '../entry/index.js';
 import type { Segment } from '../layout/index.js';
@@ -115,7 +115,7 @@ export function eachComparedMessage(
     const { keyHash, orderingKey, eventTimeMs = 0, properties } = metadata;
     for (const value of [keyHash, orderingKey ? crc32c(orderingKey) : 0, eventTimeMs]) shared = mix(shared, value);
     for (const [name, value] of properties) {
-      if (name === SOURCE_POSITION_PROPERTY || name === SENT_AGAIN_PROPERTY) continue;
+      if (isPositionName(name) || name === SENT_AGAIN_PROPERTY) continue;
       for (const text of [name, value]) {
         for (let i = 0; i < text.length; i++) shared = mix(shared, text.charCodeAt(i));
         shared = mix(shared, -1);

@@ -5,7 +5,7 @@ export { BrokerCopies, brokerCopyIn } from './broker-copies.js';
 export { CompactedKeys } from './compacted-keys.js';
 export * from './comparison.js';
 export * from './copied-runs.js';
-export { CopyReader, eachMessage } from './copies.js';
+export { CopyReader, copyIn, eachMessage } from './copies.js';
 export * from './copy-marks.js';
 export * from './coverage.js';
 export * from './expected-directions.js';

@@ -54,6 +54,16 @@ export const Broker = { timestamp: 1, index: 2 } as const;
 /** The property with the position of an entry in its source segment. */
 export const SOURCE_POSITION_PROPERTY = '__MSG_PROP_REPL_SOURCE_POSITION';
 
+/**
+ * The same for the copies of a move. Functions, retries and dead letters pass properties on, and a broker takes the first source
+ * position of a replicated message for its own. The old cluster's position would make a standby drop later messages as duplicates.
+ */
+export const MOVED_POSITION_PROPERTY = '__MSG_PROP_REPL_MOVED_POSITION';
+
+export function isPositionName(name: string): boolean {
+  return name === SOURCE_POSITION_PROPERTY || name === MOVED_POSITION_PROPERTY;
+}
+
 /** The property of a part for a classic topic. It says which keys its partition gets, as `hash:remainder/modulus`. */
 export const PARTITION_PROPERTY = '__MSG_PROP_REPL_PARTITION';
 

@@ -4,7 +4,15 @@ export * from './codec.js';
 export { type Crc32c, crc32c, shiftCrc, useNativeCrc32c } from './crc32c.js';
 export * from './encode.js';
 export * from './entry.js';
-export { Inner, Outer, PARTITION_PROPERTY, SENT_AGAIN_PROPERTY, SOURCE_POSITION_PROPERTY } from './fields.js';
+export {
+  Inner,
+  isPositionName,
+  MOVED_POSITION_PROPERTY,
+  Outer,
+  PARTITION_PROPERTY,
+  SENT_AGAIN_PROPERTY,
+  SOURCE_POSITION_PROPERTY,
+} from './fields.js';
 export * from './messages.js';
 export {
   type ChunkInfo,

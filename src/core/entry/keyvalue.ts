@@ -1,9 +1,10 @@
 /** Reads and writes properties. Entries and the messages of a batch store them as KeyValue fields. */
 import type { IsthmusErrorCode } from '../errors.js';
-import { KeyValue, SOURCE_POSITION_PROPERTY } from './fields.js';
+import { KeyValue, MOVED_POSITION_PROPERTY, SOURCE_POSITION_PROPERTY } from './fields.js';
 import { BYTES, decodeText, WireReader, WireWriter } from './wire.js';
 
 const POSITION_KEY = new TextEncoder().encode(SOURCE_POSITION_PROPERTY);
+const MOVED_KEY = /* @__PURE__ */ new TextEncoder().encode(MOVED_POSITION_PROPERTY);
 
 /** Returns the offsets of a property: key start, key end, value start, value end. */
 export function locateKeyValue(
@@ -41,8 +42,10 @@ export function readKeyValue(bytes: Uint8Array, start: number, end: number, code
 /** True if this property contains the source position. Throws `malformedEntry` if the property is malformed. */
 export function isPositionProperty(bytes: Uint8Array, start: number, end: number): boolean {
   const [keyStart, keyEnd] = locateKeyValue(bytes, start, end, 'malformedEntry');
-  if (keyEnd - keyStart !== POSITION_KEY.length) return false;
-  for (let i = 0; i < POSITION_KEY.length; i++) if (bytes[keyStart + i] !== POSITION_KEY[i]) return false;
+  // The two names have different lengths.
+  const key = keyEnd - keyStart === MOVED_KEY.length ? MOVED_KEY : POSITION_KEY;
+  if (keyEnd - keyStart !== key.length) return false;
+  for (let i = 0; i < key.length; i++) if (bytes[keyStart + i] !== key[i]) return false;
   return true;
 }
 

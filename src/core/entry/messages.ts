@@ -4,7 +4,7 @@ import { type BatchMessage, readBatch } from './batch.js';
 import type { Codecs, DecodeLimits } from './codec.js';
 import { encodeFields, encodeMessage, type MessageFields } from './encode.js';
 import { type Entry, openPayload, parseEntry } from './entry.js';
-import { SOURCE_POSITION_PROPERTY } from './fields.js';
+import { isPositionName } from './fields.js';
 import type { CompressionType, EntryMetadata } from './metadata.js';
 import type { EntryBuffers } from './restamp.js';
 
@@ -127,7 +127,7 @@ function messageOf(
   if (eventTimeMs !== undefined) message.eventTimeMs = eventTimeMs;
   if (nullValue !== undefined) message.nullValue = nullValue;
   if (compactedOut !== undefined) message.compactedOut = compactedOut;
-  const properties = source.properties.filter(([name]) => name !== SOURCE_POSITION_PROPERTY);
+  const properties = source.properties.filter(([name]) => !isPositionName(name));
   if (properties.length > 0) message.properties = properties;
   return message;
 }

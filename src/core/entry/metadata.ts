@@ -4,7 +4,7 @@
  */
 import { IsthmusError } from '../errors.js';
 import { hashBytes } from '../ring/index.js';
-import { Outer, SOURCE_POSITION_PROPERTY } from './fields.js';
+import { isPositionName, Outer } from './fields.js';
 import { isPositionProperty, readKeyValue } from './keyvalue.js';
 import { BYTES, decodeText, toUint64, VARINT, viewOf, WireReader } from './wire.js';
 
@@ -206,7 +206,7 @@ export class EntryMetadata {
   /** The position of the original entry on the source cluster, read from a message property. If repeated, the last value wins. */
   get sourcePosition(): string | undefined {
     if (!this.hasPosition) return undefined;
-    return this.properties.findLast(([name]) => name === SOURCE_POSITION_PROPERTY)?.[1];
+    return this.properties.findLast(([name]) => isPositionName(name))?.[1];
   }
 
   /** The key as stored: base64 text if `partitionKeyB64` is true. */

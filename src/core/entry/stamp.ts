@@ -3,7 +3,7 @@
  * version. From one entry to the next, usually only the digits of the position change. So the bytes before them are cached.
  */
 import { checkInteger, IsthmusError, show } from '../errors.js';
-import { Outer, SENT_AGAIN_PROPERTY, SOURCE_POSITION_PROPERTY } from './fields.js';
+import { MOVED_POSITION_PROPERTY, Outer, SENT_AGAIN_PROPERTY, SOURCE_POSITION_PROPERTY } from './fields.js';
 import { keyValue } from './keyvalue.js';
 import { type SourcePosition, writePosition } from './position.js';
 import { WireWriter } from './wire.js';
@@ -24,6 +24,8 @@ export interface RestampOptions {
   readonly isSentAgain?: boolean | undefined;
   /** Replaces the uuid of a chunk. @internal */
   readonly chunkUuid?: string | undefined;
+  /** Writes the position into `MOVED_POSITION_PROPERTY`. @internal */
+  readonly usesMovedPosition?: boolean | undefined;
 }
 
 const SENT_AGAIN = /* @__PURE__ */ Uint8Array.from(/* @__PURE__ */ keyValue(SENT_AGAIN_PROPERTY, 'true'));
@@ -31,6 +33,7 @@ const SENT_AGAIN = /* @__PURE__ */ Uint8Array.from(/* @__PURE__ */ keyValue(SENT
 /** Cached prefixes of the encoded replication metadata, indexed by the length of the position string that follows them. */
 let templates: (Uint8Array | undefined)[] = [];
 let templateName: string | undefined;
+let templateProperty = SOURCE_POSITION_PROPERTY;
 const digits = new Uint8Array(48);
 const stamp = /* @__PURE__ */ new WireWriter();
 
@@ -41,7 +44,8 @@ const stamp = /* @__PURE__ */ new WireWriter();
  */
 export function stampOf(options: RestampOptions): Uint8Array {
   const { replicatedFrom, sourcePosition, schemaVersion, bucketHash, isSentAgain, chunkUuid } = options;
-  if (replicatedFrom !== templateName) {
+  const property = options.usesMovedPosition ? MOVED_POSITION_PROPERTY : SOURCE_POSITION_PROPERTY;
+  if (replicatedFrom !== templateName || property !== templateProperty) {
     if (typeof replicatedFrom !== 'string' || replicatedFrom === '') {
       throw new IsthmusError(
         'invalidArgument',
@@ -50,6 +54,7 @@ export function stampOf(options: RestampOptions): Uint8Array {
     }
     templates = [];
     templateName = replicatedFrom;
+    templateProperty = property;
   }
   const length = writePosition(digits, sourcePosition);
   stamp.clear();
@@ -76,7 +81,7 @@ export function copiedUuid(uuid: string, sourceCluster: string, sourceSegmentId:
 function buildTemplate(replicatedFrom: string, length: number): Uint8Array {
   const fields = new WireWriter();
   fields.text(Outer.replicatedFrom, replicatedFrom);
-  fields.bytesField(Outer.properties, keyValue(SOURCE_POSITION_PROPERTY, digits.subarray(0, length)));
+  fields.bytesField(Outer.properties, keyValue(templateProperty, digits.subarray(0, length)));
   const built = fields.written().slice(0, -length);
   templates[length] = built;
   return built;

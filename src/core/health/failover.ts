@@ -27,6 +27,8 @@ export function withRecoveryPoints<Topic extends Measured>(
       const { misses, recoveryPointMs: _, ...rest } = line;
       const { lagMs, loss, backlog, elsewhere } = byDirection.get(keyOf({ ...line, topic })) ?? {};
       if (misses === undefined || loss !== undefined) return rest;
+      // Moved messages are no backlog of the replicator, and are older than its lag.
+      if (line.movedMisses) return { ...rest, misses };
       // The source learns only some seconds later what is replicated.
       const isEmpty = misses === 0 || (backlog === 0 && elsewhere?.length === 0);
       return { ...rest, misses: isEmpty ? 0 : misses, recoveryPointMs: isEmpty ? 0 : lagMs };
@@ -42,6 +44,8 @@ export function* failoverConditions({ topic, isClassic = false, subscriptions }:
       const code = isNearQuota ? 'standbyNearQuota' : state === 'stopped' ? 'syncingStopped' : 'failoverAtRisk';
       const cause = isNearQuota ? `the backlog on ${to} is near a quota: ${failure}` : failure;
       yield { code, place, cause, ...advice };
+    } else if (standby.movedMisses) {
+      yield movedCondition(place, standby.movedMisses, true);
     } else if (skips > 0) {
       const cause = `a failover would skip ${messagesText(skips, isEstimate)}: unacknowledged on ${from}, but acknowledged on ${to}`;
       const remedy = `let the consumers on ${from} process its backlog before a failover, or rewind the subscription on ${to}`;
@@ -51,6 +55,16 @@ export function* failoverConditions({ topic, isClassic = false, subscriptions }:
       yield { code: 'failoverAtRisk', place, cause: failure, ...(isClassic ? classicRemedy(place) : SCALABLE_REMEDY) };
     }
   }
+}
+
+export function movedCondition(place: Place, messages: number, isEstimate: boolean): Condition {
+  const cause = `a failover would miss ${messagesText(messages, isEstimate)}: ${place.to} lacks the backlog of a move, and no replicator sends that on`;
+  return {
+    code: 'failoverAtRisk',
+    place,
+    cause,
+    remedy: `let the consumers on ${place.from} process it before a failover`,
+  };
 }
 
 const SCALABLE_REMEDY = {

@@ -4,7 +4,7 @@ export * from './catch-up.js';
 export * from './codes.js';
 export { auditConditions, hasConditions, notComparedConditions } from './conditions.js';
 export type * from './facts.js';
-export { messagesText, withRecoveryPoints } from './failover.js';
+export { messagesText, movedCondition, withRecoveryPoints } from './failover.js';
 export {
   conditionOf,
   type Finding,

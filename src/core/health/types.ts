@@ -117,7 +117,9 @@ export interface DirectionLag {
 export interface FailoverEffect {
   /** The unacknowledged messages that the standby does not have. Absent if unknown. */
   readonly misses?: number | undefined;
-  /** The age of the oldest of those messages; 0 if there is none. Absent if unknown. */
+  /** On a scalable topic: those of the `misses` that a move has brought, and that no replicator sends on. Absent if there is none. */
+  readonly movedMisses?: number | undefined;
+  /** The age of the oldest missed message; 0 if there is none. Absent if unknown. */
   readonly recoveryPointMs?: number | undefined;
   /** The unacknowledged messages that are acknowledged on the standby. Absent if unknown. */
   readonly skips?: number | undefined;

@@ -10,6 +10,8 @@ export type Backlogs = ReadonlyMap<number, number>;
 export interface BacklogReading {
   readonly active: Backlogs;
   readonly unreplicated: Backlogs;
+  /** The copies of a move in the active backlog. */
+  readonly moved?: Backlogs | undefined;
   /** Undefined if the standby has not answered. */
   readonly standby: Backlogs | undefined;
 }
@@ -38,9 +40,9 @@ export class BacklogBalance {
     this.synced = (this.synced ?? 0) + entries;
   }
 
-  add({ active, unreplicated, standby }: BacklogReading): Balance {
+  add({ active, unreplicated, moved, standby }: BacklogReading): Balance {
     const missed = [...active].reduce(
-      (sum, [id, entries]) => sum + Math.min(entries, unreplicated.get(id) ?? entries),
+      (sum, [id, entries]) => sum + Math.min(entries, (unreplicated.get(id) ?? entries) + (moved?.get(id) ?? 0)),
       0,
     );
     if (standby === undefined) return { missed, skipped: undefined };

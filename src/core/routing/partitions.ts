@@ -11,6 +11,8 @@ export type Partitioner = PartitionHash | 'sourcePartition';
 export interface MoveOptions {
   /** The hash of the producers that will use the destination. Needed if `needsHash` says so. */
   readonly hash?: PartitionHash | undefined;
+  /** See `RestampOptions`. @internal */
+  readonly usesMovedPosition?: boolean | undefined;
 }
 
 /** The number of partitions of a classic topic, 1 if it is not partitioned. Undefined for a scalable topic. */

@@ -6,7 +6,7 @@ import type { InventoryKind, Move, MoveSettings, Moves } from './types.js';
 export const INVENTORY_KINDS: readonly InventoryKind[] = Object.freeze([
   ...(['compacted', 'grown', 'retention', 'expiry', 'policies', 'rights', 'properties', 'schemas'] as const),
   ...(['subscriptions', 'acknowledgements', 'readers', 'retryTopics', 'replicators', 'transactions'] as const),
-  ...(['sequenceIds', 'publishOrder', 'messageIds', 'unknown'] as const),
+  ...(['sequenceIds', 'publishOrder', 'messageIds', 'standby', 'unknown'] as const),
 ]);
 
 /** The entries that `accept` can have, as text. */

@@ -17,6 +17,18 @@ export function settingsFor(selection: Selection, topic: string): TopicSettings 
   return { ...settings, directions };
 }
 
+/** The clusters to which `topics` replicates a topic from one cluster. `listed` is the replication policy of its namespace there. */
+export function standbysOf(
+  selection: Selection,
+  topic: string,
+  cluster: string,
+  listed: readonly string[],
+): readonly string[] {
+  const namespaces = new Map([[namespaceOf(topic), { clusters: listed, messageTtlSeconds: 0 }]]);
+  const { directions } = settingsFor({ ...selection, policies: new Map([[cluster, namespaces]]) }, topic);
+  return directions.flatMap(([from, to]) => (from === cluster ? to : []));
+}
+
 function givenFor({ topics, defaults }: Selection, topic: string): { entries: string[]; settings: GivenSettings } {
   // If two topic patterns have the same length, the later one takes precedence.
   const entries = [...patternsOf(topics).matching(topic), ...(topics.has(topic) && !isPattern(topic) ? [topic] : [])];

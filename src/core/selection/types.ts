@@ -24,6 +24,7 @@ export type InventoryKind =
   | 'messageIds'
   | 'retryTopics'
   | 'replicators'
+  | 'standby'
   | 'transactions'
   | 'sequenceIds'
   | 'unknown';

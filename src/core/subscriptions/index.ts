@@ -35,6 +35,7 @@ export { ackSetOf, isUnacknowledged } from './ack-set.js';
 export * from './arrivals.js';
 export * from './cluster-roles.js';
 export * from './cutover/backlog-search.js';
+export { EarlyAcknowledgements } from './cutover/early-acknowledgements.js';
 export * from './cutover/moved-position.js';
 export * from './cutover/partition-pass.js';
 export * from './cutover/source-cursor.js';

@@ -110,14 +110,20 @@ export class Repair {
     const partitioner = move && partitionerOf(this.sourceLayout, { active }, move);
     const remote = { cluster: replicateTo[0] ?? to.cluster, epoch, active, partitioner };
     if (indexes.length < numMessagesInBatch) {
-      const stamp = { replicatedFrom: from.cluster, sourcePosition: position, schemaVersion, isSentAgain: true };
+      const stamp = {
+        replicatedFrom: from.cluster,
+        sourcePosition: position,
+        schemaVersion,
+        isSentAgain: true,
+        usesMovedPosition: move?.usesMovedPosition,
+      };
       return rebatch(entry, source, remote, { codecs, stamp, done, only: new Set(indexes), maxEntryBytes });
     }
     const path = choosePath(entry, source, remote, { done, move });
     if (path.kind === 'skip' || path.kind === 'hold') throw new Error(path.reason);
     const plan = planSends({
       ...{ entry, position, path, source, sourceCluster: from.cluster, remote, done, isSentAgain: true },
-      ...{ maxEntryBytes, options: { codecs }, schemaVersion },
+      ...{ maxEntryBytes, options: { codecs, move }, schemaVersion },
       chunkUuid: chunk && copiedUuid(chunk.uuid, from.cluster, segmentId),
     });
     if (plan.kind === 'hold') throw new Error(plan.message);

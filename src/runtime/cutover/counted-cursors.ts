@@ -40,25 +40,44 @@ export class CountedCursors {
     );
   }
 
-  /** Rejects if a consumer is connected to a backlog that has to be searched. */
-  cursors(names: readonly string[]): Promise<ReadonlyMap<number, PartitionCursors>> {
+  /** Like `guess`, but no mark-delete position was further than this when the call began. So it counts before it lists the ledgers. */
+  async latestPossible(names: readonly string[]): Promise<ReadonlyMap<number, PartitionCursors>> {
+    const before = await this.count();
+    return this.collect(names, async ({ name, segmentId, ledgers }) =>
+      allButLast(ledgers, before.get(name)?.get(segmentId) ?? 0),
+    );
+  }
+
+  /** Rejects if a consumer is connected to a backlog that has to be searched. With `mayLack`, a subscription need not exist yet. */
+  cursors(names: readonly string[], mayLack = false): Promise<ReadonlyMap<number, PartitionCursors>> {
     const { topic, side, signal } = this;
     const turns = new ConcurrencyLimit(AT_ONCE);
-    return this.collect(names, async ({ name, segmentId, ledgers, backlog }) => {
-      const known = this.knownOf(name, segmentId);
-      const {
-        misses,
-        found: { acknowledged },
-      } = known;
-      // Only the cut-over is meant to acknowledge on the destination, so its backlogs are as long as expected.
-      const isAsExpected = side === 'destination' && misses === 0 && backlog >= openEntries(acknowledged, ledgers);
-      if (isAsExpected || known.isConfirmed || ledgers.length === 0) return acknowledged;
-      const count = async () => (await this.count()).get(name)?.get(segmentId);
-      const options = { ledgers, backlog, count, signal, isSource: side === 'source', readsAll: misses >= MAX_MISSES };
-      const search = () => topic.withBacklog(name, segmentId, (open) => searchBacklog(open, options));
-      known.found = await turns.run(search, signal);
-      return known.found.acknowledged;
-    });
+    return this.collect(
+      names,
+      async ({ name, segmentId, ledgers, backlog }) => {
+        const known = this.knownOf(name, segmentId);
+        const {
+          misses,
+          found: { acknowledged },
+        } = known;
+        // Only the cut-over is meant to acknowledge on the destination, so its backlogs are as long as expected.
+        const isAsExpected = side === 'destination' && misses === 0 && backlog >= openEntries(acknowledged, ledgers);
+        if (isAsExpected || known.isConfirmed || ledgers.length === 0) return acknowledged;
+        const count = async () => (await this.count()).get(name)?.get(segmentId);
+        const options = {
+          ledgers,
+          backlog,
+          count,
+          signal,
+          isSource: side === 'source',
+          readsAll: misses >= MAX_MISSES,
+        };
+        const search = () => topic.withBacklog(name, segmentId, (open) => searchBacklog(open, options));
+        known.found = await turns.run(search, signal);
+        return known.found.acknowledged;
+      },
+      mayLack,
+    );
   }
 
   async hold(name: string, segmentIds: readonly number[]): Promise<HeldSubscription> {
@@ -101,6 +120,7 @@ export class CountedCursors {
   private async collect(
     names: readonly string[],
     rangesOf: (cursor: Cursor) => Promise<PositionRanges>,
+    mayLack = false,
   ): Promise<ReadonlyMap<number, PartitionCursors>> {
     const segments = await this.topic.ledgers();
     const backlogs = await this.count();
@@ -111,7 +131,7 @@ export class CountedCursors {
       const found = names.map(async (name) => {
         const backlog = backlogs.get(name)?.get(segmentId);
         if (backlog !== undefined) return [[name, await rangesOf({ name, segmentId, ledgers, backlog })] as const];
-        if (this.side === 'source' || ledgers.length === 0) return [];
+        if (mayLack || this.side === 'source' || ledgers.length === 0) return [];
         throw new Error(`segment ${segmentId} of the destination does not have the subscription ${name} yet`);
       });
       return [segmentId, { ledgers, acknowledged: new Map((await allEnded(found)).flat()) }] as const;

@@ -17,6 +17,7 @@ import { catchUp, compare, drain, FENCED_PATIENCE_MS } from './drain.js';
 import { abandon, release } from './ending.js';
 import { type GroupOptions, GroupRun } from './group-run.js';
 import { alone, isCutOver, loadAll, type MemberRun, onAll } from './members.js';
+import { checkReady } from './readiness.js';
 import { prepareSubscriptions } from './subscriptions.js';
 import { transferAll } from './transfers.js';
 import type { CutoverOptions, CutoverResult } from './types.js';
@@ -81,6 +82,7 @@ async function prepare(group: GroupRun): Promise<void> {
   const read = async (one: MemberRun) => {
     if (isCutOver(one.before)) return repeat(group, one);
     one.marks = await one.run.prepare(one.before?.marks);
+    await checkReady(one.run);
     if (isDryRun) one.subscriptions = await one.ports.subscriptions();
     else await prepareSubscriptions(one.run);
   };

@@ -51,9 +51,7 @@ export class Pass {
       const before = { surveys: run.positions.surveys, prepared: run.positions.subscriptions.get(name) };
       return new MovedPosition(name, source, cursors.destination, rests(), before);
     });
-    this.partitionOf = new Map(
-      [...cursors.source].flatMap(([partition, { ledgers }]) => ledgers.map(({ ledgerId }) => [ledgerId, partition])),
-    );
+    this.partitionOf = partitionsByLedger(cursors.source);
   }
 
   static async begin(
@@ -149,13 +147,20 @@ export class Pass {
       stored.messages += messages;
       stored.unproven += unproven;
     }
-    // An entry that an operator has skipped has no copy, and may be unreadable. It counts as one message.
-    const skipped = [...this.records].flatMap(([partition, record]) =>
-      record.skipped.filter(
-        (position) => one.source.acknowledged.has(partition) && !one.source.isConsumed({ position, partition }),
-      ),
-    );
     const counts = one.counts(stored);
-    return { ...counts, notDelivered: counts.notDelivered + skipped.length };
+    return { ...counts, notDelivered: counts.notDelivered + skippedIn(this.records, one.source) };
   }
+}
+
+export function partitionsByLedger(cursors: ReadonlyMap<number, PartitionCursors>): ReadonlyMap<bigint, number> {
+  return new Map(
+    [...cursors].flatMap(([partition, { ledgers }]) => ledgers.map(({ ledgerId }) => [ledgerId, partition])),
+  );
+}
+
+/** Counts the unprocessed entries that an operator has skipped. They have no copy, and may be unreadable, so each counts as one message. */
+export function skippedIn(records: ReadonlyMap<number, CursorRecord>, source: SourceCursor): number {
+  return [...records].flatMap(([partition, { skipped }]) =>
+    skipped.filter((position) => source.acknowledged.has(partition) && !source.isConsumed({ position, partition })),
+  ).length;
 }

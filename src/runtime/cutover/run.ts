@@ -97,6 +97,8 @@ export class CutoverRun {
   /** Throws if something is left behind that can lose a message. Only accepting it by its kind overrides that. */
   async checkInventory(): Promise<void> {
     this.leftBehind = await this.ports.leftBehind?.({ carries: this.options.isDryRun !== true });
+    const objection = this.ports.objection?.();
+    if (objection !== undefined) this.object(objection);
     const reason = whyStopped(this.leftBehind ?? []);
     if (reason !== undefined) throw new IsthmusError('invalidOperation', reason);
   }

@@ -9,6 +9,7 @@ import { layoutOf } from '../subscriptions/layout.js';
 import { type PlannedTransfer, planTransfer } from '../subscriptions/switch/transfer.js';
 import { CountedCursors } from './counted-cursors.js';
 import { planPositions, preparePositions } from './positions.js';
+import { RECREATE } from './readiness.js';
 import { type CutoverRun, MAX_STALL_MS } from './run.js';
 import type { CutoverResult } from './types.js';
 
@@ -60,7 +61,7 @@ export async function moveSubscriptions(
     await release();
     const plans = await planAll(run, names, locks);
     for (const [index, { notDelivered }] of plans.entries()) {
-      const why = 'because they are acknowledged or deleted there, or were never copied';
+      const why = `because they are acknowledged or deleted there, or were never copied. If they are acknowledged, ${RECREATE}`;
       if (notDelivered > 0)
         run.object(`${names[index]} would not get ${notDelivered} of its messages on the destination, ${why}`);
     }

@@ -1,7 +1,8 @@
 /** Runs the move of one topic. The move is opened again whenever its settings or one of its two topics change. */
+
 import type { Condition } from '../../core/health/index.js';
 import { detourOf, partitionCountOf } from '../../core/routing/index.js';
-import type { Move, Moves, TopicSettings } from '../../core/selection/index.js';
+import type { Move, Moves, Selection, TopicSettings } from '../../core/selection/index.js';
 import type { CutoverPorts, Finding, OpenedMove, SupervisedCluster } from '../../ports/index.js';
 import type { Context } from './context.js';
 import { Direction } from './direction.js';
@@ -32,6 +33,7 @@ export interface MoveOwner {
   /** The settings that apply to the name of the source. A move uses those of the audit. */
   settings(): TopicSettings;
   moves(): Moves;
+  selection(): Selection;
   /** The faults that the settings have for this move. */
   conflicts(): readonly Finding[];
   /** The move was stopped, and nothing of it runs any more. */
@@ -123,6 +125,7 @@ export class MovedTopic implements RunningTopic {
       },
       notify: (message) => context.emit({ type: 'notice', place, message }),
       moves: owner.moves,
+      selection: owner.selection,
       isLeader: () => owner.leadership(place.from)?.holds() === true,
       onStage: () => this.reconcile(),
       onChanged: () => {
@@ -172,7 +175,11 @@ export class MovedTopic implements RunningTopic {
     const chunkExpiryMs = this.context.options.replicator?.chunkExpiryMs ?? CHUNK_EXPIRY_MS[kind];
     const audit = auditOf(this.owner.settings(), 0, () => this.owner.leadership(this.place.from)?.holds() === true);
     const isCutOver = opened?.stage !== undefined && opened.stage !== 'fencing';
-    const options = { move: { hash }, chunkExpiryMs, ...(isCutOver && CUT_OVER) };
+    const options = {
+      move: { hash, usesMovedPosition: opened?.usesMovedPosition },
+      chunkExpiryMs,
+      ...(isCutOver && CUT_OVER),
+    };
     const rest = { runsHere, rate, subscriptions: [], audit, options };
     this.only.change(opened && { source: opened.source, destination: opened.destination, ...rest });
   }

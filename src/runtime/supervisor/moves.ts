@@ -103,6 +103,7 @@ export class MovedTopics {
       leadership: this.owner.leadership,
       settings: () => settingsFor(this.owner.selection(), name),
       moves: () => this.moves,
+      selection: () => this.owner.selection(),
       conflicts: () => this.conflicts(move),
       onIdle: () => {
         for (const known of [this.byName, this.stopping, this.replicated]) known.delete(name);

@@ -152,10 +152,10 @@ describe('a repair that would do harm', () => {
 
   it('waits for a replicator whose oldest send is from before the comparison', async () => {
     const pair = withGap();
-    pair.ports.replicator = async () => ({ isConnected: true, oldestMs: 2_000 });
+    pair.ports.replicator = async () => ({ isConnected: true, backlog: 0, oldestMs: 2_000 });
     expect((await pair.repair()).repaired).toBe(2);
     pair.lose('five');
-    pair.ports.replicator = async () => ({ isConnected: true, oldestMs: 60_000 });
+    pair.ports.replicator = async () => ({ isConnected: true, backlog: 0, oldestMs: 60_000 });
     expect((await pair.repair()).refused).toEqual(refusal(1, 'waits for answers'));
   });
 

@@ -27,6 +27,8 @@ export interface BrokerSettings {
   /** If true, each client needs a token, and its role needs rights. */
   readonly hasTokens?: boolean;
   readonly hasTopicPolicies?: boolean;
+  /** With `hasTopicPolicies`: scalable topics can have some too, as since 5.0.2. */
+  readonly hasScalablePolicies?: boolean;
   /** If true, a classic topic or partition is deleted after a minute without subscriptions, producers and retention. */
   readonly deletesIdleTopics?: boolean;
   readonly maxMessageBytes?: number;

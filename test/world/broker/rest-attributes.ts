@@ -61,14 +61,19 @@ function describe({ disk, name: cluster }: Broker, namespace: string, policies: 
   };
 }
 
-function ofTopicPolicies(handle: (call: Call, own: Policies) => ReturnType<Handler>): Handler {
+function ofTopicPolicies(handle: (call: Call, own: Policies) => ReturnType<Handler>, isScalable = false): Handler {
   return (call) => {
     const { settings, disk } = call.broker;
+    if (isScalable && !settings.hasScalablePolicies)
+      return { status: 404, text: '<html><h2>HTTP ERROR 404 Not Found</h2></html>' };
     if (call.role !== ADMIN) return failure(403, 'Unauthorized to validateTopicPolicyOperation');
     if (!settings.hasTopicPolicies) {
       return failure(405, 'Topic level policies is disabled, to enable the topic level policy and retry.');
     }
-    if (partitionNames(disk, call.name).length === 0) return failure(404, `Topic persistent://${call.name} not found`);
+    if (isScalable && !disk.scalables.has(call.name))
+      return failure(404, `Scalable topic not found: topic://${call.name}`);
+    if (!isScalable && partitionNames(disk, call.name).length === 0)
+      return failure(404, `Topic persistent://${call.name} not found`);
     return handle(call, (!call.query.has('isGlobal') && disk.topicPolicies.get(call.name)) || {});
   };
 }
@@ -128,6 +133,18 @@ export const ATTRIBUTE_ROUTES: readonly Route[] = [
       broker.checkReplication();
       return DONE;
     }),
+  ),
+  route(
+    'GET topic/TOPIC/*',
+    ofTopicPolicies(({ more: [policy = ''] }, own) => ok(own[policy]), true),
+  ),
+  route(
+    '(?:POST|DELETE) topic/TOPIC/(retention|messageTTL|delayedDelivery|maxMessageSize)',
+    ofTopicPolicies(({ broker, name, more: [policy = ''], body, query }, { [policy]: _, ...others }) => {
+      const value = policy === 'messageTTL' ? query.has(policy) && Number(query.get(policy)) : (body ?? false);
+      broker.disk.topicPolicies.set(name, { ...others, ...(value !== false && { [policy]: value }) });
+      return DONE;
+    }, true),
   ),
   route(
     `GET ${OWNER}/properties`,

@@ -93,7 +93,6 @@ export const NAMESPACE_ROUTES: readonly Route[] = [
     }),
   ),
   route('GET (brokers)/version', ({ broker }) => ({ status: 200, text: broker.version })),
-  route('GET topic/TOPIC/*', () => ({ status: 404, text: '<html><h2>HTTP ERROR 404 Not Found</h2></html>' })),
   route('GET v3/transactions/pendingAckStats/TOPIC/*', () =>
     failure(503, 'This Broker is not configured with transactionCoordinatorEnabled=true.'),
   ),

@@ -25,6 +25,10 @@ const CLASSIC_POLICIES = [
   ...['subscriptionExpirationTime', 'subscriptionTypesEnabled', 'delayedDelivery'],
 ];
 
+/** The same for a scalable topic, which has them under another path, and only since Pulsar 5.0.2. */
+const SCALABLE_POLICIES = ['retention', 'messageTTL', 'delayedDelivery', 'maxMessageSize'];
+const policyPathOf = (path: string): string => path.replace(/^scalable\//, 'topic/');
+
 /** Reads a topic's properties, policies and subscriptions. Omits subscriptions whose names begin with `ownPrefix`. */
 export async function readAttributes(
   http: AdminHttp,
@@ -38,6 +42,8 @@ export async function readAttributes(
     if (result.type === 'ok') return result.value;
     // If topic-level policies are disabled on the broker, treat the policy as unset.
     if (result.reason.startsWith('Topic level policies is disabled')) return undefined;
+    // Older brokers lack this path. They have just shown the topic itself.
+    if (result.type === 'notFound' && at.startsWith('topic/')) return undefined;
     throw new Error(`${at}: ${result.reason}`);
   };
   try {
@@ -58,9 +64,11 @@ async function readScalable(path: string, read: Read): Promise<TopicAttributes> 
   const [metadata, stats] = await Promise.all([read(path), read(`${path}/stats`)]);
   const { properties, autoScalePolicy } = objectOf(metadata);
   const durable = await durableOnly(subscriptionsOf(stats), (id) => read(`${path}/segments/${id}/stats`));
+  const policies: Record<string, unknown> = { autoScalePolicy };
+  for (const name of SCALABLE_POLICIES) policies[name] = await read(`${policyPathOf(path)}/${name}`);
   return {
     properties: propertiesOf(properties),
-    policies: present({ autoScalePolicy }),
+    policies: present(policies),
     subscriptions: Object.fromEntries(Array.from(durable, ([name, { type }]) => [name, type])),
   };
 }
@@ -150,7 +158,8 @@ function* requestsFor(path: string, { properties, policies, subscriptions }: Top
       }
     } else {
       const query = label === 'messageTTL' || label === 'subscriptionExpirationTime' ? `?${label}=${value}` : '';
-      yield { label, part, call: { method: 'POST', path: `${path}/${label}${query}`, body: value } };
+      const owner = SCALABLE_POLICIES.includes(label) ? policyPathOf(path) : path;
+      yield { label, part, call: { method: 'POST', path: `${owner}/${label}${query}`, body: value } };
     }
   }
   if (!isScalable && Object.keys(properties).length > 0) {

@@ -39,6 +39,7 @@ export {
   policyCall,
   policyNamed,
   policyValue,
+  SCALABLE_POLICIES,
   subscriptionRate,
 } from './policy-table.js';
 export { PollTurns } from './poll-turns.js';
@@ -55,8 +56,12 @@ export { callFor, partitionsIn, pulsarTopicAdmin } from './topic-admin.js';
 export {
   appliedPolicies,
   appliedRetention,
+  offersScalablePolicies,
   ownPolicies,
-  scalableTtls,
+  recentScalablePolicy,
+  scalablePolicies,
+  scalablePolicyPath,
+  scalableValues,
   type TopicPolicies,
   topicPolicies,
 } from './topic-policies.js';

@@ -115,6 +115,16 @@ export const POLICIES: readonly Policy[] = [
   { name: 'offloadPolicies', key: 'offload_policies' },
 ];
 
+/** The policies that a scalable topic can have itself, since Pulsar 5.0.2. */
+export const SCALABLE_POLICIES: readonly string[] = [
+  'retention',
+  'messageTTL',
+  'delayedDelivery',
+  'maxMessageSize',
+  'persistence',
+  'offloadPolicies',
+];
+
 export function policyNamed(name: string): Policy {
   const policy = POLICIES.find((one) => one.name === name);
   if (policy === undefined) throw new Error(`there is no policy ${name}`);
@@ -147,7 +157,7 @@ export type PolicyCall = Pick<AdminCall, 'method' | 'path' | 'body'>;
 /** Returns the request that sets a policy of the topic or namespace at `path`. Without a value, it removes the policy. */
 export function policyCall(policy: Policy, path: string, value: unknown): PolicyCall {
   const { name, part } = policy;
-  const isTopic = path.startsWith('persistent/');
+  const isTopic = !path.startsWith('namespaces/');
   const isQuota = part !== undefined && part !== 'cluster';
   const below = isQuota ? `backlogQuota?backlogQuotaType=${part}` : (isTopic && policy.onTopic) || name;
   if (value === undefined) return { method: 'DELETE', path: `${path}/${below}` };

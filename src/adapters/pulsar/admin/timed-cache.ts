@@ -28,4 +28,8 @@ export class TimedCache<Answer> {
     kept.answer.catch(() => all.get(key) === kept && all.delete(key));
     return kept.answer;
   }
+
+  forget(admin: object, key: string): void {
+    this.byCluster.get(admin)?.delete(key);
+  }
 }

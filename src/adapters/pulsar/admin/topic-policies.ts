@@ -1,10 +1,11 @@
-/** Reads the policies that a topic has itself. They override those of its namespace. In Pulsar 5.0.1, scalable topics have none. */
+/** Reads the policies that a topic has itself. They override those of its namespace. Before Pulsar 5.0.2, scalable topics have none. */
 import { namespaceOf } from '../../../core/selection/index.js';
 import { ConcurrencyLimit } from '../../../platform/index.js';
 import type { PulsarAdmin } from './admin.js';
 import { type Values, valuesOf } from './limits.js';
 import { persistentPath, plainName, topicPath } from './paths.js';
-import { POLICIES, type Policy, policyNamed, policyValue } from './policy-table.js';
+import { POLICIES, type Policy, policyNamed, policyValue, SCALABLE_POLICIES } from './policy-table.js';
+import { TimedCache } from './timed-cache.js';
 import type { AdminFailure, AdminResult } from './types.js';
 
 const AT_ONCE = 8;
@@ -58,41 +59,69 @@ export async function ownPolicies(
   return classic.type === 'ok' && classic.value.size === 0 ? scalablePolicies(admin, topic, policies) : classic;
 }
 
-function scalablePolicies(
+export function scalablePolicyPath(topic: string): string {
+  return `topic/${topicPath(plainName(topic))}`;
+}
+
+export function scalablePolicies(
   admin: PulsarAdmin,
   topic: string,
   policies: readonly Policy[],
 ): Promise<AdminResult<TopicPolicies>> {
-  const offered = policies.filter(({ name }) => name === 'retention' || name === 'messageTTL');
-  return topicPolicies(admin, topic, offered, `topic/${topicPath(plainName(topic))}`);
+  const offered = policies.filter(({ name }) => SCALABLE_POLICIES.includes(name));
+  return topicPolicies(admin, topic, offered, scalablePolicyPath(topic));
 }
 
-/** The times to live that the selected scalable topics of a namespace have themselves, in seconds. */
-export async function scalableTtls(
+/** False also if the credentials may not read them. Only a broker that offers these policies says what it cannot find. */
+export async function offersScalablePolicies(admin: PulsarAdmin, namespace: string): Promise<AdminResult<boolean>> {
+  const path = `${scalablePolicyPath(`${namespace}/isthmus-probe`)}/messageTTL`;
+  const probe = await admin.read(path, () => undefined, undefined, 'layout');
+  if (probe.type === 'unavailable') return probe;
+  return {
+    type: 'ok',
+    value: probe.type === 'ok' || /(Scalable topic|Namespace|Tenant) (not found|does not exist)/.test(probe.reason),
+  };
+}
+
+const RECENT = new TimedCache<AdminResult<TopicPolicies>>(3_600_000);
+/** Each topic takes its own requests. So the absence of a policy is trusted for this time, multiplied by the number of topics. */
+const MS_PER_TOPIC = 500;
+
+/** One policy of a scalable topic. The answer that it has none can be `maxAgeMs` old. */
+export async function recentScalablePolicy(
+  admin: PulsarAdmin,
+  topic: string,
+  name: string,
+  maxAgeMs: number,
+): Promise<AdminResult<unknown>> {
+  const key = `${name} ${plainName(topic)}`;
+  const own = await RECENT.get(admin, key, () => scalablePolicies(admin, topic, [policyNamed(name)]), maxAgeMs);
+  if (own.type !== 'ok' || own.value.size > 0) RECENT.forget(admin, key);
+  return own.type === 'ok' ? { type: 'ok', value: own.value.get(name) } : own;
+}
+
+/** One policy of the selected scalable topics of a namespace, for those that have it themselves. */
+export async function scalableValues(
   admin: PulsarAdmin,
   namespace: string,
+  name: string,
   selects: (topic: string) => boolean,
-): Promise<AdminResult<Readonly<Record<string, number>>>> {
-  // Only a broker that offers these policies looks for the topic. So the others get one request, not some for each topic.
-  const probe = await admin.read(
-    `topic/${topicPath(`${namespace}/isthmus-probe`)}/messageTTL`,
-    () => undefined,
-    undefined,
-    'layout',
-  );
-  if (probe.type === 'unavailable') return probe;
-  if (probe.type !== 'ok' && !probe.reason.includes('Scalable topic not found')) return { type: 'ok', value: {} };
-  const topics = await admin.scalableTopics(namespace);
-  if (topics.type !== 'ok') return topics;
+): Promise<AdminResult<ReadonlyMap<string, unknown>>> {
+  const values = new Map<string, unknown>();
+  const offers = await offersScalablePolicies(admin, namespace);
+  if (offers.type !== 'ok') return offers;
+  if (!offers.value) return { type: 'ok', value: values };
+  const all = await admin.scalableTopics(namespace);
+  if (all.type !== 'ok') return all;
+  const topics = all.value.map(plainName).filter(selects).sort();
   const turns = new ConcurrencyLimit(AT_ONCE);
   const read = async (topic: string) =>
-    [topic, await turns.run(() => scalablePolicies(admin, topic, [policyNamed('messageTTL')]))] as const;
-  const ttls: Record<string, number> = {};
-  for (const [topic, own] of await Promise.all(topics.value.map(plainName).filter(selects).sort().map(read))) {
+    [topic, await turns.run(() => recentScalablePolicy(admin, topic, name, topics.length * MS_PER_TOPIC))] as const;
+  for (const [topic, own] of await Promise.all(topics.map(read))) {
     if (own.type !== 'ok') return own;
-    if (own.value.size > 0) ttls[topic] = Math.max(0, Number(own.value.get('messageTTL')));
+    if (own.value !== undefined) values.set(topic, own.value);
   }
-  return { type: 'ok', value: ttls };
+  return { type: 'ok', value: values };
 }
 
 /** True if this version of Pulsar lacks the policy, or if its path has the name of a subscription that no URL can have. */

@@ -10,9 +10,16 @@ import {
 } from '../../../core/selection/index.js';
 import { CREATION_RIGHTS } from '../../../core/topic-creation/index.js';
 import type { PlacedFinding } from '../../../ports/index.js';
-import { type AdminFailure, isAbsent, type NamespaceRules, namespaceRules } from '../admin/index.js';
+import {
+  type AdminFailure,
+  isAbsent,
+  type NamespaceRules,
+  namespaceRules,
+  rulesOf,
+  scalableValues,
+} from '../admin/index.js';
 import type { PulsarConnection } from '../connection/index.js';
-import { policyFindings, statePolicyFindings } from '../connection/index.js';
+import { delayFindings, policyFindings, statePolicyFindings } from '../connection/index.js';
 import { subscriptionsOf } from '../topic/index.js';
 import { notChecked, policiesHidden } from './not-checked.js';
 import type { ClusterSurvey } from './survey.js';
@@ -61,7 +68,45 @@ export async function checkNamespace(found: ClusterSurvey, namespace: string): P
       ...topics.flatMap((topic) => ownExpiry(found.selection, cluster.name, topic)),
     ];
   });
-  return (await Promise.all(all)).flat();
+  return (await Promise.all([...all, ownDelays(found, namespace, used, rules)])).flat();
+}
+
+/** Compares the limits of delayed delivery where a topic has its own on any cluster. */
+async function ownDelays(
+  { selection, selected }: ClusterSurvey,
+  namespace: string,
+  clusters: readonly PulsarConnection[],
+  rules: ReadonlyMap<string | undefined, NamespaceRules | undefined>,
+): Promise<readonly PlacedFinding[]> {
+  const wanted = new Set(selected);
+  const own = new Map<string, ReadonlyMap<string, unknown>>();
+  for (const { name, admin } of clusters.filter(({ name }) => rules.get(name) !== undefined)) {
+    const read = await scalableValues(admin, namespace, 'delayedDelivery', (topic) => wanted.has(topic));
+    if (read.type !== 'ok') return unread({ cluster: name, namespace }, 'the policies of its topics', read);
+    own.set(name, read.value);
+  }
+  const delayOf = (cluster: string, topic: string) => {
+    const policy = own.get(cluster)?.get(topic);
+    const applied =
+      policy === undefined ? rules.get(cluster) : rulesOf({ delayed_delivery_policies: policy }, undefined);
+    return applied?.maxDeliveryDelayMs ?? 'unknown';
+  };
+  const topics = new Set([...own.values()].flatMap((values) => [...values.keys()]));
+  return [...topics].flatMap((topic) =>
+    clusters.flatMap(({ name: cluster }) => {
+      const sources = settingsFor(selection, topic).directions.filter(([, to]) => to === cluster);
+      const notes = delayFindings(
+        delayOf(cluster, topic),
+        sources.map(([from]) => delayOf(from, topic)),
+      );
+      const place = { cluster, topic };
+      return placed(
+        'policyLimits',
+        place,
+        notes.map((note) => ({ ...note, where: placeText(place) })),
+      );
+    }),
+  );
 }
 
 /** Other checks report what a cluster should have and lacks. */

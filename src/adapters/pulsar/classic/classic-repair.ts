@@ -16,7 +16,7 @@ import {
   topicPolicies,
 } from '../admin/index.js';
 import { openProducer } from '../remote/index.js';
-import { parseCursors } from '../subscriptions/index.js';
+import { hasShadows, parseCursors } from '../subscriptions/index.js';
 import { schemaStanding, schemaTranslator, segmentTopic } from '../topic/index.js';
 import type { ClassicConnection } from './classic-connection.js';
 import { parseSubscription } from './followed-topic.js';
@@ -24,7 +24,11 @@ import { parseSubscription } from './followed-topic.js';
 type Cluster = Pick<ClassicConnection, 'name' | 'client' | 'admin'>;
 
 const SEND_TIMEOUT_MS = 60_000;
-const REPLICATOR = z.object({ connected: z.boolean(), replicationDelayInSeconds: z.number() });
+const REPLICATOR = z.object({
+  connected: z.boolean(),
+  replicationDelayInSeconds: z.number(),
+  replicationBacklog: z.number(),
+});
 const replicatorsIn = reader(z.object({ replication: z.record(z.string(), REPLICATOR) }));
 const statisticsIn = reader(
   z.looseObject({
@@ -62,6 +66,7 @@ export function classicRepairPorts(from: Cluster, to: Cluster, topic: string, pr
       };
       return {
         isCompacted: threshold > 0 || [here, there].some(({ acknowledged }) => acknowledged.has(COMPACTION)),
+        hasShadows: hasShadows(there),
         quota: await quotaOf(to.admin, name, statistics),
         backlogBytes: statistics.backlogSize,
         ttlMs: ttlSeconds && ttlSeconds * 1_000,
@@ -72,7 +77,13 @@ export function classicRepairPorts(from: Cluster, to: Cluster, topic: string, pr
     async replicator(partition) {
       const found = (await read(from, partition, 'stats', replicatorsIn)).replication[to.name];
       // Brokers round the age down.
-      return found && { isConnected: found.connected, oldestMs: (found.replicationDelayInSeconds + 1) * 1_000 };
+      return (
+        found && {
+          isConnected: found.connected,
+          backlog: found.replicationBacklog,
+          oldestMs: (found.replicationDelayInSeconds + 1) * 1_000,
+        }
+      );
     },
     open(partition, onResult) {
       const place = {

@@ -2,13 +2,26 @@
 import { SHARED_LIMITS } from '../../../core/replication/index.js';
 import { namespaceOf } from '../../../core/selection/index.js';
 import { getOrCreate, orUndefined, systemClock } from '../../../platform/index.js';
-import { isClassic, limitsOf, type PulsarAdmin, plainName, quotaOf, readNamespace } from '../admin/index.js';
+import {
+  isClassic,
+  limitsOf,
+  offersScalablePolicies,
+  type PulsarAdmin,
+  plainName,
+  quotaOf,
+  readNamespace,
+  recentScalablePolicy,
+  TimedCache,
+} from '../admin/index.js';
 import { required } from '../topic/index.js';
 
 /** That backlog must be a small part of each limit. The pin also keeps the messages of the destination's own producers. */
 const MIN_LIMITS = { ms: 4 * SHARED_LIMITS.ms, bytes: 256 * SHARED_LIMITS.bytes };
 const REFRESH_MS = 60_000;
+/** The poll of the policies usually has a newer answer. */
+const OWN_POLICY_MS = 600_000;
 
+const OFFERS = new TimedCache<boolean>(OWN_POLICY_MS);
 const OF_NAMESPACES = new WeakMap<PulsarAdmin, Map<string, () => boolean>>();
 
 /** The returned function makes its requests in the background, and returns false until they are answered. */
@@ -17,8 +30,7 @@ export function backlogRoom(admin: PulsarAdmin, topic: string): () => boolean {
   const known = OF_NAMESPACES.get(admin) ?? new Map<string, () => boolean>();
   OF_NAMESPACES.set(admin, known);
   const inherited = getOrCreate(known, namespace, () => refreshed(() => namespaceHasRoom(admin, namespace)));
-  if (!isClassic(topic)) return inherited;
-  const own = refreshed(() => classicHasRoom(admin, topic));
+  const own = refreshed(() => (isClassic(topic) ? classicHasRoom : scalableHasRoom)(admin, topic));
   return () => inherited() && own();
 }
 
@@ -36,6 +48,14 @@ async function classicHasRoom(admin: PulsarAdmin, topic: string): Promise<boolea
   const [statistics] = required(await admin.classic.statistics(topic), 'the statistics').partitions.values();
   const { bytes, ageMs } = await quotaOf(admin, topic, statistics);
   return isAmple(bytes, ageMs);
+}
+
+async function scalableHasRoom(admin: PulsarAdmin, topic: string): Promise<boolean> {
+  const namespace = namespaceOf(plainName(topic));
+  const ask = async () => required(await offersScalablePolicies(admin, namespace), `the policies in ${namespace}`);
+  if (!(await OFFERS.get(admin, namespace, ask))) return true;
+  const ttl = required(await recentScalablePolicy(admin, topic, 'messageTTL', OWN_POLICY_MS), 'the time to live');
+  return isAmple(0, Number(ttl ?? 0) * 1_000);
 }
 
 /** 0 means no limit. */

@@ -8,7 +8,7 @@ export { PulsarConnection, type PulsarConnectionOptions } from './connection.js'
 export { checkDistinct, checkUrlsByState, checkUrlsByTopic } from './identity.js';
 export { namesOf } from './names.js';
 export { readPolicies, unknownName } from './policies.js';
-export { policyFindings, statePolicyFindings } from './policy-findings.js';
+export { delayFindings, policyFindings, statePolicyFindings } from './policy-findings.js';
 export { retain } from './retain.js';
 export { checkRights } from './rights.js';
 

@@ -9,7 +9,7 @@ import {
   type Selection,
 } from '../../../core/selection/index.js';
 import type { Finding, PoliciesRead } from '../../../ports/index.js';
-import { type AdminFailure, limitsOf, type PulsarAdmin, readNamespace, scalableTtls } from '../admin/index.js';
+import { type AdminFailure, limitsOf, type PulsarAdmin, readNamespace, scalableValues } from '../admin/index.js';
 import { deletingLimits } from '../source/index.js';
 import type { PulsarConnection } from './connection.js';
 
@@ -34,7 +34,7 @@ export async function readPolicies(
         ...limitsOf(...read),
         deleting: deletingLimits(...read).limits,
       })),
-      scalableTtls(admin, namespace, isSelected),
+      scalableValues(admin, namespace, 'messageTTL', isSelected),
     ]);
     if (limits.type !== 'ok') {
       if (limits.type !== 'notFound') fault(`the policies of ${namespace} cannot be read`, limits);
@@ -54,8 +54,9 @@ export async function readPolicies(
       fault(`the policies of the topics in ${namespace} cannot be read`, own);
       continue;
     }
+    const ttls = Array.from(own.value, ([topic, seconds]) => [topic, Math.max(0, Number(seconds))] as const);
     policies.set(namespace, {
-      ...(Object.keys(own.value).length > 0 && { topicTtlSeconds: own.value }),
+      ...(ttls.length > 0 && { topicTtlSeconds: Object.fromEntries(ttls) }),
       clusters: clusters === 'unknown' ? [] : clusters,
       messageTtlSeconds: ttl === 'unknown' ? 0 : ttl,
     });

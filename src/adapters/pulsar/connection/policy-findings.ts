@@ -22,6 +22,7 @@ type Note = Omit<Finding, 'where'>;
 
 const blocks = (what: string, remedy: string): Note => ({ severity: 'fault', code: 'policyBlocks', what, remedy });
 const limits = (what: string, remedy: string): Note => ({ severity: 'advice', code: 'policyLimits', what, remedy });
+const held = (message: string) => `${message} holds up its segment; give all clusters the same policy`;
 
 /** On each segment of a source: the consumer that owns it, and the reader of its entries. */
 const READERS_PER_DESTINATION = 2;
@@ -124,8 +125,7 @@ function* rates(rules: NamespaceRules, isSource: boolean, isDestination: boolean
 /** A destination that is stricter than a source can refuse a message that the source has accepted. */
 function* copies(rules: NamespaceRules, sources: NamespaceUse['sources']): Iterable<Note> {
   const allSources = (isSo: (source: NamespaceRules) => boolean) => sources.every((one) => one && isSo(one));
-  const held = (message: string) => `${message} holds up its segment; give all clusters the same policy`;
-  const { maxDeliveryDelayMs: delayMs, schemaStrategy: strategy } = rules;
+  const { schemaStrategy: strategy } = rules;
   if (rules.requiresEncryption && !allSources((one) => one.requiresEncryption)) {
     yield limits('encryption is required here, but not on every source', held('a message that is not encrypted'));
   }
@@ -135,9 +135,10 @@ function* copies(rules: NamespaceRules, sources: NamespaceUse['sources']): Itera
       'messages without a schema are copied too; give all clusters the same policy',
     );
   }
-  if (isSet(delayMs) && !allSources((one) => isSet(one.maxDeliveryDelayMs) && one.maxDeliveryDelayMs <= delayMs)) {
-    yield limits(`a delivery delay may be at most ${delayMs} ms, less than on a source`, held('a longer delay'));
-  }
+  yield* delayFindings(
+    rules.maxDeliveryDelayMs,
+    sources.map((one) => one?.maxDeliveryDelayMs ?? 'unknown'),
+  );
   if (strategy !== 'ALWAYS_COMPATIBLE' && sources.some((one) => one && one.schemaStrategy !== strategy)) {
     const what = `the schema compatibility strategy is ${strategy}, and another one on a source`;
     yield limits(what, held('a message with a schema that is refused here'));
@@ -151,6 +152,14 @@ function* copies(rules: NamespaceRules, sources: NamespaceUse['sources']): Itera
       'never give producers on two clusters the same fixed name, or the brokers drop messages of the local one',
     );
   }
+}
+
+type Limit = number | 'unknown';
+
+/** Compares the longest delivery delay that a destination allows with those of its sources. */
+export function delayFindings(delayMs: Limit, ofSources: readonly Limit[]): readonly Note[] {
+  if (!isSet(delayMs) || ofSources.every((one) => isSet(one) && one <= delayMs)) return [];
+  return [limits(`a delivery delay may be at most ${delayMs} ms, less than on a source`, held('a longer delay'))];
 }
 
 function isSet(limit: number | 'unknown'): limit is number {

@@ -66,7 +66,7 @@ function* risksOf({
   if (deduplicates) {
     yield risk(
       'with deduplication, the brokers drop new messages of a named producer whose sequence ids are not above those of its moved ones',
-      'give such producers new names at the cut-over, or let them continue with higher sequence ids',
+      'if such producers set their sequence ids themselves, switch deduplication off until the cut-over',
     );
   }
   const remedy = 'lift it until the cut-over, because the destination keeps all messages of the move until then';

@@ -32,7 +32,7 @@ import { moveAdvice } from './advice.js';
 import { clientFacts } from './client-facts.js';
 import { tryToProduce } from './fence-producer.js';
 import { inspectMove } from './inspect.js';
-import { itemOf, Survey, takeInventory } from './inventory/index.js';
+import { deduplicationFault, itemOf, Survey, takeInventory } from './inventory/index.js';
 import { MoveRecords } from './record.js';
 import { describeTopic, type FoundTopic, listTopics, partitionsOf } from './topics.js';
 
@@ -65,7 +65,7 @@ export async function checkMoves(
       const checked: Checked =
         settingsFor(selection, move.topic).directions.length > 0
           ? { findings: [{ ...fault, ...REPLICATED_SOURCE }] }
-          : await checkMove(move, moves, from, to).catch((error: unknown) => ({
+          : await checkMove(move, selection, from, to).catch((error: unknown) => ({
               findings: [{ ...fault, ...failureOf(messageOf(error)) }],
             }));
       findings.push(...placed('moveRefused', place, checked.findings));
@@ -88,7 +88,13 @@ function whereOf({ topic, from, to }: Move): string {
   return `topic ${topic} from ${from} to ${to}`;
 }
 
-async function checkMove(move: Move, moves: Moves, from: PulsarConnection, to: PulsarConnection): Promise<Checked> {
+async function checkMove(
+  move: Move,
+  selection: Selection,
+  from: PulsarConnection,
+  to: PulsarConnection,
+): Promise<Checked> {
+  const { moves = new Map() } = selection;
   const { findings, plan } = await inspectMove(move, from, to);
   if (plan === undefined) return { findings };
   const { source, destination, shape, isVerbatim } = plan;
@@ -100,18 +106,20 @@ async function checkMove(move: Move, moves: Moves, from: PulsarConnection, to: P
     destination: { cluster: to, topic, partitions, isMissing: destination === undefined },
   };
   const [facts, ofClients, cutover, unfenceable] = await Promise.all([
-    new Survey({ ...ends, move, moves: () => moves, subscriptionPrefix, hasBegun }).read(0),
+    new Survey({ ...ends, move, moves: () => moves, selection: () => selection, subscriptionPrefix, hasBegun }).read(0),
     ends.source.partitions === undefined ? undefined : clientFacts(ends.source, ends.destination, subscriptionPrefix),
     hasBegun ? new MoveRecords(to.state, storeOf(move.topic, move.from, move.to, move.as)).cutover() : undefined,
     fenceRights(move, from, source),
   ]);
   const inventory = takeInventory(facts).map(itemOf);
+  const dropping = (cutover?.stage ?? 'fencing') === 'fencing' ? deduplicationFault(facts) : undefined;
   const [count, unit] =
     'segments' in shape ? [shape.segments, 'segment'] : [Math.max(1, shape.partitions), 'partition'];
   return {
     findings: [
       ...findings,
       ...unfenceable,
+      ...(dropping ? [{ severity: 'fault', where: whereOf(move), ...dropping } as const] : []),
       ...moveAdvice(facts),
       ...inventory.flatMap((item) => leftBehind(move, item)),
     ],

@@ -63,19 +63,19 @@ export class CompactedView {
     return Object.assign(connection, { source: view.source, close: () => Promise.all([view.close(), close?.()]) });
   }
 
+  /** Undefined if the view is copied. */
+  async whyUncopied(): Promise<string | undefined> {
+    const [ends, cursors] = await Promise.all([this.ends(), this.to.cluster.state.cursors(this.names.store).load()]);
+    const [segmentId] = [...ends].find(([id, end]) => !hasPassedView(cursors.get(id), end)) ?? [];
+    if (segmentId === undefined) return undefined;
+    return `the move has not copied the compacted view of partition ${segmentId} yet. Repeat the cut-over when its backlog is 0`;
+  }
+
   /** Throws unless the view is copied. Then lets the destination compact its copies, and keep them until it has. */
   async finish(): Promise<void> {
     const { cluster, topic } = this.to;
-    const [ends, cursors, isCompacted] = await Promise.all([
-      this.ends(),
-      cluster.state.cursors(this.names.store).load(),
-      isClassic(topic) && this.isCompacted(),
-    ]);
-    for (const [segmentId, end] of ends) {
-      if (hasPassedView(cursors.get(segmentId), end)) continue;
-      const what = `the move has not copied the compacted view of partition ${segmentId} yet`;
-      throw new IsthmusError('invalidOperation', `${what}. Repeat the cut-over when its backlog is 0`);
-    }
+    const [reason, isCompacted] = await Promise.all([this.whyUncopied(), isClassic(topic) && this.isCompacted()]);
+    if (reason !== undefined) throw new IsthmusError('invalidOperation', reason);
     if (!isCompacted) return;
     await topicRequests(cluster.admin, topic).ensureSubscription(COMPACTION);
     // Without this compaction, the destination still has every key. So a refusal is no reason to stop.

@@ -1,7 +1,7 @@
 /** The ports with which a move is compared and cut over. They work from any process that reaches both clusters. */
 import { IsthmusError } from '../../../core/errors.js';
 import { PARTITION_HASHES } from '../../../core/ring/index.js';
-import type { Move, Moves } from '../../../core/selection/index.js';
+import type { Move, Moves, Selection } from '../../../core/selection/index.js';
 import { allEnded, detached, pollUntil, sharedAbortController, systemClock } from '../../../platform/index.js';
 import type { AuditPorts, CutoverPorts, CutoverRecord, RepairPorts } from '../../../ports/index.js';
 import { type AdminResult, isClassic, type PulsarAdmin } from '../admin/index.js';
@@ -36,6 +36,8 @@ export interface MoveEnds {
   readonly move: Direction;
   /** Returns all configured moves. */
   readonly moves?: (() => Moves) | undefined;
+  /** Returns the settings that say whether the destination is replicated. */
+  readonly selection?: (() => Selection) | undefined;
   readonly from: AuditedCluster;
   readonly to: AuditedCluster;
   readonly subscriptionPrefix: string;
@@ -98,7 +100,10 @@ function comparedPorts({ move, from, to, subscriptionPrefix }: MoveEnds, begun: 
     cursors: to.state.cursors(store),
     store: to.state.audit(store),
     verifyStore: to.state.progress(store, 'verified'),
-    move: { hash: PARTITION_HASHES.find((hash) => hash === begun.partitioner) },
+    move: {
+      hash: PARTITION_HASHES.find((hash) => hash === begun.partitioner),
+      usesMovedPosition: begun.usesMovedPosition,
+    },
   };
 }
 
@@ -161,9 +166,28 @@ function messagePorts(ends: MoveEnds, begun: Begun): Omit<CutoverPorts, 'createS
     load: () => records.cutover(),
     enter: (record) => enter(ends, begun, records, detached(record)),
     warnings: () => warningsOf(fenced, records),
+    whyUnready: () => whyUnready(ends, begun),
     whyUnfenceable: () => whyUnfenceable(fenced),
     whyUnfenced: () => whyUnfenced(fenced),
   };
+}
+
+function viewOf({ move, from, to, subscriptionPrefix }: MoveEnds, { source, destination }: Begun): CompactedView {
+  const names = directionNames(subscriptionPrefix, move);
+  return new CompactedView({ cluster: from, topic: source.topic }, { cluster: to, topic: destination.topic }, names);
+}
+
+async function whyUnready(ends: MoveEnds, begun: Begun): Promise<string | undefined> {
+  const { from, to, subscriptionPrefix } = ends;
+  const [here, there, uncopied] = await Promise.all([
+    applicationSubscriptions(from.admin, begun.source.topic, subscriptionPrefix),
+    applicationSubscriptions(to.admin, begun.destination.topic, subscriptionPrefix),
+    viewOf(ends, begun).whyUncopied(),
+  ]);
+  const [used] = [...there].find(([name, { consumers }]) => consumers > 0 && here.has(name)) ?? [];
+  return used === undefined
+    ? uncopied
+    : `consumers use ${used} on the destination before the cut-over. Stop them first`;
 }
 
 async function warningsOf(source: Fenced, records: MoveRecords): Promise<readonly string[]> {
@@ -191,11 +215,12 @@ function clientsOf({ client, admin, state }: AuditedCluster) {
 
 /** The record is stored before rights are revoked, and removed after they are restored. So a repeated call completes this one. */
 async function enter(
-  { move, from, to, subscriptionPrefix, stopsKeepingLater }: MoveEnds,
+  ends: MoveEnds,
   begun: Begun,
   records: MoveRecords,
   record: CutoverRecord | undefined,
 ): Promise<void> {
+  const { move, from, to, subscriptionPrefix, stopsKeepingLater } = ends;
   const keeper = keeperOf(subscriptionPrefix, move);
   const requests = topicRequests(to.admin, begun.destination.topic);
   const { topic } = begun.source;
@@ -208,11 +233,9 @@ async function enter(
     await records.setCutover(undefined);
     return untilLifted(fenced);
   }
-  const destination = { cluster: to, topic: begun.destination.topic };
-  const view = new CompactedView({ cluster: from, topic }, destination, directionNames(subscriptionPrefix, move));
   const [endedProducers] = await Promise.all([
     stored?.endedProducers ?? exclusiveProducers(fenced),
-    stored === undefined && view.finish(),
+    stored === undefined && viewOf(ends, begun).finish(),
   ]);
   const rights = [
     ...taken.filter((old) => !found.some(({ topic, role }) => topic === old.topic && role === old.role)),

@@ -8,7 +8,15 @@ import { directionNames, required } from '../topic/index.js';
 import { type Begun, isSameTopic, MoveRecords, type TopicMark } from './record.js';
 import { nameFault, sourceFaults } from './source-faults.js';
 import { type SourceSurvey, surveySource } from './source-survey.js';
-import { describeTopic, type FoundTopic, findTopic, firstPages, partitionsOf, topicsNamed } from './topics.js';
+import {
+  describeTopic,
+  type FoundTopic,
+  findTopic,
+  firstPages,
+  isShadowed,
+  partitionsOf,
+  topicsNamed,
+} from './topics.js';
 
 /** The destination of a move: a classic topic if it has `partitions`, otherwise a scalable one. */
 export type Shape = { readonly partitions: number } | { readonly segments: number };
@@ -52,6 +60,11 @@ const GROWN: Note = {
 const ENCRYPTED: Note = {
   what: 'the source has encrypted batches. This destination needs them divided by key, and only the consumers can decrypt them',
   remedy: 'give the destination as many partitions as the source has, or a number that divides it',
+};
+
+const SHADOWED: Note = {
+  what: 'the destination has shadow topics, which would stop for good at the markers that a move writes',
+  remedy: 'remove its policy shadowTopics, and set it again when the move has ended',
 };
 
 function unreadPolicies({ from }: Move, reason: string): Note {
@@ -121,6 +134,7 @@ async function planNew(move: Move, from: PulsarConnection, to: PulsarConnection)
       });
       break;
     }
+    if (await isShadowed(to, destination)) faults.push(SHADOWED);
   }
   if (lacksHash(move, source, shape)) faults.push(missingHash(source, shape, survey));
   if (survey?.hasEncryptedBatches && dividesBatches(source, shape, destination)) faults.push(ENCRYPTED);

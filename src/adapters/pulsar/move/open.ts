@@ -31,7 +31,7 @@ export async function openMove(
   if (plan === undefined) return findings;
   context.signal.throwIfAborted();
   for (const { what } of findings) context.notify(what);
-  const ends = { move, moves: context.moves, from, to, subscriptionPrefix };
+  const ends = { move, moves: context.moves, selection: context.selection, from, to, subscriptionPrefix };
   const inventory = new MoveInventory(ends);
   const isNew = plan.begun === undefined;
   for (const what of isNew ? await inventory.createNamespace() : []) context.notify(`created ${what}`);
@@ -55,6 +55,7 @@ export async function openMove(
     source: plan.begun !== undefined && !isClassic(source.topic) ? plan.begun.source : markOf(source),
     destination: plan.begun?.destination ?? markOf(destination),
     partitioner: plan.partitioner,
+    usesMovedPosition: isNew || plan.begun?.usesMovedPosition,
   };
   if (isNew) await inventory.alignSchemas(begun);
   if (JSON.stringify(begun) !== JSON.stringify(plan.begun)) await records.begin(begun);
@@ -76,6 +77,7 @@ export async function openMove(
     } satisfies SupervisedTopic),
     destination: statusOf(target),
     cutover,
+    usesMovedPosition: begun.usesMovedPosition,
     get stage() {
       return fence.stage;
     },

@@ -5,6 +5,7 @@
 import {
   bySegment,
   type Form,
+  flag,
   integer,
   list,
   map,
@@ -24,6 +25,8 @@ import type { StateTopic, StoreName } from '../state/index.js';
 import { type FoundTopic, partitionsOf } from './topics.js';
 
 const VERSION = 1;
+/** That of `begun` with `usesMovedPosition`. Releases before 0.7.0 would not recognise those copies, and would send them again. */
+const MOVED_POSITION_VERSION = 2;
 
 /** Recognises a topic, and distinguishes it from a later one of the same name. */
 export interface TopicMark {
@@ -41,6 +44,8 @@ export interface Begun {
   readonly destination: TopicMark;
   /** How partitions are chosen; absent for a scalable destination. */
   readonly partitioner?: string | undefined;
+  /** Absent if a release before 0.7.0 has begun the move. Its processes may still share the work, so the copies keep their form. */
+  readonly usesMovedPosition?: boolean | undefined;
 }
 
 /** The rights that a role had on the source before the fence. */
@@ -62,7 +67,12 @@ const mark = record<TopicMark>({
 });
 const places = bySegment(optional(or(position, 'end')));
 
-const BEGUN = record<Begun>({ source: mark, destination: mark, partitioner: optional(text) });
+const BEGUN = record<Begun>({
+  source: mark,
+  destination: mark,
+  partitioner: optional(text),
+  usesMovedPosition: optional(flag),
+});
 const CUTOVER = record<Omit<StoredCutover, 'marks'> & StoredCutover['marks']>({
   stage: oneOf('fencing', 'done', 'terminated'),
   source: places,
@@ -95,11 +105,12 @@ export class MoveRecords {
   ) {}
 
   begun(): Promise<Begun | undefined> {
-    return this.load('begun', BEGUN);
+    return this.load('begun', BEGUN, MOVED_POSITION_VERSION);
   }
 
   begin(begun: Begun): Promise<void> {
-    return this.state.writeMove(this.store, 'begun', begun);
+    const version = begun.usesMovedPosition ? MOVED_POSITION_VERSION : VERSION;
+    return this.state.writeMove(this.store, 'begun', { ...begun, version });
   }
 
   async cutover(): Promise<StoredCutover | undefined> {
@@ -145,8 +156,8 @@ export class MoveRecords {
     return this.state.onMoveChange(this.store, listener);
   }
 
-  private async load<T>(kind: string, form: Form<T>): Promise<T | undefined> {
+  private async load<T>(kind: string, form: Form<T>, version = VERSION): Promise<T | undefined> {
     const value = await this.state.loadMove(this.store, kind);
-    return value === undefined ? undefined : versioned('the record of a move', VERSION, form).parse(value);
+    return value === undefined ? undefined : versioned('the record of a move', version, form).parse(value);
   }
 }

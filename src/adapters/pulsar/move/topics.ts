@@ -1,10 +1,20 @@
 /** Finds, describes and samples the topics of a move, which can be classic or scalable. */
+
 import { isLegacy, type Layout, type Segment } from '../../../core/layout/index.js';
 import { partitionCountOf } from '../../../core/routing/index.js';
 import { namespaceOf } from '../../../core/selection/index.js';
 import type { StoredEntry } from '../../../ports/index.js';
-import { isClassic, nameObstacle, objectOf, type PulsarAdmin, plainName, SYSTEM_TOPIC } from '../admin/index.js';
+import {
+  isClassic,
+  nameObstacle,
+  objectOf,
+  type PulsarAdmin,
+  persistentPath,
+  plainName,
+  SYSTEM_TOPIC,
+} from '../admin/index.js';
 import { type AuditedCluster, auditedTopic } from '../connection/index.js';
+import { hasShadows, parseCursors } from '../subscriptions/index.js';
 import { required } from '../topic/index.js';
 
 export interface FoundTopic {
@@ -118,3 +128,11 @@ export async function* firstPages(
 
 const READ_MS = 30_000;
 const WITHHELD_MS = 2_000;
+
+export async function isShadowed({ admin }: Pick<AuditedCluster, 'admin'>, { layout }: FoundTopic): Promise<boolean> {
+  // All partitions have the same policy. One without a creation time does not exist.
+  const partition = layout.active.find(({ createdAtMs }) => createdAtMs !== 0)?.legacyTopicName;
+  if (partition === undefined) return false;
+  const cursors = await admin.read(`${persistentPath(partition)}/internalStats`, parseCursors);
+  return hasShadows(required(cursors, `the cursors of ${partition}`));
+}

@@ -1,11 +1,13 @@
 /** A scalable topic on one Pulsar cluster, as the port that moves consumers. */
+import { hasReached } from '../../../core/entry/index.js';
 import { parseStandbyPosition } from '../../../core/subscriptions/index.js';
 import { systemClock } from '../../../platform/index.js';
 import type { FailoverRecord, FailoverStore, SubscriptionCluster } from '../../../ports/index.js';
 import { storedRanges } from '../admin/index.js';
-import { entryIn, openReader } from '../reading/index.js';
+import { entryIn, firstEntry, lastPositionOf, openReader } from '../reading/index.js';
 import type { StateTopic, StoreName, SubscriptionRecord } from '../state/index.js';
 import { storeOf } from '../topic/index.js';
+import { ledgersOf } from './cutover/ledgers.js';
 import { lockSubscription } from './locked.js';
 import { subscriptionLister } from './names.js';
 import { observeSubscription, statisticsOf } from './observe.js';
@@ -25,6 +27,11 @@ export interface PulsarSubscriptionsOptions extends PulsarTopicOptions {
 export function pulsarSubscriptions(options: PulsarSubscriptionsOptions): SubscriptionCluster {
   const { cluster, client, admin, state, topic, subscriptionPrefix = 'isthmus' } = options;
   const name = `${subscriptionPrefix}.switch`;
+  const placeOf = async (segmentId: number) => {
+    const segmentTopic = (await segmentTopicsOf(options)).get(segmentId);
+    if (segmentTopic === undefined) throw new Error(`${cluster} has no segment ${segmentId}`);
+    return { client, clock: systemClock, topic: segmentTopic, readerName: name };
+  };
   return {
     cluster,
     async layout() {
@@ -34,10 +41,15 @@ export function pulsarSubscriptions(options: PulsarSubscriptionsOptions): Subscr
       return layout.value;
     },
     ends: () => boundsOf(options, name),
-    async read(segmentId, after, visit) {
-      const segmentTopic = (await segmentTopicsOf(options)).get(segmentId);
-      if (segmentTopic === undefined) throw new Error(`${cluster} has no segment ${segmentId}`);
-      return openReader(client, { topic: segmentTopic, name, after }, visit);
+    read: async (segmentId, after, visit) =>
+      openReader(client, { topic: (await placeOf(segmentId)).topic, name, after }, visit),
+    ledgers: async (segmentId, known) => ledgersOf(await placeOf(segmentId), known),
+    async entryAfter(segmentId, after) {
+      const place = await placeOf(segmentId);
+      const end = await lastPositionOf(client, place.topic, name);
+      const entry = end === undefined || hasReached(after, end) ? 'none' : await firstEntry(place, after, end);
+      if (entry === 'late') throw new Error(`${place.topic} delivers no entry`);
+      return entry === 'none' ? undefined : entry;
     },
     async entry(segmentId, evidence) {
       const segmentTopic = (await segmentTopicsOf(options)).get(segmentId);

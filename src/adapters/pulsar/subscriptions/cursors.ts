@@ -45,6 +45,11 @@ export function parseCursors(value: unknown): Cursors {
   };
 }
 
+/** True if a shadow topic follows the partition. Its replicator forwards copies too, so it would repeat each barrier for ever. */
+export function hasShadows({ acknowledged }: Pick<Cursors, 'acknowledged'>): boolean {
+  return [...acknowledged.keys()].some((name) => name.startsWith('pulsar.repl-'));
+}
+
 /** The other facts of statistics that `parseCursors` has accepted. A missing one gets the value that proves the least. */
 export function parseProgress(value: unknown) {
   const { ledgers, entriesAddedCounter, lastLedgerCreatedTimestamp: began } = objectOf(value);

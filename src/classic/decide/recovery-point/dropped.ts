@@ -2,8 +2,10 @@
  * Finds the unacknowledged messages of a classic topic that no replicator will send any more, and that are not in the backlog of the
  * standby. Unlike a dry run, it reads only the beginning of both backlogs.
  */
+
 import { formatSourcePosition, hasReached, isAfter, later, type SourcePosition } from '../../../core/entry/index.js';
 import type { FailoverEffect } from '../../../core/health/index.js';
+import { isMoveOrigin } from '../../../core/recovery-point/index.js';
 import {
   commonRanges,
   type Identity,
@@ -64,6 +66,16 @@ export function deficitOf({ source, standby, sent }: BacklogPair): number {
   return expected && expected - entriesIn(standby, openOn(standby));
 }
 
+/** True if the first unacknowledged message is a copy of a move. Undefined if there is none. */
+export function* beginsWithMoved(source: ClassicSide): Reading<boolean | undefined> {
+  let isMoved: boolean | undefined;
+  yield* readRanges(source, openOn(source), (_, { metadata }) => {
+    isMoved = isMoveOrigin(metadata.replicatedFrom);
+    return false;
+  });
+  return isMoved;
+}
+
 export function* findDropped({ source, standby, sent }: BacklogPair): Reading<Dropped> {
   const wanted = new Map<string, DroppedEntry>();
   let room = MAX_ENTRIES.source;
@@ -81,8 +93,9 @@ export function* findDropped({ source, standby, sent }: BacklogPair): Reading<Dr
     seen.set(twin.cluster, later(twin.position, seen.get(twin.cluster) ?? twin.position));
     return wanted.size > 0 && --room > 0;
   });
-  // The messages of one origin have the same order on all clusters.
-  const isPassed = ({ twin }: DroppedEntry) => hasReached(seen.get(twin.cluster), twin.position);
+  // The messages of one origin have the same order on all clusters. Those of a move never come later.
+  const isPassed = ({ twin }: DroppedEntry) =>
+    isMoveOrigin(twin.cluster) || hasReached(seen.get(twin.cluster), twin.position);
   const absent = [...wanted.values()].filter((one) => standbyCut === undefined || isPassed(one));
   const unfound = yield* notAcknowledged(standby, absent);
   const mayArrive = (one: DroppedEntry) =>
@@ -133,6 +146,11 @@ export function lossesOf({ entries, isComplete }: Dropped, now: BacklogPair): Lo
       }))
       .reduce(added, NOTHING);
   return { missed: amountOf(false), skipped: amountOf(true) };
+}
+
+/** For a backlog that is known to lack its first entry on the standby, while no search covers it. */
+export function estimatedLosses(deficit: number): Losses {
+  return { missed: { messages: Math.max(1, deficit), oldestMs: Number.NaN, isEstimate: true }, skipped: NOTHING };
 }
 
 export function addedLosses(a: Losses | undefined, b: Losses | undefined): Losses | undefined {

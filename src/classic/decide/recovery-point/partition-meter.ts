@@ -1,5 +1,7 @@
 /** Measures the entries of one partition that Pulsar's replicator has not sent to one cluster. Times are since the epoch. */
+
 import { hasReached, isAfter, type SourcePosition } from '../../../core/entry/index.js';
+import { isMoveOrigin } from '../../../core/recovery-point/index.js';
 import { openRuns, type PositionRanges, rangeAt, unionOf, withoutRanges } from '../../../core/subscriptions/index.js';
 import { allOf, entriesIn, isMeantFor, type Reading, readRanges } from '../sync/twins.js';
 
@@ -113,7 +115,8 @@ export class PartitionMeter {
     const found = this.sample.found.filter(({ at }) => rangeAt(waiting, at));
     const stoppedAt = yield* readRanges(side, unread, (_, entry, at) => {
       const { replicatedFrom, numMessagesInBatch: messages = 1, publishTimeMs } = entry.metadata;
-      if (replicatedFrom === undefined && isMeantFor(this.to, entry)) found.push({ at, messages, publishTimeMs });
+      const isOnlyHere = replicatedFrom === undefined || isMoveOrigin(replicatedFrom);
+      if (isOnlyHere && isMeantFor(this.to, entry)) found.push({ at, messages, publishTimeMs });
       return --room > 0;
     });
     this.sample = {

@@ -9,6 +9,8 @@ import { mayHaveKey } from './missing-messages.js';
 export interface RepairFacts {
   /** True if either cluster compacts it. */
   readonly isCompacted: boolean;
+  /** True if the destination has shadow topics. */
+  readonly hasShadows: boolean;
   /** The quota, the largest backlog and the time to live on the destination. A limit of 0 means none. */
   readonly quota: BacklogSize;
   readonly backlogBytes: number;
@@ -32,17 +34,20 @@ export type SchemaStanding = 'known' | 'older' | 'next' | 'unrelated';
 /** Pulsar's replicator of one partition. */
 export interface ReplicatorQueue {
   readonly isConnected: boolean;
+  /** In entries. */
+  readonly backlog: number;
   /** An upper bound on the age of its oldest unanswered send. */
   readonly oldestMs: number;
 }
 
 /**
  * A cleared backlog or an expiry moves the cursor past entries that the replicator has already read, and it still sends those.
- * `waitedMs` is the time since the cursor was seen after the missing entries.
+ * `waitedMs` is the time since the cursor was seen after the missing entries. Pulsar 5 disconnects an idle replicator. One that
+ * has only lost its connection keeps its unanswered sends, and brokers report their age all the same.
  */
 export function whyStillExpected(queue: ReplicatorQueue | undefined, waitedMs: number): string | undefined {
   if (queue === undefined) return 'Pulsar does not replicate the topic in this direction. Switch that on first';
-  if (queue.isConnected && queue.oldestMs < waitedMs) return undefined;
+  if ((queue.isConnected || queue.backlog === 0) && queue.oldestMs < waitedMs) return undefined;
   const state = queue.isConnected ? 'waits for answers' : 'is not connected';
   return `Pulsar's replicator ${state}, and may still send them. Repeat the command when it works again`;
 }
@@ -68,6 +73,8 @@ export function whyOutdated(schema: SchemaStanding | undefined): string | undefi
 export function whyHarmful(entry: Entry, facts: RepairFacts, nowMs: number, codecs: Codecs): string | undefined {
   const { isCompacted, ttlMs = 0, quota } = facts;
   const ageMs = nowMs - entry.metadata.publishTimeMs;
+  if (facts.hasShadows)
+    return 'the destination has shadow topics, which would stop for good at the marker of a repair. Publish the messages again; --json names them';
   // No look at the later values would be enough, because the replicator can bring one just before the old one is stored.
   if (isCompacted && mayHaveKey(entry, codecs))
     return 'the topic is compacted, so an old value could replace a newer one. Publish the current values of their keys again; --json names them';

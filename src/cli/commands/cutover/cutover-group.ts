@@ -107,13 +107,12 @@ export async function checkWhole(session: Session, topics: readonly string[]): P
   throw new Error(`${what}. Name all its topics. To divide the group, add --force`);
 }
 
-export function endsOf(
-  { config: { moves = new Map(), subscriptionPrefix }, clusters }: Session,
-  move: Moved,
-): MoveEnds {
+export function endsOf({ config, clusters }: Session, move: Moved): MoveEnds {
+  const { moves = new Map(), subscriptionPrefix } = config;
   return {
     move: configuredMove(moves, move) ?? move,
     moves: () => moves,
+    selection: () => config,
     from: clusterNamed(move.from, clusters),
     to: clusterNamed(move.to, clusters),
     subscriptionPrefix,

@@ -99,7 +99,15 @@ export function planSends(input: PlanInput): Plan {
 
 function stampOf(input: PlanInput, bucketHash?: number): RestampOptions {
   const { sourceCluster, position, schemaVersion, isSentAgain, chunkUuid } = input;
-  return { replicatedFrom: sourceCluster, sourcePosition: position, schemaVersion, isSentAgain, bucketHash, chunkUuid };
+  return {
+    replicatedFrom: sourceCluster,
+    sourcePosition: position,
+    schemaVersion,
+    isSentAgain,
+    bucketHash,
+    chunkUuid,
+    usesMovedPosition: input.options.move?.usesMovedPosition,
+  };
 }
 
 function isCuttable({ metadata }: Entry): boolean {

@@ -6,6 +6,7 @@ import { orUndefined, withTimeLimit } from '../../../platform/index.js';
 import type { Clock, StoredEntry, SubscriptionCluster } from '../../../ports/index.js';
 import { clusterOf, type SubscriptionTopic } from '../arrival.js';
 import { firstEntryOn } from '../first-entry.js';
+import { MovedBacklog } from './moved-backlog.js';
 
 export interface GaugeOptions {
   readonly topic: SubscriptionTopic;
@@ -24,6 +25,7 @@ const MAX_ENTRY_ID = 2n ** 32n;
 
 export class BacklogGauge {
   private balance = new BacklogBalance();
+  private readonly moved: MovedBacklog;
   private last: { readonly effect: FailoverEffect; readonly atMs: number } | undefined;
   private batches = { messages: 1, atMs: Number.NEGATIVE_INFINITY };
   /** A reading of the standby that overlaps the acknowledgements of isthmus would take them for those of an operator. */
@@ -32,7 +34,9 @@ export class BacklogGauge {
   constructor(
     private readonly subscription: string,
     private readonly options: GaugeOptions,
-  ) {}
+  ) {
+    this.moved = new MovedBacklog(subscription);
+  }
 
   get effect(): FailoverEffect {
     const { last } = this;
@@ -69,8 +73,10 @@ export class BacklogGauge {
     const standby = isEmpty ? active : await orUndefined(() => backlogsOn(clusterOf(topic, to), this.subscription));
     if (waiting === undefined) return;
     const isUndisturbed = isEmpty || this.syncs.begun === ended;
+    const moved = await this.moved.count(source, active);
     const { missed, skipped } = this.balance.add({
       active,
+      moved,
       unreplicated: waiting,
       standby: isUndisturbed ? standby : undefined,
     });
@@ -78,7 +84,13 @@ export class BacklogGauge {
     if (isEstimate && clock.now() - this.batches.atMs > SAMPLE.keptMs) await this.sample(source);
     const messagesIn = (count: number) => Math.round(count * this.batches.messages);
     const skips = isUndisturbed ? skipped && messagesIn(skipped) : this.effect.skips;
-    const effect = { misses: messagesIn(missed), skips, ...(isEstimate && { isEstimate }) };
+    const movedMisses = moved && messagesIn(totalOf(moved));
+    const effect = {
+      misses: moved && messagesIn(missed),
+      ...(movedMisses && { movedMisses }),
+      skips,
+      ...(isEstimate && { isEstimate }),
+    };
     this.last = { effect, atMs: clock.now() };
   }
 

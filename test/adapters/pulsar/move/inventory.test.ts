@@ -103,6 +103,12 @@ describe('the inventory', () => {
       { source: onTopic({ retention: FOR_EVER }), destination: onNamespace({ retention_policies: FOR_EVER }) },
       [],
     ],
+    ['a replicated destination', { destination: onNamespace({ replication_clusters: ['b', 'c'] }) }, ['standby!']],
+    [
+      'a subscription that Pulsar replicates',
+      { source: withStatistics(subscribed({ isReplicated: true }), subscribed()) },
+      ['standby!'],
+    ],
     ['a compaction threshold', { source: onNamespace({ compaction_threshold: 1_000 }) }, ['retention!']],
     ['a time to live', { source: onTopic({ messageTTL: 60 }) }, ['expiry']],
     ['a time to live of the destination alone', { destination: onTopic({ messageTTL: 60 }), move: COPY }, ['expiry!']],
@@ -118,10 +124,10 @@ describe('the inventory', () => {
     ],
     ['a limit of the destination alone', { destination: onTopic({ maxProducersPerTopic: 1 }) }, ['policies']],
     [
-      'a policy of a topic that becomes scalable',
+      'a policy of a topic that becomes scalable on Pulsar 5.0.1',
       {
         source: { ...onTopic({ retention: FOR_EVER }), partitions: 0 },
-        destination: { partitions: undefined },
+        destination: { partitions: undefined, lacksTopicPolicies: true },
         move: COPY,
       },
       ['retention!'],

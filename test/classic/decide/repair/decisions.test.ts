@@ -31,9 +31,15 @@ describe('the refusals of a repair', () => {
 
   it.for([
     ['is missing', undefined, 'does not replicate'],
-    ['is not connected', { isConnected: false, oldestMs: 0 }, 'is not connected'],
-    ['has a send from before the comparison', { isConnected: true, oldestMs: 1_000 }, 'waits for answers'],
-    ['has only later sends', { isConnected: true, oldestMs: 999 }, undefined],
+    ['is not connected, and has a backlog', { isConnected: false, backlog: 1, oldestMs: 0 }, 'is not connected'],
+    [
+      'is not connected, and keeps sends of a cleared backlog',
+      { isConnected: false, backlog: 0, oldestMs: 1_000 },
+      'is not connected',
+    ],
+    ['is disconnected because it is idle', { isConnected: false, backlog: 0, oldestMs: 999 }, undefined],
+    ['has a send from before the comparison', { isConnected: true, backlog: 0, oldestMs: 1_000 }, 'waits for answers'],
+    ['has only later sends', { isConnected: true, backlog: 0, oldestMs: 999 }, undefined],
   ] as const)('a replicator that %s', ([, queue, words]) => {
     expect(whyStillExpected(queue, 1_000)).toEqual(saying(words));
   });

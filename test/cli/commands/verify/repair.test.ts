@@ -261,7 +261,14 @@ it.each<readonly [string, (stage: Stage, lost: readonly Entry[]) => unknown]>([
   ['time to live of 60 s', (stage) => stage.setPolicies('b', { messageTTL: 60 })],
   ['the age of 60 s', (stage) => stage.setPolicies('b', { ageQuota: { ...HOLD, limitTime: 60 } })],
   ['backlog quota of 200 bytes', (stage) => stage.setPolicies('b', { backlogQuota: { ...HOLD, limitSize: 200 } })],
-  ["Pulsar's replicator is not connected", (stage) => stage.topic('b').terminate()],
+  [
+    "Pulsar's replicator is not connected",
+    (stage) => {
+      stage.topic('b').terminate();
+      stage.topic('a').append(stage.entry());
+    },
+  ],
+  ['the destination has shadow topics', (stage) => stage.topic('b').subscribe('pulsar.repl-shadow', 'earliest')],
   [
     'a copy with another content',
     (stage, lost) =>

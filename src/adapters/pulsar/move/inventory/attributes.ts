@@ -7,6 +7,7 @@ import {
   POLICIES,
   type PolicyCall,
   persistentPath,
+  scalablePolicyPath,
   type Values,
   valuesOf,
 } from '../../admin/index.js';
@@ -25,8 +26,9 @@ export function ownsNamespace({ move, destination, willFill = false }: Facts, re
   return move.copyAttributes === true && (creates || (!replaces && (willFill || hasMark(FILLED_FROM))));
 }
 
-export function pathsOf({ name }: Attributes): { readonly topic: string; readonly namespace: string } {
-  return { topic: persistentPath(name), namespace: `namespaces/${namespacePath(namespaceOf(name))}` };
+export function pathsOf({ name, partitions }: Attributes): { readonly topic: string; readonly namespace: string } {
+  const topic = partitions === undefined ? scalablePolicyPath(name) : persistentPath(name);
+  return { topic, namespace: `namespaces/${namespacePath(namespaceOf(name))}` };
 }
 
 export const ONLY_NAMESPACE =

@@ -1,4 +1,5 @@
-/** The fates of what the clients of a source depend on: subscriptions, schemas, retry topics, replicators and sequence ids. */
+/** The fates of what the clients of a source depend on: subscriptions, schemas, retry topics and sequence ids. */
+import type { Finding } from '../../../../ports/index.js';
 import { policyNamed, RANGES_SETTING, storedRanges, valuesOf } from '../../admin/index.js';
 import { newerSchemas, placesOf } from '../../topic/index.js';
 import { type Entry, type Facts, left, type SubscriptionFacts } from './facts.js';
@@ -109,39 +110,12 @@ export function* retryEntries({ move, retryTopics }: Facts): Iterable<Entry> {
   }
 }
 
-export function* replicatorEntries({ source }: Facts): Iterable<Entry> {
-  const [clusters = [], shadows = []] = ['replication', 'shadowTopics'].map((name) =>
-    Object.values(valuesOf(levelsOf(policyNamed(name), source).applied)).map(String),
-  );
-  const others = clusters.length > 1 ? clusters.filter((name) => name !== source.broker?.clusterName) : [];
-  const peers = [...new Set([...source.replicators, ...others])].sort();
-  if (peers.length > 0) {
-    yield left(
-      'replicators',
-      `Pulsar's replication with ${peers.join(', ')}`,
-      'only those clusters can change where they send to. The fence locks their replicators out, and they get no messages of the destination',
-      'stop their producers, wait until their replication has no backlog, and replicate with the destination instead',
-      true,
-    );
-  }
-  const related = [...shadows, source.properties['PULSAR.SHADOW_SOURCE'] ?? []].flat();
-  if (related.length === 0) return;
-  const why = "a shadow topic reads the ledgers of its source, and the destination's ledgers are others";
-  yield left(
-    'replicators',
-    `the shadowing with ${related.join(', ')}`,
-    why,
-    'create it again for the destination',
-    true,
-  );
-}
-
 const NAMED_PRODUCERS = 5;
 /** The producers with which a consumer sends retries and dead letters. They never ask for their last id. */
 const IS_OF_CONSUMER = /^persistent:\/\/.*-(DLQ|RETRY)$/;
 
-export function* producerEntries({ move, source, sequenceIds }: Facts): Iterable<Entry> {
-  if (source.openTransactions > 0) {
+export function* producerEntries(facts: Facts): Iterable<Entry> {
+  if (facts.source.openTransactions > 0) {
     yield left(
       'transactions',
       'the messages of open transactions',
@@ -150,6 +124,36 @@ export function* producerEntries({ move, source, sequenceIds }: Facts): Iterable
       true,
     );
   }
+  const named = namedProducers(facts);
+  if (named === undefined) return;
+  yield left(
+    'sequenceIds',
+    `the last sequence ids of named producers (${named})`,
+    'no request sets them, because a broker learns them only from the sends of the producer itself. A producer that asks for its last id gets -1, and sends its messages again',
+    'let each producer continue after the last id that it had on the source',
+    true,
+  );
+}
+
+/**
+ * A broker that loads a topic takes the sequence ids of the copies for those of their producers. An effectively-once function derives
+ * its ids from the positions of its input, which begin again on the destination. Switching deduplication off discards those ids.
+ */
+export function deduplicationFault(facts: Facts): Pick<Finding, 'what' | 'remedy'> | undefined {
+  const { move, destination } = facts;
+  const named = namedProducers(facts);
+  const isOn =
+    destination.deduplicating.length > 0 || levelsOf(policyNamed('deduplication'), destination).applied === true;
+  if (named === undefined || !isOn) return undefined;
+  const owner = destination.partitions === undefined ? `the namespace of ${move.as}` : move.as;
+  return {
+    what: `the destination deduplicates, so it would drop new messages of named producers whose sequence ids begin again, as those of a function do (${named})`,
+    remedy: `switch deduplication off for ${owner} on ${move.to}, and on again after the cut-over`,
+  };
+}
+
+/** Lists the producers that the source deduplicates, and that will have the same name on the destination. */
+function namedProducers({ move, source, sequenceIds }: Facts): string | undefined {
   // A broker gives a producer without a name one like `CLUSTER-0-7`. The destination gives it another one.
   const clusters = [move.from, source.broker?.clusterName, valuesOf(source.namespace).replication_clusters].flat();
   const named = [...sequenceIds]
@@ -157,13 +161,7 @@ export function* producerEntries({ move, source, sequenceIds }: Facts): Iterable
     .filter(([name]) => !IS_OF_CONSUMER.test(name))
     .map(([name, id]) => `${name} is at ${id}`)
     .sort();
-  if (named.length === 0) return;
+  if (named.length === 0) return undefined;
   const more = named.length > NAMED_PRODUCERS ? `, and ${named.length - NAMED_PRODUCERS} more` : '';
-  yield left(
-    'sequenceIds',
-    `the last sequence ids of named producers (${named.slice(0, NAMED_PRODUCERS).join(', ')}${more})`,
-    'no request sets them, because a broker learns them only from the sends of the producer itself. A producer that asks for its last id gets -1, and sends its messages again',
-    'let each producer continue after the last id that it had on the source',
-    true,
-  );
+  return named.slice(0, NAMED_PRODUCERS).join(', ') + more;
 }

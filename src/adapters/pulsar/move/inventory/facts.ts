@@ -17,7 +17,7 @@ export interface Attributes {
   readonly tenant: Values | 'missing' | 'unreadable';
   readonly namespace: Values | 'missing' | 'unreadable';
   readonly policies: TopicPolicies | 'unreadable';
-  /** True if the brokers refuse policies of single topics. Asked only if their settings are unreadable. */
+  /** True if the brokers refuse policies of such a topic. For a classic one, it is asked only if their settings are unreadable. */
   readonly lacksTopicPolicies?: boolean;
   /** Why the policies are unreadable. */
   readonly refusal?: string;
@@ -29,6 +29,8 @@ export interface SubscriptionFacts {
   readonly name: string;
   /** False for a reader, which keeps its position itself. */
   readonly isDurable: boolean;
+  /** True if Pulsar replicates its acknowledgements. */
+  readonly isReplicated?: boolean;
   readonly type: string;
   readonly properties: Values;
   /** For each partition that has the subscription: the number of ranges that are acknowledged after an unacknowledged entry. */
@@ -61,6 +63,8 @@ export interface Facts {
   readonly source: Attributes & Clients;
   readonly destination: Attributes & Clients;
   readonly retryTopics: readonly RetryTopic[];
+  /** The clusters to which isthmus replicates a scalable destination. */
+  readonly standbys?: readonly string[];
   /** The last sequence id of each producer, if the source deduplicates. */
   readonly sequenceIds: ReadonlyMap<string, bigint>;
   /** True if the move has begun without the compacted view of its source. */

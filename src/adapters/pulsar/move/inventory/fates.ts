@@ -1,14 +1,15 @@
 /** Gives everything that the source of a move has a fate. */
 import { type InventoryItem, isAccepted } from '../../../../core/inventory/index.js';
 import { propertyEntries, rightEntries, unknownEntries } from './attributes.js';
-import { producerEntries, replicatorEntries, retryEntries, schemaEntries, subscriptionEntries } from './clients.js';
+import { producerEntries, retryEntries, schemaEntries, subscriptionEntries } from './clients.js';
 import type { Entry, Facts } from './facts.js';
 import { compactedEntries, orderEntries } from './log.js';
 import { policyEntries } from './policies.js';
+import { replicatorEntries, standbyEntries } from './replication.js';
 
 const PARTS = [
   ...[compactedEntries, orderEntries, policyEntries, rightEntries, propertyEntries, schemaEntries, subscriptionEntries],
-  ...[retryEntries, replicatorEntries, producerEntries, unknownEntries],
+  ...[retryEntries, replicatorEntries, standbyEntries, producerEntries, unknownEntries],
 ];
 
 /** A pure function. Its entries are in the order in which they must be carried. */

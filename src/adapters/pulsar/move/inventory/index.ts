@@ -1,5 +1,5 @@
 /** Reads everything that the source of a move has, gives each thing a fate, and carries what can be carried. */
-export { keepsPartitions } from './clients.js';
+export { deduplicationFault, keepsPartitions } from './clients.js';
 export type { Attributes, Facts } from './facts.js';
 export { itemOf, takeInventory } from './fates.js';
 export { MoveInventory } from './move-inventory.js';

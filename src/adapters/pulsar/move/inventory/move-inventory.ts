@@ -1,6 +1,6 @@
 /** The inventory of a move that has begun: carries what is due, reads it back, and tells what is left behind. */
 import { describeItem, type InventoryItem } from '../../../../core/inventory/index.js';
-import { type Moves, namespaceOf } from '../../../../core/selection/index.js';
+import { type Moves, namespaceOf, type Selection } from '../../../../core/selection/index.js';
 import { sharedAbortController, systemClock, timeOfDay } from '../../../../platform/index.js';
 import { PollTurns, type Values, valuesOf } from '../../admin/index.js';
 import type { AuditedCluster } from '../../connection/index.js';
@@ -9,6 +9,7 @@ import { directionOf, keeperOf, storeOf } from '../../topic/index.js';
 import { type Begun, MoveRecords, type TakenRight } from '../record.js';
 import { ownsNamespace, withoutInternal } from './attributes.js';
 import { APPLY_MS, carrySchemas, registerSchemas, send } from './carry.js';
+import { deduplicationFault } from './clients.js';
 import type { Entry, Facts } from './facts.js';
 import { itemOf, takeInventory } from './fates.js';
 import { prepareNamespace } from './namespace.js';
@@ -22,6 +23,8 @@ export interface InventoryEnds {
   readonly move: Facts['move'];
   /** Returns all configured moves, which include those of retry topics. */
   readonly moves?: (() => Moves) | undefined;
+  /** Returns the settings that say whether the destination is replicated. */
+  readonly selection?: (() => Selection) | undefined;
   readonly from: AuditedCluster;
   readonly to: AuditedCluster;
   readonly subscriptionPrefix: string;
@@ -90,6 +93,12 @@ export class MoveInventory {
     }
     const entries = takeInventory(withTakenRights(facts, record?.rights ?? []));
     return entries.filter(({ fate }) => fate === 'leftBehind').map(itemOf);
+  }
+
+  /** See `CutoverPorts.objection`. It uses the facts that `leftBehind` has read. */
+  objection(): string | undefined {
+    const fault = this.known?.last && deduplicationFault(this.known.last);
+    return fault && `${fault.what}. Remedy: ${fault.remedy}`;
   }
 
   /**
@@ -210,9 +219,9 @@ export class MoveInventory {
   }
 
   private surveyOf({ source, destination }: Begun): Survey {
-    const { move, moves = () => new Map(), from, to, subscriptionPrefix } = this.ends;
+    const { move, moves = () => new Map(), selection, from, to, subscriptionPrefix } = this.ends;
     this.known ??= new Survey({
-      ...{ move, moves, subscriptionPrefix, hasBegun: true },
+      ...{ move, moves, selection, subscriptionPrefix, hasBegun: true },
       source: { cluster: from, topic: source.topic, partitions: source.partitions },
       destination: { cluster: to, topic: destination.topic, partitions: destination.partitions },
     });

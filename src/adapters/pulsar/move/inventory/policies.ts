@@ -1,6 +1,14 @@
 /** The fates of the policies that apply to a source. A policy of a topic overrides that of its namespace, and that the broker's. */
 import type { InventoryKind } from '../../../../core/selection/index.js';
-import { POLICIES, type Policy, policyCall, policyValue, subscriptionRate, valuesOf } from '../../admin/index.js';
+import {
+  POLICIES,
+  type Policy,
+  policyCall,
+  policyValue,
+  SCALABLE_POLICIES,
+  subscriptionRate,
+  valuesOf,
+} from '../../admin/index.js';
 import { contains, describeValue, ONLY_NAMESPACE, ownsNamespace, pathsOf } from './attributes.js';
 import { type Attributes, COPY, type Entry, type Facts, left } from './facts.js';
 
@@ -159,10 +167,11 @@ function entryOf(policy: Policy, facts: Facts, { owner, value, has, level }: Wan
   return left(kind, what, `${why}, and ${obstacle}`, 'set it on the destination, or on its namespace', canLose);
 }
 
-function topicObstacle({ onTopic }: Policy, { move, destination }: Facts): string | undefined {
+function topicObstacle({ name, onTopic }: Policy, { move, destination }: Facts): string | undefined {
   if (move.copyAttributes !== true) return undefined;
   if (onTopic === false) return ONLY_NAMESPACE;
-  if (destination.partitions === undefined) return 'a scalable topic has only the policies of its namespace';
+  if (destination.partitions === undefined && (destination.lacksTopicPolicies || !SCALABLE_POLICIES.includes(name)))
+    return `on ${move.to}, a scalable topic gets this policy only from its namespace`;
   const isOff = ['topicLevelPoliciesEnabled', 'systemTopicEnabled'].some(
     (one) => destination.broker?.[one] === 'false',
   );

@@ -11,6 +11,7 @@ export function withInventory(
   return {
     ...ports,
     leftBehind: (options) => inventory.leftBehind(begun, options),
+    objection: () => inventory.objection(),
     createSubscription: (name) => inventory.createSubscriptions(begun, [name]),
     async enter(record) {
       await ports.enter(record);

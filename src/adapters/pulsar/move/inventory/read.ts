@@ -9,9 +9,11 @@ import {
   durableOnly,
   isClassic,
   objectOf,
+  offersScalablePolicies,
   type PulsarAdmin,
   persistentPath,
   plainName,
+  scalablePolicies,
   topicPolicies,
   type Values,
   valuesOf,
@@ -37,24 +39,26 @@ export async function readAttributes(end: End, wanted: readonly Policy[]): Promi
   const { cluster, topic, partitions, isMissing } = end;
   const { admin } = cluster;
   const name = plainName(topic);
-  const [broker, tenant, read] = await Promise.all([
+  const isScalable = partitions === undefined;
+  const [broker, tenant, read, offers] = await Promise.all([
     admin.brokerConfiguration().then((result) => known(result, `the settings of ${cluster.name}`)),
     readTenant(admin, name),
     admin.namespacePolicies(namespaceOf(name)),
+    isScalable ? offersScalablePolicies(admin, namespaceOf(name)) : undefined,
   ]);
   const namespace = known(read, `the namespace of ${name}`);
   const around = {
     ...{ name, partitions, tenant },
     broker: typeof broker === 'string' ? undefined : sharedAnswer(admin, broker),
     namespace: typeof namespace === 'string' ? namespace : sharedAnswer(admin, namespace),
-    lacksTopicPolicies:
-      typeof broker === 'string' && partitions !== undefined && (await lacksTopicPolicies(admin, topic)),
+    lacksTopicPolicies: offers
+      ? !required(offers, `the policies of ${name}`)
+      : typeof broker === 'string' && (await lacksTopicPolicies(admin, topic)),
     ...(read.type === 'unauthorized' && { refusal: read.reason }),
   };
   if (isMissing) return { ...around, isMissing, policies: new Map(), properties: {}, schemas: [] };
-  const isScalable = partitions === undefined;
   const [policies, properties, schemas] = await Promise.all([
-    isScalable ? undefined : topicPolicies(admin, topic, wanted),
+    around.lacksTopicPolicies ? undefined : (isScalable ? scalablePolicies : topicPolicies)(admin, topic, wanted),
     readProperties(admin, topic),
     schemaHistory({ client: cluster.client, topic }),
   ]);
@@ -122,13 +126,14 @@ export function clientsIn(partitions: ReadonlyMap<number, Values>, prefix: strin
   const subscriptions = new Map<string, SubscriptionFacts & { readonly ranges: Map<number, number> }>();
   for (const [partition, statistics] of [...partitions].sort(([a], [b]) => a - b)) {
     for (const [name, value] of Object.entries(valuesOf(statistics.subscriptions))) {
-      const { isDurable, type, subscriptionProperties, nonContiguousDeletedMessagesRanges, consumers } =
+      const { isDurable, isReplicated, type, subscriptionProperties, nonContiguousDeletedMessagesRanges, consumers } =
         valuesOf(value);
       const isOwnReader = isDurable === false && listed(consumers).every((one) => one.clientVersion === CLIENT_VERSION);
       if (isOwnReader || !isApplicationSubscription(name, prefix)) continue;
       const before = subscriptions.get(name);
       subscriptions.set(name, {
         ...{ name, isDurable: isDurable !== false, type: String(type ?? 'None') },
+        isReplicated: isReplicated === true || before?.isReplicated === true,
         properties: { ...valuesOf(subscriptionProperties), ...before?.properties },
         ranges: (before?.ranges ?? new Map<number, number>()).set(
           partition,

@@ -1,6 +1,12 @@
 /** Keeps the facts of one move. The clients are read each time. The attributes take a request each, and are read again when they are old. */
 
-import { configuredMove, type Moves, namespaceOf } from '../../../../core/selection/index.js';
+import {
+  configuredMove,
+  type Moves,
+  namespaceOf,
+  type Selection,
+  standbysOf,
+} from '../../../../core/selection/index.js';
 import { systemClock } from '../../../../platform/index.js';
 import type { Policy, PulsarAdmin } from '../../admin/index.js';
 import { TimedCache } from '../../admin/index.js';
@@ -10,11 +16,13 @@ import type { Facts } from './facts.js';
 import { mayFill } from './namespace.js';
 import { policiesOf } from './policies.js';
 import { type End, readAttributes, readClients, readSequenceIds } from './read.js';
+import { listedIn } from './replication.js';
 import { retryTopicsOf } from './retry-topics.js';
 
 export interface Surveyed {
   readonly move: Facts['move'];
   readonly moves: () => Moves;
+  readonly selection?: (() => Selection) | undefined;
   readonly source: End;
   readonly destination: End;
   readonly subscriptionPrefix: string;
@@ -25,7 +33,7 @@ const LIST_MS = 15_000;
 
 export class Survey {
   readonly refusals = new Map<string, string>();
-  private last: Facts | undefined;
+  last: Facts | undefined;
   private readAtMs = 0;
 
   constructor(readonly of: Surveyed) {}
@@ -39,7 +47,7 @@ export class Survey {
   /** `listAgeMs` is how old the list of the source's namespace may be. */
   async read(maxAge: number | Promise<number>, listAgeMs = LIST_MS): Promise<Facts> {
     const { move } = this;
-    const { moves, source, destination, subscriptionPrefix: prefix, hasBegun } = this.of;
+    const { moves, selection, source, destination, subscriptionPrefix: prefix, hasBegun } = this.of;
     const nowMs = systemClock.now();
     const [maxAgeMs, ofSource, ofDestination, topics] = await Promise.all([
       maxAge,
@@ -65,6 +73,7 @@ export class Survey {
       skipsCompactedView: ofSource.isCompacted && (await this.skipsCompactedView()),
       source: { ...from, ...ofSource },
       destination: { ...to, ...ofDestination },
+      standbys: selection ? standbysOf(selection(), move.as, move.to, listedIn('replication', to)) : [],
       retryTopics: retryTopicsOf(move, moves(), ofSource.subscriptions, topics),
     };
     return this.last;

@@ -1,0 +1,61 @@
+/** The fates of the replication at both ends of a move. */
+import { policyNamed, valuesOf } from '../../admin/index.js';
+import { type Attributes, type Entry, type Facts, left } from './facts.js';
+import { levelsOf } from './policies.js';
+
+export function listedIn(policy: 'replication' | 'shadowTopics', end: Attributes): readonly string[] {
+  return Object.values(valuesOf(levelsOf(policyNamed(policy), end).applied)).map(String);
+}
+
+/** The clusters with which Pulsar replicates one end. `cluster` is its name in the configuration. */
+function peersOf(end: Facts['source'], cluster: string): readonly string[] {
+  const clusters = listedIn('replication', end);
+  const others = clusters.length > 1 ? clusters.filter((name) => name !== (end.broker?.clusterName ?? cluster)) : [];
+  return [...new Set([...end.replicators, ...others])].sort();
+}
+
+export function* replicatorEntries({ move, source }: Facts): Iterable<Entry> {
+  const peers = peersOf(source, move.from);
+  if (peers.length > 0) {
+    yield left(
+      'replicators',
+      `Pulsar's replication with ${peers.join(', ')}`,
+      'only those clusters can change where they send to. The fence locks their replicators out, and they get no messages of the destination',
+      'stop their producers, and wait until their replication has no backlog. Then replicate the destination to an empty topic there, because a failover would deliver the old copies again',
+      true,
+    );
+  }
+  const related = [...listedIn('shadowTopics', source), source.properties['PULSAR.SHADOW_SOURCE'] ?? []].flat();
+  if (related.length === 0) return;
+  const why = "a shadow topic reads the ledgers of its source, and the destination's ledgers are others";
+  yield left(
+    'replicators',
+    `the shadowing with ${related.join(', ')}`,
+    why,
+    'create it again for the destination',
+    true,
+  );
+}
+
+/** A backlog grows while the consumers are stopped, so these entries do not depend on its present size. */
+export function* standbyEntries({ move, source, destination, standbys = [] }: Facts): Iterable<Entry> {
+  const clusters = destination.partitions === undefined ? standbys : peersOf(destination, move.to);
+  if (clusters.length > 0) {
+    yield left(
+      'standby',
+      `the protection of the moved messages by ${clusters.join(', ')}`,
+      'no replicator sends a copy on, so a failover misses the moved backlog and history',
+      `let the consumers catch up before the cut-over, and process the rest on ${move.to} before any failover`,
+      true,
+    );
+  }
+  for (const { name } of source.subscriptions.filter(({ isReplicated }) => isReplicated)) {
+    yield left(
+      'standby',
+      `Pulsar's replication of the subscription ${name}`,
+      'no standby gets the moved backlog. If consumers switch that replication on again, their acknowledgements on a standby make the destination skip it too',
+      'start the consumers without replicateSubscriptionState until they have processed the moved backlog',
+      true,
+    );
+  }
+}
