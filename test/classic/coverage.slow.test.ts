@@ -101,7 +101,7 @@ it('the dry run names a permission that the standby lacks, and changes neither i
     expect(JSON.parse((await stage.call(`${SWITCH} --dry-run --json`)).said.at(-1) ?? '').notes).toEqual([line]);
     stage.broker('b').setRights(NAMESPACE, 'shop', ['consume']);
     expect((await stage.call(`${SWITCH} --dry-run`)).said).toContain(
-      'no permission, policy or schema keeps applications from starting on b',
+      'the compared permissions, limits, schemas, transactions and delayed delivery show no obstacle on b',
     );
   }));
 

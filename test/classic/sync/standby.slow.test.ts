@@ -441,7 +441,7 @@ describe('isthmus switch', { timeout: 60_000 }, () => {
       ]);
       expect(said.slice(1)).toEqual([
         `billing of ${TOPIC}: a switch would not succeed now: 3 messages would be missed on west`,
-        'no permission, policy or schema keeps applications from starting on west',
+        'the compared permissions, limits, schemas, transactions and delayed delivery show no obstacle on west',
         'dry run of 1 subscription: 1 with differences; a failover now would miss 2 messages; repeat 3 messages; skip 1 message',
       ]);
       await wait(10);

@@ -17,13 +17,20 @@ export async function applicationLines(
 ): Promise<readonly string[]> {
   const compared = new Set(results.flatMap(({ job, failure }) => (failure === undefined ? job.topic : [])));
   const [refused, doubted] = [new Map<string, string[]>(), new Map<string, string[]>()];
+  const differing = new Map<string, string[]>();
   const turns = new ConcurrencyLimit(AT_ONCE);
   const look = async (cover: Cover) => {
-    const { refusals, doubts } = await standbyRefusals({ active, standby }, cover).catch((error: unknown) => ({
+    const {
+      refusals,
+      differences = [],
+      doubts,
+    } = await standbyRefusals({ active, standby }, cover).catch((error: unknown) => ({
       refusals: [],
+      differences: [],
       doubts: [messageOf(error)],
     }));
     for (const text of refusals) getOrCreate(refused, text, () => []).push(cover.topic);
+    for (const text of differences) getOrCreate(differing, text, () => []).push(cover.topic);
     for (const text of doubts) getOrCreate(doubted, text, () => []).push(cover.topic);
   };
   await Promise.all(covers.filter(({ topic }) => compared.has(topic)).map((cover) => turns.run(() => look(cover))));
@@ -31,9 +38,12 @@ export async function applicationLines(
     Array.from(found, ([text, topics]) => `${start} of ${topicsText(topics)}: ${text}`).sort();
   const lines = [
     ...linesOf(`${standby.name} can refuse the applications`, refused),
+    ...linesOf(`${standby.name} differs for the applications`, differing),
     ...linesOf('not checked for the applications', doubted),
   ];
   if (lines.length > 0 || compared.size === 0) return lines;
   const where = compared.size < new Set(results.map(({ job }) => job.topic)).size ? ` for ${topicsText(compared)}` : '';
-  return [`no permission, policy or schema keeps applications from starting on ${standby.name}${where}`];
+  return [
+    `the compared permissions, limits, schemas, transactions and delayed delivery show no obstacle on ${standby.name}${where}`,
+  ];
 }

@@ -19,12 +19,16 @@ function compared(active: Side, standby: Side) {
     properties: {},
     schemas: [],
   };
-  const { refusals, doubts } = compareSides(
+  const {
+    refusals,
+    differences = [],
+    doubts,
+  } = compareSides(
     { ...common, cluster: 'a', namespace: OLD.newNamespace, ...active },
     { ...common, cluster: 'b', namespace: NEW.newNamespace, ...standby },
     ['app'],
   );
-  return [...refusals, ...doubts.map((doubt) => `? ${doubt}`)];
+  return [...refusals, ...differences, ...doubts.map((doubt) => `? ${doubt}`)];
 }
 
 const having = (policies: object): Side => ({ namespace: { ...OLD.newNamespace, ...policies } });
@@ -55,6 +59,30 @@ it.each<[string, Side, Side, string[]]>([
   ['a role that is an admin on the standby', SHOP, { tenant: { adminRoles: ['shop'] } }, []],
   ['a role that is a super-user there', SHOP, { broker: { superUserRoles: 'admin,shop' } }, []],
   ['an admin only on the active cluster', { tenant: { adminRoles: ['shop'] } }, {}, ['shop may consume and produce']],
+  [
+    'a super-user only on the active cluster',
+    { broker: { authorizationEnabled: 'true', superUserRoles: 'admin,shop' } },
+    { broker: { superUserRoles: 'admin' } },
+    ['the super-user shop may consume and produce on a'],
+  ],
+  [
+    'a standby without transactions',
+    { broker: { transactionCoordinatorEnabled: 'true' } },
+    { broker: { transactionCoordinatorEnabled: 'false' } },
+    ['transactions are enabled on a'],
+  ],
+  [
+    'brokers without delayed delivery',
+    {},
+    { broker: { delayedDeliveryEnabled: 'false' } },
+    ['delayed messages come at once'],
+  ],
+  [
+    'a namespace without it',
+    {},
+    having({ delayed_delivery_policies: { tickTime: 1, active: false } }),
+    ['delayed messages come at once'],
+  ],
   ['a standby that checks no permission', SHOP, { broker: { authorizationEnabled: 'false' } }, []],
   [
     'an active cluster that checks none',

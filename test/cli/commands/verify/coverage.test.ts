@@ -302,7 +302,7 @@ it('the output for a namespace has the worst topic first, and one line for the h
       exit 1"
     `);
     expect(await output(`switch --all ${WAY} --dry-run`)).toMatchInlineSnapshot(`
-      "no permission, policy or schema keeps applications from starting on b
+      "the compared permissions, limits, schemas, transactions and delayed delivery show no obstacle on b
       if a was lost now, billing of geo/shop/t4 would miss 30 messages, repeat 0 messages and skip 0 messages on b
         a switch would not succeed now: 30 messages would be missed on b
       if a was lost now, billing of geo/shop/t1 would miss 2 messages, repeat 0 messages and skip 0 messages on b

@@ -11,6 +11,8 @@ import { readAttributes } from './read.js';
 /** Each text is the same for all topics with the same cause. */
 export interface StandbyRefusals {
   readonly refusals: readonly string[];
+  /** What the standby does differently with the clients that it accepts. */
+  readonly differences?: readonly string[];
   /** What could not be compared. */
   readonly doubts: readonly string[];
 }
@@ -79,7 +81,7 @@ export async function standbyRefusals(
     ? { topic: `persistent://${topic}`, partitions: 0 }
     : { topic: `topic://${topic}`, partitions: undefined };
   const read = async (cluster: AuditedCluster): Promise<Side> => ({
-    ...(await readAttributes({ ...end, cluster }, Object.keys(RULES).map(policyNamed))),
+    ...(await readAttributes({ ...end, cluster }, [...Object.keys(RULES), 'delayedDelivery'].map(policyNamed))),
     cluster: cluster.name,
   });
   const [active, standby] = await Promise.all([read(clusters.active), read(clusters.standby)]);
@@ -104,7 +106,22 @@ export function compareSides(active: Side, standby: Side, subscriptions: readonl
   if (checksRoles(active) === false && checksRoles(standby) === true)
     doubts.push(`their roles, because ${standby.cluster} checks permissions and ${active.cluster} does not`);
   const roles = checksRoles(standby) === false ? [] : roleRefusals(active, standby, subscriptions);
-  return { refusals: [...roles, ...policyRefusals(active, standby), ...schemas], doubts };
+  const refusals = [...roles, ...policyRefusals(active, standby), ...transactionRefusals(active, standby), ...schemas];
+  const delayOn = appliedOn(active, standby, 'delayedDelivery', 'delayedDeliveryEnabled');
+  if (!forbids(delayOn(standby), delayOn(active))) return { refusals, doubts };
+  return {
+    refusals,
+    differences: [`delayed messages come at once, because only ${active.cluster} has delayed delivery`],
+    doubts,
+  };
+}
+
+function* transactionRefusals(active: Side, standby: Side): Iterable<string> {
+  if (
+    active.broker?.transactionCoordinatorEnabled === 'true' &&
+    standby.broker?.transactionCoordinatorEnabled === 'false'
+  )
+    yield `transactions are enabled on ${active.cluster}, and not on ${standby.cluster}`;
 }
 
 function checksRoles({ broker }: Side): boolean | undefined {
@@ -113,10 +130,10 @@ function checksRoles({ broker }: Side): boolean | undefined {
 
 const ACTIONS = ['consume', 'produce'];
 
-/** What each role may do with the topic. An admin of the tenant may do all. */
-function actionsOf(side: Side): ReadonlyMap<string, readonly string[]> {
+/** What each role may do with the topic. An admin of the tenant may do all, as a super-user may. */
+function actionsOf(side: Side, superUsers: readonly string[] = []): ReadonlyMap<string, readonly string[]> {
   const { onNamespace, onTopic } = rightsOf(side);
-  const admins = listOf(valuesOf(side.tenant).adminRoles).map((role) => [role, ACTIONS] as const);
+  const admins = [...superUsers, ...listOf(valuesOf(side.tenant).adminRoles)].map((role) => [role, ACTIONS] as const);
   const all = new Map<string, readonly string[]>();
   for (const [role, actions] of [...onNamespace, ...onTopic, ...admins])
     all.set(role, [...(all.get(role) ?? []), ...actions]);
@@ -130,26 +147,32 @@ function* roleRefusals(active: Side, standby: Side, subscriptions: readonly stri
   const [limits, limitsThere] = [rightsOf(active).onSubscriptions, rightsOf(standby).onSubscriptions];
   // A subscription without a list is open to each role that may consume.
   const admits = (roles: readonly string[] = [], role: string) => roles.length === 0 || roles.includes(role);
-  const wanted = actionsOf(standby.tenant === 'unreadable' ? { ...active, tenant: 'unreadable' } : active);
+  const superUsers = checksRoles(active) && standby.broker !== undefined ? listOf(active.broker?.superUserRoles) : [];
+  const wanted = actionsOf(standby.tenant === 'unreadable' ? { ...active, tenant: 'unreadable' } : active, superUsers);
   for (const [role, actions] of [...wanted].sort(([a], [b]) => a.localeCompare(b))) {
     if (admins.includes(role)) continue;
     const has = granted.flatMap(([name, some]) => (name === role || (hasWildcards && matches(name, role)) ? some : []));
     const lacking = ACTIONS.filter((action) => actions.includes(action) && !has.includes(action));
     const places = `on ${active.cluster}, and not on ${standby.cluster}`;
-    if (lacking.length > 0) yield `the role ${role} may ${lacking.join(' and ')} ${places}`;
+    if (lacking.length > 0)
+      yield `the ${superUsers.includes(role) ? 'super-user' : 'role'} ${role} may ${lacking.join(' and ')} ${places}`;
     for (const name of actions.includes('consume') && has.includes('consume') ? subscriptions : [])
       if (admits(limits.get(name), role) && !admits(limitsThere.get(name), role))
         yield `the role ${role} may use the subscription ${name} ${places}`;
   }
 }
 
-function* policyRefusals(active: Side, standby: Side): Iterable<string> {
+function appliedOn(active: Side, standby: Side, policy: string, setting: string): (side: Side) => unknown {
   // A default that only one cluster shows would look like a difference.
   const hasDefaults = active.broker !== undefined && standby.broker !== undefined;
+  return (side) =>
+    levelsOf(policyNamed(policy), hasDefaults ? side : { ...side, broker: undefined }).applied ??
+    (hasDefaults ? side.broker?.[setting] : undefined);
+}
+
+function* policyRefusals(active: Side, standby: Side): Iterable<string> {
   for (const [name, { setting = '', isStricter }] of Object.entries(RULES)) {
-    const valueOn = (side: Side) =>
-      levelsOf(policyNamed(name), hasDefaults ? side : { ...side, broker: undefined }).applied ??
-      (hasDefaults ? side.broker?.[setting] : undefined);
+    const valueOn = appliedOn(active, standby, name, setting);
     const textOn = (side: Side) => `${describeValue(valueOn(side) ?? 'not set')} on ${side.cluster}`;
     if (isStricter(valueOn(standby), valueOn(active)))
       yield `the policy ${name} is ${textOn(standby)}, and ${textOn(active)}`;
