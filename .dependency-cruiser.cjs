@@ -24,7 +24,7 @@ const CORE = {
   'core/topic-creation': [],
   'core/selection': ['core/ring'],
   'core/inventory': ['core/selection'],
-  'core/health': ['core/entry', 'core/replication', 'core/convergence'],
+  'core/health': ['core/entry', 'core/forms', 'core/selection', 'core/replication', 'core/convergence'],
   'core/recovery-point': ['core/entry'],
 };
 

@@ -22,7 +22,11 @@ export function classicJob(clusters: ReadonlyMap<string, ClassicCluster>): JobKi
         throw new IsthmusError('invalidArgument', `${entry}: classicTopics needs two Pulsar clusters`);
     },
     check: ({ classicTopics = new Map() }, usable) =>
-      checkClassic(classicTopics, portsOf([...clusters].filter(([name]) => usable.includes(name)))),
+      checkClassic(
+        classicTopics,
+        portsOf([...clusters].filter(([name]) => usable.includes(name))),
+        portsOf(clusters).size,
+      ),
     create: (context, owner) => new ClassicJob(context, owner),
   };
 }

@@ -101,7 +101,9 @@ it('isthmus run --log json prints one JSON object for each message, and /readyz 
   expect(code).toBe(0);
   expect(lines.map(({ message }) => message)).toEqual([
     expect.stringMatching(/^status page: http/),
-    expect.stringMatching(/^cluster a: pulsar:.*: set serviceUrls to the address of a running broker$/),
+    expect.stringMatching(
+      /^cluster a: pulsar:.*: start the brokers, or set serviceUrls to the address of a running broker$/,
+    ),
     expect.stringMatching(/^cluster b: /),
     'stopping',
   ]);

@@ -3,6 +3,41 @@ import type { TestedMutant } from './mutants.js';
 
 const CHANGES: readonly (readonly [what: string, file: string, from: string, to: string, test?: string])[] = [
   [
+    'the last figures are not stored',
+    'runtime/supervisor/outages.ts',
+    '!isWriteDue(stored, wanted, pausedMs)',
+    'true',
+    'cli/status/disaster.slow.test.ts',
+  ],
+  [
+    'a cluster always seems to have a leader',
+    'adapters/pulsar/state/presence.ts',
+    '...(!this.leads && { leads: false }),',
+    '',
+    'cli/status/disaster.slow.test.ts',
+  ],
+  [
+    'one dead broker is a lost cluster',
+    'adapters/pulsar/connection/conditions.ts',
+    'if (awaitsTakeover)',
+    'if (false)',
+    'cli/status/disaster.slow.test.ts',
+  ],
+  [
+    'skips outlast a resync',
+    'classic/recovery-point/subscription.ts',
+    'hasLosses && last?.isSkipping && !isSkipping',
+    'false',
+    'cli/status/disaster.slow.test.ts',
+  ],
+  [
+    'a subscription without figures is no problem',
+    'core/health/conditions.ts',
+    'yield* unsyncedConditions(facts);',
+    '',
+    'core/health/unprotected.test.ts',
+  ],
+  [
     'entries count as replicated although the source has reported more',
     'core/health/backlog-age.ts',
     'const target = replicated + backlog;',

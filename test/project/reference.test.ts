@@ -4,7 +4,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { PAGES, read, root } from './manual.js';
-import { statusParts } from './reference/declarations.js';
+import { statusParts, statusSchema } from './reference/declarations.js';
 import { fill } from './reference/markdown.js';
 import { errorParts, problemParts, reasonParts } from './reference/problems.js';
 import { commandParts, metricParts, settingParts } from './reference/program.js';
@@ -33,6 +33,15 @@ it.each(Object.entries(REFERENCE))('%s says what the code says', (page, partsOf)
   if (process.env.UPDATE_DOCS) writeFileSync(join(root, page), current);
   const compared = (text: string) => (FROM_COMMENTS.test(page) ? namesOf(text) : text);
   expect(compared(read(page)), 'run: UPDATE_DOCS=1 npx vitest run project/reference').toEqual(compared(current));
+});
+
+it('the schema of the status document has the fields of its types', () => {
+  const file = 'docs/reference/status.schema.json';
+  const current = `${JSON.stringify(statusSchema(), undefined, 2)}\n`;
+  if (process.env.UPDATE_DOCS) writeFileSync(join(root, file), current);
+  const fieldsOf = (text: string): unknown =>
+    JSON.parse(text, (key, value) => (key === 'description' ? undefined : value));
+  expect(fieldsOf(read(file)), 'run: UPDATE_DOCS=1 npx vitest run project/reference').toEqual(fieldsOf(current));
 });
 
 const SHOWN_FILE = /(<!-- file: (\S+) -->\n\n```\w+\n).*?(?=^```$)/gms;

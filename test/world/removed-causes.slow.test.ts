@@ -22,7 +22,7 @@ function cluster(name: string) {
 }
 
 /** Plays a story that ends with a start. A number in it is a pause, in seconds. */
-function outcomeOf(story: string, settings = REPLICATED) {
+function outcomeOf(story: string, settings = REPLICATED, unlogged: readonly number[] = []) {
   return onModels({ a: {}, b: {} }, async ({ a, b }) => {
     for (const broker of [a, b]) furnish(broker, PLAIN);
     if (settings === MOVED) a.createClassic(TOPIC, 0);
@@ -35,7 +35,12 @@ function outcomeOf(story: string, settings = REPLICATED) {
     let sent = 0;
     const listen = async (events: Supervisor) => {
       for await (const one of events)
-        if (one.type === 'replicator' && one.event.type === 'possiblyLostAtSource') logged.push(one.event.cause);
+        if (
+          one.type === 'replicator' &&
+          one.event.type === 'possiblyLostAtSource' &&
+          !unlogged.includes(one.event.segmentId)
+        )
+          logged.push(one.event.cause);
     };
     const steps = {
       async start() {
@@ -113,7 +118,9 @@ describe('status, log and verify report a loss', () => {
     ],
   ])('through %s', async ([, story, cause, settings]) => {
     const said = [expect.stringContaining(cause)];
-    expect(await outcomeOf(story, settings)).toEqual({
+    // The children of such a split have lacked the subscription too. Whether they report that depends on timing.
+    const children = story.endsWith(' split') ? [1, 2] : [];
+    expect(await outcomeOf(story, settings, children)).toEqual({
       missing: 10,
       reports: said,
       logged: said,

@@ -146,6 +146,11 @@ export class SubscriptionWatch {
     this.hasMoved ||= isMoved === true;
     if (deficit <= 0 && !isSkipping && !isUnreplicated && !hasLosses && !isMoved)
       return isMoved === false ? NO_LOSSES : undefined;
+    // A rewind of the standby has outdated the search.
+    if (hasLosses && last?.isSkipping && !isSkipping) {
+      this.due.set(id, { deficit, sent: passed ?? pair.sent });
+      return undefined;
+    }
     // A backlog whose beginning lacks nothing would only be read again.
     const isWorse =
       last === undefined || (deficit > last.deficit && last.dropped.isComplete) || (isSkipping && !last.isSkipping);

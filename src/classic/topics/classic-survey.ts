@@ -127,7 +127,10 @@ async function positionFindings(
   topics: Iterable<string>,
 ) {
   const findings: PlacedFinding[] = [];
-  for (const [cluster, ports] of entries.size === 0 ? [] : clusters) {
+  const onlyCreates = [...entries.values()].every(
+    (one) => one.createTopics && !one.audit && !one.subscriptions?.length,
+  );
+  for (const [cluster, ports] of onlyCreates ? [] : clusters) {
     const { version = '' } = await ports.brokers();
     if (!lacksPosition(version)) continue;
     let isNeeded = false;
@@ -149,10 +152,16 @@ function oldIdsAdvice(topic: string): PlacedFinding {
   return { ...classicFinding({ topic }, what, remedy), severity: 'advice', code: 'failoverAtRisk' };
 }
 
-/** Returns what `check` says about the classic topics. */
-export async function checkClassic(entries: Entries, clusters: ReadonlyMap<string, ClassicTopics>) {
-  const { topics, findings, creations } = await surveyClassic(entries, clusters, () => true);
-  const counts = Array.from(entries.keys(), (pattern) => ({
+/** Returns what `check` says about the classic topics. `configured` also counts the clusters that cannot be used. */
+export async function checkClassic(
+  entries: Entries,
+  clusters: ReadonlyMap<string, ClassicTopics>,
+  configured = clusters.size,
+) {
+  const { answers, topics, findings, creations } = await surveyClassic(entries, clusters, () => true);
+  // A cluster that does not answer may have the topics.
+  const listed = [...entries.keys()].filter((entry) => answers.get(namespaceOf(entry)) === configured);
+  const counts = listed.map((pattern) => ({
     pattern,
     topics: [...topics].filter((topic) => matches(pattern, topic)).length,
   }));
@@ -175,7 +184,9 @@ export async function checkClassic(entries: Entries, clusters: ReadonlyMap<strin
     findings: [
       ...findings,
       ...(await positionFindings(entries, clusters, topics)),
-      ...[...entries].flatMap(([topic, { subscriptions }]) => (subscriptions?.length ? oldIdsAdvice(topic) : [])),
+      ...counts.flatMap(({ pattern, topics }) =>
+        topics > 0 && entries.get(pattern)?.subscriptions?.length ? oldIdsAdvice(pattern) : [],
+      ),
       ...advice.map((finding): PlacedFinding => ({ ...finding, severity: 'advice' })),
     ],
   };

@@ -114,8 +114,17 @@ export interface OutageReport {
   readonly rows: readonly OutageRow[];
   /** One for the topics without such messages, and one for those without a figure. */
   readonly rest: readonly OutageRow[];
+  /** The last known state of each standby, the safe ones first. */
+  readonly standbys: readonly OutageStandby[];
   /** What to do, in this order. */
   readonly steps: readonly (Remedy & { readonly commandLine?: string })[];
+}
+
+export interface OutageStandby {
+  readonly name: string;
+  /** True if it was a mirror of all subscriptions, without a problem. */
+  readonly isSafe: boolean;
+  readonly state: string;
 }
 
 export interface OutageRow {
@@ -133,7 +142,9 @@ export interface StatusDocument {
   readonly version?: string;
   /** When this status was created, in milliseconds since the epoch. */
   readonly atMs: number;
+  /** How long `process` has been running. */
   readonly uptimeMs: number;
+  /** The running processes. */
   readonly members: readonly MemberView[];
   /** A hash of each part of the configuration of `process` that all processes must share. */
   readonly settingsDigests?: Readonly<Record<string, string>>;
@@ -151,6 +162,7 @@ export interface StatusDocument {
   readonly totals?: NonNullable<Health['totals']>;
   /** The limits on re-batching, and their use. */
   readonly budget?: BudgetLine;
+  /** Each topic, with its layouts, directions, segments and subscriptions. */
   readonly topics: readonly TopicLine[];
   /** The problems that keep clusters and topics from being replicated. The program rechecks them periodically. */
   readonly obstacles: readonly ObstacleLine[];

@@ -11,6 +11,7 @@ import { joinCatchUps } from './catch-up.js';
 import { differingSettings } from './differing-settings.js';
 import type { StatusDocument } from './document.js';
 import { type Group, grouped } from './grouped.js';
+import { unusableIn } from './outages.js';
 
 const keyOf = ({ topic, from, to }: Pick<DirectionLag, 'topic' | 'from' | 'to'>) => JSON.stringify([topic, from, to]);
 
@@ -58,8 +59,17 @@ function silent({ members, atMs }: StatusDocument, all: readonly StatusDocument[
 }
 
 function joinLags({ topics }: StatusDocument, all: readonly StatusDocument[]): readonly DirectionLag[] {
+  // A process that cannot read a cluster must not hide the figures of one that can.
+  const unread = new Set(
+    all.flatMap((one) => {
+      const unusable = unusableIn(one);
+      return one.lags?.filter(({ from, state, loss }) => unusable.has(from) && state === 'unknown' && !loss) ?? [];
+    }),
+  );
+  const reported = all.flatMap(({ lags = [] }) => lags);
+  const measured = new Set(reported.filter((lag) => !unread.has(lag)).map(keyOf));
   const groups = grouped(
-    all.flatMap(({ lags = [] }) => lags),
+    reported.filter((lag) => !unread.has(lag) || !measured.has(keyOf(lag))),
     keyOf,
   );
   const lags = new Map(groups.map((same) => [keyOf(same[0]), joinLag(same)]));

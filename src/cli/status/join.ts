@@ -72,7 +72,11 @@ export function statusOf(
     if (topics.length > 0) return topics.some(selects);
     return namespace === undefined || namespaces.some((one) => matches(namespace, one));
   };
-  const outages = status.outages?.map(({ report: _, ...one }) => ({ ...one, lastKnown: own(one.lastKnown) }));
+  const outages = status.outages?.map(({ report: _, ...one }) => ({
+    ...one,
+    lastKnown: own(one.lastKnown),
+    standbys: own(one.standbys ?? []),
+  }));
   const health = status.problems && {
     problems: problems.filter((one) => concerns(one) && !isOfOthers(one)),
     lags: own(lags),

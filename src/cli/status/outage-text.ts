@@ -14,7 +14,7 @@ export function silenceText({ cluster, sinceMs }: Outage, nowMs: number): string
 
 export function* outageLines(status: StatusDocument, suggest: Suggest, isShort: boolean): Iterable<string> {
   for (const outage of status.outages ?? []) {
-    const { summary, rows, rest, steps } = reportOf(outage, status, suggest);
+    const { summary, rows, rest, standbys, steps } = reportOf(outage, status, suggest);
     const shown = isShort ? rows.slice(0, SHORT_ROWS) : rows;
     const cells = ({ amount, completeBeforeMs, name }: (typeof rows)[number]) => [
       amount,
@@ -30,6 +30,7 @@ export function* outageLines(status: StatusDocument, suggest: Suggest, isShort: 
     yield* ['', summary];
     if (table.length > 0) yield* aligned([['NOT REPLICATED', 'REPLICATED UP TO', 'TOPIC'], ...table]);
     yield '';
+    for (const { name, state } of standbys) yield `standby ${name}: ${state}`;
     for (const [i, step] of steps.entries()) yield `${i === 0 ? 'to do:' : '      '} ${remedyText(step, suggest)}`;
   }
 }

@@ -1,8 +1,16 @@
 /** Says what only a silent cluster has, and what to do next. The terminal and the page show the same report. */
-import { type LastKnown, messagesText, type Outage, type Remedy } from '../../core/health/index.js';
+import {
+  countFigures,
+  type LastKnown,
+  messagesText,
+  newestFigures,
+  type Outage,
+  type Remedy,
+} from '../../core/health/index.js';
 import type { Suggest } from '../suggest.js';
 import type { OutageReport, StatusDocument, TopicLine } from './document.js';
 import { type Group, grouped } from './grouped.js';
+import { standbyRows, standbysOf, withLastStandbys } from './outage-standbys.js';
 import { plural } from './words.js';
 
 type Row = OutageReport['rows'][number];
@@ -10,28 +18,30 @@ type Figures = Pick<LastKnown, 'messages' | 'entries' | 'isEstimate' | 'complete
 
 /** A cluster is silent only if no process reaches it. A process of an earlier release shows that only by its problem. */
 export function joinOutages(all: readonly StatusDocument[]): readonly Outage[] {
-  const cannotUse = (cluster: string, { outages = [], problems }: StatusDocument) =>
-    outages.some((one) => one.cluster === cluster) ||
-    (problems?.some(({ code, place }) => place.cluster === cluster && UNUSABLE.includes(code)) ?? true);
   const outages = all.flatMap(({ outages = [] }) => outages);
   return grouped(outages, ({ cluster }) => cluster)
-    .filter(([{ cluster }]) => all.every((one) => cannotUse(cluster, one)))
-    .map((same) => {
-      const newestFirst = same.flatMap(({ lastKnown }) => lastKnown).sort((a, b) => b.atMs - a.atMs);
-      const segments = grouped(newestFirst, ({ topic, to, segmentId }) => JSON.stringify([topic, to, segmentId]));
-      return {
-        cluster: same[0].cluster,
-        sinceMs: Math.max(...same.map(({ sinceMs }) => sinceMs)),
-        lastKnown: segments.map(([newest]) => newest),
-      };
-    });
+    .filter(([{ cluster }]) => all.every((one) => one.problems === undefined || unusableIn(one).has(cluster)))
+    .map((same) => ({
+      cluster: same[0].cluster,
+      sinceMs: Math.max(...same.map(({ sinceMs }) => sinceMs)),
+      ...newestFigures(same),
+    }));
+}
+
+/** The clusters that one process cannot use. */
+export function unusableIn({ outages = [], problems = [] }: StatusDocument): ReadonlySet<string | undefined> {
+  const places = problems.flatMap(({ code, place }) => (UNUSABLE.includes(code) ? place : []));
+  return new Set([...outages, ...places].map(({ cluster }) => cluster));
 }
 
 const UNUSABLE = ['clusterUnreachable', 'clusterUnusable'];
 
 export function withOutageReports(status: StatusDocument, suggest: Suggest): StatusDocument {
   if (status.outages === undefined) return status;
-  return { ...status, outages: status.outages.map((one) => ({ ...one, report: reportOf(one, status, suggest) })) };
+  return {
+    ...withLastStandbys(status),
+    outages: status.outages.map((one) => ({ ...one, report: reportOf(one, status, suggest) })),
+  };
 }
 
 export function reportOf(outage: Outage, status: StatusDocument, suggest: Suggest): OutageReport {
@@ -61,7 +71,8 @@ export function reportOf(outage: Outage, status: StatusDocument, suggest: Sugges
         : `Last known: ${known}. Messages from after the times below may be missing too.`,
     rows: stranded.map((one) => rowOf(destinations.length === 1 ? one.topic : `${one.topic} to ${one.to}`, one)),
     rest,
-    steps: stepsOf(cluster, status).map((one) => (one.command ? { ...one, commandLine: suggest(one.command) } : one)),
+    standbys: standbyRows(outage, status),
+    steps: stepsOf(outage, status).map((one) => (one.command ? { ...one, commandLine: suggest(one.command) } : one)),
   };
 }
 
@@ -119,28 +130,36 @@ function unmeasured(cluster: string, { topics, lags = [] }: StatusDocument, meas
   return new Set(possible.filter((topic) => !measured.has(topic))).size;
 }
 
-function stepsOf(cluster: string, { problems = [], topics, lags = [] }: StatusDocument): readonly Remedy[] {
-  if (!problems.some(({ code, place }) => code === 'clusterUnreachable' && place.cluster === cluster))
+function stepsOf(outage: Outage, status: StatusDocument): readonly Remedy[] {
+  const { cluster } = outage;
+  const { problems = [], topics, lags = [] } = status;
+  if (!problems.some(({ code, place }) => UNUSABLE.includes(code) && place.cluster === cluster))
     return [{ remedy: 'Wait for half a minute, because the restart of one broker looks the same.' }];
   const peers = new Set(lags.flatMap(({ from, to }) => (from === cluster ? to : to === cluster ? from : [])));
-  const [standby = 'STANDBY'] = peers.size === 1 ? peers : [];
-  const there = peers.size === 1 ? standby : 'one standby';
+  const safe = standbyRows(outage, status).flatMap(({ name, isSafe }) => (isSafe ? name : []));
+  const choices = safe.length > 0 ? safe : [...peers];
+  const [standby = 'STANDBY'] = choices.length === 1 ? choices : [];
+  const there = choices.length === 1 ? standby : 'that standby';
   const active = topics.flatMap(({ subscriptions }) => subscriptions).filter(({ to }) => to === cluster);
   const isActive = grouped(active, ({ from }) => from).map(
     (same) => `${plural(same.length, 'subscription is', 'subscriptions are')} active on ${same[0].from}`,
   );
   const what = active.length > 0 ? `any other consumers and producers of ${cluster}` : 'its consumers and producers';
   const stop = `If ${cluster} stays down, make sure that no consumer runs there`;
+  // A standby stops in a drill, but also when the application has failed over by itself.
+  const other = safe.length === 1 && peers.size > 1 ? ', to another standby if the consumers have moved there' : '';
+  const isUnknown = countFigures({ standbys: [], ...outage }) === 0 && active.length === 0;
+  const isSwitched = (topic: TopicLine) => (topic.isClassic ? isUnknown : needsSwitch(topic, cluster));
   return [
     ...(active.length > 0
       ? [{ remedy: `Bring ${cluster} back: ${isActive.join(', and ')}, and cannot fail over to it.` }]
       : []),
-    ...(topics.some((topic) => needsSwitch(topic, cluster))
+    ...(standbysOf(outage, status).length > 0 || topics.some(isSwitched)
       ? [
-          { remedy: `${stop}, and switch`, command: ['switch', '--all', '--lost', cluster, '--to', standby] },
+          { remedy: `${stop}, and switch${other}`, command: ['switch', '--all', '--lost', cluster, '--to', standby] },
           { remedy: `Then start ${what} on ${there}.` },
         ]
-      : [{ remedy: `${stop}. Then start ${what} on ${there}. A mirror needs no command.` }]),
+      : [{ remedy: `${stop}. Then start ${what} on ${choices.length === 1 ? standby : 'one standby'}.` }]),
     {
       remedy: `When ${cluster} is back, it sends what was waiting. Then compare the clusters`,
       command: ['verify', '--all'],

@@ -12,6 +12,7 @@ import {
   withoutSilentStandbys,
 } from './failover-text.js';
 import { grouped } from './grouped.js';
+import { withLastStandbys } from './outage-standbys.js';
 import { outageLines } from './outage-text.js';
 import { problemLines, summaryLine, type TopicRow, tableLines, topicRows, verifiedText } from './overview-text.js';
 import { CLASSIC_TEXT, duration, plural, printable, timeText } from './words.js';
@@ -29,7 +30,7 @@ export interface TextOptions {
 
 /** An outage comes first, then the problems, and then the topics, the worst first. */
 export function statusText(given: StatusDocument, options: TextOptions = {}): string {
-  const status = withoutSilentStandbys(given);
+  const status = withoutSilentStandbys(withLastStandbys(given));
   const { isDetailed = false, isShort = false, suggest = suggester() } = options;
   const rows = topicRows(status);
   // The topics would push the outage off the screen.

@@ -67,7 +67,7 @@ export const PROBLEM_KINDS = Object.freeze({
   clusterUnusable: critical('repair the cluster, or correct its settings', CAUSE),
   /**
    * The process has had no connection to the state topic of the cluster for 20 s, or the cluster has not answered since the
-   * start.
+   * start. If other brokers of the cluster answer, the problem is `brokerUnreachable` at first.
    * Do: Check the brokers and the network. Replication from and to the cluster continues by itself. The status shows what only
    * that cluster has, and how to fail over.
    */
@@ -75,6 +75,21 @@ export const PROBLEM_KINDS = Object.freeze({
     ...FAILING,
     afterMs: 20_000,
   }),
+  /**
+   * The broker that has the state topic has not answered for 20 s, but the cluster does. That is no reason to fail over.
+   * Do: Restart that broker, or wait until another one has taken its topics over. After about two minutes without the state topic, the
+   * problem becomes `clusterUnreachable`.
+   */
+  brokerUnreachable: warning('restart that broker, or wait until another one has taken its topics over', {
+    ...FAILING,
+    afterMs: 20_000,
+  }),
+  /**
+   * For a minute, no process has been the leader of the cluster. So its classic topics are neither synced nor watched, no audit runs,
+   * and its layouts do not change.
+   * Do: Pulsar must not replicate the state namespace. Look for another producer on its topic `lock`, and then unload that topic.
+   */
+  leaderMissing: critical('remove the cause, and unload that topic', EFFECT),
   /**
    * The policies or the topics of a namespace cannot be read. New topics there are not found.
    * Do: Grant the permissions that the remedy names, or repair the cluster.
@@ -241,6 +256,12 @@ export const PROBLEM_KINDS = Object.freeze({
   directionMissing: warning('add the direction to the configuration'),
   /** A pattern selects no topic, or is written as a regular expression. Under `classicTopics`, only replicated topics count. */
   patternEmpty: warning('correct the pattern: * stands for any text without a slash'),
+  /**
+   * A setting has no effect. `defaults` is for the scalable topics under `topics`: classic topics take only the interval and the rate of
+   * the audit from it, and moves only the audit. `check` fails if a file without `topics` leaves classic topics unprotected that way.
+   * Do: Write the setting into the entries that need it, or remove it. `subscriptions: []` and `audit: false` say that an entry needs none.
+   */
+  settingIgnored: warning('write the setting into the entries that need it, or remove it'),
   /** Only `check` reports it. A setting of the brokers, or a `hash` that does not fit the keys, can affect a move. */
   moveAtRisk: warning('remove the cause before the cut-over, or accept its effect'),
   /** The source of a move has something that its destination does not get. */
@@ -249,7 +270,7 @@ export const PROBLEM_KINDS = Object.freeze({
   policyLimits: warning('change the policy of the namespace, or accept its limit'),
   /** Only `check` reports it. It names what `mergeColdSegments` and `keepLowestCap` change in the policy of a topic. */
   scalingChanged: warning('accept the change, or remove the setting'),
-  /** The state namespace lacks a policy or a topic. Do: Follow the remedy of `isthmus check`. */
+  /** The state namespace lacks a policy or a topic, or Pulsar replicates it. Do: Follow the remedy of `isthmus check`. */
   stateNotPrepared: warning('prepare the state namespace, or name a layoutToken of a tenant admin'),
   /**
    * An operator has paused a direction or a segment. The log names who did it.

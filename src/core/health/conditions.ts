@@ -6,6 +6,7 @@ import { conditionOf, conditionOfObstacle } from './findings.js';
 import { commandFor } from './remedies.js';
 import type { Condition, DirectionAudit } from './types.js';
 import { uncoveredFindings } from './uncovered.js';
+import { unsyncedConditions } from './unsynced.js';
 
 const LAYOUT_UNKNOWN_MS = 300_000;
 
@@ -86,6 +87,7 @@ function* topicConditions(facts: TopicFacts): Iterable<Condition> {
     }
   }
   yield* failoverConditions(facts);
+  yield* unsyncedConditions(facts);
   for (const audit of audits) yield* auditConditions(topic, audit);
   for (const { from, to } of notKept) {
     const cause = `${to} lacks the topic, so ${from} keeps no messages for it`;

@@ -80,6 +80,7 @@ export interface SubscriptionFacts extends FailoverEffect, StandbyStatus {
   readonly subscription: string;
   readonly from: string;
   readonly to: string;
+  readonly repeats?: number | undefined;
   readonly failure: string | undefined;
 }
 
@@ -88,6 +89,8 @@ export interface TopicFacts {
   /** @internal */
   readonly uncovered?: readonly Uncovered[];
   readonly clusters: readonly { readonly cluster: string; readonly controller?: ControllerStatus }[];
+  /** @internal The listed subscriptions that no direction syncs. */
+  readonly unsynced?: readonly string[];
   readonly isClassic?: boolean;
   readonly subscriptions: readonly SubscriptionFacts[];
   readonly audits?: readonly DirectionAudit[];

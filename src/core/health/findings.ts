@@ -11,6 +11,8 @@ export interface Finding {
   readonly remedy: string;
   /** The code in the list of problems. Default: a general one for the step that has failed. */
   readonly code?: ProblemCode;
+  /** @internal True if no broker of the cluster has answered. */
+  readonly isSilence?: boolean;
 }
 
 /** A finding, with the code, the place and the command that it would have as a problem. */

@@ -14,7 +14,9 @@ export {
   placed,
   placeText,
 } from './findings.js';
+export * from './idle-settings.js';
 export * from './lag.js';
+export * from './last-known.js';
 export { hasUnstoredProblem, lagWithLosses, lossText, stepBackText } from './loss-conditions.js';
 export { topicsOf } from './namespaces.js';
 export * from './outages.js';

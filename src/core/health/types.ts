@@ -78,6 +78,19 @@ export interface Health {
       /** As in the lag. */
       readonly completeBeforeMs?: number | undefined;
     }[];
+    /** The last known state of each standby of the subscriptions that were active on the cluster. */
+    readonly standbys?: readonly {
+      readonly topic: string;
+      readonly subscription: string;
+      readonly to: string;
+      /** When the state was last seen, in milliseconds since the epoch. */
+      readonly atMs: number;
+      readonly state: 'mirror' | 'waiting' | 'stopped';
+      /** The last count of the messages that a failover would skip. */
+      readonly skips?: number | undefined;
+      /** True if it had the problem `failoverAtRisk`. */
+      readonly isAtRisk?: boolean | undefined;
+    }[];
   }[];
   /** Present if topics can sleep. */
   readonly totals?: {

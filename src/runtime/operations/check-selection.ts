@@ -1,4 +1,5 @@
 /** Finds the entries of the settings that do not select what they seem to. */
+import { CLASSIC_REMEDY } from '../../core/health/index.js';
 import { missingDirections } from '../../core/routing/index.js';
 import { isPattern, matches, settingsFor } from '../../core/selection/index.js';
 import type { PlacedFinding } from '../../ports/index.js';
@@ -26,7 +27,7 @@ export function patternFindings(found: Survey): readonly PlacedFinding[] {
       };
     }
     if (topics > 0) return [];
-    const remedy = 'correct it, unless its topics will be created later; only scalable topics on a source count';
+    const remedy = `correct it, unless its topics will be created later. Only scalable topics on a source count: ${CLASSIC_REMEDY}`;
     return { ...base, severity: 'advice', what: 'it selects no topic yet', remedy };
   });
 }

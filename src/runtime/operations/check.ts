@@ -1,4 +1,5 @@
 /** Does what a supervisor will do, as far as that changes nothing. Each finding names the place, the problem and the remedy. */
+import { ignoredSettings } from '../../core/health/index.js';
 import type { Selection } from '../../core/selection/index.js';
 import type { SupervisedCluster } from '../../ports/index.js';
 import type { Operations } from '../../ports/private/index.js';
@@ -26,6 +27,7 @@ export async function check(operations: Operations, selection: Selection, contex
   const findings = [
     ...found.findings,
     ...job.findings,
+    ...ignoredSettings(selection),
     ...(await creationFindings(found, admins)),
     ...directionFindings(found),
     ...(isListed ? [...patternFindings(found), ...idleTopicFindings(found)] : []),

@@ -1,5 +1,5 @@
 /** Explains why a topic has not been created yet. */
-import { placeText } from '../../core/health/index.js';
+import { CLASSIC_REMEDY, placeText } from '../../core/health/index.js';
 import { CREATION_REASONS, CREATION_RIGHTS, type CreationDecision } from '../../core/topic-creation/index.js';
 import type { Obstacle } from './types.js';
 
@@ -17,7 +17,16 @@ export function explainCreation(topic: string, directions: readonly CheckedDirec
   const [step, severity] = ['createTopic', 'fault'] as const;
   if (directions.length > 0 && directions.every(({ decision }) => decision?.reason === 'localMissing')) {
     const what = 'it does not exist on any source cluster';
-    return [{ step, place: { topic }, severity, where: `topic ${topic}`, what, remedy: 'create it on one cluster' }];
+    return [
+      {
+        step,
+        place: { topic },
+        severity,
+        where: `topic ${topic}`,
+        what,
+        remedy: `create it on one cluster; ${CLASSIC_REMEDY}`,
+      },
+    ];
   }
   return directions.flatMap(({ from, to, decision, answer }): Obstacle | [] => {
     // Do not report a topic that is missing on the source cluster: it is reported where that cluster is the destination.

@@ -2,20 +2,22 @@
 import {
   CatchUpMeter,
   type Condition,
+  conditionOf,
   type DirectionFacts,
+  emptyPatterns,
   type Health,
   type HealthState,
   hasConditions,
+  ignoredSettings,
   judgeHealth,
-  LastBacklogs,
   lagOfSegments,
   lagWithLosses,
   type Problem,
-  silentClusters,
   withRecoveryPoints,
 } from '../../core/health/index.js';
 import { busyMs, callHost, Notifier, sleepOrAbort, timeOfDay } from '../../platform/index.js';
 import type { Context } from './context.js';
+import { Outages } from './outages.js';
 import { StandbyGauges } from './standby-gauges.js';
 import type { Topics } from './topics.js';
 import type { SupervisedTopicStatus, SupervisorEvent, SupervisorStatus, TopicPage } from './types.js';
@@ -37,9 +39,9 @@ export class HealthMonitor {
   private problems: readonly Problem[] = [];
   private readonly meter = new CatchUpMeter();
   private catchUps: Pick<Health, 'catchUps'> = {};
-  private readonly lastBacklogs = new LastBacklogs();
-  /** By cluster: since when it has not answered. */
-  private silent: ReadonlyMap<string, number> = new Map();
+  private readonly outages: Outages;
+  /** Since when the clusters have shown no topic that `topics` selects. */
+  private emptySinceMs: number | undefined;
   private isRunning = false;
   private hasNews = false;
   private judgements = 0;
@@ -49,10 +51,11 @@ export class HealthMonitor {
   constructor(
     private readonly context: Context,
     private readonly topics: Topics,
-    private readonly facts: () => SupervisorFacts,
+    private readonly givenFacts: () => SupervisorFacts,
     private readonly hostConditions: (() => Iterable<Condition>) | undefined,
   ) {
     this.gauges = new StandbyGauges(context.clock, context.stopping);
+    this.outages = new Outages(context, topics);
   }
 
   /** Judges periodically, until the supervisor stops. */
@@ -67,6 +70,7 @@ export class HealthMonitor {
       this.hasNews = false;
       const begunAtMs = clock.now();
       if (!stopping.aborted) await callHost('the status', () => this.check())?.catch(() => undefined);
+      if (!stopping.aborted) callHost('the last known figures', () => this.outages.store());
       pauseMs = Math.min(MAX_PAUSE_MS, Math.max(PAUSE_MS, (clock.now() - begunAtMs) / MAX_FRACTION));
     }
   }
@@ -94,18 +98,20 @@ export class HealthMonitor {
     const audits = [...topics.flatMap((topic) => topic.audits ?? []), ...this.topics.job.audits()];
     if (!this.isRunning || this.context.stopping.aborted) return { problems: [], lags: [], audits, topics, ...facts };
     const directions = copied.flatMap((topic) => this.directionsOf(topic));
+    for (const topic of topics) this.outages.noteStandbys(topic, this.state);
     const problems = this.judge(facts, topics, directions);
-    const lags = [...directions.flatMap(({ lag }) => lag ?? []), ...this.topics.job.lags()];
-    const health = { problems, ...this.catchUps, ...this.outages(), lags, audits };
+    const asleep = this.topics.sleeping?.page(page, this.outages.isSilent);
+    const measured = [
+      ...directions.flatMap(({ lag }) => lag ?? []),
+      ...this.topics.job.lags(),
+      ...(asleep?.lags ?? []),
+    ];
+    const lags = this.outages.correct(measured);
+    const outages = this.outages.list();
+    const health = { problems, ...this.catchUps, ...(outages.length > 0 && { outages }), lags, audits };
     const status = { ...health, topics: withRecoveryPoints(topics, lags), ...facts };
-    const asleep = this.topics.sleeping?.page(page);
     if (asleep === undefined) return status;
-    return {
-      ...status,
-      lags: [...status.lags, ...asleep.lags],
-      topics: [...status.topics, ...asleep.topics],
-      totals: asleep.totals,
-    };
+    return { ...status, topics: [...status.topics, ...asleep.topics], totals: asleep.totals };
   }
 
   /**
@@ -118,12 +124,14 @@ export class HealthMonitor {
     const nowMs = timeOfDay(clock);
     const topics = [...this.topics.job.topics()];
     const directions: DirectionFacts[] = [];
+    for (const topic of topics) this.outages.noteStandbys(topic, this.state);
     for (const [i, topic] of this.topics.all().entries()) {
       if ((i + 1) % SLICE_TOPICS === 0) await sleepOrAbort(clock, 1, stopping);
       // A call of `status` has judged newer facts meanwhile.
       if (stopping.aborted || this.judgements !== judgements) return;
       const status = topic.status();
       const own = this.directionsOf(status);
+      this.outages.noteStandbys(status, this.state);
       if (!hasConditions(status, own, nowMs) && !own.some((one) => this.meter.needs(one))) continue;
       topics.push(status);
       directions.push(...own);
@@ -146,18 +154,15 @@ export class HealthMonitor {
     const nowMs = clock.now();
     const { state, problems, began, ended } = judgeHealth(this.state, all, nowMs);
     [this.state, this.problems] = [state, problems];
-    this.silent = silentClusters(state, (cluster) => this.topics.ready.has(cluster), nowMs);
-    this.lastBacklogs.forgetOld((cluster) => this.silent.has(cluster), all.nowMs);
+    this.outages.update(state, facts.obstacles, nowMs);
     for (const problem of ended) emit({ type: 'problem', change: 'ended', problem });
     for (const problem of began) emit({ type: 'problem', change: 'began', problem });
     return problems;
   }
 
-  private outages(): Pick<Health, 'outages'> {
-    const outages = Array.from(this.silent, ([cluster, sinceMs]) => {
-      return { cluster, sinceMs, lastKnown: [...this.lastBacklogs.of(cluster), ...this.topics.job.lastKnown(cluster)] };
-    });
-    return outages.length === 0 ? {} : { outages };
+  private facts(): SupervisorFacts {
+    const facts = this.givenFacts();
+    return { ...facts, obstacles: facts.obstacles.map((one) => this.outages.withRemedy(one)) };
   }
 
   private reported(): readonly Condition[] {
@@ -171,8 +176,19 @@ export class HealthMonitor {
     for (const topic of this.topics.moved.byName.values()) add(() => topic.conditions());
     add(() => this.topics.job.conditions());
     add(() => this.topics.sleeping?.conditions());
+    add(() => ignoredSettings(selection).map(conditionOf));
+    add(() => this.emptyPatterns());
     add(() => this.hostConditions?.());
     return conditions;
+  }
+
+  private emptyPatterns(): readonly Condition[] {
+    const { table, ready, selection } = this.topics;
+    const { clock, clusters } = this.context;
+    const isUnlisted = ready.size < clusters.size || this.problems.some(({ code }) => code === 'namespaceUnreadable');
+    if (table.rows.size > 0 || selection.topics.size === 0 || isUnlisted) this.emptySinceMs = undefined;
+    else this.emptySinceMs ??= clock.now();
+    return this.emptySinceMs === undefined ? [] : emptyPatterns(selection, clock.now() - this.emptySinceMs);
   }
 
   private directionsOf({ topic: name, directions }: SupervisedTopicStatus): readonly DirectionFacts[] {
@@ -187,7 +203,7 @@ export class HealthMonitor {
       const failure = status?.failure ?? source?.failure;
       const nowMs = timeOfDay(this.context.clock);
       const measuredLag = lagOfSegments(place, measured, failure === undefined, nowMs);
-      if (!this.silent.has(from)) this.lastBacklogs.note(place, measured, Math.floor(nowMs));
+      this.outages.noteSegments(place, measured);
       const lag = measuredLag && lagWithLosses(measuredLag, status ?? {});
       const refusal = topic?.direction(from, to)?.failure;
       return {

@@ -304,6 +304,10 @@ export class ReplicatedTopic implements TopicControl {
     const uncovered = directions.flatMap(({ roster }) =>
       roster.unlisted.map((subscription) => ({ topic: this.name, subscription })),
     );
+    const subscriptions = directions.flatMap(({ follower }) => follower.lines());
+    // A direction that runs elsewhere may be the one from the active cluster.
+    const runsAll = directions.filter(({ replicator }) => replicator).length === this.settings.directions.length;
+    const unsynced = listed.filter((name) => runsAll && !subscriptions.some((one) => one.subscription === name));
     return {
       topic: this.name,
       ...(notKept.length > 0 && { notKept }),
@@ -312,7 +316,8 @@ export class ReplicatedTopic implements TopicControl {
       directions: directions.flatMap(({ place, replicator }) =>
         replicator === undefined ? [] : { from: place.from, status: replicator.status() },
       ),
-      subscriptions: directions.flatMap(({ follower }) => follower.lines()),
+      subscriptions,
+      ...(unsynced.length > 0 && { unsynced }),
       ...(listed.length > 0 && { listedSubscriptions: listed }),
       ...(uncovered.length > 0 && { uncovered }),
       audits: directions.flatMap(({ audit }) => audit.status ?? []),

@@ -183,6 +183,8 @@ export interface SupervisedTopicStatus {
   readonly subscriptions: readonly FollowedSubscription[];
   /** @internal The subscriptions that the setting of a scalable topic selects, unless there is none. */
   readonly listedSubscriptions?: readonly string[];
+  /** @internal Those of them that no direction syncs. */
+  readonly unsynced?: readonly string[];
   /** @internal Absent if it is empty. */
   readonly uncovered?: readonly { readonly topic: string; readonly subscription?: string }[];
   /** The directions that are compared continuously. */

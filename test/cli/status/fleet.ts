@@ -53,6 +53,13 @@ export function disaster(count: number, stranded: number): StatusView {
     ...{ topic, to: 'west', atMs },
     ...(i < stranded ? { messages: i + 1, completeBeforeMs: nowMs - 90_000 } : { messages: 0, completeBeforeMs: atMs }),
   }));
+  const standbys = names.map((topic) => ({
+    topic,
+    subscription: 'billing',
+    to: 'west',
+    atMs,
+    state: 'mirror' as const,
+  }));
   const view = statusView(names.map((topic) => ({ topic, isClassic: true, clusters: [], directions: [] })));
   return {
     ...view,
@@ -62,7 +69,7 @@ export function disaster(count: number, stranded: number): StatusView {
       { topic, from: 'east', to: 'west', state: 'unknown', elsewhere: [] },
       { topic, from: 'west', to: 'east', state: 'upToDate', lagMs: 0, backlog: 0, elsewhere: [] },
     ]),
-    outages: [{ cluster: 'east', sinceMs, lastKnown }],
+    outages: [{ cluster: 'east', sinceMs, lastKnown, standbys }],
   };
 }
 

@@ -29,7 +29,9 @@ it('the loss of a cluster with 5,000 topics fits on one screen, with the worst t
     ...                                   and 34 more topics
     none            2027-01-15T07:59:25Z  4,960 other topics
 
-    to do: If east stays down, make sure that no consumer runs there. Then start its consumers and producers on west. A mirror needs no command.
+    standby west: mirror of 5,000 of 5,000 subscriptions
+    to do: If east stays down, make sure that no consumer runs there, and switch: isthmus switch --all --lost east --to west
+           Then start its consumers and producers on west.
            When east is back, it sends what was waiting. Then compare the clusters: isthmus verify --all
 
     cluster east: no connection
@@ -93,6 +95,19 @@ describe('with several processes', () => {
   it('each segment counts once, with its newest figure', () => {
     const other = statusDocument(withLastKnown(view, [segment(1, 20, 2)]));
     expect(statusText(joinStatus(one, other))).toContain('only east has 25 entries of 1 topic');
+  });
+
+  it('one that is cut off does not hide the lag that another one measures', () => {
+    const lag = {
+      topic: 'shop/eu/orders-0',
+      from: 'east',
+      to: 'west',
+      state: 'behind',
+      lagMs: 20_000,
+      backlog: 4,
+      elsewhere: [],
+    } as const;
+    expect(joinStatus(one, { ...answering, problems: [], lags: [lag] }).lags).toContainEqual(lag);
   });
 
   it('a cluster is not silent if one of them reaches it', () => {

@@ -1,5 +1,11 @@
 import { expect, it } from 'vitest';
-import { judgeHealth, LastBacklogs, silentClusters } from '../../../src/core/health/index.js';
+import {
+  judgeHealth,
+  newestFigures,
+  OwnFigures,
+  silentClusters,
+  withUnreadSource,
+} from '../../../src/core/health/index.js';
 
 const NOTHING = { nowMs: 0, clusters: [], obstacles: [], directions: [], topics: [], reported: [] };
 
@@ -11,20 +17,40 @@ it('a cluster is silent from the first judgement, until it answers, and only if 
   expect(silentClusters(judgeHealth(state, NOTHING, 5_000).state, () => true, 5_000).size).toBe(0);
 });
 
-it('the last backlog of a segment stays while its cluster is silent, and not after the segment has drained or left', () => {
-  const last = new LastBacklogs();
-  const place = { topic: 't', from: 'a', to: 'b' };
-  last.note(
+it('a segment keeps its last backlog while none is measured, and a drained one replaces its stored backlog', () => {
+  const own = new OwnFigures();
+  const place = { topic: 't', to: 'b' };
+  own.noteSegments(
     place,
     [0, 1].map((segmentId) => ({ segmentId, backlog: 7, completeBeforeMs: 1 })),
     2,
   );
-  last.note(place, [{ segmentId: 0 }, { segmentId: 1, state: 'drained' }], 3);
-  last.forgetOld(() => true, 3_600_000);
-  expect([last.of('a'), last.of('b')]).toEqual([
-    [{ topic: 't', to: 'b', segmentId: 0, atMs: 2, entries: 7, completeBeforeMs: 1 }],
-    [],
+  const stored = own.figures;
+  own.noteSegments(place, [{ segmentId: 0 }, { segmentId: 1, state: 'drained' }], 3);
+  expect(newestFigures([own.figures, stored]).lastKnown).toEqual([
+    { ...place, segmentId: 0, atMs: 2, entries: 7, completeBeforeMs: 1 },
+    { ...place, segmentId: 1, atMs: 3, entries: 0, completeBeforeMs: 3 },
   ]);
-  last.forgetOld(() => false, 3_600_000);
-  expect(last.of('a')).toEqual([]);
+  own.forgetBefore(4);
+  expect(own.figures.lastKnown).toEqual([]);
+});
+
+it('the last count of skips stays as long as the state of its standby', () => {
+  const old = { topic: 't', subscription: 's', to: 'b', atMs: 1, state: 'stopped', skips: 9 } as const;
+  const skipsAs = (state: 'stopped' | 'mirror') =>
+    newestFigures([{ standbys: [{ ...old, atMs: 2, state, skips: undefined }, old] }]).standbys.map(
+      ({ skips }) => skips,
+    );
+  expect([skipsAs('stopped'), skipsAs('mirror')]).toEqual([[9], [undefined]]);
+});
+
+it('each direction from a cluster that cannot be read is listed once, and is not up to date', () => {
+  const lag = { topic: 't', from: 'a', to: 'b', state: 'upToDate', lagMs: 0, elsewhere: [] } as const;
+  const expected = ['b', 'c', 'c'].map((to, segmentId) => ({ topic: 't', to, segmentId }));
+  const lags = withUnreadSource([lag, { ...lag, from: 'c' }], 'a', expected);
+  expect(lags.map(({ from, to, state }) => `${from}${to} ${state}`)).toEqual([
+    'ab unknown',
+    'cb upToDate',
+    'ac unknown',
+  ]);
 });

@@ -31,57 +31,57 @@ function exportsOf(file: string): ts.Symbol[] {
 
 const textOf = (parts: ts.SymbolDisplayPart[] | undefined) => ts.displayPartsToString(parts).replace(/\s+/g, ' ');
 
-const nameOf = (field: ts.Symbol) => (field.flags & ts.SymbolFlags.Optional ? `${field.name}?` : field.name);
+interface Schema {
+  readonly properties?: Readonly<Record<string, Schema>>;
+  readonly required?: readonly string[];
+  readonly description?: string;
+  readonly [keyword: string]: unknown;
+}
 
-export function statusParts(): Record<string, string> {
-  const sections: string[] = [];
-  const paths = new Map<ts.Type, string>();
-  const queue: { readonly path: string; readonly types: readonly ts.Type[] }[] = [];
-
-  /** The type in words. An object gets a section under the first path that leads to it. */
-  function describe(given: ts.Type, path: string): string {
-    const type = checker.getNonNullableType(given);
-    const [item] = checker.isArrayType(type) ? checker.getTypeArguments(type as ts.TypeReference) : [];
-    if (item) return `list of ${describe(item, `${path}[]`)}`;
-    const types = type.isUnion() ? type.types : [type];
-    if (type.flags & ts.TypeFlags.Boolean) return 'boolean';
-    if (types.every((one) => one.isStringLiteral())) {
-      const values = types.map(({ value }) => code(value)).sort();
-      return values.length > 12 ? 'string' : values.join(', ');
-    }
-    if (!types.every(({ flags }) => flags & (ts.TypeFlags.Object | ts.TypeFlags.Intersection))) {
-      return checker.typeToString(type);
-    }
-    if (
-      type.symbol?.declarations?.some(
-        (one) => ts.isMappedTypeNode(one) && one.type?.kind === ts.SyntaxKind.NumberKeyword,
-      )
-    ) {
-      return `a number for each of ${type
-        .getProperties()
-        .map(({ name }) => code(name))
-        .sort()
-        .join(', ')}`;
-    }
-    if (!paths.has(type)) {
-      paths.set(type, path);
-      queue.push({ path, types });
-    }
-    return `[object](#${paths.get(type)?.toLowerCase().replace(/\W/g, '')})`;
+/** Later releases can add members and values. So objects stay open, and the known values of a text are only examples. */
+function schemaOf(given: ts.Type): Schema {
+  const type = checker.getNonNullableType(given);
+  const [item] = checker.isArrayType(type) ? checker.getTypeArguments(type as ts.TypeReference) : [];
+  if (item) return { type: 'array', items: schemaOf(item) };
+  if (type.flags & ts.TypeFlags.BooleanLike) return { type: 'boolean' };
+  if (type.flags & ts.TypeFlags.NumberLike) return { type: 'number' };
+  if (type.flags & ts.TypeFlags.String) return { type: 'string' };
+  const types = type.isUnion() ? type.types : [type];
+  if (types.every((one) => one.isStringLiteral())) {
+    // The codes of problems have a page of their own.
+    return { type: 'string', ...(types.length <= 12 && { examples: types.map(({ value }) => value).sort() }) };
   }
+  if (type.isUnion()) return { anyOf: types.map(schemaOf) };
+  if (!(type.flags & (ts.TypeFlags.Object | ts.TypeFlags.Intersection)))
+    throw new Error(`the status has the type ${checker.typeToString(type)}, which JSON lacks`);
+  const fields = type.getProperties().filter((field) => !field.getJsDocTags().some(({ name }) => name === 'internal'));
+  const properties = fields.map((field) => {
+    const description = textOf(field.getDocumentationComment(checker));
+    return [field.name, { ...(description && { description }), ...schemaOf(checker.getTypeOfSymbol(field)) }];
+  });
+  const isPresent = (field: ts.Symbol) => {
+    const own = checker.getTypeOfSymbol(field);
+    return !own.isUnion() || own.types.every(({ flags }) => !(flags & ts.TypeFlags.Undefined));
+  };
+  return {
+    type: 'object',
+    required: fields.filter(isPresent).map(({ name }) => name),
+    properties: Object.fromEntries(properties),
+  };
+}
 
+export function statusSchema(): Schema {
   const document = exportsOf(STATUS).find(({ name }) => name === 'StatusDocument');
   if (document === undefined) throw new Error(`${STATUS} does not export StatusDocument`);
-  queue.push({ path: '', types: [checker.getDeclaredTypeOfSymbol(document)] });
-  for (const { path, types } of queue) {
-    const rows = types
-      .flatMap((type) => type.getProperties())
-      .map((field) => [
-        code(nameOf(field)),
-        describe(checker.getTypeOfSymbol(field), path ? `${path}.${field.name}` : field.name),
-        textOf(field.getDocumentationComment(checker)),
-      ]);
-    sections.push(`## ${path ? code(path) : 'Top level'}\n\n${table(['field', 'type', 'meaning'], rows)}`);
-  }
-  return { fields: sections.join('\n\n') };
+  const head = { $schema: 'https://json-schema.org/draft/2020-12/schema', title: 'The status document of isthmus' };
+  return { ...head, ...schemaOf(checker.getDeclaredTypeOfSymbol(document)) };
+}
+
+export function statusParts(): Record<string, string> {
+  const { properties = {}, required = [] } = statusSchema();
+  const rows = Object.entries(properties).map(([name, { description = '' }]) => [
+    code(required.includes(name) ? name : `${name}?`),
+    description,
+  ]);
+  return { fields: table(['field', 'meaning'], rows) };
 }

@@ -142,6 +142,13 @@ it('the status page begins with a silent cluster, the worst of what only it has,
   expect([(await rows()).length, complaints]).toEqual([41, []]);
 });
 
+it('the status page of an outage names the state of the standby, and the command of the failover', async () => {
+  const { page, complaints } = await shown(disaster(3, 1));
+  const text = await page.getByRole('region', { name: 'outage of east' }).textContent();
+  expect(text).toMatch(/west\s*mirror of 3 of 3 subscriptions.*switch --all --lost east --to west/s);
+  expect(complaints).toEqual([]);
+});
+
 it('the status page marks and describes the ranges that differ between clusters, until they are equal', async () => {
   const { page, tell } = await shown(statusView([divergedTopic('orders')]));
   const band = 'where the layouts are the same';

@@ -83,16 +83,18 @@ export class Product {
       moves: Object.fromEntries(
         move ? entries.map((entry) => [entry, { ...ROUTE, ...move.destination, ...hash, copyAttributes }]) : [],
       ),
-      defaults: {
-        ...{ convergeLayouts, audit, createTopics, copyAttributes: copyAttributes && createTopics },
-        ...{ mergeColdSegments: uses(mix, 'scaling'), keepLowestCap: uses(mix, 'scaling') },
-        directions: uses(mix, 'byPolicy') ? 'policy' : directions,
-        startAt: uses(mix, 'startsAtEnd') ? 'latest' : 'earliest',
-        subscriptions: mix.follows ? [BILLING] : [],
-        ...(mix.follows && { active: 'a' }),
-        // Otherwise, messages that are older than the source's time to live would be skipped by design.
-        messageTtlSeconds: 0,
-      },
+      defaults: move
+        ? { audit }
+        : {
+            ...{ convergeLayouts, audit, createTopics, copyAttributes: copyAttributes && createTopics },
+            ...{ mergeColdSegments: uses(mix, 'scaling'), keepLowestCap: uses(mix, 'scaling') },
+            directions: uses(mix, 'byPolicy') ? 'policy' : directions,
+            startAt: uses(mix, 'startsAtEnd') ? 'latest' : 'earliest',
+            subscriptions: mix.follows ? [BILLING] : [],
+            ...(mix.follows && { active: 'a' }),
+            // Otherwise, messages that are older than the source's time to live would be skipped by design.
+            messageTtlSeconds: 0,
+          },
     };
   }
 }

@@ -92,6 +92,8 @@ export class Broker implements Server {
   readonly failingPaths = new Set<string>();
   /** The partitions whose statistics cannot be read, as if another broker had owned them and died. */
   readonly unreadable = new Set<string>();
+  /** The topics that no client can use, for the same reason. */
+  readonly ownerless = new Set<string>();
   /** The namespaces that it knows from a shared configuration store, and does not serve. */
   readonly foreignNamespaces = new Set<string>();
   /** Further HTTP requests get the status 429. With 0, there is no limit. */

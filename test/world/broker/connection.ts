@@ -99,7 +99,7 @@ export class Connection implements Peer {
   /** Returns why the broker does not serve a request about a topic now. */
   whyRefused(topic: string, action?: 'produce' | 'consume'): Refusal | undefined {
     if (!this.may(topic, action)) return new Refusal(CODE.authorization, 'Client is not authorized');
-    return this.broker.refusesForLoad()
+    return this.broker.ownerless.has(topic) || this.broker.refusesForLoad()
       ? new Refusal(CODE.serviceNotReady, 'Topic is temporarily unavailable')
       : undefined;
   }

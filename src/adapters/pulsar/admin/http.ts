@@ -124,7 +124,8 @@ export class AdminHttp {
 
 function resultOf({ status, text }: Pick<Answer, 'status' | 'text'>): AdminResult<string> {
   if (status >= 200 && status < 300) return { type: 'ok', value: text };
-  const reason = reasonOf(text) || `status ${status}`;
+  // While a broker dies, another one can answer with an empty object.
+  const reason = reasonOf(text).replace(/^\{\}$/, '') || `status ${status}`;
   // The controller of the topic is moving to another broker.
   if (reason.includes('is not the leader')) return { type: 'unavailable', reason };
   switch (status) {

@@ -18,6 +18,7 @@ import {
   checkCluster,
   checkDistinct,
   checkRights,
+  checkStateIsLocal,
   checkTopicOn,
   checkUrlsByTopic,
   readPolicies,
@@ -79,6 +80,9 @@ export async function checkClusters(
     await creationRights(selection, usable, namespaces),
     await each(namespaces, (namespace) => checkNamespace(found, namespace)),
     await each(usable.values(), checkStatePolicies),
+    await each(isEmpty ? [] : usable.values(), async (one) =>
+      placed('stateNotPrepared', { cluster: one.name }, await checkStateIsLocal(one)),
+    ),
     scalable?.findings ?? [],
     uncoveredFindings([...classic.uncovered, ...(scalable?.uncovered ?? [])]),
     isSelectionKnown || !followsPolicies(selection)

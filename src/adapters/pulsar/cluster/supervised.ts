@@ -4,6 +4,7 @@ import { type Caps, DEFAULT_CAPS } from '../../../core/convergence/index.js';
 import { replicates } from '../../../core/selection/index.js';
 import { deferred, detached, orAborted, systemClock, timeOfDay } from '../../../platform/index.js';
 import type { ClusterLease, Finding, SupervisedCluster, TopicListUpdate } from '../../../ports/index.js';
+import type { FigureKeeper } from '../../../ports/private/index.js';
 import { twinFilter } from '../admin/index.js';
 import {
   checkAccess,
@@ -23,6 +24,7 @@ import { IdleWatches } from './idle-watch.js';
 import { createLock, prepareCluster } from './internal-topics.js';
 import { leaderships } from './leader.js';
 import { allOperations } from './operations.js';
+import { StateWatch } from './state-watch.js';
 import { PulsarTopic } from './topic.js';
 
 /** The options of `pulsarCluster`. */
@@ -52,12 +54,14 @@ const CONNECTIONS = new WeakMap<object, PulsarConnection>();
 export function supervisedCluster(connection: PulsarConnection, caps: Caps = DEFAULT_CAPS): SupervisedCluster {
   const { name, client, admin, state, topicAdmin, stateNamespace, subscriptionPrefix } = connection;
   const idle = new IdleWatches(connection);
-  const cluster: SupervisedCluster & ClassicCluster = {
+  const watch = new StateWatch(connection);
+  const cluster: SupervisedCluster & ClassicCluster & FigureKeeper = {
     name,
     caps,
     topicAdmin,
     classicTopics: connection.classicTopics,
     followedTopic: (topic) => connection.followedTopic(topic),
+    figures: state.figures,
     stateNamespace,
     sharesSegments: true,
     keepDeletedMs: KEEP_DELETED_MS,
@@ -72,9 +76,12 @@ export function supervisedCluster(connection: PulsarConnection, caps: Caps = DEF
           .catch(() => undefined);
       }),
     conditions(selection) {
-      // Nothing else may need the state topic now, and a cluster must not count as unreachable because it got no request.
-      state.connectSoon();
-      return [...stateConditions(name, state, selection), ...clientConditions(name, client)];
+      watch.refresh();
+      return [
+        ...stateConditions(name, state, selection, watch.awaitsTakeover),
+        ...watch.conditions(),
+        ...clientConditions(name, client),
+      ];
     },
     checkTopic: (topic, settings) => checkTopicOn(topic, connection, detached(settings)),
     watchTopics: (namespace, onUpdate, signal) => watchTopics(connection, namespace, onUpdate, signal),
@@ -102,7 +109,13 @@ export function supervisedCluster(connection: PulsarConnection, caps: Caps = DEF
     closeTopic: (topic) => (topic instanceof PulsarTopic ? topic.close() : undefined),
     subscriptions: (topic) => pulsarSubscriptions({ cluster: name, client, admin, state, topic, subscriptionPrefix }),
     channel: (from) => statePeerChannel(from, new Map([[name, state]])),
-    lead: (signal, onFailure) => lead(connection, signal, onFailure),
+    lead(signal, onFailure) {
+      watch.lockFailure = undefined;
+      return lead(connection, signal, (reason) => {
+        watch.lockFailure = reason;
+        onFailure(reason);
+      });
+    },
     abandonIfUnreachable() {
       if (!state.isConnected) void client.close();
     },
@@ -126,6 +139,8 @@ async function lead(
   const next = await terms.next();
   if (next.done) throw signal.reason;
   const { term, ended, holds } = next.value;
+  state.noteLeading(true);
+  void ended.then(() => state.noteLeading(false));
   return {
     // Add 1, because the broker numbers the terms of a lock from 0.
     term: term + 1,

@@ -1,4 +1,5 @@
 /** Checks whether a cluster, a namespace or a topic can be replicated, without changing anything. */
+import { CLASSIC_REMEDY } from '../../../core/health/index.js';
 import { namespaceOf, type TopicSettings } from '../../../core/selection/index.js';
 import type { Finding } from '../../../ports/index.js';
 import { isOfOtherCluster, nameObstacle } from '../admin/index.js';
@@ -16,8 +17,8 @@ export async function checkCluster(cluster: PulsarConnection, needsScalable = tr
 /** Returns only the faults of `checkCluster`. */
 export async function checkAnswers(cluster: PulsarConnection, needsScalable: boolean): Promise<readonly Finding[]> {
   const { name, client, admin, stateNamespace, serviceUrls, adminUrls } = cluster;
-  const fault = (what: string, remedy: string): readonly Finding[] => [
-    { severity: 'fault', where: `cluster ${name}`, what, remedy },
+  const fault = (what: string, remedy: string, isSilence = false): readonly Finding[] => [
+    { severity: 'fault', where: `cluster ${name}`, what, remedy, ...(isSilence && { isSilence }) },
   ];
   // Send all requests at once, because the cluster may be far away.
   const listing = admin.persistentTopics(stateNamespace);
@@ -30,7 +31,12 @@ export async function checkAnswers(cluster: PulsarConnection, needsScalable: boo
   if (session.type === 'opened') session.session.close();
   if (session.type === 'unreachable') {
     const { reason } = session;
-    return fault(reason.startsWith('pulsar') ? reason : `${serviceUrls.join(', ')}: ${reason}`, remedyOf(reason));
+    const remedy = remedyOf(reason);
+    return fault(
+      reason.startsWith('pulsar') ? reason : `${serviceUrls.join(', ')}: ${reason}`,
+      remedy,
+      remedy === ADDRESS,
+    );
   }
   if (session.type === 'unsupported') return fault(session.reason, NEWER);
   const expected: readonly number[] = [SERVER_ERROR.topicNotFound, SERVER_ERROR.metadata, SERVER_ERROR.authorization];
@@ -43,6 +49,8 @@ export async function checkAnswers(cluster: PulsarConnection, needsScalable: boo
     return fault(
       session.message,
       session.code === SERVER_ERROR.authentication ? VALID_TOKEN : 'look into the logs of the brokers',
+      // A proxy answers so while it reaches no broker.
+      session.code === SERVER_ERROR.serviceNotReady,
     );
   }
   const listed = await listing;
@@ -79,7 +87,8 @@ export async function checkBrokersOf(namespace: string, cluster: PulsarConnectio
   return [{ severity: 'fault', where: `cluster ${cluster.name}`, what, remedy: 'add this cluster to its clusters' }];
 }
 
-const NEWER = 'scalable topics need Pulsar 5.0.1 or newer, on the brokers and on a proxy';
+const NEWER = `scalable topics need Pulsar 5.0.1 or newer, on the brokers and on a proxy; ${CLASSIC_REMEDY}`;
+const ADDRESS = 'start the brokers, or set serviceUrls to the address of a running broker';
 const VALID_TOKEN = 'name a valid token in the configuration';
 const RIGHTS = 'configure a token of a role that has the permissions produce and consume on the namespace';
 
@@ -88,7 +97,7 @@ function remedyOf(reason: string): string {
   if (/authenticat|token/i.test(reason)) return VALID_TOKEN;
   if (/certificate|self.signed|altname|issuer/i.test(reason))
     return 'set caFile to the certificate of the authority that signed the broker’s certificate';
-  return 'set serviceUrls to the address of a running broker';
+  return ADDRESS;
 }
 
 export function stateRights(namespace: string): string {
@@ -108,15 +117,24 @@ async function checkState({ name, admin, stateNamespace, stateTopic }: PulsarCon
       : `give the state namespace ${policies}`;
     return { ...base, what, remedy };
   });
-  const clusters = await admin.namespacePolicy(stateNamespace, 'replication');
-  if (clusters.type === 'ok' && Array.isArray(clusters.value) && clusters.value.length > 1) {
-    const what = `Pulsar replicates the state namespace ${stateNamespace} between ${clusters.value.join(', ')}`;
-    findings.push({ ...base, what, remedy: 'give each cluster a stateNamespace that belongs to it alone' });
-  }
   if (steps.length === 0) return findings;
   const what = `the state namespace still needs: ${steps.join('; ')}`;
   const remedy = 'the program creates it at its first start';
   return [{ ...base, what, remedy }, ...findings];
+}
+
+/** Pulsar's replicators connect to the lock topic as producers, and a leader needs to be its only one. */
+export async function checkStateIsLocal({
+  name,
+  admin,
+  stateNamespace,
+}: PulsarConnection): Promise<readonly Finding[]> {
+  const clusters = await admin.namespacePolicy(stateNamespace, 'replication');
+  if (clusters.type !== 'ok' || !Array.isArray(clusters.value) || clusters.value.length < 2) return [];
+  const what = `Pulsar replicates the state namespace ${stateNamespace} between ${clusters.value.join(', ')}`;
+  const remedy =
+    'list only its own cluster in that namespace, or give each cluster a stateNamespace that belongs to it alone';
+  return [{ severity: 'fault', where: `cluster ${name}`, what, remedy }];
 }
 
 /** Checks whether a topic can be replicated from and to a cluster. */
@@ -156,8 +174,7 @@ async function explainMissing(
   const isClassic =
     classic.type === 'ok' && classic.value.some((one) => one === name || one.startsWith(`${name}-partition-`));
   if (!isClassic) return missingTopic(where);
-  const remedy = 'list it under moves to copy it one way, or replicate it with the cluster’s own replication';
-  return { severity: 'fault', where, what: 'it is a classic topic, not a scalable one', remedy };
+  return { severity: 'fault', where, what: 'it is a classic topic, not a scalable one', remedy: CLASSIC_REMEDY };
 }
 
 function missingTopic(where: string): Finding {

@@ -21,8 +21,12 @@ export function* stateConditions(
   cluster: string,
   state: Pick<StateTopic, 'isConnected' | 'known'>,
   selection: Selection,
+  awaitsTakeover = false,
 ): Iterable<Condition> {
-  if (!state.isConnected) {
+  if (awaitsTakeover) {
+    const cause = 'the cluster answers, but the broker of its state topic does not';
+    yield { code: 'brokerUnreachable', place: { cluster }, cause };
+  } else if (!state.isConnected) {
     yield { code: 'clusterUnreachable', place: { cluster }, cause: 'this process is not connected to its state topic' };
   }
   const known = FOUND.get(state);

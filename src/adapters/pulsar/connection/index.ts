@@ -1,7 +1,15 @@
 /** The connections to a cluster, the checks of that cluster alone, and the ports that are built on a connection. */
 
 export { type AuditedCluster, auditedTopic, auditPorts, repairPorts } from './audited.js';
-export { checkAccess, checkAnswers, checkBrokersOf, checkCluster, checkTopicOn, stateRights } from './checks.js';
+export {
+  checkAccess,
+  checkAnswers,
+  checkBrokersOf,
+  checkCluster,
+  checkStateIsLocal,
+  checkTopicOn,
+  stateRights,
+} from './checks.js';
 export { isConfiguredMove } from './conditions.js';
 export { backlogsOf, connectTopics, type OpenTopic } from './connect.js';
 export { PulsarConnection, type PulsarConnectionOptions } from './connection.js';

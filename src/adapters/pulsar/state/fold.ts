@@ -40,7 +40,7 @@ const WRITTEN: CursorWrite = { type: 'written' };
 const LONGEST_HEARTBEAT_MS = 60_000;
 
 export interface LiveMember
-  extends Pick<Heartbeat, 'intervalMs' | 'near' | 'divides' | 'calls' | 'readsShared' | 'followsNear'> {
+  extends Pick<Heartbeat, 'intervalMs' | 'near' | 'divides' | 'calls' | 'readsShared' | 'followsNear' | 'leads'> {
   /** Stays the same object for as long as the heartbeats of the process are equal. */
   readonly groups: ReadonlySet<string>;
   readonly refused: ReadonlySet<string>;
@@ -60,6 +60,8 @@ export class StateFold implements LogFollower<CursorWrite> {
   readonly scalings = new Map<string, unknown>();
   /** The roles of the clusters, by topic and subscription. */
   readonly roles = new Map<string, ReadonlyMap<string, unknown>>();
+  /** The last known figures, by their cluster. */
+  readonly figures = new Map<string, unknown>();
   /** How often the state was cleared for a replay of the state topic. */
   resets = 0;
   shared = new SharedRecords();
@@ -97,6 +99,7 @@ export class StateFold implements LogFollower<CursorWrite> {
     this.members.clear();
     this.scalings.clear();
     this.roles.clear();
+    this.figures.clear();
     this.heartbeats.clear();
     this.refused.clear();
     this.calls.reset();
@@ -146,6 +149,11 @@ export class StateFold implements LogFollower<CursorWrite> {
     if (key.type === 'scaling') {
       if (value === undefined) this.scalings.delete(key.topic);
       else this.scalings.set(key.topic, value);
+      return WRITTEN;
+    }
+    if (key.type === 'figures') {
+      if (value === undefined) this.figures.delete(key.from);
+      else this.figures.set(key.from, value);
       return WRITTEN;
     }
     if (key.type === 'roles') {

@@ -36,6 +36,8 @@ const DIVIDING_HEARTBEAT_MS = 2_000;
 const CUT_OFF_MS = 90_000;
 
 export class Presence {
+  /** True while this process is the leader of the cluster. */
+  leads = false;
   /** The groups that this process has joined, by store key. Each heartbeat lists these keys. */
   private readonly groups = new Map<string, Group>();
   private beating: Promise<void> | undefined;
@@ -179,6 +181,7 @@ export class Presence {
       intervalMs: this.intervalMs,
       readsShared: true,
       followsNear: true,
+      ...(!this.leads && { leads: false }),
       ...(notice?.key !== undefined && { divides: notice.key, calls: notice.calls }),
       ...(near !== undefined && { near }),
       ...(refused.length > 0 && { refused }),

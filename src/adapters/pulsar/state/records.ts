@@ -49,6 +49,8 @@ export type RecordKey =
   | { readonly type: 'scaling'; readonly topic: string }
   /** The active cluster of a subscription, and its mirrors. */
   | { readonly type: 'roles'; readonly topic: string; readonly subscription: string }
+  /** What was last known of a cluster that replicates to this one. */
+  | { readonly type: 'figures'; readonly from: string }
   /** Updates of many cursors or notes, see shared-records.ts. */
   | { readonly type: 'shared' }
   /** A notice without a value: an active segment of the topic accepts no messages. */
@@ -98,6 +100,8 @@ export interface Heartbeat {
   readonly readsShared?: true;
   /** Absent for a process of an earlier release, see `chooseFollower`. */
   readonly followsNear?: true;
+  /** False unless the process is the leader of this cluster. Absent for the leader, and for a process of an earlier release. */
+  readonly leads?: false;
 }
 
 export function storeKey({ topic, remote }: StoreName): string {
@@ -145,6 +149,10 @@ export function rolesKey(topic: string, subscription: string): string {
   return `roles|${quote(topic)}|${quote(subscription)}`;
 }
 
+export function figuresKey(from: string): string {
+  return `figures|${quote(from)}`;
+}
+
 export function sharedKey(id: string): string {
   return `shared|${id}`;
 }
@@ -176,6 +184,7 @@ export function parseKey(key: string): RecordKey | undefined {
     scaling: 2,
     terminated: 2,
     roles: 3,
+    figures: 2,
   };
   const count = counts[type as keyof typeof counts] as number | undefined;
   if (count === undefined) return undefined;
@@ -183,6 +192,7 @@ export function parseKey(key: string): RecordKey | undefined {
   if (type === 'call' || type === 'shared') return { type };
   if (type === 'scaling' || type === 'terminated') return { type, topic: unquote(first) };
   if (type === 'roles') return { type, topic: unquote(first), subscription: unquote(second) };
+  if (type === 'figures') return { type, from: unquote(first) };
   if (type === 'audit') return { type, store };
   if (type === 'move' || type === 'note') return { type, store, kind: unquote(third) };
   if (type === 'member') return { type, process: unquote(first) };
@@ -239,6 +249,7 @@ export const { parse: parseHeartbeat } = stored<Heartbeat>('a heartbeat', {
   calls: optional(list(text)),
   readsShared: plain((json) => json === true || undefined),
   followsNear: plain((json) => json === true || undefined),
+  leads: plain((json) => (json === false ? json : undefined)),
 });
 
 export const { format: formatShared, parse: parseShared } = stored<{ readonly updates: ReadonlyMap<string, object> }>(

@@ -19,6 +19,7 @@ import type { PulsarClient } from '../protocol/index.js';
 import { type Answerer, StateCalls } from './calls.js';
 import { StateCauses } from './causes.js';
 import { StateCursors } from './cursors.js';
+import { StateFigures } from './figures.js';
 import { type LiveMember, StateFold, type UnreadableRecord } from './fold.js';
 import { StateLog } from './log.js';
 import { chooseFollower, isSilent, type PausableMembers, type ProcessPlacement } from './members.js';
@@ -62,6 +63,8 @@ const DEFAULT_TIMEOUT_MS = 20_000;
 export class StateTopic {
   /** The name of this process. No other process that uses the state topic has the same one. */
   readonly process: string;
+  /** @internal */
+  readonly figures: StateFigures;
   private readonly clock: Clock;
   private readonly log: StateLog<CursorWrite>;
   private readonly fold: StateFold;
@@ -92,6 +95,7 @@ export class StateTopic {
     this.fold = new StateFold(clock, onChange, this.calls);
     this.log = new StateLog<CursorWrite>({ client, topic, process, clock, timeoutMs }, this.fold);
     this.sharedWrites = new SharedWrites(this.log, this.fold, clock);
+    this.figures = new StateFigures(this.log, this.fold);
     const onBeat = () => {
       this.sharedWrites.sweep();
       this.calls.answerAll();
@@ -331,6 +335,18 @@ export class StateTopic {
   /** @internal Returns, without a request, the clusters beside which live processes say that they run. */
   nearClusters(): readonly string[] {
     return this.live().flatMap(([, { near }]) => near ?? []);
+  }
+
+  /** @internal Tells the other processes, with the next heartbeat, whether this one is the leader of the cluster. */
+  noteLeading(leads: boolean): void {
+    this.presence.leads = leads;
+  }
+
+  /** @internal True if all live processes say that they are not the leader. Needs no request. */
+  get lacksLeader(): boolean {
+    return (
+      !this.presence.leads && this.live().every(([process, { leads }]) => process === this.process || leads === false)
+    );
   }
 
   private live(): readonly (readonly [process: string, member: LiveMember])[] {

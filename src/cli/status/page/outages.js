@@ -8,7 +8,7 @@ function outageList({ outages = [], atMs }) {
   );
 }
 
-function outageReport(cluster, { summary, rows, rest, steps }) {
+function outageReport(cluster, { summary, rows, rest, standbys, steps }) {
   const key = `outage ${cluster}`;
   const shown = expandedCodes.has(key) ? rows : rows.slice(0, FEW_TOPICS);
   const cells = ({ name, amount, completeBeforeMs }) => [name, amount, completeBeforeMs === undefined ? 'unknown' : timeText(completeBeforeMs)];
@@ -16,6 +16,7 @@ function outageReport(cluster, { summary, rows, rest, steps }) {
   return [
     el('p', {}, summary),
     plainTable(`what only ${cluster} has`, ['Topic', 'Not replicated', 'Replicated up to'], [...shown.map(cells), ...(shown.length < rows.length ? [more] : []), ...rest.map(cells)]),
+    plainTable(`the standbys of ${cluster}`, ['Standby', 'Last known state'], standbys.map(({ name, isSafe, state }) => [chip(name, isSafe ? 'good' : 'warn'), state])),
     el('h3', {}, 'What to do'),
     el('ol', {}, steps.map(({ remedy, commandLine }) => el('li', {}, remedy, commandLine === undefined ? undefined : [': ', el('code', { class: 'mono' }, commandLine)]))),
   ];

@@ -20,7 +20,10 @@ export class SleepReport {
   ) {}
 
   /** Lists the sleeping topics of a page, and counts the others. */
-  page({ after = '', limit = Number.POSITIVE_INFINITY, search = '' }: TopicPage) {
+  page(
+    { after = '', limit = Number.POSITIVE_INFINITY, search = '' }: TopicPage,
+    isSilent: (cluster: string) => boolean,
+  ) {
     const { table } = this;
     const words = search
       .toLowerCase()
@@ -35,7 +38,7 @@ export class SleepReport {
     const [nowMs, unlisted] = [table.context.clock.now(), { upToDate: 0, unknown: 0 }];
     for (const row of table.owned) {
       if (table.awake.has(row.name) || listed.has(row)) continue;
-      const proven = isProven(row, nowMs) ? row.plan.running.length : 0;
+      const proven = isProven(row, nowMs) ? row.plan.running.filter(([from]) => !isSilent(from)).length : 0;
       unlisted.upToDate += proven;
       unlisted.unknown += row.plan.owned.length - proven;
     }

@@ -74,14 +74,6 @@ it('if namespaces belong to another cluster with the same configuration store, t
   ]);
 });
 
-it('the check of a cluster warns if Pulsar replicates the state namespace', async () => {
-  const cluster = await clusterOf((path) => (path.endsWith('/replication') ? [200, ['a', 'b']] : undefined));
-  expect(await checkCluster(cluster)).toContainEqual({
-    ...finding('advice', /replicates .* between a, b/, /stateNamespace/),
-    code: 'stateNotPrepared',
-  });
-});
-
 it.each([
   ['only connections to any broker, as a proxy of version 4 does', [''], /5.0.1 or newer/],
   ['all connections', ['', undefined], /valid token/],

@@ -1,0 +1,76 @@
+/** Finds out why the state namespace of a cluster does not serve. It asks in the background, and only once while all is well. */
+import { type Condition, conditionOf } from '../../../core/health/index.js';
+import { systemClock } from '../../../platform/index.js';
+import type { Finding } from '../../../ports/index.js';
+import { checkAnswers, checkStateIsLocal, type PulsarConnection } from '../connection/index.js';
+
+/** Other brokers take the topics of a dead one when its session has expired, by default after 30 to 60 s. */
+const TAKEOVER_MS = 90_000;
+/** An answer counts for this time, because a cluster that hangs makes the next request wait. */
+const ANSWER_MS = 35_000;
+const ASK_MS = { brokers: 4_000, policy: 30_000 };
+
+/** A question that is asked at most once at a time, and with pauses. */
+class Probe {
+  findings: readonly Finding[] | undefined;
+  answeredAtMs = Number.NEGATIVE_INFINITY;
+  private isRunning = false;
+
+  constructor(
+    private readonly ask: () => Promise<readonly Finding[]>,
+    private readonly pauseMs: number,
+  ) {}
+
+  async renew(): Promise<void> {
+    if (this.isRunning || systemClock.now() - this.answeredAtMs < this.pauseMs) return;
+    this.isRunning = true;
+    this.findings = await this.ask().catch(() => undefined);
+    this.answeredAtMs = systemClock.now();
+    this.isRunning = false;
+  }
+}
+
+export class StateWatch {
+  /** Why this process has last failed to get the lock. */
+  lockFailure: string | undefined;
+  private disconnected: { readonly sinceMs: number; readonly brokers: Probe } | undefined;
+  private readonly policy: Probe;
+
+  constructor(private readonly connection: PulsarConnection) {
+    this.policy = new Probe(() => checkStateIsLocal(connection), ASK_MS.policy);
+  }
+
+  /** True while the state topic does not answer, but other brokers do, and may still take it over. */
+  get awaitsTakeover(): boolean {
+    if (this.disconnected === undefined) return false;
+    const { sinceMs, brokers } = this.disconnected;
+    const nowMs = systemClock.now();
+    return nowMs - sinceMs < TAKEOVER_MS && brokers.findings?.length === 0 && nowMs - brokers.answeredAtMs < ANSWER_MS;
+  }
+
+  refresh(): void {
+    const { connection, policy } = this;
+    const { state } = connection;
+    // Nothing else may need the state topic now, and a cluster must not count as unreachable because it got no request.
+    state.connectSoon();
+    if (state.isConnected) {
+      this.disconnected = undefined;
+      if (state.lacksLeader || policy.findings?.length !== 0) void policy.renew();
+      return;
+    }
+    const nowMs = systemClock.now();
+    this.disconnected ??= { sinceMs: nowMs, brokers: new Probe(() => checkAnswers(connection, false), ASK_MS.brokers) };
+    if (nowMs - this.disconnected.sinceMs < TAKEOVER_MS) void this.disconnected.brokers.renew();
+  }
+
+  *conditions(): Iterable<Condition> {
+    const { name: cluster, state, lockTopic } = this.connection;
+    const place = { cluster };
+    const [replicated] = this.policy.findings ?? [];
+    if (replicated !== undefined) yield conditionOf({ ...replicated, code: 'stateNotPrepared', place });
+    if (!state.isConnected || !state.lacksLeader) return;
+    const why = replicated?.what ?? this.lockFailure ?? 'another producer is connected to it';
+    const cause = `no process is its leader, because none gets the lock ${lockTopic}: ${why}`;
+    yield { code: 'leaderMissing', place, cause, ...(replicated && { remedy: replicated.remedy }) };
+  }
+}

@@ -1,0 +1,149 @@
+/** Remembers the last figures of each cluster, stores them on its standbys, and reports them while the cluster does not answer. */
+import {
+  countFigures,
+  type DirectionLag,
+  FIGURES_KEPT_MS,
+  FIGURES_PAUSE_MS,
+  figuresWhere,
+  type HealthState,
+  isWriteDue,
+  type LastFigures,
+  newestFigures,
+  type ObstacleFacts,
+  type Outage,
+  OwnFigures,
+  PROBLEM_KINDS,
+  problemKey,
+  type SegmentLag,
+  silentClusters,
+  withUnreadSource,
+} from '../../core/health/index.js';
+import { getOrCreate, timeOfDay } from '../../platform/index.js';
+import type { FigureKeeper, FigureStore } from '../../ports/private/index.js';
+import type { Context } from './context.js';
+import type { Topics } from './topics.js';
+import type { Obstacle, SupervisedTopicStatus } from './types.js';
+
+export class Outages {
+  /** By cluster: since when it has not answered, in milliseconds since the epoch. */
+  private silent: ReadonlyMap<string, number> = new Map();
+  /** By cluster: since when it has answered, on the monotonic clock. */
+  private readonly answering = new Map<string, number>();
+  private readonly own = new Map<string, OwnFigures>();
+  /** By pair of clusters, on the monotonic clock. */
+  private readonly writtenAtMs = new Map<string, number>();
+
+  constructor(
+    private readonly context: Context,
+    private readonly topics: Pick<Topics, 'ready' | 'job'>,
+  ) {}
+
+  readonly isSilent = (cluster: string): boolean => this.silent.has(cluster);
+
+  list(): readonly Outage[] {
+    return Array.from(this.silent, ([cluster, sinceMs]) => ({ cluster, sinceMs, ...this.knownOf(cluster) }));
+  }
+
+  /** Makes the directions from the clusters unknown that cannot be read. */
+  correct(lags: readonly DirectionLag[]): readonly DirectionLag[] {
+    const { ready, job } = this.topics;
+    const unread = [...this.context.clusters.keys()].filter((name) => this.isSilent(name) || !ready.has(name));
+    return unread.reduce((all, cluster) => {
+      const { lastKnown } = this.knownOf(cluster);
+      if (lastKnown.length > 0 || ready.has(cluster)) return withUnreadSource(all, cluster, lastKnown);
+      // Nothing is known of this cluster, so Pulsar may replicate each classic topic back.
+      const back = job.lags().flatMap(({ topic, from, to }) => (to === cluster ? { topic, to: from } : []));
+      return withUnreadSource(all, cluster, back);
+    }, lags);
+  }
+
+  /** The address of a cluster that has been used before is hardly the cause of its silence. */
+  withRemedy(obstacle: Obstacle): Obstacle {
+    return this.isOutage(obstacle) ? { ...obstacle, remedy: PROBLEM_KINDS.clusterUnreachable.remedy } : obstacle;
+  }
+
+  noteSegments(place: Pick<DirectionLag, 'topic' | 'from' | 'to'>, segments: readonly SegmentLag[]): void {
+    if (!this.isSilent(place.from)) this.ownOf(place.from).noteSegments(place, segments, this.timeOfDay);
+  }
+
+  noteStandbys({ topic, isClassic, subscriptions }: SupervisedTopicStatus, state: HealthState): void {
+    for (const line of subscriptions) {
+      const { from, to, subscription } = line;
+      // Without the active cluster, only a stop is news.
+      if (!this.answering.has(from) && line.state !== 'stopped') continue;
+      // Another process measures such a line of a scalable topic.
+      if (!isClassic && line.misses === undefined && line.failure === undefined) continue;
+      const risk = state.get(problemKey({ code: 'failoverAtRisk', place: { topic, from, to, subscription } }));
+      this.ownOf(from).noteStandby(topic, line, risk?.hasBegun === true, this.timeOfDay);
+    }
+  }
+
+  /** Takes the result of a judgement at `nowMs`. */
+  update(state: HealthState, obstacles: readonly ObstacleFacts[], nowMs: number): void {
+    const { ready } = this.topics;
+    const wasUsed = (cluster: string) =>
+      ready.has(cluster) || obstacles.some((one) => one.place.cluster === cluster && this.isOutage(one));
+    this.silent = silentClusters(state, wasUsed, nowMs);
+    for (const cluster of ready.keys()) {
+      if (this.isSilent(cluster)) this.answering.delete(cluster);
+      else getOrCreate(this.answering, cluster, () => nowMs);
+      this.own.get(cluster)?.forgetBefore(this.oldestMs(cluster));
+    }
+  }
+
+  /** Writes the records that are due. Processes can overwrite each other's figures, and then write theirs again. */
+  store(): void {
+    const nowMs = this.context.clock.now();
+    for (const from of this.context.clusters.keys()) {
+      const oldestMs = this.oldestMs(from);
+      for (const [to, store] of this.storesFor(from)) {
+        const pair = JSON.stringify([from, to]);
+        const pausedMs = nowMs - (this.writtenAtMs.get(pair) ?? Number.NEGATIVE_INFINITY);
+        if (!store.isCurrent || pausedMs < FIGURES_PAUSE_MS.changed) continue;
+        const stored = store.read(from);
+        const own = figuresWhere(this.measuredOf(from), (one) => one.to === to);
+        const wanted = newestFigures([figuresWhere(stored, ({ atMs }) => atMs >= oldestMs), own]);
+        if (!isWriteDue(stored, wanted, pausedMs)) continue;
+        this.writtenAtMs.set(pair, nowMs);
+        // A write that fails stays due, and a state topic that does not answer is a problem of its own.
+        store.write(from, wanted).catch(() => undefined);
+      }
+    }
+  }
+
+  private get timeOfDay(): number {
+    return Math.floor(timeOfDay(this.context.clock));
+  }
+
+  /** Old figures are dropped only when the cluster has answered for long enough to replace them. */
+  private oldestMs(cluster: string): number {
+    const nowMs = this.context.clock.now();
+    return nowMs - (this.answering.get(cluster) ?? nowMs) >= FIGURES_KEPT_MS ? this.timeOfDay - FIGURES_KEPT_MS : 0;
+  }
+
+  private isOutage({ isSilence, place: { cluster } }: ObstacleFacts): boolean {
+    if (!isSilence || cluster === undefined) return false;
+    return this.storesFor(cluster).some(([, store]) => countFigures(store.read(cluster)) > 0);
+  }
+
+  private ownOf(cluster: string): OwnFigures {
+    return getOrCreate(this.own, cluster, () => new OwnFigures());
+  }
+
+  private measuredOf(cluster: string): LastFigures {
+    const { lastKnown, standbys } = this.ownOf(cluster).figures;
+    return { lastKnown: [...lastKnown, ...this.topics.job.lastKnown(cluster)], standbys };
+  }
+
+  private knownOf(cluster: string): LastFigures {
+    return newestFigures([
+      ...this.storesFor(cluster).map(([, store]) => store.read(cluster)),
+      this.measuredOf(cluster),
+    ]);
+  }
+
+  private storesFor(from: string): readonly (readonly [to: string, store: FigureStore])[] {
+    const keepers: readonly FigureKeeper[] = [...this.topics.ready.values()];
+    return keepers.flatMap(({ name, figures }) => (figures && name !== from ? [[name, figures] as const] : []));
+  }
+}
