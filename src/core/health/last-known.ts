@@ -1,5 +1,5 @@
 /**
- * What was last known of one cluster: what it had not replicated, and the states of its standbys. Each standby stores its part, so that
+ * The last known figures of one cluster: what it had not replicated, and the states of its standbys. Each standby stores its part, so that
  * the figures outlive the cluster and the process. They serve only reports. Times are since the epoch.
  */
 import { flag, integer, list, oneOf, optional, record, text } from '../forms/index.js';
@@ -102,7 +102,7 @@ export function isWriteDue(stored: LastFigures, wanted: LastFigures, pausedMs: n
   return before.size !== countFigures(wanted) || linesOf(wanted).some((line) => !before.has(line));
 }
 
-/** What this process has measured of one cluster. Replicators and followers forget it when they lose their source. */
+/** The figures of one cluster that this process has measured. Replicators and followers forget them when they lose their source. */
 export class OwnFigures {
   private readonly backlogs = new Map<string, LastKnown>();
   private readonly standbys = new Map<string, LastStandby>();

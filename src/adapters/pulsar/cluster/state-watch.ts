@@ -10,7 +10,7 @@ const TAKEOVER_MS = 90_000;
 const ANSWER_MS = 35_000;
 const ASK_MS = { brokers: 4_000, policy: 30_000 };
 
-/** A question that is asked at most once at a time, and with pauses. */
+/** A check that runs at most once at a time, and with pauses. */
 class Probe {
   findings: readonly Finding[] | undefined;
   answeredAtMs = Number.NEGATIVE_INFINITY;

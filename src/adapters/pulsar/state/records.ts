@@ -49,7 +49,7 @@ export type RecordKey =
   | { readonly type: 'scaling'; readonly topic: string }
   /** The active cluster of a subscription, and its mirrors. */
   | { readonly type: 'roles'; readonly topic: string; readonly subscription: string }
-  /** What was last known of a cluster that replicates to this one. */
+  /** The last known figures of a cluster that replicates to this one. */
   | { readonly type: 'figures'; readonly from: string }
   /** Updates of many cursors or notes, see shared-records.ts. */
   | { readonly type: 'shared' }

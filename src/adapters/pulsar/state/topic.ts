@@ -337,7 +337,7 @@ export class StateTopic {
     return this.live().flatMap(([, { near }]) => near ?? []);
   }
 
-  /** @internal Tells the other processes, with the next heartbeat, whether this one is the leader of the cluster. */
+  /** @internal Reports, with the next heartbeat, whether this one is the leader of the cluster. */
   noteLeading(leads: boolean): void {
     this.presence.leads = leads;
   }

@@ -11,7 +11,7 @@ import { readAttributes } from './read.js';
 /** Each text is the same for all topics with the same cause. */
 export interface StandbyRefusals {
   readonly refusals: readonly string[];
-  /** What the standby does differently with the clients that it accepts. */
+  /** How the standby treats the clients that it accepts, if that differs. */
   readonly differences?: readonly string[];
   /** What could not be compared. */
   readonly doubts: readonly string[];
