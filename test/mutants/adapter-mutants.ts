@@ -41,7 +41,7 @@ export const ADAPTER_MUTANTS: readonly TestedMutant[] = [
   },
   {
     what: 'adapter: a state topic that no direction uses is not connected',
-    file: 'adapters/pulsar/cluster/supervised.ts',
+    file: 'adapters/pulsar/cluster/state-watch.ts',
     from: 'state.connectSoon();',
     to: '',
     test: 'adapters/pulsar/state/restored-state.test.ts',
