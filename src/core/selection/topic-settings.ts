@@ -142,7 +142,7 @@ export const TOPIC_SETTINGS: { readonly [Name in keyof TopicSettings]-?: Setting
     values: { kind: 'cluster' },
     usual: undefined,
     about:
-      'The cluster on which the consumers of `subscriptions` run. The others become its mirrors when consumers acknowledge there. After that, only a switch or a failover changes the active cluster',
+      'The cluster on which the consumers of `subscriptions` run. The others become its mirrors when consumers acknowledge there. After that, only a switch changes the active cluster',
     words: { absent: 'only a switch declares a standby', example: 'east' },
   },
   rate: {

@@ -62,6 +62,7 @@ export class HealthMonitor {
   async run(): Promise<void> {
     const { clock, stopping } = this.context;
     this.isRunning = true;
+    void this.outages.run();
     for (let pauseMs = PAUSE_MS; !stopping.aborted; ) {
       await sleepOrAbort(clock, pauseMs, stopping);
       if (!this.hasNews && pauseMs < JUDGE_MS) {
@@ -70,7 +71,6 @@ export class HealthMonitor {
       this.hasNews = false;
       const begunAtMs = clock.now();
       if (!stopping.aborted) await callHost('the status', () => this.check())?.catch(() => undefined);
-      if (!stopping.aborted) callHost('the last known figures', () => this.outages.store());
       pauseMs = Math.min(MAX_PAUSE_MS, Math.max(PAUSE_MS, (clock.now() - begunAtMs) / MAX_FRACTION));
     }
   }

@@ -18,11 +18,14 @@ import {
   silentClusters,
   withUnreadSource,
 } from '../../core/health/index.js';
-import { getOrCreate, timeOfDay } from '../../platform/index.js';
+import { callHost, getOrCreate, sleepOrAbort, timeOfDay } from '../../platform/index.js';
 import type { FigureKeeper, FigureStore } from '../../ports/private/index.js';
 import type { Context } from './context.js';
 import type { Topics } from './topics.js';
 import type { Obstacle, SupervisedTopicStatus } from './types.js';
+
+/** The pause between two comparisons with the stored figures. It grows with their number. */
+const COMPARE = { leastMs: 3_000, msPerFigure: 2 };
 
 export class Outages {
   /** By cluster: since when it has not answered, in milliseconds since the epoch. */
@@ -91,8 +94,20 @@ export class Outages {
     }
   }
 
+  /** Stores the figures until the supervisor stops. It does not wait for judgements, which are rare on a busy machine. */
+  async run(): Promise<void> {
+    const { clock, clusters, stopping } = this.context;
+    const keepers: readonly FigureKeeper[] = [...clusters.values()];
+    while (keepers.some(({ figures }) => figures) && !stopping.aborted) {
+      callHost('the last known figures', () => this.store());
+      const count = keepers.reduce((sum, { name }) => sum + this.countStored(name), 0);
+      const pauseMs = Math.max(COMPARE.leastMs, count * COMPARE.msPerFigure);
+      await sleepOrAbort(clock, Math.min(FIGURES_PAUSE_MS.changed, pauseMs), stopping);
+    }
+  }
+
   /** Writes the records that are due. Processes can overwrite each other's figures, and then write theirs again. */
-  store(): void {
+  private store(): void {
     const nowMs = this.context.clock.now();
     for (const from of this.context.clusters.keys()) {
       const oldestMs = this.oldestMs(from);
@@ -122,8 +137,11 @@ export class Outages {
   }
 
   private isOutage({ isSilence, place: { cluster } }: ObstacleFacts): boolean {
-    if (!isSilence || cluster === undefined) return false;
-    return this.storesFor(cluster).some(([, store]) => countFigures(store.read(cluster)) > 0);
+    return isSilence === true && cluster !== undefined && this.countStored(cluster) > 0;
+  }
+
+  private countStored(cluster: string): number {
+    return this.storesFor(cluster).reduce((sum, [, store]) => sum + countFigures(store.read(cluster)), 0);
   }
 
   private ownOf(cluster: string): OwnFigures {

@@ -1,7 +1,10 @@
 /** The status of whole processes on the model of a broker, when a cluster is lost, or when nothing protects a topic. */
 import { describe, expect, it, vi } from 'vitest';
+import { supervisedCluster } from '../../../src/adapters/pulsar/cluster/index.js';
 import type { Program } from '../../../src/cli/commands/run/program.js';
 import { statusText } from '../../../src/cli/status/index.js';
+import { createSupervisor } from '../../../src/index.js';
+import { defaultCodecs } from '../../../src/platform/index.js';
 import { NAMESPACE, onStage, pass, type Stage, TOPIC } from '../../classic/stage.js';
 import { Site } from '../../classic/sync/standby-stage.js';
 
@@ -119,6 +122,27 @@ it('the figures of 20 topics take one write a minute, at most four while they ch
     expect(state.figures.read('a').lastKnown).toHaveLength(20);
     await pass(220_000);
     expect(state.figures.read('a')).toEqual({ lastKnown: [], standbys: [] });
+  }));
+
+it('the stored backlog keeps up on a machine so busy that judgements are 30 s apart', () =>
+  onStage({}, async (stage) => {
+    siteOf(stage, 'a').subscribe();
+    const conditions = () => {
+      stage.broker('a').loop.nowMs += 200;
+      return [];
+    };
+    const clusters = ['a', 'b'].map((name) => supervisedCluster(stage.connect(name)));
+    createSupervisor({ clusters }, { topics: {}, ...CLASSIC, conditions, codecs: await defaultCodecs() }).start();
+    await pass(60_000);
+    const { state } = stage.connect('b');
+    await state.membersOf();
+    stage.block();
+    const stored = new Set<number | undefined>();
+    for (let i = 0; i < 60; i++) {
+      await stage.write('a', 1);
+      stored.add(state.figures.read('a').lastKnown[0]?.messages);
+    }
+    expect(stored.size).toBeGreaterThan(6);
   }));
 
 it('a state topic without a broker is a warning while the cluster answers, and an outage only if that lasts', () =>
