@@ -121,6 +121,20 @@ export class OwnFigures {
     }
   }
 
+  /** The moved backlog of a scalable topic is in no segment's figure. Several subscriptions lack the same messages. */
+  noteMoved(
+    { topic, to }: Pick<DirectionLag, 'topic' | 'to'>,
+    lines: readonly SubscriptionFacts[],
+    atMs: number,
+  ): void {
+    const messages = Math.max(0, ...lines.map(({ movedMisses = 0 }) => movedMisses));
+    const last = { topic, to, atMs, messages };
+    const key = backlogKey(last);
+    if (messages > 0) this.backlogs.set(key, { ...last, isEstimate: true });
+    else if (this.backlogs.has(key) && lines.every(({ misses }) => misses !== undefined))
+      this.backlogs.set(key, { ...last, completeBeforeMs: atMs });
+  }
+
   noteStandby(topic: string, line: SubscriptionFacts, isAtRisk: boolean, atMs: number): void {
     const { subscription, to, state, skips } = line;
     if (state === undefined) return;

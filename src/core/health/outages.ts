@@ -38,7 +38,9 @@ export function withUnreadSource(
     const time = segmentId === undefined && completeBeforeMs !== undefined && { completeBeforeMs };
     return { topic, from, to, state: 'unknown', elsewhere: [], ...time };
   };
-  const absent = new Map(expected.map((one) => [keyOf(one), one]));
+  // The time of one segment does not hold for its direction.
+  const segments = expected.filter(({ segmentId }) => segmentId !== undefined);
+  const absent = new Map([...expected, ...segments].map((one) => [keyOf(one), one]));
   for (const lag of lags) if (lag.from === from) absent.delete(keyOf(lag));
   return [
     ...lags.map((lag) => (lag.from === from && lag.state === 'upToDate' ? unknown(lag) : lag)),

@@ -69,7 +69,7 @@ export interface Health {
       readonly segmentId?: number;
       /** When the figures were taken, in milliseconds since the epoch. */
       readonly atMs: number;
-      /** Of a classic topic: the messages that the destination lacks. */
+      /** Of a classic topic: the messages that the destination lacks. Of another: the backlog of a move. */
       readonly messages?: number | undefined;
       /** True if `messages` was estimated from a number of entries. */
       readonly isEstimate?: boolean | undefined;

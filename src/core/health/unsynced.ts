@@ -18,7 +18,7 @@ export function* unsyncedConditions({
   }
   for (const { subscription, from, to, failure, misses, repeats, skips } of subscriptions) {
     // Of a scalable topic, only one process has the figures.
-    if (failure !== undefined || (misses === undefined && !isClassic)) continue;
+    if (failure !== undefined || ((misses ?? skips) === undefined && !isClassic)) continue;
     const place = { topic, from, to, subscription };
     const target = [topic, subscription, '--from', from, '--to', to];
     if (skips === undefined && !isClassic) {
@@ -26,7 +26,7 @@ export function* unsyncedConditions({
       const remedy = `let the consumers on ${from} process its backlog before a failover, or rewind the subscription on ${to}`;
       yield { code, place, cause, remedy, command: ['resync', ...target] };
     } else if (misses === undefined || skips === undefined) {
-      const cause = `it is not known what a failover would miss or skip, because the backlogs on ${from} and ${to} differ`;
+      const cause = `it is not known what a failover would miss or skip, because the backlogs on ${from} and ${to} could not be compared`;
       const remedy = `let the consumers on ${from} process its backlog before a failover. To count the difference`;
       yield { code, place, cause, remedy, command: ['switch', ...target, '--dry-run'] };
     } else if (repeats === undefined) {

@@ -75,9 +75,12 @@ export class Outages {
       // Without the active cluster, only a stop is news.
       if (!this.answering.has(from) && line.state !== 'stopped') continue;
       // Another process measures such a line of a scalable topic.
-      if (!isClassic && line.misses === undefined && line.failure === undefined) continue;
+      if (!isClassic && (line.misses ?? line.skips ?? line.failure) === undefined) continue;
       const risk = state.get(problemKey({ code: 'failoverAtRisk', place: { topic, from, to, subscription } }));
       this.ownOf(from).noteStandby(topic, line, risk?.hasBegun === true, this.timeOfDay);
+      if (isClassic) continue;
+      const same = subscriptions.filter((one) => one.from === from && one.to === to);
+      this.ownOf(from).noteMoved({ topic, to }, same, this.timeOfDay);
     }
   }
 

@@ -188,7 +188,7 @@ it.for([0, 700, 1_400])(
 );
 
 it('after the loss of the source, the status says so at once, and keeps what only it has beyond the failover', () =>
-  onStage({ partitions: 0 }, async ({ east, west, network, program: start }) => {
+  onStage({ partitions: 0 }, async ({ east, west, network, command, program: start }) => {
     const program = start();
     await wait(40);
     const route = routeBetween(network, 'east', 'west');
@@ -208,6 +208,7 @@ it('after the loss of the source, the status says so at once, and keeps what onl
     );
     await wait(30);
     expect(statusText(program.status())).toContain('Then start its consumers and producers on west.');
+    expect((await command('--all --lost east --to west', 'east')).code).toBe(0);
     west.connect();
     west.publish('new', 1);
     west.consume();
@@ -215,7 +216,7 @@ it('after the loss of the source, the status says so at once, and keeps what onl
     const text = statusText(program.status());
     expect(text).toContain('only east has 36 messages of 1 topic');
     expect(text).toContain('1 subscription is active on west');
-    expect(text).not.toContain('would miss 0');
+    expect(text).not.toMatch(/would miss 0|--lost/);
     east.broker.start();
     await wait(90);
     expect(program.status().outages).toBeUndefined();

@@ -54,3 +54,17 @@ it('each direction from a cluster that cannot be read is listed once, and is not
     'ac unknown',
   ]);
 });
+
+it('a moved backlog counts once for all subscriptions, stays while it is not measured, and returns to 0', () => {
+  const own = new OwnFigures();
+  const line = { subscription: 's', from: 'a', to: 'b', failure: undefined };
+  const after = (...effects: object[]) => {
+    own.noteMoved(
+      { topic: 't', to: 'b' },
+      effects.map((one) => ({ ...line, ...one })),
+      1,
+    );
+    return own.figures.lastKnown[0]?.messages;
+  };
+  expect([after({ movedMisses: 4 }, { movedMisses: 9 }), after({}), after({ misses: 0 })]).toEqual([9, 9, 0]);
+});

@@ -92,7 +92,7 @@ it.each(KINDS)('the status of a %s topic counts the moved backlog as missed unti
   }),
 );
 
-it.each(['classic'] as const)('the last known loss of a %s topic includes the moved backlog', (to) =>
+it.each(KINDS)('the last known loss of a %s topic includes the moved backlog', (to) =>
   withLaterStandby(to, 100, async (move) => {
     move.stage.broker('east').end('killed');
     await pass(120_000);
