@@ -37,6 +37,7 @@ export function* unfinishedWork(world: World, statuses: readonly SupervisorStatu
   }
   for (const { code, cause, place } of problems) {
     if (ADVICE.includes(code) || (code === 'fenceBroken' && mayHavePassedFence(world, place.topic))) continue;
+    if (code === 'failoverAtRisk' && place.from === undefined && hasNoStandby(world, place.topic)) continue;
     // The problem of many sleeping topics has no place, and names the cluster in its cause.
     const parts = [place.cluster ?? /cannot be checked: (\w+):/.exec(cause)?.[1], place.from, place.to, place.process];
     if (STANDING.includes(code) || parts.some((part) => part !== undefined && world.broken.has(part))) continue;
@@ -58,6 +59,12 @@ export function* terminatedSegments({ brokers, broken }: World): Iterable<Violat
       };
     }
   }
+}
+
+/** After a switch in a one-way setup, the consumer runs on a cluster that replicates to none. The status rightly says so. */
+function hasNoStandby({ consumers, mix }: World, topic = ''): boolean {
+  const cluster = consumers.get(topic)?.broker.name;
+  return cluster !== undefined && mix.directions.every(([from]) => from !== cluster);
 }
 
 /** The manual: an unload or a stop of isthmus opens the fence, and messages that pass it are reported. */
