@@ -161,4 +161,12 @@ export const STANDBY_MUTANTS: readonly TestedMutant[] = [
     test: 'world/stories/classic.slow.test.ts',
     title: 'retry topics cannot be listed',
   },
+  {
+    what: 'stories: the subscription that an application has left expires',
+    file: 'classic/sync/follower.ts',
+    from: ' || isDeserted(name)',
+    to: '',
+    test: 'world/stories/classic.slow.test.ts',
+    title: 'does not expire',
+  },
 ];

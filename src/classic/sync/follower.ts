@@ -134,15 +134,25 @@ export class ClassicFollower {
       const isNeeded = active.failure !== undefined || active.of(name).exists;
       return active !== view && isNeeded && view.of(name).exists && !view.of(name).hasConsumers;
     };
+    // The application may have moved without a command, and its failback needs the subscription that it has left.
+    const isDeserted = (name: string) =>
+      this.roles.activeOf(view, name) === view &&
+      !view.of(name).hasConsumers &&
+      this.roles.views.some((one) => one.of(name).hasConsumers && this.roles.verdictOf(one, name)?.state === 'stopped');
     const startMs = clock.now();
     const touch = async (names: readonly string[]) => {
       const expiryMs = (await view.topic.expiryMs()) ?? 0;
       const everyMs = Math.min(TOUCH.longestMs, Math.max(TOUCH.shortestMs, TOUCH.shareOfExpiry * expiryMs));
+      // The connection can refuse a consumer, so the active cluster gets it only if it is known to have an expiry.
+      const due = expiryMs > 0 && Number.isFinite(expiryMs) ? names : names.filter(isIdleStandby);
       if (Number.isFinite(expiryMs) || clock.now() - startMs >= everyMs)
-        await allEnded(names.map((name) => view.touch(name, everyMs)));
+        await allEnded(due.map((name) => view.touch(name, everyMs)));
     };
     for (; !this.stopping.signal.aborted; await this.pause(ROUND_MS)) {
-      const names = leads(view.cluster) && view.failure === undefined ? subscriptions.filter(isIdleStandby) : [];
+      const names =
+        leads(view.cluster) && view.failure === undefined
+          ? subscriptions.filter((name) => isIdleStandby(name) || isDeserted(name))
+          : [];
       if (names.length > 0) await touch(names).catch(ignore);
     }
   }

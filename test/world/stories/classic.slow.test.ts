@@ -141,6 +141,18 @@ story('the status names --lost for a stopped standby, although the dead cluster 
   expect(linesOf(program)[0]?.advice?.command?.join(' ')).toBe(`switch ${TOPIC} billing --lost east --to west`);
 });
 
+story('the subscription that consumers have left without a command does not expire', {}, async (stage) => {
+  const { east, west } = stage;
+  east.setPolicies({ subscriptionExpirationTime: 1 });
+  east.connect();
+  await mirrored(stage);
+  east.disconnect();
+  west.connect();
+  west.consume();
+  await wait(120);
+  expect(east.subscriptions).toHaveLength(2);
+});
+
 story('--lost leaves a subscription whose active cluster is a third one', { hasNorth: true }, async (stage) => {
   const program = await mirrored(stage);
   expect((await stage.command(`${TOPIC} billing --lost north --to west`)).said.join()).toContain(
@@ -236,6 +248,8 @@ describe.each([[['west', 'north']], [['east', 'west', 'north']]])(
       await move(stage);
       const clusters = Array.from(connectTo(names, file).clusters.values(), (one) => supervisedCluster(one));
       const program = createSupervisor({ clusters }, { codecs: CODECS, topics: {}, ...file });
+      const found = (await program.check()).findings.map(({ what }) => what).join();
+      expect(found.includes('east, which is not in the configuration')).toBe(!names.includes('east'));
       program.start();
       await wait(30);
       expect([west.open.length, linesOf(program)]).toMatchObject([

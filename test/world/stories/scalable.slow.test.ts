@@ -83,3 +83,15 @@ story('a pattern names a subscription of the standby alone as not covered, and n
   expect(said).toContain(cause);
   expect(said).toContain('1 subscription: 1 done');
 });
+
+story('the mirror of a cluster that has left gets nothing until the command that the status names', async (stage) => {
+  const { east, west, lines } = stage;
+  await stage.start(NAMED);
+  await stage.store({ declaredAtMs: 1, active: 'old', mirrors: ['west'] });
+  await east.send(2);
+  await east.consume(2, () => wait(50));
+  expect([west.backlog(), lines()]).toMatchObject([2, [{ from: 'east', state: 'waiting' }]]);
+  expect((await run(`${lines()?.[0]?.advice?.command?.join(' ')} --yes`)).code).toBe(0);
+  await east.consume(0, () => wait(50));
+  expect([west.backlog(), lines()]).toMatchObject([0, [{ from: 'east', state: 'mirror' }]]);
+});

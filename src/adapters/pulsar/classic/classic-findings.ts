@@ -177,8 +177,13 @@ function* expiryNotes({ rules }: Site, { subscriptions = [] }: ClassicTopicSetti
   yield limits(what, `if isthmus is down for longer, ${loser}, and the messages that nothing else keeps`);
 }
 
-function* roleNotes({ use }: Site, { sites }: ClassicFacts): Iterable<Note> {
+function* roleNotes({ use }: Site, { sites, configured }: ClassicFacts): Iterable<Note> {
   for (const [name, { mirrorOf }] of use?.subscriptions ?? []) {
+    if (mirrorOf !== undefined && !configured.includes(mirrorOf))
+      yield risk(
+        `${name} is a mirror of ${mirrorOf}, which is not in the configuration, so it gets no acknowledgements`,
+        'run isthmus resync from the cluster of its consumers',
+      );
     if (sites.find(({ cluster }) => cluster === mirrorOf)?.use?.subscriptions.has(name) !== false) continue;
     yield risk(
       `${name} is the mirror of a subscription that ${mirrorOf} no longer has, so its backlog grows`,
