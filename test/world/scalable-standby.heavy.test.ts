@@ -445,7 +445,7 @@ story(
     await east.consume(2);
     await switchFrom(east);
     await wait();
-    expect(problems()).toEqual([]);
+    expect(problems()).toMatchObject([{ code: 'failoverAtRisk', cause: expect.stringContaining('not synced') }]);
     await east.consume(8, async () => {
       await wait();
       expect(problems()).toMatchObject([
