@@ -20,7 +20,7 @@ const destination: SpanDestination<Row> = {
 
 let cursor: bigint | undefined;
 const copy = (length: number) =>
-  forwardLog(
+  forwardLog<Row>(
     {
       source: 'orders-0',
       cursor: cursor ?? { startAfter: -1 },

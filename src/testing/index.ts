@@ -13,7 +13,7 @@ export { arbCursorRecord } from './cursor-values.js';
 export { type CutoverPortsSetup, testCutoverPorts } from './cutover-suite.js';
 export { arbDedupSnapshot, arbHashRange, arbOffer, arbStamp } from './dedup-values.js';
 export { arbEntry } from './entries.js';
-export { testSpanStore } from './forwarding/span-suite.js';
+export { type SpanStoreSetup, testSpanStore } from './forwarding/span-suite.js';
 export { testForwardingStore } from './forwarding/store-suite.js';
 export type { ForwardingStoreSetup } from './forwarding/trial.js';
 export { type DedupKeys, type TestedWindow, testDedupKeys } from './laws/dedup-keys.js';

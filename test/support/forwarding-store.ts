@@ -12,7 +12,7 @@ import {
   type SpanDestination,
   type SpanOffer,
 } from 'isthmus/forwarding';
-import type { ForwardingStoreSetup } from 'isthmus/testing';
+import type { SetupOf } from '../../src/testing/forwarding/trial.js';
 
 export interface Order {
   readonly key: string;
@@ -207,7 +207,7 @@ export class OrderStore implements Destination<Order>, SpanDestination<Order> {
     return result;
   }
 
-  setup(): ForwardingStoreSetup<Order, Destination<Order> & SpanDestination<Order>> {
+  setup(): SetupOf<Order, Destination<Order> & SpanDestination<Order>> {
     const rangeOf = (segmentId: number) => this.shards[segmentId]?.range ?? FULL_RANGE;
     const starts = () => this.active.slice(1).map(({ range }) => range.start);
     const forget = async (isGone: (window: SourceWindow) => boolean) => {

@@ -14,7 +14,7 @@ export interface Span<Records> {
   readonly after: bigint;
   readonly upTo: bigint;
   readonly records: Records;
-  /** What the segment had confirmed when the span was sent. */
+  /** The position that the segment had confirmed when the span was sent. */
   readonly confirmed: bigint;
 }
 

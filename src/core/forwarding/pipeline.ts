@@ -1,5 +1,5 @@
 /**
- * What one source has in flight to one layout. A pipeline first asks each segment what it has, and then takes reads from the lowest
+ * The spans of one source on their way to one layout. A pipeline first asks each segment what it has, and then takes reads from the lowest
  * answer on. It never goes back: after a restore or a change of the layout, a new pipeline asks again.
  */
 

@@ -6,22 +6,26 @@ import { check, checkEqual, pause, type RegisterTest } from '../suite/index.js';
 import { commonTests } from './common-tests.js';
 import { type ForwardingStoreSetup, type Protocol, trialsOf } from './trial.js';
 
+/** The setup of `testSpanStore`. The position of each record that `recordOf` makes must be its id. */
+export interface SpanStoreSetup<Item> extends Omit<ForwardingStoreSetup<Item>, 'destination' | 'reopen'> {
+  readonly destination: SpanDestination<Item>;
+  /** Opens the same data as another process would, without `intercept`. */
+  readonly reopen?: (() => Promise<SpanDestination<Item>> | SpanDestination<Item>) | undefined;
+}
+
 /** A store may resolve conflicts by failing. After so many reports for each segment without progress, the suite takes it for broken. */
 const MAX_ERRORS = 12;
 
 /**
- * Registers the tests of a store for `forwardLog`. The position of each record that `recordOf` makes must be its id. The tests cannot
- * see whether a write is durable.
+ * Registers the tests of a store for `forwardLog`. They cannot see whether a write is durable.
  *
  * @example
  * ```ts
- * const testMyStore = (setup: () => Promise<ForwardingStoreSetup<string, SpanDestination<string>>>) => testSpanStore(setup, it);
+ * const testMyStore = (setup: () => Promise<SpanStoreSetup<string>>) => testSpanStore(setup, it);
  * ```
  */
 export function testSpanStore<Item>(
-  setup: () =>
-    | Promise<ForwardingStoreSetup<Item, SpanDestination<Item>>>
-    | ForwardingStoreSetup<Item, SpanDestination<Item>>,
+  setup: () => Promise<SpanStoreSetup<Item>> | SpanStoreSetup<Item>,
   test: RegisterTest,
 ): void {
   const it = trialsOf(spans<Item>(), setup, test);

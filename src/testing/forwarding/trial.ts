@@ -6,14 +6,14 @@ import type { StepSetup } from '../steps.js';
 import { check, checkEqual, needed, type RegisterTest, type SuiteSetup, testsOf } from '../suite/index.js';
 
 /** An empty store with two or more segments or partitions, if it can have them, and the hooks of the suite. */
-export interface ForwardingStoreSetup<Item, To = Destination<Item>> extends SuiteSetup, StepSetup {
-  readonly destination: To;
+export interface ForwardingStoreSetup<Item> extends SuiteSetup, StepSetup {
+  readonly destination: Destination<Item>;
   /** Makes a record of your format, with this key, from which `idsIn` can read the id. For spans, the id is also its position. */
   readonly recordOf: (key: string, id: number) => Item;
   /** The ids of the records in one segment, also a sealed one, in their stored order. There are at most 1,000. */
   readonly idsIn: (segmentId: number) => Promise<readonly number[]>;
   /** Opens the same data as another process would, without `intercept`. */
-  readonly reopen?: (() => Promise<To> | To) | undefined;
+  readonly reopen?: (() => Promise<Destination<Item>> | Destination<Item>) | undefined;
   /** Replaces a segment by two. Let it run beside a `store` of `destination`, and let `intercept` see its statements. */
   readonly split?: ((segmentId: number) => Promise<void>) | undefined;
   /** Replaces two adjacent segments by one, in the same way. */
@@ -24,6 +24,12 @@ export interface ForwardingStoreSetup<Item, To = Destination<Item>> extends Suit
   readonly forget?: ((source: string) => Promise<void>) | undefined;
   /** Deletes the windows whose `seenAtMs` is before this time of `Date.now()`. */
   readonly forgetBefore?: ((timeMs: number) => Promise<void>) | undefined;
+}
+
+/** The same setup with either kind of destination. */
+export interface SetupOf<Item, To> extends Omit<ForwardingStoreSetup<Item>, 'destination' | 'reopen'> {
+  readonly destination: To;
+  readonly reopen?: (() => Promise<To> | To) | undefined;
 }
 
 /** A batch has so many keys, so that each of a few segments gets some. */
@@ -49,7 +55,7 @@ interface Offered<Item> extends Target {
   readonly records: readonly Item[];
 }
 
-/** What differs between numbered batches and spans. */
+/** The differences between numbered batches and spans. */
 export interface Protocol<Item, To, Offer> {
   readonly title: string;
   offersOf(batch: Batch<Item>, targets: Targets, hashOf: Sharded<Item>['hashOf']): (Offer & Offered<Item>)[];
@@ -62,7 +68,7 @@ type Pushed = number | readonly [position: number, source: string, count?: numbe
 
 export function trialsOf<Item, To extends Sharded<Item>, Offer>(
   protocol: Protocol<Item, To, Offer>,
-  setup: () => Promise<ForwardingStoreSetup<Item, To>> | ForwardingStoreSetup<Item, To>,
+  setup: () => Promise<SetupOf<Item, To>> | SetupOf<Item, To>,
   test: RegisterTest,
 ) {
   const withTrial = async () => {
@@ -79,7 +85,7 @@ export class Trial<Item, To extends Sharded<Item>, Offer> {
 
   constructor(
     private readonly protocol: Protocol<Item, To, Offer>,
-    private readonly setup: ForwardingStoreSetup<Item, To>,
+    private readonly setup: SetupOf<Item, To>,
   ) {}
 
   async targets(to: To = this.setup.destination): Promise<Targets> {
