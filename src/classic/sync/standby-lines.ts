@@ -62,7 +62,7 @@ export class StandbyLines {
     this.heldUp.add(name);
   }
 
-  /** Takes up the latest decision of the rule, and notes why a subscription cannot follow now. */
+  /** Reads the latest decision of the rule, and notes why a subscription cannot follow now. */
   workOn(name: string): Work | undefined {
     const { from, to } = this.direction;
     const verdict = this.roles.verdictOf(to, name);

@@ -134,7 +134,7 @@ export function replaceLostCluster(options: CommandOptions): Promise<Replacement
     if (others.some(({ cluster }) => cluster === active)) return { type: 'elsewhere', active };
     const replaced = active === to.cluster ? undefined : replacementOf(from.cluster, standby);
     const next = attempt.next(to);
-    // The lost cluster may have a term that this one has never heard of. The time outranks it.
+    // The lost cluster may have stored a higher term than this one knows. The time in milliseconds is higher still.
     const term = Math.max(next.term, Math.floor(clock.timeOfDay?.() ?? 0));
     const isStored = replaced === undefined && standby.role?.replaced !== undefined;
     if (!isDryRun && !isStored) {

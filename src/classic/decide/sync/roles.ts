@@ -24,7 +24,7 @@ export interface MirrorCheck {
 export interface Replaced {
   readonly cluster: string;
   /**
-   * What the active cluster was before. Only after `mirror`, the lost cluster returns as one. `unsynced`: it had no role, so the lost
+   * The earlier state of the active cluster. Only after `mirror`, the lost cluster returns as one. `unsynced`: it had no role, so the lost
    * cluster may never have had the subscription.
    */
   readonly by?: 'mirror' | 'unsynced' | undefined;

@@ -40,7 +40,7 @@ export interface ClassicPlan {
   readonly added: PositionRanges;
   readonly entries: number;
   readonly messages: number;
-  /** What the counters of the source have to account for. */
+  /** The counters of the source have to account for these messages. */
   readonly unsynced: Unsynced;
   /** An upper bound on the messages that stay although consumers may have processed them. */
   readonly unproven: number;

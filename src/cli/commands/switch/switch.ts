@@ -71,7 +71,7 @@ export async function switchConsumers(options: SwitchOptions): Promise<Facts> {
     result.acknowledged + result.divided === 0 &&
     (await isMirrorOfDestination(options))
   ) {
-    // A failback finds an idle subscription like this if nobody has run `--lost`. Its mirror only lags.
+    // Without an earlier `--lost`, a failback finds an idle subscription still active on `to`. Its mirror only lags.
     log(`${to} is the active cluster of ${subscription} of ${options.topic} already`);
     return { from, to, needsNoCommand: true };
   }
