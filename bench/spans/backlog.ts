@@ -36,7 +36,8 @@ export async function backlogCost(reads: number): Promise<{ writes: number; heap
         return answer;
       },
     },
-    { wait, onError: console.error },
+    // Without joining, the writes are those of a log that is up to date.
+    { wait, onError: console.error, maxJoinedBytes: 0 },
   );
   return cost;
 }

@@ -34,7 +34,7 @@ export async function forwardLog<Item, Whole extends Iterable<Item> = readonly I
     readonly signal?: { readonly aborted: boolean } | undefined;
     /** Reading pauses while so many bytes are unconfirmed, so one read can exceed it. Default 4 MiB. */
     readonly maxBytesInFlight?: number | undefined;
-    /** While offers overtake each other, reads of up to so many bytes together are joined into one offer. Default 512 KiB. */
+    /** One offer can join reads of so many bytes together, if they are divided or offers overtake each other. Default 512 KiB. */
     readonly maxJoinedBytes?: number | undefined;
     /** How often an idle segment gets an empty offer, which finds a restore and advances the cursor. Default 10,000. */
     readonly checkEveryMs?: number | undefined;
@@ -174,7 +174,7 @@ class Loop<Item, Whole extends Iterable<Item>> {
 
   #send(pipeline: Pipeline<Item, Whole>, lane: Lane<Item, Whole>): void {
     while (this.#current === pipeline) {
-      const span = lane.take(this.#maxJoinedBytes);
+      const span = lane.take(this.#maxJoinedBytes, pipeline.lanes.length > 1);
       if (span === undefined) return;
       this.run.start(() => this.#offer(pipeline, lane, span));
     }

@@ -26,6 +26,9 @@ const FULL_DEPTH = 256;
  */
 const JOINING = { depth: 3, growth: 0.1, until: 16 };
 
+/** Each offer costs a transaction, and divided reads make many small ones. With so many in flight, further parts are joined. */
+const SMALL_OFFERS = 4;
+
 export class Lane<Item, Whole extends Iterable<Item>> {
   /** The number of offers without an answer. */
   inFlight = 0;
@@ -55,8 +58,8 @@ export class Lane<Item, Whole extends Iterable<Item>> {
     this.#parts.push({ read, records });
   }
 
-  /** Takes the next span that may be sent now. */
-  take(maxJoinedBytes: number): Span<Whole | readonly Item[]> | undefined {
+  /** Takes the next span that may be sent now. Reads that are not divided stay verbatim, unless offers overtake each other. */
+  take(maxJoinedBytes: number, isDivided: boolean): Span<Whole | readonly Item[]> | undefined {
     const { inFlight, confirmed, failures } = this;
     const parts = this.#parts;
     if (this.#mustRepeat && inFlight === 0) {
@@ -68,22 +71,25 @@ export class Lane<Item, Whole extends Iterable<Item>> {
     if (first === undefined || this.#mustRepeat || this.isPaused) return undefined;
     if (inFlight + 1 > (failures > 0 ? 1 : this.#depth)) return undefined;
     let end = start + 1;
+    const isOvertaking = this.#depth < JOINING.until;
     // A failed offer is repeated at the size of one read, because the store may have found it too large.
-    if (this.#depth < JOINING.until && failures === 0) {
+    if ((isOvertaking || isDivided) && failures === 0) {
       for (let { bytes } = first.read; end < parts.length; end++) {
         bytes += parts[end]?.read.bytes ?? 0;
         if (bytes > maxJoinedBytes) break;
       }
-      // A small offer would overtake the one before it. Wait for more reads, or for the answers.
-      if (end === parts.length && inFlight > 0) return undefined;
+      // An offer that is not full waits for more reads, or for answers.
+      if (end === parts.length && inFlight >= (isOvertaking ? 1 : SMALL_OFFERS)) return undefined;
     }
+    const joined: Item[] = [];
+    if (end > start + 1) for (const { records } of parts.slice(start, end)) for (const one of records) joined.push(one);
     this.#sent = end;
     this.inFlight++;
     return {
       // The reads between two parts had no record for this segment, so the span includes them.
       after: earlier(parts[start - 1]?.read.upTo ?? confirmed, first.read.after),
       upTo: (parts[end - 1] ?? first).read.upTo,
-      records: end === start + 1 ? first.records : parts.slice(start, end).flatMap(({ records }) => [...records]),
+      records: end === start + 1 ? first.records : joined,
       confirmed,
     };
   }

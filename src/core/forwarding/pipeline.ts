@@ -75,7 +75,7 @@ export class Pipeline<Item, Whole extends Iterable<Item>> {
     checkRecords(given?.records);
     const bytes = Math.max(LEAST_BYTES, checkInteger('bytes of a read', given.bytes));
     const isWhole = lanes.length === 1 && !Array.isArray(given.records);
-    const list = isWhole && given.upTo !== undefined ? [] : Array.from<Item>(given.records);
+    const list = isWhole && given.upTo !== undefined ? [] : [...given.records];
     const last = checkRising(list, after, format.positionOf);
     const upTo = checkPosition('upTo of a read', given.upTo ?? last, last);
     if (upTo === after) return [];

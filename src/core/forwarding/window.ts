@@ -104,7 +104,8 @@ export function inheritWindows(parents: Iterable<SourceWindow>, range: HashRange
 }
 
 /** Joins adjacent floors of one position, so that the window of an idle source does not grow with each split and merge. */
-export function joined(floors: readonly Floor[]): Floor[] {
+export function joined(floors: readonly Floor[]): readonly Floor[] {
+  if (floors.length < 2) return floors;
   const result: Floor[] = [];
   for (const floor of floors.toSorted(
     (a, b) => Number(a.position > b.position) - Number(a.position < b.position) || a.start - b.start,

@@ -137,6 +137,18 @@ describe('forwardLog', () => {
     expect([Math.max(...storeSpan.mock.calls.map(([{ records }]) => records.length)), errors]).toEqual([most, []]);
   });
 
+  it.each([
+    [1, 100],
+    [2, 5],
+  ])('sends 100 reads to each of %i slow partitions in %i offers', async (partitions, offers) => {
+    const { start, pass, time, storeSpan, write, expectAll } = worldOf(partitions, 1_000);
+    storeSpan.mockImplementation((offer) => time.wait(10).then(() => write(offer)));
+    void start({}, { maxJoinedBytes: 1e6 });
+    await pass(100);
+    expectAll();
+    expect(storeSpan.mock.calls.filter(([{ isFirst }]) => !isFirst)).toHaveLength(partitions * offers);
+  });
+
   it('shares a call of layout among logs, and goes on while the layout cannot be read', async () => {
     const { start, pass, store, storeSpan, log, stored } = worldOf(2);
     const layout = vi.spyOn(store, 'layout');

@@ -45,13 +45,20 @@ function replay({ epoch, answers }: Sender, readEnds: readonly number[]) {
   const pipeline = new Pipeline<number, number[]>({ source: 'a' }, targetsOf(LAYOUTS[epoch] ?? []), -1n, true);
   const flying: { lane: Lane<number, number[]>; span: Span<readonly number[]> }[] = [];
   const send = () => {
-    for (const end of pipeline.asking === 0 ? readEnds : [])
-      pipeline.add({ records: RECORDS.filter((id) => id > pipeline.readTo && id <= end), bytes: 1 }, HOST);
     for (const lane of pipeline.lanes) {
       lane.isPaused = false;
-      for (let span = lane.take(1e6); span !== undefined; span = lane.take(1e6)) flying.push({ lane, span });
+      const take = () => lane.take(1e6, pipeline.lanes.length > 1);
+      for (let span = take(); span !== undefined; span = take()) flying.push({ lane, span });
     }
     flying.sort((a, b) => a.lane.target.segmentId - b.lane.target.segmentId);
+  };
+  /** As in the loop, each read is sent before the next one. */
+  const readAndSend = () => {
+    send();
+    for (const end of pipeline.asking === 0 ? readEnds : []) {
+      pipeline.add({ records: RECORDS.filter((id) => id > pipeline.readTo && id <= end), bytes: 1 }, HOST);
+      send();
+    }
   };
   /** Lanes do not affect each other, so the order of answers counts only within a lane. */
   const histories = pipeline.lanes.map((): string[] => []);
@@ -61,7 +68,7 @@ function replay({ epoch, answers }: Sender, readEnds: readonly number[]) {
     histories[pipeline.lanes.indexOf(lane)]?.push(`${span.after} ${span.upTo} ${has}`);
     if (has === 'lost') lane.fail();
     else if (!pipeline.answer(lane, span, BigInt(has))) throw new Error('a sender finds a restore');
-    send();
+    readAndSend();
   }
   const offers = flying.map(({ lane, span }) => pipeline.offerOf(lane, span));
   return { offers, cursor: pipeline.cursor, name: JSON.stringify([epoch, histories]) };
