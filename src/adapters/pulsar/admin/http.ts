@@ -108,6 +108,8 @@ export class AdminHttp {
         const { status, text } = await this.redirects.follow(origin, call, limit);
         this.first = this.origins.indexOf(origin);
         const result = resultOf({ status, text });
+        const missing = result.type === 'unauthorized' && (await this.missingNamespace(call));
+        if (missing) return missing;
         const reason = result.type === 'unauthorized' && (await this.options.explainRefusal?.(call, result.reason));
         return { type: 'answered', status, text: reason ? JSON.stringify({ reason }) : text };
       } catch (error) {
@@ -119,6 +121,15 @@ export class AdminHttp {
       }
     }
     return last;
+  }
+
+  /** Brokers tell only a tenant admin that a namespace is missing. They refuse any other role, as if it lacked a right. */
+  private async missingNamespace(refused: AdminCall): Promise<AdminAnswer | undefined> {
+    const [, namespace] = /^(?:namespaces|persistent|scalable)\/([^/?]+\/[^/?]+)/.exec(refused.path) ?? [];
+    const canAsk = refused.method === 'GET' && refused.as !== 'layout' && this.options.layoutToken !== undefined;
+    if (namespace === undefined || !canAsk) return undefined;
+    const answer = await this.sendNow({ ...refused, path: `namespaces/${namespace}`, as: 'layout' });
+    return answer.type === 'answered' && saidIn(answer.text) === 'Namespace does not exist' ? answer : undefined;
   }
 }
 
