@@ -4,7 +4,7 @@ export interface HostRecord {
   readonly key: Buffer;
   readonly value: Buffer;
   readonly timeMs: number;
-  /** Its position in the partition from which it was read. Only spans set it, and it is not stored. */
+  /** Each record that was read has this member, because adding it later is slow. Spans set it to the position. */
   offset?: number;
 }
 

@@ -52,7 +52,8 @@ export function postgresTable(pool: pg.Pool): Host {
           }
         },
         async read(partition, index) {
-          const sql = `SELECT key, value, time AS "timeMs" FROM ${table} WHERE part = $1 AND batch = $2 ORDER BY number`;
+          const sql = `SELECT key, value, time AS "timeMs", number AS "offset" FROM ${table}
+            WHERE part = $1 AND batch = $2 ORDER BY number`;
           return (await pool.query<HostRecord>(sql, [partition, index])).rows;
         },
       };
