@@ -18,6 +18,7 @@ export interface Area {
 const BROKER_FILES = {
   moves: /^(move|cutover)/,
   operations: /^(switch|verify|check|commands|config|health|losses|policies|topic-creation)/,
+  production: /^production/,
   deployments: /^(deployments|secure|bad-input|broker-limits|message-size)/,
   adapter: /^(admin|identity|layout|leader|remote|restore|source|state|java-client|fault-run-clients)/,
 };
@@ -52,6 +53,7 @@ export const AREAS: Readonly<Record<string, Area>> = {
   moves: onBrokers('moves', 27, 'moves and cut-overs, also from older versions of Pulsar'),
   operations: onBrokers('operations', 22, 'switch, verify, check, losses, policies, topic creation'),
   deployments: onBrokers('deployments', 16, 'ZooKeeper, proxies, rolling restarts, TLS and rights'),
+  production: onBrokers('production', 12, "all jobs in one story, with Pulsar's features switched on"),
   adapter: onBrokers('adapter', 6, 'each port of the Pulsar adapter'),
   faults: {
     about: 'random faults on real clusters, for replication, restores and moves',

@@ -1,10 +1,12 @@
 /**
  * Prepares what all test files share: the program, installed from its package, two clusters of Pulsar 5.0 and one of 4.0. If
  * PULSAR_A and PULSAR_B name running clusters, it starts none. Test files that kill brokers or need other settings start their own.
+ * After the last test, the judge of bystanders looks at the shared clusters.
  */
 import { writeFileSync } from 'node:fs';
 import { type BrokerOptions, OLD_OPTIONS, startNamed } from '../../../scripts/real-brokers/brokers.js';
 import { installProgram } from '../../../scripts/real-brokers/replicator.js';
+import { judgeBystanders } from './bystanders.js';
 
 const OPTIONS: BrokerOptions = { shortChecks: true, quickTakeOver: true, transactions: true };
 
@@ -19,6 +21,11 @@ export async function setup(): Promise<() => Promise<void>> {
     }
     process.env.PULSAR_OPTIONS = Object.keys(OPTIONS).join();
     return async () => {
+      // Vitest only prints an error of this function.
+      await judgeBystanders(brokers.all).catch((error: unknown) => {
+        console.error(error);
+        process.exitCode = 1;
+      });
       await brokers.stop();
       end();
     };

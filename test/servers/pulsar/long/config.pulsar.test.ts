@@ -1,5 +1,7 @@
 /** Tests changes of the configuration file while the program runs, and topics that the policies of the clusters select. */
+
 import { afterAll, afterEach, beforeAll, expect, it } from 'vitest';
+import { sharedTenant } from '../../../../scripts/real-brokers/replicating.js';
 import type { ReplicatorProcess } from '../../../../scripts/real-brokers/replicator.js';
 import { rest } from '../../../../scripts/real-brokers/rest.js';
 import { BOTH, expectEqual, FORTH, settle, waitFor, write } from '../scenario.js';
@@ -55,13 +57,8 @@ it('with `topics: policy`, the policy replication_clusters on each cluster decid
   const tenant = `policy-${Date.now().toString(36)}`;
   const topic = `${tenant}/data/orders`;
   const [a, b] = [stage.a.broker, stage.b.broker];
-  for (const [broker, peer] of [
-    [a, b],
-    [b, a],
-  ] as const) {
-    const urls = { serviceUrl: peer.adminUrl, brokerServiceUrl: peer.serviceUrl };
-    await rest(broker, 'PUT', `clusters/${peer.name}`, urls);
-    await rest(broker, 'PUT', `tenants/${tenant}`, { allowedClusters: ['a', 'b'] });
+  await sharedTenant([a, b], tenant);
+  for (const broker of [a, b]) {
     for (const space of ['data', 'local']) await rest(broker, 'PUT', `namespaces/${tenant}/${space}`);
     for (const space of ['data', 'local']) {
       await rest(

@@ -1,8 +1,10 @@
 /** Positions follow from Pulsar 4.0.8 to 5.0.1 on topics with transactions, chunks and new partitions. Java clients judge that. */
+
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import type { Broker, Brokers } from '../../../../scripts/real-brokers/brokers.js';
 import { replicatedNamespace, startReplicating } from '../../../../scripts/real-brokers/replicating.js';
 import { ReplicatorProcess } from '../../../../scripts/real-brokers/replicator.js';
+import { judgeBystanders } from '../bystanders.js';
 import { type Application, Judge } from '../judge/index.js';
 import { waitFor } from '../scenario.js';
 
@@ -37,7 +39,7 @@ beforeAll(async () => {
 
 afterAll(async () => {
   await Promise.all([program?.stop(), judge.close()]);
-  await brokers?.stop();
+  if (brokers) await judgeBystanders(brokers.all).finally(brokers.stop);
 });
 
 async function lineOf(topic: string) {

@@ -2,11 +2,13 @@
  * Pulsar 4.0.8 and 5.0.1 replicate classic topics. `east` is killed while traffic runs, and declared lost. The applications continue on
  * `west`, and go back when `east` has returned. The test prints how isthmus and Pulsar's replicated subscriptions compare.
  */
+
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import type { Broker, Brokers } from '../../../../scripts/real-brokers/brokers.js';
 import { replicatedNamespace, startReplicating } from '../../../../scripts/real-brokers/replicating.js';
 import { ReplicatorProcess } from '../../../../scripts/real-brokers/replicator.js';
+import { judgeBystanders } from '../bystanders.js';
 import { type Case, Failover, type Row, TYPES, tableOf } from '../failover.js';
 import { waitFor } from '../scenario.js';
 
@@ -60,7 +62,7 @@ beforeAll(async () => {
 
 afterAll(async () => {
   await Promise.all([program?.stop(), failover?.close()]);
-  await brokers?.stop();
+  if (brokers) await judgeBystanders(brokers.all).finally(brokers.stop);
 });
 
 const rowsOf = (title: string, by: Row['by']) => result.rows.filter((one) => one.title === title && one.by === by);

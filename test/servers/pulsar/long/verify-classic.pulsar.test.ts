@@ -2,6 +2,7 @@
  * `verify`, the audit and `check` for topics that Pulsar's own replicator copies among 4.0.8, 5.0.1 and 3.0.7. Pulsar's Java client
  * writes the messages, and says how many have arrived.
  */
+
 import { execFile } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -12,6 +13,7 @@ import { ClassicClients, type ClassicProducerSettings } from '../../../../script
 import { replicatedNamespace, startReplicating } from '../../../../scripts/real-brokers/replicating.js';
 import { installedIn, ReplicatorProcess } from '../../../../scripts/real-brokers/replicator.js';
 import { rest } from '../../../../scripts/real-brokers/rest.js';
+import { judgeBystanders } from '../bystanders.js';
 
 const WAIT = { timeout: 90_000, interval: 500 };
 const folder = mkdtempSync(join(tmpdir(), 'isthmus-verify-'));
@@ -28,7 +30,7 @@ beforeAll(async () => {
 });
 afterAll(async () => {
   await java?.stop();
-  await brokers?.stop();
+  if (brokers) await judgeBystanders(brokers.all).finally(brokers.stop);
   rmSync(folder, { recursive: true, force: true });
 });
 
