@@ -61,8 +61,8 @@ it.each<[string, Side, Side, string[]]>([
   ['an admin only on the active cluster', { tenant: { adminRoles: ['shop'] } }, {}, ['shop may consume and produce']],
   [
     'a super-user only on the active cluster',
-    { broker: { authorizationEnabled: 'true', superUserRoles: 'admin,shop' } },
-    { broker: { superUserRoles: 'admin' } },
+    { broker: { authorizationEnabled: 'true', superUserRoles: '[admin, broker, shop]' } },
+    { broker: { superUserRoles: '[admin, broker]' } },
     ['the super-user shop may consume and produce on a'],
   ],
   [

@@ -26,8 +26,16 @@ interface Rule {
   isStricter(standby: unknown, active: unknown): boolean;
 }
 
+/** A broker writes a set in its settings as `[a, b]`. */
 const listOf = (value: unknown) =>
-  (Array.isArray(value) ? value : String(value ?? '').split(',')).map((one) => String(one).trim()).filter(Boolean);
+  (Array.isArray(value)
+    ? value
+    : String(value ?? '')
+        .replace(/^\[(.*)\]$/s, '$1')
+        .split(',')
+  )
+    .map((one) => String(one).trim())
+    .filter(Boolean);
 const limitOf = (value: unknown) => (Number(value) > 0 ? Number(value) : Number.POSITIVE_INFINITY);
 /** Some policies have their flag as their first member. */
 const isFlag = (wanted: boolean, value: unknown) =>
