@@ -257,7 +257,7 @@ it('the total of a dry run says that it lacks the figures of a failed subscripti
 
 it('a dry run is green if the missing messages arrive while it waits', () =>
   onStage({}, async (stage) => {
-    stage.topic('a').subscribe('billing', 'earliest');
+    for (const cluster of ['a', 'b']) stage.topic(cluster).subscribe('billing', 'earliest');
     await stage.write('a', 1);
     setTimeout(stage.block(), 4_000);
     await stage.write('a', 2);
