@@ -1,5 +1,5 @@
 import { coverOf } from '../../../core/selection/index.js';
-import { RETRY, retry } from '../../../platform/index.js';
+import { orUndefined, RETRY, retry } from '../../../platform/index.js';
 import { briefOf } from '../../brief.js';
 import { isByPattern } from '../../classic-subscriptions.js';
 import type { Cluster } from '../../cluster.js';
@@ -54,13 +54,16 @@ async function moveOne(move: Move, topic: string, subscription: string, report: 
   const { lost, force: isForced } = move.invocation.call;
   const { isDryRun, log, progress, confirm } = report;
   const hasConsumers = ({ name, admin }: Cluster) =>
-    retry(async () => {
-      const found = await admin.subscriptions(topic);
-      // The switch itself reports a missing topic.
-      if (found.type === 'notFound') return false;
-      if (found.type !== 'ok') throw new Error(`${name}: ${found.reason}`);
-      return (found.value.get(subscription)?.consumers ?? 0) > 0;
-    }, RETRY.moment);
+    retry(
+      async () => {
+        const found = await admin.subscriptions(topic);
+        // The switch itself reports a missing topic.
+        if (found.type === 'notFound') return false;
+        if (found.type !== 'ok') throw new Error(`${name}: ${found.reason}`);
+        return (found.value.get(subscription)?.consumers ?? 0) > 0;
+      },
+      lost === undefined ? { ...RETRY.moment, forMs: 1_000 } : RETRY.moment,
+    );
   const { subscriptionPrefix } = config;
   const options = { topic, subscription, subscriptionPrefix, to: destination, isDryRun, log, progress, confirm };
   if (lost !== undefined) {
@@ -68,14 +71,16 @@ async function moveOne(move: Move, topic: string, subscription: string, report: 
     report.add(await replaceLost({ ...options, lost, others, isRunning: await hasConsumers(destination) }));
     return 'done';
   }
-  const hasMoved = (await hasConsumers(destination)) && !(await hasConsumers(source));
+  const { startAt, directions } = settingsFor(config, topic);
+  const readMoved = async () => (await hasConsumers(destination)) && !(await hasConsumers(source));
+  // The refusal below needs no cluster, so a failed read must not hide it.
+  const hasMoved = await (startAt === 'latest' && !isForced ? orUndefined(readMoved) : readMoved());
   const isFollowed = coverOf(settingsFor(config, topic).subscriptions, subscription) === 'listed';
   if (hasMoved && isFollowed && (await declareOnly({ ...options, from: source }))) return 'done';
   if (move.isMany && hasMoved) {
     log(`${subscription} of ${topic} has consumers on ${destination.name} already, and stays as it is`);
     return 'unchanged';
   }
-  const { startAt, directions } = settingsFor(config, topic);
   if (startAt === 'latest') {
     // Old messages may exist only on the destination. The switch would acknowledge them unread.
     const reason = `${source.name} may lack old messages of ${destination.name}, because the topic is replicated with startAt: latest`;
