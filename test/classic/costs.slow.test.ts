@@ -177,7 +177,7 @@ describe('end', () => {
       if (mirror !== undefined) mirror.counted.messagesOut = 2;
       expect((await stage.call(`end ${TOPIC} --dry-run`)).said).toContainEqual(
         expect.stringMatching(
-          /billing stays on b, because consumers have used it.* topics unsubscribe persistent:\S+orders --subscription billing$/,
+          /billing stays on b, because consumers have used it. Its backlog grows unless they go on$/,
         ),
       );
       stage.broker('b').unload(stage.topic('b').name);
@@ -193,12 +193,14 @@ describe('end', () => {
         ...((await stage.connect('b').followedTopic(TOPIC).subscriptions())?.get('billing')?.values() ?? []),
       ];
       const followed = stage.connect('b').followedTopic(TOPIC);
+      await followed.partitions();
       for (const [id, one] of (await shown()).entries())
         await followed.store('billing', id, { ...one, properties: { team: 'x' } });
       for (const _ of ['first', 'again']) {
         const { code, said } = await stage.call(`end ${NAMESPACE}/* --yes`);
         expect([code, left(stage)]).toEqual([0, ['a billing', 'b billing']]);
-        expect(said).toContainEqual(expect.stringMatching(/billing stays on b, .* topics unsubscribe/));
+        expect(said).toContainEqual(expect.stringContaining('billing stays on b, because consumers have used it'));
+        expect(said.join()).not.toContain('unsubscribe');
         expect(said).toContainEqual(expect.stringMatching(/^the namespace \S+ stays on a. .* namespaces delete/));
         expect(await shown()).toMatchObject([0, 1].map(() => ({ role: undefined, properties: { team: 'x' } })));
       }

@@ -95,6 +95,7 @@ it('a pattern takes in a new subscription, and no cursor of a reader, of the aud
 
 it('the dry run names a permission that the standby lacks, and changes neither it nor the exit code', () =>
   withSubscriptions(['billing'], async (stage) => {
+    stage.topic('b').subscribe('billing', 'earliest');
     stage.broker('a').setRights(NAMESPACE, 'shop', ['consume']);
     const line = `b can refuse the applications of ${TOPIC}: the role shop may consume on a, and not on b`;
     expect(await stage.call(`${SWITCH} --dry-run`)).toEqual({ code: 0, said: expect.arrayContaining([line]) });

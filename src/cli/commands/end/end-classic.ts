@@ -25,7 +25,7 @@ import { askProcesses } from '../../processes.js';
 import type { StatusDocument } from '../../status/index.js';
 import { namedAmong, namesPattern } from '../../targets.js';
 import type { ClassicJobs } from '../verify/verify-classic.js';
-import { pulsarAdmin, refusalOf } from './remains.js';
+import { refusalOf } from './remains.js';
 
 const AT_ONCE = 8;
 const ASK_MS = 2_000;
@@ -135,7 +135,7 @@ async function end(
   throw lost === undefined ? refusalOf(operation, STILL_SELECTED) : new NotApplicable(STILL_SELECTED);
 }
 
-function textOf(step: ClassicEndStep, { config, isDryRun, operation }: Operator): string {
+function textOf(step: ClassicEndStep, { isDryRun }: Operator): string {
   const { type, cluster, from } = step;
   const removed = isDryRun ? 'would remove' : 'removed';
   if (!('subscription' in step))
@@ -145,14 +145,14 @@ function textOf(step: ClassicEndStep, { config, isDryRun, operation }: Operator)
   const { subscription } = step;
   if (type === 'mirrorRemoved') return `${removed} the unused mirror ${subscription} on ${cluster}`;
   if (step.type !== 'mirrorKept') return `${removed} the properties of isthmus from ${subscription} on ${cluster}`;
-  const words = ['topics', 'unsubscribe', `persistent://${operation.topic}`, '--subscription', subscription];
-  const removal = `Its backlog grows unless consumers use it there. To remove it: ${pulsarAdmin(config, cluster, ...words)}`;
+  // A resting application leaves no sign after an unload, so no text advises a deletion.
+  const growth = 'Its backlog grows unless consumers use it there';
   const reasons = {
     selected: 'the configuration has it under subscriptions',
     used: 'consumers have used it. Its backlog grows unless they go on',
     named: 'the setting active names that cluster',
-    foreign: `it may belong to an application. ${removal}`,
-    activeMissing: `the topic on ${from} cannot be read, and a failover needs it. ${removal}`,
+    foreign: `it may belong to an application. ${growth}`,
+    activeMissing: `the topic on ${from} cannot be read, and a failover needs it. ${growth}`,
     unconfirmed: 'the brokers no longer show whether consumers have used it. If none has, add --yes',
   };
   return `the subscription ${subscription} stays on ${cluster}, because ${reasons[step.reason]}`;

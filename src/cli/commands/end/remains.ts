@@ -11,7 +11,7 @@ export function refusalOf({ all }: Call, reason: string): Error {
   return all ? new NotApplicable(reason) : new Error(reason);
 }
 
-export function pulsarAdmin({ clusters }: Config, cluster: string, ...words: string[]): string {
+function pulsarAdmin({ clusters }: Config, cluster: string, ...words: string[]): string {
   const [url] = clusters.get(cluster)?.adminUrls ?? [];
   return ['pulsar-admin', ...(url === undefined ? [] : ['--admin-url', url]), ...words].map(shellWord).join(' ');
 }
