@@ -10,6 +10,7 @@ const MODULES = fileURLToPath(new URL('../../node_modules', import.meta.url));
 const PACKAGES = [
   '@types/node',
   '@types/better-sqlite3',
+  '@types/pg',
   '@nats-io/jetstream',
   '@nats-io/kv',
   '@nats-io/transport-node',
