@@ -21,6 +21,7 @@ jobs:
           - moves
           - operations
           - deployments
+          - production
           - adapter
           - faults
           - heavy
