@@ -141,7 +141,7 @@ async function* endSubscription(
   }
 }
 
-/** A role can be older than a failover or a move, so each sign of an application is told first. */
+/** A role can be older than a failover or a move, so each sign of an application is reported first. */
 function reasonToTell(
   reason: KeptReason,
   cluster: string,

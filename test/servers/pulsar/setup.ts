@@ -23,7 +23,7 @@ export async function setup(): Promise<() => Promise<void>> {
     return async () => {
       // Vitest only prints an error of this function.
       await judgeBystanders(brokers.all).catch((error: unknown) => {
-        console.error(error);
+        console.error(String(error));
         process.exitCode = 1;
       });
       await brokers.stop();
