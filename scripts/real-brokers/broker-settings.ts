@@ -4,7 +4,7 @@ import type { Certificate } from './secrets.js';
 
 export interface BrokerOptions {
   /** The version of Pulsar: 4 is 4.0.8, and the default 5 is 5.0.2. Only standalone brokers can have another one than 5. */
-  readonly version?: 4 | 5 | OtherRelease;
+  readonly version?: 4 | 5 | '5.0.1' | OtherRelease;
   /** If true, the broker checks more often for expired messages, retention, quotas, idle topics and automatic layout changes. */
   readonly shortChecks?: boolean;
   /** If true, the broker detects a silent connection after 5 to 10 s instead of 30 to 60 s. */

@@ -7,7 +7,7 @@ import { copyFileSync, existsSync, mkdtempSync, renameSync, rmSync, writeFileSyn
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type BrokerOptions, type BrokerPorts, type BrokerSecrets, formatSettings } from './broker-settings.js';
-import { type JavaTools, javaTools, javaTools4, releaseTools } from './java.js';
+import { type JavaTools, javaTools, javaTools4, javaTools501, releaseTools } from './java.js';
 import { allStarted, answers, JavaServer, type Launch, type Server, START_MS } from './java-server.js';
 import { freePorts } from './ports.js';
 import { type Certificate, makeCertificate, makeClientCertificate, makeToken, type TokenOptions } from './secrets.js';
@@ -136,6 +136,7 @@ export async function startNamed(
 
 /** Few brokers of older versions are started, so an archive of their classes would cost more time than it saves. */
 function toolsOf({ version = 5 }: BrokerOptions): Promise<JavaTools> {
+  if (version === '5.0.1') return javaTools501();
   return version === 5 ? brokerTools() : version === 4 ? javaTools4() : releaseTools(version);
 }
 

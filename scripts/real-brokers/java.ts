@@ -89,6 +89,12 @@ export async function javaTools4(): Promise<JavaTools> {
   return withJars(tools, await jarsOf(tools, 'v4'));
 }
 
+/** Like `javaTools`, with the broker of the first release that has scalable topics. */
+export async function javaTools501(): Promise<JavaTools> {
+  const tools = await javaTools();
+  return withJars(tools, await jarsOf(tools, '.', '5.0.1', ['-Dpulsar.version=5.0.1']));
+}
+
 /** Like `javaTools`, with the broker of another release. */
 export async function releaseTools(release: OtherRelease): Promise<JavaTools> {
   const tools = await javaTools();
