@@ -327,7 +327,7 @@ export const MENDED_MUTANTS: readonly TestedMutant[] = [
     file: 'runtime/segment/start.ts',
     from: "typeof loss === 'object'",
     to: 'false',
-    test: 'adapters/pulsar/source/ledgers.heavy.test.ts',
+    test: 'adapters/pulsar/source/ledgers.slow.test.ts',
     title: 'are not taken for markers',
   },
   {

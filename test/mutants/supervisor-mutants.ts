@@ -292,14 +292,14 @@ export const TESTED_SUPERVISOR_MUTANTS: readonly TestedMutant[] = [
     file: 'runtime/segment/driver.ts',
     from: 'this.context.source.idleness.waitsAfter(this.segment.segmentId, stored)',
     to: 'true',
-    test: 'adapters/pulsar/source/ledgers.heavy.test.ts',
+    test: 'adapters/pulsar/source/ledgers.slow.test.ts',
   },
   {
     what: 'supervisor: sleep: a topic rests while its subscription is after the stored cursor',
     file: 'adapters/pulsar/source/segment-lock.ts',
     from: '!isAfter(boundAt(await this.markDelete()), position)',
     to: 'true',
-    test: 'adapters/pulsar/source/ledgers.heavy.test.ts',
+    test: 'adapters/pulsar/source/ledgers.slow.test.ts',
   },
   {
     what: 'supervisor: sleep: a deleted subscription is not noticed',

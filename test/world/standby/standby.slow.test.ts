@@ -1,9 +1,56 @@
-/** Runs a few worlds with Pulsar's own replicator. standby.heavy.test.ts has the seeds that reach each event. */
+/** Runs the whole program on simulated clusters that replicate classic topics themselves. ../README.md explains the judges. */
 import { expect, it } from 'vitest';
-import { describeFailure, search } from './search.js';
+import { describeFailure, drawPlan, runWorld, search } from './search.js';
 
-it.each([2, 5, 8])('no judge objects to the standby world of seed %i', async (seed) => {
-  const failures = [];
-  for await (const { failure } of search(seed, 1)) failures.push(failure && describeFailure(failure));
-  expect(failures).toEqual([undefined]);
+/** With the next test, they also find each mutant of `standby-mutants.ts`. */
+const SEEDS = [2, 5, 8, 20, 23, 25, 31, 53, 67, 68, 100, 161, 7_020, 14_492];
+
+/** The events that these seeds must have, so that the judges have something to judge. */
+const EVENTS = [
+  ...['application:fails over', 'application:comes back', 'switch:applied', 'switch:refused'],
+  ...[
+    'isthmus:acknowledges what is processed',
+    'isthmus:mirrors a drop',
+    'switch:declined',
+    'advice:switch',
+    'advice:resync',
+  ],
+  ...['drill', 'secondRegion', 'cutOff', 'editFile', 'resync:done', 'resync:refused'],
+  ...['quota:full', 'broker:expired', 'broker:subscriptionExpired', 'dryRun:skipped', 'dryRun:missing'],
+  ...['verify:equal', 'verify:different', 'audit:differs', 'audit:differs by positions', 'check:names an old broker'],
+  ...['verify:healthy', 'verify:loss without a replicator', 'audit:without a replicator'],
+];
+
+it('no judge objects to the worlds of the fixed seeds', { timeout: 300_000 }, async () => {
+  const events = new Set<string>();
+  for (const seed of SEEDS) {
+    for await (const { failure, counts } of search(seed, 1)) {
+      if (failure !== undefined) expect.fail(describeFailure(failure));
+      for (const event of counts.keys()) events.add(event);
+    }
+  }
+  expect(EVENTS.filter((event) => !events.has(event))).toEqual([]);
+});
+
+it('no judge objects to a one-way world whose replicator stands still for long', { timeout: 300_000 }, async () => {
+  const { mix } = drawPlan(25);
+  const place = { cluster: 'a', topic: mix.topics[0] ?? '', process: 'p1', choice: 0 };
+  const { violations, counts } = await runWorld({
+    seed: 25,
+    mix: { ...mix, isOneWay: true, follows: true, limits: {} },
+    happenings: [
+      { ...place, kind: 'stallReplicator', atMs: 30_000, ms: 150_000 },
+      { ...place, kind: 'pauseConsumers', atMs: 30_000, ms: 150_000 },
+      { ...place, kind: 'traffic', atMs: 31_000, ms: 10_000 },
+    ],
+  });
+  expect(violations).toEqual([]);
+  expect([...counts.keys()]).toEqual(expect.arrayContaining(['recovery point:lags', 'recovery point:lacks']));
+});
+
+it('a seed gives the same trace again', { timeout: 300_000 }, async () => {
+  const traces: string[][] = [[], []];
+  for (const lines of traces) await runWorld(drawPlan(25), (line) => lines.push(line));
+  expect(traces[1]).toEqual(traces[0]);
+  expect(traces[0]?.some((line) => / p\d acknowledges .* for billing /.test(line))).toBe(true);
 });
