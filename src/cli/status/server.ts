@@ -63,7 +63,13 @@ export async function startStatusServer(options: StatusServerOptions): Promise<S
 
 function listen(server: Server, port: number, host: string): Promise<void> {
   return new Promise((resolve, reject) => {
-    server.once('error', ({ message }) => reject(new Error(`cannot start the status page: ${message}`)));
+    server.once('error', ({ message, code }: NodeJS.ErrnoException) => {
+      const remedy =
+        code === 'EADDRINUSE'
+          ? '. If isthmus already runs here, it applies changes of its configuration by itself. For a further process, set http.port'
+          : '';
+      reject(new Error(`cannot start the status page: ${message}${remedy}`));
+    });
     server.listen(port, host, resolve);
   });
 }

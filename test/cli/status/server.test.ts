@@ -123,7 +123,7 @@ describe('the status server', () => {
     expect(await statusFor(`${url}status.json`, host)).toBe(expected);
   });
 
-  it('the status server does not start if its port is in use', async () => {
+  it('the status server does not start if its port is in use, and says what to do', async () => {
     const { url } = await started();
     const second = startStatusServer({
       port: Number(new URL(url).port),
@@ -132,6 +132,7 @@ describe('the status server', () => {
       metrics: () => '',
     });
     await expect(second).rejects.toThrow(/cannot start the status page: .*EADDRINUSE/);
+    await expect(second).rejects.toThrow(/already runs here, it applies changes .* set http\.port/);
   });
 
   it('when the status server closes, it also ends a connection with an incomplete request', async () => {
