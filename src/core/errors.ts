@@ -25,7 +25,7 @@ export type IsthmusErrorCode =
   | 'codecUnavailable'
   /** The stored checksum does not match the bytes. Opening the batch would give the corrupt payload a new, valid checksum. */
   | 'checksumMismatch'
-  /** A group of messages exceeds the destination's maximum entry size, and cannot be split because all have the same key hash. */
+  /** A limit on size is exceeded, as by an entry, a transaction, or the messages of one key hash in a batch. */
   | 'tooLarge'
   /** A source position does not consist of two or three non-negative decimal numbers. */
   | 'invalidPosition';

@@ -22,11 +22,17 @@ export interface StorageChange {
 /**
  * The storage of one cluster: text records by key, and logs of binary entries. `openBroker` builds topics on it. Keys and log
  * names are case-sensitive ASCII of at most 1,500 characters. Every read must see each update that has resolved, in any process.
+ * Any method may reject.
+ *
+ * Values are JSON; the largest is a layout, with about 300 bytes for each segment. Indexes are integers below 2^53, and an emptied
+ * log can start at 0 again. The largest calls are a `get` of 500 keys, a trim of 10,000 entries, and an `update` with about 1,000
+ * entries and 4 MiB. One large `send` of a producer can add its own size to that.
  */
 export interface BrokerStorage {
   /**
    * Needed if the database limits a transaction. No call then has more than `maxOperations` keys, and no change has more writes or
    * more than `maxBytes` of keys, values and entries. Each appended or trimmed entry counts as one write. At least 16 and 65,536.
+   * For etcd, give 128 and 1,400,000.
    */
   readonly updateLimits?: { readonly maxOperations: number; readonly maxBytes: number };
   /** Set this if `update` starts again after a conflict. Busy writers then pause briefly, so that other processes get a turn. */
@@ -41,7 +47,9 @@ export interface BrokerStorage {
   /**
    * One transaction: locks the keys, also those without a record, gives their values to `decide`, and writes the returned change
    * completely or not at all. Resolves when the change survives a crash. If it rejects, the change may be stored or not.
-   * `decide` never throws. A storage without locks may call it again after a conflict. It must end within a time limit, because
+   * `decide` never throws. It changes only locked keys, and logs whose name is a locked key.
+   *
+   * A storage without locks may call `decide` again after a conflict. The update must end within a time limit, because
    * the next update of these keys waits for it. Keys that start with `lease/` should not wait for a connection behind others.
    */
   update(keys: readonly string[], decide: (values: readonly (string | undefined)[]) => StorageChange): Promise<void>;

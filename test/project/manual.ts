@@ -29,6 +29,7 @@ export const NOTES: readonly string[] = [
   'api/README.md',
   'bench/pulsar/README.md',
   'examples/nats/README.md',
+  'examples/proxy/README.md',
   'test/field-reports.md',
 ];
 

@@ -32,9 +32,12 @@ export async function forwardLog<Item, Whole extends Iterable<Item> = readonly I
     readonly onError: (error: Error) => void;
     /** An `AbortSignal`. The loop then starts no more calls, and resolves within 100 ms. Offers under way may still be stored. */
     readonly signal?: { readonly aborted: boolean } | undefined;
-    /** Reading pauses while so many bytes are unconfirmed, so one read can exceed it. Default 4 MiB. */
+    /** Reading pauses while so many bytes are unconfirmed, so one read can exceed it. Default 4 MiB. A segment has at most 256 offers in flight. */
     readonly maxBytesInFlight?: number | undefined;
-    /** One offer can join reads of so many bytes together, if they are divided or offers overtake each other. Default 512 KiB. */
+    /**
+     * One offer can join reads of so many bytes together; 0 never joins. Re-batched reads are joined while four offers are in flight,
+     * and verbatim ones only while offers overtake each other. Default 512 KiB.
+     */
     readonly maxJoinedBytes?: number | undefined;
     /** How often an idle segment gets an empty offer, which finds a restore and advances the cursor. Default 10,000. */
     readonly checkEveryMs?: number | undefined;

@@ -17,8 +17,9 @@ export interface SourceLog<Item, Whole extends Iterable<Item> = readonly Item[]>
    */
   readonly cursor: number | bigint | { readonly startAfter: number | bigint };
   /**
-   * Returns the next records after this position, or `trimmed` if some of them may have been deleted. It can be asked for an earlier
-   * position again. If there are no records, return an empty list, at once or after a few seconds. Reads never overlap.
+   * Returns the next records after this position, or `trimmed` if some of them may have been deleted. A later call can name an earlier
+   * position. If there are no records, return an empty list, at once or after a few seconds; the next read comes within 100 ms.
+   * Reads never overlap.
    */
   read(after: bigint): Promise<
     | {

@@ -323,7 +323,7 @@ export const PROBLEM_KINDS = Object.freeze({
   processSilent: warning('look into the log of that process, and restart it if it hangs'),
   /**
    * For a minute, a cluster has refused to split or merge segments. Messages are replicated, but batches that do not fit are
-   * divided, which is slower.
+   * re-batched, which is slower.
    * Do: Name a `layoutToken` of a tenant admin. To keep the layouts different, set `convergeLayouts` to `false`.
    */
   layoutRefused: warning('name a layoutToken of a tenant admin, or set convergeLayouts to false', EFFECT),

@@ -6,10 +6,10 @@ import type { SkipReason } from '../routing/index.js';
 export const UNSENDABLE = [
   /** The entry does not have the format of Pulsar. Do: Correct its producer, and skip the entry. */
   'malformedEntry',
-  /** The batch must be divided, but its payload cannot be read. Do: Wait until the layouts are equal, or skip the entry. */
+  /** The batch must be re-batched, but its payload cannot be read. Do: Wait until the layouts are equal, or skip the entry. */
   'undecodableBatch',
   /**
-   * The batch fits into no segment, and cannot be divided because it is encrypted.
+   * The batch fits into no segment, and cannot be re-batched because it is encrypted.
    * Do: Wait until the layouts are equal. Let producers of encrypted messages batch by key.
    */
   'encryptedBatch',

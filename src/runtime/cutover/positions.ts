@@ -1,4 +1,12 @@
-/** Works out the positions of all subscriptions from their cursors, with one read of the destination. */
+/**
+ * Works out the positions of all subscriptions from their cursors, with one read of the destination. That progress is stored, so a
+ * repeated command continues, unless a cluster was restored or the destination has deleted messages. The stop then reads only the
+ * entries that were sent or acknowledged since.
+ *
+ * While consumers run, a scalable source shows only the size of each backlog. So each position is estimated as if they had acknowledged
+ * in order. The stop reads each backlog up to its last acknowledged entry, or to its end if there are gaps and the brokers have
+ * transactions. For gaps, it reads the destination again, and acknowledges the later entries singly, 1,000 for each round trip.
+ */
 import type { MovedPosition, SourceCursor } from '../../core/subscriptions/index.js';
 import { allEnded, ConcurrencyLimit } from '../../platform/index.js';
 import type { HeldSubscription } from '../../ports/private/index.js';

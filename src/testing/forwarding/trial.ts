@@ -14,7 +14,7 @@ export interface ForwardingStoreSetup<Item> extends SuiteSetup, StepSetup {
   readonly idsIn: (segmentId: number) => Promise<readonly number[]>;
   /** Opens the same data as another process would, without `intercept`. */
   readonly reopen?: (() => Promise<Destination<Item>> | Destination<Item>) | undefined;
-  /** Replaces a segment by two. Let it run beside a `store` of `destination`, and let `intercept` see its statements. */
+  /** Replaces a segment by two. It must be able to run during a `store` of `destination`, and report its statements to `intercept`. */
   readonly split?: ((segmentId: number) => Promise<void>) | undefined;
   /** Replaces two adjacent segments by one, in the same way. */
   readonly merge?: ((lowerId: number, upperId: number) => Promise<void>) | undefined;

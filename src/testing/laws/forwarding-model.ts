@@ -38,7 +38,7 @@ export interface Item {
 
 /** The boundaries of segments, or a number of partitions. */
 type Cut = readonly number[] | number;
-/** What happens to one call of `store`. With boundaries, the layout changes just before it. */
+/** The outcome of one call of `store`. With boundaries, the layout changes just before it. */
 export type Fault = 'none' | 'fails' | 'losesAnswer' | 'arrivesLate' | readonly number[];
 
 type Address = Pick<BatchOffer<Item>, 'source' | 'segmentId'>;

@@ -339,7 +339,7 @@ export type SegmentWait =
   | { readonly for: 'results' }
   /** A segment of the destination does not accept entries yet. Do: Remove the reason, such as an open transaction. */
   | { readonly for: 'remoteSegment'; readonly segmentId: number; readonly reason: string }
-  /** Batches are divided, and the limit for that is reached. Do: Make the layouts equal, or raise `budget`. */
+  /** The limit for re-batching is reached. Do: Make the layouts equal, or raise `budget`. */
   | { readonly for: 'budget' }
   /** The rate limit is reached. Do: Raise `rate` of the topic, or of the destination cluster. */
   | { readonly for: 'rateLimit' }

@@ -17,7 +17,7 @@ export interface Attributes {
   readonly tenant: Values | 'missing' | 'unreadable';
   readonly namespace: Values | 'missing' | 'unreadable';
   readonly policies: TopicPolicies | 'unreadable';
-  /** True if the brokers refuse policies of such a topic. For a classic one, it is asked only if their settings are unreadable. */
+  /** True if the brokers refuse policies of such a topic. For a classic one, that is tried only if their settings are unreadable. */
   readonly lacksTopicPolicies?: boolean;
   /** Why the policies are unreadable. */
   readonly refusal?: string;

@@ -138,7 +138,7 @@ function checksRoles({ broker }: Side): boolean | undefined {
 
 const ACTIONS = ['consume', 'produce'];
 
-/** What each role may do with the topic. An admin of the tenant may do all, as a super-user may. */
+/** The permissions of each role on the topic. A tenant admin has all, as does a super-user. */
 function actionsOf(side: Side, superUsers: readonly string[] = []): ReadonlyMap<string, readonly string[]> {
   const { onNamespace, onTopic } = rightsOf(side);
   const admins = [...superUsers, ...listOf(valuesOf(side.tenant).adminRoles)].map((role) => [role, ACTIONS] as const);
