@@ -68,6 +68,20 @@ describe('the mirror of a deleted subscription', () => {
     expect([created, stage.west.subscriptions]).toEqual([1, []]);
   });
 
+  story('stays as a problem if no process has seen the deletion, until the remedy ends it', {}, async (stage) => {
+    await (await mirrored(stage)).stop();
+    unsubscribe(stage.east);
+    const program = stage.run(ALL);
+    await wait(340);
+    expect([stage.west.subscriptions.length, program.status().problems]).toMatchObject([
+      2,
+      [{ remedy: expect.stringContaining('unsubscribe it on west') }],
+    ]);
+    unsubscribe(stage.west);
+    await wait(40);
+    expect([stage.west.subscriptions, codesOf(program)]).toEqual([[], []]);
+  });
+
   const DOUBTS: Record<string, (stage: Stage) => Promise<void>> = {
     async 'the active cluster has come back without it, as after a restore'({ east }) {
       unsubscribe(east);

@@ -95,3 +95,30 @@ story('the mirror of a cluster that has left gets nothing until the command that
   await east.consume(0, () => wait(50));
   expect([west.backlog(), lines()]).toMatchObject([0, [{ from: 'east', state: 'mirror' }]]);
 });
+
+for (const remedy of ['unsubscribe it on west', 'create it there']) {
+  story(`the mirror of a deleted subscription is a problem until you ${remedy}`, async (stage) => {
+    const { east, west } = stage;
+    const { controller, disk } = east.broker;
+    await stage.start(ALL);
+    await stage.resync(east, { confirm: async () => true });
+    await east.send(2);
+    controller.unsubscribe(TOPIC, APP);
+    await wait(100);
+    expect(stage.problems()).toMatchObject([{ code: 'failoverAtRisk', remedy: expect.stringContaining(remedy) }]);
+    west.setQuota(0.9);
+    await stage.restart(ALL);
+    await wait(60);
+    expect(stage.problems()).toContainEqual(expect.objectContaining({ code: 'standbyNearQuota' }));
+    expect(west.backlog()).toBe(2);
+    west.setQuota(0.01);
+    if (remedy.startsWith('unsubscribe')) west.broker.controller.unsubscribe(TOPIC, APP);
+    else {
+      controller.subscribe(TOPIC, disk.scalables.get(TOPIC) as Scalable, APP, 'STREAM');
+      await east.send(2);
+      await east.consume(4);
+    }
+    await wait(75);
+    expect(stage.problems()).toEqual([]);
+  });
+}

@@ -122,7 +122,7 @@ export class SubscriptionFollower {
       }
       const record = store?.peek(subscription);
       const [, fault] = [...(this.failures.get(subscription) ?? [])].find(([step]) => step !== 'rule') ?? [];
-      const standby = withFault(watch.standby, fault);
+      const standby = withFault(watch.standby, watch.isOrphaned ? undefined : fault);
       const { failure } = standby;
       if (!this.isActive(watch) && failure === undefined) return [];
       const repeats = record?.evidence === undefined ? undefined : record.repeats;

@@ -1,4 +1,5 @@
 /** Asks the clusters of a topic for the facts from which the rule of syncing decides. */
+import { IsthmusError } from '../../../core/errors.js';
 import {
   type ClusterFacts,
   type ClusterRoles,
@@ -58,9 +59,14 @@ export async function surveyRoles(
     return readConsumerReport(port, subscription, { isConnected, hadConsumers });
   });
   const consumerReports = answers.map(([, report]) => report);
+  // Only the active cluster counts as absent. The rule would take an absent standby for one to create, which only applications do here.
+  const isRefused = ({ cluster }: SubscriptionCluster) =>
+    cluster === roles.active && errors.size === 1 && errors.get(cluster) instanceof IsthmusError;
+  const listings = await ask(pair.filter(isRefused), async (port) => port.names?.());
+  const presence = listings.some(([, names]) => names?.includes(subscription) === false) ? 'absent' : 'unknown';
   const clusters = [...pair, ...asked].map(({ cluster }): ClusterFacts => {
     const own = consumerReports.find((one) => one.cluster === cluster);
-    if (own === undefined) return { cluster, presence: 'unknown', role: roleOf(roles, cluster), consumers: 'none' };
+    if (own === undefined) return { cluster, presence, role: roleOf(roles, cluster), consumers: 'none' };
     const before = previous?.consumerReports.find((one) => one.cluster === cluster)?.lastAcknowledgement;
     // The rule uses the difference only if one cluster has all the consumers.
     const source = consumerReports.find((one) => one !== own && one.lastAcknowledgement > 0);

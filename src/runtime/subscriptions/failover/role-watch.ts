@@ -60,6 +60,11 @@ export class RoleWatch {
     return !this.allows.failover && this.roles?.used.includes(this.options.from) !== true;
   }
 
+  /** True if the active cluster lacks the subscription. That explains each failed step. */
+  get isOrphaned(): boolean {
+    return this.survey?.clusters.some(({ presence }) => presence === 'absent') === true;
+  }
+
   /** Rejects if one of the two clusters does not answer, after it has noted what happens on the other one. */
   applyRule(): Promise<void> {
     return this.decisions.run(() => (this.withoutRoles === undefined ? this.decide() : this.trustHost()));
@@ -159,7 +164,7 @@ export class RoleWatch {
       this.survey?.consumerReports.some((one) => one.cluster === name && one.isConnected) === true;
     const isOwn = active === undefined ? isOn(from) || roles.used.includes(from) : active === from;
     const presenceOn = (name: string): ClusterFacts['presence'] =>
-      this.survey?.errors.has(name) ? 'unknown' : 'present';
+      this.survey?.clusters.find(({ cluster }) => cluster === name)?.presence ?? 'present';
     const situation = {
       topic: topicName,
       subscription,
