@@ -66,7 +66,8 @@ export class RecoveryWatch {
     return (this.follower?.lines() ?? []).map(({ isSkipping, ...line }) => {
       const effect = this.sources.get(line.from)?.effectOf(line.subscription, line.to);
       // No round looks for skips on a standby that is no mirror, so none that is found proves nothing.
-      if ((line.state ?? 'mirror') !== 'mirror') return { ...line, ...effect, skips: effect?.skips || undefined };
+      if ((line.state ?? 'mirror') !== 'mirror')
+        return { ...line, ...effect, ...(effect?.skips === 0 && { skips: undefined }) };
       // The follower sees a skip some seconds before it is counted.
       return isSkipping && !effect?.skips && !effect?.misses ? line : { ...line, ...effect };
     });

@@ -98,9 +98,8 @@ export class StandbyLines {
   private isWanted(name: string): boolean {
     const { from, to } = this.direction;
     const { leads } = this.options;
-    // A cluster that is down has no leader, and its stopped standby needs a command just then.
-    const standsIn =
-      from.failure !== undefined && leads(to.cluster) && this.roles.verdictOf(to, name)?.state === 'stopped';
+    // A stop matters most in an outage, and a cluster can lose its leader before any request to it fails.
+    const standsIn = leads(to.cluster) && this.roles.verdictOf(to, name)?.state === 'stopped';
     if (this.roles.activeOf(from, name) !== from || !(leads(from.cluster) || standsIn)) return false;
     // Of three clusters, two need not replicate with each other. A stop is shown nevertheless.
     const isUnlinked = this.roles.views.length > 2 && from.hasTopic && from.partitions && !areLinked(from, to);

@@ -76,7 +76,7 @@ export function reportOf(outage: Outage, status: StatusDocument, suggest: Sugges
   };
 }
 
-/** Sums the segments of each direction. A sleeping topic has only its lag. */
+/** Sums the segments of each direction. A sleeping topic may have only its lag. */
 function directionsOf({ cluster, lastKnown }: Outage, { lags = [], topics }: StatusDocument) {
   const asleep = new Set(topics.flatMap(({ topic, isAsleep }) => (isAsleep ? topic : [])));
   const keyOf = ({ topic, to }: Pick<LastKnown, 'topic' | 'to'>) => JSON.stringify([topic, to]);

@@ -66,7 +66,18 @@ export function newestFigures(all: readonly Partial<LastFigures>[]): LastFigures
   for (const one of all.flatMap(({ lastKnown = [] }) => lastKnown).sort(byAge)) backlogs.set(backlogKey(one), one);
   for (const one of all.flatMap(({ standbys = [] }) => standbys).sort(byAge))
     states.set(standbyKey(one), withSkipsOf(states.get(standbyKey(one)), one));
-  return { lastKnown: [...backlogs.values()], standbys: [...states.values()] };
+  return { lastKnown: withoutReplaced([...backlogs.values()]), standbys: [...states.values()] };
+}
+
+/** The figure of a sleeping topic is for all its segments. It replaces their older figures, and a newer one replaces it. */
+function withoutReplaced(all: readonly LastKnown[]): readonly LastKnown[] {
+  const isAsleep = ({ segmentId, entries }: LastKnown) => segmentId === undefined && entries !== undefined;
+  const keyOf = ({ topic, to }: LastKnown) => `${to}\n${topic}`;
+  const sleptAtMs = new Map(all.filter(isAsleep).map((one) => [keyOf(one), one.atMs]));
+  if (sleptAtMs.size === 0) return all;
+  const current = all.filter((one) => one.atMs >= (sleptAtMs.get(keyOf(one)) ?? 0));
+  const awake = new Set(current.filter((one) => !isAsleep(one)).map(keyOf));
+  return current.filter((one) => !isAsleep(one) || !awake.has(keyOf(one)));
 }
 
 export function figuresWhere(figures: LastFigures, isWanted: (one: LastKnown | LastStandby) => boolean): LastFigures {
@@ -119,6 +130,11 @@ export class OwnFigures {
       const last = { topic, to, segmentId, atMs, ...rest };
       if (last.entries !== undefined) this.backlogs.set(backlogKey(last), last);
     }
+  }
+
+  noteAsleep({ topic, to, completeBeforeMs }: DirectionLag, atMs: number): void {
+    const last = { topic, to, atMs, entries: 0, completeBeforeMs };
+    this.backlogs.set(backlogKey(last), last);
   }
 
   /** The moved backlog of a scalable topic is in no segment's figure. Several subscriptions lack the same messages. */

@@ -62,7 +62,7 @@ export interface Health {
     readonly cluster: string;
     /** When that was noticed, in milliseconds since the epoch. */
     readonly sinceMs: number;
-    /** What the cluster had not replicated when it last answered: one for each direction of a classic topic, and for each segment of another. */
+    /** What the cluster had not replicated when it last answered: one for each direction of a classic or sleeping topic, and for each segment of another. */
     readonly lastKnown: readonly {
       readonly topic: string;
       readonly to: string;
@@ -73,7 +73,7 @@ export interface Health {
       readonly messages?: number | undefined;
       /** True if `messages` was estimated from a number of entries. */
       readonly isEstimate?: boolean | undefined;
-      /** Of a segment: its backlog. */
+      /** Of a segment or a sleeping topic: its backlog. */
       readonly entries?: number | undefined;
       /** As in the lag. */
       readonly completeBeforeMs?: number | undefined;

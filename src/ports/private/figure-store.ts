@@ -6,6 +6,8 @@ export interface FigureStore {
   readonly isCurrent: boolean;
   /** Needs no request. */
   read(from: string): LastFigures;
+  /** By subscription of a scalable topic: the active cluster of the stored roles. Needs no request. */
+  activeClusters(topic: string): ReadonlyMap<string, string>;
   write(from: string, figures: LastFigures): Promise<void>;
 }
 

@@ -18,6 +18,7 @@ import {
   silentClusters,
   withUnreadSource,
 } from '../../core/health/index.js';
+import { coverOf } from '../../core/selection/index.js';
 import { callHost, getOrCreate, sleepOrAbort, timeOfDay } from '../../platform/index.js';
 import type { FigureKeeper, FigureStore } from '../../ports/private/index.js';
 import type { Context } from './context.js';
@@ -26,6 +27,8 @@ import type { Obstacle, SupervisedTopicStatus } from './types.js';
 
 /** The pause between two comparisons with the stored figures. It grows with their number. */
 const COMPARE = { leastMs: 3_000, msPerFigure: 2 };
+/** A process stores the figures of at most this many sleeping topics, because an idle topic must cost nearly nothing. */
+const MAX_SLEEPING = 1_000;
 
 export class Outages {
   /** By cluster: since when it has not answered, in milliseconds since the epoch. */
@@ -38,7 +41,7 @@ export class Outages {
 
   constructor(
     private readonly context: Context,
-    private readonly topics: Pick<Topics, 'ready' | 'job'>,
+    private readonly topics: Pick<Topics, 'ready' | 'job' | 'sleeping' | 'table'>,
   ) {}
 
   readonly isSilent = (cluster: string): boolean => this.silent.has(cluster);
@@ -58,6 +61,24 @@ export class Outages {
       const back = job.lags().flatMap(({ topic, from, to }) => (to === cluster ? { topic, to: from } : []));
       return withUnreadSource(all, cluster, back);
     }, lags);
+  }
+
+  /** Adds the subscriptions that are active on a cluster that answers. No follower starts while their standby is silent. */
+  withSilentStandbys(status: SupervisedTopicStatus): SupervisedTopicStatus {
+    const settings = this.topics.table.rows.get(status.topic)?.plan.settings;
+    if (this.silent.size === 0 || status.isClassic || settings === undefined) return status;
+    const subscriptions = [...status.subscriptions];
+    for (const to of new Set(settings.directions.flat().filter(this.isSilent))) {
+      for (const [from, store] of this.storesFor(to).filter(([name]) => !this.isSilent(name))) {
+        for (const [subscription, active] of store.activeClusters(status.topic)) {
+          const isShown = subscriptions.some((one) => one.subscription === subscription && one.to === to);
+          if (active !== from || isShown || coverOf(settings.subscriptions, subscription) !== 'listed') continue;
+          const failure = `${to} does not answer`;
+          subscriptions.push({ subscription, from, to, repeats: undefined, ageMs: undefined, failure });
+        }
+      }
+    }
+    return { ...status, subscriptions };
   }
 
   /** The address of a cluster that has been used before is hardly the cause of its silence. */
@@ -112,6 +133,8 @@ export class Outages {
   /** Writes the records that are due. Processes can overwrite each other's figures, and then write theirs again. */
   private store(): void {
     const nowMs = this.context.clock.now();
+    for (const lag of this.topics.sleeping?.provenLags(MAX_SLEEPING) ?? [])
+      if (!this.isSilent(lag.from)) this.ownOf(lag.from).noteAsleep(lag, this.timeOfDay);
     for (const from of this.context.clusters.keys()) {
       const oldestMs = this.oldestMs(from);
       for (const [to, store] of this.storesFor(from)) {

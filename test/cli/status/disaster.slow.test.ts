@@ -94,6 +94,62 @@ describe('after the loss of the active cluster', () => {
       );
     }));
 
+  it.for(['billing', '*'])('a new process advises no second failover of the scalable subscription %s', (name) =>
+    onStage({ senders: [] }, async (stage) => {
+      createScalable(stage);
+      const settings = { topics: { [EVENTS]: { ...SYNCED, subscriptions: [name] } } };
+      const first = stage.program('first', settings);
+      await pass(20_000);
+      await stage.call(`resync ${EVENTS} billing --from a --to b --yes`, settings);
+      await pass(40_000);
+      stage.broker('a').end('killed');
+      await first.stop();
+      expect((await stage.call('switch --all --lost a --to b', { ...settings, name: 'switch' })).code).toBe(0);
+      const program = stage.program('new', settings);
+      await pass(60_000);
+      const text = await screenOf(program);
+      expect(text).toContain('Bring a back: 1 subscription is active on b');
+      expect(text).not.toContain('--lost');
+    }),
+  );
+
+  it('a new process shows that nothing was waiting in a topic that has slept for long', () =>
+    onStage({ senders: [] }, async (stage) => {
+      createScalable(stage);
+      const settings = { topics: { [EVENTS]: {} }, sleepAfterSeconds: 5 };
+      const first = stage.program('first', settings);
+      await pass(300_000);
+      expect(first.status().topics).toMatchObject([{ isAsleep: true }]);
+      stage.broker('a').end('killed');
+      const lostAtMs = Date.now();
+      await first.stop();
+      const program = stage.program('new', settings);
+      await pass(60_000);
+      expect(await screenOf(program)).toMatch(/^a has not answered since .*no message was waiting on a/s);
+      const ageMs = lostAtMs - (program.status().outages?.[0]?.lastKnown[0]?.completeBeforeMs ?? 0);
+      expect(ageMs).toSatisfy((ms: number) => ms >= 0 && ms < 130_000);
+    }));
+
+  it.for(['is killed', 'hangs', 'loses its lock'])(
+    'the problem of a stopped standby lasts while the cluster %s',
+    (how) =>
+      onStage({}, async (stage) => {
+        const program = await protect(stage);
+        await drill(stage, 'b');
+        if (how === 'hangs') stage.network.route('test', 'a').block();
+        else if (how === 'is killed') stage.broker('a').end('killed');
+        else {
+          const { lockTopic } = stage.connect('a');
+          stage.broker('a').ownerless.add(lockTopic);
+          stage.broker('a').unload(lockTopic);
+        }
+        for (let second = 0; second < 90; second++, await pass(1_000)) {
+          expect(codesOf(program)).toContain('syncingStopped');
+          expect(program.status().topics[0]?.subscriptions).toMatchObject([{ state: 'stopped' }]);
+        }
+      }),
+  );
+
   it('a first start advises no failover, because the address may be wrong, and is not up to date', () =>
     onStage({ senders: ['a', 'b'] }, async (stage) => {
       stage.broker('a').end('killed');

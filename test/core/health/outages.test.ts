@@ -68,3 +68,12 @@ it('a moved backlog counts once for all subscriptions, stays while it is not mea
   };
   expect([after({ movedMisses: 4 }, { movedMisses: 9 }), after({}), after({ misses: 0 })]).toEqual([9, 9, 0]);
 });
+
+it('the figure of a sleeping topic replaces the older ones of its segments, until one of them has a newer one', () => {
+  const place = { topic: 't', to: 'b' };
+  const before = { ...place, segmentId: 0, atMs: 1, entries: 7 };
+  const asleep = { ...place, atMs: 2, entries: 0 };
+  const after = { ...place, segmentId: 1, atMs: 3, entries: 4 };
+  expect(newestFigures([{ lastKnown: [before, asleep] }]).lastKnown).toEqual([asleep]);
+  expect(newestFigures([{ lastKnown: [before, asleep, after] }]).lastKnown).toEqual([after]);
+});

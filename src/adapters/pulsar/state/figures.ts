@@ -2,6 +2,7 @@
 import { gunzipSync, gzipSync } from 'node:zlib';
 import { record, text, versioned } from '../../../core/forms/index.js';
 import { countFigures, LAST_FIGURES, type LastFigures, NO_FIGURES, worseHalf } from '../../../core/health/index.js';
+import { CLUSTER_ROLES } from '../../../core/subscriptions/index.js';
 import type { CursorWrite } from '../../../ports/index.js';
 import type { FigureStore } from '../../../ports/private/index.js';
 import type { StateFold } from './fold.js';
@@ -34,8 +35,26 @@ export class StateFigures implements FigureStore {
     return this.parsed.get(from)?.figures ?? NO_FIGURES;
   }
 
+  activeClusters(topic: string): ReadonlyMap<string, string> {
+    const actives = new Map<string, string>();
+    for (const [subscription, value] of this.fold.roles.get(topic) ?? []) {
+      const active = activeOf(value);
+      if (active !== undefined) actives.set(subscription, active);
+    }
+    return actives;
+  }
+
   async write(from: string, figures: LastFigures): Promise<void> {
     await this.log.append(figuresKey(from), countFigures(figures) === 0 ? undefined : formatFigures(figures));
+  }
+}
+
+/** Without a readable role, the status advises the switch, which reports the damage. */
+function activeOf(roles: unknown): string | undefined {
+  try {
+    return CLUSTER_ROLES.parse(roles).active;
+  } catch {
+    return undefined;
   }
 }
 

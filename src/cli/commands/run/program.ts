@@ -176,7 +176,10 @@ export class Program {
         ...(catchUps && { catchUps }),
         ...(outages && { outages }),
         ...(totals && { totals }),
-        topics: topics.filter(({ directions, isAsleep, isClassic }) => isAsleep || isClassic || directions.length > 0),
+        topics: topics.filter(
+          ({ directions, subscriptions, isAsleep, isClassic }) =>
+            isAsleep || isClassic || directions.length > 0 || (outages && subscriptions.length > 0),
+        ),
         obstacles,
         budget: { ...config.budget, ...supervisor.slowPath.report() },
       },

@@ -55,6 +55,16 @@ export class SleepReport {
     };
   }
 
+  /** The directions that are up to date, of at most `limit` sleeping topics. */
+  *provenLags(limit: number): Iterable<DirectionLag> {
+    let count = 0;
+    for (const row of this.table.owned) {
+      if (!this.sleeps(row)) continue;
+      if (++count > limit) return;
+      yield* this.lagsOf(row).filter(({ state }) => state === 'upToDate');
+    }
+  }
+
   /** The sleeping topics that lack a cluster or a direction. */
   incomplete(): readonly SupervisedTopicStatus[] {
     const found: SupervisedTopicStatus[] = [];
