@@ -124,7 +124,8 @@ export class Roles {
     this.differences.set(key, waits && difference !== 'none' ? 'unproven' : undefined);
   }
 
-  private async store(view: ClusterView, name: string): Promise<void> {
+  /** Stores the role of the latest decision. */
+  async store(view: ClusterView, name: string): Promise<void> {
     const key = keyOf(view, name);
     const one = view.of(name);
     if (this.verdictOf(view, name)?.state === 'mirror' && one.mirrorUse !== 'used') one.confirmMirror();

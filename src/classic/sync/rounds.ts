@@ -82,6 +82,8 @@ export class Rounds {
     this.attendedAtMs = this.options.clock.now();
     let isCreated = false;
     for (const name of wanted) {
+      // The standby is read first, and the reading of the active cluster can end a doubt about it.
+      if (to.of(name).mirrorUse === 'unknown') await roles.store(to, name);
       const work = lines.workOn(name);
       if (work !== 'acknowledge' && work !== 'keep') continue;
       const role = { ...roles.activationFor(from, name, from.cluster), isGuess: work === 'keep' || undefined };
