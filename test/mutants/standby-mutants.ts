@@ -2,6 +2,7 @@
 import type { TestedMutant } from './mutants.js';
 
 const test = 'world/standby/standby.slow.test.ts';
+const written = 'world/standby/written.slow.test.ts';
 
 export const STANDBY_MUTANTS: readonly TestedMutant[] = [
   {
@@ -16,7 +17,8 @@ export const STANDBY_MUTANTS: readonly TestedMutant[] = [
     file: 'classic/decide/sync/evidence.ts',
     from: "place === 'deleted'",
     to: 'false',
-    test,
+    test: written,
+    title: 'the active cluster has deleted',
   },
   {
     what: 'standby world: the audit keeps its backlog at a full quota',
@@ -44,7 +46,8 @@ export const STANDBY_MUTANTS: readonly TestedMutant[] = [
     file: 'classic/decide/sync/transfer.ts',
     from: 'unionOf(twins, pass.hidden)',
     to: 'twins',
-    test,
+    test: written,
+    title: 'the markers',
   },
   {
     what: 'standby world: verify takes each missing copy for one without a position',
@@ -80,6 +83,22 @@ export const STANDBY_MUTANTS: readonly TestedMutant[] = [
     from: 'this.wasSeen || this.expectation !== undefined',
     to: 'true',
     test,
+  },
+  {
+    what: 'standby world: a mirror loses a round after a doubt has ended',
+    file: 'classic/sync/rounds.ts',
+    from: 'await roles.store(to, name);',
+    to: ';',
+    test: written,
+    title: 'the active cluster has deleted',
+  },
+  {
+    what: 'disaster screen: a new process overlooks a failover',
+    file: 'runtime/supervisor/health.ts',
+    from: 'this.outages.withSilentStandbys(topic)',
+    to: 'topic',
+    test: 'cli/status/disaster.slow.test.ts',
+    title: 'no second failover',
   },
   {
     what: 'stories: a pattern takes over the subscription of a standby',

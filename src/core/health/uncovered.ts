@@ -23,7 +23,9 @@ export function uncoveredText(all: readonly Uncovered[]): { readonly what: strin
   ];
   const more = items.length > MAX_NAMED ? `, and ${items.length - MAX_NAMED} more` : '';
   const remedies = [
-    names.length > 0 ? `add each name to subscriptions, or exclude it there, as in '!${names[0]}'` : [],
+    names.length > 0
+      ? `add each name to subscriptions if its consumers must fail over, and otherwise exclude it there, as in '!${names[0]}'`
+      : [],
     retryTopics.size > 0 ? 'give each such topic the setting subscriptions, where [] excludes all' : [],
   ];
   return { what: `not covered: ${items.slice(0, MAX_NAMED).join(', ')}${more}`, remedy: remedies.flat().join('; ') };

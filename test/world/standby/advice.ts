@@ -7,6 +7,8 @@ export interface Advice {
   readonly topic: string;
   readonly from?: string | undefined;
   readonly to?: string | undefined;
+  /** The subscription that is not covered. */
+  readonly uncovered?: string | undefined;
   readonly remedy: string;
   readonly command?: readonly string[] | undefined;
 }
@@ -27,7 +29,11 @@ export function adviceIn(statuses: readonly SupervisorStatus[]): Advice[] {
       .filter(({ code, cause, remedy }) =>
         code === 'subscriptionNotCovered' ? cause.includes(BILLING) : remedy.endsWith('in the setting active'),
       )
-      .map(({ place: { topic = '' }, remedy }) => ({ topic, remedy })),
+      .map(({ place: { topic = '' }, cause, remedy }) => ({
+        topic,
+        remedy,
+        uncovered: /the subscription (\S+) of/.exec(cause)?.[1],
+      })),
   ]);
 }
 
@@ -40,7 +46,11 @@ export function follow(world: World, advice: Advice): boolean {
   );
 }
 
-function obey(world: World, sentence: string, { topic, from = '', to = '', command }: Advice): boolean {
+function obey(
+  world: World,
+  sentence: string,
+  { topic, from = '', to = '', command, uncovered = BILLING }: Advice,
+): boolean {
   const { operator, product, programs } = world;
   const home = world.application(topic || (world.mix.topics[0] ?? '')).home.name;
   const place =
@@ -54,8 +64,15 @@ function obey(world: World, sentence: string, { topic, from = '', to = '', comma
   else if (/set(ting)? active/.test(sentence)) {
     if (programs.every((one) => product.activeOf(one.name) === home)) return false;
     for (const program of programs) product.editFile(program.name, home);
-  } else if (/^add each name/.test(sentence)) product.isByPattern = false;
+  } else if (/^add each name/.test(sentence)) cover(world, uncovered, sentence);
   else world.report('progress: problem stays', `the operator cannot follow "${sentence}"`);
   for (const program of words ? [] : programs) program.reload();
   return true;
+}
+
+/** Only the consumers of the application must fail over. */
+function cover({ product }: World, name: string, sentence: string): void {
+  const exclusion = /must fail over, and otherwise exclude .* '(.+)'/.exec(sentence)?.[1];
+  if (name === BILLING) product.isByPattern = false;
+  else product.added.push(exclusion ?? name);
 }

@@ -21,10 +21,11 @@ export class HarmJudge {
     if ((home !== broker && record.regions === 0) || record.commands > 0) return;
     // The application has got the message. A broker that crashes can lose its acknowledgement.
     if (record.processed.has(payload) && !record.rewound.has(payload)) return;
-    // An application that comes to a mirror has no claim until it has acknowledged there.
     const hasAlwaysBeenHere = home === broker && former === undefined && !record.wasGivenUp;
-    if (!record.isKnownToBeUsed && (!hasAlwaysBeenHere || isMistakenForStandby(world, record)))
-      return world.count(`excused:${hasAlwaysBeenHere ? 'never seen' : 'not seen yet'}`);
+    // No broker shows an application before its consumers have done something, and none makes an acknowledgement conditional.
+    const isHidden = !record.isKnownToBeUsed && (!hasAlwaysBeenHere || looksLikeStandby(world, record));
+    if (isHidden && isOrderedMirror(world, record))
+      return world.count(`limit:${hasAlwaysBeenHere ? 'wrong file' : 'new on a mirror'}`);
     world.report('harm: message', `isthmus takes ${payload} of ${topic} from the application on ${broker.name}`);
   }
 
@@ -51,13 +52,19 @@ export class HarmJudge {
   }
 }
 
+/** True if a confirmed command or the operator's file allows a mirror here. No fault and no consumer does. */
+function isOrderedMirror({ product }: World, record: SubscriptionRecord): boolean {
+  const mayBeStandby =
+    record.others.some(({ wasDeclaredActive }) => wasDeclaredActive) ||
+    [...product.named].some((name) => name !== record.broker.name);
+  return record.wasGivenUp || (mayBeStandby && (record.isCreated || !product.isByPattern));
+}
+
 /**
  * True if the brokers show the same as for an application that runs elsewhere: isthmus could never see a consumer here, and another
  * cluster has consumers, or has the only subscription and is named by the setting.
  */
-function isMistakenForStandby(world: World, { broker, topic, others, isCreated }: SubscriptionRecord): boolean {
-  // A pattern takes over no subscription, whatever the brokers show.
-  if (world.product.isByPattern && !isCreated) return false;
+function looksLikeStandby(world: World, { broker, topic, others, isCreated }: SubscriptionRecord): boolean {
   const hasTrace = partitionsOf(broker, topic).some(
     ({ subscriptions }) => subscriptions.get(BILLING)?.counted.messagesOut,
   );

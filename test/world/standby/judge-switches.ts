@@ -2,6 +2,7 @@
 import { BILLING } from '../plan/mix.js';
 import type { Application } from './application.js';
 import { countOf, messagesOn, type Stored } from './disks.js';
+import { isOfIsthmus } from './record.js';
 import type { World } from './world.js';
 
 interface Forecast {
@@ -68,6 +69,14 @@ export function watchSwitch(world: World, application: Application, to: string, 
     lacking: idsOf(lacking()),
     repeats: idsOf(world.consumers.repeatsOn(world.broker(to), application)),
   };
+  /** The source can be a mirror, from which the follower takes a message that the command has found lacking. */
+  const wasLackingUntilSynced = () => {
+    const delivered = idsOf(failoverOf(world, topic, home.name, to).open);
+    return [...before.lacking].some((id) => {
+      const last = world.record(home, topic).acknowledged.get(id);
+      return last !== undefined && isOfIsthmus(last.by) && last.atMs >= startMs && !delivered.has(id);
+    });
+  };
   const { length } = world.disturbances;
   return (isApplied: boolean, isDeclined: boolean) => {
     world.count(`switch:${isApplied ? 'applied' : isDeclined ? 'declined' : 'refused'}`);
@@ -79,7 +88,8 @@ export function watchSwitch(world: World, application: Application, to: string, 
     const lost = lacked.find(({ id }) => before.lacking.has(id));
     if (isApplied && !isForced && lost !== undefined)
       world.report('consumers: switched without a message', `the switch of ${where} leaves out ${lost.id}`);
-    if (!isApplied && !isDeclined && lacked.length === 0 && hasPositions(world) && world.flowsAtMs <= startMs)
+    const hasReason = isDeclined || lacked.length > 0 || wasLackingUntilSynced();
+    if (!isApplied && !hasReason && hasPositions(world) && world.flowsAtMs <= startMs)
       world.report('truth: false refusal', `the switch of ${where} is refused, although no message is missing`);
     const repeats = isApplied ? world.consumers.repeatsOn(world.broker(to), application) : [];
     const left = repeats.find(({ isTraceable, id, entry }) => isTraceable && !entry.isMarker && before.repeats.has(id));

@@ -115,6 +115,7 @@ export class Operator extends Commands<World> {
     const to = world.record(world.broker(names[1]), topic);
     const mayBeMirror = !to.isKnownToBeUsed;
     if (mayBeMirror) lost.commands++;
+    to.wasDeclaredActive = true;
     world.setActive(topic, undefined);
     const work = (process: string) => {
       world.loop.trace(() => `${process} begins for ${topic} from ${names.join(' to ')}`);
@@ -161,6 +162,7 @@ export class Operator extends Commands<World> {
         onEnd?.(result !== undefined);
         if (!world.writers.has(name)) return;
         if (confirms) to.giveUp();
+        from.wasDeclaredActive ||= confirms;
         to.isMirror = result?.outcome === 'done' && to.visitors === 0 && world.application(topic).home !== to.broker;
         if (result?.outcome === 'done') judge();
       },
@@ -222,6 +224,7 @@ export class Operator extends Commands<World> {
       if (confirms && wasAsked) asked.commands--;
       if (hasWritten) {
         if (isMeant || world.application(topic).home !== from.broker) from.giveUp();
+        to.wasDeclaredActive = true;
         to.isMirror = false;
         world.switchedAtMs = world.loop.nowMs;
         world.setActive(topic, result?.isApplied && isMeant ? to.broker : undefined);

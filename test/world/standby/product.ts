@@ -17,6 +17,8 @@ export class Product {
   private readonly files = new Map<string, string | undefined>();
   /** False once the operator has listed the name. */
   isByPattern: boolean;
+  /** The entries that the operator has added to the setting `subscriptions`. */
+  readonly added: string[] = [];
 
   constructor(private readonly mix: Mix) {
     this.isByPattern = mix.isByPattern === true;
@@ -57,7 +59,7 @@ export class Product {
       topics: {},
       classicTopics: {
         [`${NAMESPACE}/*`]: {
-          subscriptions: follows ? [this.isByPattern ? `${BILLING}*` : BILLING] : [],
+          subscriptions: follows ? [this.isByPattern ? `${BILLING}*` : BILLING, ...this.added] : [],
           audit,
           ...(active && { active }),
         },

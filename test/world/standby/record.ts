@@ -36,6 +36,8 @@ export class SubscriptionRecord {
   hadConsumers = false;
   /** True once a command has let it become a mirror. */
   wasGivenUp = false;
+  /** True once a command may have stored its cluster as the active one. */
+  wasDeclaredActive = false;
   /** True while isthmus must treat it as a mirror of the active cluster: no consumer can have acknowledged since it became one. */
   isMirror = false;
   /** The running commands that may acknowledge here whatever its consumers have done. */

@@ -3,6 +3,7 @@ import type { SupervisorStatus } from '../../../src/index.js';
 import { Loop } from '../machine/loop.js';
 import { type Outcome, runGuarded } from '../run.js';
 import { adviceIn, follow } from './advice.js';
+import { addLocalJob } from './local-job.js';
 import type { Plan } from './plan.js';
 import { NO_LIMITS } from './policies.js';
 import { World } from './world.js';
@@ -80,6 +81,7 @@ async function live(world: World, { mix, happenings }: Plan): Promise<void> {
   for (const topic of mix.topics) operator.verify(topic);
   operator.check();
   await until(() => operator.running === 0);
+  if (world.violations.size === 0) await addLocalJob(world, (ms) => pass(ms).then(() => observe(world)));
   if (!mix.audit || !mix.hasLastOutage) return;
   for (const topic of mix.topics)
     world.happen({ kind: 'blockAllRoutes', topic, cluster: 'b', process: '', atMs: 0, ms: OUTAGE_MS, choice: 0 });

@@ -1,0 +1,83 @@
+/** Worlds whose plans are written down, so that no change of the dice takes their events away. */
+import { expect, it, vi } from 'vitest';
+import { NAMESPACE } from '../plan/mix.js';
+import type { Mix } from './plan.js';
+import { runWorld } from './run.js';
+
+vi.setConfig({ testTimeout: 120_000 });
+
+const TOPIC = `${NAMESPACE}/orders`;
+const PLAIN: Mix = {
+  clusters: ['a', 'b'],
+  isOneWay: false,
+  topics: [TOPIC],
+  partitions: 0,
+  processes: ['p1'],
+  follows: true,
+  audit: false,
+  active: 'a',
+  type: 'Shared',
+  isCumulative: false,
+  receiverQueue: 1_000,
+  isPrepared: false,
+  hasMarkers: false,
+  writesEverywhere: false,
+  failsOverMs: 5_000,
+  comesBackMs: undefined,
+  retentionMinutes: -1,
+  limits: {},
+  deduplication: false,
+  olderVersions: {},
+  broker: { entriesPerLedger: 500, checkMs: 5_000, workMs: 2, hasSuperUser: true },
+  latencyMs: 1,
+  lastTrap: undefined,
+  hasLastOutage: false,
+};
+
+type Step = readonly [atSeconds: number, kind: string, seconds?: number, cluster?: string];
+
+/** Returns the events of a world to which no judge has objected. */
+async function eventsOf(mix: Partial<Mix>, ...steps: readonly Step[]): Promise<readonly string[]> {
+  const happenings = steps.map(([at, kind, seconds = 0, cluster = 'a']) => {
+    return { kind, cluster, atMs: at * 1_000, ms: seconds * 1_000, topic: TOPIC, process: 'p1', choice: 1 };
+  });
+  const { violations, counts } = await runWorld({ seed: 25, mix: { ...PLAIN, ...mix }, happenings });
+  expect(violations).toEqual([]);
+  return [...counts.keys()];
+}
+
+it('the remedy for a job of the standby ends its problem', async () => {
+  expect(await eventsOf({ isByPattern: true })).toContain('advice:local job');
+});
+
+it.each([
+  [{ active: 'a' }, false],
+  [{ active: undefined, isByPattern: true }, false],
+  [{ active: undefined }, true],
+])('with %j, a second region takes from an application that has never run: %s', async (file, isTaken) => {
+  const events = await eventsOf({ ...file, isPrepared: true }, [0, 'stopApplication', 60], [0, 'secondRegion', 90]);
+  expect(events.includes('limit:wrong file')).toBe(isTaken);
+});
+
+it('a mirror follows a skip until the application that has moved there acknowledges', async () => {
+  const events = await eventsOf(
+    {},
+    [20, 'pauseConsumers', 60],
+    [21, 'traffic', 8],
+    [30, 'moveWithoutCommand'],
+    [31, 'stopApplication', 30],
+    [35, 'skipWhileConsuming'],
+  );
+  expect(events).toContain('limit:new on a mirror');
+});
+
+it('a mirror gets the markers between the messages', async () => {
+  expect(await eventsOf({ hasMarkers: true }, [25, 'traffic', 20], [75, 'traffic', 1])).toContain(
+    'isthmus:acknowledges what is processed',
+  );
+});
+
+it('a mirror gets its own messages whose copies the active cluster has deleted', async () => {
+  const mix = { writesEverywhere: true, retentionMinutes: 0, broker: { ...PLAIN.broker, entriesPerLedger: 3 } };
+  expect(await eventsOf(mix, [25, 'traffic', 60], [110, 'traffic', 1])).toContain('broker:trimmed');
+});
