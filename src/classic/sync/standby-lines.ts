@@ -18,6 +18,8 @@ export interface LinesOptions {
 /** A round that takes longer makes the last number too low. */
 export const LATE_MS = 30_000;
 
+const FIRST_ROUND = 'the first round has not ended yet';
+
 type Line = Partial<Omit<FollowedSubscription, 'subscription' | 'from' | 'to' | 'ageMs'>> & { readonly atMs: number };
 
 /** `compare`: the rule needs the difference of the two clusters. `keep`: the same for a mirror by guess, which has its figures. */
@@ -48,7 +50,9 @@ export class StandbyLines {
     return [...this.known].flatMap(([subscription, { atMs, repeats, failure, ...rest }]) => {
       const ageMs = this.options.clock.now() - atMs;
       const late = ageMs > LATE_MS ? `${to.cluster} has not caught up for more than ${LATE_MS / 1_000} s` : undefined;
-      const line = { subscription, from: from.cluster, to: to.cluster, repeats, ageMs, ...rest };
+      const isBeingCreated = rest.state === 'mirror' && failure === FIRST_ROUND && !to.of(subscription).exists;
+      const standby: typeof rest = isBeingCreated ? { state: 'waiting' } : rest;
+      const line = { subscription, from: from.cluster, to: to.cluster, repeats, ageMs, ...standby };
       const unread = rest.state === 'stopped' ? undefined : (from.failure ?? from.omission);
       return this.isWanted(subscription) ? { ...line, failure: unread ?? failure ?? late } : [];
     });
@@ -70,13 +74,13 @@ export class StandbyLines {
       this.known.delete(name);
       return undefined;
     }
-    if (!this.known.has(name)) this.note(name, { failure: 'the first round has not ended yet' });
+    if (!this.known.has(name)) this.note(name, { failure: FIRST_ROUND });
     const failure = from.failure ?? to.failure;
     // The round finds out why the clusters do not share the topic.
     if (verdict === undefined || !this.roles.isShared(from, to, name)) return this.unless(name, failure, 'compare');
     const { state, advice, failure: held } = standbyReport(verdict, this.situationOf(name));
     const isMirror = verdict.state === 'mirror';
-    if (isMirror && this.of(name)?.state !== state) this.note(name, { failure: 'the first round has not ended yet' });
+    if (isMirror && this.of(name)?.state !== state) this.note(name, { failure: FIRST_ROUND });
     this.note(name, isMirror ? { state, advice, isNearQuota: undefined } : { state, advice, repeats: undefined });
     if (isMirror) return this.unless(name, failure ?? this.obstacleOf(name), verdict.isGuess ? 'keep' : 'acknowledge');
     // Its growing backlog would hide what the consumers of a stopped standby have taken, so that is searched for.

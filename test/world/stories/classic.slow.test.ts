@@ -145,6 +145,20 @@ for (const flag of ['--from', '--lost']) {
   );
 }
 
+story(
+  'a standby is not called a mirror while its subscription is still being created',
+  { partitions: 0 },
+  async (stage) => {
+    const program = stage.run(ALL);
+    const states: unknown[] = [];
+    stage.west.broker.observer.onSubscribed = (_, name) => {
+      if (name === 'billing') states.push(...linesOf(program).map(({ state }) => state));
+    };
+    await wait(25);
+    expect([states, linesOf(program)[0]?.state]).toEqual([['waiting'], 'mirror']);
+  },
+);
+
 story('the status names --lost for a stopped standby, although the dead cluster has no leader', {}, async (stage) => {
   const first = await mirrored(stage);
   await first.stop();
