@@ -1,7 +1,7 @@
 /** Runs a follower for each topic of `classicTopics` that has `subscriptions`. The leader of the active cluster follows. */
 
 import type { Condition } from '../../core/health/index.js';
-import { classicSettingsFor, type Selection } from '../../core/selection/index.js';
+import { classicSettingsFor, coverOf, type Selection } from '../../core/selection/index.js';
 import { replicatedSubscriptionText } from '../../core/subscriptions/index.js';
 import { ConcurrencyLimit, getOrCreate } from '../../platform/index.js';
 import { isReplicatedByPulsar } from '../decide/index.js';
@@ -113,6 +113,7 @@ export class ClassicFollowing {
           topics,
           subscriptions: roster.names,
           roster,
+          earlierLines: running?.lines().filter((one) => coverOf(subscriptions, one.subscription) === 'listed') ?? [],
           isByPattern: (name) => !subscriptions.includes(name),
           active: () => this.settings.get(topic),
           leads,

@@ -11,12 +11,15 @@ import { ClusterView, type ViewOptions } from './cluster-view.js';
 import { StandbyDirection } from './direction.js';
 import { Roles, type RolesOptions } from './roles.js';
 import { Rounds, type RoundsOptions } from './rounds.js';
+import { FIRST_ROUND } from './standby-lines.js';
 
 export interface ClassicFollowerOptions extends RolesOptions, RoundsOptions, Pick<ViewOptions, 'roster'> {
   readonly topics: readonly FollowedTopic[];
   /** Limits the partitions that are read at once on one cluster, or in one direction. */
   readonly turns: (...clusters: string[]) => ConcurrencyLimit;
   readonly random: Random;
+  /** The lines of the follower that this one replaces. The status shows them while this one starts. */
+  readonly earlierLines: readonly FollowedSubscription[];
 }
 
 /**
@@ -24,6 +27,8 @@ export interface ClassicFollowerOptions extends RolesOptions, RoundsOptions, Pic
  * the active cluster of a calm topic is asked less often.
  */
 const STATISTICS_EVERY = { usual: CALM_EVERY, calmActive: 5 * CALM_EVERY };
+/** A new follower has read its clusters after this time, unless they are silent. */
+const START_MS = 4 * ROUND_MS;
 const SLOW_ROUND_MS = 15_000;
 /** The shortest expiry of Pulsar is a minute. A namespace without one can have topics with their own. */
 const TOUCH = { shortestMs: 25_000, longestMs: 600_000, shareOfExpiry: 0.4 };
@@ -35,6 +40,7 @@ export class ClassicFollower {
   readonly roles: Roles;
   private readonly directions: readonly Rounds[];
   private readonly pace: Pace;
+  private readonly createdAtMs: number;
   /** Those of the stored roles, which each command raises. */
   private terms = '';
   private readonly stopping = sharedAbortController();
@@ -47,7 +53,8 @@ export class ClassicFollower {
       (one) => new ClusterView(one, { ...options, ...reading, onChange, turns: turns(one.cluster) }),
     );
     this.roles = new Roles(views, options);
-    this.pace = new Pace(options.clock.now());
+    this.createdAtMs = options.clock.now();
+    this.pace = new Pace(this.createdAtMs);
     this.directions = views.flatMap((from) =>
       views
         .filter((to) => to !== from)
@@ -67,7 +74,11 @@ export class ClassicFollower {
   }
 
   lines(): readonly FollowedSubscription[] {
-    return this.directions.flatMap((one) => one.lines.all());
+    const { clock, earlierLines } = this.options;
+    const own = this.directions.flatMap((one) => one.lines.all());
+    if (clock.now() - this.createdAtMs >= START_MS) return own;
+    const lacking = earlierLines.filter(({ subscription }) => own.every((one) => one.subscription !== subscription));
+    return [...own, ...lacking.map((line) => ({ ...line, failure: line.failure ?? FIRST_ROUND }))];
   }
 
   private pause(ms: number): Promise<unknown> {

@@ -18,7 +18,7 @@ export interface LinesOptions {
 /** A round that takes longer makes the last number too low. */
 export const LATE_MS = 30_000;
 
-const FIRST_ROUND = 'the first round has not ended yet';
+export const FIRST_ROUND = 'the first round has not ended yet';
 
 type Line = Partial<Omit<FollowedSubscription, 'subscription' | 'from' | 'to' | 'ageMs'>> & { readonly atMs: number };
 

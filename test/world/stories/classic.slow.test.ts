@@ -159,6 +159,16 @@ story(
   },
 );
 
+story('a change of the list leaves no gap in the line of a subscription that stays in it', {}, async (stage) => {
+  const program = await mirrored(stage);
+  const exclude = (name: string) =>
+    program.change({ topics: {}, classicTopics: { 'geo/shop/*': { ...ALL, subscriptions: ['*', `!${name}`] } } });
+  exclude('report');
+  for (let i = 0; i < 60; i++, await wait(0.2)) expect(linesOf(program)).toHaveLength(1);
+  exclude('billing');
+  expect(linesOf(program)).toEqual([]);
+});
+
 story('the status names --lost for a stopped standby, although the dead cluster has no leader', {}, async (stage) => {
   const first = await mirrored(stage);
   await first.stop();
