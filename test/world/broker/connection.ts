@@ -131,7 +131,7 @@ export class Connection implements Peer {
     this.broker.observer.onStep?.({ step, topic, process: this.process, isDurable });
   }
 
-  private receive(command: BaseCommand, entry: Uint8Array): void {
+  receive(command: BaseCommand, entry: Uint8Array): void {
     const { producers, consumers, watches } = this;
     if (command.ping) this.write({ pong: {} });
     else if (command.connect) this.connect(command.connect);

@@ -2,7 +2,17 @@
 import { ADMIN } from './access.js';
 import type { Broker } from './broker.js';
 import { type Policies, partitionNames, partsOf } from './disk.js';
-import { type Call, DONE, failure, type Handler, ofNamespace, ok, type Route, route } from './rest-route.js';
+import {
+  type Call,
+  DONE,
+  failure,
+  type Handler,
+  ofNamespace,
+  ok,
+  type Route,
+  route,
+  unknownRoute,
+} from './rest-route.js';
 import { deleteSchema } from './schemas.js';
 
 /** The policies that can be set, each with its member in the answer about a namespace, and its path below a topic if that differs. */
@@ -64,8 +74,7 @@ function describe({ disk, name: cluster }: Broker, namespace: string, policies: 
 function ofTopicPolicies(handle: (call: Call, own: Policies) => ReturnType<Handler>, isScalable = false): Handler {
   return (call) => {
     const { settings, disk } = call.broker;
-    if (isScalable && !settings.hasScalablePolicies)
-      return { status: 404, text: '<html><h2>HTTP ERROR 404 Not Found</h2></html>' };
+    if (isScalable && !settings.hasScalablePolicies) return unknownRoute(`/admin/v2/topic/${call.name}`);
     if (call.role !== ADMIN) return failure(403, 'Unauthorized to validateTopicPolicyOperation');
     if (!settings.hasTopicPolicies) {
       return failure(405, 'Topic level policies is disabled, to enable the topic level policy and retry.');

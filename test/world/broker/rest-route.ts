@@ -40,6 +40,11 @@ export function failure(status: number, reason: string): HttpAnswer {
   return { status, text: JSON.stringify({ reason: status === 500 ? wrapped : reason }) };
 }
 
+/** The answer of Pulsar's web server to a client that accepts JSON, if this version lacks the route. */
+export function unknownRoute(url: string): HttpAnswer {
+  return { status: 404, text: JSON.stringify({ message: 'Not Found', url, status: '404' }) };
+}
+
 export function ofNamespace(handle: (call: Call, policies: Policies) => ReturnType<Handler>): Handler {
   return (call) => {
     if (call.broker.foreignNamespaces.has(partsOf(call.name).namespace))

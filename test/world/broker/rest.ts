@@ -6,7 +6,7 @@ import { NotModelled } from './refusal.js';
 import { ATTRIBUTE_ROUTES } from './rest-attributes.js';
 import { CLASSIC_ROUTES } from './rest-classic.js';
 import { NAMESPACE_ROUTES } from './rest-namespaces.js';
-import { failure } from './rest-route.js';
+import { failure, unknownRoute } from './rest-route.js';
 import { SUBSCRIPTION_ROUTES } from './rest-subscriptions.js';
 import { TOPIC_ROUTES } from './rest-topics.js';
 
@@ -24,7 +24,7 @@ export function answerRest(broker: Broker, request: HttpRequest, answer: (answer
   if (isRefused) return answer(failure(503, 'The broker is too busy'));
   const line = `${method} ${url.pathname.replace(/^\/admin\/(v2\/)?/, '')}`;
   if (broker.settings.olderVersion !== undefined && / (scalable|segments)\//.test(line))
-    return answer({ status: 404, text: '<html><h2>HTTP ERROR 404 Not Found</h2></html>' });
+    return answer(unknownRoute(url.pathname));
   for (const [pattern, handle] of ROUTES) {
     const [, name = '', ...more] = pattern.exec(line) ?? [];
     if (name === '') continue;

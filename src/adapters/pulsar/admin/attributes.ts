@@ -20,13 +20,13 @@ import type { AdminCall } from './types.js';
  * The policies that are copied to a new classic topic: how long messages are kept, and how consumers get them. Policies for
  * replication, storage, rates and numbers of clients are not copied, because they concern one cluster.
  */
-const CLASSIC_POLICIES = [
+const COPIED_CLASSIC = [
   ...['retention', 'messageTTL', 'backlogQuotaMap', 'compactionThreshold', 'inactiveTopicPolicies'],
   ...['subscriptionExpirationTime', 'subscriptionTypesEnabled', 'delayedDelivery'],
 ];
 
 /** The same for a scalable topic, which has them under another path, and only since Pulsar 5.0.2. */
-const SCALABLE_POLICIES = ['retention', 'messageTTL', 'delayedDelivery', 'maxMessageSize'];
+const COPIED_SCALABLE = ['retention', 'messageTTL', 'delayedDelivery', 'maxMessageSize'];
 const policyPathOf = (path: string): string => path.replace(/^scalable\//, 'topic/');
 
 /** Reads a topic's properties, policies and subscriptions. Omits subscriptions whose names begin with `ownPrefix`. */
@@ -65,7 +65,7 @@ async function readScalable(path: string, read: Read): Promise<TopicAttributes> 
   const { properties, autoScalePolicy } = objectOf(metadata);
   const durable = await durableOnly(subscriptionsOf(stats), (id) => read(`${path}/segments/${id}/stats`));
   const policies: Record<string, unknown> = { autoScalePolicy };
-  for (const name of SCALABLE_POLICIES) policies[name] = await read(`${policyPathOf(path)}/${name}`);
+  for (const name of COPIED_SCALABLE) policies[name] = await read(`${policyPathOf(path)}/${name}`);
   return {
     properties: propertiesOf(properties),
     policies: present(policies),
@@ -76,7 +76,7 @@ async function readScalable(path: string, read: Read): Promise<TopicAttributes> 
 async function readClassic(path: string, statsOf: string, read: Read): Promise<TopicAttributes> {
   const [properties, stats] = await Promise.all([read(`${path}/properties`), read(`${statsOf}/stats`)]);
   const policies: Record<string, unknown> = {};
-  for (const name of CLASSIC_POLICIES) policies[name] = await read(`${path}/${name}`);
+  for (const name of COPIED_CLASSIC) policies[name] = await read(`${path}/${name}`);
   const durable = [...partitionIn(stats).subscriptions].filter(([name, one]) => one.durable && name !== COMPACTION);
   return {
     properties: propertiesOf(properties),
@@ -158,7 +158,7 @@ function* requestsFor(path: string, { properties, policies, subscriptions }: Top
       }
     } else {
       const query = label === 'messageTTL' || label === 'subscriptionExpirationTime' ? `?${label}=${value}` : '';
-      const owner = SCALABLE_POLICIES.includes(label) ? policyPathOf(path) : path;
+      const owner = COPIED_SCALABLE.includes(label) ? policyPathOf(path) : path;
       yield { label, part, call: { method: 'POST', path: `${owner}/${label}${query}`, body: value } };
     }
   }

@@ -10,6 +10,7 @@ import {
   systemTimer,
 } from '../../../platform/index.js';
 import type { Answer } from './exchange.js';
+import { FOREIGN_404, isOfPulsar } from './not-found.js';
 import { Redirects } from './redirects.js';
 import { RequestPace } from './request-pace.js';
 import type { AdminAnswer, AdminCall, AdminOptions, AdminResult } from './types.js';
@@ -144,6 +145,7 @@ function resultOf({ status, text }: Pick<Answer, 'status' | 'text'>): AdminResul
     case 403:
       return { type: 'unauthorized', reason };
     case 404:
+      if (!isOfPulsar(text)) return { type: 'unavailable', reason: `${FOREIGN_404}: ${reason}` };
       // If the broker that owns the topic has failed, other brokers answer with 404 and a reason that contains `/loadbalance/`.
       // This does not mean that the topic is missing.
       return { type: reason.includes('/loadbalance/') ? 'unavailable' : 'notFound', reason };

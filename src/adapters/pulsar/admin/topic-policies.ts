@@ -2,6 +2,7 @@
 import { namespaceOf } from '../../../core/selection/index.js';
 import { ConcurrencyLimit } from '../../../platform/index.js';
 import type { PulsarAdmin } from './admin.js';
+import { isAbsent } from './answers.js';
 import { type Values, valuesOf } from './limits.js';
 import { persistentPath, plainName, topicPath } from './paths.js';
 import { POLICIES, type Policy, policyNamed, policyValue, SCALABLE_POLICIES } from './policy-table.js';
@@ -76,7 +77,8 @@ export function scalablePolicies(
 export async function offersScalablePolicies(admin: PulsarAdmin, namespace: string): Promise<AdminResult<boolean>> {
   const path = `${scalablePolicyPath(`${namespace}/isthmus-probe`)}/messageTTL`;
   const probe = await admin.read(path, () => undefined, undefined, 'layout');
-  if (probe.type === 'unavailable') return probe;
+  const isAnswer = probe.type === 'unauthorized' || isAbsent(probe) || lacksTopicPolicies(probe);
+  if (probe.type !== 'ok' && !isAnswer) return probe;
   return {
     type: 'ok',
     value: probe.type === 'ok' || /(Scalable topic|Namespace|Tenant) (not found|does not exist)/.test(probe.reason),

@@ -1,5 +1,5 @@
 /** Reads the version of a cluster's brokers, at most once in a while for all topics. */
-import { type PulsarAdmin, TimedCache } from '../admin/index.js';
+import { isHidden, type PulsarAdmin, TimedCache } from '../admin/index.js';
 import { required } from '../topic/index.js';
 
 const VERSIONS = new TimedCache<string>(60_000);
@@ -11,7 +11,7 @@ export class BrokerVersion {
   read(): Promise<string> {
     return VERSIONS.get(this.admin, 'version', async () => {
       const answer = await this.admin.version();
-      if (answer.type === 'notFound' || answer.type === 'unauthorized') return '';
+      if (isHidden(answer)) return '';
       return required(answer, 'the version of the brokers').replaceAll('"', '').trim();
     });
   }

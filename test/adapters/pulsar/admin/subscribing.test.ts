@@ -42,7 +42,7 @@ async function brokerWith(own: object | number, { isServed = true, state = 'ACTI
     const answer = method === 'PUT' ? 204 : (answers[suffix] ?? 404);
     response
       .writeHead(typeof answer === 'number' ? answer : 200)
-      .end(typeof answer === 'number' ? '' : JSON.stringify(answer));
+      .end(JSON.stringify(typeof answer === 'number' ? { reason: `status ${answer}` } : answer));
   });
   return { url, admin: new PulsarAdmin({ urls: [url] }), puts };
 }

@@ -12,6 +12,7 @@ import { discardRulesOf } from '../../../../src/adapters/pulsar/source/discard-r
 import { verdictOf } from '../../../../src/cli/commands/check/check-moves.js';
 import { whyStopped } from '../../../../src/core/inventory/index.js';
 import { serve } from '../../../support/http.js';
+import { unknownRoute } from '../../../world/broker/rest-route.js';
 
 const recorded = (version: string) =>
   JSON.parse(readFileSync(new URL(`../../../fixtures/pulsar/policies/${version}.json`, import.meta.url), 'utf8'));
@@ -58,7 +59,9 @@ async function adminOf(answers: Record<string, unknown>): Promise<PulsarAdmin> {
     const [, policy] = /persistent\/t\/n\/x\/(.*)/.exec(path) ?? [];
     const answer = policy === undefined ? OLD.newNamespace : answers[policy];
     response.writeHead(path.includes('brokers') ? 401 : answer === undefined ? 404 : 200);
-    response.end(JSON.stringify(answer ?? undefined));
+    response.end(
+      response.statusCode === 404 ? unknownRoute(`/admin/v2/${path}`).text : JSON.stringify(answer ?? undefined),
+    );
   });
   return new PulsarAdmin({ urls: [url] });
 }

@@ -36,7 +36,7 @@ describe('the namespace of a destination', () => {
         return [200, topics.map((one) => `persistent://t/n/${one}`)];
       if (path.endsWith('/partitioned')) return [200, []];
       if (path.startsWith('brokers')) return [200, { clusterName: 'b' }];
-      if (method === 'GET') return path in stored ? [200, stored[path]] : [404];
+      if (method === 'GET') return path in stored ? [200, stored[path]] : [404, { reason: 'it does not exist' }];
       changes.push([path, body]);
       if (creating++ > 0) return [500, { reason: 'BadVersion' }];
       await new Promise(setImmediate);
