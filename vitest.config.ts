@@ -103,7 +103,7 @@ const OF_MUTATION: Options = {
 
 /** The files that take longest. Those that start brokers of their own are spread out, because together they overload two cores. */
 const LONG = [
-  'simulator/simulation worlds scalable-standby standby/standby switching stories',
+  'sweep simulator/simulation worlds scalable-standby standby/standby switching stories',
   'deployments limits takeovers losses moves scenarios switch messages recreated outages policies mesh older-releases',
 ].flatMap((names) => names.split(' '));
 

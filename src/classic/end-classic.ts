@@ -95,8 +95,9 @@ export async function* endClassic(
           continue;
         }
         if (!isDryRun) {
-          await ports.release(topic, keeper, facts);
+          // A repeated call finds the record only by this subscription.
           if (side === 'to') await ports.auditStore(topic, direction.from).save(undefined);
+          await ports.release(topic, keeper, facts);
         }
         yield { type: 'auditRemoved', cluster, ...direction };
       }

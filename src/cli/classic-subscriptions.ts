@@ -2,7 +2,7 @@ import type { ClassicSubscription } from '../classic/decide/index.js';
 import { classicNames } from '../classic/topics/index.js';
 import { isUnrelatedTopic } from '../classic/verify/index.js';
 import { classicSettingsFor, coverOf, listedSubscriptions, subscriptionsFor } from '../core/selection/index.js';
-import { sharedAbortController, systemClock } from '../platform/index.js';
+import { orUndefined, sharedAbortController, systemClock } from '../platform/index.js';
 import type { Call } from './arguments.js';
 import type { Cluster } from './cluster.js';
 import { type Config, isPattern, matches, namespaceOf } from './config/index.js';
@@ -76,8 +76,9 @@ export function commandOptions(move: ClassicMove, topic: string, subscription: s
 
 /** Copies and cursors have the names that Pulsar gives the clusters. Under others, all messages would seem to be missing. */
 export async function wrongNames({ source, destination }: ClassicMove): Promise<readonly string[]> {
+  // Without the lists, a wrong name still fails the command, which then finds no replicator.
   const lists = await Promise.all(
-    [source, destination].map(async (one) => (await one.classicTopics.brokers()).clusters),
+    [source, destination].map(async (one) => (await orUndefined(() => one.classicTopics.brokers()))?.clusters),
   );
   if (lists.includes(undefined)) return [];
   const known = [...new Set(lists.flat())];

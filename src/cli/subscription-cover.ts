@@ -1,6 +1,6 @@
 /** Finds the subscriptions of one topic that `switch` or `resync` takes, and what it leaves behind. */
 
-import { isAbsent, plainName, resultOf } from '../adapters/pulsar/admin/index.js';
+import { isAbsent, nameObstacle, plainName, resultOf } from '../adapters/pulsar/admin/index.js';
 import { applicationSubscriptions } from '../adapters/pulsar/cluster/index.js';
 import { pulsarSubscriptions } from '../adapters/pulsar/index.js';
 import { type ClassicSubscription, isSynced } from '../classic/decide/index.js';
@@ -13,6 +13,7 @@ import {
   listedSubscriptions,
   namespaceOf,
   retryTopicFinder,
+  retryTopicNames,
   settingsFor,
   subscriptionsFor,
   unlistedSubscriptions,
@@ -140,7 +141,7 @@ export async function leftBehind(move: ClassicMove, covers: readonly Cover[]): P
   const finders = new Map<string, Promise<ReturnType<typeof retryTopicFinder>>>();
   const finderOf = ({ topic, isClassic }: Cover) =>
     getOrCreate(finders, `${isClassic} ${namespaceOf(topic)}`, () =>
-      topicsIn(move, namespaceOf(topic), isClassic).then(retryTopicFinder, (error: unknown) => {
+      topicsIn(move, namespaceOf(topic), isClassic, covers).then(retryTopicFinder, (error: unknown) => {
         unknown.push(`the retry topics in ${namespaceOf(topic)} cannot be listed: ${messageOf(error)}`);
         return retryTopicFinder([]);
       }),
@@ -172,10 +173,27 @@ export async function leftBehind(move: ClassicMove, covers: readonly Cover[]): P
   return call.lost === undefined ? { leftOut: gaps, notes } : { notes: [...gaps, ...notes] };
 }
 
-/** Empty if the role has its permissions only on single topics. It cannot use a retry topic then. */
-async function topicsIn(move: ClassicMove, namespace: string, isClassic: boolean): Promise<readonly string[]> {
+/** A role that has its permissions only on single topics may not list the namespace. Then each possible retry topic is looked up. */
+async function topicsIn(
+  move: ClassicMove,
+  namespace: string,
+  isClassic: boolean,
+  covers: readonly Cover[],
+): Promise<readonly string[]> {
   const { admin } = askedOf(move);
   const listed = await (isClassic ? admin.persistentTopics(namespace) : admin.scalableTopics(namespace));
-  if (listed.type === 'unauthorized' || isAbsent(listed)) return [];
-  return resultOf(listed).map((name) => plainName(name).replace(/-partition-\d+$/, ''));
+  if (isAbsent(listed)) return [];
+  if (listed.type !== 'unauthorized')
+    return resultOf(listed).map((name) => plainName(name).replace(/-partition-\d+$/, ''));
+  const lookUps = covers
+    .filter((cover) => cover.isClassic === isClassic && namespaceOf(cover.topic) === namespace)
+    .flatMap(({ topic, names }) => retryTopicNames(topic, names))
+    .filter((topic) => isClassic || nameObstacle(topic) === undefined)
+    .map(async (topic) => {
+      const layout = await admin.layout(`${isClassic ? 'persistent' : 'topic'}://${topic}`);
+      if (layout.type === 'unauthorized' || isAbsent(layout)) return [];
+      resultOf(layout);
+      return [topic];
+    });
+  return (await Promise.all(lookUps)).flat();
 }

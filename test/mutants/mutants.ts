@@ -16,6 +16,7 @@ import { POSITION_MUTANTS } from './position-mutants.js';
 import { RESTORE_MUTANTS, TESTED_RESTORE_MUTANTS } from './restore-mutants.js';
 import { STANDBY_MUTANTS } from './standby-mutants.js';
 import { SIMULATED_SUPERVISOR_MUTANTS, TESTED_SUPERVISOR_MUTANTS } from './supervisor-mutants.js';
+import { SWEEP_MUTANTS } from './sweep-mutants.js';
 import { SWITCHING_MUTANTS } from './switching-mutants.js';
 
 export interface SourceChange {
@@ -858,6 +859,7 @@ export const ALL_MUTANTS = [
   ...MENDED_MUTANTS,
   ...FORWARDING_MUTANTS,
   ...BYSTANDER_MUTANTS,
+  ...SWEEP_MUTANTS,
   {
     what: 'cut-over: a subscription that is created meanwhile is left behind',
     file: 'runtime/cutover/cutover.ts',

@@ -175,7 +175,7 @@ export const STANDBY_MUTANTS: readonly TestedMutant[] = [
   {
     what: 'stories: a failed listing has no retry topics',
     file: 'cli/subscription-cover.ts',
-    from: "listed.type === 'unauthorized'",
+    from: 'isAbsent(listed)',
     to: "listed.type !== 'ok'",
     test: 'world/stories/classic.slow.test.ts',
     title: 'retry topics cannot be listed',

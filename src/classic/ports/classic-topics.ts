@@ -72,6 +72,8 @@ export interface ClassicTopics extends ReplicatedTopics {
   shapes(namespace: string, selects: (topic: string) => boolean): Promise<ReadonlyMap<string, TopicShape> | undefined>;
   /** Returns the clusters to which the policies replicate a topic. */
   destinations(topic: string): Promise<readonly string[]>;
+  /** The same, but undefined without the namespace, and for a role that may only consume. Any other failure rejects. */
+  visibleDestinations(topic: string): Promise<readonly string[] | undefined>;
   /** Undefined if the cluster lacks the topic. */
   limits(topic: string): Promise<TopicLimits | undefined>;
   /** Likewise. */

@@ -1,6 +1,5 @@
 /** Watches Pulsar's replicator in one direction, and finds out more when it lags or is absent. */
 import { messageOf } from '../../core/errors.js';
-import { orUndefined } from '../../platform/index.js';
 import { copiesAtEnd, ReplicatorMeter, stallReason } from '../decide/index.js';
 import { expectedOf, replicationOf } from '../topics/index.js';
 import type { Site, WatchOptions } from './site.js';
@@ -54,10 +53,10 @@ export class ReplicatorWatch {
     signal.throwIfAborted();
     const clusters = new Map([from, to].map(({ cluster, ports }) => [cluster, ports]));
     const found = await replicationOf(clusters, topic);
-    // A role that may only consume cannot read the policy.
-    const policy = await orUndefined(() => from.ports.destinations(topic));
     const failures = new Map(found.failures);
-    const copies = await this.copies().catch((error: unknown) => void failures.set(to.cluster, messageOf(error)));
+    const failedOn = (cluster: string) => (error: unknown) => void failures.set(cluster, messageOf(error));
+    const policy = await from.ports.visibleDestinations(topic).catch(failedOn(from.cluster));
+    const copies = await this.copies().catch(failedOn(to.cluster));
     const signsOf = (cluster: string) =>
       cluster === from.cluster ? { policy } : { origins: copies === 'outrun' ? [from.cluster] : [] };
     const both = expectedOf(clusters.keys(), { ...found, failures }, signsOf).filter((one) => clusters.has(one.to));

@@ -274,7 +274,7 @@ export class PartitionRepair {
       const nowMs = timeOfDay(clock);
       const reason = whyHarmful(first.entry, facts, nowMs, codecs) ?? whyOutdated(schema);
       const isProven = originals.every((one) => this.isProven(one) || missing.count([one]) === 0);
-      const circumstances = { nowMs, schema, isProven };
+      const circumstances = { nowMs, schema, isProven, codecs };
       if (reason !== undefined) this.refuse(reason, this.settle(originals));
       else if (!(await visit(originals, [...consequencesOf(first, facts, circumstances)]))) return false;
       return missing.needsMore(stored.position);

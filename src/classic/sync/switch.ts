@@ -106,11 +106,10 @@ export function declareStandby(options: CommandOptions): Promise<number | undefi
     const isActive = to.of(name).isAcknowledging || to.of(name).role?.stop === 'used' || isStored;
     if (!isActive || !from.of(name).exists || from.of(name).hasConsumers) return undefined;
     const { plans, unsynced } = await attempt.survey(to, from);
-    if (
-      (isStored && from.of(name).mirrorUse === 'unused' && !from.of(name).role?.isGuess) ||
-      !(await attempt.options.confirm(unsynced))
-    )
-      return undefined;
+    // An interrupted command has stored the new role only on `from`.
+    const isStoredOnBoth = isStored && to.of(name).role?.active === to.cluster;
+    const isDone = isStoredOnBoth && from.of(name).mirrorUse === 'unused' && !from.of(name).role?.isGuess;
+    if (isDone || !(await attempt.options.confirm(unsynced))) return undefined;
     await from.acknowledge(plans, 'stored');
     await turn(attempt, 'mirror');
     return sumOf(plans, 'messages');

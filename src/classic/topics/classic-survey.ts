@@ -131,7 +131,10 @@ async function positionFindings(
     (one) => one.createTopics && !one.audit && !one.subscriptions?.length,
   );
   for (const [cluster, ports] of onlyCreates ? [] : clusters) {
-    const { version = '' } = await ports.brokers();
+    const brokers = await ports.brokers().catch((error: unknown) => {
+      findings.push(classicFinding({ cluster }, `the version of its brokers cannot be read: ${messageOf(error)}`));
+    });
+    const version = brokers?.version ?? '';
     if (!lacksPosition(version)) continue;
     let isNeeded = false;
     for (const topic of topics) {

@@ -38,10 +38,10 @@ export async function classicNames<Cluster extends ReplicatedTopics>(
 
 /**
  * True if the topic has no cursor on the cluster, and no readable policy replicates it. A request for its statistics would load it,
- * and the broker would then delete it. Rejects if the cursors cannot be read.
+ * and the broker would then delete it. Rejects if a request fails.
  */
 export async function isIdleOn(cluster: ClassicTopics, topic: string): Promise<boolean> {
-  return (await cluster.storedCursors(topic)) === 0 && (await cluster.destinations(topic).catch(() => [])).length <= 1;
+  return (await cluster.storedCursors(topic)) === 0 && ((await cluster.visibleDestinations(topic)) ?? []).length <= 1;
 }
 
 export interface ReplicatedTopic {
@@ -86,9 +86,10 @@ export async function findClassic(
   if (counts.size + unread.size === 0) return undefined;
   const having = new Map([...clusters].filter(([name]) => counts.has(name)));
   const policies = new Map<string, readonly string[]>();
-  // A role that may only consume cannot read a policy.
+  const unreadPolicies = new Map<string, string>();
   const readPolicy = async (name: string, cluster: ClassicTopics) => {
-    const policy = await cluster.destinations(topic).catch((): readonly string[] => []);
+    const noteFailure = (error: unknown) => void unreadPolicies.set(name, messageOf(error));
+    const policy = (await cluster.visibleDestinations(topic).catch(noteFailure)) ?? [];
     if (policy.includes(name)) policies.set(name, policy);
     return policy;
   };
@@ -101,7 +102,7 @@ export async function findClassic(
     const replicators = found.directions.filter(({ from }) => from === name).length;
     if (found.facts.has(name) && replicators < clusters.size - 1) await readPolicy(name, cluster);
   }
-  return { ...found, policies, failures: new Map([...unread, ...found.failures]) };
+  return { ...found, policies, failures: new Map([...unread, ...unreadPolicies, ...found.failures]) };
 }
 
 /** Each direction between the named clusters. `more` adds what the caller has read of a cluster beyond its cursors. */

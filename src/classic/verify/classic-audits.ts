@@ -120,7 +120,7 @@ export class ClassicAudits {
   private async checkBrokers(from: string, source: ReplicatedTopics): Promise<void> {
     const nowMs = this.context.clock.now();
     if (nowMs - (this.checkedAtMs.get(from) ?? Number.NEGATIVE_INFINITY) < DIRECTIONS_MS) return;
-    const version = await versionOf(source, from);
+    const version = await versionOf(source, from, { clock: this.context.clock, signal: this.context.stopping });
     if (lacksPosition(version)) throw new Error(lacksPositionText(from, version));
     if (version !== '') this.checkedAtMs.set(from, nowMs);
   }
@@ -213,8 +213,11 @@ export class ClassicAudits {
         try {
           const release = (cluster: string, name: string) =>
             clusters.get(cluster)?.release(topic, name, facts.get(cluster));
-          if (![await release(from, source), await release(to, destination)].includes(true)) continue;
+          const hadSource = await release(from, source);
+          if (!hadSource && !facts.get(to)?.keepers.has(destination)) continue;
+          // The next call finds the record only by a subscription.
           await clusters.get(to)?.auditStore(topic, from).save(undefined);
+          await release(to, destination);
         } catch (error) {
           fail(from, `the subscriptions of an ended audit cannot be removed: ${messageOf(error)}`);
         }

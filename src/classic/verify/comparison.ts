@@ -43,7 +43,7 @@ export async function classicPorts(
   }: ReaderOptions & { readonly sinceMs?: number | undefined; readonly audited?: AuditEvidence | undefined },
 ): Promise<ComparedPorts & { readonly oldVersion: string | undefined }> {
   const factsOn = (cluster: ReplicatedTopics) => factsOf(cluster, topic, { clock, signal });
-  const [version, copy] = await Promise.all([versionOf(source, from), factsOn(destination)]);
+  const [version, copy] = await Promise.all([versionOf(source, from, { clock, signal }), factsOn(destination)]);
   if (copy === undefined) throw new Error(`${to} lacks the topic`);
   const isOld = lacksPosition(version);
   const load = async () => cursorsIn(await factsOn(source), to);
@@ -59,9 +59,13 @@ export function factsOf(cluster: ReplicatedTopics, topic: string, { clock, signa
   return retry(() => cluster.replication(topic, known), RETRY.command, { clock, signal });
 }
 
-/** Empty if it cannot be read. Rejects if the copies cannot have the name `from`. */
-export async function versionOf(source: ReplicatedTopics, from: string): Promise<string> {
-  const { version = '', clusters = [from] } = await source.brokers();
+/** Empty if it is hidden from isthmus. Rejects if the copies cannot have the name `from`. */
+export async function versionOf(
+  source: ReplicatedTopics,
+  from: string,
+  timing: Pick<ReaderOptions, 'clock' | 'signal'>,
+): Promise<string> {
+  const { version = '', clusters = [from] } = await retry(() => source.brokers(), RETRY.command, timing);
   if (clusters.includes(from)) return version;
   throw new Error(`the brokers of ${from} know only the clusters ${clusters.join(', ')}: give it its name in Pulsar`);
 }

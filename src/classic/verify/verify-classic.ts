@@ -66,8 +66,12 @@ export async function* verifyClassicTopic(given: ClassicVerification): AsyncIter
     if (replicated.some((one) => one.from === from && one.to === to)) continue;
     if (type === 'stopped') yield await verifyDirection(direction, options);
     else if (type === 'notChecked') yield { from, to, coverage: { type, reason: direction.reason } };
-    else if (type === 'notApplicable' && found.facts.has(to) && origins.get(from)?.includes(from))
-      yield { from, to, coverage: { type, reason: `${from} has messages of its own, and no replicator to ${to}` } };
+    else if (type === 'notApplicable' && found.facts.has(to) && origins.get(from)?.includes(from)) {
+      // A role that may only consume cannot tell a one-way setup from a replicator that has never started.
+      const doubt = found.policies.has(from) ? '' : ', but policies were not checked';
+      const reason = `${from} has messages of its own, and no replicator to ${to}${doubt}`;
+      yield { from, to, coverage: { type, reason } };
+    }
   }
 }
 

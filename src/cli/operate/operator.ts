@@ -71,6 +71,9 @@ export class Operator {
       const options = [source, ...others].map((name) => `--cluster ${name}`);
       throw new Error(`each cluster has its own segments, so add ${options.join(' or ')}`);
     }
+    // A cluster that does not answer can have the records of another source.
+    if (this.operation.cluster === undefined && this.session.leftOut.length > 0)
+      throw new Error('each cluster has its own segments, and not all clusters answer, so add --cluster NAME');
     const layout = await this.layout(
       source,
       directions.some(({ as }) => as !== undefined),

@@ -57,6 +57,14 @@ export function isRetryTopic(topic: string): boolean {
   return /-(RETRY|DLQ)$/.test(topic);
 }
 
+/** The names that clients give the retry and dead-letter topics of these subscriptions. A topic's own name cannot have a slash. */
+export function retryTopicNames(topic: string, subscriptions: Entries): string[] {
+  return subscriptions
+    .filter((name) => !name.includes('/'))
+    .flatMap((name) => [`${topic}-${name}`, `${namespaceOf(topic)}/${name}`])
+    .flatMap((start) => [`${start}-RETRY`, `${start}-DLQ`]);
+}
+
 /**
  * Returns a function that finds, among `topics`, the retry and dead-letter topics of the subscriptions of a topic. Nothing but their
  * names, which the clients derive, links them to it.

@@ -1,7 +1,6 @@
 /** Ends the replication of a topic in the directions that are no longer selected. */
 import { IsthmusError, show } from '../../core/errors.js';
 import { moveOf, type Selection, settingsFor } from '../../core/selection/index.js';
-import { orUndefined } from '../../platform/index.js';
 import type { DirectionOperations, NamedDirection } from '../../ports/private/index.js';
 import { changed } from './reset.js';
 import type { ChangedDirection } from './types.js';
@@ -46,21 +45,17 @@ export async function* endTopic(
   // An operator may have deleted the subscriptions for a lost cluster by hand. Then only the scaling is left.
   const isReplication = ended.length === 0 ? lost !== undefined : ended.some(({ as }) => as === undefined);
   const freed = isDryRun || !isReplication ? [] : operations.clusters.filter((one) => !selected.flat().includes(one));
-  // A repeated call finds the topic only by its records, so they go last. But a failure here must not keep its subscriptions.
-  const isChanged = await Promise.all(
-    freed.map((cluster) => orUndefined(() => operations.allowAutomaticMerges(topic, cluster))),
-  );
+  // A repeated call finds the topic only by its records, so they go last.
+  const merging: string[] = [];
+  for (const cluster of freed) if (await operations.allowAutomaticMerges(topic, cluster)) merging.push(cluster);
   for (const direction of ended) {
     const stored = operations.direction(direction);
     const result = changed(direction, await stored.backlog());
     if (!isDryRun) await stored.remove();
     yield { type: 'removed', direction: result, isLost: direction.to === lost };
   }
-  for (const [index, cluster] of freed.entries()) {
-    isChanged[index] ??= await operations.allowAutomaticMerges(topic, cluster);
-    if (isChanged[index]) yield { type: 'mergesAgain', cluster };
-  }
-  if (ended.length > 0 || isChanged.includes(true)) return;
+  for (const cluster of merging) yield { type: 'mergesAgain', cluster };
+  if (ended.length > 0 || merging.length > 0) return;
   const reason = lost === undefined ? STILL_SELECTED : `no cluster keeps messages for ${show(lost)}`;
   yield { type: 'nothingToEnd', reason };
 }

@@ -49,7 +49,7 @@ export function classicRepairPorts(from: Cluster, to: Cluster, topic: string, pr
     standing: (version) =>
       schemaStanding({ client: from.client, topic: name }, { client: to.client, topic: name }, version),
     async facts(partition) {
-      const [here, there, statistics, threshold = 0, ttlSeconds] = await Promise.all([
+      const [here, there, statistics, threshold, ttlSeconds] = await Promise.all([
         read(from, partition, 'internalStats', parseCursors),
         read(to, partition, 'internalStats', parseCursors),
         read(to, partition, 'stats', statisticsIn),
@@ -64,8 +64,9 @@ export function classicRepairPorts(from: Cluster, to: Cluster, topic: string, pr
         const { usage, role } = parseSubscription(to.name, given, statistics);
         return usage.hasConsumers || (role?.mirror === undefined && (usage.delivered > 0 || role?.active === to.name));
       };
+      const wasCompacted = [here, there].some(({ acknowledged }) => acknowledged.has(COMPACTION));
       return {
-        isCompacted: threshold > 0 || [here, there].some(({ acknowledged }) => acknowledged.has(COMPACTION)),
+        isCompacted: wasCompacted || (threshold === undefined ? undefined : threshold > 0),
         hasShadows: hasShadows(there),
         quota: await quotaOf(to.admin, name, statistics),
         backlogBytes: statistics.backlogSize,
@@ -109,7 +110,8 @@ async function appliedLimit(admin: PulsarAdmin, topic: string, name: string): Pr
   const inherited = await readNamespace(
     admin,
     namespaceOf(topic),
-    (policies, settings) => policies?.[policy.key ?? name] ?? (settings && (policy.ofBroker?.(settings) ?? 0)),
+    (policies, settings) =>
+      policies && (policies[policy.key ?? name] ?? (settings && (policy.ofBroker?.(settings) ?? 0))),
   );
   const value = (own.type === 'unauthorized' ? undefined : resultOf(own).get(name)) ?? resultOf(inherited);
   if (Number(value) > 0) return Number(value);

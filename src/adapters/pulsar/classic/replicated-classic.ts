@@ -9,7 +9,7 @@ import {
   type TopicShape,
 } from '../../../core/topic-creation/index.js';
 import { ConcurrencyLimit, getOrCreate } from '../../../platform/index.js';
-import type { PulsarAdmin } from '../admin/index.js';
+import type { AdminResult, PulsarAdmin } from '../admin/index.js';
 import {
   callFor,
   dispatchRateOf,
@@ -40,15 +40,16 @@ const pathOf = (topic: string) =>
 
 export function classicTopics(
   admin: PulsarAdmin,
-): Pick<ClassicTopics, 'shapes' | 'destinations' | 'limits' | 'traffic' | 'replicatorSigns' | 'create'> {
+): Pick<
+  ClassicTopics,
+  'shapes' | 'destinations' | 'visibleDestinations' | 'limits' | 'traffic' | 'replicatorSigns' | 'create'
+> {
   return {
     shapes: (namespace, selects) => shapesOf(admin, namespace, selects),
-    async destinations(topic) {
-      const own = topic.startsWith(NON_PERSISTENT)
-        ? undefined
-        : resultOf(await topicPolicies(admin, topic, [REPLICATION]));
-      const namespace = namespaceOf(bare(topic));
-      return texts(own?.get('replication') ?? resultOf(await admin.namespacePolicy(namespace, 'replication')) ?? []);
+    destinations: async (topic) => resultOf(await destinationsOf(admin, topic)),
+    async visibleDestinations(topic) {
+      const policy = await destinationsOf(admin, topic);
+      return policy.type === 'unauthorized' || isAbsent(policy) ? undefined : resultOf(policy);
     },
     async limits(topic) {
       const name = `persistent://${topic}`;
@@ -120,4 +121,14 @@ function shapeOf(name: string, names: readonly string[], partitions: LookUp<numb
   const shape = shapeFromAnswers({ ...known, name, partitions, names: { type: 'found', value: names } });
   // A non-persistent partition exists only while it is used.
   return shape.type === 'partitioned' && name.startsWith(NON_PERSISTENT) ? { ...shape, absent: [] } : shape;
+}
+
+async function destinationsOf(admin: PulsarAdmin, topic: string): Promise<AdminResult<readonly string[]>> {
+  if (!topic.startsWith(NON_PERSISTENT)) {
+    const own = await topicPolicies(admin, topic, [REPLICATION]);
+    if (own.type !== 'ok') return own;
+    if (own.value.has('replication')) return { type: 'ok', value: texts(own.value.get('replication')) };
+  }
+  const inherited = await admin.namespacePolicy(namespaceOf(bare(topic)), 'replication');
+  return inherited.type === 'ok' ? { type: 'ok', value: texts(inherited.value ?? []) } : inherited;
 }

@@ -6,7 +6,7 @@ import type { Layout, Segment } from '../../../core/layout/index.js';
 import { prefixOf } from '../../../core/subscriptions/index.js';
 import { splitPartitionName } from '../../../core/topic-creation/index.js';
 import { getOrCreate } from '../../../platform/index.js';
-import { isAbsent, persistentPath, plainName, resultOf, SYSTEM_TOPIC, texts } from '../admin/index.js';
+import { isAbsent, isHidden, persistentPath, plainName, resultOf, SYSTEM_TOPIC, texts } from '../admin/index.js';
 import { reasonOf, SERVER_ERROR } from '../protocol/index.js';
 import { boundAt, lastOfLedger } from '../reading/index.js';
 import { parseCursors } from '../subscriptions/index.js';
@@ -44,8 +44,8 @@ export function replicatedTopics(cluster: Cluster, reads: ComparisonReads): Repl
     async brokers() {
       const [version, clusters] = await Promise.all([admin.version(), admin.read('clusters', texts)]);
       return {
-        version: version.type === 'ok' ? version.value.replaceAll('"', '').trim() : undefined,
-        clusters: clusters.type === 'ok' ? clusters.value : undefined,
+        version: isHidden(version) ? undefined : resultOf(version).replaceAll('"', '').trim(),
+        clusters: isHidden(clusters) ? undefined : resultOf(clusters),
       };
     },
     audited(topic, options) {

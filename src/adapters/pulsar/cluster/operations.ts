@@ -2,7 +2,7 @@
 
 import { IsthmusError, messageOf } from '../../../core/errors.js';
 import { moveOf, type Selection } from '../../../core/selection/index.js';
-import { orUndefined, pollUntil, sharedAbortController, systemClock } from '../../../platform/index.js';
+import { pollUntil, sharedAbortController, systemClock } from '../../../platform/index.js';
 import type { DirectionOperations, NamedDirection, Operations, StoredDirection } from '../../../ports/private/index.js';
 import { checkClusters } from '../check/index.js';
 import type { PulsarConnection } from '../connection/index.js';
@@ -145,13 +145,14 @@ function storedDirection(clusters: Clusters, subscriptionPrefix: string, directi
   };
 }
 
-/** Returns the other processes that select a direction while it sleeps. A host that does not answer is left out. */
+/** Returns the other processes that select a direction while it sleeps. Only the program answers this, so a host of the library is left out. */
 async function sleepersOf(state: StateTopic, { topic, from }: NamedDirection): Promise<readonly string[]> {
   const others = state.dividers().filter((process) => process !== state.process);
   const answers = others.map(async (process) => {
-    const answer = await orUndefined(() =>
-      state.ask({ selects: { process, topic, from } }, AbortSignal.timeout(SELECTS_MS)),
-    );
+    const late = AbortSignal.timeout(SELECTS_MS);
+    const answer = await state.ask({ selects: { process, topic, from } }, late).catch((error: unknown) => {
+      if (!late.aborted) throw error;
+    });
     return (answer as { readonly isSelected?: boolean } | undefined)?.isSelected ? process : [];
   });
   return (await Promise.all(answers)).flat();

@@ -5,7 +5,7 @@ import { orUndefined, systemTimer } from '../../../platform/index.js';
 import type { CursorRecord } from '../../../ports/index.js';
 import type { KeptBacklog } from '../../../ports/private/index.js';
 import type { PulsarAdmin } from '../admin/index.js';
-import { isClassic } from '../admin/index.js';
+import { isClassic, nameObstacle } from '../admin/index.js';
 import type { PulsarConnection } from '../connection/index.js';
 import { ClassicLayouts, PulsarLayouts } from '../layout/index.js';
 import { findTopic, MoveRecords, quotaFaults, setProducing } from '../move/index.js';
@@ -154,8 +154,10 @@ export class DirectionRecords {
 
   /** Without the record of a move, only its subscription shows which kind of topic the source is. */
   private async isOnScalable(): Promise<boolean> {
+    if (nameObstacle(this.options.topic) !== undefined) return false;
     const found = await this.source?.admin.subscriptions(`topic://${this.options.topic}`);
-    return found?.type === 'ok' && found.value.has(this.subscription);
+    if (found === undefined || found.type === 'notFound') return false;
+    return required(found, `the subscriptions of ${this.options.topic}`).has(this.subscription);
   }
 
   /** Deletes the notes on the source, and changes the cursors. */

@@ -4,7 +4,7 @@ import { systemClock } from '../../../platform/index.js';
 import type { PulsarAdmin } from '../admin/index.js';
 import { PulsarLayouts } from '../layout/index.js';
 import { SourceSubscription } from '../source/index.js';
-import { SegmentTopics, storeOf, subscriptionsOf, topicRequests } from '../topic/index.js';
+import { required, SegmentTopics, storeOf, subscriptionsOf, topicRequests } from '../topic/index.js';
 import type { PulsarConnection } from './connection.js';
 
 /** See `SupervisedCluster.retain`. `name` is `tenant/namespace/name`. */
@@ -21,7 +21,7 @@ export async function retain(
   const layout = await admin.scalableLayout(topic);
   if (layout.type === 'notFound') return false;
   // A subscription would make the broker complete the topic, but an incomplete topic is left to the operator.
-  if (layout.type === 'ok' && (await lacksSegment(admin, topic, layout.value))) return false;
+  if (layout.type !== 'unauthorized' && (await lacksSegment(admin, topic, required(layout, topic)))) return false;
   const layouts = new PulsarLayouts({ client, topic });
   const topics = new SegmentTopics(topic, layouts);
   const notes = cluster.state.notes(storeOf(name, cluster.name, to));
@@ -39,5 +39,7 @@ async function lacksSegment(admin: PulsarAdmin, topic: string, { active }: Layou
   const asked = active
     .filter((segment) => !isLegacy(segment))
     .map(({ segmentId }) => admin.readTopic(topic, `/segments/${segmentId}/stats`, () => undefined));
-  return (await Promise.all(asked)).some(({ type }) => type === 'notFound');
+  const answers = await Promise.all(asked);
+  for (const answer of answers) if (answer.type === 'unavailable') required(answer, topic);
+  return answers.some(({ type }) => type === 'notFound');
 }

@@ -202,11 +202,8 @@ function shapeOf({ as, partitions, segments }: Move, source: FoundTopic, destina
   return count === undefined ? { segments: model.layout.active.length } : { partitions: count };
 }
 
-/** Brokers tell only a tenant admin that a namespace is missing. They refuse any other role, as if it lacked a right. */
 async function namespaceExists({ admin }: PulsarConnection, namespace: string): Promise<boolean> {
-  const topics = await admin.persistentTopics(namespace);
-  const found = topics.type === 'unauthorized' ? await admin.namespacePolicies(namespace) : topics;
-  return found.type !== 'notFound';
+  return (await admin.persistentTopics(namespace)).type !== 'notFound';
 }
 
 async function checkCreation(

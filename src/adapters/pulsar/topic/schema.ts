@@ -1,4 +1,5 @@
 /** Translates schema versions between two clusters, because each cluster numbers the versions of a topic itself. */
+import { messageOf } from '../../../core/errors.js';
 import { getOrCreate } from '../../../platform/index.js';
 import type { SchemaTranslation, SchemaTranslator } from '../../../ports/index.js';
 import { type PulsarClient, type Refusal, reasonOf, SERVER_ERROR, type TopicSchema } from '../protocol/index.js';
@@ -34,7 +35,12 @@ export function schemaTranslator(source: SchemaSource, destination: SchemaDestin
     const { client } = destination;
     const topic = await destination.topic();
     const [wanted, present] = await Promise.all([schemaHistory(source, version), schemaHistory({ client, topic })]);
-    for (const schema of newerSchemas(wanted, present).slice(0, -1)) await client.getOrCreateSchema(topic, schema);
+    for (const schema of newerSchemas(wanted, present).slice(0, -1)) {
+      const result = await client.getOrCreateSchema(topic, schema);
+      // An incompatible version matters only to its own messages.
+      const isIncompatible = result.type === 'refused' && result.code === SERVER_ERROR.incompatibleSchema;
+      if (result.type !== 'registered' && !isIncompatible) throw new Error(reasonOf(result));
+    }
   };
   const translate = async (key: string, version: Uint8Array): Promise<SchemaTranslation> => {
     const found = await source.client.getSchema(source.topic, version);
@@ -43,8 +49,10 @@ export function schemaTranslator(source: SchemaSource, destination: SchemaDestin
       // Producers that were connected when their schema was deleted go on using its version.
       return (failure.type === 'incompatible' ? latest.get(key) : undefined) ?? failure;
     }
-    // An earlier version that cannot be registered matters only to its own messages.
-    if (numberOf(version) > 0 && !latest.has(key)) await offerEarlier(version).catch(() => undefined);
+    if (numberOf(version) > 0 && !latest.has(key)) {
+      const reason = await offerEarlier(version).then(() => undefined, messageOf);
+      if (reason !== undefined) return { type: 'unknown', reason };
+    }
     const registered = await destination.client.getOrCreateSchema(await destination.topic(), found.schema);
     if (registered.type !== 'registered') {
       latest.delete(key);

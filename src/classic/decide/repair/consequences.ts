@@ -1,10 +1,19 @@
 /** What can follow from sending a missing message, beside its delivery. A harmful consequence needs a person's confirmation. */
+import type { Codecs } from '../../../core/entry/index.js';
 import { rangeAt } from '../../../core/subscriptions/index.js';
 import type { Original } from './missing-entries.js';
+import { mayHaveKey } from './missing-messages.js';
 import type { RepairFacts, SchemaStanding } from './refusals.js';
 
 export interface Consequence {
-  readonly code: 'unproven' | 'processed' | 'earlyExpiry' | 'hiddenExpiry' | 'earlyQuota' | 'newSchema';
+  readonly code:
+    | 'unproven'
+    | 'processed'
+    | 'earlyExpiry'
+    | 'hiddenExpiry'
+    | 'hiddenCompaction'
+    | 'earlyQuota'
+    | 'newSchema';
   readonly needsConfirmation: boolean;
   /** For an operator. It continues after a number of messages. */
   readonly text: string;
@@ -24,6 +33,7 @@ export interface Circumstances {
   readonly isProven: boolean;
   /** Undefined without a schema. */
   readonly schema: SchemaStanding | undefined;
+  readonly codecs: Codecs;
 }
 
 /** A repair may shorten a limit of age by this share without a question. */
@@ -31,8 +41,8 @@ export const HARMLESS_SHARE = 0.1;
 
 export function* consequencesOf(
   { entry, position }: Original,
-  { ttlMs, quota, acknowledged, consumed }: RepairFacts,
-  { nowMs, isProven, schema }: Circumstances,
+  { isCompacted, ttlMs, quota, acknowledged, consumed }: RepairFacts,
+  { nowMs, isProven, schema, codecs }: Circumstances,
 ): Iterable<Consequence> {
   if (!isProven) {
     const text =
@@ -43,6 +53,11 @@ export function* consequencesOf(
     if (rangeAt(acknowledged.get(subscription) ?? [], position) === undefined) continue;
     const text = `${subscription} has acknowledged them on the source, and its consumers on the destination would get them again`;
     yield { code: 'processed', needsConfirmation: true, text, subscription };
+  }
+  if (isCompacted === undefined && mayHaveKey(entry, codecs)) {
+    const text =
+      'if the destination compacts the topic, an old value can replace a newer one. The role may not read that policy; a layoutToken can';
+    yield { code: 'hiddenCompaction', needsConfirmation: true, text };
   }
   // A broker takes its entries for sorted by age. When a copy reaches a limit, all entries before it can count as that old.
   const earlierByMs = Math.max(0, nowMs - entry.metadata.publishTimeMs);

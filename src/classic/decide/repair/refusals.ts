@@ -7,8 +7,8 @@ import { mayHaveKey } from './missing-messages.js';
 
 /** One partition on both clusters. */
 export interface RepairFacts {
-  /** True if either cluster compacts it. */
-  readonly isCompacted: boolean;
+  /** True if either cluster compacts it. Undefined if neither has done so yet, and the role may not read the destination's policy. */
+  readonly isCompacted: boolean | undefined;
   /** True if the destination has shadow topics. */
   readonly hasShadows: boolean;
   /** The quota, the largest backlog and the time to live on the destination. A limit of 0 means none. */

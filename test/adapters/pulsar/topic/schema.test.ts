@@ -19,7 +19,11 @@ function translator(gets: GetSchemaResult[], registers: RegisterSchemaResult[]) 
     topic: 'topic://public/default/x',
   };
   const destination = {
-    client: { ...client, getOrCreateSchema: async () => registers[asked.registers++] ?? UNREACHABLE },
+    client: {
+      ...client,
+      getSchema: async () => refused(11),
+      getOrCreateSchema: async () => registers[asked.registers++] ?? UNREACHABLE,
+    },
     topic: async () => 'segment://public/default/x/0000-ffff-0',
   };
   return { asked, translate: schemaTranslator(source, destination).translate };
@@ -54,6 +58,15 @@ describe('schemaTranslator', () => {
 
     expect(await translate(version(3))).toEqual({ type: 'translated', version: version(wanted.length - 1) });
     expect(ofDestination).toEqual(wanted);
+  });
+
+  it.each([
+    ['the versions cannot be read', [FOUND, UNREACHABLE], [registered(7)], 0],
+    ['an earlier one gets no answer', [FOUND, FOUND, FOUND], [UNREACHABLE, registered(7)], 1],
+  ])('a later version is not registered first if %s', async (_, gets, answers, registers) => {
+    const { asked, translate } = translator(gets, answers);
+    expect(await translate(version(1))).toMatchObject({ type: 'unknown' });
+    expect(asked.registers).toBe(registers);
   });
 
   it('a version whose schema the source has deleted keeps its last translation', async () => {

@@ -77,7 +77,7 @@ describe('the consequences of a repair', () => {
     ...consequencesOf(
       original,
       { ...NO_LIMITS, ...facts },
-      { nowMs: NOW_MS + ageMs, isProven: true, schema: undefined, ...more },
+      { nowMs: NOW_MS + ageMs, isProven: true, schema: undefined, codecs: {}, ...more },
     ),
   ];
   const upTo = (id: number) => new Map([['billing', [[undefined, at(id)] as const]]]);
@@ -92,6 +92,7 @@ describe('the consequences of a repair', () => {
     ['a tenth of the time to live', [{ ttlMs: 10_000 }, 1_000], ['earlyExpiry']],
     ['more of the time to live', [{ ttlMs: 10_000 }, 1_001], ['earlyExpiry asks']],
     ['a hidden time to live', [{ ttlMs: undefined }], ['hiddenExpiry asks']],
+    ['a message without a key under a hidden policy of compaction', [{ isCompacted: undefined }], []],
     ['a tenth of a quota by age', [aging, 1_000], ['earlyQuota']],
     ['more of a quota by age', [aging, 1_001], ['earlyQuota asks']],
     ['a known schema', [{}, 0, { schema: 'known' }], []],

@@ -38,7 +38,7 @@ export const NOT_COPIED = 'the destination lacks it';
 
 /** An item that `call` carries at the start. `obstacle` says why no call can. */
 function copied(
-  { move }: Facts,
+  { move, destination }: Facts,
   item: Pick<Entry, 'kind' | 'what'>,
   isThere: boolean,
   call: PolicyCall,
@@ -47,6 +47,9 @@ function copied(
   if (isThere) return { ...item, fate: 'carried' };
   if (obstacle !== undefined) return left(item.kind, item.what, obstacle, 'set it on the destination');
   if (move.copyAttributes !== true) return left(item.kind, item.what, NOT_COPIED, COPY);
+  // A grant replaces the actions of its role, so it could remove some that are hidden.
+  if (item.kind === 'rights' && destination.namespace === 'unreadable')
+    return left(item.kind, item.what, 'those of the destination cannot be read', 'set it on the destination');
   return { ...item, fate: 'carried', due: 'start', calls: [call] };
 }
 

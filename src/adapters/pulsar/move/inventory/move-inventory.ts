@@ -39,6 +39,7 @@ const POLLS = new PollTurns(WATCH_MS);
 
 /** The record that says that a cut-over has set the last policies. After that, they belong to the operator of the destination. */
 const CARRIED = 'carried';
+const SET_OR_REPEAT = 'Set that by hand, or repeat the cut-over';
 
 export class MoveInventory {
   private readonly records: MoveRecords;
@@ -79,7 +80,7 @@ export class MoveInventory {
     await carrySchemas(survey.of.source, survey.of.destination).catch(() => undefined);
   }
 
-  /** With `carries`, it first carries what the source has got since the start. That ends when the cut-over is done. */
+  /** With `carries`, it first carries what the source has got since the start, and rejects if that fails. That ends with the cut-over. */
   async leftBehind(begun: Begun, { carries }: { readonly carries: boolean }): Promise<readonly InventoryItem[]> {
     const loading = this.records.cutover();
     const survey = this.surveyOf(begun);
@@ -88,7 +89,11 @@ export class MoveInventory {
     let facts = await survey.read(maxAgeMs, 0);
     const record = await loading;
     if ((record?.stage ?? 'fencing') === 'fencing') {
-      if (carries) facts = await this.carry(survey, facts, ({ due }) => due === 'start');
+      if (carries) {
+        facts = await this.carry(survey, facts, ({ due }) => due === 'start');
+        const missing = notSet(facts, ({ due, calls }) => due === 'start' && calls !== undefined);
+        if (missing !== undefined) throw new Error(`copyAttributes has not set ${missing}. ${SET_OR_REPEAT}`);
+      }
       facts = await this.withBegunRetryTopics(facts);
     }
     const entries = takeInventory(withTakenRights(facts, record?.rights ?? []));
@@ -116,11 +121,8 @@ export class MoveInventory {
       due === 'cutover' && calls !== undefined && (isShared ? hasNamespace : hasTopic);
     const survey = this.surveyOf(begun);
     const facts = await this.carry(survey, await survey.read(Number.POSITIVE_INFINITY), isDue);
-    const missing = takeInventory(facts).filter((entry) => isDue(entry) && !entry.isAccepted);
-    if (missing.length > 0) {
-      const texts = missing.map((entry) => describeItem(itemOf(entry))).join('; ');
-      throw new Error(`the cut-over is done, but it has not set ${texts}. Set that by hand, or repeat the cut-over`);
-    }
+    const missing = notSet(facts, isDue);
+    if (missing !== undefined) throw new Error(`the cut-over is done, but it has not set ${missing}. ${SET_OR_REPEAT}`);
     await to.state.writeMove(store, CARRIED, { hasNamespace: hasNamespace && ownsNamespace(facts) });
   }
 
@@ -231,6 +233,12 @@ export class MoveInventory {
   private storeOf({ topic, from, to, as }: Facts['move']) {
     return storeOf(topic, from, to, as);
   }
+}
+
+/** Describes the entries that are still due, unless the move accepts their loss. Undefined if there is none. */
+function notSet(facts: Facts, isDue: (entry: Entry) => boolean): string | undefined {
+  const missing = takeInventory(facts).filter((entry) => isDue(entry) && !entry.isAccepted);
+  return missing.length === 0 ? undefined : missing.map((entry) => describeItem(itemOf(entry))).join('; ');
 }
 
 /** The fence takes the right to produce from the roles of the source. They need it on the destination all the same. */

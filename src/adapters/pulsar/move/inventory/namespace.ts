@@ -22,7 +22,10 @@ export async function prepareNamespace(given: NamespaceMove): Promise<readonly s
   const { move, destination } = given;
   const namespace = namespaceOf(move.as);
   const policies = await destination.namespacePolicies(namespace);
-  const isDue = policies.type === 'ok' ? await mayFill(given, policies.value) : policies.type === 'notFound';
+  // The inventory reports a namespace that the role may not read.
+  if (policies.type === 'unauthorized') return [];
+  const isDue =
+    policies.type === 'notFound' || (await mayFill(given, required(policies, `the namespace ${namespace}`)));
   if (!isDue) return [];
   const turns = TURNS.get(destination) ?? new ConcurrencyLimit(1);
   TURNS.set(destination, turns);

@@ -1,0 +1,95 @@
+/** Deliberate errors where a request fails, or a consent is needed. `npm run mutants -- sweep:` runs them. */
+import type { TestedMutant } from './mutants.js';
+
+const test = 'sweep/sweep.slow.test.ts';
+
+export const SWEEP_MUTANTS: readonly TestedMutant[] = [
+  {
+    what: "sweep: a gateway's 404 counts as deleted",
+    file: 'adapters/pulsar/admin/http.ts',
+    from: '!isOfPulsar(text)',
+    to: 'false',
+    test: 'classic/verify/gateway.slow.test.ts',
+    title: 'outlasts',
+  },
+  {
+    what: 'sweep: a failed read counts as no consumers',
+    file: 'cli/commands/switch/switch-command.ts',
+    from: "if (found.type === 'notFound') return false;",
+    to: "if (found.type !== 'ok') return false;",
+    test,
+    title: 'hides no consumer',
+  },
+  {
+    what: 'sweep: a refused listing counts as no retry topics',
+    file: 'cli/subscription-cover.ts',
+    from: 'retryTopicNames(topic, names)',
+    to: '[]',
+    test,
+    title: 'hides no retry topic',
+  },
+  {
+    what: 'sweep: a cut-over goes on without a permission',
+    file: 'adapters/pulsar/move/inventory/move-inventory.ts',
+    from: "due === 'start' && calls !== undefined",
+    to: 'false',
+    test,
+    title: 'cannot carry a permission',
+  },
+  {
+    what: 'sweep: end goes on without restoring the scaling',
+    file: 'runtime/operations/end.ts',
+    from: 'allowAutomaticMerges(topic, cluster)',
+    to: 'allowAutomaticMerges(topic, cluster).catch(() => false)',
+    test,
+    title: 'cannot restore the scaling',
+  },
+  {
+    what: 'sweep: end removes the subscription of an audit before its record',
+    file: 'classic/end-classic.ts',
+    from: "if (side === 'to') await",
+    to: "await ports.release(topic, keeper, facts); if (side === 'to') await",
+    test,
+    title: 'a killed end',
+  },
+  {
+    what: 'sweep: a hidden namespace counts as one without policies',
+    file: 'adapters/pulsar/classic/classic-repair.ts',
+    from: 'policies && (policies[',
+    to: '(policies?.[',
+    test,
+    title: 'the time to live is hidden',
+  },
+  {
+    what: 'sweep: a hidden policy of compaction counts as none',
+    file: 'classic/decide/repair/consequences.ts',
+    from: 'isCompacted === undefined',
+    to: 'false',
+    test,
+    title: 'compaction is hidden',
+  },
+  {
+    what: 'sweep: an unread policy counts as no replication',
+    file: 'adapters/pulsar/classic/replicated-classic.ts',
+    from: "policy.type === 'unauthorized'",
+    to: "policy.type !== 'ok'",
+    test,
+    title: 'hides no missing replicator',
+  },
+  {
+    what: 'sweep: a scalable resync acts without consent',
+    file: 'cli/commands/resync/resync-scalable.ts',
+    from: 'isDryRun || !hasConsent',
+    to: 'isDryRun && !hasConsent',
+    test,
+    title: 'a scalable drill',
+  },
+  {
+    what: 'sweep: a repair overlooks that only the destination is compacted',
+    file: 'adapters/pulsar/classic/classic-repair.ts',
+    from: '[here, there].some(',
+    to: '[here].some(',
+    test,
+    title: 'a compacted destination',
+  },
+];

@@ -1,0 +1,104 @@
+/** The move of a classic topic from `a` to `b`: `check`, `run`, `cutover` and `end`. */
+import { TOPIC } from '../../classic/stage.js';
+import { runCommand } from '../command.js';
+import { type Step, scenesOf } from '../scene.js';
+import { ALL, after30s, called, deleted, halfConsumed, on, ran, running, topicHas, wait } from './steps.js';
+
+const CUTOVER = `cutover ${TOPIC}`;
+const UNDO = `${CUTOVER} --undo`;
+const MOVE = { moves: { [TOPIC]: { from: 'a', to: 'b' } } };
+const GROUP = { moves: { [ALL]: { from: 'a', to: 'b' } } };
+const COPYING = { moves: { [TOPIC]: { from: 'a', to: 'b', copyAttributes: true } } };
+
+const after = (config: object, ...all: Step[]) => ({
+  config,
+  senders: [],
+  prepare: [deleted('b'), halfConsumed, ...all],
+});
+const moving = (...all: Step[]) => after(MOVE, running(MOVE, 10), ...all);
+const granted: Step = (stage) => stage.broker('a').setRights(TOPIC, 'app', ['consume', 'produce']);
+const retryTopic: Step = (stage) =>
+  stage.broker('a').createClassic(`${TOPIC}-billing-RETRY`, 0)[0]?.subscribe('billing', 'earliest');
+const cutOver = called(CUTOVER, MOVE);
+const connected = (cluster: string) => on(cluster, (site) => site.connect());
+const copyLost: Step = (stage) => {
+  for (const entry of stage.topic('b').ledgers.entries)
+    if (entry.payloads.includes('m2')) Object.assign(entry, stage.entry());
+};
+
+/** Each run gets one write further, until the group is recorded. */
+const killedGroup: Step = async (stage) => {
+  for (let number = 1; ; number++) {
+    const { exit, traffic } = await runCommand(
+      stage,
+      { line: 'cutover --all', config: GROUP },
+      { type: 'kill', number },
+    );
+    if (exit !== 'killed' || traffic.writes.filter((write) => write.endsWith('|group')).length === 2) return;
+  }
+};
+
+export const MOVE_SCENES = [
+  scenesOf('a planned move', after(MOVE, granted), ['check', 0, 'left behind'], [CUTOVER, 1, 'has begun']),
+  scenesOf(
+    'a move',
+    moving(),
+    [`${CUTOVER} --terminate --yes`, 0, 'terminated the source'],
+    [`merge ${TOPIC} 0 0`, 1, 'does not change layouts'],
+  ),
+  scenesOf('clients that keep running', { ...moving(), answer: true }, [
+    `${CUTOVER} --keep-clients`,
+    0,
+    'lead to the destination',
+  ]),
+  scenesOf('a declined cut-over', { ...moving(), answer: false }, [`${CUTOVER} --terminate`, 1, 'nothing was changed']),
+  scenesOf('a new permission', moving(granted), [`${CUTOVER} --dry-run --yes`, 0, 'app']),
+  scenesOf(
+    'attributes to copy',
+    after(COPYING, running(COPYING, 10), granted, topicHas('a', { messageTTL: 86_400 })),
+    [CUTOVER, 0, 'Start producers'],
+    [`${CUTOVER} --dry-run`, 0, 'will be carried first'],
+  ),
+  scenesOf('a policy that stays behind', moving(topicHas('a', { deduplication: true })), [CUTOVER, 1, 'deduplication']),
+  scenesOf('consumers on the source', { ...moving(connected('a')), isPartial: true, patienceMs: 15_000 }, [
+    CUTOVER,
+    1,
+    'stop the consumers',
+  ]),
+  scenesOf('a move with a gap', moving(copyLost), [CUTOVER, 1, 'not known to equal']),
+  scenesOf('a paused move', moving(called(`pause ${TOPIC}`, MOVE)), [CUTOVER, 1, 'is paused']),
+  scenesOf('a move without a process', after(MOVE, ran(MOVE)), [CUTOVER, 1, 'no process runs']),
+  scenesOf('a group', after(GROUP, retryTopic, running(GROUP, 10)), ['cutover --all', 0, '2 topics: 2 done']),
+  scenesOf(
+    'an unfinished group',
+    after(
+      GROUP,
+      (stage) => stage.broker('a').createClassic(`${TOPIC}-other`, 0),
+      ran(GROUP, killedGroup),
+      running(GROUP, 10),
+    ),
+    [UNDO, 1, 'To divide the group'],
+  ),
+  scenesOf(
+    'a move that is cut over',
+    moving(granted, cutOver),
+    [UNDO, 0, 'lifted the fence'],
+    [`${UNDO} --dry-run`, 0, 'would lift'],
+  ),
+  scenesOf(
+    'a used destination',
+    moving(
+      cutOver,
+      on('b', (site) => site.publish('new', 2)),
+    ),
+    [UNDO, 1, 'To leave them there'],
+  ),
+  scenesOf('a terminated source', moving(called(`${CUTOVER} --terminate --yes`, MOVE)), [UNDO, 1, 'cannot be undone']),
+  scenesOf(
+    'a move that is no longer selected',
+    after({}, ran(MOVE, cutOver, wait(2))),
+    [`end ${TOPIC} --yes`, 0, 'removed'],
+    [`end ${TOPIC} --dry-run`, 0, 'would remove'],
+  ),
+  scenesOf('a new move', after(COPYING, granted, after30s(on('a', (site) => site.publish('late', 2)))), ['run', 0, '']),
+];

@@ -1,0 +1,73 @@
+/** Small steps from which scenes are prepared. */
+import { NAMESPACE, pass, type Stage, TOPIC } from '../../classic/stage.js';
+import { Site } from '../../classic/sync/standby-stage.js';
+import type { Policies } from '../../world/broker/disk.js';
+import { registerSchema } from '../../world/broker/schemas.js';
+import { runCommand } from '../command.js';
+import { RESTART, type Step, startProgram, take } from '../scene.js';
+
+export const ALL = `${NAMESPACE}/*`;
+export const SYNCED = { subscriptions: ['billing'], active: 'a' };
+
+export const wait =
+  (seconds: number): Step =>
+  () =>
+    pass(seconds * 1_000);
+/** Takes the step while the command runs. */
+export const after30s =
+  (step: Step): Step =>
+  (stage) =>
+    void pass(30_000).then(() => take(step, stage));
+
+export const on =
+  (cluster: string, act: (site: Site) => unknown): Step =>
+  (stage) =>
+    act(new Site(stage.broker(cluster)));
+export const namespaceHas =
+  (cluster: string, policies: Policies): Step =>
+  (stage) =>
+    stage.setPolicies(cluster, policies);
+export const topicHas =
+  (cluster: string, policies: Policies, topic = TOPIC): Step =>
+  (stage) =>
+    stage.broker(cluster).disk.topicPolicies.set(topic, policies);
+export const subscribed =
+  (cluster: string, name: string): Step =>
+  (stage) =>
+    stage.topic(cluster).subscribe(name, 'earliest');
+export const deleted =
+  (cluster: string): Step =>
+  (stage) =>
+    stage.broker(cluster).deleteTopic(`persistent://${TOPIC}`);
+
+export const running =
+  (config: object, seconds = 15): Step =>
+  (stage) =>
+    startProgram(stage, config, seconds * 1_000);
+/** Starts a process, takes the steps, and stops it. */
+export const ran = (config: object, ...meanwhile: Step[]): Step => [
+  async (stage: Stage) => {
+    const program = await startProgram(stage, config);
+    await take(meanwhile, stage);
+    await program.stop();
+  },
+  RESTART,
+];
+export const called =
+  (line: string, config: object): Step =>
+  async (stage) => {
+    const { exit, lines } = await runCommand(stage, { line, config });
+    if (exit !== 0) throw new Error(`${line} has failed: ${lines.join('\n')}`);
+  };
+
+/** `billing` on `a` has four messages, of which `m2` and `m3` are unacknowledged. */
+export const halfConsumed = on('a', async (site) => {
+  site.subscribe();
+  site.publish('m', 4);
+  await pass();
+  site.consume('m2', 'm3');
+});
+
+export function addSchema(stage: Stage, cluster: string, definition: string) {
+  return registerSchema(stage.broker(cluster).disk, stage.topic(cluster).name, { type: 4, definition }) as number;
+}

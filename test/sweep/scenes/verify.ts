@@ -1,0 +1,88 @@
+/** Classic topics with gaps: `verify`, its repair, the audit and `accept-loss`. */
+import { lose, REPAIR } from '../../classic/gaps.js';
+import { NAMESPACE, TOPIC } from '../../classic/stage.js';
+import { type Step, scenesOf } from '../scene.js';
+import { ALL, addSchema, namespaceHas, on, ran, running, subscribed, topicHas, wait } from './steps.js';
+
+const VERIFY = `verify ${TOPIC}`;
+const ACCEPT = `accept-loss ${TOPIC}`;
+const AUDITED = { classicTopics: { [ALL]: { audit: true } } };
+
+const copied: Step = (stage) => stage.write('a', 1);
+const dropped: Step = (stage) => stage.drop(2);
+const gap = [copied, dropped];
+const reported = [wait(60), gap, copied, wait(130)];
+const secondTopic: Step = (stage) => {
+  stage.broker('b').createClassic(`${NAMESPACE}/other`, 0);
+  stage.broker('a').createClassic(`${NAMESPACE}/other`, 0)[0]?.append(stage.entry());
+};
+const lostWithSchema: Step = (stage) => lose(stage, [stage.entry({ schemaVersion: addSchema(stage, 'a', 'one') })]);
+const quota = (limitSize: number, limitTime: number) => ({ limitSize, limitTime, policy: 'consumer_backlog_eviction' });
+const refusedRepair = (name: string, says: string, ...all: Step[]) =>
+  scenesOf(name, { prepare: [...all] }, [REPAIR, 1, says]);
+
+export const VERIFY_SCENES = [
+  scenesOf(
+    'a gap',
+    { senders: ['a', 'b'], prepare: gap },
+    [VERIFY, 1, '2 messages missing'],
+    [REPAIR, 0, '2 messages sent again'],
+    [`${REPAIR} --dry-run --yes`, 1, 'would send 2'],
+  ),
+  scenesOf('a gap in one of two topics', { partitions: 2, prepare: [secondTopic, gap] }, [
+    `verify ${ALL}`,
+    1,
+    '2 messages missing',
+  ]),
+  scenesOf('a gap on one of three clusters', { names: ['a', 'b', 'c'], prepare: gap }, [
+    VERIFY,
+    1,
+    '2 messages missing',
+  ]),
+  scenesOf(
+    'replication is switched off',
+    { senders: ['a', 'b'], prepare: [copied, (stage) => stage.replicate('a'), copied] },
+    [VERIFY, 1, 'has no replicator'],
+  ),
+  scenesOf(
+    'only the policy shows a missing replicator',
+    {
+      senders: ['b'],
+      prepare: [copied, namespaceHas('a', { replication: ['a', 'b'] }), (stage) => stage.broker('a').peers.clear()],
+    },
+    [VERIFY, 1, 'its policy lists'],
+  ),
+  scenesOf('a topic that is not replicated', { senders: [], prepare: [copied] }, [VERIFY, 3, 'not replicated']),
+  refusedRepair('a time to live', 'time to live', gap, wait(60), namespaceHas('b', { messageTTL: 60 })),
+  refusedRepair("a topic's time to live", 'time to live', gap, wait(60), topicHas('b', { messageTTL: 60 })),
+  refusedRepair('a longer time to live', '--yes', gap, wait(60), namespaceHas('b', { messageTTL: 300 })),
+  refusedRepair('a policy of compaction', 'compacted', gap, topicHas('b', { compactionThreshold: 1e9 })),
+  refusedRepair('a compacted destination', 'compacted', gap, subscribed('b', '__compaction')),
+  refusedRepair('a quota of size', 'quota', gap, topicHas('b', { backlogQuota: quota(200, -1) })),
+  refusedRepair('a quota of age', 'quota', gap, wait(60), namespaceHas('b', { ageQuota: quota(-1, 60) })),
+  refusedRepair('a shadow topic', 'shadow', gap, subscribed('b', 'pulsar.repl-shadow')),
+  refusedRepair('no older copy', 'no older copy', dropped, copied),
+  refusedRepair(
+    'a processed gap',
+    'has acknowledged them',
+    gap,
+    on('a', (site) => site.subscribe('latest')),
+    subscribed('b', 'billing'),
+    on('b', (site) => site.connect()),
+  ),
+  refusedRepair('another schema', 'schema', copied, (stage) => addSchema(stage, 'b', 'own'), lostWithSchema),
+  scenesOf('a declined repair', { answer: false, prepare: [dropped, copied] }, [REPAIR, 1, 'no older copy']),
+  scenesOf(
+    'a reported gap',
+    { config: AUDITED, probe: `${ACCEPT} --dry-run`, prepare: [ran(AUDITED, reported)] },
+    [ACCEPT, 1, 'Add --yes'],
+    [`${ACCEPT} --yes`, 0, 'accepted'],
+    [`${ACCEPT} --dry-run --yes`, 0, 'would accept'],
+  ),
+  scenesOf('an audit with a gap', { config: AUDITED, prepare: [ran(AUDITED, reported)] }, ['run', 1, 'missing']),
+  scenesOf('a running audit', { config: AUDITED, prepare: [ran(AUDITED, reported), running(AUDITED, 60)] }, [
+    'status --fail-on warning',
+    1,
+    'missing',
+  ]),
+];

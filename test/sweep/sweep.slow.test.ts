@@ -1,0 +1,54 @@
+/** A slice of the sweep: each scene without a fault, and chosen faults. `npm run sweep` has all. */
+import { expect, it } from 'vitest';
+import { COMMANDS, type CommandName, optionsOf } from '../../src/cli/command-table.js';
+import { SCENES } from './scenes/index.js';
+import { sweep } from './sweep.js';
+
+const WITHOUT_REQUESTS = ['init', 'help'];
+
+async function outcomesOf(title: RegExp | string, faults?: RegExp) {
+  const scene = SCENES.find((one) => (typeof title === 'string' ? one.title === title : title.test(one.title)));
+  if (scene === undefined) throw new Error(`there is no scene ${title}`);
+  const outcomes = [];
+  for await (const outcome of sweep(scene, (name) => faults?.test(name) === true)) outcomes.push(outcome);
+  return outcomes;
+}
+
+it.each(Object.keys(COMMANDS).filter((name) => !WITHOUT_REQUESTS.includes(name)))(
+  'the command %s has a scene in which it succeeds, and one for its dry run',
+  (name) => {
+    const own = SCENES.filter(({ line }) => line.split(' ')[0] === name);
+    expect(own.some(({ line, exit }) => exit === 0 && !line.includes('--dry-run'))).toBe(true);
+    expect(own.some(({ line }) => line.includes('--dry-run'))).toBe(optionsOf(name as CommandName).has('dry-run'));
+  },
+);
+
+for (const { title } of SCENES) {
+  it(`${title} has its expected result`, async () => {
+    expect(await outcomesOf(title)).toEqual([{ fault: 'clean', violation: undefined }]);
+  });
+}
+
+it.each([
+  ['one failed read hides no consumer from a switch', /^scalable consumers on both/, /^once .*events\/stats/],
+  ['a failed listing hides no retry topic from a switch', /^an unlisted retry topic/, /shop\/topics/],
+  ['a cut-over stops if it cannot carry a permission', /^attributes to copy/, /^403 b POST .*permissions/],
+  ['an end that cannot restore the scaling can be repeated', /^a topic that is no longer/, /^403 .*autoScalePolicy/],
+  ['a killed end of an audit can be repeated', /^an unused mirror/, /^kill/],
+  ['a repair asks if the time to live is hidden', /^a time to live/, /^403 b GET namespaces/],
+  ['a repair asks if the policy of compaction is hidden', /^a policy of compaction/, /^403 .*compactionThreshold/],
+  ['a failed read of the policy hides no missing replicator', /^only the policy/, /replication/],
+  ['a failed read of the version hides no old broker', /^old brokers/, /version|clusters/],
+  [
+    'a cut-over grants nothing while the permissions are hidden',
+    /^attributes to copy/,
+    /^403 b GET namespaces.geo.shop$/,
+  ],
+  ['a killed switch under running consumers can be repeated', /^consumers on the standby: switch.*yes/, /^kill/],
+  ['a silent cluster does not decide whose segment is paused', /^a scalable mirror: pause/, /^403 . producer/],
+  ['a pause survives each fault', /^a running replication: pause/, /./],
+])('%s', async (_, title, faults) => {
+  const outcomes = await outcomesOf(title, faults);
+  expect(outcomes.filter(({ violation }) => violation !== undefined)).toEqual([]);
+  expect(outcomes.length).toBeGreaterThan(1);
+});
