@@ -74,10 +74,11 @@ it('a small topic stays prompt while twelve others fill the link, and the proces
 
 it('a topic that its broker throttles does not stop the topics on its connection, and each message arrives once', () => {
   const calm = Array.from({ length: 20 }, (_, i) => `shop/eu/calm${i}`);
+  const late = Array.from({ length: 32 }, (_, i) => `shop/eu/late${i}`);
   const move = { partitions: 0, destination: { partitions: 0 } };
   const joins = vi.spyOn(LinkTurns.prototype, 'join');
   onTestFinished(() => joins.mockRestore());
-  return onLink({ topics: [TOPIC, ...calm], move }, async ({ world, write, copies, run }) => {
+  return onLink({ topics: [TOPIC, ...calm, ...late], move }, async ({ world, write, copies, run }) => {
     const writeAll = (topics: readonly string[]) => {
       for (const topic of topics) write(topic, 1, 10);
     };
@@ -98,6 +99,10 @@ it('a topic that its broker throttles does not stop the topics on its connection
     const later = copies(...calm).filter(({ atMs }) => atMs >= sinceMs);
     // One second passes until the pause is certain, and the rest are the round trips of a new connection and a read-back.
     expect(Math.max(...later.map(({ entry, atMs }) => atMs - entry.publishedAtMs))).toBeLessThan(3_000);
+    // These producers open now, on all shared connections. None of them may get that of the throttled topic.
+    writeAll(late);
+    await run(2_000);
+    expect(late.map((topic) => copies(topic).length)).toEqual(late.map(() => 1));
     expect(copies(TOPIC).length).toBeLessThan(10);
     topicPolicies.delete(TOPIC);
     await world.loop.run(40_000);
