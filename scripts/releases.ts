@@ -8,6 +8,7 @@ import { promisify } from 'node:util';
 /** The commits that were released, oldest first. */
 export const RELEASES = ['7aaa885', 'a25858d3', '851e82d6', '8bb6baa4', '10d153bc', 'dca5fb83', '1a2edbd7'] as const;
 export type Release = (typeof RELEASES)[number];
+export const LAST_RELEASE = RELEASES.at(-1) as Exclude<Release, '7aaa885'>;
 
 /** The version of each release in the changelog. */
 export const VERSIONS: Readonly<Record<Release, string>> = {

@@ -71,7 +71,7 @@ export const ACTIONS: Record<Kind, Action> = {
     if (previous === undefined) throw new Error('the previous release is not installed');
     const process = world.process(cluster);
     await process.end('SIGTERM');
-    process.start(previous, true);
+    process.start(previous);
     await lasting();
     await process.end('SIGTERM');
     process.start(current);

@@ -5,12 +5,10 @@ import { closeSync, openSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { freePorts } from '../real-brokers/ports.js';
-import { NAMESPACE, type RunCluster, TOPIC } from './clusters.js';
+import { NAMESPACE, type RunCluster } from './clusters.js';
 import { Link } from './link.js';
 import { type Routes, routing } from './routing.js';
 
-/** The end of the name of the configuration for the previous release, which refuses the settings that it does not know. */
-const PREVIOUS_CONFIG = '.previous.json';
 const ONE_WAY_MS = 40;
 /** A process gets this long to end after SIGTERM, as under Kubernetes. */
 const STOP_MS = 30_000;
@@ -44,11 +42,8 @@ export class IsthmusProcess {
       for (const port of cluster.ports) routes[port] = await link.relayTo(port);
     }
     const { port } = await freePorts('port');
-    const config = { ...shared, name: `beside-${name}`, http: { port } };
-    const write = (end: string, settings: object) =>
-      writeFileSync(join(folder, `process-${name}${end}`), JSON.stringify(settings, undefined, 2));
-    write('.json', { ...config, ...(near && { nearCluster: name }) });
-    write(PREVIOUS_CONFIG, config);
+    const config = { ...shared, name: `beside-${name}`, http: { port }, ...(near && { nearCluster: name }) };
+    writeFileSync(join(folder, `process-${name}.json`), JSON.stringify(config, undefined, 2));
     const prepared = new IsthmusProcess(name, folder, port, links, routes);
     process.setMaxListeners(0).once('exit', () => prepared.child?.kill('SIGKILL'));
     return prepared;
@@ -61,7 +56,7 @@ export class IsthmusProcess {
   }
 
   /** Starts `program`, and starts it again if it ends by itself, as a service manager would. */
-  start(program: string, isPrevious = false): void {
+  start(program: string): void {
     if (this.isClosed) return;
     const file = join(this.folder, `process-${this.name}`);
     const log = openSync(`${file}.log`, 'a');
@@ -72,11 +67,11 @@ export class IsthmusProcess {
       program,
       'run',
       '--config',
-      `${file}${isPrevious ? PREVIOUS_CONFIG : '.json'}`,
+      `${file}.json`,
       '--log',
       'json',
       '--trace',
-      isPrevious ? TOPIC : `${NAMESPACE}/*`,
+      `${NAMESPACE}/*`,
     ];
     const child = spawn(process.execPath, args, { env: routed.env, stdio: ['ignore', log, log] });
     closeSync(log);
@@ -85,7 +80,7 @@ export class IsthmusProcess {
       if (this.child !== child) return;
       this.crashes.push(`the process beside ${this.name} ended with ${code ?? signal} at ${new Date().toISOString()}`);
       await sleep(1_000);
-      if (this.child === child) this.start(program, isPrevious);
+      if (this.child === child) this.start(program);
     });
   }
 

@@ -3,13 +3,11 @@ import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { javaTools } from '../real-brokers/java.js';
-import { programOf } from '../releases.js';
+import { LAST_RELEASE, programOf } from '../releases.js';
 import { runMoves } from './move-run.js';
 import { HELP, type Options, parseOptions } from './options.js';
 import { buildProgram } from './program.js';
 import { runFaults } from './run.js';
-
-const PREVIOUS_RELEASE = 'a25858d3';
 
 async function main(args: readonly string[]): Promise<number> {
   if (args.includes('--help')) {
@@ -28,7 +26,7 @@ async function main(args: readonly string[]): Promise<number> {
   const [tools, current, previous] = await Promise.all([
     javaTools(),
     buildProgram(programFolder, options.defects),
-    options.kinds.includes('previousRelease') && !options.move ? programOf(PREVIOUS_RELEASE) : undefined,
+    options.kinds.includes('previousRelease') && !options.move ? programOf(LAST_RELEASE) : undefined,
   ]);
   mkdirSync(options.out, { recursive: true });
   const runs = options.seeds.map((seed) => {

@@ -38,7 +38,6 @@ interface StatusClaims {
   readonly problems?: readonly { code: string; cause: string; place: { from?: string; to?: string } }[];
 }
 
-/** A process of the previous release has neither field, and so claims nothing. */
 export function claimsOfStatus(text: string): Claims {
   const { lags = [], problems = [] } = JSON.parse(text) as StatusClaims;
   return {
@@ -49,7 +48,7 @@ export function claimsOfStatus(text: string): Claims {
   };
 }
 
-/** Returns undefined for a process of the previous release, which has no such series. */
+/** Returns undefined if the text has no series of problems. */
 export function claimsOfMetrics(text: string): Claims | undefined {
   const series = Array.from(text.matchAll(/^(isthmus_\w+)\{(.*)\} (\S+)$/gm), ([, name, inside = '', value]) => {
     const pairs = Array.from(inside.matchAll(/(\w+)="((?:[^"\\]|\\.)*)"/g), ([, label, given]) => [label, given]);

@@ -39,8 +39,8 @@ const CYCLE_MS = 240_000;
 
 export type Kind = keyof typeof KINDS;
 export const ALL_KINDS = Object.keys(KINDS) as Kind[];
-/** A backup would bring back a policy, a pause or a consumer's position, and the previous release does not notice a restore. */
-export const NOT_WITH_RESTORES: readonly Kind[] = ['previousRelease', 'policy', 'pause', 'reset', 'switch'];
+/** A backup would bring back a policy, a pause or a consumer's position. */
+export const NOT_WITH_RESTORES: readonly Kind[] = ['policy', 'pause', 'reset', 'switch'];
 
 export interface Fault {
   readonly kind: Kind;
