@@ -5,7 +5,6 @@ on:
   push:
     branches: [main]
   pull_request:
-  workflow_call:
 
 permissions:
   contents: read
@@ -14,9 +13,9 @@ jobs:
   gate:
     runs-on: ubuntu-24.04
     timeout-minutes: 90
-    # As root on Debian, the scripts install the servers that they need.
+    # As root on Debian, the scripts install the servers that they need. Node has the version of deploy/Dockerfile.
     container:
-      image: node:20-bookworm
+      image: node:22-bookworm
       options: --init
     steps:
       # The tests of upgrades build earlier releases from the history.
@@ -38,7 +37,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        node: ["20.19.0", "22.12.0", "22", "24"]
+        node: ["20.19.0", "22.12.0", "22", "24", "26"]
     steps:
       - uses: actions/checkout@v4
         with:

@@ -28,13 +28,14 @@ jobs:
           - seeds
           - world
           - mutants
+          - sweep
           - installs
           - compiled
           - browser
           - deploy
     # The same machine as for the gate in checks.yml, with Go for the clients that keep running.
     container:
-      image: node:20-bookworm
+      image: node:22-bookworm
       options: --init
     steps:
       - uses: actions/checkout@v4

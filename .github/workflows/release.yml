@@ -1,4 +1,4 @@
-# Builds the tarball and the container image of a tag, and attaches the tarball to the tag's release. It publishes to no registry.
+# Checks a tag, builds its tarball and container image, and attaches the tarball to the tag's release. It publishes to no registry.
 name: release
 
 on:
@@ -10,7 +10,23 @@ permissions:
 
 jobs:
   checks:
-    uses: ./.github/workflows/checks.yml
+    runs-on: ubuntu-24.04
+    timeout-minutes: 300
+    # The same machine as for the gate in checks.yml.
+    container:
+      image: node:22-bookworm
+      options: --init
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0
+          persist-credentials: false
+      - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - uses: actions/setup-java@v4
+        with:
+          distribution: temurin
+          java-version: 21
+      - run: npm run test:release
 
   build:
     needs: checks

@@ -48,7 +48,7 @@ const faultRun = (name: string, options: string): Step => ({
   command: `npm run --silent chaos -- --seed 1 --minutes 3 --rate 50 ${options}`,
 });
 
-export const AREAS: Readonly<Record<string, Area>> = {
+const TABLE = {
   replication: onBrokers('replication', 20, 'takeovers, outages, limits, three clusters, many topics, older releases'),
   moves: onBrokers('moves', 27, 'moves and cut-overs, also from older versions of Pulsar'),
   operations: onBrokers('operations', 22, 'switch, verify, check, losses, policies, topic creation'),
@@ -69,7 +69,12 @@ export const AREAS: Readonly<Record<string, Area>> = {
     steps: [
       project('heavy'),
       project('mocked'),
-      { ...project('postgres'), command: 'vitest run --project postgres killed', env: { ISTHMUS_CASES: 'all' } },
+      {
+        ...project('postgres'),
+        name: 'killed',
+        command: 'vitest run --project postgres killed',
+        env: { ISTHMUS_CASES: 'all' },
+      },
       ...['types', 'docs', 'demo:remote', 'demo:redis'].map(script),
     ],
   },
@@ -94,6 +99,11 @@ export const AREAS: Readonly<Record<string, Area>> = {
     about: 'each deliberate error in the source must be caught',
     minutes: 45,
     steps: [project('mutants'), { name: 'mutants:all', command: 'npm run --silent mutants' }],
+  },
+  sweep: {
+    about: 'each request of each command fails in turn, and the command is killed after each write',
+    minutes: 30,
+    steps: [script('sweep')],
   },
   installs: {
     about: 'installations from a git URL and from a tarball',
@@ -125,4 +135,22 @@ export const AREAS: Readonly<Record<string, Area>> = {
     tools: ['prometheus', 'systemd', 'haproxy'],
     steps: [project('deploy')],
   },
-};
+} satisfies Record<string, Area>;
+
+export const AREAS: Readonly<Record<string, Area>> = TABLE;
+
+export function stepsOf({ steps, minutes }: Area): readonly Step[] {
+  return steps.map((step) => ({ ...step, limitMinutes: 15 + 3 * minutes }));
+}
+
+/**
+ * The steps that a release needs after the gate, which provides their tools. Two lists run at a time. The brokers are in one list,
+ * and the mutants beside them use one core.
+ */
+export const OF_RELEASE: readonly (readonly Step[])[] = [
+  [TABLE.production, TABLE.faults],
+  [TABLE.mutants],
+  [TABLE.seeds],
+  [TABLE.sweep],
+  [TABLE.heavy],
+].map((areas) => areas.flatMap(stepsOf));

@@ -4,7 +4,11 @@ import type { Tool } from './provide.js';
 import type { Step } from './steps.js';
 
 export function provide(...tools: readonly Tool[]): Step {
-  return { name: `tools:${tools[0]}`, command: `tsx scripts/checks/provide.ts ${tools.join(' ')}` };
+  return {
+    name: `tools:${tools[0]}`,
+    command: `tsx scripts/checks/provide.ts ${tools.join(' ')}`,
+    isPreparation: true,
+  };
 }
 
 export function script(name: string): Step {
@@ -19,5 +23,9 @@ export function project(name: string, more: Partial<Step> = {}): Step {
 /** Builds and packs the package. Later steps find the tarball through `ISTHMUS_TARBALL`, and do not build again. */
 export function build(scratch: string): Step {
   process.env.ISTHMUS_TARBALL = join(scratch, 'isthmus.tgz');
-  return { name: 'build', command: 'npm run --silent build && node scripts/pack.mjs "$ISTHMUS_TARBALL"' };
+  return {
+    name: 'build',
+    command: 'npm run --silent build && node scripts/pack.mjs "$ISTHMUS_TARBALL"',
+    isPreparation: true,
+  };
 }

@@ -1,5 +1,5 @@
 /** `npm run test:long [AREA...]` runs the tests that the gate leaves out; without an area, all. `-- --list` only names the areas. */
-import { AREAS } from './areas.js';
+import { AREAS, stepsOf } from './areas.js';
 import { build, provide } from './common.js';
 import { exitOnSignals, Steps } from './steps.js';
 
@@ -21,8 +21,6 @@ if (!given.includes('--list')) {
   const tools = new Set(areas.flatMap((area) => area.tools ?? []));
   if (tools.size > 0) await steps.run(provide(...tools));
   if (areas.some(({ isPacked }) => isPacked)) await steps.run(build(steps.scratch));
-  for (const area of areas) {
-    for (const step of area.steps) await steps.run({ ...step, limitMinutes: 15 + 3 * area.minutes });
-  }
+  for (const step of areas.flatMap(stepsOf)) await steps.run(step);
   process.exitCode = steps.finish();
 }

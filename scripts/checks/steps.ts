@@ -1,7 +1,16 @@
 /** Runs commands as the steps of a check, and reports them. Every step runs, whatever became of those before it. */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, rmSync } from 'node:fs';
+import {
+  appendFileSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -16,6 +25,8 @@ export interface Step {
   readonly hasTests?: boolean;
   /** The step is ended after this time, so that the others still run. Default: 15. */
   readonly limitMinutes?: number;
+  /** True if later steps need what it leaves behind, so that a continued run must repeat it. */
+  readonly isPreparation?: boolean;
 }
 
 interface Outcome {
@@ -36,7 +47,12 @@ export class Steps {
   private readonly running = new Set<ChildProcess>();
   private readonly startMs = Date.now();
 
-  constructor(private readonly print: (text: string) => void = (text) => process.stdout.write(text)) {
+  /** With `folder`, each step keeps its output there, and a step that has passed in an earlier run is not repeated. */
+  constructor(
+    private readonly print: (text: string) => void = (text) => process.stdout.write(text),
+    private readonly folder?: string,
+  ) {
+    if (folder !== undefined) mkdirSync(folder, { recursive: true });
     process.once('exit', () => {
       for (const child of this.running) end(child);
       rmSync(this.scratch, { recursive: true, force: true });
@@ -87,6 +103,33 @@ export class Steps {
   }
 
   private async execute(step: Step, print: (text: string) => void): Promise<boolean> {
+    const outcome = await (this.folder === undefined || step.isPreparation
+      ? this.spawn(step, print)
+      : this.unlessPassed(step, print, join(this.folder, step.name.replace(/\W/g, '-'))));
+    this.outcomes.push(outcome);
+    print(`=== ${resultLine(outcome)}`);
+    return outcome.hasPassed;
+  }
+
+  private async unlessPassed(step: Step, print: (text: string) => void, path: string): Promise<Outcome> {
+    if (existsSync(`${path}.passed`)) {
+      print('it has passed in an earlier run\n');
+      return JSON.parse(readFileSync(`${path}.passed`, 'utf8')) as Outcome;
+    }
+    // The log keeps earlier failures, with their seeds.
+    appendFileSync(`${path}.log`, heading(step));
+    const outcome = await this.spawn(step, (text) => {
+      appendFileSync(`${path}.log`, text);
+      print(text);
+    });
+    if (outcome.hasPassed) {
+      writeFileSync(`${path}.draft`, JSON.stringify({ ...outcome, output: '' }));
+      renameSync(`${path}.draft`, `${path}.passed`);
+    }
+    return outcome;
+  }
+
+  private async spawn(step: Step, print: (text: string) => void): Promise<Outcome> {
     const { name, command, hasTests = false, limitMinutes = 15 } = step;
     const startMs = Date.now();
     const report = join(this.scratch, `${name}.json`);
@@ -112,10 +155,7 @@ export class Steps {
     const tests = hasTests ? readTestReport(report) : undefined;
     const ranNoTest = hasTests && (tests?.passed ?? 0) === 0;
     if (ranNoTest) add('\nno test has passed\n');
-    const outcome = { name, hasPassed: code === 0 && !ranNoTest, seconds: secondsSince(startMs), output, tests };
-    this.outcomes.push(outcome);
-    print(`=== ${resultLine(outcome)}`);
-    return outcome.hasPassed;
+    return { name, hasPassed: code === 0 && !ranNoTest, seconds: secondsSince(startMs), output, tests };
   }
 }
 

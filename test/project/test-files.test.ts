@@ -4,7 +4,7 @@ import { relative } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { createVitest } from 'vitest/node';
 import { AREAS } from '../../scripts/checks/areas.js';
-import { TESTS } from '../../scripts/checks/gate-tests.js';
+import { TESTS } from '../../scripts/checks/gate-steps.js';
 
 it('the gate or an area of the long run has each test file', async () => {
   const vitest = await createVitest('test', { watch: false });

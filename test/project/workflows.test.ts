@@ -33,3 +33,13 @@ it.each([
   const { status, stdout, stderr } = spawnSync('sh', ['-e'], { cwd, input, encoding: 'utf8' });
   expect([status, stdout + stderr]).toEqual([code, expect.stringContaining(text)]);
 });
+
+it('the workflow of a tag builds only after the check of a release', () => {
+  const { checks, build } = parse(read('.github/workflows/release.yml')).jobs;
+  expect([checks.steps.at(-1).run, build.needs]).toEqual(['npm run test:release', 'checks']);
+});
+
+it.each(['checks', 'nightly', 'release'])("the workflow %s tests servers on the image's version of Node", (name) => {
+  const versionIn = (file: string) => read(file).match(/\bnode:\d+/g);
+  expect(versionIn(`.github/workflows/${name}.yml`)).toEqual([versionIn('deploy/Dockerfile')?.[0]]);
+});

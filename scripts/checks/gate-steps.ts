@@ -1,0 +1,26 @@
+/**
+ * The checks that a change must pass. They are laid out for two cores. Tests often wait for timers and disks, so other steps run
+ * beside them. Short steps come last, and fill the core that is free first. All seeds are fixed.
+ */
+import { build, project, provide, script } from './common.js';
+import type { Steps } from './steps.js';
+
+/** The tests that the gate runs after `npm test`. */
+export const TESTS = {
+  slow: project('slow', { limitMinutes: 30 }),
+  postgres: project('postgres'),
+  brokers: project('brokers', { limitMinutes: 30 }),
+} as const;
+
+/** The longest come first. */
+const SCRIPTS = ['packages', 'old-programs', 'demo', 'types:src', 'demo:nats', 'surface', 'layers', 'portable'];
+
+export async function runGate(steps: Steps): Promise<void> {
+  await steps.runInPairs([
+    [{ name: 'npm test', command: 'npm test', hasTests: true }],
+    [provide('pulsar', 'postgres', 'nats', 'redis'), build(steps.scratch), script('lint')],
+  ]);
+  await steps.runInPairs([[TESTS.slow], [TESTS.postgres], ...SCRIPTS.map((name) => [script(name)])]);
+  // Brokers miss their timeouts if other work runs beside them.
+  await steps.run(TESTS.brokers);
+}
