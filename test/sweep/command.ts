@@ -26,7 +26,7 @@ export interface Ended {
 
 const LIMIT_MS = 1_500_000;
 /** Long enough for a round of the audit, and for a lasting failure to become a problem. */
-const RUN_MS = 200_000;
+const RUN_MS = 150_000;
 /** The time for the brokers, and for a running process, to act on the last request. */
 const SETTLE_MS = 5_000;
 

@@ -28,7 +28,7 @@ export function judgeFaulty(scene: Scene, fault: Fault, clean: Run, first: Run, 
 /** A run that has written nothing has left the scene as it was. */
 export function needsSecond(clean: Run, first: Run): boolean {
   const hasWritten = first.traffic.writes.some((write) => !write.endsWith(' connect')) || first.effects.length > 0;
-  return hasWritten && (first.exit !== 0 || differences(clean, first).length > 0);
+  return hasWritten && (first.exit !== clean.exit || differences(clean, first).length > 0);
 }
 
 function judgeDryRun({ line, answer }: Scene, { effects, traffic }: Run): string | undefined {

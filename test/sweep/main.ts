@@ -1,7 +1,12 @@
 /** `npm run sweep -- [SCENES [FAULTS]]` runs the sweep. Both are regular expressions, for the titles and the names that it prints. */
-import { SCENES } from './scenes/index.js';
-import { sweep } from './sweep.js';
+import { buildModule } from '../mutants/mutated.js';
 
+// One bundle runs faster than the modules that tsx compiles. Its folder is one level deeper than src/cli.
+const { SCENES, sweep } = await buildModule<typeof import('./index.js')>('test/sweep/index.ts', {
+  file: 'cli/version.ts',
+  from: '../../package.json',
+  to: '../../../package.json',
+});
 const titles = new RegExp(process.argv[2] ?? '');
 const faults = new RegExp(process.argv[3] ?? '');
 const tried = new Set<string>();
@@ -17,4 +22,4 @@ for (const scene of SCENES.filter(({ title }) => titles.test(title))) {
   }
 }
 console.log(`${runs} runs, ${violations} violations`);
-process.exitCode = runs > 0 && violations === 0 ? 0 : 1;
+process.exit(runs > 0 && violations === 0 ? 0 : 1);

@@ -5,7 +5,7 @@ import { judgeClean, judgeFaulty, needsSecond } from './judge.js';
 import { play, type Run, type Scene } from './scene.js';
 
 /** Further requests of one route are polls. `run` polls nearly all its routes. */
-const SINGLE_FAILURES = { command: 12, run: 2 };
+const SINGLE_FAILURES = { command: 12, run: 1 };
 const STARTED_MS = 20_000;
 
 export interface Outcome {

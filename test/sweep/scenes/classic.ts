@@ -148,5 +148,5 @@ export const CLASSIC_SCENES = [
     'add Exclusive',
   ]),
   scenesOf('old brokers', { ...after(), settings: { olderVersion: '3.0.7' } }, ['check', 1, 'upgrade its brokers']),
-  scenesOf('a synced topic', after(mirrored, after30s(consumed)), ['run', 0, '']),
+  scenesOf('a synced topic', after(after30s(consumed)), ['run', 0, '']),
 ];

@@ -26,7 +26,7 @@ const copyLost: Step = (stage) => {
     if (entry.payloads.includes('m2')) Object.assign(entry, stage.entry());
 };
 
-/** Each run gets one write further, until the group is recorded. */
+/** Each run gets one write further, until a fence is recorded. */
 const killedGroup: Step = async (stage) => {
   for (let number = 1; ; number++) {
     const { exit, traffic } = await runCommand(
@@ -34,7 +34,7 @@ const killedGroup: Step = async (stage) => {
       { line: 'cutover --all', config: GROUP },
       { type: 'kill', number },
     );
-    if (exit !== 'killed' || traffic.writes.filter((write) => write.endsWith('|group')).length === 2) return;
+    if (exit !== 'killed' || traffic.writes.some((write) => write.endsWith('|cutover'))) return;
   }
 };
 
@@ -60,7 +60,7 @@ export const MOVE_SCENES = [
     [`${CUTOVER} --dry-run`, 0, 'will be carried first'],
   ),
   scenesOf('a policy that stays behind', moving(topicHas('a', { deduplication: true })), [CUTOVER, 1, 'deduplication']),
-  scenesOf('consumers on the source', { ...moving(connected('a')), isPartial: true, patienceMs: 15_000 }, [
+  scenesOf('consumers on the source', { ...moving(connected('a')), isPartial: true, patienceMs: 3_000 }, [
     CUTOVER,
     1,
     'stop the consumers',

@@ -1,0 +1,2 @@
+export { SCENES } from './scenes/index.js';
+export { sweep } from './sweep.js';
