@@ -81,6 +81,7 @@ async function runProgram(stage: Stage, { config = {} }: Command, print: (text: 
   const program = stage.program('swept', config);
   await pass(RUN_MS);
   const { problems } = program.status();
+  if (problems === undefined) throw new Error('the status has no list of problems');
   for (const { code, cause } of problems) print(`${code}: ${cause}`);
   return problems.length === 0 ? 0 : 1;
 }

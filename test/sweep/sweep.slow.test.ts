@@ -46,6 +46,7 @@ it.each([
   ],
   ['a killed switch under running consumers can be repeated', /^consumers on the standby: switch.*yes/, /^kill/],
   ['a silent cluster does not decide whose segment is paused', /^a scalable mirror: pause/, /^403 . producer/],
+  ['run is not green while it cannot read the subscriptions', /^a synced topic/, /^.03 a GET .*orders.stats/],
   ['a pause survives each fault', /^a running replication: pause/, /./],
 ])('%s', async (_, title, faults) => {
   const outcomes = await outcomesOf(title, faults);

@@ -50,8 +50,27 @@ export class ClassicFollowing {
     return views.some((from) => views.some((to) => from.sendsTo(to)));
   }
 
+  /** The problems that no line of a subscription shows. */
+  *conditionsOn(topic: string): Iterable<Condition> {
+    for (const { cluster, whyUnlisted } of this.of(topic)?.roles.views ?? []) {
+      if (whyUnlisted === undefined || !this.leads(cluster)) continue;
+      if (
+        this.of(topic)
+          ?.lines()
+          .some(({ failure }) => failure !== undefined)
+      )
+        continue;
+      yield {
+        code: 'failoverAtRisk',
+        place: { topic, cluster },
+        cause: `its subscriptions cannot be read: ${whyUnlisted}`,
+      };
+    }
+    yield* this.conflictsOn(topic);
+  }
+
   /** The synced subscriptions that Pulsar replicates too. */
-  *conflictsOn(topic: string): Iterable<Condition> {
+  private *conflictsOn(topic: string): Iterable<Condition> {
     const views = this.of(topic)?.roles.views ?? [];
     for (const subscription of this.isReplicated(topic) ? this.listedOn(topic) : []) {
       const clusters = views.flatMap((view) =>

@@ -28,6 +28,8 @@ export type Partitions = ReadonlyMap<number, ClassicPartition>;
 /** Cursors with more ranges cost more than the statistics, which then show whether anything has changed. */
 const MANY_RANGES = 500;
 const REUSED_MS = 120_000;
+/** The statistics of a calm topic are read once a minute, so one failure must not count. */
+const UNLISTED_MS = 90_000;
 
 export function sideOf(cluster: string, name: string, partition: ClassicPartition | undefined): ClassicSide {
   const { ledgers = [], deleted = [] } = partition ?? {};
@@ -66,6 +68,7 @@ export class ClusterView {
     checkedAtMs: Number.POSITIVE_INFINITY,
   };
   private wasDown = false;
+  private statisticsFailure: string | undefined;
   /** By partition and subscription: when a consumer of ours was last connected. */
   private readonly touchedAtMs = new Map<string, number>();
 
@@ -84,6 +87,11 @@ export class ClusterView {
   /** Both the cursors and the statistics were requested at this time or later. */
   get currentAtMs(): number {
     return Math.min(this.askedAtMs, this.last.statisticsAtMs);
+  }
+
+  /** Why the statistics keep failing. Only they show a new subscription. */
+  get whyUnlisted(): string | undefined {
+    return this.options.clock.now() - this.last.statisticsAtMs > UNLISTED_MS ? this.statisticsFailure : undefined;
   }
 
   of(name: string): WatchedSubscription {
@@ -108,7 +116,11 @@ export class ClusterView {
     const atMs = this.options.clock.now();
     const request = ++this.requests.begun;
     this.statisticsAskedAtMs = atMs;
-    const all = await this.noting(this.topic.subscriptions(this.tolerating([])));
+    const all = await this.noting(this.topic.subscriptions(this.tolerating([]))).catch((error: unknown) => {
+      this.statisticsFailure = messageOf(error);
+      throw error;
+    });
+    this.statisticsFailure = undefined;
     if (request < this.requests.applied) return;
     this.requests.applied = request;
     this.last.statisticsAtMs = atMs;
