@@ -23,12 +23,12 @@ class Schemas {
     const refused = (code: number) => ({ type: 'refused', code, message: 'no' }) as const;
     return {
       ...new ModelBroker().client(),
-      getSchema: async (_: string, version: Uint8Array) => {
+      getSchema: async (_: string, version = versionOf(Math.max(0, this.all.length - 1))) => {
         const content = this.at(version);
         if (this.isDown) return UNREACHABLE;
         return content === undefined
           ? refused(SERVER_ERROR.topicNotFound)
-          : ({ type: 'found', schema: schemaOf(content), version: undefined } as const);
+          : ({ type: 'found', schema: schemaOf(content), version } as const);
       },
       getOrCreateSchema: async (_: string, { data }: TopicSchema) => {
         if (this.isDown) return UNREACHABLE;

@@ -51,7 +51,8 @@ export function schemaTranslator(source: SchemaSource, destination: SchemaDestin
     }
     if (numberOf(version) > 0 && !latest.has(key)) {
       const reason = await offerEarlier(version).then(() => undefined, messageOf);
-      if (reason !== undefined) return { type: 'unknown', reason };
+      // A version whose ledger is lost never comes back, so it must not hold up the later ones.
+      if (reason !== undefined && !reason.includes('No such ledger exists')) return { type: 'unknown', reason };
     }
     const registered = await destination.client.getOrCreateSchema(await destination.topic(), found.schema);
     if (registered.type !== 'registered') {

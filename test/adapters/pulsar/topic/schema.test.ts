@@ -69,6 +69,12 @@ describe('schemaTranslator', () => {
     expect(asked.registers).toBe(registers);
   });
 
+  it('an earlier version whose ledger is lost does not hold up a later one', async () => {
+    const lost = { ...refused(0), message: 'No such ledger exists on Metadata Server -  ledger=3' };
+    const { translate } = translator([FOUND, FOUND, lost], [registered(7)]);
+    expect(await translate(version(1))).toEqual({ type: 'translated', version: version(7) });
+  });
+
   it('a version whose schema the source has deleted keeps its last translation', async () => {
     const { translate } = translator([FOUND, refused(11)], [registered(7)]);
     await translate(version(0));
