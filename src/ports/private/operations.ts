@@ -31,7 +31,8 @@ export interface StoredDirection {
   reset(start?: 'earliest' | 'latest'): Promise<void>;
   /** Waits until the processes have stopped replicating a direction that is no longer selected. Rejects if one goes on. */
   untilLeft(): Promise<void>;
-  remove(): Promise<void>;
+  /** With `only`, the records stay. That is asked for only after `allowAutomaticMerges` has failed. */
+  remove(only?: 'subscriptions'): Promise<void>;
 }
 
 /** The operations on a set of clusters. A cluster outside the set is never contacted. */

@@ -1,5 +1,5 @@
 /** Ends the replication of a topic in the directions that are no longer selected. */
-import { IsthmusError, show } from '../../core/errors.js';
+import { IsthmusError, messageOf, show } from '../../core/errors.js';
 import { moveOf, type Selection, settingsFor } from '../../core/selection/index.js';
 import type { DirectionOperations, NamedDirection } from '../../ports/private/index.js';
 import { changed } from './reset.js';
@@ -45,9 +45,16 @@ export async function* endTopic(
   // An operator may have deleted the subscriptions for a lost cluster by hand. Then only the scaling is left.
   const isReplication = ended.length === 0 ? lost !== undefined : ended.some(({ as }) => as === undefined);
   const freed = isDryRun || !isReplication ? [] : operations.clusters.filter((one) => !selected.flat().includes(one));
-  // A repeated call finds the topic only by its records, so they go last.
   const merging: string[] = [];
-  for (const cluster of freed) if (await operations.allowAutomaticMerges(topic, cluster)) merging.push(cluster);
+  try {
+    for (const cluster of freed) if (await operations.allowAutomaticMerges(topic, cluster)) merging.push(cluster);
+  } catch (error) {
+    // The subscriptions would keep all messages. The records stay, because a repeated call finds the topic only by them.
+    for (const direction of ended) await operations.direction(direction).remove('subscriptions');
+    throw new Error(`${messageOf(error)}. The subscriptions are removed, but not the records, so repeat the command`, {
+      cause: error,
+    });
+  }
   for (const direction of ended) {
     const stored = operations.direction(direction);
     const result = changed(direction, await stored.backlog());

@@ -141,7 +141,7 @@ function storedDirection(clusters: Clusters, subscriptionPrefix: string, directi
         `${await processes()} still replicates it from ${from} to ${to}. Remove it from that configuration first`,
       );
     },
-    remove: () => records.remove(),
+    remove: (only) => records.remove(only),
   };
 }
 

@@ -97,13 +97,16 @@ export class DirectionRecords {
     await this.unsubscribe(source.admin, topics.source, this.keeper);
   }
 
-  async remove(): Promise<void> {
+  async remove(only?: 'subscriptions'): Promise<void> {
     const topics = await this.topics();
     const unsubscribe = () => this.unsubscribeAll(topics, [this.subscription, this.keeper]);
     await unsubscribe();
     // A segment that is being created has inherited the subscriptions. A deletion reaches it only when the layout names it.
     await new Promise<void>((end) => systemTimer(LAYOUT_CHANGE_MS, end));
     await unsubscribe();
+    if (only !== undefined) return;
+    // A repeated call would not find the topic by its roles.
+    if (this.options.as === undefined) await this.removeRoles();
     await this.forget(removals);
     if (this.destination === undefined) return;
     const { state } = this.destination;
@@ -112,7 +115,7 @@ export class DirectionRecords {
     for (const kind of ['prepared', 'verified'] as const) await state.progress(store, kind).save(undefined);
     for (const segmentId of await state.paused(store)) await state.resume(store, segmentId);
     for (const name of [...(await state.loadSubscriptions(store)).keys()]) await state.writeSubscription(store, name);
-    if (this.options.as === undefined) return this.removeRoles();
+    if (this.options.as === undefined) return;
     const keeper = keeperOf(this.options.subscriptionPrefix, this.options);
     await this.unsubscribe(this.destination.admin, topics.destination, keeper);
     const records = new MoveRecords(state, store);
