@@ -1,5 +1,7 @@
 /** The runner of the gate and of the long run must count every way in which a step can fail. */
-import { readFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { OF_RELEASE } from '../../scripts/checks/areas.js';
 import { runGate } from '../../scripts/checks/gate-steps.js';
@@ -37,7 +39,8 @@ it.each<[string, Step, number, string]>([
 });
 
 it('a continued run repeats the preparations and the steps that have not passed, and counts all', async () => {
-  const folder = new Steps().scratch;
+  const folder = mkdtempSync(join(tmpdir(), 'isthmus-steps-'));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
   const noting = (name: string, code = 0) => ({ name, command: `echo ${name} >> "${folder}/ran"; exit ${code}` });
   const begun = [{ ...noting('build'), isPreparation: true }, noting('good'), reporting(3, 0), noting('bad', 1)];
   const output: string[] = [];

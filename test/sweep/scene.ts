@@ -23,6 +23,7 @@ interface Setup extends Omit<Command, 'line'>, StageOptions {
 }
 
 export interface Scene extends Setup, Command {
+  readonly name: string;
   readonly title: string;
   readonly exit: number;
   /** A part of the output. It proves that the scene reaches the step or the refusal for which it was written. */
@@ -31,7 +32,7 @@ export interface Scene extends Setup, Command {
 
 export function scenesOf(name: string, setup: Setup, ...calls: [line: string, exit: number, says: string][]): Scene[] {
   const settings = { hasTopicPolicies: true, hasScalablePolicies: true, ...setup.settings };
-  return calls.map(([line, exit, says]) => ({ ...setup, settings, title: `${name}: ${line}`, line, exit, says }));
+  return calls.map(([line, exit, says]) => ({ ...setup, settings, name, title: `${name}: ${line}`, line, exit, says }));
 }
 
 export async function startProgram(stage: Stage, config: object, ms = 15_000) {
@@ -51,7 +52,8 @@ export async function take(step: Step, stage: Stage): Promise<void> {
   for (const action of actionsOf(step)) await action(stage);
 }
 
-const PREPARATIONS = new Map<Scene, Promise<Step>>();
+/** The scenes of one setup share their preparation. */
+const PREPARATIONS = new Map<string, Promise<Step>>();
 
 async function preparationOf(scene: Scene): Promise<Step> {
   const actions = actionsOf(scene.prepare);
@@ -77,7 +79,7 @@ async function preparationOf(scene: Scene): Promise<Step> {
 /** Runs the command with a fault. If `needsSecond` says so, runs it again without. Both count their effects from the beginning. */
 export async function play(scene: Scene, fault?: Fault, needsSecond?: (first: Run) => boolean): Promise<[Run, Run?]> {
   const runs: Run[] = [];
-  const prepare = await getOrCreate(PREPARATIONS, scene, () => preparationOf(scene));
+  const prepare = await getOrCreate(PREPARATIONS, scene.name, () => preparationOf(scene));
   await onStage(scene, async (stage) => {
     const read = async () => {
       const facts = factsOf(Object.values(stage.brokers));

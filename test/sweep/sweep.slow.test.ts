@@ -23,6 +23,11 @@ it.each(Object.keys(COMMANDS).filter((name) => !WITHOUT_REQUESTS.includes(name))
   },
 );
 
+it('no two setups have the same name', () => {
+  const first = (name: string) => SCENES.find((scene) => scene.name === name);
+  expect(SCENES.filter(({ name, prepare }) => first(name)?.prepare !== prepare).map(({ name }) => name)).toEqual([]);
+});
+
 for (const { title } of SCENES) {
   it(`${title} has its expected result`, async () => {
     expect(await outcomesOf(title)).toEqual([{ fault: 'clean', violation: undefined }]);
@@ -34,6 +39,7 @@ it.each([
   ['a failed listing hides no retry topic from a switch', /^an unlisted retry topic/, /shop\/topics/],
   ['a cut-over stops if it cannot carry a permission', /^attributes to copy/, /^403 b POST .*permissions/],
   ['an end that cannot restore the scaling can be repeated', /^a topic that is no longer/, /^403 .*autoScalePolicy/],
+  ['a killed end of a scalable topic can be repeated', /^a topic that is no longer/, /^kill/],
   ['a killed end of an audit can be repeated', /^an unused mirror/, /^kill/],
   ['a repair asks if the time to live is hidden', /^a time to live/, /^403 b GET namespaces/],
   ['a repair asks if the policy of compaction is hidden', /^a policy of compaction/, /^403 .*compactionThreshold/],

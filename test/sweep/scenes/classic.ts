@@ -149,4 +149,20 @@ export const CLASSIC_SCENES = [
   ]),
   scenesOf('old brokers', { ...after(), settings: { olderVersion: '3.0.7' } }, ['check', 1, 'upgrade its brokers']),
   scenesOf('a synced topic', after(after30s(consumed)), ['run', 0, '']),
+  scenesOf(
+    'a subscription that Pulsar replicates',
+    after(mirrored, (stage) => Object.assign(stage.topic('a').stored, { replicated: new Set(['billing']) })),
+    [`${SWITCH} --dry-run`, 1, '--disable'],
+    ['check', 1, '--disable'],
+  ),
+  scenesOf('a lost standby', { ...after(mirrored), names: ['a', 'b', 'c'] }, [
+    `switch ${TOPIC} billing --lost c --to b`,
+    1,
+    'the active cluster is a',
+  ]),
+  scenesOf('unrelated topics', { ...after(subscribed('b', 'billing')), senders: [] }, [
+    `switch ${TOPIC} billing --from a --to b`,
+    1,
+    'replicat',
+  ]),
 ];

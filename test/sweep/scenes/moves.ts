@@ -2,7 +2,21 @@
 import { TOPIC } from '../../classic/stage.js';
 import { runCommand } from '../command.js';
 import { type Step, scenesOf } from '../scene.js';
-import { ALL, after30s, called, deleted, halfConsumed, on, ran, running, topicHas, wait } from './steps.js';
+import {
+  ALL,
+  after30s,
+  namespaceHas,
+  producing,
+  subscribed,
+  called,
+  deleted,
+  halfConsumed,
+  on,
+  ran,
+  running,
+  topicHas,
+  wait,
+} from './steps.js';
 
 const CUTOVER = `cutover ${TOPIC}`;
 const UNDO = `${CUTOVER} --undo`;
@@ -37,6 +51,10 @@ const killedGroup: Step = async (stage) => {
     if (exit !== 'killed' || traffic.writes.some((write) => write.endsWith('|cutover'))) return;
   }
 };
+
+const refusedMove = (name: string, says: string, ...all: Step[]) =>
+  scenesOf(name, after(MOVE, ...all), ['check', 1, says]);
+const destination: Step = (stage) => stage.broker('b').createClassic(TOPIC, 0);
 
 export const MOVE_SCENES = [
   scenesOf('a planned move', after(MOVE, granted), ['check', 0, 'left behind'], [CUTOVER, 1, 'has begun']),
@@ -101,4 +119,48 @@ export const MOVE_SCENES = [
     [`end ${TOPIC} --dry-run`, 0, 'would remove'],
   ),
   scenesOf('a new move', after(COPYING, granted, after30s(on('a', (site) => site.publish('late', 2)))), ['run', 0, '']),
+  scenesOf(
+    'an early consumer',
+    moving(
+      subscribed('b', 'billing'),
+      on('b', (site) => site.consume()),
+    ),
+    [CUTOVER, 1, 'has acknowledged some'],
+  ),
+  scenesOf('an early producer', { ...moving(producing('b', 'app')), answer: true }, [
+    `${CUTOVER} --keep-clients`,
+    1,
+    'before the cut-over',
+  ]),
+  scenesOf('a destination with a standby', moving(namespaceHas('b', { replication: ['b', 'c'] })), [
+    CUTOVER,
+    1,
+    'standby',
+  ]),
+  refusedMove('a missing source', 'does not exist', deleted('a')),
+  refusedMove('a missing namespace', 'does not exist', (stage) => stage.broker('b').disk.namespaces.delete('geo/shop')),
+  refusedMove('a source of both kinds', 'a classic and a scalable', (stage) =>
+    stage.broker('a').controller.create(TOPIC, 1),
+  ),
+  refusedMove(
+    'a history above the quota',
+    'quota',
+    topicHas('a', { backlogQuota: { limitSize: 100, limitTime: -1, policy: 'producer_exception' } }),
+  ),
+  refusedMove(
+    'a destination with messages',
+    'has messages already',
+    destination,
+    on('b', (site) => site.publish('own', 1)),
+  ),
+  refusedMove('a destination with shadows', 'shadow', destination, subscribed('b', 'pulsar.repl-shadow')),
+  refusedMove(
+    'a destination that deduplicates',
+    'the destination deduplicates',
+    namespaceHas('a', { deduplication: true }),
+    on('a', (site) => site.unload()),
+    producing('a', 'app'),
+    namespaceHas('b', { deduplication: true }),
+  ),
+  refusedMove('a deleted destination', 'was deleted', ran(MOVE), deleted('b')),
 ];

@@ -132,7 +132,13 @@ export const SCALABLE_SCENES = [
   ),
   scenesOf(
     'a topic that is no longer selected',
-    { ...after(backlog), config: {} },
+    {
+      ...after(
+        ran({ topics: { [TOPIC]: { ...SYNCED, directions: ['a -> b'] } } }, published('m'), consuming),
+        published('late'),
+      ),
+      config: {},
+    },
     [`end ${TOPIC} --yes`, 0, 'merges segments by itself'],
     [`end ${TOPIC} --dry-run --yes`, 0, 'would remove'],
     [`end ${TOPIC} --lost b --yes`, 0, 'removed the subscription'],

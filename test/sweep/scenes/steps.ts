@@ -71,3 +71,13 @@ export const halfConsumed = on('a', async (site) => {
 export function addSchema(stage: Stage, cluster: string, definition: string) {
   return registerSchema(stage.broker(cluster).disk, stage.topic(cluster).name, { type: 4, definition }) as number;
 }
+
+export const producing =
+  (cluster: string, name: string): Step =>
+  (stage) => {
+    const ignore = () => undefined;
+    const events = { onReady: ignore, onWaiting: ignore, onReceipt: ignore, onSendError: ignore, onClosed: ignore };
+    stage
+      .topic(cluster)
+      .producers.add({ name, clientVersion: 'Pulsar-Java-v4.0.8', access: 0, epoch: undefined, ...events });
+  };

@@ -2,7 +2,7 @@
 import { lose, REPAIR } from '../../classic/gaps.js';
 import { NAMESPACE, TOPIC } from '../../classic/stage.js';
 import { type Step, scenesOf } from '../scene.js';
-import { ALL, addSchema, namespaceHas, on, ran, running, subscribed, topicHas, wait } from './steps.js';
+import { ALL, addSchema, producing, namespaceHas, on, ran, running, subscribed, topicHas, wait } from './steps.js';
 
 const VERIFY = `verify ${TOPIC}`;
 const ACCEPT = `accept-loss ${TOPIC}`;
@@ -85,4 +85,18 @@ export const VERIFY_SCENES = [
     1,
     'missing',
   ]),
+  refusedRepair('an outdated schema', 'older than one', copied, lostWithSchema, (stage) =>
+    ['a', 'b'].map((name) => addSchema(stage, name, 'two')),
+  ),
+  scenesOf('a gap without a replicator', { prepare: [gap, (stage) => stage.replicate('a')] }, [
+    REPAIR,
+    3,
+    'switch replication on',
+  ]),
+  refusedRepair('a second repair', 'another repair', gap, producing('b', 'isthmus.repair.a')),
+  scenesOf(
+    'an audited topic that is not replicated',
+    { senders: [], config: { classicTopics: { [TOPIC]: { audit: true } } }, prepare: copied },
+    [VERIFY, 3, 'although its entry'],
+  ),
 ];
