@@ -8,7 +8,7 @@ it('every part of src/runtime has a mutant', () => {
   const names = readdirSync(new URL('../../src/runtime', import.meta.url));
   const hasMutant = (name: string) =>
     ALL_MUTANTS.some(({ file }) => file.startsWith(`runtime/${name.replace('.ts', '')}`));
-  expect(names.filter((name) => !hasMutant(name))).toEqual(['index.ts', 'operations']);
+  expect(names.filter((name) => !hasMutant(name))).toEqual(['index.ts']);
 });
 
 it('if an invariant breaks, simulate() reports it with a shrunk schedule of events that reproduces the failure', async () => {

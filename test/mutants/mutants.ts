@@ -129,14 +129,6 @@ export const MUTANTS: readonly Mutant[] = [
     options: READ_BACK,
   },
   {
-    what: 'the sends of a producer that throws an error get no result',
-    file: 'runtime/segment/producers.ts',
-    from: 'this.onResult(laneId, failure);',
-    to: '',
-    breaks: ['progress'],
-    seeds: 200,
-  },
-  {
     what: 'the cursor of a deleted topic is applied to the topic that replaces it',
     file: 'core/replication/cursor/cursor.ts',
     from: '(record.createdAtMs ?? createdAtMsOf(segment)) !== createdAtMsOf(segment)',
@@ -772,6 +764,20 @@ export const MUTANTS: readonly Mutant[] = [
 
 /** Mutants in code that the simulator does not run. A test file catches each of them. */
 export const TESTED_MUTANTS: readonly TestedMutant[] = [
+  {
+    what: 'the sends of a producer that throws an error get no result',
+    file: 'runtime/segment/producers.ts',
+    from: 'this.onResult(laneId, failure);',
+    to: '',
+    test: 'runtime/segment/producers.test.ts',
+  },
+  {
+    what: 'the watch for one layout is never ended',
+    file: 'runtime/current-layout.ts',
+    from: 'layouts(watching)',
+    to: 'layouts(signal)',
+    test: 'runtime/current-layout.test.ts',
+  },
   {
     what: 'a replicator goes on after its topic was deleted and created again (R12c, rebuilt source)',
     file: 'runtime/replicator/topic-replicator.ts',

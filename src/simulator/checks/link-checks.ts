@@ -128,7 +128,8 @@ export class LinkChecks implements DirectionChecks {
   acknowledging(segmentId: number, position: SourcePosition): void {
     const { link } = this;
     // Skip pruned segments, because their cursors were deleted.
-    if (!link.source.logs.has(segmentId)) return;
+    const log = link.source.logs.get(segmentId);
+    if (log === undefined) return;
     const stored = link.source.toward(link.remote.cluster).records.get(segmentId);
     if (hasReached(stored?.settled, position) || hasReached(this.resetAt.get(segmentId), position)) return;
     // A replicator may acknowledge an entry beyond its stored cursor only if the source has already evicted that entry.
@@ -136,6 +137,8 @@ export class LinkChecks implements DirectionChecks {
       .inSegment(link.source.cluster, segmentId)
       .find((one) => isSameEntry(one.position, position));
     if (entry?.excused.get(link.remote.cluster) === 'evicted') return;
+    // Only an entry that the remote is owed has that mark. Any other one must be deleted, and within a gap that the cursor stores.
+    if (log.indexAfter(position) <= log.trimmed && hasReached(stored?.emptyUpTo, position)) return;
     const settled = stored?.settled === undefined ? 'nothing' : formatSourcePosition(stored.settled);
     const what = `${formatSourcePosition(position)} in segment ${segmentId}`;
     link.broken(`cursor: ${link.name} acknowledges ${what}, but only ${settled} is durably settled`);

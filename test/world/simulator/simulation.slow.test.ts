@@ -168,3 +168,24 @@ it('after a restart, a chunk may wait for its turn while the replicator gives it
   );
   expect(lines).toContainEqual(expect.stringContaining('chunksGivenUp'));
 });
+
+it('a replicator may acknowledge the end of a dropped backlog, also if that entry was not for the remote', async () => {
+  const events = [
+    ['chunk', 5, 0, 4],
+    ['orderedBatch', 3, 0, 6],
+    ['zeroBatch', 1, 0, 0],
+    ['askRebucket', 2, 0, 28],
+    ['elect', 3, 0, 2],
+    ['outage', 0, 92, 1],
+  ] as const;
+  const { counts } = await runSimulation({
+    ...{ seed: 10, segments: [1, 1], buckets: [1, 1], classic: -1, processes: 1 },
+    ...{ failStop: true, tellsTogether: true, tellsWatermarks: true, begunMs: 0, delayMs: 3, ttlMs: 0 },
+    hosts: ['atomic', 'atomic'],
+    remotes: 'window',
+    directions: 'all',
+    happenings: events.map(([type, at, pick, afterMs]) => ({ type, at, pick, afterMs })),
+  });
+  expect(counts.get('evicted')).toBeUndefined();
+  expect(counts.get('ledgerDeleted')).toBeGreaterThan(0);
+});
