@@ -99,7 +99,7 @@ class Clusters {
     const options = { ...new Pair().reading, ttlMs: 0, maxEntries, isWanted: () => true };
     const round = await auditRound(ports, this.progress.get(`${from} ${mode}`), options);
     this.progress.set(`${from} ${mode}`, round?.progress);
-    const { compared, notCompared, gaps } = round?.progress ?? {};
+    const { compared, notCompared, gaps = [] } = round?.progress ?? {};
     return { found: round?.found, compared, notCompared, gaps };
   }
 }
