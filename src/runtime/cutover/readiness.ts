@@ -43,7 +43,7 @@ async function checkPositions(run: CutoverRun, cursors: MoveCursors): Promise<vo
   const source = await (cursors.source instanceof CountedCursors
     ? cursors.source.latestPossible(names)
     : cursors.source.cursors());
-  const isExact = !(cursors.source instanceof CountedCursors);
+  const counted = cursors.source instanceof CountedCursors ? source : undefined;
   const records = await run.ports.compared.cursors.load();
   const suspects = new Map<string, Suspect>();
   for (const name of names) {
@@ -56,7 +56,7 @@ async function checkPositions(run: CutoverRun, cursors: MoveCursors): Promise<vo
     if ([...there].every(([id, ranges]) => runsIn(ranges, destination.get(id)?.ledgers ?? []).length === 0)) continue;
     const prepared = run.positions.subscriptions.get(name);
     const consumed = prepared && cursor.includes(prepared.source) ? prepared.consumed : undefined;
-    suspects.set(name, { early: new EarlyAcknowledgements(cursor.acknowledged, there, isExact), consumed });
+    suspects.set(name, { early: new EarlyAcknowledgements(cursor.acknowledged, there, counted), consumed });
   }
   if (suspects.size > 0) await readCopies(run, [...suspects.values()], { source, destination }, records);
   for (const [name, { early }] of suspects) {
