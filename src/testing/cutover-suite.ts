@@ -21,6 +21,7 @@ const MARKS: CutoverRecord['marks'] = {
   source: new Map<number, SegmentPlace>([
     [0, { ledgerId: 7n, entryId: 2n ** 63n - 1n }],
     [1, undefined],
+    [2, 'end'],
   ]),
   destination: new Map<number, SegmentPlace>([
     [0, 'end'],

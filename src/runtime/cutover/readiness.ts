@@ -88,7 +88,11 @@ async function readCopies(
   const read = (after: Place, through: Place, goesOn: () => boolean) => {
     const readSegment = async (segment: Segment) => {
       const id = segment.segmentId;
-      await reader.read(segment, after(id), through(id), ({ position, bytes }) => {
+      const last = through(id);
+      if (hasReached(after(id), last)) return true;
+      // A topic need not end a read at a position that only a cursor has named.
+      await reader.read(segment, after(id), await reader.end(segment), ({ position, bytes }) => {
+        if (!hasReached(last, position)) return false;
         const copy = copyIn(bytes, position, from);
         const original = copy && originalOf(copy.entry);
         if (original)
