@@ -138,13 +138,6 @@ const OF_CUTOVERS: readonly Change[] = [
     breaks: ['group'],
   },
   {
-    what: 'a failure leaves the address of the clients closed',
-    file: ENDING,
-    from: 'if (mayWait) await open();',
-    to: '',
-    breaks: ['group'],
-  },
-  {
     what: 'a switch of the address is believed although no client arrives',
     file: 'runtime/cutover/switched-clients.ts',
     from: 'arrived < expected',
@@ -159,13 +152,6 @@ const OF_CUTOVERS: readonly Change[] = [
     breaks: ['cutover'],
   },
   {
-    what: 'a message whose chunks are in two comparisons is not awaited',
-    file: 'core/comparison/comparison.ts',
-    from: 'last !== undefined && this.options.isMove',
-    to: 'false',
-    breaks: ['loss'],
-  },
-  {
     what: 'the pin stays after the source is terminated',
     file: 'core/replication/recovery/pin-places.ts',
     from: 'mayTerminate && isTerminated',
@@ -175,6 +161,29 @@ const OF_CUTOVERS: readonly Change[] = [
 ];
 
 export const TESTED_MOVE_MUTANTS: readonly TestedMutant[] = [
+  {
+    what: 'cut-over: a failure leaves the address of the clients closed',
+    file: ENDING,
+    from: 'if (mayWait) await open();',
+    to: '',
+    test: 'runtime/cutover/cutover-group.test.ts',
+    title: 'a group stays on the source',
+  },
+  {
+    what: 'cut-over: a message whose chunks are in two comparisons is not awaited',
+    file: 'core/comparison/comparison.ts',
+    from: 'last !== undefined && this.options.isMove',
+    to: 'false',
+    test: 'core/comparison/moves.test.ts',
+    title: 'waits for the last chunk',
+  },
+  {
+    what: 'cut-over: a marker in a counted backlog is taken for a message',
+    file: 'core/subscriptions/cutover/early-acknowledgements.ts',
+    from: '(this.unmarked.get(id) ?? 0) > 0',
+    to: 'false',
+    test: 'core/subscriptions/early-acknowledgements.test.ts',
+  },
   {
     what: 'cut-over: the clients wait for a stalled move without a limit',
     file: 'runtime/cutover/subscriptions.ts',

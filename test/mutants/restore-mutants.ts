@@ -81,12 +81,6 @@ export const RESTORE_MUTANTS: readonly Mutant[] = [
     to: 'if (true)',
   }),
   withRestores('readBack', {
-    what: 'restore: a segment that has lost no copy keeps a checkpoint that the remote has forgotten',
-    file: 'runtime/step-backs/stale-checkpoints.ts',
-    from: 'if (changes.size > 0)',
-    to: 'if (false)',
-  }),
-  withRestores('readBack', {
     what: 'restore: an earlier layout of the source is taken for a later one',
     file: 'runtime/replicator/topic-replicator.ts',
     from: 'if (!this.continues(source.cluster, this.sourceLayout, layout)) return;',
@@ -122,6 +116,13 @@ export const TESTED_RESTORE_MUTANTS: readonly TestedMutant[] = [
     from: 'return deletedUpTo &&',
     to: 'return undefined &&',
     test: 'runtime/source.test.ts',
+  },
+  {
+    what: 'restore: a segment that has lost no copy keeps a checkpoint that the remote has forgotten',
+    file: 'runtime/step-backs/stale-checkpoints.ts',
+    from: 'if (changes.size > 0)',
+    to: 'if (false)',
+    test: 'runtime/step-backs/stale-checkpoints.test.ts',
   },
   {
     what: 'restore: a fact that was not fetched speaks for "continues"',

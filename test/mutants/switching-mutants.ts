@@ -11,12 +11,6 @@ const CHANGES = [
     to: '',
   },
   {
-    what: 'consumers that once acknowledged in order are assumed to do so for ever',
-    file: TRACKER,
-    from: 'known.id === cumulativeConsumer && ',
-    to: '',
-  },
-  {
     what: 'a segment that lacks the subscription counts as consumed',
     file: TRACKER,
     from: '(this.provenIn.get(segmentId) ?? 0) >= number',
@@ -126,7 +120,7 @@ const ROLE_CHANGES = [
     file: ROLES,
     from: ', ...used.map(({ cluster }) => cluster)',
     to: '',
-    title: 'without a switch stop the syncing',
+    test: 'core/subscriptions/cluster-roles.test.ts',
   },
   {
     what: 'the setting active overrules a stored role',
@@ -152,7 +146,7 @@ const ROLE_CHANGES = [
 ];
 
 export const SWITCHING_MUTANTS = [
-  ...ROLE_CHANGES.map((change) => ({ ...change, test: 'adapters/storage/standby.test.ts' })),
+  ...ROLE_CHANGES.map((change) => ({ ...change, test: change.test ?? 'adapters/storage/standby.test.ts' })),
   {
     what: 'the creation time of a topic is forgotten with its first segment',
     file: 'runtime/replicator/deleted-segments.ts',
@@ -179,6 +173,13 @@ export const SWITCHING_MUTANTS = [
     file: TRACKER,
     from: 'return segments.size < nextSegmentId &&',
     to: 'return false &&',
+    test: 'core/subscriptions/standby-tracker.test.ts',
+  },
+  {
+    what: 'consumers that once acknowledged in order are assumed to do so for ever',
+    file: TRACKER,
+    from: 'known.id === cumulativeConsumer && ',
+    to: '',
     test: 'core/subscriptions/standby-tracker.test.ts',
   },
   ...CHANGES.map((change) => ({ ...change, test: 'world/simulator/switching.slow.test.ts' })),

@@ -187,3 +187,23 @@ describe('a message that the classic destination of a move lacks', () => {
     expect([move.compare({ hasKeptAll: true }), move.compare()]).toMatchObject([{ missing: 1 }, { deleted: 1 }]);
   });
 });
+
+it('a move waits for the last chunk of a message that has begun in an earlier comparison', () => {
+  const layout = classicLayout(1);
+  const segment = layout.active[0] as Segment;
+  const comparison = new Comparison({
+    from: 'a',
+    to: 'b',
+    layout,
+    codecs,
+    ttlMs: 0,
+    nowMs,
+    skipped: new Set(),
+    isMove: true,
+  });
+  const { bytes } = single({ chunk: { uuid: 'large', numChunks: 2, totalSize: 8, chunkId: 1 } }, { stamp: false });
+  const position = positionOf(0, 1);
+  comparison.addEntry(segment, { position, bytes });
+  comparison.endSource();
+  expect(comparison.spans()).toEqual([{ segment, first: position, last: position }]);
+});

@@ -31,3 +31,11 @@ it('an empty backlog proves nothing if a segment was pruned, and a new one lacks
   tracker.observe(pruned, tallies(5), emptyIn(0, 2));
   expect(tracker.standby).toBe(standby);
 });
+
+it('a small backlog proves nothing after the cumulative consumer has left', () => {
+  const tracker = new StandbyTracker();
+  tracker.observe(LAYOUT, tallies(5), new Map([[0, { backlog: 5, cumulativeConsumer: 'ordered' }]]));
+  tracker.add({ before: tallies(5), standby, snapshot: tallies(5) });
+  tracker.observe(LAYOUT, tallies(10), new Map([[0, { backlog: 1 }]]));
+  expect(tracker.standby).toBeUndefined();
+});
