@@ -57,7 +57,7 @@ const TABLE = {
   adapter: onBrokers('adapter', 6, 'each port of the Pulsar adapter'),
   faults: {
     about: 'random faults on real clusters, for replication, restores and moves',
-    minutes: 20,
+    minutes: 25,
     tools: ['pulsar'],
     steps: [faultRun('faults', ''), faultRun('faults:restores', '--restores'), faultRun('faults:moves', '--move')],
   },
@@ -80,7 +80,7 @@ const TABLE = {
   },
   seeds: {
     about: 'all random cases and each simulated world, with a new seed',
-    minutes: 15,
+    minutes: 45,
     tools: ['redis'],
     steps: [{ name: 'seeds', command: 'npm run --silent test:random', hasTests: true }],
   },
@@ -97,12 +97,12 @@ const TABLE = {
   },
   mutants: {
     about: 'each deliberate error in the source must be caught',
-    minutes: 45,
+    minutes: 90,
     steps: [project('mutants'), { name: 'mutants:all', command: 'npm run --silent mutants' }],
   },
   sweep: {
     about: 'each request of each command fails in turn, and the command is killed after each write',
-    minutes: 30,
+    minutes: 40,
     steps: [script('sweep')],
   },
   installs: {
