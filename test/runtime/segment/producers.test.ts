@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import type { RemoteTopic, SegmentIdentity, Send } from '../../../src/ports/index.js';
+import type { RemoteTopic, Send } from '../../../src/ports/index.js';
 import { SegmentProducers } from '../../../src/runtime/segment/producers.js';
 import { HandClock } from '../../support/hand-clock.js';
 
@@ -11,9 +11,7 @@ it('if a producer throws an error, each unanswered and each later send gets an u
   const remote = { open: async () => ({ type: 'opened', producer: { send } }) } as unknown as RemoteTopic;
   const timing = { clock: new HandClock(), random: { next: () => 0 } };
   const results: string[] = [];
-  const producers = new SegmentProducers(remote, {} as SegmentIdentity, timing, new Map(), (_, { type }) =>
-    results.push(type),
-  );
+  const producers = new SegmentProducers(remote, {} as never, timing, new Map(), (_, { type }) => results.push(type));
   await producers.open(1, 0);
   for (let i = 0; i < 3; i++) producers.send(1, {} as Send);
   expect([calls, results]).toEqual([2, ['ambiguous', 'ambiguous', 'ambiguous']]);

@@ -5,15 +5,15 @@ import { type Step, scenesOf } from '../scene.js';
 import {
   ALL,
   after30s,
-  namespaceHas,
-  producing,
-  subscribed,
   called,
   deleted,
   halfConsumed,
+  namespaceHas,
   on,
+  producing,
   ran,
   running,
+  subscribed,
   topicHas,
   wait,
 } from './steps.js';

@@ -2,7 +2,7 @@
 import { lose, REPAIR } from '../../classic/gaps.js';
 import { NAMESPACE, TOPIC } from '../../classic/stage.js';
 import { type Step, scenesOf } from '../scene.js';
-import { ALL, addSchema, producing, namespaceHas, on, ran, running, subscribed, topicHas, wait } from './steps.js';
+import { ALL, addSchema, namespaceHas, on, producing, ran, running, subscribed, topicHas, wait } from './steps.js';
 
 const VERIFY = `verify ${TOPIC}`;
 const ACCEPT = `accept-loss ${TOPIC}`;
