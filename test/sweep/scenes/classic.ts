@@ -1,6 +1,6 @@
 /** The standby of a classic topic: `switch`, `resync`, `end`, `check` and `run`. */
 import { NAMESPACE, TOPIC } from '../../classic/stage.js';
-import { type Step, scenesOf } from '../scene.js';
+import { type Step, scenesOf, startProgram } from '../scene.js';
 import {
   ALL,
   after30s,
@@ -42,8 +42,8 @@ export const CLASSIC_SCENES = [
     [`${SWITCH} --dry-run --yes`, 0, 'would miss 0'],
   ),
   scenesOf(
-    'a running sync',
-    after(running(CONFIG)),
+    'a mirror without a restart of its brokers',
+    after(async (stage) => (await startProgram(stage, CONFIG)).stop()),
     [LOST, 0, 'returns as its mirror'],
     [`${LOST} --dry-run`, 0, 'would become'],
   ),

@@ -5,11 +5,12 @@ import { OTHER_RELEASES, type OtherRelease } from '../../../../scripts/real-brok
 import { PulsarAdmin } from '../../../../src/adapters/pulsar/admin/index.js';
 import { offersScalablePolicies } from '../../../../src/adapters/pulsar/admin/topic-policies.js';
 
+/** Brokers answer `internal-info` of a missing topic with "Request failed" instead, as 5.0.1 does for a missing tenant. */
 const MISSING = [
-  ...['stats', 'partitions', 'partitioned-stats', 'internalStats', 'internal-info'].map(
+  ...['stats', 'partitions', 'partitioned-stats', 'internalStats'].map(
     (one) => `persistent/public/default/none/${one}`,
   ),
-  ...['tenants/none', 'namespaces/none', 'namespaces/public/none', 'namespaces/public/none/topics'],
+  ...['namespaces/none', 'namespaces/public/none', 'namespaces/public/none/topics'],
   ...['scalable/public/default/none', 'scalable/public/default/none/stats', 'topic/public/default/none/retention'],
   'persistent/public/default/there/noSuchPolicy',
 ];
