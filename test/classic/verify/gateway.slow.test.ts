@@ -34,3 +34,9 @@ it('verify works if a gateway hides the version and the list of clusters', () =>
     hide(stage, /(version|clusters)$/);
     expect(await stage.call(`verify ${TOPIC}`)).toMatchObject({ code: 0 });
   }));
+
+it('check accepts a move if a gateway hides the version of its source', () =>
+  onStage({ senders: [] }, async (stage) => {
+    hide(stage, /version$/);
+    expect(await stage.call('check', { moves: { [TOPIC]: { from: 'a', to: 'b' } } })).toMatchObject({ code: 0 });
+  }));

@@ -14,8 +14,8 @@ const QUOTA_FRACTION = 0.9;
 /** The faults of a move that has not subscribed to its source yet. */
 export async function sourceFaults(cluster: AuditedCluster, source: FoundTopic, readerName: string): Promise<Fault[]> {
   const version = await cluster.admin.version();
-  if (version.type === 'unavailable') throw new Error(`the version of ${cluster.name}: ${version.reason}`);
-  const tooOld = isHidden(version) ? undefined : versionFault(cluster.name, resultOf(version));
+  if (version.type !== 'ok' && !isHidden(version)) throw new Error(`the version of ${cluster.name}: ${version.reason}`);
+  const tooOld = version.type === 'ok' ? versionFault(cluster.name, version.value) : undefined;
   return tooOld ? [tooOld] : quotaFaults(cluster, source, readerName);
 }
 
