@@ -237,6 +237,13 @@ export const TESTED_RESTORE_MUTANTS: readonly TestedMutant[] = [
     test: 'runtime/step-backs/witnessed-producers.test.ts',
   },
   {
+    what: 'restore: a chunk takes the watermark back before a confirmed copy',
+    file: 'runtime/step-backs/witnessed-producers.ts',
+    from: 'return lowersWatermark ?',
+    to: 'return false ?',
+    test: 'runtime/step-backs/witnessed-producers.test.ts',
+  },
+  {
     what: 'restore: a gap at the start of the entries that are sent again is no certain loss',
     file: 'runtime/step-backs/gaps.ts',
     from: 'isResent || isOwed(place)',

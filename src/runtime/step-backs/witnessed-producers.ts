@@ -1,6 +1,6 @@
 /** Opens producers whose results become evidence, and that cannot send past a copy which the remote has lost. */
 
-import { hasReached } from '../../core/entry/index.js';
+import { hasReached, type SourcePosition } from '../../core/entry/index.js';
 import { Fifo } from '../../core/replication/index.js';
 import type { RemoteTopic, Send, SendResult } from '../../ports/index.js';
 import type { SegmentEvidence } from './evidence.js';
@@ -20,10 +20,7 @@ export function witnessedOpen(remote: RemoteTopic, evidence: SegmentEvidence): R
     if (result.type !== 'opened') return result;
     const { producer } = result;
     const send = (planned: Send) => {
-      // The first send of a lane names the last confirmed one, so that a remote which has lost that copy answers `gap`.
-      const previous = planned.previous === undefined ? evidence.confirmedIn(segmentId) : undefined;
-      const chained =
-        previous === undefined || hasReached(previous, planned.position) ? planned : { ...planned, previous };
+      const chained = chainedTo(evidence.confirmedIn(segmentId), planned);
       unanswered.push(chained);
       producer.send(chained);
     };
@@ -37,4 +34,15 @@ export function witnessedOpen(remote: RemoteTopic, evidence: SegmentEvidence): R
       },
     };
   };
+}
+
+/**
+ * The first send of a lane names the last confirmed copy, so that a remote which has lost it answers `gap`. After a crash, the cursor
+ * can be before that copy. A chunk must not take the watermark back to there, because that would look like a restore.
+ */
+function chainedTo(confirmed: SourcePosition | undefined, send: Send): Send {
+  if (confirmed === undefined || hasReached(confirmed, send.position)) return send;
+  const chained = send.previous === undefined ? { ...send, previous: confirmed } : send;
+  const lowersWatermark = send.completeTo !== undefined && !hasReached(send.completeTo ?? undefined, confirmed);
+  return lowersWatermark ? { ...chained, completeTo: confirmed } : chained;
 }

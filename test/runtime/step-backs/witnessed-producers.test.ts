@@ -1,19 +1,43 @@
-import { createLayout, type SendResult, writeEntry } from 'isthmus';
+import { createLayout, type Send, type SendResult, writeEntry } from 'isthmus';
 import { MemoryTopic } from 'isthmus/adapters/memory';
 import { expect, it } from 'vitest';
 import { SegmentEvidence } from '../../../src/runtime/step-backs/evidence.js';
 import { witnessedOpen } from '../../../src/runtime/step-backs/witnessed-producers.js';
 
-it('a lane fails at its first send if the remote lacks the copy that it has confirmed last', async () => {
-  const topic = new MemoryTopic({ cluster: 'b', layout: createLayout({ segments: 1, nowMs: 1 }) });
+const SOURCE = { segmentId: 0, createdAtMs: 1 };
+const at = (entryId: bigint) => ({ ledgerId: 7n, entryId });
+const emptyTopic = () => new MemoryTopic({ cluster: 'b', layout: createLayout({ segments: 1, nowMs: 1 }) });
+
+/** Sends one entry through a new lane whose evidence has the copy of 7:3. */
+async function resultOf(topic: MemoryTopic, send: Omit<Send, 'buffers'>) {
   const remote = topic.remote('a');
-  const lastCopies = [{ segmentId: 0, createdAtMs: 1, position: { ledgerId: 7n, entryId: 3n } }];
+  const lastCopies = [{ segmentId: 0, createdAtMs: 1, position: at(3n) }];
   const record = { session: 1, drained: false, skipped: [], checkpoints: new Map(), lastCopies };
   const evidence = new SegmentEvidence(record, remote, () => ({ cluster: 'b', ...topic.layout }));
   const results: SendResult[] = [];
-  const opened = await witnessedOpen(remote, evidence)({ segmentId: 0, createdAtMs: 1 }, 0, (one) => results.push(one));
+  const opened = await witnessedOpen(remote, evidence)(SOURCE, 0, (one) => results.push(one));
+  if (opened.type !== 'opened') throw new Error(opened.type);
   const buffers = writeEntry([{ payload: new Uint8Array(1) }], { producerName: 'p', publishTimeMs: 0 });
-  if (opened.type === 'opened') opened.producer.send({ position: { ledgerId: 7n, entryId: 4n }, buffers });
-  await expect.poll(() => results).toEqual([{ type: 'unavailable', reason: expect.stringContaining('has confirmed') }]);
+  opened.producer.send({ ...send, buffers });
+  await expect.poll(() => results).toHaveLength(1);
+  await opened.producer.close();
+  return results[0];
+}
+
+it('a lane fails at its first send if the remote lacks the copy that it has confirmed last', async () => {
+  const topic = emptyTopic();
+  const result = await resultOf(topic, { position: at(4n) });
+  expect(result).toEqual({ type: 'unavailable', reason: expect.stringContaining('has confirmed') });
   expect(topic.entries(0)).toEqual([]);
+});
+
+it.each([
+  ['no entry', null, at(3n)],
+  ['an entry before the confirmed copy', at(1n), at(3n)],
+  ['an entry after the confirmed copy', at(5n), at(5n)],
+])('a chunk that follows %s does not lower the watermark', async (_, completeTo, watermark) => {
+  const topic = emptyTopic();
+  await resultOf(topic, { position: at(3n) });
+  expect(await resultOf(topic, { position: at(6n), completeTo })).toMatchObject({ type: 'stored' });
+  expect(await topic.remote('a').watermark(SOURCE, 0)).toMatchObject({ watermark });
 });
