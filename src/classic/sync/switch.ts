@@ -106,9 +106,10 @@ export function declareStandby(options: CommandOptions): Promise<number | undefi
     const isActive = to.of(name).isAcknowledging || to.of(name).role?.stop === 'used' || isStored;
     if (!isActive || !from.of(name).exists || from.of(name).hasConsumers) return undefined;
     const { plans, unsynced } = await attempt.survey(to, from);
-    // An interrupted command has stored the new role only on `from`.
-    const isStoredOnBoth = isStored && to.of(name).role?.active === to.cluster;
-    const isDone = isStoredOnBoth && from.of(name).mirrorUse === 'unused' && !from.of(name).role?.isGuess;
+    // An interrupted command has stored the new role only on some partitions.
+    const partitions = [from, to].flatMap((view) => [...view.of(name).statistics.values()]);
+    const isStoredOnAll = isStored && partitions.every(({ role }) => role?.active === to.cluster);
+    const isDone = isStoredOnAll && from.of(name).mirrorUse === 'unused' && !from.of(name).role?.isGuess;
     if (isDone || !(await attempt.options.confirm(unsynced))) return undefined;
     await from.acknowledge(plans, 'stored');
     await turn(attempt, 'mirror');
@@ -124,6 +125,8 @@ export type Replacement =
 /** Makes `to` the active cluster without contacting `from`. */
 export function replaceLostCluster(options: CommandOptions): Promise<Replacement> {
   const { others, clock, isDryRun } = options;
+  // A later attempt can find the role that an earlier one has stored.
+  let replaced: Replaced | undefined;
   return attempts(options, async (attempt) => {
     const { from, to, name } = attempt;
     await to.refresh(() => true);
@@ -131,13 +134,14 @@ export function replaceLostCluster(options: CommandOptions): Promise<Replacement
     if (!standby.exists) throw new IsthmusError('invalidOperation', `${to.cluster} has no subscription ${name}`);
     const { active = from.cluster } = attempt.stored ?? {};
     if (others.some(({ cluster }) => cluster === active)) return { type: 'elsewhere', active };
-    const replaced = active === to.cluster ? undefined : replacementOf(from.cluster, standby);
+    if (active !== to.cluster) replaced = replacementOf(from.cluster, standby);
     const next = attempt.next(to);
     // The lost cluster may have stored a higher term than this one knows. The time in milliseconds is higher still.
     const term = Math.max(next.term, Math.floor(clock.timeOfDay?.() ?? 0));
-    const isStored = replaced === undefined && standby.role?.replaced !== undefined;
-    if (!isDryRun && !isStored) {
-      const store = () => attempt.store(to, { ...next, term }, replaced ?? 'active');
+    // An interrupted command has stored its role only on some partitions.
+    const role = active === to.cluster && standby.role?.replaced ? standby.role : { ...next, term, replaced };
+    if (!isDryRun) {
+      const store = () => attempt.store(to, role, role.replaced ?? 'active');
       await store();
       // A follower may have overwritten the role, and no other cluster has it.
       await to.readStatistics();

@@ -43,7 +43,7 @@ export const CLASSIC_SCENES = [
   ),
   scenesOf(
     'a mirror without a restart of its brokers',
-    after(async (stage) => (await startProgram(stage, CONFIG)).stop()),
+    { ...after(async (stage) => (await startProgram(stage, CONFIG)).stop()), partitions: 2 },
     [LOST, 0, 'returns as its mirror'],
     [`${LOST} --dry-run`, 0, 'would become'],
   ),
@@ -107,7 +107,7 @@ export const CLASSIC_SCENES = [
   ),
   scenesOf(
     'a drill',
-    after(drilled),
+    { ...after(drilled), partitions: 2 },
     [`${RESYNC} --yes`, 0, 'is now a mirror'],
     [RESYNC, 1, 'add --yes'],
     [`${RESYNC} --dry-run --yes`, 0, 'would become'],
@@ -116,18 +116,21 @@ export const CLASSIC_SCENES = [
   scenesOf('a declined resync', { ...after(drilled), answer: false }, [RESYNC, 1, 'nothing was changed']),
   scenesOf(
     'consumers on the standby',
-    after(
-      mirrored,
-      connected('b'),
-      on('b', (site) => site.consume()),
-    ),
+    {
+      ...after(
+        mirrored,
+        connected('b'),
+        on('b', (site) => site.consume()),
+      ),
+      partitions: 2,
+    },
     [`${RESYNC} --yes`, 1, 'Stop them first'],
     [SWITCH, 1, 'With --yes'],
     [`${SWITCH} --yes`, 0, 'is now a mirror'],
   ),
   scenesOf(
     'an unused mirror',
-    { ...after(ran(AUDITED)), config: {} },
+    { ...after(ran(AUDITED)), config: {}, partitions: 2 },
     [`${END} --yes`, 0, 'removed the unused mirror'],
     [`${END} --dry-run --yes`, 0, 'would remove'],
   ),
