@@ -17,14 +17,17 @@ const WITNESSES = {
   otherRecreated: 3,
 };
 
-it('consumers that move between simulated clusters skip no message, and get no more repeats than announced', async () => {
-  const counts = new Map<string, number>();
-  const first = Number(process.env.ISTHMUS_SEED ?? 1);
-  for (let seed = first; seed < first + WORLDS; seed++) {
+const FIRST = Number(process.env.ISTHMUS_SEED ?? 1);
+const counts = new Map<string, number>();
+
+it.each(Array.from({ length: WORLDS }, (_, i) => FIRST + i))(
+  'consumers that move between simulated clusters skip no message, and get no more repeats than announced: seed %i',
+  async (seed) => {
     const world = simulateSwitches(seed, (what) => counts.set(what, (counts.get(what) ?? 0) + 1));
-    await expect(world, `seed ${seed}`).resolves.toBeUndefined();
-  }
-  // The numbers hold for the fixed seeds.
-  if (first > 1) return;
+    await expect(world).resolves.toBeUndefined();
+  },
+);
+
+it.runIf(FIRST === 1)('the worlds of the fixed seeds have had each event', () => {
   expect(Object.entries(WITNESSES).filter(([what, least]) => (counts.get(what) ?? 0) < least)).toEqual([]);
-}, 300_000);
+});

@@ -21,14 +21,16 @@ const EVENTS = [
   ...['verify:healthy', 'verify:loss without a replicator', 'audit:without a replicator'],
 ];
 
-it('no judge objects to the worlds of the fixed seeds', { timeout: 300_000 }, async () => {
-  const events = new Set<string>();
-  for (const seed of SEEDS) {
-    for await (const { failure, counts } of search(seed, 1)) {
-      if (failure !== undefined) expect.fail(describeFailure(failure));
-      for (const event of counts.keys()) events.add(event);
-    }
+const events = new Set<string>();
+
+it.each(SEEDS)('no judge objects to the world of seed %i', { timeout: 300_000 }, async (seed) => {
+  for await (const { failure, counts } of search(seed, 1)) {
+    expect(failure && describeFailure(failure)).toBeUndefined();
+    for (const event of counts.keys()) events.add(event);
   }
+});
+
+it('those worlds have had each event', () => {
   expect(EVENTS.filter((event) => !events.has(event))).toEqual([]);
 });
 
