@@ -15,7 +15,8 @@ const CLOSED_MS = 420_000;
 /** The last check of the clients ends at most this long before the address closes. */
 const LAST_CHECK_MS = 1_000;
 const PATIENCE_MS = 600_000;
-const USED_MEANWHILE = /source: \d+ messages not compared \(deleted\)\. To go on|are acknowledged or deleted there/;
+const USED_MEANWHILE =
+  /source: \d+ messages not compared \(deleted\)\. To go on|are acknowledged or deleted there|has acknowledged some on the destination/;
 
 export class Cutovers {
   /** The address of all clients, while they keep running. */
