@@ -1,7 +1,7 @@
 /** The judges of `switch` and `resync`. Each function looks at the clusters before the command, and returns the judge of its result. */
 import { BILLING } from '../plan/mix.js';
 import type { Application } from './application.js';
-import { countOf, messagesOn, type Stored } from './disks.js';
+import { countOf, historyOf, idOf, messagesOn, type Stored } from './disks.js';
 import { isOfIsthmus } from './record.js';
 import type { World } from './world.js';
 
@@ -97,13 +97,22 @@ export function watchSwitch(world: World, application: Application, to: string, 
   };
 }
 
-/** After a resync, a failover would skip nothing. */
+/** True if Pulsar has stored a message twice on a cluster, and the application has already processed it there. */
+function isProcessedDuplicate(world: World, topic: string, cluster: string, id: string): boolean {
+  const broker = world.broker(cluster);
+  const { processed, rewound } = world.record(broker, topic);
+  return processed.has(id) && !rewound.has(id) && historyOf(broker, topic).filter((one) => idOf(one) === id).length > 1;
+}
+
+/** After a resync, a failover would skip no message that the application still needs. */
 export function watchResync(world: World, topic: string, from: string, to: string) {
   const [startMs, { length }] = [world.loop.nowMs, world.disturbances];
   return () => {
     const isUpset = [from, to].some((name) => world.record(world.broker(name), topic).upsetAtMs > startMs);
     if (isUpset || world.disturbances.length > length || !world.brokers.every(({ isUp }) => isUp)) return;
-    const [skipped] = failoverOf(world, topic, from, to).skipped;
+    const skipped = failoverOf(world, topic, from, to).skipped.find(
+      ({ id }) => !isProcessedDuplicate(world, topic, from, id),
+    );
     if (skipped !== undefined && hasPositions(world))
       world.report('consumers: switched without a message', `the resync of ${topic} on ${to} leaves out ${skipped.id}`);
   };
