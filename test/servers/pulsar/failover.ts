@@ -123,6 +123,12 @@ export class Failover {
     await program.until(`the subscriptions on ${this.current.name} are followed`, isFollowed, 120_000);
   }
 
+  /** Without the setting `active`, a mirror is a guess until isthmus has seen consumers acknowledge. Busy brokers delay that. */
+  async untilConfirmed(standby: Cluster): Promise<void> {
+    const hasNoGuess = async (of: Case) => !JSON.stringify(await this.statistics(of, standby)).includes('isGuess');
+    for (const of of this.cases) await waitFor(`the mirrors of ${of.topic} are confirmed`, () => hasNoGuess(of));
+  }
+
   /** The entries that Pulsar's replicators of some clusters have not sent yet. */
   async unreplicated(clusters: readonly Cluster[]): Promise<number> {
     const all = await Promise.all(clusters.flatMap((cluster) => this.cases.map((of) => this.statistics(of, cluster))));

@@ -42,7 +42,7 @@ beforeAll(async () => {
   program = await ReplicatorProcess.start({ clusters: both, more });
   await failover.untilFollowed(program);
   await failover.produce(both);
-  await sleep(TRAFFIC_MS);
+  await Promise.all([sleep(TRAFFIC_MS), failover.untilConfirmed(west).then(() => sleep(2 * PROMISED_MS))]);
 
   const killedAtMs = Date.now();
   await east.kill();
