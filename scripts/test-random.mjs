@@ -29,8 +29,8 @@ const run = (command, args) => spawnSync(command, args, { stdio: 'inherit', env 
 const isGood = [
   run('npx', ['vitest', 'run', ...PROJECTS, ...randomTests(new URL('../test/', import.meta.url))]),
   ...SIMULATIONS.map((options) => run('npx', ['tsx', 'scripts/simulate.ts', ...options.split(' '), '--first', seed])),
-  run('npx', ['tsx', 'test/world/main.ts', '--seeds', '300', '--first', seed, '--shrink']),
-  run('npx', ['tsx', 'test/world/main.ts', '--standby', '--seeds', '100', '--first', seed, '--shrink']),
+  run('npx', ['tsx', 'test/world/main.ts', '--seeds', '300', '--first', seed, '--all']),
+  run('npx', ['tsx', 'test/world/main.ts', '--standby', '--seeds', '100', '--first', seed, '--all']),
 ].every(Boolean);
 console.log(isGood ? `no violation with seed ${seed}` : `VIOLATION with seed ${seed}: npm run test:random -- ${seed}`);
 process.exitCode = isGood ? 0 : 1;
