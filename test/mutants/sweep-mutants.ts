@@ -92,4 +92,19 @@ export const SWEEP_MUTANTS: readonly TestedMutant[] = [
     test,
     title: 'a compacted destination',
   },
+  {
+    what: 'sweep: a compaction of the state topic fails the write of a command',
+    file: 'adapters/pulsar/state/log.ts',
+    from: 'despiteCompaction(() => this.append(key, value))',
+    to: 'this.append(key, value)',
+    test: 'adapters/pulsar/state/state-gaps.test.ts',
+  },
+  {
+    what: 'sweep: the role of one partition counts for a whole switch',
+    file: 'classic/sync/switch.ts',
+    from: 'partitions.every(',
+    to: 'partitions.some(',
+    test,
+    title: 'a killed switch under running consumers',
+  },
 ];

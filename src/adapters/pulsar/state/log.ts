@@ -112,6 +112,11 @@ export class StateLog<Verdict> {
     return session.append(key, value);
   }
 
+  /** Like `append`, but a compaction does not make it fail. The record can then be stored twice. */
+  async put(key: string, value: object | undefined): Promise<void> {
+    await despiteCompaction(() => this.append(key, value));
+  }
+
   /** Closes the connections. Unfinished writes reject. */
   async close(): Promise<void> {
     this.isClosed = true;

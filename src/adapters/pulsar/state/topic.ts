@@ -165,7 +165,7 @@ export class StateTopic {
 
   /** @internal */
   async writeMove(name: StoreName, kind: string, record: object | undefined): Promise<void> {
-    await this.log.append(moveKey(storeKey(name), kind), record);
+    await this.log.put(moveKey(storeKey(name), kind), record);
   }
 
   /** @internal Calls the listener when a record of a move is read. The returned function removes it. */
@@ -186,7 +186,7 @@ export class StateTopic {
 
   /** @internal */
   async writeScaling(topic: string, record: object | undefined): Promise<void> {
-    await this.log.append(scalingKey(topic), record);
+    await this.log.put(scalingKey(topic), record);
   }
 
   /** @internal Catches up with the state topic, and returns the roles of the clusters for each subscription of a topic. */
@@ -287,12 +287,12 @@ export class StateTopic {
    * after restarts, until `resume` is called.
    */
   async pause(name: StoreName, segmentId?: number): Promise<void> {
-    await this.log.append(pauseKey(storeKey(name), segmentId), {});
+    await this.log.put(pauseKey(storeKey(name), segmentId), {});
   }
 
   /** Ends the pause of a segment, or of the whole topic if no segment is given. */
   async resume(name: StoreName, segmentId?: number): Promise<void> {
-    await this.log.append(pauseKey(storeKey(name), segmentId), undefined);
+    await this.log.put(pauseKey(storeKey(name), segmentId), undefined);
   }
 
   /**

@@ -63,6 +63,22 @@ it('a read succeeds although a compaction has removed the mark for which it wait
     expect(await read).toMatchObject({ stage: 'done' });
   }));
 
+it('the writes of a command succeed in their order although a compaction overtakes its reader', () =>
+  onModel(async (broker) => {
+    const topic = create(broker);
+    const slow = connect('slow');
+    await slow.pause(STORE, 1);
+    let writes: Promise<unknown> | undefined;
+    await overtake(topic, () => {
+      const stages = ['fencing', 'done'].map((stage) => slow.writeMove(STORE, 'cutover', { stage }));
+      writes = Promise.all([...stages, slow.resume(STORE, 1), slow.pause(STORE, 2), slow.writeScaling('t', undefined)]);
+      return pause(100);
+    });
+    await writes;
+    expect(await slow.loadMove(STORE, 'cutover')).toMatchObject({ stage: 'done' });
+    expect([...(await slow.paused(STORE))]).toEqual([2]);
+  }));
+
 it('a process can read a state topic whose log itself has gaps', () =>
   onModel(async (broker) => {
     const topic = create(broker);
