@@ -36,13 +36,19 @@ export function witnessedOpen(remote: RemoteTopic, evidence: SegmentEvidence): R
   };
 }
 
-/**
- * The first send of a lane names the last confirmed copy, so that a remote which has lost it answers `gap`. After a crash, the cursor
- * can be before that copy. A chunk must not take the watermark back to there, because that would look like a restore.
- */
+/** The first send of a lane names the last confirmed copy, so that a remote which has lost it answers `gap`. */
 function chainedTo(confirmed: SourcePosition | undefined, send: Send): Send {
   if (confirmed === undefined || hasReached(confirmed, send.position)) return send;
   const chained = send.previous === undefined ? { ...send, previous: confirmed } : send;
   const lowersWatermark = send.completeTo !== undefined && !hasReached(send.completeTo ?? undefined, confirmed);
-  return lowersWatermark ? { ...chained, completeTo: confirmed } : chained;
+  return lowersWatermark ? keepingWatermark(confirmed, chained) : chained;
+}
+
+/**
+ * After a crash, the cursor can be before the confirmed copy. A watermark that went back to there would look like a restore. An
+ * incomplete message that begins up to that copy was given up before the crash, so it holds nothing back.
+ */
+function keepingWatermark(confirmed: SourcePosition, { completeTo: _, incomplete, ...send }: Send): Send {
+  const later = incomplete?.filter((first) => !hasReached(confirmed, first));
+  return later?.length === 0 ? send : { ...send, completeTo: confirmed, incomplete: later };
 }

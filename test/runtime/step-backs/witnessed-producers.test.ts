@@ -32,12 +32,15 @@ it('a lane fails at its first send if the remote lacks the copy that it has conf
 });
 
 it.each([
-  ['no entry', null, at(3n)],
-  ['an entry before the confirmed copy', at(1n), at(3n)],
-  ['an entry after the confirmed copy', at(5n), at(5n)],
-])('a chunk that follows %s does not lower the watermark', async (_, completeTo, watermark) => {
+  ['follows no entry', null, [6n], 3n],
+  ['follows an entry before the confirmed copy', at(1n), [6n], 3n],
+  ['follows an entry after the confirmed copy', at(5n), [6n], 5n],
+  ['was given up before a crash', at(1n), [2n], 6n],
+  ['follows one that was given up', at(1n), [2n, 4n], 3n],
+])('an incomplete message that %s does not lower the watermark', async (_, completeTo, firsts, watermark) => {
   const topic = emptyTopic();
   await resultOf(topic, { position: at(3n) });
-  expect(await resultOf(topic, { position: at(6n), completeTo })).toMatchObject({ type: 'stored' });
-  expect(await topic.remote('a').watermark(SOURCE, 0)).toMatchObject({ watermark });
+  const send = { position: at(6n), completeTo, incomplete: firsts.map(at) };
+  expect(await resultOf(topic, send)).toMatchObject({ type: 'stored' });
+  expect(await topic.remote('a').watermark(SOURCE, 0)).toMatchObject({ watermark: at(watermark) });
 });
