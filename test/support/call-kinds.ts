@@ -17,6 +17,8 @@ const FACTORIES: Readonly<Record<string, string>> = {
 };
 /** In these calls, a position is one of the port's own. Elsewhere, the port only stores it. */
 const OWN_POSITIONS = /^(EntrySource|AuditedTopic)\.|\.(pin\.\w+|readBack|holds)$/;
+/** These calls return the last entry of each ledger, by partition. */
+const LISTS_LEDGERS = /^MovePositions\.(cursors|ledgers)$/;
 
 type Members = Readonly<Record<string, unknown>>;
 
@@ -24,6 +26,7 @@ const isObject = (value: unknown): value is Members => typeof value === 'object'
 const isPlain = (value: unknown): value is Members =>
   isObject(value) && Object.getPrototypeOf(value) === Object.prototype;
 const isPosition = (value: unknown): value is SourcePosition => isObject(value) && typeof value.ledgerId === 'bigint';
+const ledgersIn = (partition: unknown) => (isPlain(partition) ? partition.ledgers : partition);
 /** Layouts, segments, the states of peers and the buffers of entries are passed as a whole. */
 const isWhole = (value: Members) => ['active', 'childIds', 'shape', 'head'].some((name) => name in value);
 /** So are selections, settings and the attributes of a topic. They are optional arguments, so their presence counts. */
@@ -118,7 +121,9 @@ export class CallKinds {
   }
 
   private noteAnswer(method: string, answer: unknown): void {
-    this.notePositions(answer);
+    this.notePositions(
+      LISTS_LEDGERS.test(method) && answer instanceof Map ? [...answer.values()].map(ledgersIn) : answer,
+    );
     if (!isPlain(answer)) return;
     if (ANSWERS.includes(String(answer.type))) this.kinds.add(`${method} that is answered ${answer.type}`);
     if (answer.ended === true) this.kinds.add(`${method} that reaches the end`);

@@ -32,8 +32,8 @@ const asked = await vi.hoisted(async () => new (await import('../support/call-ki
 const SCALE = cases(100) < 100 ? 1 : 10;
 /** The replicator passes evidence with these further members, which no port reads. */
 const UNREAD = /\.(holds|acknowledge) with (publishedUpToMs|createdAtMs|segmentId)$/;
-/** Only the Pulsar adapter has this member, which is not published. */
-const INTERNAL = /^SupervisedCluster\.meetProcesses/;
+/** Only the Pulsar adapter has these members, which are not published. */
+const INTERNAL = /^(SupervisedCluster\.meetProcesses|MovePositions\.)/;
 
 const watchedHost = (calls: CallKinds, { store, segments }: LayoutHost) =>
   ({ store: calls.watch('LayoutStore', store), segments: calls.watch('SegmentHost', segments) }) as LayoutHost;
@@ -104,11 +104,12 @@ vi.mock('../../src/runtime/cutover/members.js', async (original) => {
 });
 
 function watchedCutover<Ports extends CutoverPorts>(calls: CallKinds, ports: Ports): Ports {
-  const { source, destination, compared } = ports;
+  const { source, destination, compared, positions } = ports;
   return calls.watch('CutoverPorts', {
     ...ports,
     source: calls.watch('SubscriptionCluster', source),
     destination: calls.watch('SubscriptionCluster', destination),
+    ...(positions && { positions: { ...positions, destination: calls.watch('MovePositions', positions.destination) } }),
     compared: {
       ...compared,
       source: calls.watch('AuditedTopic', compared.source),
