@@ -115,7 +115,7 @@ export function briefly(session: Session, group: readonly string[], print: Print
     const isRefused = failed.some(({ failure = '' }) => withoutItems(failure) !== failure);
     const fresh = results.filter(({ results: [facts] }) => !call.undo && facts !== undefined && !isDone(facts.before));
     const isPlanned = isRefused || (call['dry-run'] && !call.undo && fresh.length + failed.length > 0);
-    const plan = isPlanned ? await planOf(session, group) : undefined;
+    const { plan, fault } = isPlanned ? await planOf(session, group) : {};
     const obstacles = plan === undefined ? [] : obstacleLines(plan.moves, keepsClients);
     const isSummed = fresh.length > (call['dry-run'] ? 0 : 1);
     const lines = [
@@ -145,18 +145,21 @@ export function briefly(session: Session, group: readonly string[], print: Print
       print.error(oneLine(`${topicsOf(same)}: ${textOf(same[0])}`));
     for (const line of obstacles) print.log(line);
     if (failed.length > 0) return;
+    if (fault !== undefined)
+      print.error(oneLine(`warning: the plan cannot be shown, so run isthmus check: ${fault.where}: ${fault.what}`));
     if (call['dry-run'] && fresh.length > 0) print.log(`next: ${withoutDryRun(session)}`);
     else if (summary !== undefined) print.log(summary);
   };
 }
 
-/** Undefined if a move cannot be checked. Its failure says why. */
+/** There is no plan if a move cannot be checked. The fault says why. */
 async function planOf({ config, clusters }: Session, group: readonly string[]) {
   const connections = [...clusters].flatMap(([name, one]) =>
     one instanceof PulsarConnection ? [[name, one] as const] : [],
   );
   const plan = await checkMoves(config, new Map(connections), group);
-  return plan.moves.length === 0 || plan.findings.some(isFault) ? undefined : plan;
+  const fault = plan.findings.find(isFault);
+  return { plan: plan.moves.length === 0 || fault !== undefined ? undefined : plan, fault };
 }
 
 function groupLines(results: readonly Result[], { call }: Session, keepsClients: boolean): readonly string[] {
