@@ -7,7 +7,7 @@ import { judgeMessages } from './judges/messages.js';
 import { STANDING, terminatedSegments, unfinishedWork } from './judges/progress.js';
 import { judgeStatus, judgeVerdicts, unreportedLosses } from './judges/truth.js';
 import type { Violation } from './judges/violation.js';
-import { Loop } from './machine/loop.js';
+import { Loop, START_MS } from './machine/loop.js';
 import type { Network } from './machine/network.js';
 import { withSimulatedNode } from './machine/replace-node.js';
 import { uses } from './plan/features.js';
@@ -33,6 +33,8 @@ const SETTLE_MS = 600_000;
 /** A broker notices a lost host within 60 s, a failed step is repeated within 30 s, and a move then needs a few seconds. */
 const BEGIN_MS = 100_000;
 const CHUNK_WAIT_MS = 3_600_000;
+/** Far longer than all waits of a world together. */
+const ENDLESS_MS = 6 * 3_600_000;
 
 export async function runWorld(plan: Plan, onLine?: (line: string) => void): Promise<Outcome> {
   const world = new World(new Loop(plan.seed, onLine), plan.mix);
@@ -198,6 +200,7 @@ interface Statuses {
 async function observe(world: World): Promise<Statuses> {
   const healthy: SupervisorStatus[] = [];
   const all: SupervisorStatus[] = [];
+  if (world.loop.nowMs > Math.max(START_MS, world.calmAtMs) + ENDLESS_MS) throw new Error('the world does not end');
   await world.loop.run(JUDGE_MS);
   // The messages come first, because the judge of a status needs to know their duplicates.
   world.report(judgeMessages(world));

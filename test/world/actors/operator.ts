@@ -20,9 +20,10 @@ export class Operator extends Commands<World> {
   /** The topics whose consumer has started on a cluster without a successful switch from its last one. */
   private readonly strayed = new Set<string>();
 
-  /** Declares the roles that a stopped standby asks for, but only if the operator has caused the stop. */
+  /** Declares the roles that a stopped standby asks for, but only if the operator has caused the stop. That needs both clusters. */
   settleStop({ topic, from, to }: Record<'topic' | 'from' | 'to', string>): void {
-    const { product, consumers } = this.world;
+    const { product, consumers, broken } = this.world;
+    if (broken.has(from) || broken.has(to)) return;
     const home = consumers.get(topic)?.broker.name;
     if (!this.strayed.has(topic) || this.running > 0 || (home !== from && home !== to)) return;
     const declare = async (process: string) => {
