@@ -53,6 +53,11 @@ it.each([
   ['a killed switch under running consumers can be repeated', /^consumers on the standby: switch.*yes/, /^kill/],
   ['a failover stores its role on each partition', /^a mirror without a restart/, /^kill|partition-1.*properties/],
   ['a dry run says why it shows no plan', /^a new permission: .*dry-run/, /^once a GET tenants/],
+  [
+    'a check says that the policies of a destination are hidden',
+    /^a destination that deduplicates/,
+    /^403 b GET namespaces.geo.shop$/,
+  ],
   ['a silent cluster does not decide whose segment is paused', /^a scalable mirror: pause/, /^403 . producer/],
   ['run is not green while it cannot read the subscriptions', /^a synced topic/, /^.03 a GET .*orders.stats/],
   ['a pause survives each fault', /^a running replication: pause/, /./],

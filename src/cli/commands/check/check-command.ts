@@ -9,7 +9,7 @@ import type { Invocation } from '../../invocation.js';
 import { plural } from '../../status/index.js';
 import { check } from './check.js';
 import { summaryOf } from './check-findings.js';
-import { moveText, nextStep, verdictOf } from './check-moves.js';
+import { hasUnreadPolicies, moveText, nextStep, verdictOf } from './check-moves.js';
 import { narrowed } from './check-narrowed.js';
 import { priceOf } from './check-price.js';
 import { isInPlan, obstacleLines, planLines } from './plan-text.js';
@@ -57,9 +57,9 @@ export async function checkCommand({ call, print }: Invocation, config: Config, 
   }
   if (!isReady) return 1;
   if (priceText !== undefined) print.log(priceText);
-  const caveats = Object.entries(CAVEATS).flatMap(([key, text]) =>
-    findings.some(({ code }) => code === key) ? text : [],
-  );
+  const codes = new Set<string>(findings.map(({ code }) => code));
+  if (moves.some(hasUnreadPolicies)) codes.add('notChecked');
+  const caveats = Object.entries(CAVEATS).flatMap(([code, text]) => (codes.has(code) ? text : []));
   const caveat = caveats.length > 0 ? `, but ${caveats.join(', and ')}` : '';
   if (hasOnlyClusters) {
     const [verdict, command] =

@@ -39,6 +39,10 @@ export function headingOf({ fate, due, isAccepted }: InventoryItem): string {
   return due === undefined ? fate : DUE[due];
 }
 
+export function hasUnreadPolicies({ inventory }: PlannedMove): boolean {
+  return inventory.some(({ kind, name }) => kind === 'unknown' && name === 'unreadPolicies');
+}
+
 /** How the last line of a check without faults begins. */
 export function verdictOf(moves: readonly PlannedMove[], replicates: boolean): string {
   const lacking = moves.filter(({ inventory }) => inventory.some(({ fate }) => fate === 'leftBehind'));
