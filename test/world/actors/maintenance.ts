@@ -53,13 +53,19 @@ export class Maintenance {
   }
 
   /** Does what the status asks for, in the situations for which the manual needs an operator. */
-  followRemedy({ code, cause, place }: SupervisorStatus['problems'][number]): void {
-    const { directions, mix, record } = this.world;
+  followRemedy({ code, cause, place, command }: SupervisorStatus['problems'][number]): void {
+    const { directions, mix, record, operator, consumers } = this.world;
     // The stop of a one-way topic can be against its direction.
     const stopped = directions.find((one) => isAt(place, one) || isAt(place, { ...one, from: one.to, to: one.from }));
-    if (code === 'syncingStopped' && stopped !== undefined) this.world.operator.settleStop(stopped);
+    if (code === 'syncingStopped' && stopped !== undefined) operator.settleStop(stopped);
+    // A consumer can have strayed from an active cluster that replicates to no other.
+    const own = directions.find(
+      ({ topic, from }) => topic === place.topic && from === consumers.get(topic)?.broker.name,
+    );
+    if (code === 'failoverAtRisk' && place.from === undefined && own !== undefined) operator.settleStop(own);
     const direction = directions.find((one) => isAt(place, one));
     if (direction === undefined) return;
+    if (code === 'failoverAtRisk' && command?.[0] === 'resync') operator.resyncEmpty(direction);
     const isTooSmall = uses(mix, 'smallDestination') && direction.from === 'a' && direction.to === 'b';
     if (code === 'entryHeld' && isTooSmall) this.skip(direction);
     // The manual: a process that a full quota refuses lets the pin pass its copies, which the next process then cannot find.
