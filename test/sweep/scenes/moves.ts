@@ -137,6 +137,23 @@ export const MOVE_SCENES = [
     1,
     'standby',
   ]),
+  scenesOf('a client on the destination', { ...moving(cutOver, connected('b')), answer: true }, [
+    `${UNDO} --keep-clients`,
+    1,
+    'Stop them before the undo',
+  ]),
+  scenesOf(
+    'a skipped message',
+    moving(
+      namespaceHas('b', { maxMessageSize: 1_000 }),
+      on('a', (site) => site.publish('x'.repeat(2_000), 1)),
+      wait(10),
+      called(`skip ${TOPIC} --yes`, MOVE),
+      wait(5),
+      namespaceHas('b', { maxMessageSize: undefined }),
+    ),
+    [CUTOVER, 1, 'that the move has skipped'],
+  ),
   refusedMove('a missing source', 'does not exist', deleted('a')),
   refusedMove('a missing namespace', 'does not exist', (stage) => stage.broker('b').disk.namespaces.delete('geo/shop')),
   refusedMove('a source of both kinds', 'a classic and a scalable', (stage) =>

@@ -212,5 +212,15 @@ export const SCALABLE_SCENES = [
     1,
     'maxConsumersPerTopic',
   ]),
+  scenesOf('a lost scalable standby', { ...after(subscribed('c', 'billing'), mirrored), names: ['a', 'b', 'c'] }, [
+    `switch ${TOPIC} billing --lost c --to b`,
+    1,
+    'the active cluster is a',
+  ]),
+  scenesOf(
+    'a cluster that is down',
+    after(mirrored, (stage) => stage.broker('a').end('killed')),
+    [`pause ${TOPIC} 0`, 1, 'not all clusters answer'],
+  ),
   scenesOf('a replicated topic', oneWay(backlog, after30s(published('new'))), ['run', 0, '']),
 ];
