@@ -56,7 +56,7 @@ const changing = (change: (record: CursorRecord) => CursorRecord) =>
   });
 
 const written: CursorWrite = { type: 'written' };
-const soon = (ms = 1) => new Promise((resolve) => setTimeout(resolve, ms));
+const soon = (ms = 1) => new Promise((resolve) => setTimeout(resolve, Math.max(0, ms)));
 /** Makes concurrent cursor writes finish out of order: the higher the session number, the shorter the delay. */
 const laterSessionsSooner = (record: CursorRecord | undefined) => soon(40 - 4 * (record?.session ?? 0));
 
