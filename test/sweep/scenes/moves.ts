@@ -150,7 +150,7 @@ export const MOVE_SCENES = [
       wait(10),
       called(`skip ${TOPIC} --yes`, MOVE),
       wait(5),
-      namespaceHas('b', { maxMessageSize: undefined }),
+      namespaceHas('b', { maxMessageSize: 5_242_880 }),
     ),
     [CUTOVER, 1, 'that the move has skipped'],
   ),
