@@ -96,7 +96,7 @@ export class StateLog<Verdict> {
     // this round trip are batched into the next one.
     this.nextSync ??= this.syncs.run(async () => {
       this.nextSync = undefined;
-      await despiteCompaction(() => this.append(MARK, undefined));
+      await this.put(MARK, undefined);
     });
     await this.nextSync;
     // Fail if the connection has just dropped: the in-memory state is incomplete until the state topic has been replayed.

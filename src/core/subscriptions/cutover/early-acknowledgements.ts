@@ -30,7 +30,7 @@ export class EarlyAcknowledgements {
   /** Unless it `isCertain`, this holds only when all unacknowledged copies have been added. */
   get isFound(): boolean {
     const isProven = ([id, first]: readonly [number, SourcePosition]) => {
-      // A counted backlog can consist of entries without a copy, such as markers. Only the hand-over can tell then.
+      // A counted backlog can consist of entries without a copy, such as markers. Then only the hand-over finds a loss.
       if ((this.unmarked.get(id) ?? 0) > 0) return false;
       return !this.firstOpen.has(id) || !hasReached(first, this.firstOpen.get(id));
     };
