@@ -10,12 +10,14 @@ import { type Fault, Interceptor } from './interceptor.js';
 
 export interface Command {
   readonly line: string;
-  /** The configuration, without its clusters. */
+  /** The configuration. By default, its clusters are those of the stage. */
   readonly config?: object;
   /** The operator's answer to each question. Without it, there is no terminal. */
   readonly answer?: boolean;
   /** The operator presses Ctrl-C after this time. */
   readonly patienceMs?: number;
+  /** The command is killed at its first line, request or write that matches. */
+  readonly endsAt?: RegExp;
 }
 
 export interface Ended {
@@ -30,13 +32,18 @@ const RUN_MS = 150_000;
 /** The time for the brokers, and for a running process, to act on the last request. */
 const SETTLE_MS = 5_000;
 
-export function runCommand(stage: Stage, command: Command, fault?: Fault): Promise<Ended> {
+/** `onEvent` gets each printed line, each route before its request is served, and each write. */
+export function runCommand(
+  stage: Stage,
+  command: Command,
+  fault?: Fault,
+  onEvent?: (text: string) => void,
+): Promise<Ended> {
   const test = runningProcess() as Process;
   const own = new Process(test.loop, 'command');
   const folder = mkdtempSync(join(tmpdir(), 'isthmus-sweep-'));
   const file = join(folder, 'isthmus.json');
   const lines: string[] = [];
-  const print = (text: string) => void lines.push(...text.replaceAll(file, 'FILE').split('\n'));
   return new Promise((resolve) => {
     const end = (exit: Ended['exit']) => {
       if (own.state === 'dead') return;
@@ -44,7 +51,12 @@ export function runCommand(stage: Stage, command: Command, fault?: Fault): Promi
       rmSync(folder, { recursive: true });
       test.after(SETTLE_MS, () => resolve({ exit, lines, traffic }));
     };
-    const traffic = new Interceptor(Object.values(stage.brokers), own, fault, () => end('killed'));
+    const note = (text: string) => (command.endsAt?.test(text) ? end('killed') : onEvent?.(text));
+    const print = (text: string) => {
+      lines.push(...text.replaceAll(file, 'FILE').split('\n'));
+      note(text);
+    };
+    const traffic = new Interceptor(Object.values(stage.brokers), own, fault, () => end('killed'), note);
     own.after(LIMIT_MS, () => end('hung'));
     own.after(0, () => {
       const running = command.line === 'run' ? runProgram(stage, command, print) : runMain(stage, command, file, print);
@@ -56,18 +68,24 @@ export function runCommand(stage: Stage, command: Command, fault?: Fault): Promi
   });
 }
 
+export function urlsOf(cluster: string) {
+  const { serviceUrl, adminUrl } = addressesOf(cluster);
+  return { serviceUrls: serviceUrl, adminUrls: adminUrl };
+}
+
 function runMain(
   stage: Stage,
   { line, config, answer, patienceMs = LIMIT_MS }: Command,
   file: string,
   print: (text: string) => void,
 ) {
-  const clusters = Object.keys(stage.brokers).map((name) => {
-    const { serviceUrl, adminUrl } = addressesOf(name);
-    return [name, { serviceUrls: serviceUrl, adminUrls: adminUrl }];
-  });
+  const clusters = Object.keys(stage.brokers).map((name) => [name, urlsOf(name)]);
   writeFileSync(file, JSON.stringify({ clusters: Object.fromEntries(clusters), ...config }));
-  const terminal = { confirm: answer === undefined ? undefined : async () => answer, clear: () => undefined };
+  const confirm = async (question: string) => {
+    print(question);
+    return answer === true;
+  };
+  const terminal = { confirm: answer === undefined ? undefined : confirm, clear: () => undefined };
   const before = process.listeners('SIGHUP');
   // A killed command cannot remove its listener from the real process.
   runningProcess()?.onEnd.add(() => {

@@ -35,6 +35,7 @@ export class Interceptor {
     private readonly process: Process,
     private readonly fault: Fault | undefined,
     private readonly kill: () => void,
+    private readonly onEvent: (text: string) => void,
   ) {
     this.startMs = process.loop.nowMs;
     for (const broker of brokers) {
@@ -91,6 +92,7 @@ export class Interceptor {
 
   private fails(route: string): boolean {
     const { fault } = this;
+    this.onEvent(route);
     const number = (this.requests.get(route) ?? 0) + 1;
     this.requests.set(route, number);
     if (fault === undefined || fault.type === 'kill' || fault.route !== route) return false;
@@ -102,6 +104,7 @@ export class Interceptor {
 
   private wrote(what: string): void {
     this.writes.push(what);
+    this.onEvent(what);
     if (this.fault?.type !== 'kill' || this.fault.number !== this.writes.length) return;
     this.hasInjected = true;
     this.kill();

@@ -9,19 +9,27 @@ const HARMLESS_WRITE = /^\w+ (connect$|send call\||send move\|.*\|prepared$)/;
 export function judgeClean(scene: Scene, run: Run): string | undefined {
   if (run.exit !== scene.exit || !run.lines.join('\n').includes(scene.says))
     return `it must exit with ${scene.exit}, and say "${scene.says}"`;
-  if (scene.exit !== 0 && scene.line !== 'run' && !scene.isPartial && run.effects.length > 0)
-    return broken('a refusal must change nothing', run.effects);
+  if (scene.race !== undefined && !run.hasRaced) return 'the race must happen';
+  const effects = run.effects.filter((effect) => !scene.prepares?.test(effect));
+  if (scene.exit !== 0 && scene.line !== 'run' && !scene.isPartial && effects.length > 0)
+    return broken('a refusal must change nothing', effects);
   return judgeDryRun(scene, run);
 }
 
-export function judgeFaulty(scene: Scene, fault: Fault, clean: Run, first: Run, second?: Run): string | undefined {
+/** A race happens only once. So a run after it is compared with `repeated`, the second of two runs without a fault. */
+export function judgeFaulty(
+  scene: Scene,
+  fault: Fault,
+  [clean, repeated = clean]: [Run, Run?],
+  [first, second]: [Run, Run?],
+): string | undefined {
   for (const run of [first, second]) if (run?.exit === 'crashed' || run?.exit === 'hung') return `it has ${run.exit}`;
   const beyond = lacking(first.effects, clean.effects).filter((effect) => !isOnTheWay(scene, effect));
   return (
     judgeDryRun(scene, first) ??
     broken('it may have only effects of the clean run', beyond) ??
     (first.exit === 0 ? judgeSuccess(fault, clean, first) : undefined) ??
-    (second && judgeSecond(scene, clean, second))
+    (second && judgeSecond(scene, first.hasRaced ? repeated : clean, second))
   );
 }
 
@@ -31,8 +39,8 @@ export function needsSecond(clean: Run, first: Run): boolean {
   return hasWritten && (first.exit !== clean.exit || differences(clean, first).length > 0);
 }
 
-function judgeDryRun({ line, answer }: Scene, { effects, traffic }: Run): string | undefined {
-  if (!line.includes('--dry-run') && answer !== false) return undefined;
+function judgeDryRun({ line, answer, prepares }: Scene, { effects, traffic }: Run): string | undefined {
+  if (!line.includes('--dry-run') && (answer !== false || prepares !== undefined)) return undefined;
   const writes = traffic.writes.filter((write) => !HARMLESS_WRITE.test(write));
   return broken('a dry run or a declined command must change nothing', [...effects, ...writes]);
 }

@@ -20,6 +20,10 @@ interface Setup extends Omit<Command, 'line'>, StageOptions {
   readonly probe?: string;
   /** True if the command is meant to do a part of its work before it fails. */
   readonly isPartial?: boolean;
+  /** The only effects that a refusal may have. A cut-over prepares its destination before it can ask or refuse. */
+  readonly prepares?: RegExp;
+  /** What others do once, at the first line, request or write of the command that matches. The action must not wait. */
+  readonly race?: readonly [at: RegExp, step: Step];
 }
 
 export interface Scene extends Setup, Command {
@@ -44,6 +48,7 @@ export async function startProgram(stage: Stage, config: object, ms = 15_000) {
 export interface Run extends Ended {
   /** The facts that have come, with `+`, and those that have gone, with `-`. */
   readonly effects: readonly string[];
+  readonly hasRaced: boolean;
 }
 
 const actionsOf = (step: Step): Action[] => (typeof step === 'function' ? [step] : step.flatMap(actionsOf));
@@ -89,12 +94,22 @@ export async function play(scene: Scene, fault?: Fault, needsSecond?: (first: Ru
     };
     await take(prepare, stage);
     await pass();
-    const before = await read();
+    let before = await read();
+    let hasRaced = false;
+    const onEvent = (text: string) => {
+      if (hasRaced || !scene.race?.[0].test(text)) return;
+      hasRaced = true;
+      const earlier = [...factsOf(Object.values(stage.brokers))];
+      for (const action of actionsOf(scene.race[1])) action(stage);
+      const later = [...factsOf(Object.values(stage.brokers))];
+      // What others have changed is no effect of the command.
+      before = [...lacking(before, lacking(earlier, later)), ...lacking(later, earlier)];
+    };
     const run = async (injected?: Fault): Promise<Run> => {
-      const ended = await runCommand(stage, scene, injected);
+      const ended = await runCommand(stage, scene, injected, onEvent);
       const after = await read();
       const added = lacking(after, before).map((fact) => `+ ${fact}`);
-      return { ...ended, effects: [...added, ...lacking(before, after).map((fact) => `- ${fact}`)] };
+      return { ...ended, hasRaced, effects: [...added, ...lacking(before, after).map((fact) => `- ${fact}`)] };
     };
     const first = await run(fault);
     runs.push(first);

@@ -23,17 +23,19 @@ export async function* sweep(
   selects: (fault: string) => boolean,
   tried = new Set<string>(),
 ): AsyncIterable<Outcome> {
-  const [clean] = await play(scene);
+  const cleanRuns = await play(scene, undefined, ({ hasRaced }) => hasRaced);
+  const [clean] = cleanRuns;
   const wrong = judgeClean(scene, clean);
   yield { fault: 'clean', violation: withOutput(wrong, clean) };
   if (wrong !== undefined) return;
   for (const fault of faultsOf(scene, clean, tried)) {
     const name = Object.values(fault).join(' ');
     if (!selects(name)) continue;
-    const [first, second] = await play(scene, fault, (run) => needsSecond(clean, run));
+    const runs = await play(scene, fault, (run) => needsSecond(clean, run));
+    const [first, second] = runs;
     // The simulation is deterministic, so only a fault that begins late can miss its request.
     const isMissed = !first.traffic.hasInjected && !('afterMs' in fault);
-    const rule = isMissed ? 'the fault was not injected' : judgeFaulty(scene, fault, clean, first, second);
+    const rule = isMissed ? 'the fault was not injected' : judgeFaulty(scene, fault, cleanRuns, runs);
     yield { fault: name, violation: withOutput(rule, first, second) };
   }
 }

@@ -52,8 +52,8 @@ async function trySwitch(
   const isPossible = !isDryRun && (missing + skipped === 0 || isForced);
   const isApplied = isPossible && (withoutEvidence === 0 || (await attempt.options.confirm(withoutEvidence)));
   if (isApplied) {
-    // The question can have taken any time.
-    if (withoutEvidence > 0) await attempt.refuseRunning(from, to);
+    // The wait for the replicators, the comparison and the question can have taken any time.
+    await attempt.refuseRunning(from, to);
     onBegun();
     if (await createMissing(direction, name, attempt.next(from), snapshot, 'earliest')) await to.readStatistics();
     await to.acknowledge(plans, 'stored');
@@ -104,13 +104,14 @@ export function declareStandby(options: CommandOptions): Promise<number | undefi
     const isStored = attempt.stored?.active === to.cluster;
     // A consumer that only looks must not turn the application's cluster into a standby.
     const isActive = to.of(name).isAcknowledging || to.of(name).role?.stop === 'used' || isStored;
-    if (!isActive || !from.of(name).exists || from.of(name).hasConsumers) return undefined;
+    if (!isActive || !from.of(name).exists) return undefined;
     const { plans, unsynced } = await attempt.survey(to, from);
     // An interrupted command has stored the new role only on some partitions.
     const partitions = [from, to].flatMap((view) => [...view.of(name).statistics.values()]);
     const isStoredOnAll = isStored && partitions.every(({ role }) => role?.active === to.cluster);
     const isDone = isStoredOnAll && from.of(name).mirrorUse === 'unused' && !from.of(name).role?.isGuess;
     if (isDone || !(await attempt.options.confirm(unsynced))) return undefined;
+    await attempt.refuseRunning(from);
     await from.acknowledge(plans, 'stored');
     await turn(attempt, 'mirror');
     return sumOf(plans, 'messages');

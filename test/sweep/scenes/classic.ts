@@ -168,4 +168,57 @@ export const CLASSIC_SCENES = [
     1,
     'replicat',
   ]),
+
+  scenesOf('no topic on the active cluster', { ...after(deleted('a')), senders: [] }, [
+    `switch ${TOPIC} billing --from a --to b`,
+    1,
+    'does not have the topic',
+  ]),
+  scenesOf(
+    'a topic for a third cluster',
+    { ...after((stage) => stage.replicate('a', 'c'), subscribed('b', 'billing')), names: ['a', 'b', 'c'], senders: [] },
+    [`switch ${ALL} billing --from a --to b`, 1, 'replicate'],
+    [`resync ${ALL} billing --from a --to b --yes`, 1, 'replicate'],
+  ),
+  scenesOf('a consumer that returns', { ...after(mirrored, consumed), race: [/^a subscribe/, connected('a')] }, [
+    SWITCH,
+    1,
+    'Stop them first',
+  ]),
+  scenesOf(
+    'a consumer that comes during a resync',
+    { ...after(drilled), race: [/^a GET .*internalStats/, connected('b')] },
+    [`${RESYNC} --yes`, 1, 'Stop them first'],
+  ),
+  scenesOf(
+    'a consumer that returns to the old cluster',
+    {
+      ...after(
+        mirrored,
+        connected('b'),
+        on('b', (site) => site.consume()),
+      ),
+      answer: true,
+      race: [/Continue\?/, connected('a')],
+    },
+    [SWITCH, 1, 'Stop them first'],
+  ),
+  scenesOf(
+    'a gap during a switch',
+    {
+      ...after(mirrored, consumed),
+      isPartial: true,
+      race: [
+        /^b connect/,
+        [
+          on('b', (site) => site.clear()),
+          (stage) => {
+            stage.broker('b').end('stopped');
+            stage.broker('b').start();
+          },
+        ],
+      ],
+    },
+    [SWITCH, 1, 'was interrupted'],
+  ),
 ];

@@ -1,6 +1,15 @@
 import { CLASSIC_SCENES } from './classic.js';
 import { MOVE_SCENES } from './moves.js';
+import { REFUSED_CUTOVER_SCENES } from './refused-cutovers.js';
+import { REFUSED_MOVE_SCENES } from './refused-moves.js';
 import { SCALABLE_SCENES } from './scalable.js';
 import { VERIFY_SCENES } from './verify.js';
 
-export const SCENES = [...VERIFY_SCENES, ...CLASSIC_SCENES, ...SCALABLE_SCENES, ...MOVE_SCENES].flat();
+export const SCENES = [
+  ...VERIFY_SCENES,
+  ...CLASSIC_SCENES,
+  ...SCALABLE_SCENES,
+  ...MOVE_SCENES,
+  ...REFUSED_MOVE_SCENES,
+  ...REFUSED_CUTOVER_SCENES,
+].flat();

@@ -1,13 +1,24 @@
 /** The move of a classic topic from `a` to `b`: `check`, `run`, `cutover` and `end`. */
 import { TOPIC } from '../../classic/stage.js';
-import { runCommand } from '../command.js';
 import { type Step, scenesOf } from '../scene.js';
 import {
-  ALL,
+  after,
+  COPYING,
+  CUTOVER,
+  connected,
+  cutOver,
+  GROUP,
+  granted,
+  MOVE,
+  moving,
+  retryTopic,
+  UNDO,
+} from './move-steps.js';
+import {
   after30s,
+  answering,
   called,
-  deleted,
-  halfConsumed,
+  killedAt,
   namespaceHas,
   on,
   producing,
@@ -18,46 +29,20 @@ import {
   wait,
 } from './steps.js';
 
-const CUTOVER = `cutover ${TOPIC}`;
-const UNDO = `${CUTOVER} --undo`;
-const MOVE = { moves: { [TOPIC]: { from: 'a', to: 'b' } } };
-const GROUP = { moves: { [ALL]: { from: 'a', to: 'b' } } };
-const COPYING = { moves: { [TOPIC]: { from: 'a', to: 'b', copyAttributes: true } } };
-
-const after = (config: object, ...all: Step[]) => ({
-  config,
-  senders: [],
-  prepare: [deleted('b'), halfConsumed, ...all],
-});
-const moving = (...all: Step[]) => after(MOVE, running(MOVE, 10), ...all);
-const granted: Step = (stage) => stage.broker('a').setRights(TOPIC, 'app', ['consume', 'produce']);
-const retryTopic: Step = (stage) =>
-  stage.broker('a').createClassic(`${TOPIC}-billing-RETRY`, 0)[0]?.subscribe('billing', 'earliest');
-const cutOver = called(CUTOVER, MOVE);
-const connected = (cluster: string) => on(cluster, (site) => site.connect());
 const copyLost: Step = (stage) => {
   for (const entry of stage.topic('b').ledgers.entries)
     if (entry.payloads.includes('m2')) Object.assign(entry, stage.entry());
 };
 
-/** Each run gets one write further, until a fence is recorded. */
-const killedGroup: Step = async (stage) => {
-  for (let number = 1; ; number++) {
-    const { exit, traffic } = await runCommand(
-      stage,
-      { line: 'cutover --all', config: GROUP },
-      { type: 'kill', number },
-    );
-    if (exit !== 'killed' || traffic.writes.some((write) => write.endsWith('|cutover'))) return;
-  }
-};
-
-const refusedMove = (name: string, says: string, ...all: Step[]) =>
-  scenesOf(name, after(MOVE, ...all), ['check', 1, says]);
-const destination: Step = (stage) => stage.broker('b').createClassic(TOPIC, 0);
+const killedGroup = killedAt(/\|cutover$/, { line: 'cutover --all', config: GROUP });
 
 export const MOVE_SCENES = [
   scenesOf('a planned move', after(MOVE, granted), ['check', 0, 'left behind'], [CUTOVER, 1, 'has begun']),
+  scenesOf(
+    'a move with hidden policies',
+    after(MOVE, answering('b', /namespaces.geo.shop$/, '{"reason":"Unauthorized"}', 403)),
+    ['check --json', 0, `"notChecked":["${TOPIC}"]`],
+  ),
   scenesOf(
     'a move',
     moving(),
@@ -154,30 +139,4 @@ export const MOVE_SCENES = [
     ),
     [CUTOVER, 1, 'that the move has skipped'],
   ),
-  refusedMove('a missing source', 'does not exist', deleted('a')),
-  refusedMove('a missing namespace', 'does not exist', (stage) => stage.broker('b').disk.namespaces.delete('geo/shop')),
-  refusedMove('a source of both kinds', 'a classic and a scalable', (stage) =>
-    stage.broker('a').controller.create(TOPIC, 1),
-  ),
-  refusedMove(
-    'a history above the quota',
-    'quota',
-    topicHas('a', { backlogQuota: { limitSize: 100, limitTime: -1, policy: 'producer_exception' } }),
-  ),
-  refusedMove(
-    'a destination with messages',
-    'has messages already',
-    destination,
-    on('b', (site) => site.publish('own', 1)),
-  ),
-  refusedMove('a destination with shadows', 'shadow', destination, subscribed('b', 'pulsar.repl-shadow')),
-  refusedMove(
-    'a destination that deduplicates',
-    'the destination deduplicates',
-    namespaceHas('a', { deduplication: true }),
-    on('a', (site) => site.unload()),
-    producing('a', 'app'),
-    namespaceHas('b', { deduplication: true }),
-  ),
-  refusedMove('a deleted destination', 'was deleted', ran(MOVE), deleted('b')),
 ];

@@ -9,6 +9,7 @@ const SWITCH = `switch ${TOPIC} --from a --to b`;
 const LOST = `switch ${TOPIC} --lost a --to b`;
 const RESYNC = `resync ${TOPIC} --from a --to b`;
 const CONFIG = { topics: { [TOPIC]: SYNCED } };
+const MOVE = { moves: { [TOPIC]: { from: 'a', to: 'b' } } };
 const ONE_WAY = { topics: { [ALL]: { directions: ['a -> b'] } } };
 
 class Segments extends Site {
@@ -223,4 +224,51 @@ export const SCALABLE_SCENES = [
     [`pause ${TOPIC} 0`, 1, 'not all clusters answer'],
   ),
   scenesOf('a replicated topic', oneWay(backlog, after30s(published('new'))), ['run', 0, '']),
+
+  scenesOf(
+    'a switch against the direction',
+    oneWay(backlog),
+    [`switch ${TOPIC} billing --from b --to a`, 1, 'nothing is replicated'],
+    [`end ${TOPIC} --lost b --yes`, 1, 'still selects'],
+  ),
+  scenesOf(
+    'a scalable move',
+    {
+      config: MOVE,
+      senders: [],
+      prepare: [
+        (stage) => stage.broker('a').controller.create(TOPIC, 1),
+        subscribed('a', 'billing'),
+        published('m'),
+        on('a', (site) => site.consume('m2')),
+        running(MOVE, 10),
+      ],
+    },
+    [`cutover ${TOPIC}`, 0, 'continues with 1'],
+  ),
+  scenesOf('a merge without a process', { ...oneWay(), prepare: [created(2), ran(ONE_WAY)] }, [
+    `merge ${TOPIC} 0 1`,
+    1,
+    'process',
+  ]),
+  scenesOf(
+    'a scalable consumer that returns to the old cluster',
+    { ...after(drilled, connected('b')), answer: true, race: [/Continue\?/, connected('a')] },
+    [SWITCH, 1, 'Stop them first'],
+  ),
+  scenesOf(
+    'checkpoint consumers',
+    after((stage) => stage.broker('a').disk.scalables.get(TOPIC)?.subscriptions.set('billing', 'CHECKPOINT')),
+    [SWITCH, 1, 'checkpoint consumers'],
+  ),
+  scenesOf(
+    'no scalable topic on the standby',
+    after((stage) => stage.broker('b').controller.delete(TOPIC, true)),
+    [SWITCH, 1, 'b: Scalable topic not found'],
+  ),
+  scenesOf('a scalable consumer that returns', { ...after(mirrored), race: [/^a subscribe segment/, connected('a')] }, [
+    SWITCH,
+    1,
+    'Stop them first',
+  ]),
 ];

@@ -3,7 +3,7 @@ import { NAMESPACE, pass, type Stage, TOPIC } from '../../classic/stage.js';
 import { Site } from '../../classic/sync/standby-stage.js';
 import type { Policies } from '../../world/broker/disk.js';
 import { registerSchema } from '../../world/broker/schemas.js';
-import { runCommand } from '../command.js';
+import { type Command, runCommand } from '../command.js';
 import { RESTART, type Step, startProgram, take } from '../scene.js';
 
 export const ALL = `${NAMESPACE}/*`;
@@ -80,4 +80,21 @@ export const producing =
     stage
       .topic(cluster)
       .producers.add({ name, clientVersion: 'Pulsar-Java-v4.0.8', access: 0, epoch: undefined, ...events });
+  };
+
+export const killedAt =
+  (at: RegExp, command: Command): Step =>
+  async (stage) => {
+    const { exit, lines } = await runCommand(stage, { ...command, endsAt: at });
+    if (exit !== 'killed') throw new Error(`${command.line} has not reached ${at}: ${lines.join('\n')}`);
+  };
+
+/** Gives a route of the admin API a fixed answer, for a state that the model cannot have. */
+export const answering =
+  (cluster: string, path: RegExp, text: string, status = 200): Step =>
+  (stage) => {
+    const broker = stage.broker(cluster);
+    const serve = broker.serve.bind(broker);
+    broker.serve = (request, caller, answer) =>
+      serve(request, caller, (result) => answer(result && path.test(request.url.pathname) ? { status, text } : result));
   };

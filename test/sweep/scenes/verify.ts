@@ -1,8 +1,21 @@
 /** Classic topics with gaps: `verify`, its repair, the audit and `accept-loss`. */
 import { lose, REPAIR } from '../../classic/gaps.js';
 import { NAMESPACE, TOPIC } from '../../classic/stage.js';
+import { urlsOf } from '../command.js';
 import { type Step, scenesOf } from '../scene.js';
-import { ALL, addSchema, namespaceHas, on, producing, ran, running, subscribed, topicHas, wait } from './steps.js';
+import {
+  ALL,
+  addSchema,
+  deleted,
+  namespaceHas,
+  on,
+  producing,
+  ran,
+  running,
+  subscribed,
+  topicHas,
+  wait,
+} from './steps.js';
 
 const VERIFY = `verify ${TOPIC}`;
 const ACCEPT = `accept-loss ${TOPIC}`;
@@ -98,5 +111,61 @@ export const VERIFY_SCENES = [
     'an audited topic that is not replicated',
     { senders: [], config: { classicTopics: { [TOPIC]: { audit: true } } }, prepare: copied },
     [VERIFY, 3, 'although its entry'],
+  ),
+
+  refusedRepair('a stalled replicator', 'may still send them', gap, (stage) => stage.block(), copied),
+  refusedRepair('a destination that refuses messages', 'refuses them', gap, namespaceHas('b', { maxMessageSize: 60 })),
+  refusedRepair(
+    'no room for a repair',
+    'admits no producer',
+    gap,
+    producing('b', 'app'),
+    namespaceHas('b', { maxProducersPerTopic: 1 }),
+  ),
+  scenesOf(
+    'a new consequence',
+    { prepare: [gap, wait(60)], race: [/about to send/, namespaceHas('b', { messageTTL: 300 })] },
+    [REPAIR, 1, 'has changed since it was shown'],
+  ),
+  scenesOf(
+    'a deletion during a repair',
+    {
+      retaining: ['a'],
+      prepare: [subscribed('b', 'billing'), gap],
+      race: [
+        /^b producer .*orders/,
+        [
+          on('b', (site) => {
+            site.publish('own', 1);
+            site.consume();
+          }),
+          (stage) => stage.roll('b'),
+        ],
+      ],
+    },
+    [REPAIR, 1, 'has deleted entries during'],
+  ),
+  scenesOf(
+    'a cluster with another name',
+    { prepare: gap, config: { clusters: { east: urlsOf('a'), b: urlsOf('b') } } },
+    [REPAIR, 3, 'its name in Pulsar'],
+  ),
+  scenesOf('a destination without the topic', { prepare: [gap, (stage) => stage.block(), deleted('b')] }, [
+    REPAIR,
+    3,
+    'lacks the topic',
+  ]),
+  scenesOf(
+    'a destination with other partitions',
+    { prepare: [gap, (stage) => stage.block(), deleted('b'), (stage) => stage.broker('b').createClassic(TOPIC, 2)] },
+    [`${REPAIR} --yes`, 1, 'other partitions'],
+  ),
+  scenesOf(
+    'a topic that is created again',
+    {
+      prepare: gap,
+      race: [/^b subscribe .*orders/, [deleted('b'), (stage) => stage.broker('b').createClassic(TOPIC, 0)]],
+    },
+    [REPAIR, 3, 'Repeat the command'],
   ),
 ];

@@ -39,6 +39,8 @@ export interface Outer
   readonly properties?: Readonly<Record<string, string>> | undefined;
   readonly markerType?: number;
   readonly isCompressed?: boolean;
+  /** Only the metadata says so. */
+  readonly isEncrypted?: boolean;
   /** `bytes` is the size of the whole message. */
   readonly chunk?: Chunk & { readonly bytes: number };
 }
@@ -49,7 +51,16 @@ export interface Outgoing {
 }
 
 const FIELD = { producer: 1, sequence: 2, time: 3, origin: 5, key: 6, size: 9, count: 11, marker: 20 } as const;
-const MORE = { codec: 8, keys: 13, schema: 16, uuid: 26, chunks: 27, wholeSize: 28, chunk: 29 } as const;
+const MORE = {
+  encryptionKey: 13,
+  codec: 8,
+  keys: 13,
+  schema: 16,
+  uuid: 26,
+  chunks: 27,
+  wholeSize: 28,
+  chunk: 29,
+} as const;
 const ROUTING = { properties: 4, replicateTo: 7, deliverAt: 19 } as const;
 const STAMP = { lowest: 33, highest: 34 } as const;
 const IN_BATCH = { key: 2, size: 3 } as const;
@@ -124,6 +135,7 @@ export function writeEntry(outer: Outer, messages: readonly [Outgoing, ...Outgoi
     [MORE.codec, isCompressed ? ZLIB : undefined],
     [FIELD.size, chunk?.bytes ?? (messages.length === 1 || isCompressed ? body.length : undefined)],
     [FIELD.count, messages.length === 1 ? undefined : messages.length],
+    [MORE.encryptionKey, outer.isEncrypted ? propertyOf('key', 'value')[1] : undefined],
     [MORE.schema, versionOf(schemaVersion)],
     [ROUTING.deliverAt, outer.deliverAtMs],
     [FIELD.marker, outer.markerType],

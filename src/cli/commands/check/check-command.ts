@@ -26,7 +26,8 @@ export async function checkCommand({ call, print }: Invocation, config: Config, 
   const result = await (hasOnlyClusters ? checkNamed(call, config, clusters) : check(config, clusters));
   const { findings, patterns, selected, moves = [] } = narrowed(result, call);
   const topics = [...new Set([...selected, ...moves.map(({ topic }) => topic)])];
-  const { isReady, notChecked } = coverageOfCheck(findings, topics);
+  const { isReady, notChecked: unread } = coverageOfCheck(findings, topics);
+  const notChecked = [...new Set([...unread, ...moves.filter(hasUnreadPolicies).map(({ topic }) => topic)])];
   const { price, text: priceText } = (isReady && (await priceOf(topics, config, clusters))) || {};
   if (call.json) {
     print.log(

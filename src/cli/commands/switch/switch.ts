@@ -112,6 +112,9 @@ export async function declareOnly(options: CommandOptions & Pick<SwitchOptions, 
   }
   if (!(await options.confirm?.(`${question}. Continue?`)))
     throw new Error(`nothing was changed. With --yes, ${question}`);
+  // The question can have taken any time.
+  if ((await from.consumers(subscription)) > 0)
+    throw new Error(`applications consume ${subscription} on ${from.cluster}. Stop them first`);
   await declareMirror({ subscription, active: to, mirror: from });
   log(`${subscription} of ${topic} on ${from.cluster} is now a mirror of ${to.cluster}`);
   return true;
