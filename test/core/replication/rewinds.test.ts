@@ -53,6 +53,9 @@ const subscription = (entryId: number, hasPassedNew = false) => ({
 const copies = (state: State, record: CursorRecord = CURSOR, stored = record) => ({
   copies: { record, stored, atMs: FOUND_MS, states: (record.lastCopies ?? []).map((copy) => ({ copy, state })) },
 });
+const runAfter = (entryId?: number) => ({
+  copyRun: { ...(entryId !== undefined && { after: at(entryId) }), upTo: at(5), lowest: at(0), earliestMs: 0 },
+});
 const parent = (state: State) => ({
   ancestors: [{ segmentId: 0, record: { ...CURSOR, drained: true }, states: [state] }],
 });
@@ -108,6 +111,23 @@ const CASES: Record<string, Case> = {
     facts: PARENT_DELETED,
     found: { ...copies(GONE), complete: { upTo: at(2) } },
     cursors: { 1: { ...RESENDING, settled: at(2), stepBack: stepBack('remote', FOUND_MS, at(2), at(5)) } },
+  },
+  'the entries that have come from the remote need no second reading, so their deletion is no loss': {
+    found: { ...copies(GONE, { ...CURSOR, ...runAfter(2) }), complete: { upTo: at(2) } },
+    cursors: {
+      1: { ...RESENDING, ...runAfter(2), settled: at(5), stepBack: stepBack('remote', FOUND_MS, at(5), at(5)) },
+    },
+  },
+  'an own entry before those of the remote is sent again': {
+    found: { ...copies(GONE, { ...CURSOR, ...runAfter(3) }), complete: { upTo: at(2) } },
+    cursors: {
+      1: { ...RESENDING, ...runAfter(3), settled: at(2), stepBack: stepBack('remote', FOUND_MS, at(2), at(5)) },
+    },
+  },
+  'a segment with only entries of the remote does not vouch for a deleted parent': {
+    facts: PARENT_DELETED,
+    found: { ...copies(GONE, { ...CURSOR, ...runAfter() }), complete: { upTo: undefined } },
+    cursors: { 1: { ...REPORTED, ...runAfter() } },
   },
   'a remote whose segment is undone gets all entries again': {
     found: { ...copies({ segment: 'undone', entry: 'none' }), complete: { upTo: undefined } },

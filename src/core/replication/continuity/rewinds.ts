@@ -1,6 +1,7 @@
 /** Decides from which cursors replication starts again, if the source or the remote of a segment was restored. */
 import { hasReached } from '../../entry/index.js';
 import { coverTogether } from '../../ring/index.js';
+import { copyRunOf } from '../cursor/copy-run.js';
 import type { CursorRecord } from '../cursor/cursor-record.js';
 import { DELETED_PARENTS, withLoss } from '../cursor/losses.js';
 import {
@@ -102,7 +103,10 @@ function lostCopies(
   if (shownBy === undefined) return undefined;
   const lost = new Set(bySegment.keys());
   if (complete === undefined) return { needs: 'complete', record, lost };
-  const rewound = afterRemoteWentBack(record, stepBack('remote', atMs, complete.upTo, record.settled), lost);
+  // Copies from the remote are never sent. If the source has deleted them, a rewind before them would report a loss.
+  const run = copyRunOf(record);
+  const from = run?.after !== undefined && hasReached(complete.upTo, run.after) ? record.settled : complete.upTo;
+  const rewound = afterRemoteWentBack(record, stepBack('remote', atMs, from, record.settled), lost);
   return own(facts, withDeletedParents(facts, rewound) ?? rewound, shownBy);
 }
 
