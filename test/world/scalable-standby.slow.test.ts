@@ -1,5 +1,6 @@
 /** What people do to the subscription of a scalable topic, while isthmus follows it between two simulated Pulsar clusters. */
 import { describe, expect, it } from 'vitest';
+import { supervisedCluster } from '../../src/adapters/pulsar/cluster/index.js';
 import { DirectionRecords } from '../../src/adapters/pulsar/cluster/stored-direction.js';
 import type { TopicSettings } from '../../src/index.js';
 import { onModels } from './on-model.js';
@@ -176,6 +177,22 @@ story('a failover to a standby that waits needs a confirmation, and its refusal 
   await east.consume(1);
   expect(west.backlog()).toBe(0);
 });
+
+story(
+  'the status names an unfinished switch as a cause of its trace, and a resync ends the wait',
+  ACTIVE,
+  async (stage) => {
+    const { east, west } = stage;
+    const lock = await supervisedCluster(west.connect('killed')).subscriptions?.(TOPIC).lock(APP);
+    await lock?.ends();
+    await lock?.close();
+    await east.consume(10, () => wait(90));
+    expect(stage.problems()).toMatchObject([{ cause: expect.stringContaining('an unfinished switch') }]);
+    await stage.resync(east, { confirm: async () => true });
+    await wait(60);
+    expect([stage.problems(), west.backlog()]).toEqual([[], 0]);
+  },
+);
 
 story('a record that is older than a stop needs a confirmation', ACTIVE, async (stage) => {
   const { east, west, lose } = stage;

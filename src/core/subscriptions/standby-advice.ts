@@ -54,7 +54,7 @@ function waitText(reason: Wait, { from, to, stored }: StandbySituation): string 
     orphaned: `and the backlog on ${to} grows, because the active cluster ${from} lacks the subscription`,
     retired: `for a decision, because the stored active cluster ${stored} is no longer part of the topic`,
     preexisting: `for a decision, because only a pattern selects the subscription, and ${to} had it already`,
-    visited: `for a decision, because consumers have used the standby ${to}`,
+    visited: `for a decision, because consumers or an unfinished switch have used the standby ${to}`,
     contested: 'for a decision, because consumers have used another standby',
     idle: `until consumers acknowledge on ${from}`,
     unobserved: `until consumers acknowledge on ${from}, because others may have used ${to} unobserved`,

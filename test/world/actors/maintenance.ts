@@ -53,7 +53,7 @@ export class Maintenance {
   }
 
   /** Does what the status asks for, in the situations for which the manual needs an operator. */
-  followRemedy({ code, cause, place, command }: SupervisorStatus['problems'][number]): void {
+  followRemedy({ code, cause, place }: SupervisorStatus['problems'][number]): void {
     const { directions, mix, record, operator, consumers } = this.world;
     // The stop of a one-way topic can be against its direction.
     const stopped = directions.find((one) => isAt(place, one) || isAt(place, { ...one, from: one.to, to: one.from }));
@@ -65,12 +65,20 @@ export class Maintenance {
     if (code === 'failoverAtRisk' && place.from === undefined && own !== undefined) operator.settleStop(own);
     const direction = directions.find((one) => isAt(place, one));
     if (direction === undefined) return;
-    if (code === 'failoverAtRisk' && command?.[0] === 'resync') operator.resyncEmpty(direction);
+    if (code === 'failoverAtRisk' && cause.includes('an unfinished switch')) operator.settleStop(direction);
+    if (code === 'failoverAtRisk' && cause.includes('until consumers acknowledge')) this.sendOnceMore(direction);
     const isTooSmall = uses(mix, 'smallDestination') && direction.from === 'a' && direction.to === 'b';
     if (code === 'entryHeld' && isTooSmall) this.skip(direction);
     // The manual: a process that a full quota refuses lets the pin pass its copies, which the next process then cannot find.
     const isPinLost = code === 'segmentStopped' && cause.startsWith('pinLost');
     if (isPinLost && record.counts.has('broker:quotaRefusal')) this.resetDirection(direction, undefined);
+  }
+
+  /** A standby waits for an acknowledgement that isthmus can see. When all is calm, the next messages must end that wait. */
+  private sendOnceMore({ topic, from }: Direction): void {
+    const { world } = this;
+    const isCalm = world.loop.nowMs > world.calmAtMs && world.operator.running === 0;
+    if (isCalm && this.take(`send ${topic} ${from} ${world.calmAtMs}`)) world.producer(from).sendToEachSegment(topic);
   }
 
   /** Asks the processes to skip the entries that they hold. */

@@ -1,7 +1,7 @@
 /** The operator, who runs commands. Each command is a process of its own. None of them repairs a fault. */
 import { supervisedCluster } from '../../../src/adapters/pulsar/cluster/index.js';
 import { failOverSubscription, type SubscriptionCluster, switchSubscription } from '../../../src/index.js';
-import { declareMirror, loadRoles, resyncSubscription } from '../../../src/runtime/index.js';
+import { declareMirror, loadRoles } from '../../../src/runtime/index.js';
 import { BILLING } from '../plan/mix.js';
 import type { World } from '../world.js';
 import { Commands } from './commands.js';
@@ -42,19 +42,6 @@ export class Operator extends Commands<World> {
       if (active && mirror) await declareMirror({ subscription: BILLING, active, mirror });
     };
     this.run('declare', declare, () => undefined);
-  }
-
-  /** A standby waits for the first acknowledgement. If its topic stays empty, only the `resync` that the status names ends that. */
-  resyncEmpty({ topic, from, to }: Record<'topic' | 'from' | 'to', string>): void {
-    const { product, record, broken } = this.world;
-    if (broken.has(from) || broken.has(to)) return;
-    if (this.running > 0 || [...record.messages.values()].some((one) => one.topic === topic)) return;
-    const resync = async (process: string) => {
-      const [active, mirror] = subscriptionsOn(product.connect(process), topic, [from, to]);
-      if (active && mirror)
-        await resyncSubscription({ subscription: BILLING, from: active, to: mirror, confirm: async () => true });
-    };
-    this.run('resync', resync, () => undefined);
   }
 
   switch(topic: string, choice: number): void {
