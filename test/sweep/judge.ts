@@ -48,9 +48,9 @@ function judgeDryRun({ line, answer, prepares }: Scene, { effects, traffic }: Ru
 function judgeSuccess(fault: Fault, clean: Run, run: Run): string | undefined {
   const added = lacking(wordsOf(run), wordsOf(clean));
   const says = (text: string) => added.some((line) => line.includes(text));
-  // A role need not be allowed to read policies. `check` and `verify` then say so.
-  if (clean.exit !== 0 && !(fault.type === '403' && says('but policies were not checked')))
-    return 'it must not succeed where the clean run fails';
+  // A role need not be allowed to read policies or a version. The verdicts of `check` and `verify` then say so.
+  const hasCaveat = added.some((line) => /, but (policies were|the version of \w+ was) not checked/.test(line));
+  if (clean.exit !== 0 && !(fault.type === '403' && hasCaveat)) return 'it must not succeed where the clean run fails';
   // The applications must start after a cut-over, so a subscription of isthmus that stays is only a warning.
   const undone = differences(clean, run).filter(
     (one) => !(one.includes(OWN) && says('the destination may still have')),

@@ -22,6 +22,8 @@ interface Setup extends Omit<Command, 'line'>, StageOptions {
   readonly isPartial?: boolean;
   /** The only effects that a refusal may have. A cut-over prepares its destination before it can ask or refuse. */
   readonly prepares?: RegExp;
+  /** A route that gets no 403, because the command has a safe way to succeed without it. */
+  readonly optional?: RegExp;
   /** What others do once, at the first line, request or write of the command that matches. The action must not wait. */
   readonly race?: readonly [at: RegExp, step: Step];
 }

@@ -60,6 +60,22 @@ it.each([
   ],
   ['a silent cluster does not decide whose segment is paused', /^a scalable mirror: pause/, /^403 . producer/],
   ['run is not green while it cannot read the subscriptions', /^a synced topic/, /^.03 a GET .*orders.stats/],
+  ['a failed read hides no replicated state namespace', /^a replicated state/, /b GET .*replication/],
+  ['a check says that the state namespace has hidden policies', /^encryption in the state/, /^403 b GET .*isthmus$/],
+  [
+    'a failed listing hides no missing namespace',
+    /^a missing remote namespace/,
+    /^503 b GET namespaces.geo.shop.topics/,
+  ],
+  ['hidden statistics do not make two clusters of one', /^a cluster with two names/, /^403 b .*events.stats/],
+  ['a failed trial grants no right to consume', /^no right to consume/, /^503 b subscribe segment/],
+  ['a failed trial grants no right to produce', /^no right to produce/, /^503 b getOrCreateSchema/],
+  ['a check says that the version of a source is hidden', /^a source that cannot fence/, /^403 a .*version/],
+  ['a failed read hides no unreadable attributes', /^hidden attributes/, /^once a GET namespaces.geo.shop /],
+  ['a failed read hides no missing tenant', /^a missing tenant/, /^once b .*(new|runtime) /],
+  ['a failed read does not let an end report a removal', /^an unknown move/, /^once a GET scalable/],
+  ['a cut-over stops nothing if it cannot try its fence', /^no room for the fence/, /^503 a producer .*orders/],
+  ['a repeated undo waits until the fence is gone', /^a fence of a silent/, /^kill/],
   ['a pause survives each fault', /^a running replication: pause/, /./],
 ])('%s', async (_, title, faults) => {
   const outcomes = await outcomesOf(title, faults);

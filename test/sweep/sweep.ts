@@ -40,7 +40,7 @@ export async function* sweep(
   }
 }
 
-function* faultsOf({ line, exit }: Scene, { traffic }: Run, tried: Set<string>): Iterable<Fault> {
+function* faultsOf({ line, exit, optional }: Scene, { traffic }: Run, tried: Set<string>): Iterable<Fault> {
   for (const [route, count] of traffic.requests) {
     const answers = traffic.answers.get(route) ?? [];
     // A run that takes a failure for "not set" would equal the clean one. Scenes that set the policy fail its route.
@@ -50,7 +50,7 @@ function* faultsOf({ line, exit }: Scene, { traffic }: Run, tried: Set<string>):
     tried.add(key);
     if (isNew || exit !== 0) yield { type: '503', route };
     if (!isNew) continue;
-    yield { type: '403', route };
+    if (!optional?.test(route)) yield { type: '403', route };
     if (route.endsWith(' admin')) {
       if (line === 'run') for (const type of ['503', '403'] as const) yield { type, route, afterMs: STARTED_MS };
       continue;

@@ -65,7 +65,11 @@ async function lift(members: readonly LoadedMember[], treatment: ClientTreatment
       members,
       async ({ record, group }) => group && record?.store({ ...group, phase: 'undoing', keepsClients }),
     );
-    await onAll(members, async ({ ports, before }) => before && ports.enter(undefined));
+    // An interrupted undo may have removed the record without having seen the fence go.
+    await onAll(
+      members,
+      async ({ ports, before, group }) => (before || group?.phase === 'undoing') && ports.enter(undefined),
+    );
   } catch (error) {
     // Consumers and unfenced producers need not wait for the other fences. But a source that is cut over refuses consumers.
     const mayBeCutOver = async ({ ports, before }: LoadedMember) =>

@@ -1,3 +1,4 @@
+import { CHECK_SCENES } from './checks.js';
 import { CLASSIC_SCENES } from './classic.js';
 import { MOVE_SCENES } from './moves.js';
 import { REFUSED_CUTOVER_SCENES } from './refused-cutovers.js';
@@ -6,6 +7,7 @@ import { SCALABLE_SCENES } from './scalable.js';
 import { VERIFY_SCENES } from './verify.js';
 
 export const SCENES = [
+  ...CHECK_SCENES,
   ...VERIFY_SCENES,
   ...CLASSIC_SCENES,
   ...SCALABLE_SCENES,

@@ -123,22 +123,28 @@ export const REFUSED_CUTOVER_SCENES = [
     { ...after(MOVE, ran(MOVE, cutOver), producing('a', 'isthmus.fence.silent')), isPartial: true },
     [UNDO, 1, 'still holds the fence'],
   ),
+  scenesOf('an undo without a source', after(MOVE, ran(MOVE, cutOver), deleted('a')), [UNDO, 0, 'lifted']),
   scenesOf('a late subscription', racing(/stopping the producers/, subscribed('a', 'shipping')), [
     CUTOVER,
     1,
     'was created during the cut-over',
   ]),
-  scenesOf('an open transaction', prepared(answering('a', /pendingAckStats/, '{"state":"Ready","ongoingTxnSize":1}')), [
-    CUTOVER,
-    1,
+  scenesOf(
     'an open transaction',
-  ]),
+    {
+      ...prepared(answering('a', /pendingAckStats/, '{"state":"Ready","ongoingTxnSize":1}')),
+      patienceMs: 5_000,
+      // If the transactions are hidden, only the cursor proves an acknowledgement, and it has no pending one.
+      optional: /pendingAckStats/,
+    },
+    [CUTOVER, 1, 'an open transaction'],
+  ),
   scenesOf(
     'a late topic',
     {
-      ...after(GROUP, running(GROUP, 10)),
-      prepares: new RegExp(`${PREPARED.source}|orders-late`),
-      race: [/moving the subscriptions/, (stage) => stage.broker('a').createClassic(`${TOPIC}-late`, 0)],
+      ...after(GROUP, running(MOVE, 10)),
+      prepares: PREPARED,
+      race: [/^b ack/, (stage) => stage.broker('a').createClassic(`${TOPIC}-late`, 0)],
     },
     ['cutover --all', 1, 'the group has got'],
   ),

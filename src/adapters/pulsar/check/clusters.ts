@@ -18,7 +18,6 @@ import {
   checkCluster,
   checkDistinct,
   checkRights,
-  checkStateIsLocal,
   checkTopicOn,
   checkUrlsByTopic,
   readPolicies,
@@ -79,10 +78,7 @@ export async function checkClusters(
     await each(found.selected, (topic) => scalingFindings(found, topic)),
     await creationRights(selection, usable, namespaces),
     await each(namespaces, (namespace) => checkNamespace(found, namespace)),
-    await each(usable.values(), checkStatePolicies),
-    await each(isEmpty ? [] : usable.values(), async (one) =>
-      placed('stateNotPrepared', { cluster: one.name }, await checkStateIsLocal(one)),
-    ),
+    await each(isEmpty ? [] : usable.values(), checkStatePolicies),
     scalable?.findings ?? [],
     uncoveredFindings([...classic.uncovered, ...(scalable?.uncovered ?? [])]),
     isSelectionKnown || !followsPolicies(selection)
@@ -123,7 +119,7 @@ async function checkIdentities({ clusters, listed }: ClusterSurvey): Promise<rea
 async function checkReach(found: ClusterSurvey, cluster: PulsarConnection): Promise<readonly PlacedFinding[]> {
   const { name } = cluster;
   const findings = await each(watchedNamespaces(found.selection, name), async (namespace) =>
-    placed('namespaceUnreadable', { cluster: name, namespace }, await checkAccess(namespace, cluster)),
+    placed('namespaceUnreadable', { cluster: name, namespace }, await checkAccess(namespace, cluster, 'check')),
   );
   const known = [...(found.selection.policies.get(name)?.keys() ?? [])];
   const served = known.filter((namespace) => topicsOn(found, namespace, name).length > 0);
@@ -145,5 +141,5 @@ async function checkTopic(found: ClusterSurvey, topic: string, isReached: boolea
   const isComplete = settings.directions.flat().every((name) => listed.get(topic)?.has(name));
   if (isComplete || selection.topics.has(topic)) return findings;
   // Some clusters lack a topic that matches a pattern. This may be intended, so it is only advice.
-  return findings.map((finding) => ({ ...finding, severity: 'advice' }));
+  return findings.map((finding) => (finding.code === 'notChecked' ? finding : { ...finding, severity: 'advice' }));
 }

@@ -1,4 +1,6 @@
 /** Compares the policies of the namespaces with what replication needs of them. */
+
+import { messageOf } from '../../../core/errors.js';
 import { placed, placeText } from '../../../core/health/index.js';
 import {
   allSettings,
@@ -19,7 +21,7 @@ import {
   scalableValues,
 } from '../admin/index.js';
 import type { PulsarConnection } from '../connection/index.js';
-import { delayFindings, policyFindings, statePolicyFindings } from '../connection/index.js';
+import { checkStateIsLocal, delayFindings, policyFindings, statePolicyFindings } from '../connection/index.js';
 import { subscriptionsOf } from '../topic/index.js';
 import { notChecked, policiesHidden } from './not-checked.js';
 import type { ClusterSurvey } from './survey.js';
@@ -160,17 +162,20 @@ async function useOf(
 }
 
 /** Checks the policies of the state namespace, if it exists. */
-export async function checkStatePolicies({
-  name,
-  admin,
-  stateNamespace,
-}: PulsarConnection): Promise<readonly PlacedFinding[]> {
+export async function checkStatePolicies(cluster: PulsarConnection): Promise<readonly PlacedFinding[]> {
+  const { name, admin, stateNamespace } = cluster;
+  const place = { cluster: name, namespace: stateNamespace };
   const read = await namespaceRules(admin, stateNamespace);
-  if (read.type !== 'ok') return unread({ cluster: name, namespace: stateNamespace }, 'its policies', read);
-  if (read.value === undefined) return [];
+  if (read.type !== 'ok') return unread(place, 'its policies', read);
+  const replicated = await checkStateIsLocal(cluster).catch(messageOf);
+  if (typeof replicated === 'string') return [notChecked(place, 'its policies', replicated)];
   const where = `state namespace ${stateNamespace} on cluster ${name}`;
-  const notes = statePolicyFindings(read.value).map((note) => ({ ...note, where }));
-  return placed('policyBlocks', { cluster: name, namespace: stateNamespace }, notes);
+  const notes = (read.value ? statePolicyFindings(read.value) : []).map((note) => ({ ...note, where }));
+  return [
+    ...placed('policyBlocks', place, notes),
+    ...placed('stateNotPrepared', { cluster: name }, replicated ?? []),
+    ...(read.value && replicated ? [] : [policiesHidden(place)]),
+  ];
 }
 
 /** Reports destination clusters on which the configured Pulsar role lacks permission to create topics. */

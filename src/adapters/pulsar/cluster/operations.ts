@@ -10,7 +10,7 @@ import { auditPorts, repairPorts } from '../connection/index.js';
 import { PulsarScaling } from '../layout/index.js';
 import { movePorts } from '../move/index.js';
 import type { StateTopic, StoreName } from '../state/index.js';
-import { directionNames } from '../topic/index.js';
+import { directionNames, required } from '../topic/index.js';
 import { directionsTo, type InventoryCluster, moveSubscriptions } from './inventory.js';
 import { DirectionRecords } from './stored-direction.js';
 
@@ -38,7 +38,10 @@ export function pulsarOperations(clusters: Clusters, prefix: string): DirectionO
       const unknown: string[] = [];
       for (const { name: from, admin } of clusters.values()) {
         const direction = { topic, from, to };
-        if ((await storedDirection(clusters, prefix, direction).backlog()) !== 'none') found.push(direction);
+        const listed = await admin.subscriptions(`topic://${topic}`);
+        const { subscription } = directionNames(prefix, direction);
+        if (listed.type !== 'notFound' && required(listed, `the subscriptions of ${topic}`).has(subscription))
+          found.push(direction);
         const names = await moveSubscriptions(admin, topic, prefix);
         const moves = movesTo(direction, selection);
         found.push(...moves.filter((move) => names.includes(directionNames(prefix, move).subscription)));

@@ -37,7 +37,7 @@ export class StateWatch {
   private readonly policy: Probe;
 
   constructor(private readonly connection: PulsarConnection) {
-    this.policy = new Probe(() => checkStateIsLocal(connection), ASK_MS.policy);
+    this.policy = new Probe(async () => (await checkStateIsLocal(connection)) ?? [], ASK_MS.policy);
   }
 
   /** True while the state topic does not answer, but other brokers do, and may still take it over. */

@@ -157,7 +157,7 @@ async function watchTopics(
   onUpdate: (update: TopicListUpdate) => void,
   signal: AbortSignal,
 ): Promise<readonly Finding[]> {
-  const faults = await checkAccess(namespace, connection);
+  const faults = await checkAccess(namespace, connection, 'watch');
   if (faults.length > 0 || signal.aborted) return faults;
   const { promise: ended, resolve: end } = deferred<void>();
   const withoutTwins = twinFilter();

@@ -2,7 +2,7 @@
 import { CLASSIC_REMEDY } from '../../../core/health/index.js';
 import { namespaceOf, type TopicSettings } from '../../../core/selection/index.js';
 import type { Finding } from '../../../ports/index.js';
-import { isOfOtherCluster, nameObstacle } from '../admin/index.js';
+import { isAbsent, isOfOtherCluster, nameObstacle, resultOf } from '../admin/index.js';
 import { SERVER_ERROR } from '../protocol/index.js';
 import { prepareState } from '../state/index.js';
 import type { PulsarConnection } from './connection.js';
@@ -65,13 +65,24 @@ export async function checkAnswers(cluster: PulsarConnection, needsScalable: boo
   return [];
 }
 
-/** Checks whether the topics of a namespace can be found on a cluster. */
-export async function checkAccess(namespace: string, { name, admin }: PulsarConnection): Promise<readonly Finding[]> {
+/** Checks whether the topics of a namespace can be found on a cluster. A watch of them also works without the admin REST API. */
+export async function checkAccess(
+  namespace: string,
+  { name, admin }: PulsarConnection,
+  purpose: 'check' | 'watch',
+): Promise<readonly Finding[]> {
   const listed = await admin.persistentTopics(namespace);
+  if (purpose === 'check' && listed.type === 'unavailable' && !isOfOtherCluster(listed))
+    return [unlisted(namespace, name, listed.reason)];
   if (listed.type === 'notFound') return [missingNamespace(namespace, name)];
   if (listed.type !== 'unauthorized') return [];
   const what = `the admin REST refuses this role: ${listed.reason}`;
   return [{ severity: 'fault', where: `cluster ${name}`, what, remedy: RIGHTS }];
+}
+
+function unlisted(namespace: string, cluster: string, reason: string): Finding {
+  const what = `the topics of ${namespace} cannot be listed: ${reason}`;
+  return { severity: 'fault', where: `cluster ${cluster}`, what, remedy: 'look into the logs of the brokers' };
 }
 
 function missingNamespace(namespace: string, cluster: string): Finding {
@@ -82,7 +93,9 @@ function missingNamespace(namespace: string, cluster: string): Finding {
 /** Checks whether a namespace may be used on a cluster, and whether the brokers that serve it can be reached. */
 export async function checkBrokersOf(namespace: string, cluster: PulsarConnection): Promise<readonly Finding[]> {
   const listed = await cluster.admin.persistentTopics(namespace);
-  if (!isOfOtherCluster(listed)) return listed.type === 'ok' ? checkReach(namespace, cluster) : [];
+  if (listed.type === 'ok') return checkReach(namespace, cluster);
+  if (!isOfOtherCluster(listed))
+    return listed.type === 'unavailable' ? [unlisted(namespace, cluster.name, listed.reason)] : [];
   const what = `namespace ${namespace} belongs only to other clusters with the same configuration store`;
   return [{ severity: 'fault', where: `cluster ${cluster.name}`, what, remedy: 'add this cluster to its clusters' }];
 }
@@ -123,15 +136,20 @@ async function checkState({ name, admin, stateNamespace, stateTopic }: PulsarCon
   return [{ ...base, what, remedy }, ...findings];
 }
 
-/** Pulsar's replicators connect to the lock topic as producers, and a leader needs to be its only one. */
+/**
+ * Pulsar's replicators connect to the lock topic as producers, and a leader needs to be its only one. Returns undefined if the role
+ * may not read the policy, and rejects if the request fails.
+ */
 export async function checkStateIsLocal({
   name,
   admin,
   stateNamespace,
-}: PulsarConnection): Promise<readonly Finding[]> {
-  const clusters = await admin.namespacePolicy(stateNamespace, 'replication');
-  if (clusters.type !== 'ok' || !Array.isArray(clusters.value) || clusters.value.length < 2) return [];
-  const what = `Pulsar replicates the state namespace ${stateNamespace} between ${clusters.value.join(', ')}`;
+}: PulsarConnection): Promise<readonly Finding[] | undefined> {
+  const read = await admin.namespacePolicy(stateNamespace, 'replication');
+  if (read.type === 'unauthorized') return undefined;
+  const clusters = isAbsent(read) ? [] : resultOf(read);
+  if (!Array.isArray(clusters) || clusters.length < 2) return [];
+  const what = `Pulsar replicates the state namespace ${stateNamespace} between ${clusters.join(', ')}`;
   const remedy =
     'list only its own cluster in that namespace, or give each cluster a stateNamespace that belongs to it alone';
   return [{ severity: 'fault', where: `cluster ${name}`, what, remedy }];

@@ -13,6 +13,7 @@ const TRY_LATER: readonly number[] = [SERVER_ERROR.serviceNotReady, SERVER_ERROR
 
 /** Why a request got no answer. A comparison that lacks one has not passed. */
 interface Silence {
+  readonly type?: string;
   readonly reason: string;
 }
 
@@ -64,7 +65,7 @@ async function unlessSame(
   return [{ severity: 'fault', code: 'clustersConfused', where: `cluster ${name}`, what, remedy }];
 }
 
-function silenceOf(
+export function silenceOf(
   ...results: readonly (Refusal | AdminResult<unknown> | { readonly type: 'unsupported' })[]
 ): Silence | undefined {
   for (const result of results) {
@@ -74,9 +75,10 @@ function silenceOf(
   return undefined;
 }
 
-function notCompared(cluster: string, withWhat: string, { reason }: Silence): Finding {
+function notCompared(cluster: string, withWhat: string, { type, reason }: Silence): Finding {
   const what = `its URLs could not be compared ${withWhat}: ${reason}`;
-  const remedy = 'check that its brokers run, and are not overloaded';
+  const remedy =
+    type === 'unauthorized' ? 'grant that permission' : 'check that its brokers run, and are not overloaded';
   return { severity: 'fault', code: 'clusterUnusable', where: `cluster ${cluster}`, what, remedy };
 }
 
@@ -91,7 +93,7 @@ export async function checkDistinct(
   other: PulsarConnection,
 ): Promise<readonly Finding[]> {
   const [left, right] = await Promise.all([one.admin.identity(topic), other.admin.identity(topic)]);
-  const [own, theirs] = [silenceOf(left), silenceOf(right)];
+  const [own, theirs] = [left, right].map((read) => (read.type === 'unauthorized' ? read : silenceOf(read)));
   if (own !== undefined) return [notCompared(one.name, `with those of ${other.name}`, own)];
   if (theirs !== undefined) return [notCompared(other.name, `with those of ${one.name}`, theirs)];
   if (left.type !== 'ok' || right.type !== 'ok' || left.value !== right.value) return [];

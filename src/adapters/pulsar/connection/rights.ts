@@ -5,9 +5,10 @@
 import { FIRST_POSITION } from '../../../core/entry/index.js';
 import type { Direction } from '../../../core/selection/index.js';
 import type { Finding } from '../../../ports/index.js';
-import { SERVER_ERROR } from '../protocol/index.js';
+import { type Refusal, SERVER_ERROR } from '../protocol/index.js';
 import { subscriptionsOf } from '../topic/index.js';
 import type { PulsarConnection } from './connection.js';
+import { silenceOf } from './identity.js';
 
 const NO_SEGMENT = `0000-0000-${Number.MAX_SAFE_INTEGER}`;
 const STRING_SCHEMA = { name: '', type: 1, data: new Uint8Array(), properties: [] };
@@ -18,9 +19,18 @@ export async function checkRights(
   directions: readonly Direction[],
 ): Promise<readonly Finding[]> {
   const segment = `segment://${topic}/${NO_SEGMENT}`;
-  const fault = (what: string, remedy: string): readonly Finding[] => [
-    { severity: 'fault', code: 'policyBlocks', where: `topic ${topic} on cluster ${name}`, what, remedy },
-  ];
+  const fault = (
+    what: string,
+    remedy: string,
+    code: 'policyBlocks' | 'notChecked' = 'policyBlocks',
+  ): readonly Finding[] => [{ severity: 'fault', code, where: `topic ${topic} on cluster ${name}`, what, remedy }];
+  const untried = (result: Refusal): readonly Finding[] | undefined => {
+    const silence = silenceOf(result);
+    return (
+      silence &&
+      fault(`its permissions were not checked: ${silence.reason}`, 'remove the cause, and check again', 'notChecked')
+    );
+  };
   for (const [from, to] of directions) {
     if (from !== name && to !== name) continue;
     const names = subscriptionsOf(subscriptionPrefix, from, to);
@@ -30,6 +40,8 @@ export async function checkRights(
       { onEntry: () => undefined, onClosed: () => undefined },
     );
     if (reader.type === 'subscribed') await reader.consumer.close();
+    const unknown = reader.type !== 'subscribed' && untried(reader);
+    if (unknown) return unknown;
     if (reader.type !== 'refused' || reader.code !== SERVER_ERROR.authorization) continue;
     const remedy = /prefixed/.test(reader.message)
       ? 'set subscriptionPrefix to the name of the role, as subscriptionAuthMode demands'
@@ -39,6 +51,7 @@ export async function checkRights(
   if (!directions.some(([, to]) => to === name)) return [];
   // Registering a schema needs the same right as producing. Unlike a producer, it never creates a topic.
   const schema = await client.getOrCreateSchema(segment, STRING_SCHEMA);
-  if (schema.type !== 'refused' || schema.code !== SERVER_ERROR.authorization) return [];
+  if (schema.type !== 'refused' && schema.type !== 'unreachable') return [];
+  if (schema.type === 'unreachable' || schema.code !== SERVER_ERROR.authorization) return untried(schema) ?? [];
   return fault(`${schema.message}, so it may not produce`, 'grant the role produce on the namespace');
 }

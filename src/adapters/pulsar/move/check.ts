@@ -24,7 +24,7 @@ import {
 import { ConcurrencyLimit, getOrCreate } from '../../../platform/index.js';
 import type { Finding, PlacedFinding, PlannedMove } from '../../../ports/index.js';
 import type { PatternCount } from '../../../ports/private/index.js';
-import { plainName } from '../admin/index.js';
+import { isHidden, plainName } from '../admin/index.js';
 import { namesMissingRight, type PulsarConnection } from '../connection/index.js';
 import { SERVER_ERROR } from '../protocol/index.js';
 import { segmentTopic, storeOf } from '../topic/index.js';
@@ -105,11 +105,12 @@ async function checkMove(
     source: { cluster: from, topic: source.topic, partitions: partitionsOf(source) },
     destination: { cluster: to, topic, partitions, isMissing: destination === undefined },
   };
-  const [facts, ofClients, cutover, unfenceable] = await Promise.all([
+  const [facts, ofClients, cutover, unfenceable, hidden] = await Promise.all([
     new Survey({ ...ends, move, moves: () => moves, selection: () => selection, subscriptionPrefix, hasBegun }).read(0),
     ends.source.partitions === undefined ? undefined : clientFacts(ends.source, ends.destination, subscriptionPrefix),
     hasBegun ? new MoveRecords(to.state, storeOf(move.topic, move.from, move.to, move.as)).cutover() : undefined,
     fenceRights(move, from, source),
+    hasBegun ? [] : hiddenVersion(move, from),
   ]);
   const inventory = takeInventory(facts).map(itemOf);
   const dropping = (cutover?.stage ?? 'fencing') === 'fencing' ? deduplicationFault(facts) : undefined;
@@ -119,6 +120,7 @@ async function checkMove(
     findings: [
       ...findings,
       ...unfenceable,
+      ...hidden,
       ...(dropping ? [{ severity: 'fault', where: whereOf(move), ...dropping } as const] : []),
       ...moveAdvice(facts),
       ...inventory.flatMap((item) => leftBehind(move, item)),
@@ -146,6 +148,12 @@ async function fenceRights(move: Move, cluster: PulsarConnection, { topic, layou
   if (refusal?.type !== 'refused' || refusal.code !== SERVER_ERROR.authorization) return [];
   const what = `the fence of the cut-over is a producer: ${refusal.message}`;
   return [{ severity: 'fault', where: whereOf(move), what, remedy: GRANT }];
+}
+
+async function hiddenVersion(move: Move, { name, admin }: PulsarConnection): Promise<Finding[]> {
+  if (!isHidden(await admin.version())) return [];
+  const [what, remedy] = [`the version of ${name} was not checked`, 'make sure that it has Pulsar 3.0 or newer'];
+  return [{ severity: 'advice', code: 'notChecked', where: whereOf(move), what, remedy }];
 }
 
 /** The move can begin all the same, so it is no fault. */

@@ -228,7 +228,7 @@ async function enter(
   const taken = stored?.rights ?? [];
   const fenced = { cluster: from, topic, subscriptionPrefix };
   if (record === undefined) {
-    if (stored?.stage !== 'fencing') await requests.ensureSubscription(keeper);
+    if (stored !== undefined && stored.stage !== 'fencing') await requests.ensureSubscription(keeper);
     await setProducing(from.admin, taken, true);
     await records.setCutover(undefined);
     return untilLifted(fenced);
@@ -259,7 +259,11 @@ async function enter(
 }
 
 async function untilLifted(source: Fenced): Promise<void> {
-  const isLifted = async () => ![...(await producersOf(source)).values()].flat().some(({ isFence }) => isFence);
+  const isLifted = async () => {
+    const found = await findTopic(source.cluster.admin, source.topic);
+    const producers = found === undefined ? [] : [...(await producersOf(source, found.layout)).values()].flat();
+    return !producers.some(({ isFence }) => isFence);
+  };
   const { signal } = sharedAbortController();
   if (await pollUntil(systemClock, isLifted, { intervalMs: 100, timeoutMs: LIFT_MS, signal })) return;
   throw new Error('the cut-over is undone, but a process of isthmus still holds the fence. Restart that process');

@@ -3,7 +3,7 @@
  * and then forgets that the topic has an exclusive one. If a producer waits for exclusive access, the broker promotes that one
  * instead. So a new fence is followed by more such waiters than there are producers.
  */
-import { randomId } from '../../../platform/index.js';
+import { RETRY, randomId, retry } from '../../../platform/index.js';
 import {
   type Producer,
   type ProducerOptions,
@@ -117,10 +117,26 @@ async function closeAll(producers: readonly Producer[]): Promise<void> {
   await Promise.all(producers.map((one) => one.close()));
 }
 
+/** The refusals that describe the topic. Any other one is a failed request, and shows nothing. */
+const ANSWERS = [
+  'authorization',
+  'quotaHold',
+  'quotaException',
+  'topicNotFound',
+  'topicTerminated',
+  'producerBusy',
+  'producerFenced',
+] as const;
+
 /** Opens an ordinary producer, and closes it again. */
 export async function tryToProduce(place: FencePlace): Promise<Refusal | undefined> {
-  const trial = await open(place, { name: `${place.subscriptionPrefix}.trial.${randomId()}` }, () => undefined);
-  return 'type' in trial ? trial : void (await trial.close());
+  const attempt = async () => {
+    const trial = await open(place, { name: `${place.subscriptionPrefix}.trial.${randomId()}` }, () => undefined);
+    if (!('type' in trial)) return void (await trial.close());
+    if (trial.type === 'refused' && ANSWERS.some((name) => trial.code === SERVER_ERROR[name])) return trial;
+    throw new Error(`a producer on ${place.topic}, which the fence needs: ${reasonOf(trial)}`);
+  };
+  return retry(attempt, RETRY.moment);
 }
 
 function isTerminated(refusal: Refusal | undefined): boolean {

@@ -2,7 +2,7 @@
 import { needsHash } from '../../../core/routing/index.js';
 import { type Move, namespaceOf } from '../../../core/selection/index.js';
 import type { Finding } from '../../../ports/index.js';
-import { isClassic, nameObstacle } from '../admin/index.js';
+import { isClassic, isHidden, nameObstacle } from '../admin/index.js';
 import { checkDistinct, type PulsarConnection } from '../connection/index.js';
 import { directionNames, required } from '../topic/index.js';
 import { type Begun, isSameTopic, MoveRecords, type TopicMark } from './record.js';
@@ -122,7 +122,7 @@ async function planNew(move: Move, from: PulsarConnection, to: PulsarConnection)
   const readerName = `${from.subscriptionPrefix}.check`;
   const subscriptions = await from.admin.subscriptions(source.topic);
   // The subscription shows that a move has passed these checks before, even if the state topic was lost since.
-  const hasPassed = subscriptions.type === 'ok' && subscriptions.value.has(subscription);
+  const hasPassed = subscriptions.type !== 'notFound' && required(subscriptions, source.topic).has(subscription);
   const survey = isClassic(source.topic) && !hasPassed ? await surveySource(from, source, readerName) : undefined;
   const faults = survey?.flaws.includes('grown') && !move.accept?.includes('grown') ? [GROWN] : [];
   if (!hasPassed) faults.push(...(await sourceFaults(from, source, readerName)));
@@ -141,6 +141,7 @@ async function planNew(move: Move, from: PulsarConnection, to: PulsarConnection)
   if (move.copyAttributes === true) {
     const policies = await from.admin.namespacePolicies(namespaceOf(move.topic));
     if (policies.type === 'unauthorized') faults.push(unreadPolicies(move, policies.reason));
+    else required(policies, `the policies of ${namespaceOf(move.topic)}`);
   }
   if (faults.length > 0) throw new Refusal(faults);
   const partitioner = partitionerFor(move, source, shape);
@@ -203,7 +204,19 @@ function shapeOf({ as, partitions, segments }: Move, source: FoundTopic, destina
 }
 
 async function namespaceExists({ admin }: PulsarConnection, namespace: string): Promise<boolean> {
-  return (await admin.persistentTopics(namespace)).type !== 'notFound';
+  const topics = await admin.persistentTopics(namespace);
+  if (topics.type !== 'notFound') required(topics, `the topics of ${namespace}`);
+  return topics.type === 'ok';
+}
+
+/** Only a super-user may create a tenant, or read the settings of the brokers. */
+async function checkTenant(admin: PulsarConnection['admin'], namespace: string): Promise<void> {
+  const tenant = await admin.namespaces(namespace.slice(0, namespace.indexOf('/')));
+  if (tenant.type !== 'notFound') return void required(tenant, `the tenant of ${namespace}`);
+  const settings = await admin.brokerConfiguration();
+  if (settings.type === 'unauthorized')
+    refuse(`the tenant of ${namespace} does not exist. To create it, ${settings.reason}`, 'create the tenant yourself');
+  if (!isHidden(settings)) required(settings, 'the settings of the brokers');
 }
 
 async function checkCreation(
@@ -213,16 +226,12 @@ async function checkCreation(
   hasNamespace: boolean,
 ): Promise<void> {
   const namespace = namespaceOf(as);
-  if (hasNamespace) required(await admin.persistentTopics(namespace), `the topics of ${namespace}`);
-  else if (copyAttributes !== true)
+  if (!hasNamespace && copyAttributes !== true)
     refuse(
       `the namespace ${namespace} does not exist on ${name}`,
       'create it, set copyAttributes: true, or correct as',
     );
-  const tenant = hasNamespace ? undefined : await admin.namespaces(namespace.slice(0, namespace.indexOf('/')));
-  const creating = tenant?.type === 'notFound' ? await admin.brokerConfiguration() : undefined;
-  if (creating?.type === 'unauthorized')
-    refuse(`the tenant of ${namespace} does not exist. To create it, ${creating.reason}`, 'create the tenant yourself');
+  if (!hasNamespace) await checkTenant(admin, namespace);
   const badName = 'partitions' in shape && nameFault(as, shape.partitions);
   if (badName) throw new Refusal([badName]);
   if ('partitions' in shape) return;
@@ -234,6 +243,7 @@ async function checkCreation(
     onClosed: () => undefined,
   });
   if (session.type === 'opened') session.session.close();
+  if (session.type === 'unreachable') throw new Error(`the brokers of ${name}: ${session.reason}`);
   if (session.type === 'unsupported')
     refuse(`${name} has no scalable topics`, 'upgrade it to Pulsar 5.0.1, or set partitions');
 }

@@ -16,11 +16,6 @@ import { isInPlan, obstacleLines, planLines } from './plan-text.js';
 
 type Clusters = ReadonlyMap<string, PulsarConnection>;
 
-const CAVEATS = {
-  notChecked: 'policies were not checked',
-  subscriptionNotCovered: 'not all subscriptions are covered',
-};
-
 export async function checkCommand({ call, print }: Invocation, config: Config, clusters: Clusters): Promise<number> {
   const hasOnlyClusters = config.topics.size === 0 && config.moves === undefined && !config.classicTopics?.size;
   const result = await (hasOnlyClusters ? checkNamed(call, config, clusters) : check(config, clusters));
@@ -58,10 +53,12 @@ export async function checkCommand({ call, print }: Invocation, config: Config, 
   }
   if (!isReady) return 1;
   if (priceText !== undefined) print.log(priceText);
-  const codes = new Set<string>(findings.map(({ code }) => code));
-  if (moves.some(hasUnreadPolicies)) codes.add('notChecked');
-  const caveats = Object.entries(CAVEATS).flatMap(([code, text]) => (codes.has(code) ? text : []));
-  const caveat = caveats.length > 0 ? `, but ${caveats.join(', and ')}` : '';
+  const caveats = new Set([
+    ...(moves.some(hasUnreadPolicies) ? ['policies were not checked'] : []),
+    ...findings.flatMap(({ code, what }) => (code === 'notChecked' ? what.replace(/^its /, '') : [])),
+    ...(findings.some(({ code }) => code === 'subscriptionNotCovered') ? ['not all subscriptions are covered'] : []),
+  ]);
+  const caveat = caveats.size > 0 ? `, but ${[...caveats].join(', and ')}` : '';
   if (hasOnlyClusters) {
     const [verdict, command] =
       topics.length === 0
