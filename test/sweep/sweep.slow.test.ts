@@ -61,7 +61,7 @@ it.each([
   ['a silent cluster does not decide whose segment is paused', /^a scalable mirror: pause/, /^403 . producer/],
   ['run is not green while it cannot read the subscriptions', /^a synced topic/, /^.03 a GET .*orders.stats/],
   ['a failed read hides no replicated state namespace', /^a replicated state/, /b GET .*replication/],
-  ['a check says that the state namespace has hidden policies', /^encryption in the state/, /^403 b GET .*isthmus$/],
+  ['a check says that the state namespace has hidden policies', /^a filter in the state/, /^403 b GET .*isthmus$/],
   [
     'a failed listing hides no missing namespace',
     /^a missing remote namespace/,

@@ -3,7 +3,7 @@ import { NAMESPACE, TOPIC } from '../../classic/stage.js';
 import type { Connection } from '../../world/broker/connection.js';
 import { CODE, Refusal } from '../../world/broker/refusal.js';
 import { type Step, scenesOf } from '../scene.js';
-import { ALL, namespaceHas, ran } from './steps.js';
+import { ALL, answering, namespaceHas, ran } from './steps.js';
 
 const EVENTS = `${NAMESPACE}/events`;
 const selecting = (topic: string, settings = {}) => ({ topics: { [topic]: { directions: ['a -> b'], ...settings } } });
@@ -47,11 +47,12 @@ export const CHECK_SCENES = [
     stateHas({ replication: ['a', 'b'] }),
   ),
   fault(
-    'encryption in the state namespace',
+    'a filter in the state namespace',
     CONFIG,
-    'encryption is required',
+    'the entry filters',
     created('b'),
-    stateHas({ encryptionRequired: true }),
+    ran(CONFIG),
+    answering('b', /namespaces.public.isthmus$/, '{"entryFilters":{"entryFilterNames":"jms"}}'),
   ),
   fault('a topic that may not be created', selecting(EVENTS, { createTopics: false }), 'does not exist'),
   fault('a classic topic under topics', selecting(TOPIC), 'classicTopics'),

@@ -221,4 +221,14 @@ export const CLASSIC_SCENES = [
     },
     [SWITCH, 1, 'was interrupted'],
   ),
+  scenesOf('a subscription that only the lost cluster may have had', { ...after(), config: {} }, [
+    `switch ${ALL} billing --lost a --to b`,
+    1,
+    'If a had it',
+  ]),
+  scenesOf(
+    'an audit of the other direction',
+    { ...after(ran({ classicTopics: { [TOPIC]: { audit: true } } })), senders: ['a'], config: {} },
+    [`${END} --to a --yes`, 1, 'no records of it exist'],
+  ),
 ];

@@ -249,7 +249,7 @@ export const SCALABLE_SCENES = [
   scenesOf('a merge without a process', { ...oneWay(), prepare: [created(2), ran(ONE_WAY)] }, [
     `merge ${TOPIC} 0 1`,
     1,
-    'process',
+    'no process has answered',
   ]),
   scenesOf(
     'a scalable consumer that returns to the old cluster',
@@ -271,4 +271,17 @@ export const SCALABLE_SCENES = [
     1,
     'Stop them first',
   ]),
+  scenesOf(
+    'a merge that the brokers refuse',
+    {
+      ...oneWay(),
+      prepare: [
+        created(2),
+        (stage) => stage.broker('a').failingPaths.add(`/admin/v2/scalable/${TOPIC}/merge/0/1`),
+        running(ONE_WAY),
+      ],
+      isPartial: true,
+    },
+    [`merge ${TOPIC} 0 1`, 1, 'is not done yet'],
+  ),
 ];
