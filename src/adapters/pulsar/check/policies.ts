@@ -1,5 +1,4 @@
 /** Compares the policies of the namespaces with what replication needs of them. */
-
 import { messageOf } from '../../../core/errors.js';
 import { placed, placeText } from '../../../core/health/index.js';
 import {

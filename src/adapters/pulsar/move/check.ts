@@ -24,7 +24,8 @@ import {
 import { ConcurrencyLimit, getOrCreate } from '../../../platform/index.js';
 import type { Finding, PlacedFinding, PlannedMove } from '../../../ports/index.js';
 import type { PatternCount } from '../../../ports/private/index.js';
-import { isHidden, plainName } from '../admin/index.js';
+import { plainName } from '../admin/index.js';
+import { BrokerVersion } from '../classic/index.js';
 import { namesMissingRight, type PulsarConnection } from '../connection/index.js';
 import { SERVER_ERROR } from '../protocol/index.js';
 import { segmentTopic, storeOf } from '../topic/index.js';
@@ -151,7 +152,7 @@ async function fenceRights(move: Move, cluster: PulsarConnection, { topic, layou
 }
 
 async function hiddenVersion(move: Move, { name, admin }: PulsarConnection): Promise<Finding[]> {
-  if (!isHidden(await admin.version())) return [];
+  if ((await new BrokerVersion(admin).read()) !== '') return [];
   const [what, remedy] = [`the version of ${name} was not checked`, 'make sure that it has Pulsar 3.0 or newer'];
   return [{ severity: 'advice', code: 'notChecked', where: whereOf(move), what, remedy }];
 }

@@ -204,9 +204,7 @@ function shapeOf({ as, partitions, segments }: Move, source: FoundTopic, destina
 }
 
 async function namespaceExists({ admin }: PulsarConnection, namespace: string): Promise<boolean> {
-  const topics = await admin.persistentTopics(namespace);
-  if (topics.type !== 'notFound') required(topics, `the topics of ${namespace}`);
-  return topics.type === 'ok';
+  return (await admin.persistentTopics(namespace)).type !== 'notFound';
 }
 
 /** Only a super-user may create a tenant, or read the settings of the brokers. */
@@ -226,7 +224,8 @@ async function checkCreation(
   hasNamespace: boolean,
 ): Promise<void> {
   const namespace = namespaceOf(as);
-  if (!hasNamespace && copyAttributes !== true)
+  if (hasNamespace) required(await admin.persistentTopics(namespace), `the topics of ${namespace}`);
+  else if (copyAttributes !== true)
     refuse(
       `the namespace ${namespace} does not exist on ${name}`,
       'create it, set copyAttributes: true, or correct as',

@@ -2,7 +2,8 @@
 import { parseEntry } from '../../../core/entry/index.js';
 import { systemClock, timeOfDay } from '../../../platform/index.js';
 import type { Finding } from '../../../ports/index.js';
-import { isClassic, isHidden, limitOf, readQuota, resultOf } from '../admin/index.js';
+import { isClassic, limitOf, readQuota, resultOf } from '../admin/index.js';
+import { BrokerVersion } from '../classic/index.js';
 import type { AuditedCluster } from '../connection/index.js';
 import { type FoundTopic, firstPages, segmentStatistics } from './topics.js';
 
@@ -13,9 +14,7 @@ const QUOTA_FRACTION = 0.9;
 
 /** The faults of a move that has not subscribed to its source yet. */
 export async function sourceFaults(cluster: AuditedCluster, source: FoundTopic, readerName: string): Promise<Fault[]> {
-  const version = await cluster.admin.version();
-  if (version.type !== 'ok' && !isHidden(version)) throw new Error(`the version of ${cluster.name}: ${version.reason}`);
-  const tooOld = version.type === 'ok' ? versionFault(cluster.name, version.value) : undefined;
+  const tooOld = versionFault(cluster.name, await new BrokerVersion(cluster.admin).read());
   return tooOld ? [tooOld] : quotaFaults(cluster, source, readerName);
 }
 
