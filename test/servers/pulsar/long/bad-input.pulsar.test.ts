@@ -251,7 +251,7 @@ describe('wrong topics', () => {
     await expectFaults({ topics }, 1, [
       /fault: (?=.*topic orders\/data\/here on cluster b).*: it does not exist\n {2}remedy: create it, or set createTopics/,
       /fault: (?=.*topic orders\/data\/nowhere on cluster a).*topic orders\/data\/nowhere on cluster b.*: it does not exist/,
-      /fault: (?=.*topic orders\/data\/classic on cluster b).*: it is a classic topic.*\n {2}remedy: list it under moves/,
+      /fault: (?=.*topic orders\/data\/classic on cluster b).*: it is a classic topic.*\n {2}remedy: list classic topics under classicTopics .* or under moves/,
       /fault: (?=.*topic orders\/data\/parts on cluster b).*: it is a classic topic/,
     ]);
   });
