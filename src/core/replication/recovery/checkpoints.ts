@@ -38,8 +38,10 @@ export class CheckpointTable {
   /**
    * Discards the checkpoints of remote segments that were deleted and created again. The layout can also be an outdated one, if a
    * backup has brought back the record together with the deleted topic. So the remaining checkpoints do not count as complete.
+   * Returns the ids of those segments.
    */
-  setLayout(layout: RemoteTopicLayout): void {
+  setLayout(layout: RemoteTopicLayout): readonly number[] {
+    const discarded: number[] = [];
     const before = this.layout;
     this.layout = layout;
     for (const id of this.record.checkpoints.keys()) {
@@ -48,8 +50,10 @@ export class CheckpointTable {
       const isReplaced = segment
         ? checkpointOf(segment, this.record) === undefined
         : this.isPruned(id) && layout.active.every(({ segmentId }) => segmentId < id);
-      if (isReplaced && this.positions.delete(id)) this.isComplete = false;
+      if (isReplaced && this.positions.delete(id)) discarded.push(id);
     }
+    if (discarded.length > 0) this.isComplete = false;
+    return discarded;
   }
 
   advance(segmentId: number, to: SourcePosition): void {

@@ -42,7 +42,7 @@ export class ReadBack implements RemoteCopies {
   }
 
   setLayout(layout: RemoteTopicLayout): void {
-    this.table.setLayout(layout);
+    for (const segmentId of this.table.setLayout(layout)) this.latest.delete(segmentId);
     this.layout = layout;
   }
 
