@@ -36,6 +36,11 @@ for (const { title } of SCENES) {
 
 it.each([
   ['one failed read hides no consumer from a switch', /^scalable consumers on both/, /^once .*events\/stats/],
+  [
+    'one failed read hides no consumer of an unsynced subscription',
+    /^unsynced consumers on both/,
+    /^once .*events\/stats/,
+  ],
   ['a failed listing hides no retry topic from a switch', /^an unlisted retry topic/, /shop\/topics/],
   ['a cut-over stops if it cannot carry a permission', /^attributes to copy/, /^403 b POST .*permissions/],
   ['an end that cannot restore the scaling can be repeated', /^a topic that is no longer/, /^403 .*autoScalePolicy/],

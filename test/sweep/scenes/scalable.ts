@@ -94,6 +94,11 @@ export const SCALABLE_SCENES = [
     ),
     [`switch ${TOPIC} --from b --to a`, 1, 'add --yes'],
   ),
+  scenesOf('unsynced consumers on both clusters', oneWay(backlog, connected('a'), connected('b')), [
+    `switch ${ALL} billing --from a --to b --yes`,
+    1,
+    'Stop them first',
+  ]),
   scenesOf('scalable consumers on both clusters', after(mirrored, connected('a'), connected('b')), [
     'switch --all --from a --to b --yes',
     1,
