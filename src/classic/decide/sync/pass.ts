@@ -57,6 +57,8 @@ export class StandbyPass {
   /** Why the last pass has ended early. `ahead`: the source has acknowledged nothing after that. */
   stop: 'ahead' | 'transaction' | undefined;
   readonly repaired = new RepairedOnStandby();
+  /** The entries that the last pass had to judge again, and has not reached. */
+  overdue: PositionRanges = [];
   private readonly index = new OpenIndex();
   /** By origin: the last message that was seen. */
   readonly latest = new Map<string, SourcePosition>();
@@ -72,7 +74,8 @@ export class StandbyPass {
     const open = this.openOn(standby);
     index.keepOnly(open);
     const unseen = withoutRanges(open, judgedUpTo ? [[undefined, judgedUpTo]] : []);
-    const changed = commonRanges(open, index.rangesWith(evidence.isOutdated ? 'all' : evidence.fresh));
+    const due = index.rangesWith(evidence.isOutdated ? 'all' : evidence.fresh);
+    const changed = commonRanges(open, unionOf(due, this.overdue));
     const visited: Range[] = [];
     let openInARow = 0;
     let isAhead = false;
@@ -93,6 +96,7 @@ export class StandbyPass {
       return !isAhead;
     });
     this.stop = stoppedAt && (isAhead ? 'ahead' : 'transaction');
+    this.overdue = stoppedAt ? withoutRanges(changed, [[undefined, stoppedAt]]) : [];
     this.judgedUpTo = later(judgedUpTo, stoppedAt ?? standby.ledgers.at(-1));
     const covered = commonRanges(unseen, this.judgedUpTo ? [[undefined, this.judgedUpTo]] : []);
     this.hidden = unionOf(this.hidden, withoutRanges(covered, visited));

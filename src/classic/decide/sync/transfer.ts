@@ -133,7 +133,8 @@ export class ClassicTransfer {
     let isDue = hasUnjudged || evidence.hasNews;
     do {
       if (isDue) yield* pass.run(destination, evidence, this.judge);
-      evidence.settle(pass.latest);
+      // An overdue entry still needs its evidence.
+      evidence.settle(pass.overdue.length > 0 ? new Map() : pass.latest);
       yield* evidence.gather(destination, pass.stop === 'ahead');
       isDue = evidence.hasNews;
     } while (isDue);

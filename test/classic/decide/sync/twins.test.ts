@@ -140,6 +140,21 @@ describe('a follower of twins', () => {
     expect(west.open.map(({ origin }) => origin)).toEqual(['west']);
   });
 
+  it('returns to a twin that the standby has held back when the source acknowledged it', async () => {
+    const [east, west, north] = threeLogs();
+    const round = follower(east, west);
+    north.publish(1);
+    for (const log of [east, west]) north.send(log);
+    await round();
+    west.openTransaction = west.entries[0];
+    acknowledge(east.open);
+    await round();
+    expect(west.open).toHaveLength(1);
+    west.openTransaction = undefined;
+    await round();
+    expect(west.open).toEqual([]);
+  });
+
   it('follows while a transaction stays open on the source', async () => {
     const [east, west] = threeLogs();
     const round = follower(east, west);
