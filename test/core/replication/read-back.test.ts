@@ -9,9 +9,9 @@ it('a new topic whose clock is behind can reuse the id of a segment that has a c
   const state = { start: { record }, options: {}, cursor: { writeSoon: ignore }, found: { addCopies: ignore } };
   const copies = new ReadBack(state as never, { bySegment: new Map(), forget: ignore } as never);
   const layout = createLayout({ segments: 1, nowMs: 1_000 });
-  copies.setLayout(layout);
+  copies.setLayout({ ...layout, cluster: 'b' });
   expect(copies.current().checkpoints.get(1)).toEqual(old);
-  copies.setLayout(splitSegment(layout, 0, { nowMs: 2_000 }));
+  copies.setLayout({ ...splitSegment(layout, 0, { nowMs: 2_000 }), cluster: 'b' });
   copies.answered(1, { type: 'copies', copies: [], end, lastPosition: undefined });
   expect(copies.current().checkpoints.get(1)).toEqual(end);
 });
