@@ -39,6 +39,7 @@ export function needsSecond(clean: Run, first: Run): boolean {
   return hasWritten && (first.exit !== clean.exit || differences(clean, first).length > 0);
 }
 
+/** A cut-over asks about its clients only after its preparation. `judgeClean` limits its effects to those of `prepares`. */
 function judgeDryRun({ line, answer, prepares }: Scene, { effects, traffic }: Run): string | undefined {
   if (!line.includes('--dry-run') && (answer !== false || prepares !== undefined)) return undefined;
   const writes = traffic.writes.filter((write) => !HARMLESS_WRITE.test(write));

@@ -24,7 +24,7 @@ interface Setup extends Omit<Command, 'line'>, StageOptions {
   readonly prepares?: RegExp;
   /** A route that gets no 403, because the command has a safe way to succeed without it. */
   readonly optional?: RegExp;
-  /** What others do once, at the first line, request or write of the command that matches. The action must not wait. */
+  /** Others take this step once, at the first line, request or write of the command that matches. The step must not wait. */
   readonly race?: readonly [at: RegExp, step: Step];
 }
 
@@ -104,7 +104,7 @@ export async function play(scene: Scene, fault?: Fault, needsSecond?: (first: Ru
       const earlier = [...factsOf(Object.values(stage.brokers))];
       for (const action of actionsOf(scene.race[1])) action(stage);
       const later = [...factsOf(Object.values(stage.brokers))];
-      // What others have changed is no effect of the command.
+      // The changes of others are no effects of the command.
       before = [...lacking(before, lacking(earlier, later)), ...lacking(later, earlier)];
     };
     const run = async (injected?: Fault): Promise<Run> => {

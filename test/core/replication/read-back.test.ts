@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { createLayout, splitSegment } from '../../../src/core/layout/index.js';
 import { ReadBack } from '../../../src/core/replication/recovery/read-back.js';
 
-it('a new topic whose clock is behind can reuse the id of a segment that has a checkpoint', () => {
+it('a new topic whose clock lags can reuse the id of a segment that has a checkpoint', () => {
   const [old, end] = [10n, 2n].map((ledgerId) => ({ ledgerId, entryId: 0n }));
   const record = { checkpoints: new Map([[1, old]]), remoteCreatedAtMs: { 1: 9_000 } };
   const ignore = () => undefined;

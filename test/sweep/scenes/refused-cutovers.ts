@@ -22,7 +22,7 @@ const returning: Step = (stage) => {
   };
   void connect();
 };
-/** What release 0.3.0 leaves when it is killed. */
+/** Writes the record that release 0.3.0 leaves when it is killed. */
 const redirected: Step = async (stage) => {
   const connection = stage.connect('b');
   await connection.state.writeMove(storeOf(TOPIC, 'a', 'b', TOPIC), 'redirected', {});
