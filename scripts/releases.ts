@@ -6,7 +6,16 @@ import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 
 /** The commits that were released, oldest first. */
-export const RELEASES = ['7aaa885', 'a25858d3', '851e82d6', '8bb6baa4', '10d153bc', 'dca5fb83', '1a2edbd7'] as const;
+export const RELEASES = [
+  '7aaa885',
+  'a25858d3',
+  '851e82d6',
+  '8bb6baa4',
+  '10d153bc',
+  'dca5fb83',
+  '1a2edbd7',
+  'e47c31fa',
+] as const;
 export type Release = (typeof RELEASES)[number];
 export const LAST_RELEASE = RELEASES.at(-1) as Exclude<Release, '7aaa885'>;
 
@@ -19,6 +28,7 @@ export const VERSIONS: Readonly<Record<Release, string>> = {
   '10d153bc': '0.4.0',
   dca5fb83: '0.5.0',
   '1a2edbd7': '0.6.0',
+  e47c31fa: '0.7.0',
 };
 
 const ROOT = fileURLToPath(new URL('..', import.meta.url));

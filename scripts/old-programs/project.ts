@@ -32,6 +32,7 @@ const LEFT_OUT: Readonly<Record<Release, readonly string[]>> = {
   '10d153bc': ['pulsar-demo', 'playground'],
   dca5fb83: ['pulsar-demo', 'playground'],
   '1a2edbd7': ['pulsar-demo', 'playground'],
+  e47c31fa: ['pulsar-demo', 'playground'],
 };
 
 /** Writes the README and the examples of a release into a folder of `project`, and returns that folder. */

@@ -256,8 +256,9 @@ describe.each(RELEASES.slice(6))('the clusters of release %s', { timeout: 60_000
       await wait(60);
       await command(main, `cutover ${TOPIC}`, MOVE_SETTINGS);
       expect(storedOn(west)).toEqual(['processed', 'open', 'new']);
-      // A process of the release can still share the move, and knows only this name.
-      expect(Buffer.from(west.disk.history.at(-1)?.entry.bytes ?? []).includes('REPL_SOURCE_POSITION')).toBe(true);
+      // A process of the release can still share the move, so the copies keep the property that it has used.
+      const property = release === '1a2edbd7' ? 'REPL_SOURCE_POSITION' : 'REPL_MOVED_POSITION';
+      expect(Buffer.from(west.disk.history.at(-1)?.entry.bytes ?? []).includes(property)).toBe(true);
       expect(await receivedOn(west)).toEqual(['open', 'new']);
     }));
 });
