@@ -2,30 +2,35 @@
  * The structure of src, checked by `npm run layers`: which folder may import which others, only through their index.ts, and
  * never in a circle. A new folder needs a line in the table.
  */
+const VALUES = ['modules/ring', 'modules/entry', 'modules/layout'];
+
+/** The library that hosts embed. It imports nothing outside `src/modules`. */
+const MODULES = {
+  'modules/ring': [],
+  'modules/entry': ['modules/ring'],
+  'modules/layout': ['modules/ring'],
+  'modules/join-lattice': ['modules/ring', 'modules/layout'],
+  'modules/merge-rule': ['modules/ring', 'modules/layout', 'modules/join-lattice'],
+  'modules/fit-checks': VALUES,
+  'modules/re-batcher': [...VALUES, 'modules/fit-checks'],
+  'modules/dedup-keys': ['modules/ring', 'modules/entry'],
+  'modules/forwarding': ['modules/ring'],
+};
+
+/** The decisions of the runtime. Each folder may also import the modules. */
 const CORE = {
-  'core/ring': [],
-  'core/entry': ['core/ring'],
-  'core/forms': ['core/entry'],
-  'core/layout': ['core/ring'],
-  'core/dedup': ['core/ring', 'core/entry'],
-  'core/forwarding': ['core/ring'],
-  'core/routing': ['core/ring', 'core/entry', 'core/layout', 'core/dedup'],
-  'core/convergence': ['core/ring', 'core/layout'],
-  'core/replication': ['core/ring', 'core/entry', 'core/layout', 'core/dedup', 'core/routing', 'core/forms'],
-  'core/comparison': ['core/ring', 'core/entry', 'core/layout', 'core/routing', 'core/replication', 'core/forms'],
-  'core/subscriptions': [
-    'core/layout',
-    'core/entry',
-    'core/dedup',
-    'core/replication',
-    'core/comparison',
-    'core/forms',
-  ],
+  'core/forms': [],
+  'core/layout-changes': [],
+  'core/routing': [],
+  'core/convergence': ['core/layout-changes'],
+  'core/replication': ['core/routing', 'core/forms'],
+  'core/comparison': ['core/routing', 'core/replication', 'core/forms'],
+  'core/subscriptions': ['core/replication', 'core/comparison', 'core/forms'],
   'core/topic-creation': [],
-  'core/selection': ['core/ring'],
+  'core/selection': [],
   'core/inventory': ['core/selection'],
-  'core/health': ['core/entry', 'core/forms', 'core/selection', 'core/replication', 'core/convergence'],
-  'core/recovery-point': ['core/entry'],
+  'core/health': ['core/forms', 'core/selection', 'core/replication', 'core/convergence'],
+  'core/recovery-point': [],
 };
 
 /** The classic topics. Only the published supervisor, the program and three folders of the Pulsar adapter import them. */
@@ -39,16 +44,6 @@ const CLASSIC = {
   'classic/repair': [...CLASSIC_BASE, 'classic/topics', 'classic/verify'],
   'classic/recovery-point': [...CLASSIC_BASE, 'classic/topics', 'classic/sync'],
   classic: CLASSIC_BASE,
-};
-
-/** The entry points of the five modules and of forwarding. They only list names of the core. */
-const MODULES = {
-  'join-lattice': ['core/ring', 'core/layout'],
-  'fit-checks': ['core/ring', 'core/entry', 'core/routing'],
-  're-batcher': ['core/ring', 'core/entry', 'core/routing'],
-  'dedup-keys': ['core/entry', 'core/dedup'],
-  'merge-rule': ['core/layout', 'core/convergence'],
-  forwarding: ['core/ring', 'core/forwarding'],
 };
 
 /** The layers within the Pulsar adapter. Each may import those of its line, and what they may import. */
@@ -86,9 +81,9 @@ const PULSAR_FOLDERS = Object.keys(PULSAR).map((part) => [
 ]);
 
 const FOLDERS = {
-  ...CORE,
-  ...Object.fromEntries(PULSAR_FOLDERS),
   ...MODULES,
+  ...Object.fromEntries(Object.entries(CORE).map(([folder, allowed]) => [folder, ['modules', ...allowed]])),
+  ...Object.fromEntries(PULSAR_FOLDERS),
   ...CLASSIC,
   ports: ['core'],
   platform: ['core', 'ports'],
@@ -114,13 +109,13 @@ const FOLDERS = {
     ...['core', 'ports', 'platform'],
   ],
   'https-sender/fake-target': ['https-sender/machine', 'platform'],
-  'https-sender/testing': ['https-sender', 'core/entry', 'ports', 'testing'],
+  'https-sender/testing': ['https-sender', 'modules/entry', 'ports', 'testing'],
   cli: ['core', 'ports', 'platform', 'runtime', 'classic', 'supervisor', 'adapters'],
   compat: ['core', 'ports', 'platform', 'runtime', 'adapters', 'testing', 'simulator', 'https-sender'],
 };
 
 /** Folders that decide: they read no clock, no random source, no network and no disk. biome.json forbids them the globals. */
-const DECIDING = [...Object.keys(CORE), 'classic/decide', 'https-sender/machine'];
+const DECIDING = [...Object.keys(MODULES), ...Object.keys(CORE), 'classic/decide', 'https-sender/machine'];
 
 /** The folders that implement or use the private ports. */
 const WITH_PRIVATE_PORTS = ['ports', 'runtime', 'cli', 'simulator', 'adapters/pulsar', 'adapters/storage'];
@@ -129,7 +124,7 @@ const WITH_PRIVATE_PORTS = ['ports', 'runtime', 'cli', 'simulator', 'adapters/pu
 const COMMANDS = { 'accept-loss': 'verify', end: 'verify', cutover: 'check' };
 
 /** Small files that every folder may import. */
-const BASICS = '^src/core/(errors|backoff|detached|poll-quota)\\.ts$';
+const BASICS = '^src/(modules/(errors|backoff)|core/(detached|poll-quota))\\.ts$';
 /** The files that other folders may import. Where index.ts is an entry point, internal.ts has what is not published. */
 const INDEX = '/(index|internal)\\.ts$';
 
@@ -138,17 +133,27 @@ const inside = (folders) => `^src/(${folders.join('|')})/`;
 /** Entry points import their deprecated names from compat, and compat imports the present names from them. */
 const WITH_COMPAT = { adapters: ['^src/compat/pulsar\\.ts$'], compat: ['^src/index\\.ts$'] };
 
+/** A folder that may import the core may import the modules below it. */
+const withModules = (allowed) => (allowed.includes('core') ? ['modules', ...allowed] : allowed);
+
 const layers = Object.entries(FOLDERS).map(([folder, allowed]) => ({
   name: `imports-of-${folder}`,
   comment: `${folder} may import ${allowed.join(', ') || 'no other folder'}`,
   severity: 'error',
   from: { path: `^src/${folder}/` },
-  to: { path: '^src/', pathNot: [inside([folder, ...allowed]), BASICS, ...(WITH_COMPAT[folder] ?? [])] },
+  to: { path: '^src/', pathNot: [inside([folder, ...withModules(allowed)]), BASICS, ...(WITH_COMPAT[folder] ?? [])] },
 }));
 
 module.exports = {
   forbidden: [
     ...layers,
+    {
+      name: 'modules-alone',
+      comment: 'A host that embeds the modules can audit one folder: they import nothing outside it.',
+      severity: 'error',
+      from: { path: '^src/modules/' },
+      to: { pathNot: '^src/modules/' },
+    },
     {
       name: 'errors-below-all',
       comment:

@@ -2,13 +2,12 @@
  * Each test file belongs to a project. `npm test` runs `quick`. The gate adds `slow`, `postgres` and `brokers`, and
  * `npm run test:long` has the others.
  */
-import { fileURLToPath } from 'node:url';
 import { defineConfig, type TestProjectInlineConfiguration } from 'vitest/config';
+import { ENTRY_ALIASES } from './test/support/entry-aliases.js';
 import { longFirst } from './test/support/long-first.js';
 
 type Options = NonNullable<TestProjectInlineConfiguration['test']>;
 
-const src = fileURLToPath(new URL('./src', import.meta.url));
 const { ISTHMUS_TEST_JSON: report, ISTHMUS_ROOM: mutatedFolder } = process.env;
 
 /** Tests that need no server, and are not in `npm test`. A new test that takes seconds gets a name that ends in `.slow.test.ts`. */
@@ -76,7 +75,7 @@ const PROJECTS: Readonly<Record<string, Options>> = {
   mutants: { ...IN_PROCESS, include: [MUTANTS] },
   compiled: {
     ...IN_PROCESS,
-    include: [COMPILED, 'test/core/entry/{codecs,batch}.test.ts'],
+    include: [COMPILED, 'test/modules/entry/{codecs,batch}.test.ts'],
     env: { ISTHMUS_TEST_COMPILED: 'zstd-napi' },
   },
   browser: { include: ['test/servers/browser/**/*.browser.ts'], maxWorkers: 1, testTimeout: 60_000 },
@@ -91,7 +90,7 @@ const OF_MUTATION: Options = {
     ...SLOW,
     HEAVY,
     'test/core/convergence/convergence.test.ts',
-    'test/core/layout/model.test.ts',
+    'test/core/layout-changes/model.test.ts',
     'test/core/subscriptions/cuts.test.ts',
     'test/core/*/{controller,segment}-events.test.ts',
   ],
@@ -108,13 +107,7 @@ const LONG = [
 ].flatMap((names) => names.split(' '));
 
 export default defineConfig({
-  resolve: {
-    // Tests, like readers, import the package by its entry points; here they lead to the sources.
-    alias: [
-      { find: /^isthmus$/, replacement: `${src}/index.ts` },
-      { find: /^isthmus\/(.+)$/, replacement: `${src}/$1/index.ts` },
-    ],
-  },
+  resolve: { alias: ENTRY_ALIASES },
   test: {
     projects: Object.entries(mutatedFolder === undefined ? PROJECTS : { mutation: OF_MUTATION }).map(
       ([name, options], groupOrder) => ({

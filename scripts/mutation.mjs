@@ -1,6 +1,6 @@
 /**
- * Mutation testing: changes the code in many places and reports the changes that no test notices. `npm run mutation -- core/ring`
- * tests a folder, `npm run mutation -- core/layout/shape` a single file. It runs the tests of that folder.
+ * Mutation testing: changes the code in many places and reports the changes that no test notices. `npm run mutation -- modules/ring`
+ * tests a folder, `npm run mutation -- modules/layout/mutate` a single file. It runs the tests of that folder.
  * Code that has not changed since the last run is not tested again. `npm run mutation -- modules` tests the five modules with
  * their vectors alone.
  */
@@ -20,7 +20,7 @@ const isFolder = target !== '' && existsSync(path) && statSync(path).isDirectory
 const folder = isFolder ? target : dirname(target);
 if (!(isFolder || existsSync(`${path}.ts`)) || !existsSync(`test/${folder}`)) {
   console.error(
-    `expected modules, a folder of src that has tests, such as core/ring, or a file in one, such as core/ring/hash; found ${target || 'nothing'}`,
+    `expected modules, a folder of src that has tests, such as modules/ring, or a file in one, such as modules/ring/hash; found ${target || 'nothing'}`,
   );
   process.exit(2);
 }

@@ -72,7 +72,6 @@ export {
 } from './core/index.js';
 export type { InventoryItem } from './core/inventory/index.js';
 export { type Evidence, entryChecksum, type LastCopy, type StepBack } from './core/replication/index.js';
-export { byKeyBytes } from './core/ring/index.js';
 export type {
   ClassicTopicSettings,
   Direction,
@@ -87,6 +86,7 @@ export type {
   SourceFlaw,
   TopicSettings,
 } from './core/selection/index.js';
+export { byKeyBytes } from './modules/ring/index.js';
 export { defaultCodecs, type MetricCallback, type MetricMeter, systemClock } from './platform/index.js';
 export type {
   Acknowledgement,

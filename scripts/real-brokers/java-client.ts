@@ -6,7 +6,7 @@ import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { MOVED_POSITION_PROPERTY, SOURCE_POSITION_PROPERTY } from '../../src/core/entry/index.js';
+import { MOVED_POSITION_PROPERTY, SOURCE_POSITION_PROPERTY } from '../../src/modules/entry/index.js';
 import type { Cluster } from './brokers.js';
 import { CLIENT_STACK, javaTools, javaTools4 } from './java.js';
 

@@ -35,7 +35,7 @@ function removeDeprecatedExports(program) {
 }
 
 function categorise(module, context) {
-  module.name = module.name === 'index' ? 'isthmus' : `isthmus/${module.name}`;
+  module.name = module.name === 'index' ? 'isthmus' : `isthmus/${module.name.replace(/^modules\//, '')}`;
   const children = module.children ?? [];
   for (const name of MAIN[module.name] ?? []) {
     if (!children.some((child) => child.name === name)) context.logger.error(`${module.name} has no main name ${name}`);

@@ -1,6 +1,6 @@
 /** The inputs of the vectors for remotes that are classic topics, and for moves. */
 import { FULL_RANGE, type Partitioner, type Residue, SOURCE_POSITION_PROPERTY } from 'isthmus/core';
-import { PARTITION_PROPERTY } from '../../src/core/entry/index.js';
+import { PARTITION_PROPERTY } from '../../src/modules/entry/index.js';
 import {
   batch,
   bytesOf,

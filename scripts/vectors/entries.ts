@@ -11,7 +11,7 @@ import {
   parseEntry,
   type Shape,
 } from 'isthmus/core';
-import { frameEntry } from '../../src/core/entry/index.js';
+import { frameEntry } from '../../src/modules/entry/index.js';
 import { arbRoutedBatch, batchOf, OUTER } from '../../src/testing/laws/routed-batches.js';
 import { shape } from './inputs.js';
 import { hex, type RemoteJson, type RoutingJson, type SourceJson } from './operations.js';

@@ -9,7 +9,7 @@ import {
   type SourceWindow,
   type SpanOffer,
 } from 'isthmus/forwarding';
-import { offersOf, targetsOf } from '../../src/core/forwarding/internal.js';
+import { offersOf, targetsOf } from '../../src/modules/forwarding/internal.js';
 
 export interface RecordJson {
   readonly hash?: number | undefined;

@@ -32,9 +32,9 @@ import {
 } from 'isthmus/join-lattice';
 import { type NextShapeInput, nextShape, siblingBoundaries } from 'isthmus/merge-rule';
 import { joinBuffers, type MessageHashes, planParts, type Rectangle, rebatch } from 'isthmus/re-batcher';
-import { readBatch } from '../../src/core/entry/index.js';
-import { IsthmusError } from '../../src/core/errors.js';
-import { bucketHash, hashKey, PARTITION_HASHES, partitionHashOf, segmentHash } from '../../src/core/ring/index.js';
+import { readBatch } from '../../src/modules/entry/index.js';
+import { IsthmusError } from '../../src/modules/errors.js';
+import { bucketHash, hashKey, PARTITION_HASHES, partitionHashOf, segmentHash } from '../../src/modules/ring/index.js';
 import { FORWARDING_OPERATIONS } from './forwarding-operations.js';
 
 export interface RemoteJson extends Pick<RemoteLayout, 'cluster' | 'partitioner'> {

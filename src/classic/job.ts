@@ -1,7 +1,8 @@
 /** Surveys the classic topics in rounds, and hands them to the parts that create, audit, sync and watch them. */
-import { IsthmusError } from '../core/errors.js';
+
 import { type Condition, conditionOf, type Uncovered } from '../core/health/index.js';
 import { retryTopicFinder } from '../core/selection/index.js';
+import { IsthmusError } from '../modules/errors.js';
 import { Notifier } from '../platform/index.js';
 import type { Job, JobKind, JobOwner } from '../runtime/supervisor/index.js';
 import type { ClassicCluster, ClassicTopics } from './ports/index.js';

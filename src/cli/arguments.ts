@@ -1,7 +1,7 @@
 /** Parses the command line, by the table of commands. */
 import { resolve } from 'node:path';
 import { parseArgs } from 'node:util';
-import { show } from '../core/errors.js';
+import { show } from '../modules/errors.js';
 import { didYouMean } from '../platform/index.js';
 import {
   COMMANDS,

@@ -1,5 +1,5 @@
 /** Finds the function for a command line, and turns what it returns or throws into an exit code. */
-import { messageOf } from '../core/errors.js';
+import { messageOf } from '../modules/errors.js';
 import { parseCall, UsageError } from './arguments.js';
 import type { Cluster } from './cluster.js';
 import type { CommandName } from './command-table.js';

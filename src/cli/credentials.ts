@@ -1,6 +1,6 @@
 /** Reads the secrets that the configuration names, each time they are needed. Errors never quote a secret. */
 import { oauth2Token, type TokenProvider } from '../adapters/pulsar/index.js';
-import { messageOf } from '../core/errors.js';
+import { messageOf } from '../modules/errors.js';
 import {
   type ClusterConfig,
   type OAuth2Config,

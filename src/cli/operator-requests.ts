@@ -3,8 +3,8 @@
  * cluster, so a command needs no connection to the process that answers.
  */
 import type { StateTopic } from '../adapters/pulsar/index.js';
-import { checkVersion, NewerVersionError, show } from '../core/errors.js';
 import { formatSourcePosition } from '../core/index.js';
+import { checkVersion, NewerVersionError, show } from '../modules/errors.js';
 import type { LayoutController, Replicator, TopicPage } from '../runtime/index.js';
 import { packStatus, type StatusRequest } from './processes.js';
 import type { StatusDocument } from './status/index.js';

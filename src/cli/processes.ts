@@ -5,8 +5,8 @@
 import { gunzipSync, gzipSync } from 'node:zlib';
 import { directionsTo, type InventoryCluster } from '../adapters/pulsar/cluster/index.js';
 import type { StateTopic } from '../adapters/pulsar/index.js';
-import { messageOf } from '../core/errors.js';
 import { topicsOf } from '../core/health/index.js';
+import { messageOf } from '../modules/errors.js';
 import type { TopicPage } from '../runtime/index.js';
 import type { Call } from './arguments.js';
 import { matches } from './config/index.js';

@@ -4,7 +4,6 @@ import { isAbsent, nameObstacle, plainName, resultOf } from '../adapters/pulsar/
 import { applicationSubscriptions } from '../adapters/pulsar/cluster/index.js';
 import { pulsarSubscriptions } from '../adapters/pulsar/index.js';
 import { type ClassicSubscription, isSynced } from '../classic/decide/index.js';
-import { messageOf } from '../core/errors.js';
 import { retryTopicText, type Uncovered, uncoveredText } from '../core/health/index.js';
 import {
   classicSettingsFor,
@@ -18,6 +17,7 @@ import {
   subscriptionsFor,
   unlistedSubscriptions,
 } from '../core/selection/index.js';
+import { messageOf } from '../modules/errors.js';
 import { ConcurrencyLimit, getOrCreate, orUndefined } from '../platform/index.js';
 import { unknownToActive } from '../runtime/index.js';
 import { type ClassicMove, isByPattern, isDeclared, whyUnrelated } from './classic-subscriptions.js';

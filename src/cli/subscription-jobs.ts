@@ -1,6 +1,6 @@
 /** Finds the subscriptions that a call of `switch` or `resync` names, and makes a job for each. */
 import { directionsTo, topicsOn } from '../adapters/pulsar/cluster/index.js';
-import { messageOf } from '../core/errors.js';
+import { messageOf } from '../modules/errors.js';
 import { ConcurrencyLimit } from '../platform/index.js';
 import { UsageError } from './arguments.js';
 import { type ClassicMove, classicTargets, wrongNames } from './classic-subscriptions.js';

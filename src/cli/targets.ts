@@ -1,5 +1,5 @@
 /** Finds the topics and clusters that a call names. */
-import { show } from '../core/errors.js';
+import { show } from '../modules/errors.js';
 import { didYouMean } from '../platform/index.js';
 import { ALL_TOPICS, type Call } from './arguments.js';
 import { isPattern, matches } from './config/index.js';

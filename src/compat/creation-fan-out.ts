@@ -1,5 +1,5 @@
 /** Creates a scalable topic on all clusters at once, as the first release did. */
-import { checkInteger, IsthmusError, show } from '../core/errors.js';
+
 import {
   type CreationDecision,
   decideCreation,
@@ -9,6 +9,7 @@ import {
   splitPartitionName,
   type TopicShape,
 } from '../core/index.js';
+import { checkInteger, IsthmusError, show } from '../modules/errors.js';
 import { detached, systemClock } from '../platform/index.js';
 import type { Clock, TopicAdmin, TopicName } from '../ports/index.js';
 import { answerOf, ClusterAdmin, type ConnectAdmin } from '../runtime/index.js';

@@ -1,13 +1,13 @@
 /** The first release wrapped secrets in a class, and took an address guard as an object. */
 
 import { randomBytes } from 'node:crypto';
-import { IsthmusError } from '../core/errors.js';
 import { Guard as AddressGuard, type GuardOptions } from '../https-sender/address-filter/index.js';
 import {
   type Binding,
   isStrongSecret as isStrongText,
   CredentialKeys as Keys,
 } from '../https-sender/credentials/index.js';
+import { IsthmusError } from '../modules/errors.js';
 import { detached } from '../platform/index.js';
 
 const SHOWN = '[secret]';

@@ -1,7 +1,7 @@
 /** The fake HTTPS target with the `fault` property of the first release. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { IsthmusError, show } from '../core/errors.js';
 import * as today from '../https-sender/testing/index.js';
+import { IsthmusError, show } from '../modules/errors.js';
 
 /** @deprecated Use `Responder` of `isthmus/https-sender/testing`. With `stores`, the target handles the request first. */
 export type TargetFault =

@@ -1,5 +1,5 @@
-import { IsthmusError } from '../core/errors.js';
 import { type CreationPolicy, policyFromConfig as read } from '../core/index.js';
+import { IsthmusError } from '../modules/errors.js';
 
 /** @deprecated Import it from `isthmus/core`. @hidden */
 export function policyFromConfig(config: Readonly<Record<string, unknown>>): CreationPolicy {

@@ -1,6 +1,7 @@
 /** The HTTPS sender with the options of the first release. */
-import { IsthmusError } from '../core/errors.js';
+
 import * as today from '../https-sender/index.js';
+import { IsthmusError } from '../modules/errors.js';
 import type { Guard } from './credentials.js';
 
 /** @deprecated Import it from `isthmus/https-sender`, where `guard` takes the options of a guard. */

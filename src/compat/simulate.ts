@@ -1,4 +1,4 @@
-import { IsthmusError } from '../core/errors.js';
+import { IsthmusError } from '../modules/errors.js';
 import * as today from '../simulator/index.js';
 
 /** @deprecated Import it from `isthmus/simulator`. It returns a promise now. */

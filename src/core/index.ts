@@ -8,63 +8,9 @@
  *
  * @packageDocumentation
  */
-export {
-  type ComparedEntry,
-  Comparison,
-  type ComparisonCounts,
-  type ComparisonOptions,
-  type Difference,
-  type DifferingSpan,
-  type MovedCopy,
-} from './comparison/index.js';
-export {
-  answerRequests,
-  type BucketMarks,
-  type CapMismatch,
-  type Caps,
-  type ColdMarks,
-  type ControllerEffect,
-  type ControllerEvent,
-  type ControllerOptions,
-  type ControllerReport,
-  type ControllerStart,
-  type ControllerState,
-  type ControllerStatus,
-  type ControllerStep,
-  controllerStatus,
-  DEFAULT_THRESHOLDS,
-  EXCHANGE_ERRORS,
-  type ExchangeErrorCode,
-  type ExchangeRequest,
-  type ExchangeResult,
-  isNewer,
-  type LocalPolicy,
-  type ManualOperation,
-  type NextShape,
-  type NextShapeInput,
-  NO_MARKS,
-  nextShape,
-  type PeerRecord,
-  type PeerState,
-  type PeerStatus,
-  type PolicyDecision,
-  type PolicyView,
-  PROTOCOL_VERSION,
-  parsePeerState,
-  type RefusedTopic,
-  type ResolvedControllerOptions,
-  readExchangeRequests,
-  readExchangeResults,
-  type SegmentLoad,
-  type ShapeDifference,
-  startController,
-  stepController,
-  type ThresholdSettings,
-  thresholdPolicy,
-} from './convergence/index.js';
+
 export {
   type Acceptance,
-  comparePositions,
   type DedupFloor,
   type DedupSnapshot,
   DedupWindow,
@@ -73,7 +19,7 @@ export {
   type OfferAnswer,
   producerKey,
   type SegmentIdentity,
-} from './dedup/index.js';
+} from '../modules/dedup-keys/internal.js';
 export {
   type BatchMessage,
   type BrokerEntry,
@@ -82,6 +28,7 @@ export {
   type Codec,
   type Codecs,
   type CompressionType,
+  comparePositions,
   type DecodeLimits,
   type EncodeBatchOptions,
   type EncodeMessageOptions,
@@ -109,39 +56,146 @@ export {
   verifyChecksum,
   type WriteEntryOptions,
   writeEntry,
-} from './entry/index.js';
+} from '../modules/entry/index.js';
 export {
   IsthmusError,
   type IsthmusErrorCode,
-} from './errors.js';
+} from '../modules/errors.js';
 export {
-  type ApplyShapeOptions,
-  applyShape,
-  type Cell,
-  type CreateLayoutOptions,
-  createLayout,
+  choosePath,
+  coversMessage as isDone,
+  HashSurvey,
+  inspectBatch,
+  type MoveOptions,
+  type Partitioner,
+  type PartitionHasher,
+  type Path,
+  type PathOptions,
+  partitionerOf,
+  type Rectangle,
+  type RemoteLayout,
+  type RemoteSegments,
+  type Residue,
+  type SkipReason,
+  type SourceSegment,
+  skipReason,
+} from '../modules/fit-checks/internal.js';
+export {
   equalShapes,
-  findActiveSegment,
-  formatLayout,
   formatShape,
   isAtLeastAsFine,
   joinShapes,
+  parseShape,
+  type Shape,
+  shapeOf,
+} from '../modules/join-lattice/index.js';
+export {
+  type Cell,
+  type CreateLayoutOptions,
+  createLayout,
+  findActiveSegment,
+  formatLayout,
   type Layout,
   type MergeOptions,
   mergeSegments,
-  type Operation,
   parseLayout,
-  parseShape,
   pruneSegment,
   rebucketSegment,
   rolloverSegments,
   type Segment,
-  type Shape,
   type SplitOptions,
-  shapeOf,
-  siblingBoundaries,
   splitSegment,
-} from './layout/index.js';
+} from '../modules/layout/index.js';
+export { siblingBoundaries } from '../modules/merge-rule/index.js';
+export {
+  type BucketMarks,
+  type Caps,
+  type ColdMarks,
+  isNewer,
+  type NextShape,
+  type NextShapeInput,
+  NO_MARKS,
+  nextShape,
+  type PeerState,
+  PROTOCOL_VERSION,
+  type ShapeDifference,
+} from '../modules/merge-rule/internal.js';
+export {
+  type Part,
+  type PartOptions,
+  type RebatchOptions,
+  rebatch,
+} from '../modules/re-batcher/internal.js';
+export {
+  bucketHash,
+  bucketIndex,
+  bucketRange,
+  classicPartition,
+  contains,
+  covers,
+  cutRange,
+  equalRanges,
+  equalWidthSplits,
+  FULL_RANGE,
+  formatRange,
+  type HashRange,
+  hashKey,
+  overlaps,
+  type PartitionHash,
+  parseRange,
+  partitionHashOf,
+  RING_END,
+  type SegmentHash,
+  segmentHash,
+} from '../modules/ring/index.js';
+export {
+  type ComparedEntry,
+  Comparison,
+  type ComparisonCounts,
+  type ComparisonOptions,
+  type Difference,
+  type DifferingSpan,
+  type MovedCopy,
+} from './comparison/index.js';
+export {
+  answerRequests,
+  type CapMismatch,
+  type ControllerEffect,
+  type ControllerEvent,
+  type ControllerOptions,
+  type ControllerReport,
+  type ControllerStart,
+  type ControllerState,
+  type ControllerStatus,
+  type ControllerStep,
+  controllerStatus,
+  DEFAULT_THRESHOLDS,
+  EXCHANGE_ERRORS,
+  type ExchangeErrorCode,
+  type ExchangeRequest,
+  type ExchangeResult,
+  type LocalPolicy,
+  type ManualOperation,
+  type PeerRecord,
+  type PeerStatus,
+  type PolicyDecision,
+  type PolicyView,
+  parsePeerState,
+  type RefusedTopic,
+  type ResolvedControllerOptions,
+  readExchangeRequests,
+  readExchangeResults,
+  type SegmentLoad,
+  startController,
+  stepController,
+  type ThresholdSettings,
+  thresholdPolicy,
+} from './convergence/index.js';
+export {
+  type ApplyShapeOptions,
+  applyShape,
+  type Operation,
+} from './layout-changes/index.js';
 export {
   type Amount,
   type CursorRecord,
@@ -190,50 +244,7 @@ export {
   UNSENDABLE,
 } from './replication/index.js';
 export {
-  bucketHash,
-  bucketIndex,
-  bucketRange,
-  classicPartition,
-  contains,
-  covers,
-  cutRange,
-  equalRanges,
-  equalWidthSplits,
-  FULL_RANGE,
-  formatRange,
-  type HashRange,
-  hashKey,
-  overlaps,
-  type PartitionHash,
-  parseRange,
-  partitionHashOf,
-  RING_END,
-  type SegmentHash,
-  segmentHash,
-} from './ring/index.js';
-export {
-  choosePath,
-  coversMessage as isDone,
-  HashSurvey,
-  inspectBatch,
   type MissingDirection,
-  type MoveOptions,
-  type Part,
-  type Partitioner,
-  type PartitionHasher,
-  type PartOptions,
-  type Path,
-  type PathOptions,
-  partitionerOf,
-  type RebatchOptions,
-  type Rectangle,
-  type RemoteLayout,
-  type RemoteSegments,
-  type Residue,
-  rebatch,
-  type SkipReason,
-  type SourceSegment,
-  skipReason,
   writeEntries,
 } from './routing/index.js';
 export {
@@ -272,6 +283,72 @@ export {
 
 export {
   /** @deprecated An internal helper. @hidden */
+  isSameEntry,
+  /** @deprecated An internal helper. @hidden */
+  lowestPosition,
+} from '../modules/entry/index.js';
+export {
+  /** @deprecated An internal helper. @hidden */
+  checkInteger,
+  /** @deprecated An internal helper. @hidden */
+  isRecord,
+  /** @deprecated An internal helper. @hidden */
+  messageOf,
+  /** @deprecated An internal helper. @hidden */
+  show,
+} from '../modules/errors.js';
+export {
+  /** @deprecated An internal helper. @hidden */
+  needsHash,
+  /** @deprecated An internal helper. @hidden */
+  partitionCountOf,
+  /** @deprecated An internal helper. @hidden */
+  type Routes,
+  /** @deprecated An internal helper. @hidden */
+  routesOf,
+} from '../modules/fit-checks/internal.js';
+export {
+  /** @deprecated An internal helper. @hidden */
+  boundariesOf,
+  /** @deprecated An internal helper. @hidden */
+  equalCells,
+  /** @deprecated Use `formatShape` of `isthmus/join-lattice`. @hidden */
+  shapeText,
+} from '../modules/join-lattice/internal.js';
+export {
+  /** @deprecated An internal helper. @hidden */
+  equalWidthCount,
+  /** @deprecated An internal helper. @hidden */
+  hasShape,
+  /** @deprecated An internal helper. @hidden */
+  isEqualWidth,
+  /** @deprecated An internal helper. @hidden */
+  isLegacy,
+} from '../modules/layout/index.js';
+export {
+  /** @deprecated An internal helper. @hidden */
+  DEFAULT_BUCKET_LIMIT,
+} from '../modules/merge-rule/internal.js';
+export {
+  /** @deprecated An internal helper. @hidden */
+  coverTogether,
+  /** @deprecated An internal helper. @hidden */
+  equalBoundaries,
+  /** @deprecated An internal helper. @hidden */
+  hashBytes,
+  /** @deprecated An internal helper. @hidden */
+  isRingHash,
+  /** @deprecated An internal helper. @hidden */
+  keyBytes,
+  /** @deprecated An internal helper. @hidden */
+  midpoint,
+  /** @deprecated An internal helper. @hidden */
+  parseBoundaries,
+  /** @deprecated An internal helper. @hidden */
+  unionBoundaries,
+} from '../modules/ring/index.js';
+export {
+  /** @deprecated An internal helper. @hidden */
   eachMessage,
   /** @deprecated An internal helper. @hidden */
   MessageDifferences as Examination,
@@ -279,8 +356,6 @@ export {
 export {
   /** @deprecated An internal helper. @hidden */
   compareRanges,
-  /** @deprecated An internal helper. @hidden */
-  DEFAULT_BUCKET_LIMIT,
   /** @deprecated An internal helper. @hidden */
   effectiveCaps,
   /** @deprecated An internal helper. @hidden */
@@ -294,48 +369,18 @@ export {
 } from './convergence/index.js';
 export {
   /** @deprecated An internal helper. @hidden */
-  isSameEntry,
-  /** @deprecated An internal helper. @hidden */
-  lowestPosition,
-} from './dedup/index.js';
-export {
-  /** @deprecated An internal helper. @hidden */
-  checkInteger,
-  /** @deprecated An internal helper. @hidden */
-  isRecord,
-  /** @deprecated An internal helper. @hidden */
-  messageOf,
-  /** @deprecated An internal helper. @hidden */
-  show,
-} from './errors.js';
-export {
-  /** @deprecated An internal helper. @hidden */
-  boundariesOf,
-  /** @deprecated An internal helper. @hidden */
-  equalCells,
-  /** @deprecated An internal helper. @hidden */
-  equalWidthCount,
-  /** @deprecated An internal helper. @hidden */
   executeOperation,
   /** @deprecated An internal helper. @hidden */
   goalShape,
-  /** @deprecated An internal helper. @hidden */
-  hasShape,
-  /** @deprecated An internal helper. @hidden */
-  isEqualWidth,
-  /** @deprecated An internal helper. @hidden */
-  isLegacy,
   /** @deprecated An internal helper. @hidden */
   type OperationPlan,
   /** @deprecated An internal helper. @hidden */
   type PlanOptions,
   /** @deprecated An internal helper. @hidden */
   planOperations,
-  /** @deprecated Use `formatShape` of `isthmus/join-lattice`. @hidden */
-  shapeText,
   /** @deprecated An internal helper. @hidden */
   type Unreachable,
-} from './layout/index.js';
+} from './layout-changes/index.js';
 export {
   /** @deprecated An internal helper. @hidden */
   type Checkpoints,
@@ -384,33 +429,7 @@ export {
 } from './replication/index.js';
 export {
   /** @deprecated An internal helper. @hidden */
-  coverTogether,
-  /** @deprecated An internal helper. @hidden */
-  equalBoundaries,
-  /** @deprecated An internal helper. @hidden */
-  hashBytes,
-  /** @deprecated An internal helper. @hidden */
-  isRingHash,
-  /** @deprecated An internal helper. @hidden */
-  keyBytes,
-  /** @deprecated An internal helper. @hidden */
-  midpoint,
-  /** @deprecated An internal helper. @hidden */
-  parseBoundaries,
-  /** @deprecated An internal helper. @hidden */
-  unionBoundaries,
-} from './ring/index.js';
-export {
-  /** @deprecated An internal helper. @hidden */
   missingDirections,
-  /** @deprecated An internal helper. @hidden */
-  needsHash,
-  /** @deprecated An internal helper. @hidden */
-  partitionCountOf,
-  /** @deprecated An internal helper. @hidden */
-  type Routes,
-  /** @deprecated An internal helper. @hidden */
-  routesOf,
 } from './routing/index.js';
 export {
   /** @deprecated An internal helper. @hidden */

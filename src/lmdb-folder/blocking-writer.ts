@@ -1,6 +1,6 @@
 /** Commits on the calling thread, where no other thread can do it. The event loop stands still until the disk has answered. */
 import type { RootDatabase } from 'lmdb';
-import { messageOf } from '../core/errors.js';
+import { messageOf } from '../modules/errors.js';
 import type { AnyTable } from './table.js';
 import type { Writer } from './thread.js';
 

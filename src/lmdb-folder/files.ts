@@ -12,7 +12,7 @@ import {
   realpathSync,
 } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { IsthmusError, messageOf, show } from '../core/errors.js';
+import { IsthmusError, messageOf, show } from '../modules/errors.js';
 
 /** The number that identifies an LMDB file. It comes after the header of the first page and before the format version. */
 const MAGIC = Uint8Array.of(0xde, 0xc0, 0xef, 0xbe);

@@ -1,6 +1,6 @@
 /** Opens an LMDB folder. Reads run on the calling thread, and commits on a thread of their own. */
 import type * as Lmdb from 'lmdb';
-import { IsthmusError, messageOf, show } from '../core/errors.js';
+import { IsthmusError, messageOf, show } from '../modules/errors.js';
 import { blockingWriter } from './blocking-writer.js';
 import { syncFolder } from './files.js';
 import { type AnyTable, Table, type TableContext, type TableOptions } from './table.js';

@@ -1,7 +1,7 @@
 /** Starts the thread that commits the changes of a folder, and exchanges messages with it. */
 import { MessageChannel } from 'node:worker_threads';
 import type { RootDatabaseOptions } from 'lmdb';
-import { messageOf } from '../core/errors.js';
+import { messageOf } from '../modules/errors.js';
 import { resolveModule, startWorker } from '../platform/index.js';
 import type { AnyTable, Draft } from './table.js';
 import { THREAD_SOURCE } from './thread-source.js';

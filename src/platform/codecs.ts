@@ -3,7 +3,7 @@
  * that ends with a sync flush, a zstd frame, a raw snappy block. An application may replace each of them.
  */
 import zlib from 'node:zlib';
-import { type Codec, type Codecs, refuse, useNativeCrc32c } from '../core/entry/index.js';
+import { type Codec, type Codecs, refuse, useNativeCrc32c } from '../modules/entry/index.js';
 import { loadPackage } from './modules.js';
 import { asBuffer, orUndefined } from './or-undefined.js';
 import { zstdCodec } from './zstd.js';

@@ -1,5 +1,5 @@
 /** The queue for all work that takes turns. */
-import { checkInteger } from '../core/errors.js';
+import { checkInteger } from '../modules/errors.js';
 
 /** Ends a turn. Only the first call has an effect. */
 export type Release = () => void;

@@ -1,4 +1,4 @@
-import { messageOf } from '../core/errors.js';
+import { messageOf } from '../modules/errors.js';
 
 /** Calls an application callback. An exception or rejection is reported as a process warning, and is not rethrown. */
 export function callHost<T>(name: string, call: () => T): T | undefined {

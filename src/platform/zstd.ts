@@ -3,7 +3,7 @@
  * module validates each frame before decoding it.
  */
 import zlib from 'node:zlib';
-import { type Codec, refuse } from '../core/entry/index.js';
+import { type Codec, refuse } from '../modules/entry/index.js';
 import { loadPackage } from './modules.js';
 import { asBuffer, orUndefined } from './or-undefined.js';
 

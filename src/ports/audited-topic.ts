@@ -1,8 +1,8 @@
-import type { SourcePosition } from '../core/entry/index.js';
-import type { Layout, Segment } from '../core/layout/index.js';
 import type { Send, SendResult, StoredEntry } from '../core/replication/index.js';
-import type { SegmentHash } from '../core/ring/index.js';
-import type { MoveOptions } from '../core/routing/index.js';
+import type { SourcePosition } from '../modules/entry/index.js';
+import type { MoveOptions } from '../modules/fit-checks/internal.js';
+import type { Layout, Segment } from '../modules/layout/index.js';
+import type { SegmentHash } from '../modules/ring/index.js';
 import type { CursorStore } from './cursor-store.js';
 import type { SchemaTranslator } from './schema-translator.js';
 

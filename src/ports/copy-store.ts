@@ -1,5 +1,5 @@
-import type { DedupSnapshot } from '../core/dedup/index.js';
-import type { Layout } from '../core/layout/index.js';
+import type { DedupSnapshot } from '../modules/dedup-keys/index.js';
+import type { Layout } from '../modules/layout/index.js';
 
 /** A segment that stores entries from other clusters. */
 export interface CopySegment {

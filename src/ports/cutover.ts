@@ -1,6 +1,7 @@
 /** One move, as its cut-over uses it. */
-import type { SegmentPlace } from '../core/entry/index.js';
+
 import type { InventoryItem } from '../core/inventory/index.js';
+import type { SegmentPlace } from '../modules/entry/index.js';
 import type { AuditPorts, AuditStore } from './audited-topic.js';
 import type { MovePositions } from './private/move-positions.js';
 import type { SubscriptionCluster } from './subscription-cluster.js';

@@ -1,7 +1,7 @@
-import type { SourcePosition } from '../core/entry/index.js';
-import type { Layout } from '../core/layout/index.js';
 import type { DiscardRule, Evidence, SourceGap, StoredEntry } from '../core/replication/index.js';
-import type { SegmentHash } from '../core/ring/index.js';
+import type { SourcePosition } from '../modules/entry/index.js';
+import type { Layout } from '../modules/layout/index.js';
+import type { SegmentHash } from '../modules/ring/index.js';
 import type { NoteStore } from './private/note-store.js';
 
 /** The result of a read: entries in position order. */

@@ -1,5 +1,5 @@
 /** The ports with which topics sleep, and with which processes divide them. */
-import type { Layout } from '../core/layout/index.js';
+import type { Layout } from '../modules/layout/index.js';
 
 /**
  * Watches a topic without opening it. A process holds many thousands of watches, so one must need little memory, and no timer.

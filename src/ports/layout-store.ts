@@ -1,4 +1,4 @@
-import type { Layout } from '../core/layout/index.js';
+import type { Layout } from '../modules/layout/index.js';
 
 /** The result of a compare-and-set write of a topic's layout. */
 export type CommitResult =

@@ -1,5 +1,5 @@
-import type { SourcePosition } from '../core/entry/index.js';
 import type { Acknowledgement, DeliveredEntry } from '../core/subscriptions/index.js';
+import type { SourcePosition } from '../modules/entry/index.js';
 
 /** Where a read of a subscription's backlog may end, and the signal that aborts it. */
 export interface BacklogReadOptions {

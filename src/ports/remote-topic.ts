@@ -1,6 +1,5 @@
 /** The topic to which a replicator writes. */
-import type { DedupFloor, SegmentIdentity } from '../core/dedup/index.js';
-import type { SourcePosition } from '../core/entry/index.js';
+
 import type {
   Evidence,
   Reasoned,
@@ -11,6 +10,8 @@ import type {
   SendResult,
   StoredEntry,
 } from '../core/replication/index.js';
+import type { DedupFloor, SegmentIdentity } from '../modules/dedup-keys/index.js';
+import type { SourcePosition } from '../modules/entry/index.js';
 
 /** The result of opening a producer. */
 export type OpenResult =

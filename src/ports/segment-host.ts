@@ -2,7 +2,9 @@
  * Creates and seals the segments of a topic. There are two kinds of hosts: either isthmus stores the layout and then creates the
  * segments, or the host does both itself when it is asked for a split or a merge, as an unmodified Pulsar broker does.
  */
-import type { Layout, Operation, Segment } from '../core/layout/index.js';
+
+import type { Operation } from '../core/layout-changes/index.js';
+import type { Layout, Segment } from '../modules/layout/index.js';
 import type { LayoutReader, LayoutStore } from './layout-store.js';
 
 /** A host for which isthmus stores the layout. Its methods must be idempotent, because calls are repeated after a crash. */

@@ -1,8 +1,8 @@
-import type { SegmentIdentity } from '../core/dedup/index.js';
-import type { SourcePosition } from '../core/entry/index.js';
-import type { Layout } from '../core/layout/index.js';
 import type { CursorRecord, Evidence, Fact, SourceNotes, StoredEntry } from '../core/replication/index.js';
 import type { ObservedSegments } from '../core/subscriptions/index.js';
+import type { SegmentIdentity } from '../modules/dedup-keys/index.js';
+import type { SourcePosition } from '../modules/entry/index.js';
+import type { Layout } from '../modules/layout/index.js';
 import type { LockedSubscription } from './locked-subscription.js';
 import type { SubscriptionRoles } from './private/subscription-roles.js';
 import type { WatermarkResult } from './remote-topic.js';

@@ -2,11 +2,13 @@
  * A whole cluster, as the supervisor uses it. A cluster gives what it has: a broker has the source and the layout of its own
  * cluster, and only a remote and a channel for each other one.
  */
-import type { Caps, LocalPolicy } from '../core/convergence/index.js';
+
+import type { LocalPolicy } from '../core/convergence/index.js';
 import type { Condition } from '../core/health/index.js';
-import type { Layout } from '../core/layout/index.js';
 import type { MemoryBudget } from '../core/replication/index.js';
 import type { Move, Moves, NamespacePolicies, Selection, TopicSettings } from '../core/selection/index.js';
+import type { Layout } from '../modules/layout/index.js';
+import type { Caps } from '../modules/merge-rule/internal.js';
 import type { AuditedTopic, AuditPorts, RepairPorts } from './audited-topic.js';
 import type { CursorStore } from './cursor-store.js';
 import type { CutoverPorts, CutoverStage } from './cutover.js';

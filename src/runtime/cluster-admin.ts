@@ -2,8 +2,9 @@
  * A client for the admin API of one cluster. It connects on first use, and applies a timeout to each call. All failures,
  * including connection failures, are returned as values.
  */
-import { messageOf } from '../core/errors.js';
+
 import { type LookUp, type LookUpFailure, shapeFromAnswers, type TopicShape } from '../core/topic-creation/index.js';
+import { messageOf } from '../modules/errors.js';
 import { ConcurrencyLimit, systemClock, within } from '../platform/index.js';
 import type { Clock, CreationResult, TopicAdmin, TopicLookUps, TopicName } from '../ports/index.js';
 

@@ -3,7 +3,7 @@
  * the new segments. If several controllers do this at the same time, only one can store its layout, so a segment id never stands
  * for two ranges. Each step may be repeated, so the next controller can complete a change that a crash has interrupted.
  */
-import { type Layout, rolloverSegments } from '../core/layout/index.js';
+import { type Layout, rolloverSegments } from '../modules/layout/index.js';
 import type { AtomicSegmentHost, CommitResult, LayoutStore } from '../ports/index.js';
 
 /** Seals the segments that `layout` replaces, stores it, and creates its new segments. */

@@ -15,14 +15,13 @@ import {
   heardStates,
   joinedBase,
   type ManualOperation,
-  NO_MARKS,
-  type PeerState,
   startController,
   stepController,
 } from '../core/convergence/index.js';
-import { IsthmusError, show } from '../core/errors.js';
-import { hasShape, type Layout } from '../core/layout/index.js';
 import { layoutVerdict } from '../core/replication/index.js';
+import { IsthmusError, show } from '../modules/errors.js';
+import { hasShape, type Layout } from '../modules/layout/index.js';
+import { NO_MARKS, type PeerState } from '../modules/merge-rule/internal.js';
 import {
   detached,
   EventStream,

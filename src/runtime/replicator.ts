@@ -1,6 +1,6 @@
 /** Creates the replicator of one topic to one remote cluster. */
-import { IsthmusError, show } from '../core/errors.js';
-import { PARTITION_HASHES } from '../core/ring/index.js';
+import { IsthmusError, show } from '../modules/errors.js';
+import { PARTITION_HASHES } from '../modules/ring/index.js';
 import { systemClock } from '../platform/index.js';
 import { RestartingReplicator } from './replicator/restarts.js';
 import { TopicReplicator } from './replicator/topic-replicator.js';

@@ -2,7 +2,7 @@
  * The source as the replicator sees it. A host may implement any of the optional members of `EntrySource`. Only this file asks which
  * ones it has: a member that selects an algorithm becomes a capability, and one that has a neutral answer gets it as its default.
  */
-import type { SourcePosition } from '../core/entry/index.js';
+import type { SourcePosition } from '../modules/entry/index.js';
 import type { EntrySource, StoredEntry } from '../ports/index.js';
 import type { NoteStore } from '../ports/private/index.js';
 

@@ -3,7 +3,6 @@
  * The decisions are made in `core/topic-creation`.
  */
 
-import { messageOf } from '../core/errors.js';
 import { newCounters } from '../core/replication/index.js';
 import {
   CREATION_REASONS,
@@ -20,6 +19,7 @@ import {
   startCreation,
   stepCreation,
 } from '../core/topic-creation/index.js';
+import { messageOf } from '../modules/errors.js';
 import { Backoff, EventStream, Notifier, systemClock, Tasks, Timer } from '../platform/index.js';
 import type {
   Clock,

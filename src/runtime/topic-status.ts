@@ -4,9 +4,9 @@
  */
 
 import type { ControllerStatus } from '../core/convergence/index.js';
-import { entryKey } from '../core/entry/index.js';
 import { waitText } from '../core/health/index.js';
 import { STOP_REASONS } from '../core/replication/index.js';
+import { entryKey } from '../modules/entry/index.js';
 import type { LayoutController } from './layout-controller.js';
 import type { Replicator, ReplicatorStatus } from './replicator.js';
 import type { SegmentStatus } from './segment/driver.js';

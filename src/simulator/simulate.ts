@@ -6,8 +6,8 @@
  * schedule again.
  */
 import fc from 'fast-check';
-import type { Codecs } from '../core/entry/index.js';
-import { checkInteger, IsthmusError, messageOf, show } from '../core/errors.js';
+import type { Codecs } from '../modules/entry/index.js';
+import { checkInteger, IsthmusError, messageOf, show } from '../modules/errors.js';
 import { BrokenInvariant } from './broken-invariant.js';
 import { type SimulationFailure, shortened } from './simulation-failure.js';
 import { MAX_CLUSTERS } from './worlds/replication-world.js';

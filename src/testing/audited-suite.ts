@@ -6,8 +6,8 @@ import {
   positionBefore,
   type SourcePosition,
   writeEntry,
-} from '../core/entry/index.js';
-import type { Segment } from '../core/layout/index.js';
+} from '../modules/entry/index.js';
+import type { Segment } from '../modules/layout/index.js';
 import type { AuditedTopic, StoredEntry } from '../ports/index.js';
 import {
   check,

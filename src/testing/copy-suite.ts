@@ -2,8 +2,8 @@
  * Acceptance suite for `CopyStore`. Pass `it` or `test` of your test runner, and a `setup` that creates a fresh topic for each
  * test. `testRemoteTopic` tests the same store over HTTP, but only this suite also writes to sealed segments.
  */
-import type { DedupSnapshot } from '../core/dedup/index.js';
-import { joinBuffers } from '../core/entry/index.js';
+import type { DedupSnapshot } from '../modules/dedup-keys/index.js';
+import { joinBuffers } from '../modules/entry/index.js';
 import type { CopyStore } from '../ports/index.js';
 import { bodiesOf, type RemoteTopicSetup, sendOf } from './remote-lane.js';
 import { failEachStep, type Racing, raceEachStep, type StepSetup } from './steps.js';

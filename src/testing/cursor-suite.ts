@@ -2,7 +2,7 @@
  * Acceptance suite for `CursorStore`. Pass `it` or `test` of your test runner, and a `setup` that creates a fresh store for each
  * test. Each failure message names the broken rule.
  */
-import { formatSourcePosition, parseSourcePosition } from '../core/entry/index.js';
+import { formatSourcePosition, parseSourcePosition } from '../modules/entry/index.js';
 import type { CursorRecord, CursorStore, CursorWrite } from '../ports/index.js';
 import { failEachStep, raceEachStep, type StepSetup } from './steps.js';
 import {

@@ -1,7 +1,6 @@
 /** Random cursors for property tests. */
 import fc from 'fast-check';
-import { comparePositions } from '../core/dedup/index.js';
-import { formatSourcePosition } from '../core/entry/index.js';
+import { comparePositions, formatSourcePosition } from '../modules/entry/index.js';
 import type { CursorRecord } from '../ports/index.js';
 import { arbSourcePosition } from './positions.js';
 

@@ -1,5 +1,5 @@
 /** Acceptance suite for `CutoverPorts`. Its `AuditedTopic` and `LockedSubscription` have suites of their own. */
-import { parseEntry, type SegmentPlace, type SourcePosition } from '../core/entry/index.js';
+import { parseEntry, type SegmentPlace, type SourcePosition } from '../modules/entry/index.js';
 import type { CutoverPorts, CutoverRecord, CutoverStage, DeliveredEntry, SubscriptionCluster } from '../ports/index.js';
 import { check, checkEqual, type Eventually, type RegisterTest, type SuiteSetup, testsOf } from './suite/index.js';
 

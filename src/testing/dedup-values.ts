@@ -1,8 +1,9 @@
 /** Random values of the fit check and of the dedup window. */
 import fc from 'fast-check';
-import { comparePositions, type DedupSnapshot, DedupWindow, type Offer } from '../core/dedup/index.js';
-import type { Stamp } from '../core/entry/index.js';
-import { type HashRange, RING_END } from '../core/ring/index.js';
+import { type DedupSnapshot, DedupWindow, type Offer } from '../modules/dedup-keys/index.js';
+import type { Stamp } from '../modules/entry/index.js';
+import { comparePositions } from '../modules/entry/index.js';
+import { type HashRange, RING_END } from '../modules/ring/index.js';
 import { arbSourcePosition } from './positions.js';
 
 /** Hashes at the usual boundaries of segments and buckets are common. */

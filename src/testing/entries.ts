@@ -1,5 +1,5 @@
 import fc from 'fast-check';
-import { joinBuffers, type MessageFields, writeEntry } from '../core/entry/index.js';
+import { joinBuffers, type MessageFields, writeEntry } from '../modules/entry/index.js';
 
 /** Generates encoded entries together with their one to three messages. Keys come from a small set, so that they repeat. */
 export function arbEntry(): fc.Arbitrary<{ readonly messages: readonly MessageFields[]; readonly bytes: Uint8Array }> {

@@ -1,5 +1,5 @@
 /** Tests that a new segment reports what its parents have stored after its own watermark. */
-import { formatRange } from '../core/ring/index.js';
+import { formatRange } from '../modules/ring/index.js';
 import {
   childrenOf,
   presentLayout,

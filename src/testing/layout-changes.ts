@@ -1,7 +1,7 @@
 /**
  * Splits, merges and prunes segments for acceptance suites. Uses a real layout controller, to exercise the layout adapters too.
  */
-import { pruneSegment } from '../core/layout/index.js';
+import { pruneSegment } from '../modules/layout/index.js';
 import type { LayoutHost } from '../ports/index.js';
 import { createLayoutController } from '../runtime/index.js';
 import { check, pause } from './suite/index.js';

@@ -2,18 +2,19 @@
  * Acceptance suites for `LayoutStore` and `SegmentHost`. Pass `it` or `test` of your test runner, and a `setup` that creates a
  * fresh topic for each test. The suites check only what the adapter declares in `supports`.
  */
-import { IsthmusError } from '../core/errors.js';
+
+import type { Operation } from '../core/layout-changes/index.js';
+import { IsthmusError } from '../modules/errors.js';
+import { shapeOf } from '../modules/join-lattice/index.js';
 import {
   formatLayout,
   type Layout,
-  type Operation,
   parseLayout,
   pruneSegment,
   type Segment,
-  shapeOf,
   splitSegment,
-} from '../core/layout/index.js';
-import { covers, equalRanges, equalWidthSplits } from '../core/ring/index.js';
+} from '../modules/layout/index.js';
+import { covers, equalRanges, equalWidthSplits } from '../modules/ring/index.js';
 import type { LayoutHost } from '../ports/index.js';
 import { failEachStep, raceEachStep, type StepSetup } from './steps.js';
 import {

@@ -3,8 +3,9 @@
  * results from a random sequence of operations, so its epoch, its segment ids and the replaced segments are realistic.
  */
 import fc from 'fast-check';
+import { applyShape } from '../core/layout-changes/index.js';
+import type { Shape } from '../modules/join-lattice/index.js';
 import {
-  applyShape,
   createLayout,
   isLegacy,
   type Layout,
@@ -12,10 +13,9 @@ import {
   pruneSegment,
   rebucketSegment,
   type Segment,
-  type Shape,
   splitSegment,
-} from '../core/layout/index.js';
-import { equalBoundaries, equalWidthSplits, formatRange, RING_END } from '../core/ring/index.js';
+} from '../modules/layout/index.js';
+import { equalBoundaries, equalWidthSplits, formatRange, RING_END } from '../modules/ring/index.js';
 
 /** The creation time in all generated layouts, so that they do not depend on a clock. */
 const NOW_MS = 1_700_000_000_000;

@@ -2,7 +2,7 @@
  * Acceptance suite for `LockedSubscription`. Pass `it` or `test` of your test runner, and a `setup` that creates a fresh topic for
  * each test. Each failure message names the broken rule.
  */
-import { countMessages, formatSourcePosition, type SourcePosition } from '../core/entry/index.js';
+import { countMessages, formatSourcePosition, type SourcePosition } from '../modules/entry/index.js';
 import type { Acknowledgement, BacklogReadOptions, DeliveredEntry, LockedSubscription } from '../ports/index.js';
 import {
   check,

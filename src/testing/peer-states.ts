@@ -3,8 +3,9 @@
  * boundaries that the cluster does not need. Only boundaries between siblings and between buckets can have such marks.
  */
 import fc from 'fast-check';
-import type { BucketMarks, Caps, ColdMarks, PeerState } from '../core/convergence/index.js';
-import { boundariesOf, type Shape, siblingBoundaries } from '../core/layout/index.js';
+import { boundariesOf, type Shape } from '../modules/join-lattice/internal.js';
+import { siblingBoundaries } from '../modules/merge-rule/index.js';
+import type { BucketMarks, Caps, ColdMarks, PeerState } from '../modules/merge-rule/internal.js';
 import { arbShape } from './layouts.js';
 
 /** The options of `arbPeerState`. */

@@ -1,7 +1,7 @@
 /** Random source positions: small ones, which often repeat, and ids that JavaScript numbers cannot represent. */
 import fc from 'fast-check';
-import type { SourcePosition } from '../core/entry/index.js';
-import { RING_END } from '../core/ring/index.js';
+import type { SourcePosition } from '../modules/entry/index.js';
+import { RING_END } from '../modules/ring/index.js';
 
 /** The options of `arbSourcePosition`. */
 export interface PositionOptions {

@@ -2,9 +2,9 @@
  * The tests of `RemoteTopic` for remotes from which the replicator reads back what was stored. They test reading, barriers
  * (entries that consumers never see) and pins (subscriptions that keep entries).
  */
-import { comparePositions } from '../core/dedup/index.js';
-import { joinBuffers, parseEntry, type SourcePosition } from '../core/entry/index.js';
+
 import { entryChecksum } from '../core/replication/index.js';
+import { comparePositions, joinBuffers, parseEntry, type SourcePosition } from '../modules/entry/index.js';
 import type { RemoteTopic, StoredEntry } from '../ports/index.js';
 import {
   bodiesOf,

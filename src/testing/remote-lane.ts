@@ -1,5 +1,5 @@
 /** Helpers of the suites of `RemoteTopic`: open producers, send entries that contain their position, read results. */
-import { type SegmentIdentity, segmentIdentity } from '../core/dedup/index.js';
+import { type SegmentIdentity, segmentIdentity } from '../modules/dedup-keys/internal.js';
 import {
   encodeMessage,
   formatSourcePosition,
@@ -7,8 +7,8 @@ import {
   parseSourcePosition,
   SOURCE_POSITION_PROPERTY,
   type SourcePosition,
-} from '../core/entry/index.js';
-import type { HashRange } from '../core/ring/index.js';
+} from '../modules/entry/index.js';
+import type { HashRange } from '../modules/ring/index.js';
 import type { RemoteProducer, RemoteTopic, RemoteTopicLayout, Send, SendResult } from '../ports/index.js';
 import {
   check,

@@ -1,6 +1,7 @@
 /** The setup of the suite for `EntrySource`, and what its tests share. */
-import { comparePositions, formatSourcePosition, type SourcePosition } from '../core/entry/index.js';
+
 import { type Evidence, entryChecksum } from '../core/replication/index.js';
+import { comparePositions, formatSourcePosition, type SourcePosition } from '../modules/entry/index.js';
 import type { EntryRead, EntrySource, ReadLimits, StoredEntry } from '../ports/index.js';
 import type { StepSetup } from './steps.js';
 import {

@@ -2,8 +2,9 @@
  * Acceptance suite for `EntrySource`. Pass `it` or `test` of your test runner, and a `setup` that creates a fresh topic for each
  * test. Each failure message names the broken rule.
  */
-import { hasReached, type SourcePosition } from '../core/entry/index.js';
+
 import type { Evidence } from '../core/replication/index.js';
+import { hasReached, type SourcePosition } from '../modules/entry/index.js';
 import type { StoredEntry } from '../ports/index.js';
 import { testSourceExtras } from './source-extras-suite.js';
 import {

@@ -1,5 +1,5 @@
 /** Tests for remotes that deduplicate entries themselves, by keeping dedup state with each segment. */
-import { FULL_RANGE } from '../core/ring/index.js';
+import { FULL_RANGE } from '../modules/ring/index.js';
 import type { RemoteTopic } from '../ports/index.js';
 import {
   chain,

@@ -17,8 +17,8 @@ import {
   repairedCopy,
   restamp,
   type SourcePosition,
-} from '../../src/core/entry/index.js';
-import type { Segment } from '../../src/core/layout/index.js';
+} from '../../src/modules/entry/index.js';
+import type { Segment } from '../../src/modules/layout/index.js';
 import type { AuditedTopic, AuditStore, Clock, SendResult, StoredEntry } from '../../src/ports/index.js';
 import { loadProgress } from '../../src/runtime/audit/findings.js';
 import { legacyLayout } from '../../src/simulator/cluster/classic-layouts.js';

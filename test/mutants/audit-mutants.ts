@@ -103,7 +103,7 @@ const CHANGES = [
   },
   {
     what: 'a repaired copy keeps the name of its producer',
-    file: 'core/entry/repaired.ts',
+    file: 'modules/entry/repaired.ts',
     from: '@repaired',
     to: '',
     test: 'cli/commands/verify/repair.test.ts',

@@ -70,7 +70,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     what: 'a remote stores a send although the previous one has failed (R12b, previous send)',
-    file: 'core/dedup/window.ts',
+    file: 'modules/dedup-keys/window.ts',
     from: 'if (previous !== undefined && comparePositions(watermark, previous) < 0) return GAP;',
     to: '',
     breaks: ['order', 'cursor'],
@@ -79,7 +79,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     what: 'a remote accepts the first send of a producer although it names a previous one (R12b, previous send)',
-    file: 'core/dedup/window.ts',
+    file: 'modules/dedup-keys/window.ts',
     from: 'if (previous !== undefined) return GAP;',
     to: '',
     breaks: ['order', 'cursor'],
@@ -203,7 +203,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     what: 'parts are numbered in their order instead of by bucket (R11, parts)',
-    file: 'core/routing/rebatch.ts',
+    file: 'modules/re-batcher/rebatch.ts',
     from: 'rectangle,\n      position,',
     to: 'rectangle,\n      position: { ...position, part: parts.length },',
     breaks: ['cursor', 'duplicates', 'order', 'loss'],
@@ -261,7 +261,7 @@ export const MUTANTS: readonly Mutant[] = [
   // Mutants in the handling of sealed segments, dedup state and read-back.
   {
     what: 'a merged segment inherits the highest stored position of its parents (R13, inherited dedup)',
-    file: 'core/entry/order.ts',
+    file: 'modules/entry/order.ts',
     from: 'positions.reduce(earliest,',
     to: 'positions.includes(undefined) ? undefined : positions.reduce(later,',
     breaks: ['cursor', 'order', 'loss'],
@@ -270,7 +270,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     what: 'a merged segment ignores parents without a stored position (R13, inherited dedup)',
-    file: 'core/entry/order.ts',
+    file: 'modules/entry/order.ts',
     from: 'positions.reduce(earliest, positions[0])',
     to: 'positions.filter(Boolean).reduce(earliest, positions.find(Boolean))',
     breaks: ['cursor', 'order', 'loss'],
@@ -288,7 +288,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     what: 'a sealed segment does not pass its dedup state to its successors (R13, inherited dedup)',
-    file: 'core/dedup/window.ts',
+    file: 'modules/dedup-keys/window.ts',
     from: '(watermark ?? floors) !== undefined',
     to: 'false',
     breaks: ['duplicates'],
@@ -513,7 +513,7 @@ export const MUTANTS: readonly Mutant[] = [
   // Mutants in the filtering and routing of entries, and in the re-batching budget.
   {
     what: 'entries that were replicated from another cluster are sent on',
-    file: 'core/routing/path.ts',
+    file: 'modules/fit-checks/path.ts',
     from: "if (metadata.replicatedFrom !== undefined) return 'replicated';",
     to: '',
     breaks: ['loops', 'verbatim'],
@@ -521,7 +521,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     what: 'a batch with messages of several buckets is sent verbatim (R1, verbatim or re-batch)',
-    file: 'core/routing/fit.ts',
+    file: 'modules/fit-checks/fit.ts',
     from: 'return splits.length === 0 || bucketIndex(splits, min) === bucketIndex(splits, max);',
     to: 'return true;',
     breaks: ['affinity'],
@@ -529,7 +529,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     what: 'an entry is sent verbatim if the remote segment covers only the start of the source segment (R1, verbatim or re-batch)',
-    file: 'core/routing/routes.ts',
+    file: 'modules/fit-checks/routes.ts',
     from: 'if (!covers((this.segments[index] as Segment).range, range)) index = -1;',
     to: '',
     breaks: ['affinity', 'order'],
@@ -594,7 +594,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     what: 'states are ordered by their epoch alone (C14, order of states)',
-    file: 'core/convergence/peer-state.ts',
+    file: 'modules/merge-rule/peer-state.ts',
     from: 'return candidate.epoch === known.epoch ? candidate.revision > known.revision : candidate.epoch > known.epoch;',
     to: 'return candidate.epoch > known.epoch;',
     breaks: ['theorem', 'convergence'],
@@ -604,7 +604,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     what: 'boundaries are added that a peer has marked as not needed (C7, demand)',
-    file: 'core/convergence/next-shape.ts',
+    file: 'modules/merge-rule/next-shape.ts',
     from: 'return without(boundariesOf(shape), coldMarks?.segments ?? []);',
     to: 'return without(boundariesOf(shape), coldMarks === undefined ? [] : []);',
     breaks: ['theorem', 'convergence'],
@@ -612,7 +612,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     what: 'a boundary is removed although a peer demands it (C9, merge rule)',
-    file: 'core/convergence/next-shape.ts',
+    file: 'modules/merge-rule/next-shape.ts',
     from: '(left, peer) => (left.length === 0 ? left : without(left, demandedBoundaries(peer))),',
     to: '(left) => left,',
     breaks: ['convergence'],
@@ -620,7 +620,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     what: 'a boundary is removed before every peer has sent its state (C9, merge rule)',
-    file: 'core/convergence/next-shape.ts',
+    file: 'modules/merge-rule/next-shape.ts',
     from: 'const localMarks = unheard.length === 0 ? input.localMarks : NO_MARKS;',
     to: 'const localMarks = unheard.length === 0 ? input.localMarks : input.localMarks;',
     breaks: ['convergence'],
@@ -628,7 +628,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     what: 'a merged segment has the buckets of only one parent (C13, one evaluation)',
-    file: 'core/convergence/next-shape.ts',
+    file: 'modules/merge-rule/next-shape.ts',
     from: 'entryBucketSplits: unionBoundaries(left.entryBucketSplits, cell.entryBucketSplits),',
     to: 'entryBucketSplits: left.entryBucketSplits,',
     breaks: ['convergence', 'theorem'],
@@ -636,7 +636,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     what: 'the boundaries of peers are not added (C1, union)',
-    file: 'core/convergence/next-shape.ts',
+    file: 'modules/merge-rule/next-shape.ts',
     from: '(joined, peer) => unionBoundaries(joined, demandedBoundaries(peer)),',
     to: '(joined) => joined,',
     breaks: ['theorem'],
@@ -644,7 +644,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     what: 'the buckets of peers are not added (C1, union)',
-    file: 'core/convergence/next-shape.ts',
+    file: 'modules/merge-rule/next-shape.ts',
     from: 'if (isTaken) added = unionBoundaries(added, demanded);',
     to: '',
     breaks: ['theorem', 'convergence'],
@@ -652,7 +652,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     what: 'a host that can only create equal buckets is asked for unequal ones (C22, operation plans)',
-    file: 'core/convergence/next-shape.ts',
+    file: 'modules/merge-rule/next-shape.ts',
     from: 'return { cells: equalWidth ? roundUp(merged, input.bucketLimit ?? DEFAULT_BUCKET_LIMIT) : merged };',
     to: 'return { cells: equalWidth ? merged : merged };',
     breaks: ['theorem', 'convergence'],
@@ -660,7 +660,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     what: 'a cluster still marks boundaries that no longer lie between sibling segments (C11, valid marks)',
-    file: 'core/convergence/marks.ts',
+    file: 'modules/merge-rule/marks.ts',
     from: 'marks.segments.length === 0 ? [] : both(marks.segments, siblingBoundaries(shape, base));',
     to: 'marks.segments.length === 0 ? [] : (siblingBoundaries(shape, base), marks.segments);',
     breaks: ['convergence', 'theorem', 'error'],
@@ -708,7 +708,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     what: 'an epoch advances without a change (C6, no empty change)',
-    file: 'core/layout/apply.ts',
+    file: 'core/layout-changes/apply.ts',
     from: 'if (created.length === 0) return layout;',
     to: '',
     breaks: ['convergence', 'error'],

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { backoffMs, withJitter } from '../../src/core/backoff.js';
+import { backoffMs, withJitter } from '../../src/modules/backoff.js';
 import { Backoff, pollUntil, sleepOrAbort, systemClock } from '../../src/platform/index.js';
 import type { Clock } from '../../src/ports/index.js';
 

@@ -1,4 +1,4 @@
-import { readFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { fileURLToPath } from 'node:url';
 import { createContext, runInContext } from 'node:vm';
@@ -7,6 +7,9 @@ import { expect, it } from 'vitest';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
 const { exports } = createRequire(import.meta.url)('../../package.json') as { exports: Record<string, unknown> };
+
+/** The folder in `src` of an entry point such as `./core`. */
+const folderOf = (name: string) => (existsSync(`${root}src/${name}`) ? '' : 'modules/') + name.slice(2);
 
 /** A text, because the order of conditions matters. */
 const conditionsOf = (module: string) =>
@@ -23,7 +26,7 @@ it('package.json exports each entry point from the folder of the same name', () 
   expect(JSON.stringify(main)).toEqual(conditionsOf('index'));
   expect(own).toBe('./package.json');
   for (const [name, files] of Object.entries(others)) {
-    const folder = name.slice(2);
+    const folder = name === './drivers' ? 'drivers' : folderOf(name);
     // These two have deprecated names from folders that are above them in the layers.
     const module = ['testing', 'drivers'].includes(folder) ? `compat/${folder}` : `${folder}/index`;
     expect(JSON.stringify(files)).toEqual(conditionsOf(module));
@@ -34,7 +37,7 @@ it('package.json exports each entry point from the folder of the same name', () 
 
 it('each entry point lists its exports by name, so that no helper becomes public by accident', () => {
   const folders = Object.keys(exports).filter((name) => !['./package.json', './drivers'].includes(name));
-  for (const folder of folders) {
+  for (const folder of folders.map(folderOf)) {
     const text = readFileSync(`${root}src/${folder}/index.ts`, 'utf8');
     expect(text.match(/^export (type )?\* from '(?!.*\/compat\/).*/gm), folder).toBeNull();
   }

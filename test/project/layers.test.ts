@@ -28,40 +28,42 @@ const FILES: Record<string, string> = {
   'node_modules/codec/index.js': '',
   'node_modules/fast-check/index.js': '',
   'node_modules/vitest/index.js': '',
-  'src/core/errors.ts': `import './ring/index.js';`,
-  'src/core/index.ts': `export * from './ring/index.js';`,
+  'src/modules/errors.ts': `import './ring/index.js';`,
+  'src/core/index.ts': `export * from '../modules/ring/index.js';`,
   'test/helper.ts': '',
-  'src/extra/index.ts': `export * from '../core/ring/index.js';`,
-  'src/core/ring/hash.ts': `import 'codec';`,
-  'src/core/ring/index.ts': `
+  'src/extra/index.ts': `export * from '../modules/ring/index.js';`,
+  'src/modules/ring/hash.ts': `import 'codec';`,
+  'src/modules/ring/index.ts': `
     import '../errors.js';
     import './hash.js';`,
-  'src/core/entry/index.ts': `
+  'src/modules/entry/index.ts': `
     import 'node:zlib';
     import '../ring/index.js';`,
-  'src/core/layout/index.ts': `
+  'src/core/detached.ts': '',
+  'src/modules/layout/index.ts': `
+    import '../../core/detached.js';
     import '../ring/hash.js';
-    import '../dedup/index.js';`,
-  'src/core/dedup/index.ts': `import type { setTimeout } from 'node:timers';`,
+    import '../dedup-keys/index.js';`,
+  'src/modules/dedup-keys/index.ts': `import type { setTimeout } from 'node:timers';`,
   'src/core/convergence/a.ts': `import type { B } from './b.js';`,
   'src/core/convergence/b.ts': `import type { A } from './a.js';`,
   'src/core/replication/index.ts': `import type { Port } from '../../ports/index.js';`,
   'src/core/topic-creation/index.ts': `import './nowhere.js';`,
   'src/ports/index.ts': `
     export type * from './private/index.js';
-    import type { Own } from '../core/dedup/index.js';
-    import { hash } from '../core/ring/index.js';`,
+    import type { Own } from '../modules/dedup-keys/index.js';
+    import { hash } from '../modules/ring/index.js';`,
   'src/runtime/index.ts': `
     import '../adapters/memory/index.js';
     import '../ports/index.js';`,
   'src/adapters/memory/index.ts': `
-    import '../../core/ring/index.js';
+    import '../../modules/ring/index.js';
     import '../../testing/index.js';`,
   'src/adapters/disk/index.ts': `
     import 'codec';
     import '../memory/index.js';
     import '../../runtime/index.js';`,
-  'src/https-sender/machine/index.ts': `import type { Own } from '../../core/dedup/index.js';`,
+  'src/https-sender/machine/index.ts': `import type { Own } from '../../modules/dedup-keys/index.js';`,
   'src/classic/index.ts': '',
   'src/classic/sync/index.ts': `import '../decide/index.js';`,
   'src/classic/ports/index.ts': '',
@@ -112,10 +114,10 @@ describe('the import rules of src', () => {
         "commands-apart: src/cli/commands/skip/skip.ts -> src/cli/commands/verify/verify.ts",
         "commands-on-top: src/cli/jobs.ts -> src/cli/commands/verify/verify.ts",
         "core-is-portable: src/classic/decide/index.ts -> fs",
-        "core-is-portable: src/core/dedup/index.ts -> timers",
-        "core-is-portable: src/core/entry/index.ts -> zlib",
-        "core-is-portable: src/core/ring/hash.ts -> node_modules/codec/index.js",
-        "errors-below-all: src/core/errors.ts -> src/core/ring/index.ts",
+        "core-is-portable: src/modules/dedup-keys/index.ts -> timers",
+        "core-is-portable: src/modules/entry/index.ts -> zlib",
+        "core-is-portable: src/modules/ring/hash.ts -> node_modules/codec/index.js",
+        "errors-below-all: src/modules/errors.ts -> src/modules/ring/index.ts",
         "found: src/core/topic-creation/index.ts -> ./nowhere.js",
         "imports-of-adapters/pulsar/classic: src/adapters/pulsar/classic/index.ts -> src/classic/sync/index.ts",
         "imports-of-adapters: src/adapters/disk/index.ts -> src/runtime/index.ts",
@@ -123,23 +125,27 @@ describe('the import rules of src', () => {
         "imports-of-adapters: src/adapters/pulsar/classic/index.ts -> src/classic/sync/index.ts",
         "imports-of-classic/decide: src/classic/decide/index.ts -> src/ports/index.ts",
         "imports-of-core/health: src/core/health/index.ts -> src/classic/ports/index.ts",
-        "imports-of-core/layout: src/core/layout/index.ts -> src/core/dedup/index.ts",
         "imports-of-core/replication: src/core/replication/index.ts -> src/ports/index.ts",
-        "imports-of-https-sender/machine: src/https-sender/machine/index.ts -> src/core/dedup/index.ts",
+        "imports-of-https-sender/machine: src/https-sender/machine/index.ts -> src/modules/dedup-keys/index.ts",
+        "imports-of-modules/layout: src/modules/layout/index.ts -> src/modules/dedup-keys/index.ts",
         "imports-of-runtime: src/runtime/index.ts -> src/adapters/memory/index.ts",
         "imports-of-runtime: src/runtime/job.ts -> src/classic/index.ts",
         "imports-of-the-command-end: src/cli/commands/end/end.ts -> src/cli/commands/skip/skip.ts",
-        "known-folder: src/extra/index.ts -> src/core/ring/index.ts",
+        "known-folder: src/extra/index.ts -> src/modules/ring/index.ts",
+        "modules-alone: src/modules/dedup-keys/index.ts -> timers",
+        "modules-alone: src/modules/entry/index.ts -> zlib",
+        "modules-alone: src/modules/layout/index.ts -> src/core/detached.ts",
+        "modules-alone: src/modules/ring/hash.ts -> node_modules/codec/index.js",
         "no-circle: src/adapters/memory/index.ts -> src/testing/index.ts",
         "no-circle: src/core/convergence/a.ts -> src/core/convergence/b.ts",
-        "no-circle: src/core/errors.ts -> src/core/ring/index.ts",
+        "no-circle: src/modules/errors.ts -> src/modules/ring/index.ts",
         "no-dev-package: src/testing/index.ts -> node_modules/vitest/index.js",
-        "packages-at-the-edge: src/core/ring/hash.ts -> node_modules/codec/index.js",
-        "ports-are-types: src/ports/index.ts -> src/core/ring/index.ts",
+        "packages-at-the-edge: src/modules/ring/hash.ts -> node_modules/codec/index.js",
+        "ports-are-types: src/ports/index.ts -> src/modules/ring/index.ts",
         "private-ports-not-exported: src/ports/index.ts -> src/ports/private/index.ts",
         "private-ports: src/adapters/http/index.ts -> src/ports/private/index.ts",
         "tests-apart: src/testing/index.ts -> test/helper.ts",
-        "through-the-index: src/core/layout/index.ts -> src/core/ring/hash.ts",
+        "through-the-index: src/modules/layout/index.ts -> src/modules/ring/hash.ts",
       ]
     `);
   });

@@ -1,4 +1,5 @@
 /** Compiles each TypeScript block of the manual as a module of its own, and runs it in a process of its own. */
+
 import { execFile } from 'node:child_process';
 import { mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -7,6 +8,7 @@ import { promisify } from 'node:util';
 import ts from 'typescript';
 import { build } from 'vite';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { ENTRY_ALIASES } from '../support/entry-aliases.js';
 import { blocksOf, PAGES, root } from './manual.js';
 import { programOf } from './typescript.js';
 
@@ -53,7 +55,7 @@ describe('runs', { timeout: TIMEOUT_MS }, () => {
       root: folder,
       configFile: false,
       logLevel: 'error',
-      resolve: { alias: [{ find: /^isthmus(\/.+)?$/, replacement: join(root, 'src$1/index.ts') }] },
+      resolve: { alias: ENTRY_ALIASES },
       build: { ssr: true, target: 'es2022', rolldownOptions: { input: runnable.map(sourceOf) } },
     });
   }, TIMEOUT_MS);

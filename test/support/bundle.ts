@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { build } from 'vite';
 import { onTestFinished } from 'vitest';
+import { ENTRY_ALIASES } from './entry-aliases.js';
 
 /**
  * Bundles a script that a test starts several times, because a bundle starts many times faster than the sources do. Returns its
@@ -19,7 +20,7 @@ export async function bundle(script: URL): Promise<string> {
     root: folder,
     configFile: false,
     logLevel: 'error',
-    resolve: { alias: [{ find: /^isthmus(\/.+)?$/, replacement: `${pathOf('../../src')}$1/index.ts` }] },
+    resolve: { alias: ENTRY_ALIASES },
     build: {
       ssr: true,
       target: 'es2022',

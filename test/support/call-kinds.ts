@@ -1,5 +1,5 @@
 /** Records which kinds of call a port gets: each method, each member of its arguments, and each answer that needs a situation. */
-import { formatSourcePosition, type SourcePosition } from '../../src/core/entry/index.js';
+import { formatSourcePosition, type SourcePosition } from '../../src/modules/entry/index.js';
 
 /** A port gives these answers only in a situation that a suite must bring about. Other answers are failures, or the usual case. */
 const ANSWERS = ['sealed', 'pruned', 'fenced', 'duplicate', 'gap', 'partial', 'tooLarge', 'conflict'];

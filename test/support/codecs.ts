@@ -1,6 +1,6 @@
 /** The codecs for tests, including every zstd implementation that works on this machine. */
 import { it } from 'vitest';
-import type { Codec, Codecs } from '../../src/core/entry/index.js';
+import type { Codec, Codecs } from '../../src/modules/entry/index.js';
 import { defaultCodecs, zstdCodec } from '../../src/platform/index.js';
 
 const wasm = await zstdCodec('@foxglove/wasm-zstd');

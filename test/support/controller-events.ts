@@ -11,7 +11,9 @@ import type {
   ExchangeResult,
   PolicyDecision,
 } from '../../src/core/convergence/index.js';
-import { applyShape, executeOperation, type Layout, shapeOf } from '../../src/core/layout/index.js';
+import { applyShape, executeOperation } from '../../src/core/layout-changes/index.js';
+import { shapeOf } from '../../src/modules/join-lattice/index.js';
+import type { Layout } from '../../src/modules/layout/index.js';
 import { arbLayout, arbShape, describeSegments, printedAs } from '../../src/testing/layouts.js';
 import { arbCaps, arbColdMarks, arbPeerState } from '../../src/testing/peer-states.js';
 import { arbExchangeResult, arbManualOperation } from './exchange-values.js';

@@ -19,8 +19,8 @@ import {
   parseEntry,
   SOURCE_POSITION_PROPERTY,
   type Stamp,
-} from '../../src/core/entry/index.js';
-import { bucketHash, hashKey } from '../../src/core/ring/index.js';
+} from '../../src/modules/entry/index.js';
+import { bucketHash, hashKey } from '../../src/modules/ring/index.js';
 
 /**
  * How a generated entry declares its range of bucket hashes in the metadata: not at all, correctly, with only one bound, as the

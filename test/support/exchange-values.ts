@@ -3,7 +3,9 @@
  */
 import fc from 'fast-check';
 import { EXCHANGE_ERRORS, type ExchangeResult, type ManualOperation } from '../../src/core/convergence/index.js';
-import { type Layout, type Segment, shapeOf, siblingBoundaries } from '../../src/core/layout/index.js';
+import { shapeOf } from '../../src/modules/join-lattice/index.js';
+import type { Layout, Segment } from '../../src/modules/layout/index.js';
+import { siblingBoundaries } from '../../src/modules/merge-rule/index.js';
 import { arbBucketSplits } from '../../src/testing/layouts.js';
 import { arbPeerState } from '../../src/testing/peer-states.js';
 

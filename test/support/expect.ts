@@ -1,4 +1,4 @@
-import { IsthmusError, type IsthmusErrorCode } from '../../src/core/errors.js';
+import { IsthmusError, type IsthmusErrorCode } from '../../src/modules/errors.js';
 
 /** Returns the code of the `IsthmusError` that `run` throws; undefined if `run` returns. Rethrows all other errors. */
 export function refusal(run: () => unknown): IsthmusErrorCode | undefined {

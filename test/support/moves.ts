@@ -1,7 +1,8 @@
 /** Layouts and a reference implementation of the partitioners, for tests of moves. */
-import { createLayout, type Layout } from '../../src/core/layout/index.js';
-import { FULL_RANGE, hashKey, type PartitionHash } from '../../src/core/ring/index.js';
-import { partitionerOf, type RemoteLayout, type SourceSegment } from '../../src/core/routing/index.js';
+
+import { partitionerOf, type RemoteLayout, type SourceSegment } from '../../src/modules/fit-checks/internal.js';
+import { createLayout, type Layout } from '../../src/modules/layout/index.js';
+import { FULL_RANGE, hashKey, type PartitionHash } from '../../src/modules/ring/index.js';
 import { classicRemote, type Keys } from './rebatch.js';
 
 export function classicLayout(partitions: number): Layout {

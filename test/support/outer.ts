@@ -1,5 +1,5 @@
 /** Converts parsed entry metadata to Pulsar's protobuf field names, for comparison with test fixtures. */
-import type { EntryMetadata, Stamp } from '../../src/core/entry/index.js';
+import type { EntryMetadata, Stamp } from '../../src/modules/entry/index.js';
 import { hex } from './expect.js';
 import type { OuterRecord } from './fixtures.js';
 

@@ -3,8 +3,8 @@
  * ends with a marker that no read returns. The ledger id of a position is the partition plus one.
  */
 import { createLayout, type EntrySource, entryChecksum, joinBuffers, type SourcePosition, writeEntry } from 'isthmus';
-import { hasReached, isSameEntry, type MessageFields } from '../../src/core/entry/index.js';
 import { firstEntries } from '../../src/core/replication/index.js';
+import { hasReached, isSameEntry, type MessageFields } from '../../src/modules/entry/index.js';
 import { Notifier } from '../../src/platform/index.js';
 
 const OFFSETS_OF_ENTRY = 3n;

@@ -13,10 +13,11 @@ import {
   parseEntry,
   type RestampOptions,
   readBatch,
-} from '../../src/core/entry/index.js';
-import type { Segment } from '../../src/core/layout/index.js';
-import { FULL_RANGE, type HashRange, hashKey, RING_END } from '../../src/core/ring/index.js';
-import type { Part, RebatchOptions, RemoteLayout, SourceSegment } from '../../src/core/routing/index.js';
+} from '../../src/modules/entry/index.js';
+import type { RemoteLayout, SourceSegment } from '../../src/modules/fit-checks/index.js';
+import type { Segment } from '../../src/modules/layout/index.js';
+import type { Part, RebatchOptions } from '../../src/modules/re-batcher/index.js';
+import { FULL_RANGE, type HashRange, hashKey, RING_END } from '../../src/modules/ring/index.js';
 import { codecs } from './codecs.js';
 import { hex } from './expect.js';
 

@@ -4,9 +4,9 @@
  */
 import fc from 'fast-check';
 import { arbLayout, arbLayoutHistory, arbSourcePosition, layoutAfter } from 'isthmus/testing';
-import type { Layout, Segment } from '../../src/core/layout/index.js';
-import { FULL_RANGE, type HashRange, RING_END } from '../../src/core/ring/index.js';
-import type { Rectangle, RemoteLayout, SourceSegment } from '../../src/core/routing/index.js';
+import type { Rectangle, RemoteLayout, SourceSegment } from '../../src/modules/fit-checks/internal.js';
+import type { Layout, Segment } from '../../src/modules/layout/index.js';
+import { FULL_RANGE, type HashRange, RING_END } from '../../src/modules/ring/index.js';
 import type { SendResult } from '../../src/ports/index.js';
 import { describeSegments, printedAs } from '../../src/testing/layouts.js';
 

@@ -3,8 +3,8 @@
  * request, and gets the answer as an event. Most generated events answer the given requests. Some are late or repeated answers.
  */
 import fc from 'fast-check';
-import type { SourcePosition } from '../../src/core/entry/index.js';
 import type { SegmentEffect, SegmentEvent } from '../../src/core/replication/index.js';
+import type { SourcePosition } from '../../src/modules/entry/index.js';
 import type { RemoteSupport, RemoteTopicLayout, StoredEntry } from '../../src/ports/index.js';
 import { arbAnyEntry } from './entries.js';
 import { arbSendResult } from './remote-values.js';

@@ -4,9 +4,6 @@
  * of answers (`held`), and give them later.
  */
 import { type MemoryRemoteOptions, MemoryTopic } from '../../src/adapters/memory/index.js';
-import type { SegmentIdentity } from '../../src/core/dedup/index.js';
-import type { SourcePosition } from '../../src/core/entry/index.js';
-import { type Layout, splitSegment } from '../../src/core/layout/index.js';
 import type { FoundCopy } from '../../src/core/replication/index.js';
 import {
   newCounters,
@@ -25,8 +22,11 @@ import {
   sendText as textOfSend,
   timeText,
 } from '../../src/core/replication/trace/transcript.js';
-import { FULL_RANGE } from '../../src/core/ring/index.js';
-import type { SourceSegment } from '../../src/core/routing/index.js';
+import type { SegmentIdentity } from '../../src/modules/dedup-keys/index.js';
+import type { SourcePosition } from '../../src/modules/entry/index.js';
+import type { SourceSegment } from '../../src/modules/fit-checks/index.js';
+import { type Layout, splitSegment } from '../../src/modules/layout/index.js';
+import { FULL_RANGE } from '../../src/modules/ring/index.js';
 import type {
   CursorRecord,
   CursorStore,

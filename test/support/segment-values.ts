@@ -3,9 +3,6 @@
  * options.
  */
 import fc from 'fast-check';
-import { comparePositions } from '../../src/core/dedup/index.js';
-import type { Codecs, SourcePosition } from '../../src/core/entry/index.js';
-import type { Layout } from '../../src/core/layout/index.js';
 import {
   FAILURES,
   type Failure,
@@ -15,6 +12,9 @@ import {
   type Recovery,
   type SegmentOptions,
 } from '../../src/core/replication/index.js';
+import type { Codecs, SourcePosition } from '../../src/modules/entry/index.js';
+import { comparePositions } from '../../src/modules/entry/index.js';
+import type { Layout } from '../../src/modules/layout/index.js';
 import type { RemoteSupport, RemoteTopicLayout, SchemaTranslation, StoredEntry } from '../../src/ports/index.js';
 import { arbLayout, arbLayoutHistory, describeSegments, layoutAfter, printedAs } from '../../src/testing/layouts.js';
 import { arbSourcePosition } from '../../src/testing/positions.js';

@@ -1,5 +1,5 @@
 /** Builds source entries for tests from a short notation, which gives the kind of entry, the hashes of its keys, and options. */
-import type { OuterFields } from '../../src/core/entry/index.js';
+import type { OuterFields } from '../../src/modules/entry/index.js';
 import { batch, message, noise, single } from './rebatch.js';
 import { keyAt } from './stage-text.js';
 

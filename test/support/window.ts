@@ -1,5 +1,5 @@
 /** Test helper that checks an entry against the dedup state, and immediately records it if it is accepted. */
-import type { DedupWindow, Offer } from '../../src/core/dedup/index.js';
+import type { DedupWindow, Offer } from '../../src/modules/dedup-keys/index.js';
 
 /** The result of the duplicate check for an entry. `partial` means that only some of the entry's messages are new. */
 export type Answer = 'accept' | 'duplicate' | 'gap' | { readonly partial: number };

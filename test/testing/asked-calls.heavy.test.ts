@@ -3,7 +3,7 @@ import type { CutoverPorts, EntrySource, LayoutHost, SupervisedCluster, Supervis
 import { MemoryPeers } from 'isthmus/adapters/memory';
 import * as suites from 'isthmus/testing';
 import { expect, it, vi } from 'vitest';
-import { type DedupSnapshot, DedupWindow } from '../../src/core/dedup/index.js';
+import { type DedupSnapshot, DedupWindow } from '../../src/modules/dedup-keys/index.js';
 import { type SimulateOptions, simulate } from '../../src/simulator/index.js';
 import { simulateSwitches } from '../../src/simulator/switching/index.js';
 import { CallKinds } from '../support/call-kinds.js';

@@ -13,7 +13,7 @@ import {
   SlowPath,
 } from '../../src/compat/drivers.js';
 import { errorAnswer, simulate, startFakeTarget } from '../../src/compat/testing.js';
-import { segmentIdentity } from '../../src/core/dedup/index.js';
+import { segmentIdentity } from '../../src/modules/dedup-keys/internal.js';
 import type { MetricCallback } from '../../src/platform/index.js';
 import { refusedController } from '../cli/status/view.js';
 import {

@@ -15,7 +15,7 @@ await checkOut('1a2edbd7', folder, 'src/core', 'src/forwarding', 'examples/modul
 /** Runs a file of the release. Its imports of `isthmus/forwarding` get today's code. */
 function load<Module>(path: string): Promise<Module> {
   const outfile = join(folder, `${path}.mjs`);
-  const alias = { 'isthmus/forwarding': './src/forwarding/index.ts' };
+  const alias = { 'isthmus/forwarding': './src/modules/forwarding/index.ts' };
   buildSync({ entryPoints: [join(folder, path)], outfile, alias, bundle: true, format: 'esm' });
   return import(outfile);
 }

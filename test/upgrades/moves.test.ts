@@ -5,7 +5,7 @@ import { RELEASES } from '../../scripts/releases.js';
 import { MoveRecords } from '../../src/adapters/pulsar/move/record.js';
 import { StateTopic } from '../../src/adapters/pulsar/state/index.js';
 import { directionNames, keeperOf } from '../../src/adapters/pulsar/topic/direction-names.js';
-import { encodeMessage, joinBuffers } from '../../src/core/entry/index.js';
+import { encodeMessage, joinBuffers } from '../../src/modules/entry/index.js';
 import { systemClock } from '../../src/platform/index.js';
 import { PREPARATION } from '../../src/runtime/cutover/preparation.js';
 import { ModelBroker } from '../adapters/pulsar/model-broker.js';

@@ -9,7 +9,7 @@ import { parseConfig } from '../../src/cli/config/index.js';
 import { answerOperators } from '../../src/cli/operator-requests.js';
 import { joinStatus, metricsText, readableStatus, statusDocument, statusText } from '../../src/cli/status/index.js';
 import { VERSION } from '../../src/cli/version.js';
-import { encodeMessage, joinBuffers } from '../../src/core/entry/index.js';
+import { encodeMessage, joinBuffers } from '../../src/modules/entry/index.js';
 import { systemClock } from '../../src/platform/index.js';
 import { ModelBroker } from '../adapters/pulsar/model-broker.js';
 import { replicator, statusView } from '../cli/status/view.js';

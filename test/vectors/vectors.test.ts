@@ -2,7 +2,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
 import { FILES, FOLDER } from '../../scripts/vectors/files.js';
 import { OPERATIONS, type Vector, vectorsOf } from '../../scripts/vectors/operations.js';
-import { Inner, Outer } from '../../src/core/entry/index.js';
+import { Inner, Outer } from '../../src/modules/entry/index.js';
 
 const read = (file: string) => readFileSync(new URL(file, FOLDER), 'utf8');
 const vectorsIn = (file: string) => Object.values<Vector[]>(JSON.parse(read(file))).flat();

@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { writeEntry } from 'isthmus';
 import type { Producer, PulsarClient } from 'isthmus/adapters/pulsar';
 import type { SourcePosition } from 'isthmus/core';
-import { contains, type HashRange, hashKey } from '../../../src/core/ring/index.js';
+import { contains, type HashRange, hashKey } from '../../../src/modules/ring/index.js';
 
 const PAYLOAD = Buffer.alloc(100, 'x');
 const IN_FLIGHT = 50;

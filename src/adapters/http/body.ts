@@ -1,5 +1,5 @@
 /** Reads message bodies up to a size limit, and parses them as JSON of limited depth. */
-import { IsthmusError } from '../../core/errors.js';
+import { IsthmusError } from '../../modules/errors.js';
 
 /** The deepest accepted nesting of JSON. Messages between clusters have seven levels today; later versions may need more. */
 const MAX_DEPTH = 64;

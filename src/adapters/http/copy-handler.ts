@@ -1,7 +1,7 @@
 /** Answers the requests of replicators: finds the store of each topic, and watches layouts. */
 import { createHash } from 'node:crypto';
-import { IsthmusError, messageOf, show } from '../../core/errors.js';
-import { formatLayout, type Layout } from '../../core/layout/index.js';
+import { IsthmusError, messageOf, show } from '../../modules/errors.js';
+import { formatLayout, type Layout } from '../../modules/layout/index.js';
 import {
   after,
   callHost,

@@ -2,11 +2,12 @@
  * The wire format for replicating entries over HTTP. A request body consists of a four-byte header length, a JSON header, and the
  * entries. The response is JSON.
  */
-import type { Offer, SegmentIdentity } from '../../core/dedup/index.js';
-import { joinBuffers } from '../../core/entry/index.js';
-import { checkInteger, checkVersion, IsthmusError, show } from '../../core/errors.js';
+
 import { integer, list, object, optional, or, plain, position, record, text } from '../../core/forms/index.js';
-import { parseRange } from '../../core/ring/index.js';
+import type { Offer, SegmentIdentity } from '../../modules/dedup-keys/index.js';
+import { joinBuffers } from '../../modules/entry/index.js';
+import { checkInteger, checkVersion, IsthmusError, show } from '../../modules/errors.js';
+import { parseRange } from '../../modules/ring/index.js';
 import type { Send } from '../../ports/index.js';
 import { parseJson } from './body.js';
 import type { CallErrorCode } from './messages.js';

@@ -1,7 +1,8 @@
 /** Deduplicates and stores the entries that replicators of other clusters send. */
-import { type DedupSnapshot, DedupWindow, formatFloors, producerKey } from '../../core/dedup/index.js';
-import { formatSourcePosition, type SourcePosition } from '../../core/entry/index.js';
+
 import { firstEntries } from '../../core/replication/index.js';
+import { type DedupSnapshot, DedupWindow, formatFloors, producerKey } from '../../modules/dedup-keys/internal.js';
+import { formatSourcePosition, type SourcePosition } from '../../modules/entry/index.js';
 import { admit, getOrCreate, RECREATED, SEALED, Sequence, watermarkIn } from '../../platform/index.js';
 import type { CopySegment, CopyStore } from '../../ports/index.js';
 import type { CopyCall, CopySend } from './copy-messages.js';

@@ -10,7 +10,7 @@ import {
   type RefusedTopic,
   readExchangeRequests,
 } from '../../core/convergence/index.js';
-import { checkInteger, IsthmusError, isRecord, show } from '../../core/errors.js';
+import { checkInteger, IsthmusError, isRecord, show } from '../../modules/errors.js';
 import { callHost } from '../../platform/index.js';
 import type { CopyStore, ExchangeHandler } from '../../ports/index.js';
 import { bearerIdentity } from './bearer.js';

@@ -1,5 +1,5 @@
 /** Sends the requests of replicators to one other cluster. */
-import { checkInteger } from '../../core/errors.js';
+import { checkInteger } from '../../modules/errors.js';
 import { after, ConcurrencyLimit, orAborted, systemClock, withTimeLimit } from '../../platform/index.js';
 import { redact } from './bearer.js';
 import { parseJson, readLimited } from './body.js';

@@ -10,7 +10,7 @@ import {
   type RefusedTopic,
   readExchangeResults,
 } from '../../core/convergence/index.js';
-import { checkInteger, IsthmusError, isError, isRecord, show } from '../../core/errors.js';
+import { checkInteger, IsthmusError, isError, isRecord, show } from '../../modules/errors.js';
 import { detached, parseUrl, withSignals } from '../../platform/index.js';
 import type { ExchangeReply, PeerChannel } from '../../ports/index.js';
 import { checkToken, redact } from './bearer.js';

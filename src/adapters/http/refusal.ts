@@ -1,5 +1,5 @@
 /** The errors with which the handler refuses a request. */
-import { IsthmusError } from '../../core/errors.js';
+import { IsthmusError } from '../../modules/errors.js';
 import type { CallErrorCode } from './messages.js';
 
 export class Refusal extends Error {

@@ -1,10 +1,10 @@
 /** Lets a replicator write to a topic of another cluster over HTTP. */
 
 import { randomUUID } from 'node:crypto';
-import { parseFloors, type SegmentIdentity } from '../../core/dedup/index.js';
-import { isRecord } from '../../core/errors.js';
 import { position } from '../../core/forms/index.js';
-import { type Layout, parseLayout } from '../../core/layout/index.js';
+import { parseFloors, type SegmentIdentity } from '../../modules/dedup-keys/internal.js';
+import { isRecord } from '../../modules/errors.js';
+import { type Layout, parseLayout } from '../../modules/layout/index.js';
 import { firstSends, queuedProducer, sizeOf, systemClock, withoutReadBack } from '../../platform/index.js';
 import type { OpenResult, RemoteTopic, Send, SendResult, WatermarkResult } from '../../ports/index.js';
 import { type CopyLane, type EntryLimit, formatStoreCall } from './copy-messages.js';

@@ -1,6 +1,6 @@
 /** Asks another cluster for the layouts and watermarks of many topics with few requests. */
-import { isRecord } from '../../core/errors.js';
-import { parseLayout } from '../../core/layout/index.js';
+import { isRecord } from '../../modules/errors.js';
+import { parseLayout } from '../../modules/layout/index.js';
 import { after, orAborted, systemClock } from '../../platform/index.js';
 import {
   type Answer,

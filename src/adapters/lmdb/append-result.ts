@@ -1,5 +1,5 @@
-import type { Acceptance, OfferAnswer } from '../../core/dedup/index.js';
-import type { SourcePosition } from '../../core/entry/index.js';
+import type { Acceptance, OfferAnswer } from '../../modules/dedup-keys/internal.js';
+import type { SourcePosition } from '../../modules/entry/index.js';
 
 // This public type has its own file so that importing it does not pull in LMDB's typings, which fail to compile in some projects.
 

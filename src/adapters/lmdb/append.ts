@@ -1,7 +1,7 @@
 /** Stores an entry and updates the segment's dedup state in one transaction, so that both are consistent after a crash. */
-import type { Offer } from '../../core/dedup/index.js';
-import { type EntryBuffers, formatSourcePosition, joinBuffers } from '../../core/entry/index.js';
-import { IsthmusError } from '../../core/errors.js';
+import type { Offer } from '../../modules/dedup-keys/index.js';
+import { type EntryBuffers, formatSourcePosition, joinBuffers } from '../../modules/entry/index.js';
+import { IsthmusError } from '../../modules/errors.js';
 import { sizeOf } from '../../platform/index.js';
 import type { AppendResult } from './append-result.js';
 import { entryKey, positionOf } from './entry-keys.js';

@@ -1,4 +1,4 @@
-import { IsthmusError, show } from '../../core/errors.js';
+import { IsthmusError, show } from '../../modules/errors.js';
 
 /** The longest name, in UTF-16 units. LMDB keys have at most 1978 bytes, and a UTF-16 unit needs at most three bytes in UTF-8. */
 const MOST_LENGTH = 512;

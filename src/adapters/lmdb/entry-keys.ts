@@ -2,7 +2,7 @@
  * Keys of stored entries: topic id, segment id and entry id as big-endian numbers, so that entries sort in order. The ledger id
  * of a position is the segment id, which makes positions unique within a topic.
  */
-import type { SourcePosition } from '../../core/entry/index.js';
+import type { SourcePosition } from '../../modules/entry/index.js';
 
 const KEY_BYTES = 20;
 const TWO_32 = 0x1_0000_0000;

@@ -1,7 +1,5 @@
 /** The folder of a store, and its tables. */
 import { compareKeys, open, type RootDatabase } from 'lmdb';
-import type { DedupSnapshot } from '../../core/dedup/index.js';
-import { checkVersion, messageOf, show } from '../../core/errors.js';
 import {
   CommitFailure,
   type Folder,
@@ -10,6 +8,8 @@ import {
   preparedFolder,
   type Table,
 } from '../../lmdb-folder/index.js';
+import type { DedupSnapshot } from '../../modules/dedup-keys/index.js';
+import { checkVersion, messageOf, show } from '../../modules/errors.js';
 import { refusal, refuse } from './checks.js';
 
 export interface TopicRow {

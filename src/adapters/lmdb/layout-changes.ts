@@ -2,8 +2,8 @@
  * Changes a topic's layout. One transaction stores the layout, seals the replaced segments and copies their dedup state, which
  * detects duplicates, to the new segments. So the new segments recognise every entry that the old ones have stored.
  */
-import { IsthmusError, show } from '../../core/errors.js';
-import { formatLayout, type Layout, type Segment } from '../../core/layout/index.js';
+import { IsthmusError, show } from '../../modules/errors.js';
+import { formatLayout, type Layout, type Segment } from '../../modules/layout/index.js';
 import type { Tables } from './environment.js';
 import { type TopicState, unknownSegment } from './topic-state.js';
 import { inheritWindow } from './windows.js';

@@ -1,5 +1,5 @@
 /** Gives a controller read and write access to the layout of a topic in LMDB. */
-import { IsthmusError, messageOf } from '../../core/errors.js';
+import { IsthmusError, messageOf } from '../../modules/errors.js';
 import type { AtomicSegmentHost, CommitResult, LayoutStore } from '../../ports/index.js';
 import type { Tables } from './environment.js';
 import { recordLayout, sealSegments } from './layout-changes.js';

@@ -1,6 +1,6 @@
-import type { SourcePosition } from '../../core/entry/index.js';
-import { IsthmusError, show } from '../../core/errors.js';
 import { SegmentProgress } from '../../core/subscriptions/index.js';
+import type { SourcePosition } from '../../modules/entry/index.js';
+import { IsthmusError, show } from '../../modules/errors.js';
 import { detached } from '../../platform/index.js';
 import type { LockedSubscription } from '../../ports/index.js';
 import type { Tables } from './environment.js';

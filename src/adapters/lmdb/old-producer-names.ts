@@ -2,9 +2,10 @@
  * The first release kept the dedup state of a source segment under a name without the segment's creation time. Without that
  * state, the entries after the last stored cursor would be stored again after an unclean stop.
  */
-import { DedupWindow, producerKey, type SegmentIdentity } from '../../core/dedup/index.js';
-import type { SourcePosition } from '../../core/entry/index.js';
+
 import { readCopy } from '../../core/replication/index.js';
+import { DedupWindow, producerKey, type SegmentIdentity } from '../../modules/dedup-keys/index.js';
+import type { SourcePosition } from '../../modules/entry/index.js';
 import type { TopicState } from './topic-state.js';
 
 /** True if the topic has dedup state of a source segment only under its old name. */

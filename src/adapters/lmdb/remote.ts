@@ -2,8 +2,8 @@
  * The topic as the destination of replication from one source cluster. The transaction that stores an entry also checks whether
  * it is a duplicate. After a failed send, all later ones fail too, because an entry is stored only if its predecessor is.
  */
-import { producerKey, type SegmentIdentity } from '../../core/dedup/index.js';
-import { IsthmusError, messageOf } from '../../core/errors.js';
+import { producerKey, type SegmentIdentity } from '../../modules/dedup-keys/index.js';
+import { IsthmusError, messageOf } from '../../modules/errors.js';
 import { callHost, detached, unavailable, watermarkIn, withoutReadBack } from '../../platform/index.js';
 import type { OpenResult, RemoteProducer, RemoteTopic, Send, SendResult, WatermarkResult } from '../../ports/index.js';
 import { appendEntry, checkSize } from './append.js';

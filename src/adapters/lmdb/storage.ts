@@ -1,6 +1,7 @@
 /** A storage for `openBroker` in an LMDB folder. */
-import { IsthmusError, show } from '../../core/errors.js';
+
 import { type Folder, preparedFolder, type Table } from '../../lmdb-folder/index.js';
+import { IsthmusError, show } from '../../modules/errors.js';
 import { getOrCreate } from '../../platform/index.js';
 import type { BrokerStorage, LogEntry, StorageChange } from '../../ports/index.js';
 import { refuse } from './checks.js';

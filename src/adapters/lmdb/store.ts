@@ -2,8 +2,8 @@
  * A store: a folder with topics. Appends, layout commits, seals and cursor writes resolve once they are on disk, and readers see
  * them only then. So a replicated entry cannot be missing on the source after a power failure.
  */
-import { checkInteger, show } from '../../core/errors.js';
-import { checkStorable, type Layout } from '../../core/layout/index.js';
+import { checkInteger, show } from '../../modules/errors.js';
+import { checkStorable, type Layout } from '../../modules/layout/index.js';
 import { getOrCreate } from '../../platform/index.js';
 import { checkName, refuse } from './checks.js';
 import { Environment, type Tables, type TopicRow } from './environment.js';

@@ -2,10 +2,11 @@
  * The stored rows of one topic, and notifiers for their changes. Rows are always read from the tables, because another process
  * may write them too. Only the parsed layout is cached, until its stored text changes.
  */
-import type { SourcePosition } from '../../core/entry/index.js';
-import { IsthmusError, show } from '../../core/errors.js';
-import { type Layout, parseLayout } from '../../core/layout/index.js';
+
 import { firstEntries } from '../../core/replication/index.js';
+import type { SourcePosition } from '../../modules/entry/index.js';
+import { IsthmusError, show } from '../../modules/errors.js';
+import { type Layout, parseLayout } from '../../modules/layout/index.js';
 import { getOrCreate, Notifier } from '../../platform/index.js';
 import type { ReadLimits, StoredEntry } from '../../ports/index.js';
 import { entryKey, positionOf } from './entry-keys.js';

@@ -1,8 +1,8 @@
 /** A scalable topic in LMDB: its layout, the log and dedup state of each segment, and the replication cursors. */
 
-import type { DedupWindow, Offer } from '../../core/dedup/index.js';
-import type { EntryBuffers, SourcePosition } from '../../core/entry/index.js';
-import { findActiveSegment, type Layout, type Segment } from '../../core/layout/index.js';
+import type { DedupWindow, Offer } from '../../modules/dedup-keys/index.js';
+import type { EntryBuffers, SourcePosition } from '../../modules/entry/index.js';
+import { findActiveSegment, type Layout, type Segment } from '../../modules/layout/index.js';
 import { detached } from '../../platform/index.js';
 import type {
   AtomicSegmentHost,

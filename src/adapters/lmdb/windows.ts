@@ -1,6 +1,6 @@
 /** Loads the dedup state of a segment (one row per producer), and copies it to the segments that replace that segment. */
-import { type DedupSnapshot, DedupWindow, inheritedWindow } from '../../core/dedup/index.js';
-import type { Layout, Segment } from '../../core/layout/index.js';
+import { type DedupSnapshot, DedupWindow, inheritedWindow } from '../../modules/dedup-keys/internal.js';
+import type { Layout, Segment } from '../../modules/layout/index.js';
 import type { Tables } from './environment.js';
 
 export function loadWindow({ windows }: Tables, topicId: number, segmentId: number): DedupWindow {

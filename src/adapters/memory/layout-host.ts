@@ -1,4 +1,4 @@
-import { checkInteger } from '../../core/errors.js';
+import { checkInteger } from '../../modules/errors.js';
 import type { AtomicSegmentHost, LayoutStore } from '../../ports/index.js';
 import type { TopicStore } from './store.js';
 

@@ -1,4 +1,4 @@
-import type { SourcePosition } from '../../core/entry/index.js';
+import type { SourcePosition } from '../../modules/entry/index.js';
 import type { LockedSubscription } from '../../ports/index.js';
 import type { TopicStore } from './store.js';
 

@@ -2,9 +2,10 @@
  * A producer that writes replicated entries to a segment of an in-memory topic. Send results are delivered synchronously. Result
  * callbacks never nest: if a callback sends an entry, that result is delivered after the callback returns.
  */
-import { comparePositions } from '../../core/dedup/index.js';
-import type { SourcePosition } from '../../core/entry/index.js';
-import { IsthmusError } from '../../core/errors.js';
+
+import type { SourcePosition } from '../../modules/entry/index.js';
+import { comparePositions } from '../../modules/entry/index.js';
+import { IsthmusError } from '../../modules/errors.js';
 import { SEALED, sizeOf, tooLarge, unavailable } from '../../platform/index.js';
 import type { RemoteProducer, RemoteSupport, Send, SendResult } from '../../ports/index.js';
 import type { NameHolder, SegmentLog } from './segment-log.js';

@@ -1,6 +1,6 @@
 /** A topic in memory as the destination of replication from one source cluster. */
-import { producerKey } from '../../core/dedup/index.js';
-import { IsthmusError } from '../../core/errors.js';
+import { producerKey } from '../../modules/dedup-keys/index.js';
+import { IsthmusError } from '../../modules/errors.js';
 import { watermarkIn } from '../../platform/index.js';
 import type { RemotePin, RemoteSupport, RemoteTopic, StoredEntry } from '../../ports/index.js';
 import { MemoryProducer } from './producer.js';

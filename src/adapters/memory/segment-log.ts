@@ -2,10 +2,11 @@
  * The stored data of one segment: its entries, its dedup state, and the progress of each subscription. In this file, `place` is
  * the zero-based offset of an entry in the segment. Deleting entries does not change offsets.
  */
-import { DedupWindow } from '../../core/dedup/index.js';
-import { type EntryBuffers, encodeMessage, joinBuffers, type SourcePosition } from '../../core/entry/index.js';
+
 import { type Evidence, entryChecksum } from '../../core/replication/index.js';
 import { SegmentProgress } from '../../core/subscriptions/index.js';
+import { DedupWindow } from '../../modules/dedup-keys/index.js';
+import { type EntryBuffers, encodeMessage, joinBuffers, type SourcePosition } from '../../modules/entry/index.js';
 import { getOrCreate, Notifier } from '../../platform/index.js';
 import type { DeliveredEntry, StoredEntry } from '../../ports/index.js';
 

@@ -1,7 +1,7 @@
 /** The state of one topic: its layout, the logs of its segments and its subscriptions. */
-import { DedupWindow, inheritedWindow } from '../../core/dedup/index.js';
-import { IsthmusError, show } from '../../core/errors.js';
-import type { Layout } from '../../core/layout/index.js';
+import { DedupWindow, inheritedWindow } from '../../modules/dedup-keys/internal.js';
+import { IsthmusError, show } from '../../modules/errors.js';
+import type { Layout } from '../../modules/layout/index.js';
 import { getOrCreate, Notifier } from '../../platform/index.js';
 import type { CursorRecord, LockedSubscription } from '../../ports/index.js';
 import { SegmentLog } from './segment-log.js';

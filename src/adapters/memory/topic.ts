@@ -2,10 +2,10 @@
  * A scalable topic in memory: a layout, a log per segment, dedup state, subscriptions and cursors. Tests, demos and simulations
  * use it, and it is the shortest example of what a host must implement to replicate its own topics.
  */
-import { DedupWindow } from '../../core/dedup/index.js';
-import type { EntryBuffers, SourcePosition } from '../../core/entry/index.js';
-import { IsthmusError, show } from '../../core/errors.js';
-import { findActiveSegment, type Layout, type Segment } from '../../core/layout/index.js';
+import { DedupWindow } from '../../modules/dedup-keys/index.js';
+import type { EntryBuffers, SourcePosition } from '../../modules/entry/index.js';
+import { IsthmusError, show } from '../../modules/errors.js';
+import { findActiveSegment, type Layout, type Segment } from '../../modules/layout/index.js';
 import type {
   AtomicSegmentHost,
   AuditedTopic,

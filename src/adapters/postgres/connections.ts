@@ -1,5 +1,5 @@
 /** Shares the connections of a pool, so that neither a locked key nor a long queue holds up other calls or the leases. */
-import { IsthmusError, show } from '../../core/errors.js';
+import { IsthmusError, show } from '../../modules/errors.js';
 import { after, Backoff, ConcurrencyLimit, systemClock } from '../../platform/index.js';
 import type { Pool, Session } from './pool.js';
 

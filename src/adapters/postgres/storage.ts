@@ -1,6 +1,6 @@
 /** `BrokerStorage` in two tables. Advisory locks order the transactions that use the same keys. */
 import type { Pool as PgPool, QueryResult } from 'pg';
-import { checkInteger, IsthmusError, show } from '../../core/errors.js';
+import { checkInteger, IsthmusError, show } from '../../modules/errors.js';
 import { callHost } from '../../platform/index.js';
 import type { BrokerStorage, StorageChange } from '../../ports/index.js';
 import { Connections } from './connections.js';

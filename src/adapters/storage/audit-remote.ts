@@ -1,7 +1,7 @@
 /** A topic as the destination of a replicator that can open its storage, so that no HTTP is needed. */
-import { DedupWindow, producerKey } from '../../core/dedup/index.js';
-import { joinBuffers } from '../../core/entry/index.js';
-import type { Layout } from '../../core/layout/index.js';
+import { DedupWindow, producerKey } from '../../modules/dedup-keys/index.js';
+import { joinBuffers } from '../../modules/entry/index.js';
+import type { Layout } from '../../modules/layout/index.js';
 import {
   admit,
   firstSends,

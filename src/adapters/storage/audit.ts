@@ -1,7 +1,7 @@
 /** The ports with which a topic is compared with its copies, and repaired. */
-import { joinBuffers } from '../../core/entry/index.js';
-import { IsthmusError, show } from '../../core/errors.js';
-import type { Segment } from '../../core/layout/index.js';
+import { joinBuffers } from '../../modules/entry/index.js';
+import { IsthmusError, show } from '../../modules/errors.js';
+import type { Segment } from '../../modules/layout/index.js';
 import { SEALED, tooLarge } from '../../platform/index.js';
 import type { AuditedTopic, AuditPorts, RepairPorts, StoredEntry, SupervisedTopic } from '../../ports/index.js';
 import { cursorStore } from './cursors.js';

@@ -1,8 +1,8 @@
 /** Opens a storage as the broker of one cluster, and creates and deletes its topics. */
-import type { Codecs } from '../../core/entry/index.js';
-import { checkInteger, IsthmusError, NewerVersionError, show } from '../../core/errors.js';
-import { type CreateLayoutOptions, checkStorable, createLayout } from '../../core/layout/index.js';
-import type { SegmentHash } from '../../core/ring/index.js';
+import type { Codecs } from '../../modules/entry/index.js';
+import { checkInteger, IsthmusError, NewerVersionError, show } from '../../modules/errors.js';
+import { type CreateLayoutOptions, checkStorable, createLayout } from '../../modules/layout/index.js';
+import type { SegmentHash } from '../../modules/ring/index.js';
 import { defaultCodecs, detached, systemClock, timeOfDay } from '../../platform/index.js';
 import type { BrokerStorage, Clock, SubscriptionCluster, TopicListUpdate, WatchIdle } from '../../ports/index.js';
 import { clearDeleted, markDeleted } from './deletion.js';

@@ -5,8 +5,8 @@ import {
   formatSourcePosition,
   type Message,
   readEntry,
-} from '../../core/entry/index.js';
-import { checkInteger, IsthmusError, messageOf, show } from '../../core/errors.js';
+} from '../../modules/entry/index.js';
+import { checkInteger, IsthmusError, messageOf, show } from '../../modules/errors.js';
 import { Sequence } from '../../platform/index.js';
 import type { ReadLimits, StoredEntry } from '../../ports/index.js';
 import { ConsumerProgress } from './consumer-progress.js';

@@ -1,5 +1,5 @@
 /** Deletes a topic in two parts: one transaction ends it, and many short ones delete its entries and records. */
-import { parseLayout } from '../../core/layout/index.js';
+import { parseLayout } from '../../modules/layout/index.js';
 import { aheadKey, BROKER, type BrokerRecord } from './format.js';
 import { seal } from './layouts.js';
 import type { Transaction } from './records.js';

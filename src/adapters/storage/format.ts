@@ -1,6 +1,6 @@
 /** The records that a broker keeps in its storage, and their keys. Each value is JSON. */
-import type { DedupSnapshot } from '../../core/dedup/index.js';
-import { IsthmusError, show } from '../../core/errors.js';
+import type { DedupSnapshot } from '../../modules/dedup-keys/index.js';
+import { IsthmusError, show } from '../../modules/errors.js';
 
 /** The version of the records in this file. Their optional members are absent in what earlier releases have written. */
 export const FORMAT = 1;

@@ -1,7 +1,7 @@
 /** Stores the layouts of a topic. One transaction seals, creates and deletes the segments that a new layout changes. */
-import { DedupWindow, inheritedWindow } from '../../core/dedup/index.js';
-import { checkInteger } from '../../core/errors.js';
-import type { Layout, Segment } from '../../core/layout/index.js';
+import { DedupWindow, inheritedWindow } from '../../modules/dedup-keys/internal.js';
+import { checkInteger } from '../../modules/errors.js';
+import type { Layout, Segment } from '../../modules/layout/index.js';
 import type { AtomicSegmentHost, CommitResult, LayoutStore } from '../../ports/index.js';
 import type { Transaction } from './records.js';
 import type { TopicState, TopicStore } from './topic-store.js';

@@ -1,5 +1,5 @@
 /** Derives the size of each read and transaction from the limits that a storage states. */
-import { checkInteger, IsthmusError } from '../../core/errors.js';
+import { checkInteger, IsthmusError } from '../../modules/errors.js';
 import type { BrokerStorage, ReadLimits, StorageChange } from '../../ports/index.js';
 
 /** Entries stay this far below the limit, because a replicator adds the name of the cluster and a position. */

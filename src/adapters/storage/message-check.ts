@@ -1,6 +1,6 @@
 /** Checks the messages of a send before they are encoded. */
-import type { MessageFields } from '../../core/entry/index.js';
-import { IsthmusError, isRecord, show } from '../../core/errors.js';
+import type { MessageFields } from '../../modules/entry/index.js';
+import { IsthmusError, isRecord, show } from '../../modules/errors.js';
 
 type Rule = readonly [expected: string, holds: (value: unknown) => boolean];
 

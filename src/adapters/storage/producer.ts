@@ -1,4 +1,6 @@
 /** Publishes messages to the active segments of a topic, and follows splits and merges. */
+
+import { writeEntries } from '../../core/routing/index.js';
 import {
   type Codecs,
   type CompressionType,
@@ -7,9 +9,8 @@ import {
   joinBuffers,
   type MessageFields,
   parseEntry,
-} from '../../core/entry/index.js';
-import { checkInteger, IsthmusError, show } from '../../core/errors.js';
-import { writeEntries } from '../../core/routing/index.js';
+} from '../../modules/entry/index.js';
+import { checkInteger, IsthmusError, show } from '../../modules/errors.js';
 import { getOrCreate, within } from '../../platform/index.js';
 import { checkName } from './format.js';
 import { STAMP_BYTES } from './limits.js';

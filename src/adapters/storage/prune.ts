@@ -1,6 +1,7 @@
 /** Deletes the entries and the sealed segments that no subscription needs any more, one segment after the other. */
-import { pruneSegment } from '../../core/layout/index.js';
+
 import { canPrune, recordOf } from '../../core/replication/index.js';
+import { pruneSegment } from '../../modules/layout/index.js';
 import { cursorsOf, movePrunedCursors } from './cursors.js';
 import { parentsFirst, replaceLayout } from './layouts.js';
 import type { Values } from './records.js';

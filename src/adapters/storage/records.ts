@@ -1,5 +1,5 @@
 /** Typed reads, transactions and waits on a storage. */
-import { IsthmusError, show } from '../../core/errors.js';
+import { IsthmusError, show } from '../../modules/errors.js';
 import type { BrokerStorage, Clock, StorageChange } from '../../ports/index.js';
 import { CHANGES, isLeaseKey, type Key } from './format.js';
 import { checkChange, checkKeys, type Limits, limitsOf } from './limits.js';

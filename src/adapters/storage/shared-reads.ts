@@ -1,5 +1,5 @@
 /** Reads records with few queries: reads that come while the storage is busy share the next query. */
-import { IsthmusError } from '../../core/errors.js';
+import { IsthmusError } from '../../modules/errors.js';
 import type { BrokerStorage } from '../../ports/index.js';
 
 const MAX_QUERIES = 4;

@@ -1,5 +1,5 @@
 /** Stores how far a consumer or a replicator has acknowledged each segment. */
-import { show } from '../../core/errors.js';
+import { show } from '../../modules/errors.js';
 import { aheadKey, type Key, type SubscriptionKind, type SubscriptionRecord, type TopicRecord } from './format.js';
 import { hasDeleted, noteRemoval, rolesKey } from './switch-roles.js';
 import type { TopicStore } from './topic-store.js';

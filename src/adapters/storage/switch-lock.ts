@@ -2,8 +2,8 @@
  * Gives a switch access to the subscription of an application. Acknowledgements only ever grow, so a consumer or a second switch
  * that this lock does not notice can cause repeats, but no loss.
  */
-import type { SourcePosition } from '../../core/entry/index.js';
-import { IsthmusError, show } from '../../core/errors.js';
+import type { SourcePosition } from '../../modules/entry/index.js';
+import { IsthmusError, show } from '../../modules/errors.js';
 import { detached, getOrCreate } from '../../platform/index.js';
 import type { LockedSubscription } from '../../ports/index.js';
 import { pagesOf } from './audit.js';

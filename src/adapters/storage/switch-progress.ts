@@ -2,8 +2,9 @@
  * What a switch has acknowledged after the position of a subscription: single entries, and single messages of a batch. Consumers
  * leave those out. Losing this record causes repeats, and no loss.
  */
-import { countMessages, type Message } from '../../core/entry/index.js';
+
 import { isUnacknowledged, SegmentProgress } from '../../core/subscriptions/index.js';
+import { countMessages, type Message } from '../../modules/entry/index.js';
 import type { StoredEntry } from '../../ports/index.js';
 import { aheadKey, type Key, type SubscriptionRecord } from './format.js';
 import type { Records, Values } from './records.js';

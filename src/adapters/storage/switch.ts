@@ -1,5 +1,5 @@
 /** One topic, as far as it is needed to move its consumers to and from this cluster. */
-import { IsthmusError, show } from '../../core/errors.js';
+import { IsthmusError, show } from '../../modules/errors.js';
 import { getOrCreate, Notifier, orAborted, sharedAbortController } from '../../platform/index.js';
 import type {
   FailoverRecord,

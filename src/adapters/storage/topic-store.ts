@@ -1,9 +1,10 @@
 /** Reads the layout and the segments of one topic, and appends entries. All ports of the topic share it. */
-import type { SourcePosition } from '../../core/entry/index.js';
-import { IsthmusError, show } from '../../core/errors.js';
-import { formatLayout, type Layout, parseLayout } from '../../core/layout/index.js';
+
 import { firstEntries } from '../../core/replication/index.js';
-import type { SegmentHash } from '../../core/ring/index.js';
+import type { SourcePosition } from '../../modules/entry/index.js';
+import { IsthmusError, show } from '../../modules/errors.js';
+import { formatLayout, type Layout, parseLayout } from '../../modules/layout/index.js';
+import type { SegmentHash } from '../../modules/ring/index.js';
 import { systemRandom } from '../../platform/index.js';
 import type { ReadLimits, StoredEntry } from '../../ports/index.js';
 import { type SegmentRecord, TopicKeys, type TopicRecord } from './format.js';

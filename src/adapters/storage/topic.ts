@@ -1,6 +1,6 @@
 /** One topic of a broker: what applications call, and the ports for replication. */
-import type { Codecs } from '../../core/entry/index.js';
-import { type Layout, splitSegment } from '../../core/layout/index.js';
+import type { Codecs } from '../../modules/entry/index.js';
+import { type Layout, splitSegment } from '../../modules/layout/index.js';
 import type {
   AtomicSegmentHost,
   AuditedTopic,

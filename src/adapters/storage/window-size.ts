@@ -1,7 +1,7 @@
 /** Keeps a dedup window from growing with each split, merge and new topic of its sources. */
-import type { DedupSnapshot } from '../../core/dedup/index.js';
-import { IsthmusError } from '../../core/errors.js';
-import { overlaps } from '../../core/ring/index.js';
+import type { DedupSnapshot } from '../../modules/dedup-keys/index.js';
+import { IsthmusError } from '../../modules/errors.js';
+import { overlaps } from '../../modules/ring/index.js';
 import type { SegmentRecord } from './format.js';
 import type { Records } from './records.js';
 

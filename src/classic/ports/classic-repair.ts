@@ -1,5 +1,5 @@
-import type { Segment } from '../../core/layout/index.js';
 import type { SendResult } from '../../core/replication/index.js';
+import type { Segment } from '../../modules/layout/index.js';
 import type { OpenResult, SchemaTranslator } from '../../ports/index.js';
 import type { RepairFacts, ReplicatorQueue, SchemaStanding } from '../decide/index.js';
 

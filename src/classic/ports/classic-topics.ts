@@ -1,7 +1,7 @@
 import type { AuditBacklog, TopicLimits } from '../../core/comparison/index.js';
-import type { SourcePosition } from '../../core/entry/index.js';
-import type { Layout, Segment } from '../../core/layout/index.js';
 import type { Creation, TopicShape } from '../../core/topic-creation/index.js';
+import type { SourcePosition } from '../../modules/entry/index.js';
+import type { Layout, Segment } from '../../modules/layout/index.js';
 import type { AuditedTopic, AuditStore } from '../../ports/index.js';
 import type { ReplicatorSigns, TopicTraffic } from '../decide/index.js';
 

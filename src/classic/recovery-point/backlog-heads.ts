@@ -2,8 +2,9 @@
  * Knows whether the backlog of a subscription begins with the copies of a move. New messages can make the standby's backlog just as
  * long, so the sizes do not show that. Those copies come first, so one other entry ends the question until a rewind.
  */
-import { hasReached, type SourcePosition } from '../../core/entry/index.js';
+
 import { prefixOf } from '../../core/subscriptions/index.js';
+import { hasReached, type SourcePosition } from '../../modules/entry/index.js';
 import { beginsWithMoved, type ClassicSide } from '../decide/index.js';
 import type { Site } from './site.js';
 

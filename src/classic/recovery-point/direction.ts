@@ -1,5 +1,5 @@
 /** Watches Pulsar's replicator in one direction, and finds out more when it lags or is absent. */
-import { messageOf } from '../../core/errors.js';
+import { messageOf } from '../../modules/errors.js';
 import { copiesAtEnd, ReplicatorMeter, stallReason } from '../decide/index.js';
 import { expectedOf, replicationOf } from '../topics/index.js';
 import type { Site, WatchOptions } from './site.js';

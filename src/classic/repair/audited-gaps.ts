@@ -1,6 +1,6 @@
 /** The findings of the audit of a classic topic, as a command has seen them when it began. It never closes later ones. */
 import { type AuditEvidence, type Gap, isSameGap, keepsCopies } from '../../core/comparison/index.js';
-import { hasReached, type SegmentPlace } from '../../core/entry/index.js';
+import { hasReached, type SegmentPlace } from '../../modules/entry/index.js';
 import { getOrCreate } from '../../platform/index.js';
 import type { AuditStore } from '../../ports/index.js';
 import {

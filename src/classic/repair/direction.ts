@@ -1,7 +1,7 @@
 /** Compares one direction of a classic topic with the help of its audit, and then sends the missing messages again on request. */
 import { type AuditEvidence, type Gap, messagesIn } from '../../core/comparison/index.js';
-import { type Codecs, later, parseEntry } from '../../core/entry/index.js';
-import { messageOf } from '../../core/errors.js';
+import { type Codecs, later, parseEntry } from '../../modules/entry/index.js';
+import { messageOf } from '../../modules/errors.js';
 import { ConcurrencyLimit, getOrCreate } from '../../platform/index.js';
 import type { DifferingEntry, ReaderOptions } from '../../runtime/audit/index.js';
 import { withVerdict } from '../../runtime/audit/index.js';

@@ -7,6 +7,7 @@
  * 5. Send what is still missing. After a failed send, continue with step 3.
  */
 import { brokerCopyIn, CopyReader, gapAt } from '../../core/comparison/index.js';
+import { rangeAt } from '../../core/subscriptions/index.js';
 import {
   type Codecs,
   hasReached,
@@ -15,10 +16,9 @@ import {
   positionBefore,
   type SegmentPlace,
   type SourcePosition,
-} from '../../core/entry/index.js';
-import { messageOf } from '../../core/errors.js';
-import type { Segment } from '../../core/layout/index.js';
-import { rangeAt } from '../../core/subscriptions/index.js';
+} from '../../modules/entry/index.js';
+import { messageOf } from '../../modules/errors.js';
+import type { Segment } from '../../modules/layout/index.js';
 import { getOrCreate, RETRY, retry } from '../../platform/index.js';
 import type { SchemaTranslation, SendResult } from '../../ports/index.js';
 import type { ReaderOptions, TopicReader } from '../../runtime/audit/index.js';

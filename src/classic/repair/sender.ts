@@ -1,6 +1,6 @@
 /** The producer of a repair on one partition. While it is open, no other repair can send there. */
-import { entryKey, repairedCopy, type SourcePosition } from '../../core/entry/index.js';
-import type { Segment } from '../../core/layout/index.js';
+import { entryKey, repairedCopy, type SourcePosition } from '../../modules/entry/index.js';
+import type { Segment } from '../../modules/layout/index.js';
 import { RETRY, retry } from '../../platform/index.js';
 import type { OpenResult, RemoteProducer, SendResult } from '../../ports/index.js';
 import type { ReaderOptions } from '../../runtime/audit/index.js';

@@ -1,7 +1,8 @@
 /** One attempt of a command on a subscription: what `switch` and `resync` read, and how they store roles. */
-import { isAfter } from '../../core/entry/index.js';
-import { IsthmusError } from '../../core/errors.js';
+
 import { openRuns } from '../../core/subscriptions/index.js';
+import { isAfter } from '../../modules/entry/index.js';
+import { IsthmusError } from '../../modules/errors.js';
 import { allEnded, ConcurrencyLimit } from '../../platform/index.js';
 import type { Clock } from '../../ports/index.js';
 import { eachOnce, withAttempts } from '../../runtime/subscriptions/index.js';

@@ -1,7 +1,8 @@
 /** Compares the subscriptions of a classic topic on two clusters, for the follower and for a switch. */
-import { isAfter, type SourcePosition } from '../../core/entry/index.js';
-import { IsthmusError } from '../../core/errors.js';
+
 import { type ClusterFacts, prefixOf } from '../../core/subscriptions/index.js';
+import { isAfter, type SourcePosition } from '../../modules/entry/index.js';
+import { IsthmusError } from '../../modules/errors.js';
 import { allEnded } from '../../platform/index.js';
 import { type ClassicPlan, ClassicTransfer, isProcessed, laterMarks, type Marks, UNUSED } from '../decide/index.js';
 import type { ClassicPartition } from '../ports/index.js';

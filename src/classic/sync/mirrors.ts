@@ -1,6 +1,7 @@
 /** Creates and removes the subscriptions of standbys. */
-import type { SourcePosition } from '../../core/entry/index.js';
+
 import { isUsed, openRuns, prefixOf } from '../../core/subscriptions/index.js';
+import type { SourcePosition } from '../../modules/entry/index.js';
 import { allEnded } from '../../platform/index.js';
 import {
   type Activation,

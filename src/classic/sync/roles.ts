@@ -2,7 +2,7 @@
  * Keeps the roles of a topic's subscriptions. Each reading of a cluster is followed by one decision of the rule, and the roles are
  * stored from the latest decision. The queries only return its parts.
  */
-import { messageOf } from '../../core/errors.js';
+
 import {
   type ClusterFacts,
   decideRoles,
@@ -10,6 +10,7 @@ import {
   type RoleFacts,
   type StandbyVerdict,
 } from '../../core/subscriptions/index.js';
+import { messageOf } from '../../modules/errors.js';
 import type { Clock } from '../../ports/index.js';
 import {
   type Activation,

@@ -1,5 +1,5 @@
 /** The rounds of the follower in one direction: each creates missing mirrors, compares the clusters, and acknowledges on mirrors. */
-import { messageOf } from '../../core/errors.js';
+import { messageOf } from '../../modules/errors.js';
 import { type Pace, ROUND_MS } from '../decide/index.js';
 import { type Planned, type Snapshot, type StandbyDirection, sumOf } from './direction.js';
 import { createMissing } from './mirrors.js';

@@ -1,6 +1,7 @@
 /** The planned switch for a topic that the brokers replicate themselves, and what a failover would do now. */
-import { IsthmusError } from '../../core/errors.js';
+
 import { isSureMirror, maySwitchUnasked } from '../../core/subscriptions/index.js';
+import { IsthmusError } from '../../modules/errors.js';
 import { allEnded } from '../../platform/index.js';
 import type { SwitchResult } from '../../runtime/subscriptions/index.js';
 import { isSynced, type Replaced, type WatchedSubscription } from '../decide/index.js';

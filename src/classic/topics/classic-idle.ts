@@ -1,5 +1,5 @@
 /** Knows which topics of a pattern must not be loaded (see `isIdleOn`). A topic that was once in use costs no further request. */
-import { messageOf } from '../../core/errors.js';
+import { messageOf } from '../../modules/errors.js';
 import type { ClassicTopics } from '../ports/index.js';
 import { isIdleOn } from './classic-topics.js';
 

@@ -1,6 +1,5 @@
 /** Compares the classic topics of the clusters by the rules of topic creation. Changes nothing. */
 import { lacksPosition, lacksPositionText } from '../../core/comparison/index.js';
-import { messageOf } from '../../core/errors.js';
 import { placeText } from '../../core/health/index.js';
 import {
   type ClassicTopicSettings,
@@ -11,6 +10,7 @@ import {
   namespaceOf,
 } from '../../core/selection/index.js';
 import { CREATION_REASONS, type Creation, decideCreation, type TopicShape } from '../../core/topic-creation/index.js';
+import { messageOf } from '../../modules/errors.js';
 import { getOrCreate } from '../../platform/index.js';
 import type { PlacedFinding } from '../../ports/index.js';
 import type { DirectionPlace } from '../../runtime/supervisor/index.js';

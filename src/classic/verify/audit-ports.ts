@@ -1,7 +1,7 @@
 /** Connects the continuous audit to a classic topic. One of the clusters is far away, so a comparison asks each question once. */
 import { type AuditProgress, BrokerCopies } from '../../core/comparison/index.js';
-import { earliest, hasReached, later, type SegmentPlace, type SourcePosition } from '../../core/entry/index.js';
-import type { Layout } from '../../core/layout/index.js';
+import { earliest, hasReached, later, type SegmentPlace, type SourcePosition } from '../../modules/entry/index.js';
+import type { Layout } from '../../modules/layout/index.js';
 import type { AuditedTopic } from '../../ports/index.js';
 import {
   type AuditorOptions,

@@ -1,14 +1,14 @@
 /** Runs the continuous audit of the classic topics that the clusters replicate themselves. The leader of the source compares. */
 import { lacksPosition, lacksPositionText } from '../../core/comparison/index.js';
-import { messageOf } from '../../core/errors.js';
 import {
   auditConditions,
   type Condition,
   type DirectionAudit,
   notComparedConditions,
 } from '../../core/health/index.js';
-import type { Layout } from '../../core/layout/index.js';
 import { classicSettingsFor, type Selection } from '../../core/selection/index.js';
+import { messageOf } from '../../modules/errors.js';
+import type { Layout } from '../../modules/layout/index.js';
 import { ConcurrencyLimit, getOrCreate, timeOfDay } from '../../platform/index.js';
 import { Auditor, type AuditSettings } from '../../runtime/audit/index.js';
 import type { DirectionPlace } from '../../runtime/supervisor/index.js';

@@ -3,7 +3,7 @@
  * ours. No record says whether a cluster has gone back in time, so the comparison looks at the entries that it has read.
  */
 import { type AuditEvidence, BrokerCopies, lacksPosition } from '../../core/comparison/index.js';
-import type { Layout } from '../../core/layout/index.js';
+import type { Layout } from '../../modules/layout/index.js';
 import { RETRY, retry } from '../../platform/index.js';
 import type { CursorRecord } from '../../ports/index.js';
 import {

@@ -3,8 +3,8 @@
  * the backlogs grow just when those fail.
  */
 import { type AuditBacklog, nextQuotaLookMs, QUOTA_LOOK_MS, quotaStep } from '../../core/comparison/index.js';
-import { messageOf } from '../../core/errors.js';
 import type { Condition } from '../../core/health/index.js';
+import { messageOf } from '../../modules/errors.js';
 import { allEnded, ConcurrencyLimit, getOrCreate, sleepOrAbort } from '../../platform/index.js';
 import type { Clock } from '../../ports/index.js';
 import type { ReplicatedTopics } from '../ports/index.js';

@@ -1,6 +1,6 @@
 /** Finds out where the messages of a classic topic have been published, without reading them all. */
 import { originOf } from '../../core/comparison/index.js';
-import { parseEntry, positionBefore } from '../../core/entry/index.js';
+import { parseEntry, positionBefore } from '../../modules/entry/index.js';
 import type { StoredEntry } from '../../ports/index.js';
 import { type ReaderOptions, TopicReader } from '../../runtime/audit/index.js';
 import type { ReplicatedTopics } from '../ports/index.js';

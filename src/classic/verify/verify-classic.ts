@@ -1,6 +1,6 @@
 /** Verifies a classic topic in each direction in which Pulsar replicates it, or should. */
 import { type Coverage, coverageOf, type ExpectedDirection } from '../../core/comparison/index.js';
-import { messageOf } from '../../core/errors.js';
+import { messageOf } from '../../modules/errors.js';
 import type { VerifyResult } from '../../runtime/audit/index.js';
 import { PATIENCE_MS, STALL_MS, type Verification, withRate } from '../../runtime/operations/index.js';
 import type { ReplicatedTopics } from '../ports/index.js';

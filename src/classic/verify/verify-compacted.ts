@@ -1,6 +1,6 @@
 /** Compares the values that a classic topic has only in its compacted view. Pulsar's replicator never reads that view. */
 import { CompactedKeys } from '../../core/comparison/index.js';
-import type { Segment } from '../../core/layout/index.js';
+import type { Segment } from '../../modules/layout/index.js';
 import { TopicReader } from '../../runtime/audit/index.js';
 import type { Verification } from '../../runtime/operations/index.js';
 import type { ReplicatedTopics } from '../ports/index.js';

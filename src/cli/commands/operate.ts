@@ -3,8 +3,8 @@
  * machine that reaches the clusters.
  */
 import { movedTopicsOn, topicsOn } from '../../adapters/pulsar/cluster/index.js';
-import { messageOf } from '../../core/errors.js';
 import { namespaceOf } from '../../core/selection/index.js';
+import { messageOf } from '../../modules/errors.js';
 import { briefOf } from '../brief.js';
 import type { Config } from '../config/index.js';
 import type { Invocation } from '../invocation.js';

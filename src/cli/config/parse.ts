@@ -2,7 +2,6 @@
 import { dirname, resolve } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import type { z } from 'zod';
-import { messageOf } from '../../core/errors.js';
 import {
   defaultSettings,
   isPattern,
@@ -12,6 +11,7 @@ import {
   type Selection,
   settingsFor,
 } from '../../core/selection/index.js';
+import { messageOf } from '../../modules/errors.js';
 import { type ConfigDocument, isGroup, readDocument } from './document.js';
 import { ConfigError, errorOf, type Fault, type Path, shortened } from './faults.js';
 import { kindOf, type MoveEntry } from './move-schema.js';

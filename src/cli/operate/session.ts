@@ -9,7 +9,7 @@ import {
 } from '../../adapters/pulsar/cluster/index.js';
 import type { StateTopic, StoreName } from '../../adapters/pulsar/index.js';
 import type { ClassicTopics, FollowedTopic } from '../../classic/ports/index.js';
-import { messageOf } from '../../core/errors.js';
+import { messageOf } from '../../modules/errors.js';
 import { getOrCreate } from '../../platform/index.js';
 import type { DirectionOperations, NamedDirection } from '../../ports/private/index.js';
 import type { Call } from '../arguments.js';

@@ -1,6 +1,7 @@
 /** Lets the status work beside processes and monitoring of other versions. */
-import { checkVersion, messageOf } from '../../core/errors.js';
+
 import { problemOf } from '../../core/health/index.js';
+import { checkVersion, messageOf } from '../../modules/errors.js';
 import { STATUS_FORMAT, type StatusDocument } from './document.js';
 
 /** Returns the status of another process. Of a later format, only the name and version of the process are used. */

@@ -1,6 +1,6 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import { isIP } from 'node:net';
-import { messageOf, show } from '../../core/errors.js';
+import { messageOf, show } from '../../modules/errors.js';
 import type { TopicPage } from '../../runtime/index.js';
 import type { StatusDocument } from './document.js';
 import { METRICS_CONTENT_TYPE } from './metrics.js';

@@ -1,9 +1,9 @@
 /** Explains why the destination lacks a message. A message without an explanation is missing. */
-import { entryKey, hasReached, type SourcePosition } from '../entry/index.js';
-import { isLegacy, type Layout, type Segment } from '../layout/index.js';
+import { entryKey, hasReached, type SourcePosition } from '../../modules/entry/index.js';
+import { needsHash, type PartitionHasher } from '../../modules/fit-checks/internal.js';
+import { isLegacy, type Layout, type Segment } from '../../modules/layout/index.js';
+import { classicPartition, contains, type PartitionHash } from '../../modules/ring/index.js';
 import { type CursorRecord, recordOf } from '../replication/index.js';
-import { classicPartition, contains, type PartitionHash } from '../ring/index.js';
-import { needsHash, type PartitionHasher } from '../routing/index.js';
 import type { BrokerCopies } from './broker-copies.js';
 import { keepsCopies } from './gaps.js';
 import { isPartition, type KeptSegment, type Original, type Retention } from './retention.js';

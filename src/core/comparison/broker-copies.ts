@@ -2,8 +2,15 @@
  * Finds the ranges of the source whose copies lack the source position. Pulsar's own replicator copies each partition in order into
  * the partition with the same number. So the originals of such copies lie between those of the copies around them.
  */
-import { hasReached, isAfter, isRepaired, parseEntry, type SegmentPlace, type SourcePosition } from '../entry/index.js';
-import type { Segment } from '../layout/index.js';
+import {
+  hasReached,
+  isAfter,
+  isRepaired,
+  parseEntry,
+  type SegmentPlace,
+  type SourcePosition,
+} from '../../modules/entry/index.js';
+import type { Segment } from '../../modules/layout/index.js';
 import type { StoredEntry } from '../replication/index.js';
 import { type AuditEvidence, type Gap, gapAt } from './gaps.js';
 import { originOf } from './origin.js';

@@ -2,7 +2,7 @@
  * Finds the keys whose value the source has only in its compacted view, and that a reader on the destination does not get. Each
  * cluster compacts at its own time, so a newer message of the key stands in for the copy.
  */
-import { type Codecs, type Entry, parseEntry, readBatch } from '../entry/index.js';
+import { type Codecs, type Entry, parseEntry, readBatch } from '../../modules/entry/index.js';
 import { type LeftOutOptions, whyLeftOut } from './left-out.js';
 
 /** The most keys of one partition that are held in memory. */

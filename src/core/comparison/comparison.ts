@@ -14,11 +14,11 @@ import {
   positionBefore,
   type SegmentPlace,
   type SourcePosition,
-} from '../entry/index.js';
-import { IsthmusError } from '../errors.js';
-import type { Layout, Segment } from '../layout/index.js';
+} from '../../modules/entry/index.js';
+import { IsthmusError } from '../../modules/errors.js';
+import type { Layout, Segment } from '../../modules/layout/index.js';
+import type { PartitionHash, SegmentHash } from '../../modules/ring/index.js';
 import type { StoredEntry } from '../replication/index.js';
-import type { PartitionHash, SegmentHash } from '../ring/index.js';
 import { type Absence, Absences } from './absences.js';
 import type { BrokerCopies } from './broker-copies.js';
 import { type Copy, CopyReader, eachComparedMessage } from './copies.js';

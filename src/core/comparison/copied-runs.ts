@@ -1,5 +1,5 @@
 /** What the copies on one cluster show about the entries of another, whose brokers have sent them. */
-import { isAfter, parseEntry, type SourcePosition } from '../entry/index.js';
+import { isAfter, parseEntry, type SourcePosition } from '../../modules/entry/index.js';
 import type { StoredEntry } from '../replication/index.js';
 import { brokerCopyIn } from './broker-copies.js';
 

@@ -12,11 +12,16 @@ import {
   repairedPosition,
   SENT_AGAIN_PROPERTY,
   type SourcePosition,
-} from '../entry/index.js';
-import type { Segment } from '../layout/index.js';
+} from '../../modules/entry/index.js';
+import {
+  entryKeyHash,
+  entryPartitionHash,
+  messageKeyHash,
+  messagePartitionHash,
+} from '../../modules/fit-checks/internal.js';
+import type { Segment } from '../../modules/layout/index.js';
+import type { PartitionHash, SegmentHash } from '../../modules/ring/index.js';
 import { originalPositionOf, type StoredEntry } from '../replication/index.js';
-import type { PartitionHash, SegmentHash } from '../ring/index.js';
-import { entryKeyHash, entryPartitionHash, messageKeyHash, messagePartitionHash } from '../routing/index.js';
 
 /** A stored copy of a source entry, or of a part of it. */
 export interface Copy {

@@ -9,8 +9,8 @@
  * 3. The original of a copy up to `seen` was stored before the next comparison begins. So that comparison includes it, unless it is
  *    cut short.
  */
-import { hasReached, later, type SegmentPlace, type SourcePosition } from '../entry/index.js';
-import type { Segment } from '../layout/index.js';
+import { hasReached, later, type SegmentPlace, type SourcePosition } from '../../modules/entry/index.js';
+import type { Segment } from '../../modules/layout/index.js';
 import type { StoredEntry } from '../replication/index.js';
 import { brokerCopyIn } from './broker-copies.js';
 import { copyIn } from './copies.js';

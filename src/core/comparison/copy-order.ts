@@ -1,6 +1,6 @@
 /** Finds the copies that a destination has stored after a later message of the same key. */
-import { isLegacy, type Segment } from '../layout/index.js';
-import { contains } from '../ring/index.js';
+import { isLegacy, type Segment } from '../../modules/layout/index.js';
+import { contains } from '../../modules/ring/index.js';
 
 const HASHES = 0x10000;
 

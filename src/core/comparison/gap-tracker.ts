@@ -1,6 +1,6 @@
 /** Carries the gaps through one comparison of the audit: new copies fill them, and missing entries add to them. */
-import { hasReached, positionBefore } from '../entry/index.js';
-import type { Segment } from '../layout/index.js';
+import { hasReached, positionBefore } from '../../modules/entry/index.js';
+import type { Segment } from '../../modules/layout/index.js';
 import type { StoredEntry } from '../replication/index.js';
 import type { AuditProgress } from './audit-progress.js';
 import type { Comparison } from './comparison.js';

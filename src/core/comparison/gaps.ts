@@ -2,7 +2,7 @@
  * The messages of a classic topic that the audit has found missing. The record is also evidence: once the destination has deleted
  * the copies around a gap, nothing else shows that it never had these.
  */
-import { hasReached, isSameEntry, type SegmentPlace, type SourcePosition } from '../entry/index.js';
+import { hasReached, isSameEntry, type SegmentPlace, type SourcePosition } from '../../modules/entry/index.js';
 
 export interface Gap {
   readonly partition: number;

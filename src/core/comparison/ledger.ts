@@ -1,6 +1,6 @@
 /** The state of a comparison for one source ledger: 13 bytes for each entry. */
-import type { Entry } from '../entry/index.js';
-import type { Segment } from '../layout/index.js';
+import type { Entry } from '../../modules/entry/index.js';
+import type { Segment } from '../../modules/layout/index.js';
 
 /** The value of `missing` for an entry that is not compared. */
 export const IGNORED = -0x8000_0000;

@@ -2,7 +2,7 @@
  * Says which messages of the source a comparison leaves out. These rules are written apart from those of the replicator, and every
  * message is counted, so that a wrong rule or a wrong cluster name shows.
  */
-import type { Entry } from '../entry/index.js';
+import type { Entry } from '../../modules/entry/index.js';
 
 /** Why messages of the source were not compared. */
 export type NotComparedReason =

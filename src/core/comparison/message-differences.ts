@@ -1,9 +1,9 @@
 /** Second pass of comparing a topic with its copy: identifies the missing, changed or duplicated messages in the entries that differ. */
-import { entryKey, parseEntry, type SourcePosition } from '../entry/index.js';
-import type { Segment } from '../layout/index.js';
+import { entryKey, parseEntry, type SourcePosition } from '../../modules/entry/index.js';
+import type { Rectangle } from '../../modules/fit-checks/internal.js';
+import type { Segment } from '../../modules/layout/index.js';
+import type { HashRange } from '../../modules/ring/index.js';
 import { readCopy, type StoredEntry } from '../replication/index.js';
-import type { HashRange } from '../ring/index.js';
-import type { Rectangle } from '../routing/index.js';
 import type { Absence } from './absences.js';
 import type { Comparison } from './comparison.js';
 import { CopyReader, eachComparedMessage, partitionHasherOf } from './copies.js';

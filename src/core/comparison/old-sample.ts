@@ -1,5 +1,5 @@
 /** Judges by some consecutive entries whether all before them are older than a time. */
-import { parseEntry } from '../entry/index.js';
+import { parseEntry } from '../../modules/entry/index.js';
 import type { StoredEntry } from '../replication/index.js';
 
 /**

@@ -1,5 +1,5 @@
 /** Says which message a stored entry is, on clusters that copy with Pulsar's own replicator. */
-import { type Entry, parseSourcePosition, repairedPosition, type SourcePosition } from '../entry/index.js';
+import { type Entry, parseSourcePosition, repairedPosition, type SourcePosition } from '../../modules/entry/index.js';
 
 /** Where an entry was first stored. Entries with the same origin and the same publish time are the same messages. */
 export interface Origin {

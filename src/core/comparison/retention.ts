@@ -3,9 +3,9 @@
  * copies of one key pass through the segments in the order of their ids. So a copy was not deleted if every segment that can have
  * stored it has deleted nothing, or still has an older copy.
  */
-import { hasReached, type SegmentPlace, type SourcePosition } from '../entry/index.js';
-import { isFixedPartition, isLegacy, type Layout, type Segment } from '../layout/index.js';
-import { contains, covers } from '../ring/index.js';
+import { hasReached, type SegmentPlace, type SourcePosition } from '../../modules/entry/index.js';
+import { isFixedPartition, isLegacy, type Layout, type Segment } from '../../modules/layout/index.js';
+import { contains, covers } from '../../modules/ring/index.js';
 
 /** The entries that a destination segment still kept after the comparison had read it. */
 export interface KeptSegment {

@@ -2,8 +2,8 @@
  * A long comparison takes the source in slices, so that its memory does not grow with the topic. This file sorts the entries of the
  * destination for one slice, and finds the duplicates and the disorder that span two slices.
  */
-import { earliest, hasReached, type SegmentPlace, type SourcePosition } from '../entry/index.js';
-import type { Segment } from '../layout/index.js';
+import { earliest, hasReached, type SegmentPlace, type SourcePosition } from '../../modules/entry/index.js';
+import type { Segment } from '../../modules/layout/index.js';
 import type { StoredEntry } from '../replication/index.js';
 import type { Comparison } from './comparison.js';
 import { type Copy, copyIn } from './copies.js';

@@ -2,8 +2,9 @@
  * Compares the segment and bucket limits (caps) of the clusters. Also computes the higher limits that apply when a cluster adopts
  * the boundaries of its peers.
  */
+
+import type { Caps, PeerState } from '../../modules/merge-rule/internal.js';
 import type { ControllerState } from './controller-state.js';
-import type { Caps, PeerState } from './peer-state.js';
 
 /** A segment or bucket limit that differs between a peer and this cluster. Reported even if it has blocked no layout change. */
 export interface CapMismatch {

@@ -1,5 +1,5 @@
 /** Chooses the merges for a cluster whose brokers split segments and add buckets by themselves. */
-import type { ColdMarks } from './peer-state.js';
+import type { ColdMarks } from '../../modules/merge-rule/index.js';
 import type { PolicyView } from './policy.js';
 import { thresholdPolicy } from './threshold-policy.js';
 import { RATES, type ThresholdSettings } from './threshold-settings.js';

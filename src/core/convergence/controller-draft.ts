@@ -1,5 +1,5 @@
 /** The state of a layout controller while it handles one event. The state from before the event stays unchanged. */
-import { backoffMs } from '../backoff.js';
+import { backoffMs } from '../../modules/backoff.js';
 import type { ControllerEffect, ControllerReport, ControllerState, PeerRecord } from './controller-state.js';
 
 /** New values for some fields of an object. To remove the value of a field, set it to undefined. */

@@ -1,9 +1,9 @@
 /** Drops the layout controller's cold marks when they can no longer lead to a merge. */
-import { boundariesOf, siblingBoundaries } from '../layout/index.js';
+import { boundariesOf } from '../../modules/join-lattice/internal.js';
+import type { NextShape } from '../../modules/merge-rule/index.js';
+import { type ColdMarks, NO_MARKS, siblingBoundaries } from '../../modules/merge-rule/index.js';
+import { both, standingMarks, without } from '../../modules/merge-rule/internal.js';
 import type { Draft } from './controller-draft.js';
-import { both, standingMarks, without } from './marks.js';
-import type { NextShape } from './next-shape.js';
-import { type ColdMarks, NO_MARKS } from './peer-state.js';
 import { joinedBase, markableShape, statedShape } from './statement.js';
 
 /**

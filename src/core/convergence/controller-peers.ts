@@ -1,12 +1,11 @@
 /** The layout controller's exchange with its peers: what it sends and answers, and what it keeps of their messages. */
-import { show } from '../errors.js';
-import { unionBoundaries } from '../ring/index.js';
+import { show } from '../../modules/errors.js';
+import { isNewer, type PeerState, PROTOCOL_VERSION, standingMarks } from '../../modules/merge-rule/internal.js';
+import { unionBoundaries } from '../../modules/ring/index.js';
 import { foldLimits } from './caps.js';
 import type { Draft } from './controller-draft.js';
 import type { ControllerEvent, PeerRecord } from './controller-state.js';
 import type { ExchangeResult } from './exchange.js';
-import { standingMarks } from './marks.js';
-import { isNewer, type PeerState, PROTOCOL_VERSION } from './peer-state.js';
 import { joinedBase, statedMarks, statedShape } from './statement.js';
 
 /**

@@ -1,13 +1,20 @@
 /** Turns the requests of an operator or of the load policy into boundaries to add, and into cold marks. */
-import { IsthmusError, show } from '../errors.js';
-import { rebucketSegment, type Segment, shapeOf, siblingBoundaries, splitSegment } from '../layout/index.js';
-import { equalBoundaries, FULL_RANGE, overlaps, unionBoundaries } from '../ring/index.js';
+import { IsthmusError, show } from '../../modules/errors.js';
+import { shapeOf } from '../../modules/join-lattice/index.js';
+import { rebucketSegment, type Segment, splitSegment } from '../../modules/layout/index.js';
+import { siblingBoundaries } from '../../modules/merge-rule/index.js';
+import {
+  equalMarks,
+  marksDownTo,
+  type ShapeDifference,
+  withAdded,
+  without,
+} from '../../modules/merge-rule/internal.js';
+import { equalBoundaries, FULL_RANGE, overlaps, unionBoundaries } from '../../modules/ring/index.js';
 import { effectiveCaps } from './caps.js';
 import type { Draft } from './controller-draft.js';
 import { setManualMarks } from './controller-marks.js';
 import type { ManualOperation } from './controller-state.js';
-import { equalMarks, marksDownTo, without } from './marks.js';
-import { type ShapeDifference, withAdded } from './next-shape.js';
 import type { PolicyDecision } from './policy.js';
 import { heardStates, joinedBase, markableShape, statedShape, unheardPeers } from './statement.js';
 import { excessOf, splitWish, wishOf } from './wish.js';

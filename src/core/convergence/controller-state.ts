@@ -2,11 +2,13 @@
  * The controller of one topic on one cluster: its state, the events that it receives, and the effects that it emits.
  * `stepController` computes the next state. Time and random numbers are fields of the events.
  */
-import type { Layout, Operation, Shape } from '../layout/index.js';
-import type { HashRange } from '../ring/index.js';
+
+import type { Shape } from '../../modules/join-lattice/index.js';
+import type { Layout } from '../../modules/layout/index.js';
+import type { Caps, ColdMarks, PeerState, ShapeDifference } from '../../modules/merge-rule/internal.js';
+import type { HashRange } from '../../modules/ring/index.js';
+import type { Operation } from '../layout-changes/index.js';
 import type { ExchangeResult } from './exchange.js';
-import type { ShapeDifference } from './next-shape.js';
-import type { Caps, ColdMarks, PeerState } from './peer-state.js';
 import type { PolicyDecision } from './policy.js';
 
 /** The options of a controller. Times are in milliseconds. */

@@ -3,8 +3,21 @@
  * next change towards it. When no change remains, the controller answers the pending requests from peer clusters.
  */
 
-import { applyShape, equalShapes, goalShape, type Layout, planOperations, shapeOf } from '../layout/index.js';
-import { unionBoundaries } from '../ring/index.js';
+import { equalShapes, shapeOf } from '../../modules/join-lattice/index.js';
+import type { Layout } from '../../modules/layout/index.js';
+import { NO_MARKS } from '../../modules/merge-rule/index.js';
+import {
+  both,
+  DEFAULT_BUCKET_LIMIT,
+  demandedBoundaries,
+  marksDownTo,
+  type NextShape,
+  nextShape,
+  withAdded,
+  withoutMarks,
+} from '../../modules/merge-rule/internal.js';
+import { unionBoundaries } from '../../modules/ring/index.js';
+import { applyShape, goalShape, planOperations } from '../layout-changes/index.js';
 import { foldLimits } from './caps.js';
 import { Draft } from './controller-draft.js';
 import { dropFallenMarks, dropMarksBetweenNoSiblings, setManualMarks } from './controller-marks.js';
@@ -20,9 +33,6 @@ import {
 } from './controller-peers.js';
 import { act, operate } from './controller-requests.js';
 import type { ControllerEvent, ControllerOptions, ControllerState, ControllerStep } from './controller-state.js';
-import { both, marksDownTo, withoutMarks } from './marks.js';
-import { DEFAULT_BUCKET_LIMIT, demandedBoundaries, type NextShape, nextShape, withAdded } from './next-shape.js';
-import { NO_MARKS } from './peer-state.js';
 import { alteredGoal, outsideChanges } from './plan-goal.js';
 import type { PolicyDecision } from './policy.js';
 import { heardStates, localMarks, sameStatement, statedShape, undrainedSegments, unheardPeers } from './statement.js';

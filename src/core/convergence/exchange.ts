@@ -1,6 +1,6 @@
 /** The protocol between the layout controllers of two clusters: a request carries the sender's state, a result answers it. */
-import type { IsthmusError } from '../errors.js';
-import type { PeerState } from './peer-state.js';
+import type { IsthmusError } from '../../modules/errors.js';
+import type { PeerState } from '../../modules/merge-rule/internal.js';
 
 /** A layout update: the request in which a cluster sends its layout state for one topic to a peer. */
 export interface ExchangeRequest {

@@ -7,15 +7,7 @@ export { lastingMerges } from './cold-merges.js';
 export * from './controller.js';
 export type * from './controller-state.js';
 export * from './exchange.js';
-export {
-  DEFAULT_BUCKET_LIMIT,
-  type NextShape,
-  type NextShapeInput,
-  nextShape,
-  type ShapeDifference,
-} from './next-shape.js';
 export * from './parse-state.js';
-export * from './peer-state.js';
 export type * from './policy.js';
 export { heardStates, joinedBase, statedShape } from './statement.js';
 export * from './status.js';

@@ -3,9 +3,17 @@
  * comes from another cluster before it is used: an error names the field and the rule. Unknown fields are ignored, and null
  * counts as an absent field. The time is linear in the size of the input.
  */
-import { checkInteger, checkVersion, IsthmusError, isRecord, show } from '../errors.js';
-import { parseShape, type Shape, siblingBoundaries } from '../layout/index.js';
-import { parseBoundaries, parseRange, RING_END } from '../ring/index.js';
+import { checkInteger, checkVersion, IsthmusError, isRecord, show } from '../../modules/errors.js';
+import { parseShape, type Shape } from '../../modules/join-lattice/index.js';
+import { siblingBoundaries } from '../../modules/merge-rule/index.js';
+import {
+  type BucketMarks,
+  type Caps,
+  type ColdMarks,
+  type PeerState,
+  PROTOCOL_VERSION,
+} from '../../modules/merge-rule/internal.js';
+import { parseBoundaries, parseRange, RING_END } from '../../modules/ring/index.js';
 import {
   EXCHANGE_ERRORS,
   type ExchangeErrorCode,
@@ -13,7 +21,6 @@ import {
   type ExchangeResult,
   type RefusedTopic,
 } from './exchange.js';
-import { type BucketMarks, type Caps, type ColdMarks, type PeerState, PROTOCOL_VERSION } from './peer-state.js';
 
 /** The longest name of a cluster, in UTF-16 code units. */
 const MAX_CLUSTER_LENGTH = 255;

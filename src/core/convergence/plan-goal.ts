@@ -1,16 +1,9 @@
 /** Detects external layout changes, such as merges made with Pulsar's admin tools, and updates the controller's target shape. */
-import {
-  boundariesOf,
-  joinShapes,
-  type Layout,
-  type Operation,
-  type Segment,
-  type Shape,
-  shapeOf,
-} from '../layout/index.js';
-import { equalBoundaries, equalRanges, equalWidthSplits } from '../ring/index.js';
-import { without } from './marks.js';
-import { mergeAt } from './next-shape.js';
+import { boundariesOf, joinShapes, type Shape, shapeOf } from '../../modules/join-lattice/internal.js';
+import type { Layout, Segment } from '../../modules/layout/index.js';
+import { mergeAt, without } from '../../modules/merge-rule/internal.js';
+import { equalBoundaries, equalRanges, equalWidthSplits } from '../../modules/ring/index.js';
+import type { Operation } from '../layout-changes/index.js';
 
 export interface OutsideChanges {
   /** Segment boundaries removed by merges that this controller did not request. */

@@ -3,8 +3,8 @@
  * immediately, unless the layout would exceed the limits of any cluster. It does not merge segments, but marks boundaries as no
  * longer needed (cold).
  */
-import type { Layout } from '../layout/index.js';
-import type { Caps, ColdMarks } from './peer-state.js';
+import type { Layout } from '../../modules/layout/index.js';
+import type { Caps, ColdMarks } from '../../modules/merge-rule/internal.js';
 
 /** The average traffic of one segment, as measured by the host. Rates are per second. */
 export interface SegmentLoad {

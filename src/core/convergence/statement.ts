@@ -1,9 +1,17 @@
 /** Builds the state that a controller sends to its peers: the shape, the cold marks and the topic's initial boundaries. */
-import { equalShapes, goalShape, joinShapes, type Segment, type Shape, shapeOf } from '../layout/index.js';
-import { equalBoundaries, unionBoundaries } from '../ring/index.js';
+import { equalShapes, joinShapes, type Shape, shapeOf } from '../../modules/join-lattice/index.js';
+import type { Segment } from '../../modules/layout/index.js';
+import {
+  type ColdMarks,
+  equalMarks,
+  NO_MARKS,
+  type PeerState,
+  standingMarks,
+  uniteMarks,
+} from '../../modules/merge-rule/internal.js';
+import { equalBoundaries, unionBoundaries } from '../../modules/ring/index.js';
+import { goalShape } from '../layout-changes/index.js';
 import type { ControllerState } from './controller-state.js';
-import { equalMarks, standingMarks, uniteMarks } from './marks.js';
-import { type ColdMarks, NO_MARKS, type PeerState } from './peer-state.js';
 
 /** The shape that a controller reports to its peers: the target shape during a multi-step change, otherwise the current one. */
 export function statedShape({ goal, layout }: Pick<ControllerState, 'goal' | 'layout'>): Shape {

@@ -1,9 +1,10 @@
 /** The status of a layout controller and its peers. */
-import { equalCells, joinShapes, type Segment, type Shape } from '../layout/index.js';
-import { type HashRange, overlaps } from '../ring/index.js';
+import { equalCells, joinShapes, type Shape } from '../../modules/join-lattice/internal.js';
+import type { Segment } from '../../modules/layout/index.js';
+import type { Caps, ColdMarks } from '../../modules/merge-rule/internal.js';
+import { type HashRange, overlaps } from '../../modules/ring/index.js';
 import { type CapMismatch, effectiveCaps } from './caps.js';
 import type { ControllerState } from './controller-state.js';
-import type { Caps, ColdMarks } from './peer-state.js';
 import { heardStates, localMarks, statedShape, undrainedSegments, unheardPeers } from './statement.js';
 
 /** What a layout controller knows of one peer, and where their boundaries differ. */

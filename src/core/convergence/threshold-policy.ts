@@ -3,9 +3,11 @@
  * merges only the least loaded pair of segments, but this policy sets a cold mark on every pair with low load. A merge needs the
  * marks of all clusters, so clusters that each marked only one pair might never agree.
  */
-import { isLegacy, type Layout, type Segment, shapeOf, siblingBoundaries } from '../layout/index.js';
-import { equalWidthSplits, unionBoundaries } from '../ring/index.js';
-import { NO_MARKS } from './peer-state.js';
+
+import { shapeOf } from '../../modules/join-lattice/index.js';
+import { isLegacy, type Layout, type Segment } from '../../modules/layout/index.js';
+import { NO_MARKS, siblingBoundaries } from '../../modules/merge-rule/index.js';
+import { equalWidthSplits, unionBoundaries } from '../../modules/ring/index.js';
 import type { LocalPolicy, PolicyDecision, PolicyView, SegmentLoad } from './policy.js';
 import { RATES, resolveThresholds, type ThresholdSettings } from './threshold-settings.js';
 

@@ -2,7 +2,7 @@
  * The settings of the threshold-based auto-scaling policy, with the names and defaults of Pulsar brokers (PIP-483, PIP-486).
  * Times are in milliseconds. Creating a policy fails if its settings would make segments alternate between splitting and merging.
  */
-import { checkInteger, IsthmusError, show } from '../errors.js';
+import { checkInteger, IsthmusError, show } from '../../modules/errors.js';
 
 /** The settings of `thresholdPolicy`. Rates are per second and per segment, times are milliseconds. */
 export interface ThresholdSettings {

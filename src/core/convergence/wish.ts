@@ -1,8 +1,9 @@
 /** Computes the segment and bucket boundaries to add for an auto-scaling decision or an operator command. */
-import type { Layout, Segment, Shape } from '../layout/index.js';
-import { equalWidthSplits, midpoint, RING_END, unionBoundaries } from '../ring/index.js';
-import type { ShapeDifference } from './next-shape.js';
-import type { Caps } from './peer-state.js';
+
+import type { Shape } from '../../modules/join-lattice/index.js';
+import type { Layout, Segment } from '../../modules/layout/index.js';
+import type { Caps, ShapeDifference } from '../../modules/merge-rule/internal.js';
+import { equalWidthSplits, midpoint, RING_END, unionBoundaries } from '../../modules/ring/index.js';
 import type { PolicyDecision } from './policy.js';
 
 export function wishOf(layout: Layout, action: NonNullable<PolicyDecision['action']>): ShapeDifference {

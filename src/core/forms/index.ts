@@ -1,6 +1,6 @@
 /** Describes stored JSON. One description, a form, both writes a value and checks it when it is read. */
-import { entryKey, formatSourcePosition, parseSourcePosition, type SourcePosition } from '../entry/index.js';
-import { checkInteger, checkVersion, IsthmusError, isRecord, show } from '../errors.js';
+import { entryKey, formatSourcePosition, parseSourcePosition, type SourcePosition } from '../../modules/entry/index.js';
+import { checkInteger, checkVersion, IsthmusError, isRecord, show } from '../../modules/errors.js';
 
 export interface Form<T> {
   format(value: T): unknown;

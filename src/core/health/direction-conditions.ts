@@ -1,5 +1,5 @@
 /** Finds what is wrong with one direction of a topic. */
-import { messageOf } from '../errors.js';
+import { messageOf } from '../../modules/errors.js';
 import type { DirectionFacts, SegmentFacts } from './facts.js';
 import { BEHIND_MS } from './lag.js';
 import { lossConditions } from './loss-conditions.js';

@@ -1,5 +1,5 @@
 /** Turns the losses and the steps back in time that the cursors report into conditions. They stand until an operator accepts them. */
-import { formatSourcePosition, hasReached, LAST_ID, type SourcePosition } from '../entry/index.js';
+import { formatSourcePosition, hasReached, LAST_ID, type SourcePosition } from '../../modules/entry/index.js';
 import { DELETED_PARENTS, RESTORED_REMOTE, UNCHECKED_PRUNING } from '../replication/index.js';
 import type { DirectionFacts, SegmentFacts, SegmentLoss, StepBackFacts } from './facts.js';
 import { commandFor } from './remedies.js';

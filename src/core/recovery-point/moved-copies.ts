@@ -1,5 +1,5 @@
 /** No replicator sends the copies of a move on, so a standby lacks them. They are the first entries of their topic. */
-import { hasReached, type SourcePosition } from '../entry/index.js';
+import { hasReached, type SourcePosition } from '../../modules/entry/index.js';
 
 /** The copies of a move name their source as `CLUSTER:TENANT/NAMESPACE/TOPIC`. */
 export function isMoveOrigin(replicatedFrom: string | undefined): boolean {

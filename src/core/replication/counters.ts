@@ -1,6 +1,6 @@
 /** The counters of a replicator, with names from the section "Monitoring" of PIP-495. */
-import type { IsthmusErrorCode } from '../errors.js';
-import type { SkipReason } from '../routing/index.js';
+import type { IsthmusErrorCode } from '../../modules/errors.js';
+import type { SkipReason } from '../../modules/fit-checks/internal.js';
 
 /** The error codes that an entry's content can cause. On these errors, the entry is held and blocks its segment. */
 export const UNSENDABLE = [

@@ -2,7 +2,7 @@
  * A rate limiter shared by many segments. It limits bytes per second, messages per second and concurrent operations. Requests are
  * granted in FIFO order, so that neither large nor small requests starve.
  */
-import { IsthmusError, show } from '../errors.js';
+import { IsthmusError, show } from '../../modules/errors.js';
 
 /** The settings of a rate limiter. Each value must be at least 1; an omitted value means unlimited. */
 export interface RateLimitSettings {

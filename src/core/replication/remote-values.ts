@@ -1,8 +1,8 @@
 /** The request and response types that a replicator exchanges with a remote topic. */
-import type { Offer } from '../dedup/index.js';
-import type { EntryBuffers, SourcePosition } from '../entry/index.js';
-import type { Segment } from '../layout/index.js';
-import type { RemoteLayout } from '../routing/index.js';
+import type { Offer } from '../../modules/dedup-keys/index.js';
+import type { EntryBuffers, SourcePosition } from '../../modules/entry/index.js';
+import type { RemoteLayout } from '../../modules/fit-checks/index.js';
+import type { Segment } from '../../modules/layout/index.js';
 
 /** An entry of a segment, in the form in which it is stored. Its bytes must not change after they were given to a replicator. */
 export interface StoredEntry {

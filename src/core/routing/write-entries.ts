@@ -1,5 +1,10 @@
-import { type EntryBuffers, type MessageFields, type WriteEntryOptions, writeEntry } from '../entry/index.js';
-import { findActiveSegment, type Layout } from '../layout/index.js';
+import {
+  type EntryBuffers,
+  type MessageFields,
+  type WriteEntryOptions,
+  writeEntry,
+} from '../../modules/entry/index.js';
+import { findActiveSegment, type Layout } from '../../modules/layout/index.js';
 import {
   bucketHash,
   bucketIndex,
@@ -9,7 +14,7 @@ import {
   type SegmentHash,
   segmentHash,
   withSegmentHash,
-} from '../ring/index.js';
+} from '../../modules/ring/index.js';
 
 /**
  * Batches a producer's messages into entries, grouped by segment and bucket, so that replicators can copy the entries verbatim.

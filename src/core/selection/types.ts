@@ -1,4 +1,4 @@
-import type { PartitionHash } from '../ring/index.js';
+import type { PartitionHash } from '../../modules/ring/index.js';
 import type { GivenSettings, Rate } from './topic-settings.js';
 
 /**

@@ -1,5 +1,5 @@
 /** Bitmaps of the unacknowledged messages of a batch, in signed 64-bit words. Without a bitmap, all are unacknowledged. */
-import { countMessages } from '../entry/index.js';
+import { countMessages } from '../../modules/entry/index.js';
 import type { StoredEntry } from '../replication/index.js';
 
 /** An entry that a subscription has not acknowledged, or only partly. */

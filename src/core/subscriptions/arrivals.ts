@@ -7,7 +7,7 @@ import {
   isSameEntry,
   parseSourcePosition,
   type SourcePosition,
-} from '../entry/index.js';
+} from '../../modules/entry/index.js';
 import { type CopyRun, type CursorRecord, sourceStepBacksOf } from '../replication/index.js';
 
 /** An entry that replication has passed without copying it. */

@@ -1,5 +1,5 @@
 /** Sets of entries by their identity on all clusters. */
-import type { SourcePosition } from '../entry/index.js';
+import type { SourcePosition } from '../../modules/entry/index.js';
 
 /** Where an entry was first stored. A restored or rebuilt cluster repeats positions, so the publish time belongs to it. */
 export interface Identity {

@@ -4,8 +4,8 @@
  *
  * A copy names neither its source segment nor the history of its source. So it is judged by its position and its publish time.
  */
-import { LAST_ID, type SourcePosition } from '../entry/index.js';
-import type { Layout } from '../layout/index.js';
+import { LAST_ID, type SourcePosition } from '../../modules/entry/index.js';
+import type { Layout } from '../../modules/layout/index.js';
 import {
   type CursorRecord,
   createdAtMsOf,

@@ -2,7 +2,7 @@
  * The plan of every transfer. It takes the entries of the destination in stored order, each with the verdict of some evidence, and
  * returns the acknowledgements. Its memory depends on the number of gaps, and not on the number of entries.
  */
-import { hasReached, isAfter, type SourcePosition } from '../entry/index.js';
+import { hasReached, isAfter, type SourcePosition } from '../../modules/entry/index.js';
 import { countUnacknowledged, type DeliveredEntry } from './ack-set.js';
 import {
   appendRange,

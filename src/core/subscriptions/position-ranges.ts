@@ -1,5 +1,5 @@
 /** Sets of positions in one segment. Their size depends on the number of gaps, and not on the number of entries. */
-import { hasReached, type SourcePosition } from '../entry/index.js';
+import { hasReached, type SourcePosition } from '../../modules/entry/index.js';
 
 /** The positions after the first one, up to the second. Undefined is the start of the segment. */
 export type Range = readonly [after: SourcePosition | undefined, through: SourcePosition];

@@ -2,7 +2,7 @@
  * A summary of a partition of the destination of a move: which originals each stretch of it has. It holds for every subscription,
  * so a pass need not read a stretch whose originals are all consumed, or whose acknowledgements have not changed.
  */
-import { hasReached, type SourcePosition } from '../entry/index.js';
+import { hasReached, type SourcePosition } from '../../modules/entry/index.js';
 
 /** The lowest and the highest of some positions. */
 export type Bounds = readonly [first: SourcePosition, last: SourcePosition];

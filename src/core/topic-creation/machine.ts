@@ -3,8 +3,8 @@
  * and acts on the result. At most one replicator runs at a time. After a create request, replication starts only once a new
  * look-up confirms that the remote topic exists.
  */
-import { backoffMs } from '../backoff.js';
-import { IsthmusError, show } from '../errors.js';
+import { backoffMs } from '../../modules/backoff.js';
+import { IsthmusError, show } from '../../modules/errors.js';
 import type { CreationPhase } from './cells.js';
 import { type CreationDecision, decideCreation, type ReplicationScope } from './decide.js';
 import type { CreationEvent, CreationOptions, CreationState, CreationStep, Drawn } from './events.js';

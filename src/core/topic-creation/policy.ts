@@ -1,5 +1,5 @@
 /** The options that say whether topics and partitions may be created on the remote, as in Pulsar's proposal PIP-370. */
-import { IsthmusError, show } from '../errors.js';
+import { IsthmusError, show } from '../../modules/errors.js';
 
 /** All values of `OnPartitionMismatch`. */
 export const ON_PARTITION_MISMATCH = Object.freeze(['stop', 'expand', 'replicateMatching'] as const);

@@ -1,6 +1,6 @@
 /** IP addresses and ranges as bytes, so that the spelling of an address cannot affect a check. */
 import { isIPv4, isIPv6 } from 'node:net';
-import { IsthmusError, show } from '../../core/errors.js';
+import { IsthmusError, show } from '../../modules/errors.js';
 
 /** The bytes of an address, big-endian: 4 for IPv4, 16 for IPv6. */
 export type AddressBytes = readonly number[];

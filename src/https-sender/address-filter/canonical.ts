@@ -3,7 +3,7 @@
  * Errors do not show the URL, because it may contain secrets.
  */
 import { posix } from 'node:path';
-import { IsthmusError } from '../../core/errors.js';
+import { IsthmusError } from '../../modules/errors.js';
 import { formatAddress, parseAddress } from './address.js';
 import { formsOf } from './forms.js';
 

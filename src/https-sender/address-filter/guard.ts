@@ -4,7 +4,7 @@
  * itself and of cloud metadata services are denied.
  */
 import { isIP } from 'node:net';
-import { checkInteger, IsthmusError, show } from '../../core/errors.js';
+import { checkInteger, IsthmusError, show } from '../../modules/errors.js';
 import { type AddressBytes, type AddressRange, contains, formatAddress, parseAddress, parseRange } from './address.js';
 import { canonicalHost, MAX_PORT } from './canonical.js';
 import { formsOf, isMapped } from './forms.js';

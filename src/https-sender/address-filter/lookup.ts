@@ -4,7 +4,7 @@
  */
 
 import { isIP, type LookupFunction } from 'node:net';
-import { isError } from '../../core/errors.js';
+import { isError } from '../../modules/errors.js';
 import { canonicalHost } from './canonical.js';
 import type { Guard, RefusalReason } from './guard.js';
 

@@ -11,7 +11,7 @@ import {
   type KeyObject,
   randomBytes,
 } from 'node:crypto';
-import { IsthmusError } from '../../core/errors.js';
+import { IsthmusError } from '../../modules/errors.js';
 import { fromBase64, lengthPrefixed } from './bytes.js';
 
 const NONCE_BYTES = 12;

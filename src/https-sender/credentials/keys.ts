@@ -2,7 +2,7 @@
  * The credential keys of a node. The current key encrypts and decrypts. After a change of the master secret, the previous key
  * still decrypts older credentials.
  */
-import { IsthmusError } from '../../core/errors.js';
+import { IsthmusError } from '../../modules/errors.js';
 import { type Binding, CredentialKey, type Envelope } from './key.js';
 import { isStrongSecret } from './rules.js';
 

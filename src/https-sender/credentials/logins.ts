@@ -1,4 +1,4 @@
-import { IsthmusError } from '../../core/errors.js';
+import { IsthmusError } from '../../modules/errors.js';
 import type { Binding } from './key.js';
 import type { CredentialKeys, OpenFailure } from './keys.js';
 import type { SealedRemote } from './reencrypt.js';

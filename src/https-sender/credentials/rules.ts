@@ -1,5 +1,5 @@
 /** Validates the fields of a credential. Errors quote only names and IDs: other fields may contain a misplaced password. */
-import { IsthmusError, show } from '../../core/errors.js';
+import { IsthmusError, show } from '../../modules/errors.js';
 import { fromBase64 } from './bytes.js';
 
 /** The allowed length of a password in bytes of UTF-8. Target servers hash passwords with bcrypt, which supports at most 72. */

@@ -2,7 +2,7 @@
  * Limits each key to 2^30 password encryptions, to keep a collision of the random 96-bit nonces unlikely. A refused password
  * change also counts towards the limit, because its ciphertext has already been written to the cluster's replicated log.
  */
-import { IsthmusError, show } from '../../core/errors.js';
+import { IsthmusError, show } from '../../modules/errors.js';
 
 /** The maximum number of encryptions per key. After that, the key can only decrypt. */
 export const SEAL_LIMIT = 2 ** 30;

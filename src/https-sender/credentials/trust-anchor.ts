@@ -1,6 +1,6 @@
 /** A short text that identifies the certificates that a remote trusts. Credentials are bound to it. */
 import { createHash, X509Certificate } from 'node:crypto';
-import { IsthmusError } from '../../core/errors.js';
+import { IsthmusError } from '../../modules/errors.js';
 import { fromBase64 } from './bytes.js';
 
 const SYSTEM_ROOTS = 'system-roots';

@@ -1,5 +1,5 @@
 /** Parses the body of a batch as strictly as a target server: one invalid message refuses the whole batch. */
-import { isRecord } from '../../core/errors.js';
+import { isRecord } from '../../modules/errors.js';
 import { errorAnswer, type TargetAnswer } from './answers.js';
 
 /** A message that a target server has received in a batch. */

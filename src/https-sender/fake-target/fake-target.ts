@@ -8,7 +8,7 @@ import { createServer, type Server } from 'node:https';
 import type { AddressInfo } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
-import { IsthmusError } from '../../core/errors.js';
+import { IsthmusError } from '../../modules/errors.js';
 import { defaultCodecs, detached } from '../../platform/index.js';
 import type { TargetAnswer } from './answers.js';
 import { decode, type SentMessage } from './batch.js';

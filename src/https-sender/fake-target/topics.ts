@@ -1,5 +1,5 @@
 /** The topics, users and settings of a target server. All fields may be changed while the server runs. */
-import { IsthmusError, show } from '../../core/errors.js';
+import { IsthmusError, show } from '../../modules/errors.js';
 import type { SentMessage } from './batch.js';
 
 /** A child topic, as a target server lists it. */

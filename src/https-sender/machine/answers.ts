@@ -1,5 +1,5 @@
 /** Builds requests to a target server and parses its responses. A response in an unknown format is attributed to a proxy. */
-import { isRecord } from '../../core/errors.js';
+import { isRecord } from '../../modules/errors.js';
 import type { HttpAnswer, HttpOutcome, SenderRequest } from './ports.js';
 
 const PRODUCE_ANSWER_BYTES = 64 * 1024;

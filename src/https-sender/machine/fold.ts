@@ -1,6 +1,6 @@
 /** Aggregates the check results of all cluster members, and the partition reports of a replication link. */
 
-import { show } from '../../core/errors.js';
+import { show } from '../../modules/errors.js';
 import { CHECK_STATUS, type CheckClass, type CheckWarning, type MemberReport } from './member-check.js';
 import type { PartitionReport } from './partition-report.js';
 import type { ParentTopic } from './ports.js';

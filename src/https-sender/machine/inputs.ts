@@ -1,4 +1,4 @@
-import { checkInteger, IsthmusError, show } from '../../core/errors.js';
+import { checkInteger, IsthmusError, show } from '../../modules/errors.js';
 import type { Slab, StoredLink } from './ports.js';
 
 const TOPIC_NAME = /^[A-Za-z0-9._-]{1,200}$/;

@@ -3,7 +3,7 @@
  * time. `run` checks every condition for the next request; if one is not met, the queue runs again later. Before a long wait, the
  * queue copies its records, so that the source topic can free its memory.
  */
-import { backoffMs } from '../../core/backoff.js';
+import { backoffMs } from '../../modules/backoff.js';
 import { produceRequest } from './answers.js';
 import type { Capabilities } from './capabilities.js';
 import { ByteCap, compressIfWorthwhile, cutChunk } from './chunk.js';

@@ -1,4 +1,4 @@
-import { checkInteger, IsthmusError, show } from '../../core/errors.js';
+import { checkInteger, IsthmusError, show } from '../../modules/errors.js';
 import type { StoredLimits } from './ports.js';
 
 /** The limits of a remote that sets none of its own. */

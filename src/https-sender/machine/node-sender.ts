@@ -3,7 +3,7 @@
  * partitions share a memory budget. Partitions with the same remote share its health, its limit of concurrent requests and its
  * capabilities.
  */
-import { checkInteger } from '../../core/errors.js';
+import { checkInteger } from '../../modules/errors.js';
 import type { Compress } from './chunk.js';
 import type { LinkCounters, RemoteCounters } from './counters.js';
 import type { SenderEffect, SenderEvent } from './events.js';

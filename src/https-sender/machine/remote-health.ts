@@ -2,7 +2,7 @@
  * This node's circuit breaker for one remote. Every request needs a permit. While the breaker is open, one probe request is
  * allowed after each backoff. After recovery, the waiting send queues resume gradually, to avoid overloading the server.
  */
-import { backoffMs } from '../../core/backoff.js';
+import { backoffMs } from '../../modules/backoff.js';
 import type { Jitter } from './ports.js';
 import type { Condition } from './states.js';
 

@@ -4,7 +4,7 @@
  */
 import { randomBytes } from 'node:crypto';
 import { isIP } from 'node:net';
-import { checkInteger, IsthmusError, messageOf, show } from '../../core/errors.js';
+import { checkInteger, IsthmusError, messageOf, show } from '../../modules/errors.js';
 import {
   callHost,
   pollUntil,

@@ -3,7 +3,7 @@
  * target server. Invalid arguments throw, all other problems are returned.
  */
 
-import { checkInteger, messageOf, show } from '../../core/errors.js';
+import { checkInteger, messageOf, show } from '../../modules/errors.js';
 import { within } from '../../platform/index.js';
 import { checkPauseReason, checkRemoteName } from '../credentials/index.js';
 import { attachRefusal, attachWarnings, type CheckWarning, checkTopicName, MAX_QUEUES } from '../machine/index.js';

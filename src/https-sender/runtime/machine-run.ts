@@ -1,5 +1,5 @@
 /** Passes events to the state machine of a node's sender, and carries out its effects. */
-import { messageOf, show } from '../../core/errors.js';
+import { messageOf, show } from '../../modules/errors.js';
 import { callHost, Timer } from '../../platform/index.js';
 import {
   type NodeReport,

@@ -1,4 +1,4 @@
-import { messageOf } from '../../core/errors.js';
+import { messageOf } from '../../modules/errors.js';
 import { within } from '../../platform/index.js';
 import type { ClusterMembers, MemberAnswers, MemberQuestion, MemberRelease } from '../ports/index.js';
 import type { SenderParts } from './parts.js';

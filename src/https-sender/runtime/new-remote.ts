@@ -1,7 +1,7 @@
 /** Creates a remote, or gives it a new password. The password in the result is encrypted, so it may be stored and sent. */
 import { randomBytes } from 'node:crypto';
 import { isIP } from 'node:net';
-import { IsthmusError } from '../../core/errors.js';
+import { IsthmusError } from '../../modules/errors.js';
 import { systemClock, within } from '../../platform/index.js';
 import {
   canonicalUrl,

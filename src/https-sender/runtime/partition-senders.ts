@@ -2,7 +2,7 @@
  * Runs one partition sender for each replication link and each partition that this node owns. It starts at the last stored
  * offset, and ends when its link is deleted or this node no longer owns the partition.
  */
-import { messageOf } from '../../core/errors.js';
+import { messageOf } from '../../modules/errors.js';
 import { getOrCreate, Notifier, sleepOrAbort } from '../../platform/index.js';
 import type { PartitionReport } from '../machine/index.js';
 import type { PartitionBacklog, StoredLink } from '../ports/index.js';

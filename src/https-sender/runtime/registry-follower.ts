@@ -1,6 +1,6 @@
 /** Watches the registry of remotes and replication links, and passes changes to the sender's transport and state machine. */
 
-import { messageOf } from '../../core/errors.js';
+import { messageOf } from '../../modules/errors.js';
 import { type OpenFailure, RemoteLogin, RemoteLogins, trustAnchorOf } from '../credentials/index.js';
 import type { RemoteLookup, SenderInput } from '../machine/index.js';
 import type { StoredLink, StoredRemote } from '../ports/index.js';

@@ -2,7 +2,7 @@
  * The sender of one node, which copies topics to remotes over HTTPS. The host provides the replication settings, the source
  * records and the offset storage.
  */
-import { checkInteger, IsthmusError } from '../../core/errors.js';
+import { checkInteger, IsthmusError } from '../../modules/errors.js';
 import {
   after,
   callHost,

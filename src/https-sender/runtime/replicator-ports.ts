@@ -3,11 +3,12 @@
  * comes whole and in order. Its messages become records. They are stored together with the dedup state, so an entry that the
  * replicator sends again after a crash is not stored twice.
  */
-import { DedupWindow, producerKey } from '../../core/dedup/index.js';
-import { type Codecs, joinBuffers, type Message, parseEntry, readEntry } from '../../core/entry/index.js';
-import { checkInteger, IsthmusError, messageOf, show } from '../../core/errors.js';
-import { createLayout } from '../../core/layout/index.js';
+
 import { formatCursor, laterSession, parseCursor } from '../../core/replication/index.js';
+import { DedupWindow, producerKey } from '../../modules/dedup-keys/index.js';
+import { type Codecs, joinBuffers, type Message, parseEntry, readEntry } from '../../modules/entry/index.js';
+import { checkInteger, IsthmusError, messageOf, show } from '../../modules/errors.js';
+import { createLayout } from '../../modules/layout/index.js';
 import {
   defaultCodecs,
   detached,

@@ -2,7 +2,7 @@
  * Coalesces concurrent requests for a slow job into one run. A caller never joins a run that is already in progress, because its
  * result could be stale.
  */
-import { messageOf } from '../../core/errors.js';
+import { messageOf } from '../../modules/errors.js';
 import { ConcurrencyLimit } from '../../platform/index.js';
 import type { Clock } from '../../ports/index.js';
 

@@ -1,5 +1,5 @@
 import { lookup } from 'node:dns/promises';
-import { IsthmusError } from '../../core/errors.js';
+import { IsthmusError } from '../../modules/errors.js';
 import { getOrCreate, sharedAbortController } from '../../platform/index.js';
 import { canonicalUrl, type Guard, guardTarget, type ResolveHost } from '../address-filter/index.js';
 import type { RemoteLogin } from '../credentials/index.js';

@@ -3,7 +3,7 @@
  * for uncommitted records, and then for committed but unsent records.
  */
 
-import { show } from '../../core/errors.js';
+import { show } from '../../modules/errors.js';
 import { within } from '../../platform/index.js';
 import {
   type Backlog,

@@ -1,4 +1,4 @@
-import { IsthmusError, isRecord, messageOf, show } from '../../core/errors.js';
+import { IsthmusError, isRecord, messageOf, show } from '../../modules/errors.js';
 import { detached, Sequence } from '../../platform/index.js';
 import type { CredentialStore, Envelope, ReplaceResult, SealedRemote } from '../credentials/index.js';
 import type {

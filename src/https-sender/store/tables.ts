@@ -1,6 +1,7 @@
 /** A key-value store, in memory or on disk with LMDB. */
-import { IsthmusError, show } from '../../core/errors.js';
+
 import { openFolder, preparedFolder, type Table } from '../../lmdb-folder/index.js';
+import { IsthmusError, show } from '../../modules/errors.js';
 
 export interface Tables {
   get(key: string): unknown;

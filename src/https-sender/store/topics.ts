@@ -1,5 +1,5 @@
 /** Topics whose records are kept until every replication link has sent them. */
-import { IsthmusError, show } from '../../core/errors.js';
+import { IsthmusError, show } from '../../modules/errors.js';
 import { Notifier, systemClock } from '../../platform/index.js';
 import type { Slab, SlabLimits, SourceRecord } from '../machine/index.js';
 import type { ParentTopic, ParentTopics, PartitionBacklog, RecordPlace, StartMode } from '../ports/index.js';

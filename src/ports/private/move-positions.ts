@@ -1,5 +1,5 @@
-import type { SourcePosition } from '../../core/entry/index.js';
 import type { DeliveredEntry, PartitionCursors } from '../../core/subscriptions/index.js';
+import type { SourcePosition } from '../../modules/entry/index.js';
 import type { LockedSubscription } from '../locked-subscription.js';
 
 /** A subscription whose consumers are locked out of some partitions until `close`, and of others during a call for them. */

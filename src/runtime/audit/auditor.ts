@@ -3,9 +3,9 @@
  * read that progress, so that all show the same. The audit keeps entries from being deleted only if its ports have `keep`.
  */
 import { type AuditProgress, type FoundDifferences, formatAuditProgress } from '../../core/comparison/index.js';
-import type { Codecs } from '../../core/entry/index.js';
-import { messageOf } from '../../core/errors.js';
 import type { DirectionAudit } from '../../core/health/index.js';
+import type { Codecs } from '../../modules/entry/index.js';
+import { messageOf } from '../../modules/errors.js';
 import { Notifier, orAborted, sharedAbortController } from '../../platform/index.js';
 import type { AuditStore, Clock, Random } from '../../ports/index.js';
 import { SharedLimit } from '../shared-limit.js';

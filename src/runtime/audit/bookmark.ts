@@ -9,11 +9,11 @@ import {
   WITNESSES,
   type Witnesses,
 } from '../../core/comparison/index.js';
-import { earliest, hasReached, LAST_ID, positionBefore, type SourcePosition } from '../../core/entry/index.js';
-import { IsthmusError } from '../../core/errors.js';
 import { entry, integer, list, map, nullable, oneOf, or, record, text } from '../../core/forms/index.js';
-import type { Layout, Segment } from '../../core/layout/index.js';
 import { continuity, entryChecksum, entryFact, lastStepBackMs } from '../../core/replication/index.js';
+import { earliest, hasReached, LAST_ID, positionBefore, type SourcePosition } from '../../modules/entry/index.js';
+import { IsthmusError } from '../../modules/errors.js';
+import type { Layout, Segment } from '../../modules/layout/index.js';
 import type { AuditedTopic, CursorRecord, StoredEntry, VerifyMarks } from '../../ports/index.js';
 import type { ComparedPorts } from './compare.js';
 import { type ReaderOptions, TopicReader } from './reader.js';

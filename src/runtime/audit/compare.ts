@@ -16,9 +16,9 @@ import {
   type Slice,
   skippedIn,
 } from '../../core/comparison/index.js';
-import { type Codecs, hasReached, later, positionBefore, type SegmentPlace } from '../../core/entry/index.js';
-import type { Layout, Segment } from '../../core/layout/index.js';
 import { recordOf, sourceWentBackAtMs } from '../../core/replication/index.js';
+import { type Codecs, hasReached, later, positionBefore, type SegmentPlace } from '../../modules/entry/index.js';
+import type { Layout, Segment } from '../../modules/layout/index.js';
 import type { AuditPorts, Clock, CursorRecord, StoredEntry } from '../../ports/index.js';
 import { type ReaderOptions, type Snapshot, TopicReader } from './reader.js';
 

@@ -6,7 +6,7 @@ import {
   messagesIn,
   parseAuditProgress,
 } from '../../core/comparison/index.js';
-import { entryKey } from '../../core/entry/index.js';
+import { entryKey } from '../../modules/entry/index.js';
 import type { AuditStore, Clock } from '../../ports/index.js';
 
 export type Findings = Pick<AuditProgress, 'differences' | 'gaps' | 'confirmedAfter'>;

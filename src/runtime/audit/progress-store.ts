@@ -1,6 +1,7 @@
 /** Keeps progress that only saves work. If it cannot be read or written, that is reported, and the work goes on. */
-import { messageOf } from '../../core/errors.js';
+
 import { type Form, oneOf, record } from '../../core/forms/index.js';
+import { messageOf } from '../../modules/errors.js';
 import type { AuditStore } from '../../ports/index.js';
 
 /** A version starts again if it finds another format. */

@@ -1,10 +1,11 @@
 /** Reads one side of a comparison. Continues after an interruption, and goes on without a segment that is pruned meanwhile. */
-import { backoffMs } from '../../core/backoff.js';
-import { hasReached, type SegmentPlace, type SourcePosition } from '../../core/entry/index.js';
-import { messageOf } from '../../core/errors.js';
-import { isLegacy, type Layout, type Segment } from '../../core/layout/index.js';
+
 import { layoutVerdict } from '../../core/replication/index.js';
-import { overlaps } from '../../core/ring/index.js';
+import { backoffMs } from '../../modules/backoff.js';
+import { hasReached, type SegmentPlace, type SourcePosition } from '../../modules/entry/index.js';
+import { messageOf } from '../../modules/errors.js';
+import { isLegacy, type Layout, type Segment } from '../../modules/layout/index.js';
+import { overlaps } from '../../modules/ring/index.js';
 import { after, allEnded, ConcurrencyLimit, orAborted, withSignals } from '../../platform/index.js';
 import type { AuditedTopic, Clock, StoredEntry } from '../../ports/index.js';
 import type { SharedLimit } from '../shared-limit.js';

@@ -1,6 +1,6 @@
 /** Finds where a comparison of only the recent messages begins to read. */
 import { isOldSample, type Places } from '../../core/comparison/index.js';
-import type { SegmentPlace } from '../../core/entry/index.js';
+import type { SegmentPlace } from '../../modules/entry/index.js';
 import type { StoredEntry, VerifyMarks } from '../../ports/index.js';
 import type { ComparedPorts } from './compare.js';
 import { type ReaderOptions, TopicReader } from './reader.js';

@@ -1,10 +1,11 @@
 /** Sends exactly those messages again that a comparison has found missing or changed on the destination. */
 import type { Difference } from '../../core/comparison/index.js';
-import { copiedUuid, countMessages, joinBuffers, parseEntry } from '../../core/entry/index.js';
-import { messageOf } from '../../core/errors.js';
-import { isLegacy, type Layout, type Segment } from '../../core/layout/index.js';
 import { type PlannedSend, planSends } from '../../core/replication/index.js';
-import { choosePath, partitionerOf, type Rectangle, rebatch } from '../../core/routing/index.js';
+import { copiedUuid, countMessages, joinBuffers, parseEntry } from '../../modules/entry/index.js';
+import { messageOf } from '../../modules/errors.js';
+import { choosePath, partitionerOf, type Rectangle } from '../../modules/fit-checks/internal.js';
+import { isLegacy, type Layout, type Segment } from '../../modules/layout/index.js';
+import { rebatch } from '../../modules/re-batcher/index.js';
 import { pollUntil } from '../../platform/index.js';
 import type { RepairPorts } from '../../ports/index.js';
 import type { ComparedPorts, CompareOptions, DifferingEntry } from './compare.js';

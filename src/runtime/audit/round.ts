@@ -15,9 +15,9 @@ import {
   type Places,
   summaryOf,
 } from '../../core/comparison/index.js';
-import { entryKey, hasReached, LAST_ID, later, positionBefore, type SegmentPlace } from '../../core/entry/index.js';
-import type { Layout } from '../../core/layout/index.js';
 import { lastStepBackMs, recordOf } from '../../core/replication/index.js';
+import { entryKey, hasReached, LAST_ID, later, positionBefore, type SegmentPlace } from '../../modules/entry/index.js';
+import type { Layout } from '../../modules/layout/index.js';
 import { createdAtMsOf, whyBroken, withWitnesses } from './bookmark.js';
 import { Compare, type ComparedPorts, type CompareOptions, timeOfDay } from './compare.js';
 import type { Snapshot, TopicReader } from './reader.js';

@@ -23,8 +23,8 @@ import {
   positionBefore,
   type SegmentPlace,
   type SourcePosition,
-} from '../../core/entry/index.js';
-import type { Segment } from '../../core/layout/index.js';
+} from '../../modules/entry/index.js';
+import type { Segment } from '../../modules/layout/index.js';
 import { getOrCreate } from '../../platform/index.js';
 import type { StoredEntry } from '../../ports/index.js';
 import type { Compare, Reads, Starts, Visit } from './compare.js';

@@ -3,9 +3,9 @@
  * file. Newer entries, those that do not fit, and all other questions go to the cluster.
  */
 import { markOf } from '../../core/comparison/index.js';
-import { hasReached, type SegmentPlace, type SourcePosition } from '../../core/entry/index.js';
-import { messageOf } from '../../core/errors.js';
-import type { Segment } from '../../core/layout/index.js';
+import { hasReached, type SegmentPlace, type SourcePosition } from '../../modules/entry/index.js';
+import { messageOf } from '../../modules/errors.js';
+import type { Segment } from '../../modules/layout/index.js';
 import { allEnded, type ScratchBlock, ScratchFile } from '../../platform/index.js';
 import type { AuditedTopic, StoredEntry } from '../../ports/index.js';
 import type { NamedDirection } from '../../ports/private/index.js';

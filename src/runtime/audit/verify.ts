@@ -11,10 +11,10 @@ import {
   sumOf,
   type Verdict,
 } from '../../core/comparison/index.js';
-import { hasReached } from '../../core/entry/index.js';
-import { messageOf } from '../../core/errors.js';
 import { integer, record } from '../../core/forms/index.js';
 import { ACCEPTED_ID, isAlarming, lastStepBackMs, recordOf } from '../../core/replication/index.js';
+import { hasReached } from '../../modules/entry/index.js';
+import { messageOf } from '../../modules/errors.js';
 import type { RepairPorts, StoredEntry, VerifyMarks } from '../../ports/index.js';
 import { BOOKMARK, type Bookmark, checkStepBack, whyOutdated, withWitnesses } from './bookmark.js';
 import {

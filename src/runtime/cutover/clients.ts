@@ -1,5 +1,5 @@
 /** Chooses how a command treats the clients of applications. */
-import { IsthmusError } from '../../core/errors.js';
+import { IsthmusError } from '../../modules/errors.js';
 import type { Clock } from '../../ports/index.js';
 import type { ClientOptions, ClientTreatment } from './client-treatment.js';
 import { isUnfinished, type LoadedMember } from './members.js';

@@ -2,7 +2,7 @@
  * The cursors of a topic that shows only the sizes of its backlogs. While consumers run, their positions are guessed from these
  * sizes. Afterwards they are found by delivery, and under the fence the sizes show whether that has missed an acknowledgement.
  */
-import type { SourcePosition } from '../../core/entry/index.js';
+
 import {
   allButLast,
   countEntries,
@@ -12,6 +12,7 @@ import {
   rangeOfEntry,
   unionOf,
 } from '../../core/subscriptions/index.js';
+import type { SourcePosition } from '../../modules/entry/index.js';
 import { allEnded, ConcurrencyLimit, getOrCreate } from '../../platform/index.js';
 import type { Backlogs, CountedTopic, HeldSubscription, Ledgers } from '../../ports/private/index.js';
 import { type Found, searchBacklog } from './search-backlog.js';

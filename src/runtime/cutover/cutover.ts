@@ -7,8 +7,9 @@
  *
  * Each step is safe to repeat. A failure before the first topic is done lifts all fences. After that, only an undo lifts them.
  */
-import { IsthmusError } from '../../core/errors.js';
+
 import type { InventoryItem } from '../../core/inventory/index.js';
+import { IsthmusError } from '../../modules/errors.js';
 import { allEnded, sharedAbortController, systemClock, withSignals } from '../../platform/index.js';
 import type { CutoverPorts } from '../../ports/index.js';
 import type { GroupMember } from '../../ports/private/index.js';

@@ -1,5 +1,5 @@
 /** The two ends of a cut-over: the applications of all topics get the destination, or continue on the source. */
-import { IsthmusError, messageOf } from '../../core/errors.js';
+import { IsthmusError, messageOf } from '../../modules/errors.js';
 import { allEnded } from '../../platform/index.js';
 import type { GroupRun } from './group-run.js';
 import { GroupFailure, isCutOver, onAll, storeAll } from './members.js';

@@ -1,6 +1,7 @@
 /** Runs one step on all members of a group, and collects their failures. */
-import { IsthmusError, messageOf } from '../../core/errors.js';
+
 import type { InventoryItem } from '../../core/inventory/index.js';
+import { IsthmusError, messageOf } from '../../modules/errors.js';
 import { ConcurrencyLimit } from '../../platform/index.js';
 import type { CutoverRecord, VerifyMarks } from '../../ports/index.js';
 import type { ClientCounts, GroupMember, GroupRecord } from '../../ports/private/index.js';

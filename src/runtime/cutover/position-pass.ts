@@ -1,7 +1,5 @@
 /** Reads the destination of a move once, and brings the positions of all subscriptions up to date. */
 
-import { hasReached } from '../../core/entry/index.js';
-import type { Segment } from '../../core/layout/index.js';
 import type { CursorRecord } from '../../core/replication/index.js';
 import {
   acknowledgedBy,
@@ -16,6 +14,8 @@ import {
   SourceCursor,
   Unacknowledged,
 } from '../../core/subscriptions/index.js';
+import { hasReached } from '../../modules/entry/index.js';
+import type { Segment } from '../../modules/layout/index.js';
 import type { Progress } from '../audit/progress.js';
 import { TopicReader } from '../audit/reader.js';
 import { SLICE_ENTRIES } from '../audit/verify.js';

@@ -1,8 +1,5 @@
 /** Finds, while the consumers still run, what would make the hand-over of their subscriptions fail. A dry run does that too. */
 import { copyIn } from '../../core/comparison/index.js';
-import { hasReached, later, type SourcePosition } from '../../core/entry/index.js';
-import { IsthmusError } from '../../core/errors.js';
-import type { Segment } from '../../core/layout/index.js';
 import {
   acknowledgedBy,
   EarlyAcknowledgements,
@@ -12,6 +9,9 @@ import {
   runsIn,
   SourceCursor,
 } from '../../core/subscriptions/index.js';
+import { hasReached, later, type SourcePosition } from '../../modules/entry/index.js';
+import { IsthmusError } from '../../modules/errors.js';
+import type { Segment } from '../../modules/layout/index.js';
 import type { CursorRecord } from '../../ports/index.js';
 import { TopicReader } from '../audit/reader.js';
 import { withAttempts } from '../subscriptions/attempts.js';

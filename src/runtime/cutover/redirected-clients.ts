@@ -2,7 +2,7 @@
  * For a caller that expects its clients to be redirected, as version 0.3.0 did. They are restarted instead, and the operator shows
  * by stopping the consumers that this is understood. Without a consumer, a script would succeed and leave its producers at the fence.
  */
-import { IsthmusError } from '../../core/errors.js';
+import { IsthmusError } from '../../modules/errors.js';
 import type { StoppedGroup } from './client-treatment.js';
 import { listed, type MemberRun, onAll } from './members.js';
 import { RestartedClients } from './restarted-clients.js';

@@ -1,5 +1,5 @@
 /** The operator stops the consumers, and starts all applications on the destination. The fence stops the producers. */
-import { IsthmusError } from '../../core/errors.js';
+import { IsthmusError } from '../../modules/errors.js';
 import type { ClusterEnd } from '../../ports/private/index.js';
 import { withAttempts } from '../subscriptions/attempts.js';
 import type { ClientTreatment, StoppedGroup } from './client-treatment.js';

@@ -1,7 +1,7 @@
 /** The state that the steps of one cut-over share. */
 import { describeDifferences, isInDoubt } from '../../core/comparison/index.js';
-import { IsthmusError } from '../../core/errors.js';
 import { type InventoryItem, whyStopped } from '../../core/inventory/index.js';
+import { IsthmusError } from '../../modules/errors.js';
 import type { Clock, CursorRecord, CutoverPorts, MovedSubscription, VerifyMarks } from '../../ports/index.js';
 import type { MovePositions, TopicPositions } from '../../ports/private/index.js';
 import { type Bookmark, checkStepBack, whyOutdated, withWitnesses } from '../audit/bookmark.js';

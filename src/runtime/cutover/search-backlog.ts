@@ -1,6 +1,7 @@
 /** Lets a broker deliver as much of a backlog as is needed to know its acknowledgements. */
-import { hasReached, type SourcePosition } from '../../core/entry/index.js';
+
 import { BacklogSearch, type DeliveredEntry, type PositionRanges } from '../../core/subscriptions/index.js';
+import { hasReached, type SourcePosition } from '../../modules/entry/index.js';
 import type { OpenBacklog } from '../../ports/private/index.js';
 
 export interface SearchOptions {

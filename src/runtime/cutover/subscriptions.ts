@@ -1,6 +1,7 @@
 /** Moves all subscriptions of a source to the destination. The stop acknowledges nothing until all of them are planned. */
-import { IsthmusError } from '../../core/errors.js';
+
 import { mayHaveDeletedUnread } from '../../core/subscriptions/index.js';
+import { IsthmusError } from '../../modules/errors.js';
 import { allEnded, ConcurrencyLimit } from '../../platform/index.js';
 import type { LockedSubscription, MovedSubscription, SubscriptionCluster } from '../../ports/index.js';
 import { waitForArrivals } from '../subscriptions/arrival.js';

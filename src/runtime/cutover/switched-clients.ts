@@ -2,8 +2,9 @@
  * All clients keep running, and wait at their closed address. Brokers cannot hold them: an exclusive producer on the destination
  * locks out the copies too, and a Go consumer ends for good when it is refused.
  */
-import { IsthmusError, messageOf } from '../../core/errors.js';
+
 import { refusingClients, whyStopped } from '../../core/inventory/index.js';
+import { IsthmusError, messageOf } from '../../modules/errors.js';
 import type { Clock } from '../../ports/index.js';
 import type { ClusterEnd, SwitchAddress } from '../../ports/private/index.js';
 import type { ClientOptions, ClientTreatment, StoppedGroup } from './client-treatment.js';

@@ -1,5 +1,5 @@
-import type { Codecs } from '../../core/entry/index.js';
 import type { InventoryItem } from '../../core/inventory/index.js';
+import type { Codecs } from '../../modules/entry/index.js';
 import type { Clock, CutoverStage, MovedSubscription } from '../../ports/index.js';
 import type { PlannedTransfer } from '../subscriptions/index.js';
 

@@ -1,6 +1,6 @@
 /** Takes a cut-over back. The subscriptions of the source were never changed, so only the fence has to be lifted. */
-import { hasReached, parseEntry } from '../../core/entry/index.js';
-import { IsthmusError, messageOf } from '../../core/errors.js';
+import { hasReached, parseEntry } from '../../modules/entry/index.js';
+import { IsthmusError, messageOf } from '../../modules/errors.js';
 import { systemClock, withSignals } from '../../platform/index.js';
 import type { CutoverPorts, CutoverRecord, CutoverStage, VerifyMarks } from '../../ports/index.js';
 import type { GroupMember } from '../../ports/private/index.js';

@@ -1,6 +1,7 @@
 /** The messages between a thread that replicates and one that divides batches. The bytes of each travel in one buffer. */
-import { type Codecs, parseEntry } from '../../core/entry/index.js';
+
 import { type Plan, type PlanInput, planSends } from '../../core/replication/index.js';
+import { type Codecs, parseEntry } from '../../modules/entry/index.js';
 
 export interface Job {
   readonly bytes: Uint8Array<ArrayBuffer>;

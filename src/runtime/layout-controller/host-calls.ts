@@ -1,4 +1,4 @@
-import { messageOf } from '../../core/errors.js';
+import { messageOf } from '../../modules/errors.js';
 import type { LayoutHost } from '../../ports/index.js';
 
 export function isAtomic(

@@ -5,9 +5,9 @@ import type {
   ExchangeResult,
   LocalPolicy,
   ManualOperation,
-  PeerState,
 } from '../../core/convergence/index.js';
-import type { Layout } from '../../core/layout/index.js';
+import type { Layout } from '../../modules/layout/index.js';
+import type { PeerState } from '../../modules/merge-rule/internal.js';
 import type { Clock, LayoutHost, LoadSource, PeerChannel, Random } from '../../ports/index.js';
 
 /** What a layout controller needs from its host: the layout of the topic, and a channel to the other clusters. */

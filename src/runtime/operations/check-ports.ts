@@ -1,6 +1,5 @@
 /** Checks clusters through their ports: whether they answer, have the selected topics, and have the ports that these need. */
 
-import { messageOf } from '../../core/errors.js';
 import { isFault } from '../../core/health/index.js';
 import {
   isPattern,
@@ -11,6 +10,7 @@ import {
   type TopicSettings,
   watchedNamespaces,
 } from '../../core/selection/index.js';
+import { messageOf } from '../../modules/errors.js';
 import {
   ConcurrencyLimit,
   deferred,

@@ -1,6 +1,7 @@
 /** Ends the replication of a topic in the directions that are no longer selected. */
-import { IsthmusError, messageOf, show } from '../../core/errors.js';
+
 import { moveOf, type Selection, settingsFor } from '../../core/selection/index.js';
+import { IsthmusError, messageOf, show } from '../../modules/errors.js';
 import type { DirectionOperations, NamedDirection } from '../../ports/private/index.js';
 import { changed } from './reset.js';
 import type { ChangedDirection } from './types.js';

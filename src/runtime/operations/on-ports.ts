@@ -1,7 +1,8 @@
 /** The operations for clusters that have only the ports of their topics. */
-import { IsthmusError, show } from '../../core/errors.js';
-import type { Layout } from '../../core/layout/index.js';
+
 import { recordAfter, resetChanges, TOPIC_ID } from '../../core/replication/index.js';
+import { IsthmusError, show } from '../../modules/errors.js';
+import type { Layout } from '../../modules/layout/index.js';
 import { withSignals } from '../../platform/index.js';
 import type {
   AuditPorts,

@@ -1,8 +1,8 @@
 /** Compares one direction of a topic as its settings describe it, and repairs it on request. */
 import type { AuditEvidence } from '../../core/comparison/index.js';
-import type { Codecs } from '../../core/entry/index.js';
-import { IsthmusError } from '../../core/errors.js';
 import { messageTtlSeconds, type Selection, settingsFor } from '../../core/selection/index.js';
+import type { Codecs } from '../../modules/entry/index.js';
+import { IsthmusError } from '../../modules/errors.js';
 import type { Clock } from '../../ports/index.js';
 import type { DirectionOperations, NamedDirection } from '../../ports/private/index.js';
 import { clearDifferences } from '../audit/auditor.js';

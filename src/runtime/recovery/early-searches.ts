@@ -2,8 +2,9 @@
  * Remembers searches of remote segments that were made without a producer, so that the pin can move while none can be opened. Such
  * a search cannot be the last one, because an earlier process may still send. The next one continues where it has ended.
  */
-import { hasReached, type SourcePosition } from '../../core/entry/index.js';
+
 import type { FoundCopy } from '../../core/replication/index.js';
+import { hasReached, type SourcePosition } from '../../modules/entry/index.js';
 
 export interface EarlySearch {
   /** The position in the remote segment up to which it was searched. */

@@ -3,9 +3,10 @@
  * after a restart. The keeper derives from the stored cursors where the pin should be, and states that goal until it is reached.
  * It releases the pin when no entry is needed.
  */
-import { hasReached, type SegmentPlace, type SourcePosition } from '../../core/entry/index.js';
-import type { Layout, Segment } from '../../core/layout/index.js';
+
 import { isPinUnused, pinPlan } from '../../core/replication/index.js';
+import { hasReached, type SegmentPlace, type SourcePosition } from '../../modules/entry/index.js';
+import type { Layout, Segment } from '../../modules/layout/index.js';
 import type { CursorStore, RemotePin, RemoteTopic, RemoteTopicLayout } from '../../ports/index.js';
 import { endWithoutSearch } from './search.js';
 import { finalRecords } from './sessions.js';

@@ -1,6 +1,7 @@
 /** Moves the pin regularly, so that the remote can delete the entries that will not be read back. Releases it when it is unused. */
-import type { SourcePosition } from '../../core/entry/index.js';
+
 import { isPinUnused } from '../../core/replication/index.js';
+import type { SourcePosition } from '../../modules/entry/index.js';
 import { getOrCreate, orAborted, orUndefined, within } from '../../platform/index.js';
 import type { CursorStore, RemotePin, RemoteTopic, RemoteTopicLayout } from '../../ports/index.js';
 import type { OwnershipHost } from '../replicator/ownership.js';

@@ -4,9 +4,9 @@
  * ends at the last entry. Nothing is read if no such copy can exist.
  */
 
-import { comparePositions, hasReached, type SourcePosition } from '../../core/entry/index.js';
-import type { Segment } from '../../core/layout/index.js';
 import { checkpointOf, type Decoding, type FoundCopy, type LaneStop, readCopy } from '../../core/replication/index.js';
+import { comparePositions, hasReached, type SourcePosition } from '../../modules/entry/index.js';
+import type { Segment } from '../../modules/layout/index.js';
 import type { CursorStore, EntrySource, RemoteProducer, RemoteTopic, StoredEntry } from '../../ports/index.js';
 
 export interface ReadBackPorts {

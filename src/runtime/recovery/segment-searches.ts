@@ -1,7 +1,5 @@
 /** Finds out for one source segment what the remote segments have stored, and where they end. */
-import { type SegmentIdentity, segmentIdentity } from '../../core/dedup/index.js';
-import { hasReached, later, type SourcePosition } from '../../core/entry/index.js';
-import { messageOf } from '../../core/errors.js';
+
 import type {
   FollowedSegment,
   FoundCopy,
@@ -11,6 +9,9 @@ import type {
   SegmentOptions,
   SegmentReplicator,
 } from '../../core/replication/index.js';
+import { type SegmentIdentity, segmentIdentity } from '../../modules/dedup-keys/internal.js';
+import { hasReached, later, type SourcePosition } from '../../modules/entry/index.js';
+import { messageOf } from '../../modules/errors.js';
 import type {
   CursorRecord,
   CursorStore,

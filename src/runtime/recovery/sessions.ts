@@ -11,8 +11,9 @@
  * 5. Until the successor has written the cursor too, the replaced process may still move it, so the pin does not follow it.
  *    See `finalRecords`.
  */
-import type { Segment } from '../../core/layout/index.js';
+
 import { MAX_SESSION_STEP, recordOf, sessionRecord, TOPIC_ID } from '../../core/replication/index.js';
+import type { Segment } from '../../modules/layout/index.js';
 import type { CursorRecord, CursorStore, CursorWrite, Random } from '../../ports/index.js';
 
 /**

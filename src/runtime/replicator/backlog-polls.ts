@@ -3,11 +3,11 @@
  * segments of other processes, because a segment that no process replicates would otherwise lag unseen.
  */
 
-import { isSameEntry } from '../../core/dedup/index.js';
-import type { SourcePosition } from '../../core/entry/index.js';
-import { messageOf } from '../../core/errors.js';
 import { BacklogAge, BEHIND_MS } from '../../core/health/index.js';
 import type { PollQuota } from '../../core/poll-quota.js';
+import type { SourcePosition } from '../../modules/entry/index.js';
+import { isSameEntry } from '../../modules/entry/index.js';
+import { messageOf } from '../../modules/errors.js';
 import { getOrCreate, timeOfDay } from '../../platform/index.js';
 import type { Clock, EntrySource } from '../../ports/index.js';
 import type { BacklogStatus } from '../segment/backlog.js';

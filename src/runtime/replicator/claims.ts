@@ -3,8 +3,6 @@
  * After each claim, the process reads the stored cursor again, because another process may have moved it.
  */
 
-import { hasReached } from '../../core/entry/index.js';
-import { isLegacy, type Layout, type Segment } from '../../core/layout/index.js';
 import {
   decided,
   deletedAt,
@@ -17,6 +15,8 @@ import {
   stepBack,
   withStepBack,
 } from '../../core/replication/index.js';
+import { hasReached } from '../../modules/entry/index.js';
+import { isLegacy, type Layout, type Segment } from '../../modules/layout/index.js';
 import {
   ABORTED,
   after,

@@ -1,7 +1,5 @@
 /** Ends the replication of segments that the source has deleted, and removes their cursors. */
 
-import { hasReached, type SourcePosition } from '../../core/entry/index.js';
-import type { Layout } from '../../core/layout/index.js';
 import {
   forgottenSegment,
   hasOmissions,
@@ -19,6 +17,8 @@ import {
   withStepBack,
 } from '../../core/replication/index.js';
 import { beginningOf } from '../../core/subscriptions/index.js';
+import { hasReached, type SourcePosition } from '../../modules/entry/index.js';
+import type { Layout } from '../../modules/layout/index.js';
 import { timeOfDay } from '../../platform/index.js';
 import type { CursorRecord, CursorStore } from '../../ports/index.js';
 import { claimIdOf, loadAsWritten } from '../recovery/sessions.js';

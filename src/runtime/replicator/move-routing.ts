@@ -1,7 +1,12 @@
 /** Gives the remote layout of a move its partitioner, which depends on the layouts of both topics. */
-import { messageOf } from '../../core/errors.js';
-import type { Layout } from '../../core/layout/index.js';
-import { type MoveOptions, type Partitioner, partitionCountOf, partitionerOf } from '../../core/routing/index.js';
+import { messageOf } from '../../modules/errors.js';
+import {
+  type MoveOptions,
+  type Partitioner,
+  partitionCountOf,
+  partitionerOf,
+} from '../../modules/fit-checks/internal.js';
+import type { Layout } from '../../modules/layout/index.js';
 import type { RemoteTopicLayout } from '../../ports/index.js';
 
 interface Layouts {

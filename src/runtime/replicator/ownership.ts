@@ -1,5 +1,5 @@
 /** How a process comes to replicate a segment: it owns the whole topic, or it shares the segments with other processes. */
-import type { Segment } from '../../core/layout/index.js';
+import type { Segment } from '../../modules/layout/index.js';
 import type { CursorRecord, CursorStore } from '../../ports/index.js';
 import type { SegmentDriver } from '../segment/driver.js';
 import type { ClaimHost } from './claims.js';

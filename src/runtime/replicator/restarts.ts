@@ -2,8 +2,9 @@
  * After a cluster has gone back in time, layouts, positions and copies in memory are wrong. So the replicator abandons its run, and
  * begins a new one from the stored cursors, as a new process would.
  */
-import type { SourcePosition } from '../../core/entry/index.js';
+
 import { newCounters, type ReplicatorCounters } from '../../core/replication/index.js';
+import type { SourcePosition } from '../../modules/entry/index.js';
 import { ABORTED, EventStream, sleepOrAbort } from '../../platform/index.js';
 import type { Clock } from '../../ports/index.js';
 import type { Activity, Replicator, ReplicatorEvent, ReplicatorStatus } from './types.js';

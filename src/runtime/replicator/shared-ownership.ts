@@ -1,6 +1,7 @@
 /** Several processes share the segments of the topic. This one replicates a segment while it has the claim on it. */
-import type { Segment } from '../../core/layout/index.js';
+
 import { ACCEPTED_ID, hasStartedChild, recordOf, resetSessionOf, TOPIC_ID } from '../../core/replication/index.js';
+import type { Segment } from '../../modules/layout/index.js';
 import { ABORTED, orUndefined } from '../../platform/index.js';
 import type { CursorStore } from '../../ports/index.js';
 import { claimedSessionOf, claimIdOf } from '../recovery/sessions.js';

@@ -1,6 +1,7 @@
 /** This process replicates all segments of the topic. One session number fences all earlier processes. */
-import type { Layout, Segment } from '../../core/layout/index.js';
+
 import { newRecord, recordAfter, recordOf } from '../../core/replication/index.js';
+import type { Layout, Segment } from '../../modules/layout/index.js';
 import type { CursorRecord, CursorStore } from '../../ports/index.js';
 import { OwnedCursors } from '../recovery/sessions.js';
 import type { Ownership, OwnershipHost } from './ownership.js';

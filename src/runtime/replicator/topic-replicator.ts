@@ -2,10 +2,7 @@
  * Replicates one topic to one remote cluster. A segment that has replaced others, after a split or a merge, starts only when
  * those are fully replicated. This keeps the messages of each key in order.
  */
-import { isSameEntry } from '../../core/dedup/index.js';
-import type { SourcePosition } from '../../core/entry/index.js';
-import { IsthmusError, messageOf, show } from '../../core/errors.js';
-import { isLegacy, type Layout, type Segment } from '../../core/layout/index.js';
+
 import {
   ACCEPTED_ID,
   areParentsDrained,
@@ -18,6 +15,10 @@ import {
   recordOf,
   resumedRecord,
 } from '../../core/replication/index.js';
+import type { SourcePosition } from '../../modules/entry/index.js';
+import { isSameEntry } from '../../modules/entry/index.js';
+import { IsthmusError, messageOf, show } from '../../modules/errors.js';
+import { isLegacy, type Layout, type Segment } from '../../modules/layout/index.js';
 import {
   orUndefined,
   RETRY,

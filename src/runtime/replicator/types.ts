@@ -1,8 +1,5 @@
 /** The interface of a replicator. */
 
-import type { SegmentIdentity } from '../../core/dedup/index.js';
-import type { SourcePosition } from '../../core/entry/index.js';
-import type { Layout } from '../../core/layout/index.js';
 import type { PollQuota } from '../../core/poll-quota.js';
 import type {
   MemoryBudget,
@@ -12,6 +9,9 @@ import type {
   SourceLoss,
   StepBack,
 } from '../../core/replication/index.js';
+import type { SegmentIdentity } from '../../modules/dedup-keys/index.js';
+import type { SourcePosition } from '../../modules/entry/index.js';
+import type { Layout } from '../../modules/layout/index.js';
 import type {
   Clock,
   CursorStore,

@@ -1,7 +1,7 @@
 /** Waits until the entries that a source has now are replicated. */
-import { backoffMs } from '../../core/backoff.js';
-import { hasReached, type SourcePosition } from '../../core/entry/index.js';
-import type { Layout } from '../../core/layout/index.js';
+import { backoffMs } from '../../modules/backoff.js';
+import { hasReached, type SourcePosition } from '../../modules/entry/index.js';
+import type { Layout } from '../../modules/layout/index.js';
 import { allEnded, orAborted } from '../../platform/index.js';
 import type { Clock } from '../../ports/index.js';
 import { currentLayout } from '../current-layout.js';

@@ -1,8 +1,9 @@
 /** Acknowledges the replicator's subscription on one source segment, and watches its position and its backlog. */
-import { comparePositions, hasReached, parseEntry, type SourcePosition } from '../../core/entry/index.js';
-import { messageOf } from '../../core/errors.js';
+
 import { BacklogAge, BEHIND_MS } from '../../core/health/index.js';
 import type { Evidence, SegmentReport } from '../../core/replication/index.js';
+import { comparePositions, hasReached, parseEntry, type SourcePosition } from '../../modules/entry/index.js';
+import { messageOf } from '../../modules/errors.js';
 import { orUndefined, timeOfDay, within } from '../../platform/index.js';
 import type { Clock, StoredEntry } from '../../ports/index.js';
 import type { Source } from '../source.js';

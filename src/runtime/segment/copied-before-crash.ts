@@ -1,7 +1,8 @@
 /** A process can copy entries, and die before it has stored its cursor. If the source then deletes them, they only seem lost. */
-import { hasReached, isAfter, isSameEntry, type SourcePosition } from '../../core/entry/index.js';
+
 import { checkpointOf, readCopy, readFromOf, type SegmentEvent } from '../../core/replication/index.js';
-import type { SourceSegment } from '../../core/routing/index.js';
+import { hasReached, isAfter, isSameEntry, type SourcePosition } from '../../modules/entry/index.js';
+import type { SourceSegment } from '../../modules/fit-checks/index.js';
 import { orUndefined, sleepOrAbort } from '../../platform/index.js';
 import type { CursorRecord } from '../../ports/index.js';
 import { Copies, type CopyPorts } from '../step-backs/lost-copies.js';

@@ -3,9 +3,6 @@
  * calls to the clusters and to the cursor store, and gives their results back as events.
  */
 
-import { type SegmentIdentity, segmentIdentity } from '../../core/dedup/index.js';
-import { hasReached, later, type SourcePosition } from '../../core/entry/index.js';
-import { messageOf } from '../../core/errors.js';
 import { BEHIND_MS } from '../../core/health/index.js';
 import {
   isOnlyProgress,
@@ -22,7 +19,10 @@ import {
   type StepBack,
   stepBack,
 } from '../../core/replication/index.js';
-import type { SourceSegment } from '../../core/routing/index.js';
+import { type SegmentIdentity, segmentIdentity } from '../../modules/dedup-keys/internal.js';
+import { hasReached, later, type SourcePosition } from '../../modules/entry/index.js';
+import { messageOf } from '../../modules/errors.js';
+import type { SourceSegment } from '../../modules/fit-checks/index.js';
 import { ABORTED, after, callHost, deferred, sharedAbortController, Timer, timeOfDay } from '../../platform/index.js';
 import type { CursorRecord, Random, RemoteTopic, SchemaTranslator } from '../../ports/index.js';
 import { type SearchContext, SegmentSearches } from '../recovery/segment-searches.js';

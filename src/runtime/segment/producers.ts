@@ -1,7 +1,7 @@
 /** The producers with which one source segment writes to the remote, by lane. */
 
-import type { SegmentIdentity } from '../../core/dedup/index.js';
-import { messageOf } from '../../core/errors.js';
+import type { SegmentIdentity } from '../../modules/dedup-keys/index.js';
+import { messageOf } from '../../modules/errors.js';
 import { after, orUndefined, RETRY, retry } from '../../platform/index.js';
 import type { Clock, OpenResult, Random, RemoteProducer, RemoteTopic, Send, SendResult } from '../../ports/index.js';
 import { type ChunkTurns, TurnQueue, type TurnTaker } from './chunk-turns.js';

@@ -1,7 +1,5 @@
 /** Reads the entries of one source segment for its state machine, within the rate limit and the memory budget. */
 
-import { countMessages, type SourcePosition } from '../../core/entry/index.js';
-import { messageOf } from '../../core/errors.js';
 import {
   type Amount,
   type MemoryBudget,
@@ -9,6 +7,8 @@ import {
   type SegmentEffect,
   type SegmentEvent,
 } from '../../core/replication/index.js';
+import { countMessages, type SourcePosition } from '../../modules/entry/index.js';
+import { messageOf } from '../../modules/errors.js';
 import { ABORTED } from '../../platform/index.js';
 import type { CursorRecord, EntryRead, StoredEntry } from '../../ports/index.js';
 import type { SharedLimit } from '../shared-limit.js';

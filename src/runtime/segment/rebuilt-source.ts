@@ -1,5 +1,5 @@
-import { hasReached, isSameEntry, parseEntry, positionBefore, type SourcePosition } from '../../core/entry/index.js';
 import type { Fact } from '../../core/replication/index.js';
+import { hasReached, isSameEntry, parseEntry, positionBefore, type SourcePosition } from '../../modules/entry/index.js';
 import type { CursorRecord, EntryRead, StoredEntry } from '../../ports/index.js';
 import type { Source } from '../source.js';
 import { ONE_ENTRY } from '../step-backs/lost-copies.js';

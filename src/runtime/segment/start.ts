@@ -1,9 +1,9 @@
 /** Compares the cursor of a segment with the replicator's subscription on the source, before the segment starts. */
 
-import { hasReached, isSameEntry, LAST_ID, parseEntry, type SourcePosition } from '../../core/entry/index.js';
-import { isLegacy, type Layout } from '../../core/layout/index.js';
 import { continuity, noteOf, readFromOf, type SegmentEvent } from '../../core/replication/index.js';
-import type { SourceSegment } from '../../core/routing/index.js';
+import { hasReached, isSameEntry, LAST_ID, parseEntry, type SourcePosition } from '../../modules/entry/index.js';
+import type { SourceSegment } from '../../modules/fit-checks/index.js';
+import { isLegacy, type Layout } from '../../modules/layout/index.js';
 import { orUndefined } from '../../platform/index.js';
 import type { CursorRecord, CursorStore } from '../../ports/index.js';
 import { ask } from '../step-backs/ask.js';

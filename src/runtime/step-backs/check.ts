@@ -1,7 +1,5 @@
 /** Compares the evidence of one source segment with both clusters. It collects the facts from which `rewinds` in the core decides. */
 
-import { hasReached, isAfter, type SourcePosition } from '../../core/entry/index.js';
-import { isLegacy, type Layout } from '../../core/layout/index.js';
 import {
   type ContinuityFacts,
   type CopyPlace,
@@ -23,7 +21,9 @@ import {
   type SealCheck,
   vouchesForParents,
 } from '../../core/replication/index.js';
-import type { SourceSegment } from '../../core/routing/index.js';
+import { hasReached, isAfter, type SourcePosition } from '../../modules/entry/index.js';
+import type { SourceSegment } from '../../modules/fit-checks/index.js';
+import { isLegacy, type Layout } from '../../modules/layout/index.js';
 import { orUndefined, timeOfDay, within } from '../../platform/index.js';
 import type { CursorRecord, CursorStore, RemoteTopicLayout } from '../../ports/index.js';
 import { currentLayout } from '../current-layout.js';

@@ -1,8 +1,8 @@
 /** Decides when one source segment looks for a step back of its clusters, and ends its replication if there is one. */
 
-import { earliest } from '../../core/entry/index.js';
 import { type ContinuityFacts, hasCopy, type LastCopy, type Rewinds } from '../../core/replication/index.js';
-import type { SourceSegment } from '../../core/routing/index.js';
+import { earliest } from '../../modules/entry/index.js';
+import type { SourceSegment } from '../../modules/fit-checks/index.js';
 import { after, deferred, orAborted } from '../../platform/index.js';
 import type { CursorRecord } from '../../ports/index.js';
 import { type CheckPorts, StepBackCheck } from './check.js';

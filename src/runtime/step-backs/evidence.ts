@@ -1,6 +1,5 @@
 /** Remembers what the source and the remote have shown for one source segment: the last entry read, and the last copies stored. */
-import { comparePositions, hasReached, type SourcePosition } from '../../core/entry/index.js';
-import { isLegacy } from '../../core/layout/index.js';
+
 import {
   buffersChecksum,
   createdAtMsOf,
@@ -12,6 +11,8 @@ import {
   type StepBack,
   withStepBack,
 } from '../../core/replication/index.js';
+import { comparePositions, hasReached, type SourcePosition } from '../../modules/entry/index.js';
+import { isLegacy } from '../../modules/layout/index.js';
 import type { CursorRecord, RemoteTopic, RemoteTopicLayout, Send, SendResult, StoredEntry } from '../../ports/index.js';
 import { SealChecks } from './seal-checks.js';
 

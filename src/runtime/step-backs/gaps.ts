@@ -7,8 +7,7 @@
  * - a restored destination;
  * - limits that cannot be read, unless the outage was brief.
  */
-import { hasReached, isAfter, later, type SourcePosition } from '../../core/entry/index.js';
-import { messageOf } from '../../core/errors.js';
+
 import {
   type DiscardRule,
   type Fact,
@@ -18,6 +17,8 @@ import {
   type SourceLoss,
   UNREADABLE_LIMITS,
 } from '../../core/replication/index.js';
+import { hasReached, isAfter, later, type SourcePosition } from '../../modules/entry/index.js';
+import { messageOf } from '../../modules/errors.js';
 import { orUndefined, RETRY, retry, timeOfDay } from '../../platform/index.js';
 import type { Clock, CursorRecord, Random } from '../../ports/index.js';
 import type { Source } from '../source.js';

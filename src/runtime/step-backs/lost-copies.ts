@@ -1,7 +1,5 @@
 /** Finds out whether the remote has lost copies that it had confirmed, and after which source position they are missing. */
-import { segmentIdentity } from '../../core/dedup/index.js';
-import { comparePositions, earliest, hasReached, positionBefore, type SourcePosition } from '../../core/entry/index.js';
-import { isLegacy, type Segment } from '../../core/layout/index.js';
+
 import {
   type CopyPlace,
   copyPlacesOf,
@@ -21,7 +19,16 @@ import {
   type SealCheck,
   segmentFact,
 } from '../../core/replication/index.js';
-import { overlaps } from '../../core/ring/index.js';
+import { segmentIdentity } from '../../modules/dedup-keys/internal.js';
+import {
+  comparePositions,
+  earliest,
+  hasReached,
+  positionBefore,
+  type SourcePosition,
+} from '../../modules/entry/index.js';
+import { isLegacy, type Segment } from '../../modules/layout/index.js';
+import { overlaps } from '../../modules/ring/index.js';
 import { getOrCreate } from '../../platform/index.js';
 import type { Clock, CursorRecord, RemoteTopic, RemoteTopicLayout, WatermarkResult } from '../../ports/index.js';
 import type { Source } from '../source.js';

@@ -1,6 +1,7 @@
 /** Finds out by publish times whether a subscription has passed entries that a restored source got after its restore. */
-import { hasReached, parseEntry, positionBefore, type SourcePosition } from '../../core/entry/index.js';
+
 import { publishTimeOf } from '../../core/replication/index.js';
+import { hasReached, parseEntry, positionBefore, type SourcePosition } from '../../modules/entry/index.js';
 import { within } from '../../platform/index.js';
 import type { StoredEntry } from '../../ports/index.js';
 import { type CopyPorts, LAYOUT_WAIT_MS } from './lost-copies.js';

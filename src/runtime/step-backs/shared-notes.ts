@@ -2,8 +2,9 @@
  * After a restore of either cluster, the subscription on the source shows how far replication had come. While cursor writes are
  * shared, the subscription stays behind, and the note on the source shows that instead.
  */
-import { isAfter, type SourcePosition } from '../../core/entry/index.js';
+
 import { noteOf } from '../../core/replication/index.js';
+import { isAfter, type SourcePosition } from '../../modules/entry/index.js';
 import type { CursorRecord } from '../../ports/index.js';
 import type { Source } from '../source.js';
 

@@ -1,7 +1,7 @@
 /** Opens producers whose results become evidence, and that cannot send past a copy which the remote has lost. */
 
-import { hasReached, type SourcePosition } from '../../core/entry/index.js';
 import { Fifo } from '../../core/replication/index.js';
+import { hasReached, type SourcePosition } from '../../modules/entry/index.js';
 import type { RemoteTopic, Send, SendResult } from '../../ports/index.js';
 import type { SegmentEvidence } from './evidence.js';
 

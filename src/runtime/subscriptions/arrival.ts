@@ -1,10 +1,10 @@
 /** Waits until the entries that the other clusters have now are replicated to a cluster. */
 
-import { hasReached, parseEntry, type SourcePosition } from '../../core/entry/index.js';
-import { IsthmusError, show } from '../../core/errors.js';
-import type { Segment } from '../../core/layout/index.js';
 import { type CursorRecord, recordOf } from '../../core/replication/index.js';
 import { type Arrivals, type Omission, omissionsOf } from '../../core/subscriptions/index.js';
+import { hasReached, parseEntry, type SourcePosition } from '../../modules/entry/index.js';
+import { IsthmusError, show } from '../../modules/errors.js';
+import type { Segment } from '../../modules/layout/index.js';
 import { withSignals } from '../../platform/index.js';
 import type { Clock, StoredEntry, SubscriptionCluster } from '../../ports/index.js';
 import { firstEntryOn } from './first-entry.js';

@@ -1,6 +1,6 @@
 /** Runs the steps of an operator's command with a locked subscription, and repeats them after a passing failure. */
 
-import { IsthmusError, messageOf } from '../../core/errors.js';
+import { IsthmusError, messageOf } from '../../modules/errors.js';
 import { RETRY, retry } from '../../platform/index.js';
 import type { Clock, LockedSubscription, SubscriptionCluster } from '../../ports/index.js';
 

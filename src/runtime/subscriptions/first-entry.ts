@@ -1,4 +1,4 @@
-import type { SourcePosition } from '../../core/entry/index.js';
+import type { SourcePosition } from '../../modules/entry/index.js';
 import { deferred, withSignals } from '../../platform/index.js';
 import type { StoredEntry, SubscriptionCluster } from '../../ports/index.js';
 

@@ -1,7 +1,5 @@
 /** Collects the facts that show whether a cluster was restored, or its topic created again, also before a replicator has noticed. */
-import { segmentIdentity } from '../../core/dedup/index.js';
-import { hasReached } from '../../core/entry/index.js';
-import type { Layout } from '../../core/layout/index.js';
+
 import {
   type CopyPlace,
   type CursorRecord,
@@ -19,6 +17,9 @@ import {
   sentToEarlierTopic,
   settledBy,
 } from '../../core/subscriptions/index.js';
+import { segmentIdentity } from '../../modules/dedup-keys/internal.js';
+import { hasReached } from '../../modules/entry/index.js';
+import type { Layout } from '../../modules/layout/index.js';
 import { allEnded } from '../../platform/index.js';
 import type { SubscriptionCluster } from '../../ports/index.js';
 import { layoutOf } from './layout.js';

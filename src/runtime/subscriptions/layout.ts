@@ -1,5 +1,5 @@
-import { IsthmusError } from '../../core/errors.js';
-import type { Layout } from '../../core/layout/index.js';
+import { IsthmusError } from '../../modules/errors.js';
+import type { Layout } from '../../modules/layout/index.js';
 import type { SubscriptionCluster } from '../../ports/index.js';
 
 export async function layoutOf(cluster: SubscriptionCluster): Promise<Layout> {

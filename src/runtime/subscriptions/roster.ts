@@ -1,7 +1,8 @@
 /** Resolves the setting `subscriptions` of a scalable topic against the subscriptions that some clusters have. */
-import { messageOf } from '../../core/errors.js';
+
 import { coverOf, hasSubscriptionPattern, listedSubscriptions } from '../../core/selection/index.js';
 import { isKnownTo } from '../../core/subscriptions/index.js';
+import { messageOf } from '../../modules/errors.js';
 import { sharedAbortController, sleepOrAbort } from '../../platform/index.js';
 import type { Clock, SubscriptionCluster } from '../../ports/index.js';
 import type { FollowedSubscription } from './failover/follower.js';

@@ -1,6 +1,5 @@
 /** Finds cursors from before a step back of their source. They would say that entries have arrived which were never sent. */
 
-import { hasReached, positionBefore, type SourcePosition } from '../../core/entry/index.js';
 import {
   decided,
   type Evidence,
@@ -11,6 +10,7 @@ import {
   prunedAfterRestore,
   recordOf,
 } from '../../core/replication/index.js';
+import { hasReached, positionBefore, type SourcePosition } from '../../modules/entry/index.js';
 import { allEnded } from '../../platform/index.js';
 import type { CursorRecord, SubscriptionCluster } from '../../ports/index.js';
 import { ask } from '../step-backs/ask.js';

@@ -1,6 +1,6 @@
-import type { Codecs } from '../../core/entry/index.js';
 import type { PollQuota } from '../../core/poll-quota.js';
 import type { MemoryBudget } from '../../core/replication/index.js';
+import type { Codecs } from '../../modules/entry/index.js';
 import type { Clock, Random, SupervisedCluster } from '../../ports/index.js';
 import type { DivisionThreads } from '../division/threads.js';
 import type { Link } from '../segment/link.js';

@@ -1,6 +1,6 @@
 /** Repairs the layout of a topic on one cluster and runs its controller, while this process is the leader of that cluster. */
 import { DEFAULT_CAPS } from '../../core/convergence/index.js';
-import type { Layout } from '../../core/layout/index.js';
+import type { Layout } from '../../modules/layout/index.js';
 import { deferred, orUndefined, sleepOrAbort } from '../../platform/index.js';
 import type { SupervisedCluster, SupervisedTopic } from '../../ports/index.js';
 import { createLayoutController, type LayoutController } from '../layout-controller.js';

@@ -1,6 +1,6 @@
 /** Competes for the leadership of one cluster, and numbers the layout controllers of each term. */
 
-import { checkInteger, messageOf } from '../../core/errors.js';
+import { checkInteger, messageOf } from '../../modules/errors.js';
 import { after, Backoff, ConcurrencyLimit, deferred, orAborted, RETRY } from '../../platform/index.js';
 import type { ClusterLease, ExchangeHandler, PeerChannel, SupervisedCluster } from '../../ports/index.js';
 import { type Context, reportFailure } from './context.js';

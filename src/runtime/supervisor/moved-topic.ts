@@ -1,8 +1,9 @@
 /** Runs the move of one topic. The move is opened again whenever its settings or one of its two topics change. */
 
 import type { Condition } from '../../core/health/index.js';
-import { detourOf, partitionCountOf } from '../../core/routing/index.js';
+import { detourOf } from '../../core/routing/index.js';
 import type { Move, Moves, Selection, TopicSettings } from '../../core/selection/index.js';
+import { partitionCountOf } from '../../modules/fit-checks/internal.js';
 import type { CutoverPorts, Finding, OpenedMove, SupervisedCluster } from '../../ports/index.js';
 import type { Context } from './context.js';
 import { Direction } from './direction.js';

@@ -1,7 +1,7 @@
 /** The reasons why steps of the supervisor do not succeed. */
 
-import { messageOf } from '../../core/errors.js';
 import { isFault, placeText } from '../../core/health/index.js';
+import { messageOf } from '../../modules/errors.js';
 import { Backoff, RETRY } from '../../platform/index.js';
 import type { Finding } from '../../ports/index.js';
 import type { Context } from './context.js';

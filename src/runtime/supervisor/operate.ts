@@ -1,6 +1,7 @@
 /** The calls of an operator on a supervisor. They need no `start`, and halt the replicators of this process where necessary. */
-import { IsthmusError, show } from '../../core/errors.js';
+
 import { followsPolicies, moveOf, type Selection, settingsFor } from '../../core/selection/index.js';
+import { IsthmusError, show } from '../../modules/errors.js';
 import { after, pollUntil, withSignals } from '../../platform/index.js';
 import type { SupervisedCluster } from '../../ports/index.js';
 import type { NamedDirection, Operations } from '../../ports/private/index.js';

@@ -1,6 +1,7 @@
 /** Notices that a topic was deleted and created again, on clusters that do not report this. */
-import type { Layout } from '../../core/layout/index.js';
+
 import { layoutVerdict } from '../../core/replication/index.js';
+import type { Layout } from '../../modules/layout/index.js';
 import type { LayoutHost } from '../../ports/index.js';
 
 /**

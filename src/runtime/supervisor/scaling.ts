@@ -1,6 +1,6 @@
 /** Makes the brokers of one cluster respect the other clusters when they split and merge the segments of a topic. */
 import { DEFAULT_CAPS, DEFAULT_THRESHOLDS, lastingMerges } from '../../core/convergence/index.js';
-import { messageOf } from '../../core/errors.js';
+import { messageOf } from '../../modules/errors.js';
 import { orUndefined } from '../../platform/index.js';
 import type { Clock, SupervisedCluster, SupervisedTopic } from '../../ports/index.js';
 import type { BrokerScaling, ScalingLimits } from '../../ports/private/index.js';

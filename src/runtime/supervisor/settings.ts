@@ -1,8 +1,6 @@
 /** Checks the clusters and settings that the application gives to the supervisor, and fills in the defaults. */
 
-import { checkInteger, IsthmusError, isRecord, show } from '../../core/errors.js';
 import { RateLimit } from '../../core/replication/index.js';
-import { PARTITION_HASHES } from '../../core/ring/index.js';
 import {
   ACCEPTANCES,
   classicConflict,
@@ -20,6 +18,8 @@ import {
   type SettingValues,
   TOPIC_SETTINGS,
 } from '../../core/selection/index.js';
+import { checkInteger, IsthmusError, isRecord, show } from '../../modules/errors.js';
+import { PARTITION_HASHES } from '../../modules/ring/index.js';
 import { detached } from '../../platform/index.js';
 import type { SupervisedCluster } from '../../ports/index.js';
 import type { SupervisorSettings } from './types.js';

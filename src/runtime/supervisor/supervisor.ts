@@ -3,11 +3,11 @@
  * one that does not answer does not delay the others.
  */
 
-import type { Codecs } from '../../core/entry/index.js';
-import { checkInteger, IsthmusError, messageOf } from '../../core/errors.js';
 import { PollQuota } from '../../core/poll-quota.js';
 import { DEFAULT_MEMORY_BYTES, MemoryBudget } from '../../core/replication/index.js';
 import { followsPolicies, type Selection } from '../../core/selection/index.js';
+import type { Codecs } from '../../modules/entry/index.js';
+import { checkInteger, IsthmusError, messageOf } from '../../modules/errors.js';
 import {
   defaultCodecs,
   EventStream,

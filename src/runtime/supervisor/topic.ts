@@ -2,9 +2,10 @@
  * Replicates a topic between all clusters that have it. A cluster that does not answer delays only the replication from it and to
  * it. Every change of the settings, the clusters or the leadership ends in `reconcile`, which says what must run.
  */
-import type { Layout } from '../../core/layout/index.js';
+
 import { detourOf, missingDirections } from '../../core/routing/index.js';
 import { listedSubscriptions, type TopicSettings } from '../../core/selection/index.js';
+import type { Layout } from '../../modules/layout/index.js';
 import { getOrCreate } from '../../platform/index.js';
 import type { SupervisedCluster, SupervisedTopic } from '../../ports/index.js';
 import type { LayoutController } from '../layout-controller.js';

@@ -1,11 +1,11 @@
 /** The interface of the supervisor. */
 import type { ControllerStatus } from '../../core/convergence/index.js';
-import type { Codecs } from '../../core/entry/index.js';
 import type { Condition, DirectionAudit, Health, Problem } from '../../core/health/index.js';
-import type { Layout } from '../../core/layout/index.js';
 import type { RateLimitSettings } from '../../core/replication/index.js';
 import type { MissingDirection } from '../../core/routing/index.js';
 import type { ClassicTopicSettings, GivenSettings, MoveSettings, Rate } from '../../core/selection/index.js';
+import type { Codecs } from '../../modules/entry/index.js';
+import type { Layout } from '../../modules/layout/index.js';
 import type {
   Clock,
   CutoverPorts,

@@ -1,6 +1,7 @@
 /** Waits until a topic is replicated in its directions, whichever process replicates them. */
-import { IsthmusError, show } from '../../core/errors.js';
+
 import { followsPolicies } from '../../core/selection/index.js';
+import { IsthmusError, show } from '../../modules/errors.js';
 import { pollUntil, withSignals } from '../../platform/index.js';
 import { untilReplicated } from '../replicator/until-replicated.js';
 import { withCapabilities } from '../source.js';

@@ -1,26 +1,12 @@
 /** The invariants of layouts and controllers. The checks share no code with the decisions that they check. */
-import {
-  type BucketMarks,
-  type ColdMarks,
-  type ControllerState,
-  joinedBase,
-  type PeerState,
-  statedShape,
-} from '../../core/convergence/index.js';
-import {
-  boundariesOf,
-  type Cell,
-  equalShapes,
-  formatLayout,
-  type Layout,
-  parseLayout,
-  parseShape,
-  planOperations,
-  type Shape,
-  shapeOf,
-  siblingBoundaries,
-} from '../../core/layout/index.js';
-import { covers, formatRange, type HashRange } from '../../core/ring/index.js';
+
+import { type ControllerState, joinedBase, statedShape } from '../../core/convergence/index.js';
+import { planOperations } from '../../core/layout-changes/index.js';
+import { boundariesOf, equalShapes, parseShape, type Shape, shapeOf } from '../../modules/join-lattice/internal.js';
+import { type Cell, formatLayout, type Layout, parseLayout } from '../../modules/layout/index.js';
+import { siblingBoundaries } from '../../modules/merge-rule/index.js';
+import type { BucketMarks, ColdMarks, PeerState } from '../../modules/merge-rule/internal.js';
+import { covers, formatRange, type HashRange } from '../../modules/ring/index.js';
 
 /**
  * Checks that a newly written layout is valid, increments the epoch, and changes at least one boundary. A repair (`isHealing`)

@@ -5,7 +5,7 @@ import {
   hasReached,
   isSameEntry,
   type SourcePosition,
-} from '../../core/entry/index.js';
+} from '../../modules/entry/index.js';
 import type { CursorRecord, Send } from '../../ports/index.js';
 import type { SegmentLog } from '../cluster/log.js';
 import { isRecordOf } from '../cluster/topic.js';

@@ -1,6 +1,7 @@
 /** The invariant `reports`: whenever the source has discarded messages that the remote lacks, a report says so, and only then. */
-import { formatSourcePosition, hasReached, type SourcePosition } from '../../core/entry/index.js';
+
 import { isAlarming } from '../../core/replication/index.js';
+import { formatSourcePosition, hasReached, type SourcePosition } from '../../modules/entry/index.js';
 import type { Direction, LossReport, ReplicatorProcess } from '../link/direction.js';
 import type { SourceEntry } from './truth.js';
 

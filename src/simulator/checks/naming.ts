@@ -5,8 +5,7 @@
  * duplicates.
  */
 
-import { comparePositions } from '../../core/dedup/index.js';
-import { formatSourcePosition, type SourcePosition } from '../../core/entry/index.js';
+import { comparePositions, formatSourcePosition, type SourcePosition } from '../../modules/entry/index.js';
 import type { Send } from '../../ports/index.js';
 import type { SegmentLog } from '../cluster/log.js';
 import type { Topic } from '../cluster/topic.js';

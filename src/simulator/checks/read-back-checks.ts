@@ -2,10 +2,11 @@
  * The invariant `reading`: what a replicator reads back from the remote depends on what it had in flight, never on what the
  * remote retains. The first search of a direction is exempt, because no cursor shows yet where copies can be.
  */
-import { formatSourcePosition, type SourcePosition } from '../../core/entry/index.js';
-import { isLegacy } from '../../core/layout/index.js';
+
 import { segmentFact } from '../../core/replication/index.js';
-import { overlaps } from '../../core/ring/index.js';
+import { formatSourcePosition, type SourcePosition } from '../../modules/entry/index.js';
+import { isLegacy } from '../../modules/layout/index.js';
+import { overlaps } from '../../modules/ring/index.js';
 import type { SegmentLog } from '../cluster/log.js';
 import { isRecordOf } from '../cluster/topic.js';
 import type { Direction, ReplicatorProcess } from '../link/direction.js';

@@ -1,5 +1,5 @@
 /** Ends a simulation of replicators: waits until everything is replicated, and checks the final state. */
-import { equalShapes, shapeOf } from '../../core/layout/index.js';
+import { equalShapes, shapeOf } from '../../modules/join-lattice/index.js';
 import { BrokenInvariant } from '../broken-invariant.js';
 import { isRecordOf, type Topic } from '../cluster/topic.js';
 import type { SimulatedDirection } from '../link/link.js';

@@ -1,7 +1,7 @@
 /** Checks that a process opens and compresses payloads no faster than its budget allows. */
 
-import type { Codec, Codecs } from '../../core/entry/index.js';
 import type { Amount } from '../../core/replication/index.js';
+import type { Codec, Codecs } from '../../modules/entry/index.js';
 import type { Clock } from '../../ports/index.js';
 import { SharedLimit } from '../../runtime/index.js';
 

@@ -3,16 +3,10 @@
  * needs, unless its host cannot create that boundary. The expected boundaries are computed independently of the controllers.
  */
 import { type ControllerState, controllerStatus, joinedBase, statedShape } from '../../core/convergence/index.js';
-import {
-  boundariesOf,
-  equalShapes,
-  equalWidthCount,
-  planOperations,
-  type Shape,
-  shapeOf,
-  shapeText,
-} from '../../core/layout/index.js';
-import { equalWidthSplits, overlaps, RING_END } from '../../core/ring/index.js';
+import { planOperations } from '../../core/layout-changes/index.js';
+import { boundariesOf, equalShapes, type Shape, shapeOf, shapeText } from '../../modules/join-lattice/internal.js';
+import { equalWidthCount } from '../../modules/layout/index.js';
+import { equalWidthSplits, overlaps, RING_END } from '../../modules/ring/index.js';
 import type { Controllers } from '../controllers/controllers.js';
 import { PULSAR_OPERATIONS } from '../controllers/layout-host-port.js';
 

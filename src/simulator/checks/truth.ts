@@ -14,8 +14,8 @@ import {
   restamp,
   SOURCE_POSITION_PROPERTY,
   type SourcePosition,
-} from '../../core/entry/index.js';
-import { bucketIndex, classicPartition, contains, covers, type HashRange } from '../../core/ring/index.js';
+} from '../../modules/entry/index.js';
+import { bucketIndex, classicPartition, contains, covers, type HashRange } from '../../modules/ring/index.js';
 import { getOrCreate } from '../../platform/index.js';
 import type { StoredEntry } from '../../ports/index.js';
 import { BrokenInvariant } from '../broken-invariant.js';

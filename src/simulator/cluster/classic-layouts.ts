@@ -1,6 +1,6 @@
 /** Layouts of topics that begin as classic Pulsar topics: first with partitions, after the migration with range segments. */
-import { isLegacy, type Layout, parseLayout } from '../../core/layout/index.js';
-import { equalWidthSplits } from '../../core/ring/index.js';
+import { isLegacy, type Layout, parseLayout } from '../../modules/layout/index.js';
+import { equalWidthSplits } from '../../modules/ring/index.js';
 
 /** The layout of a classic topic: each partition is a legacy segment. */
 export function legacyLayout(partitions: number, nowMs: number): Layout {

@@ -3,7 +3,7 @@
  * change and replicators die. Some moves are interrupted, and begin again. Checks that consumers get every message, and get none
  * twice because of a move.
  */
-import type { SourcePosition } from '../../core/entry/index.js';
+import type { SourcePosition } from '../../modules/entry/index.js';
 import { planTransfer } from '../../runtime/index.js';
 import { BrokenInvariant } from '../broken-invariant.js';
 import { isSettled } from '../checks/settling.js';

@@ -1,6 +1,6 @@
 /** Simulates a watch on a topic's layout: a process gets the current layout, and then its updates. */
-import type { Layout } from '../../core/layout/index.js';
-import { equalRanges } from '../../core/ring/index.js';
+import type { Layout } from '../../modules/layout/index.js';
+import { equalRanges } from '../../modules/ring/index.js';
 import { Outage, type Process } from '../process.js';
 import type { Topic } from './topic.js';
 

@@ -2,8 +2,9 @@
  * Simulates a source that stores its segments in ledgers, as Pulsar does. When a ledger ends, a subscription that has acknowledged
  * all of it moves to the start of the next one, and the source deletes it. The source then has no record of its entries.
  */
-import { hasReached, LAST_ID, type SourcePosition } from '../../core/entry/index.js';
+
 import type { SourceGap } from '../../core/replication/index.js';
+import { hasReached, LAST_ID, type SourcePosition } from '../../modules/entry/index.js';
 import type { Direction, World } from '../link/direction.js';
 import type { SimulationSchedule } from '../worlds/schedule.js';
 import type { SegmentLog } from './log.js';

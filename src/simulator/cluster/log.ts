@@ -1,8 +1,9 @@
 /** A simulated segment on its server: the entries, the connected producers, and the readers that wait for new entries. */
-import type { DedupWindow } from '../../core/dedup/index.js';
-import { comparePositions, hasReached, type SourcePosition } from '../../core/entry/index.js';
+
 import { type Evidence, entryChecksum } from '../../core/replication/index.js';
-import type { HashRange } from '../../core/ring/index.js';
+import type { DedupWindow } from '../../modules/dedup-keys/index.js';
+import { comparePositions, hasReached, type SourcePosition } from '../../modules/entry/index.js';
+import type { HashRange } from '../../modules/ring/index.js';
 import type { StoredEntry } from '../../ports/index.js';
 
 /** A producer connection, as the server of the segment sees it. */

@@ -11,9 +11,9 @@ import {
   type OuterFields,
   PARTITION_PROPERTY,
   SOURCE_POSITION_PROPERTY,
-} from '../../core/entry/index.js';
-import { findActiveSegment, isLegacy, type Segment } from '../../core/layout/index.js';
-import { bucketIndex, classicPartition, contains, hashKey } from '../../core/ring/index.js';
+} from '../../modules/entry/index.js';
+import { findActiveSegment, isLegacy, type Segment } from '../../modules/layout/index.js';
+import { bucketIndex, classicPartition, contains, hashKey } from '../../modules/ring/index.js';
 import type { Message, SourceEntry } from '../checks/truth.js';
 import type { World } from '../link/direction.js';
 import { isClassic } from './classic-layouts.js';

@@ -1,5 +1,5 @@
 /** A subscription on a simulated topic. Any message of a batch can be acknowledged alone. */
-import { formatSourcePosition, parseEntry, readBatch, type SourcePosition } from '../../core/entry/index.js';
+import { formatSourcePosition, parseEntry, readBatch, type SourcePosition } from '../../modules/entry/index.js';
 import type { Acknowledgement, DeliveredEntry, LockedSubscription, StoredEntry } from '../../ports/index.js';
 import type { ReplicationWorld } from '../worlds/replication-world.js';
 import type { Topic } from './topic.js';

@@ -2,10 +2,10 @@
  * The topic of one simulated cluster: its layout, segments, cursors, pins and dedup state. All of these survive process crashes.
  */
 
-import { DedupWindow } from '../../core/dedup/index.js';
-import type { SourcePosition } from '../../core/entry/index.js';
-import { isLegacy, type Layout, type Segment } from '../../core/layout/index.js';
-import { equalRanges, formatRange, type HashRange } from '../../core/ring/index.js';
+import { DedupWindow } from '../../modules/dedup-keys/index.js';
+import type { SourcePosition } from '../../modules/entry/index.js';
+import { isLegacy, type Layout, type Segment } from '../../modules/layout/index.js';
+import { equalRanges, formatRange, type HashRange } from '../../modules/ring/index.js';
 import { getOrCreate } from '../../platform/index.js';
 import type { CursorRecord, RemoteTopicLayout } from '../../ports/index.js';
 import { BrokenInvariant } from '../broken-invariant.js';

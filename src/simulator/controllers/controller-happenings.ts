@@ -1,8 +1,10 @@
 /** Events for the layout controllers of a simulation: requests of operators and policies, and faults. */
 import type { LocalPolicy, ManualOperation } from '../../core/convergence/index.js';
-import { IsthmusError } from '../../core/errors.js';
-import { type Segment, shapeOf, siblingBoundaries } from '../../core/layout/index.js';
-import { equalWidthSplits } from '../../core/ring/index.js';
+import { IsthmusError } from '../../modules/errors.js';
+import { shapeOf } from '../../modules/join-lattice/index.js';
+import type { Segment } from '../../modules/layout/index.js';
+import { siblingBoundaries } from '../../modules/merge-rule/index.js';
+import { equalWidthSplits } from '../../modules/ring/index.js';
 import { picked } from '../cluster/producers.js';
 import type { ClusterWorld } from '../worlds/cluster-world.js';
 import { clockStep, type Kind } from '../worlds/replication-happenings.js';

@@ -3,7 +3,7 @@
  * A new leader knows nothing about the other clusters.
  */
 import type { ControllerState, LocalPolicy, ManualOperation, PolicyView } from '../../core/convergence/index.js';
-import type { Layout } from '../../core/layout/index.js';
+import type { Layout } from '../../modules/layout/index.js';
 import { type LinkFaults, type LossyNetwork, NO_FAULTS, seededRandom } from '../../testing/index.js';
 import { BrokenInvariant } from '../broken-invariant.js';
 import { checkWrite } from '../checks/layout-invariants.js';

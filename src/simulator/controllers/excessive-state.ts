@@ -1,6 +1,6 @@
 /** Simulates a faulty peer controller that advertises far more segments, buckets or boundaries than any cluster allows. */
-import type { PeerState } from '../../core/convergence/index.js';
-import { equalWidthSplits, RING_END } from '../../core/ring/index.js';
+import type { PeerState } from '../../modules/merge-rule/internal.js';
+import { equalWidthSplits, RING_END } from '../../modules/ring/index.js';
 
 /** A number of segments or buckets that exceeds the combined limits of six clusters, the largest simulated setup. */
 const MANY = 500;

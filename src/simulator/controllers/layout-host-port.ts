@@ -1,6 +1,8 @@
 /** Simulates the layout store and the segments of one cluster, for one controller. */
-import { IsthmusError } from '../../core/errors.js';
-import { executeOperation, type Layout } from '../../core/layout/index.js';
+
+import { executeOperation } from '../../core/layout-changes/index.js';
+import { IsthmusError } from '../../modules/errors.js';
+import type { Layout } from '../../modules/layout/index.js';
 import type {
   AtomicSegmentHost,
   CommitResult,

@@ -1,13 +1,9 @@
 /** A process that leads the layout of a topic. It runs the production layout controller on simulated ports. */
-import type {
-  ControllerEvent,
-  ControllerOptions,
-  ControllerState,
-  LocalPolicy,
-  PeerState,
-} from '../../core/convergence/index.js';
-import { messageOf } from '../../core/errors.js';
-import { equalShapes, type Layout, type Shape, shapeOf } from '../../core/layout/index.js';
+import type { ControllerEvent, ControllerOptions, ControllerState, LocalPolicy } from '../../core/convergence/index.js';
+import { messageOf } from '../../modules/errors.js';
+import { equalShapes, type Shape, shapeOf } from '../../modules/join-lattice/index.js';
+import type { Layout } from '../../modules/layout/index.js';
+import type { PeerState } from '../../modules/merge-rule/internal.js';
 import type { ExchangeHandler, LayoutHost, PeerChannel } from '../../ports/index.js';
 import {
   batchExchanges,

@@ -1,6 +1,6 @@
 /** A simulated scalable topic, which shows only the sizes of its backlogs. A marker counts until a delivery has passed it. */
-import { hasReached, type SourcePosition } from '../../core/entry/index.js';
-import { IsthmusError } from '../../core/errors.js';
+import { hasReached, type SourcePosition } from '../../modules/entry/index.js';
+import { IsthmusError } from '../../modules/errors.js';
 import type { CountedTopic, OpenBacklog, TopicPositions } from '../../ports/private/index.js';
 import type { SegmentLog } from '../cluster/log.js';
 import type { Subscription } from '../cluster/subscription.js';

@@ -10,7 +10,7 @@
  * - A dry run changes nothing.
  * - An undo is refused if and only if the source is terminated, or the destination has new messages and the undo is not forced.
  */
-import { messageOf } from '../../core/errors.js';
+import { messageOf } from '../../modules/errors.js';
 import type { CutoverStage } from '../../ports/index.js';
 import { cutOverGroup, undoGroup } from '../../runtime/index.js';
 import { BrokenInvariant } from '../broken-invariant.js';

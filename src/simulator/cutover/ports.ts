@@ -1,6 +1,6 @@
 /** The ports through which one command of an operator sees a simulated move. */
-import { parseEntry, type SourcePosition } from '../../core/entry/index.js';
-import { IsthmusError } from '../../core/errors.js';
+import { parseEntry, type SourcePosition } from '../../modules/entry/index.js';
+import { IsthmusError } from '../../modules/errors.js';
 import type {
   AuditedTopic,
   CutoverPorts,

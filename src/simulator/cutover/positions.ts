@@ -1,6 +1,7 @@
 /** The cursors of the subscriptions of a simulated move, and the store of its preparation. */
-import { isLegacy } from '../../core/layout/index.js';
+
 import { type PartitionCursors, unionOf } from '../../core/subscriptions/index.js';
+import { isLegacy } from '../../modules/layout/index.js';
 import type { CutoverPorts } from '../../ports/index.js';
 import type { TopicPositions } from '../../ports/private/index.js';
 import type { Subscription } from '../cluster/subscription.js';

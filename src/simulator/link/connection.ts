@@ -3,8 +3,7 @@
  * breaks, the sender gets the result `ambiguous` for every unanswered send. The server notices the break later: until then it
  * stores sends that still arrive, and keeps the producer's name in use.
  */
-import { comparePositions } from '../../core/dedup/index.js';
-import { joinBuffers, type SourcePosition } from '../../core/entry/index.js';
+import { comparePositions, joinBuffers, type SourcePosition } from '../../modules/entry/index.js';
 import type { RemoteProducer, RemoteSupport, Send, SendResult } from '../../ports/index.js';
 import type { VirtualClock } from '../../testing/index.js';
 import type { NameHolder, SegmentLog } from '../cluster/log.js';

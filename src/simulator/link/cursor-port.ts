@@ -1,6 +1,7 @@
 /** Simulates the cursor store of one source topic and one remote, for one process. */
-import { formatSourcePosition } from '../../core/entry/index.js';
+
 import { laterSession } from '../../core/replication/index.js';
+import { formatSourcePosition } from '../../modules/entry/index.js';
 import type { CursorRecord, CursorStore } from '../../ports/index.js';
 import { never, Outage } from '../process.js';
 import type { Direction, ReplicatorProcess } from './direction.js';

@@ -1,6 +1,7 @@
 /** Types shared by the simulated source, remote and cursor store of one replication direction. */
-import type { Codecs, SourcePosition } from '../../core/entry/index.js';
+
 import type { SegmentNotice, SegmentOptions, SourceLoss } from '../../core/replication/index.js';
+import type { Codecs, SourcePosition } from '../../modules/entry/index.js';
 import type { CursorRecord, Send } from '../../ports/index.js';
 import type { Replicator } from '../../runtime/index.js';
 import type { VirtualClock } from '../../testing/index.js';

@@ -1,4 +1,4 @@
-import { pruneSegment, rolloverSegments } from '../../core/layout/index.js';
+import { pruneSegment, rolloverSegments } from '../../modules/layout/index.js';
 import { isClassic } from '../cluster/classic-layouts.js';
 import { endLedger } from '../cluster/ledgers.js';
 import type { ReplicationWorld } from '../worlds/replication-world.js';

@@ -1,7 +1,7 @@
 /** Simulates the replication of one topic to one remote: the processes that do it, and their faults. */
-import { comparePositions } from '../../core/dedup/index.js';
-import { formatSourcePosition, parseEntry, type SourcePosition } from '../../core/entry/index.js';
+
 import type { SegmentOptions, SegmentReport, StopReason } from '../../core/replication/index.js';
+import { comparePositions, formatSourcePosition, parseEntry, type SourcePosition } from '../../modules/entry/index.js';
 import type { CursorRecord, RemoteSupport, Send, SendResult, StoredEntry } from '../../ports/index.js';
 import type { VirtualClock } from '../../testing/index.js';
 import { type Incidents, LinkChecks } from '../checks/link-checks.js';

@@ -1,6 +1,5 @@
 /** Simulates the pin for a process that replicates to a remote without dedup state. */
-import { comparePositions } from '../../core/dedup/index.js';
-import { formatSourcePosition } from '../../core/entry/index.js';
+import { comparePositions, formatSourcePosition } from '../../modules/entry/index.js';
 import type { RemotePin } from '../../ports/index.js';
 import type { KnownTopic } from '../cluster/layout-stream.js';
 import { Outage } from '../process.js';

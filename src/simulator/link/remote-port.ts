@@ -1,6 +1,6 @@
 /** Simulates the remote topic for a process that replicates to it. */
-import { producerKey, type SegmentIdentity } from '../../core/dedup/index.js';
-import { encodeMessage, joinBuffers, type SourcePosition } from '../../core/entry/index.js';
+import { producerKey, type SegmentIdentity } from '../../modules/dedup-keys/index.js';
+import { encodeMessage, joinBuffers, type SourcePosition } from '../../modules/entry/index.js';
 import { watermarkIn } from '../../platform/index.js';
 import type { OpenResult, RemoteTopic, StoredEntry } from '../../ports/index.js';
 import { followLayout, KnownTopic } from '../cluster/layout-stream.js';

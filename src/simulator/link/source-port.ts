@@ -1,7 +1,8 @@
 /** Simulates the source topic for a process that replicates it. */
-import type { SourcePosition } from '../../core/entry/index.js';
-import type { Layout } from '../../core/layout/index.js';
+
 import { firstEntries } from '../../core/replication/index.js';
+import type { SourcePosition } from '../../modules/entry/index.js';
+import type { Layout } from '../../modules/layout/index.js';
 import type { EntryRead, EntrySource, SegmentClaim } from '../../ports/index.js';
 import { followLayout, KnownTopic } from '../cluster/layout-stream.js';
 import { gapAfter, hasLedgers, shownPosition } from '../cluster/ledgers.js';

@@ -1,7 +1,7 @@
 /** A process that replicates a topic to one remote. It runs the production replicator on simulated ports. */
 
-import type { SourcePosition } from '../../core/entry/index.js';
-import { messageOf } from '../../core/errors.js';
+import type { SourcePosition } from '../../modules/entry/index.js';
+import { messageOf } from '../../modules/errors.js';
 import { getOrCreate } from '../../platform/index.js';
 import { createReplicator, type Replicator, type ReplicatorEvent } from '../../runtime/index.js';
 import { seededRandom } from '../../testing/index.js';

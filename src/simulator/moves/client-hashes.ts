@@ -1,4 +1,4 @@
-/** How Pulsar's clients hash keys. This is written apart from `core/ring` and `core/routing`, so that an error there shows. */
+/** How Pulsar's clients hash keys. This is written apart from `modules/ring` and `modules/fit-checks`, so that an error there shows. */
 import type { SimulatedMove } from '../worlds/schedule.js';
 
 /** The keys of one message. */

@@ -1,5 +1,5 @@
 /** The invariants that only a move has: in which partition a message is stored, and which messages share an entry. */
-import type { Entry } from '../../core/entry/index.js';
+import type { Entry } from '../../modules/entry/index.js';
 import { BrokenInvariant } from '../broken-invariant.js';
 import type { SimulatedMove } from '../worlds/schedule.js';
 import { clientHash, type Keys, stickyHash } from './client-hashes.js';

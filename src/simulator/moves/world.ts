@@ -1,5 +1,5 @@
 /** Simulates the move of one topic. A scalable end changes its layout, and a classic end keeps its partitions. */
-import type { Layout } from '../../core/layout/index.js';
+import type { Layout } from '../../modules/layout/index.js';
 import { checkComplete, settle } from '../checks/settling.js';
 import { isClassic } from '../cluster/classic-layouts.js';
 import { ReplicationWorld } from '../worlds/replication-world.js';

@@ -1,8 +1,8 @@
 /** Judges a world with restores by what the two topics hold at its end, and by what the replicator has reported. */
 import type { MemoryTopic } from '../../adapters/memory/index.js';
-import { hasReached, parseEntry, readBatch } from '../../core/entry/index.js';
-import { messageOf } from '../../core/errors.js';
 import { UNCHECKED_PRUNING } from '../../core/replication/index.js';
+import { hasReached, parseEntry, readBatch } from '../../modules/entry/index.js';
+import { messageOf } from '../../modules/errors.js';
 import type { CursorRecord, CursorStore, RemoteSupport, StoredEntry } from '../../ports/index.js';
 import type { ReplicatorEvent } from '../../runtime/index.js';
 

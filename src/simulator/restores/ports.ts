@@ -1,6 +1,6 @@
 /** Gives a simulated process the ports of topics in memory, with a network delay on every call. */
 
-import { messageOf } from '../../core/errors.js';
+import { messageOf } from '../../modules/errors.js';
 import type { CursorStore, EntrySource, RemoteProducer, RemoteTopic, SendResult } from '../../ports/index.js';
 import { Outage, type Process } from '../process.js';
 

@@ -3,11 +3,11 @@
  * die. The cursors are kept on either cluster, and go back with it, or in a store of their own.
  */
 import { MemoryTopic } from '../../adapters/memory/index.js';
-import { batchMessage, type Codecs, encodeBatch, encodeMessage, hasReached } from '../../core/entry/index.js';
-import { messageOf } from '../../core/errors.js';
-import { createLayout, mergeSegments, pruneSegment, splitSegment } from '../../core/layout/index.js';
 import { canPrune } from '../../core/replication/index.js';
-import { hashKey, segmentHash } from '../../core/ring/index.js';
+import { batchMessage, type Codecs, encodeBatch, encodeMessage, hasReached } from '../../modules/entry/index.js';
+import { messageOf } from '../../modules/errors.js';
+import { createLayout, mergeSegments, pruneSegment, splitSegment } from '../../modules/layout/index.js';
+import { hashKey, segmentHash } from '../../modules/ring/index.js';
 import type { CursorRecord } from '../../ports/index.js';
 import { createReplicator, type Replicator } from '../../runtime/index.js';
 import { seededRandom } from '../../testing/index.js';

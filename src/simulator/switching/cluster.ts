@@ -1,5 +1,5 @@
 /** A simulated cluster with one topic and one subscription: its producers, its layout changes and its retention. */
-import { batchMessage, encodeBatch, joinBuffers } from '../../core/entry/index.js';
+import { batchMessage, encodeBatch, joinBuffers } from '../../modules/entry/index.js';
 import {
   createLayout,
   findActiveSegment,
@@ -7,8 +7,8 @@ import {
   mergeSegments,
   pruneSegment,
   splitSegment,
-} from '../../core/layout/index.js';
-import { hashKey, segmentHash } from '../../core/ring/index.js';
+} from '../../modules/layout/index.js';
+import { hashKey, segmentHash } from '../../modules/ring/index.js';
 import type { CursorRecord, FailoverRecord } from '../../ports/index.js';
 import { type Message, openMessages, SimulatedSegment, type Stored } from './segment.js';
 

@@ -2,9 +2,10 @@
  * The replication from one simulated cluster to another: the production replicator, on ports that are slow and leave entries out.
  * The faults of its calls belong to the simulation of replication.
  */
-import { producerKey, type SegmentIdentity } from '../../core/dedup/index.js';
-import { joinBuffers, readEntry, type SourcePosition } from '../../core/entry/index.js';
+
 import { recordOf } from '../../core/replication/index.js';
+import { producerKey, type SegmentIdentity } from '../../modules/dedup-keys/index.js';
+import { joinBuffers, readEntry, type SourcePosition } from '../../modules/entry/index.js';
 import { Notifier } from '../../platform/index.js';
 import type { Clock, CursorRecord, EntrySource, Random, RemoteTopic, Send, SendResult } from '../../ports/index.js';
 import { createReplicator, type Replicator } from '../../runtime/index.js';

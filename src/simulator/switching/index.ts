@@ -7,7 +7,7 @@
  * - No more messages come again than a switch or a failover announces.
  * - When everything is consumed, the standby clusters acknowledge everything too.
  */
-import { messageOf } from '../../core/errors.js';
+import { messageOf } from '../../modules/errors.js';
 import { failOverSubscription, SubscriptionFollower, switchSubscription } from '../../runtime/index.js';
 import { BrokenInvariant } from '../broken-invariant.js';
 import type { SimulatedCluster } from './cluster.js';

@@ -1,6 +1,7 @@
 /** The port through which the production code sees a simulated cluster. Every call takes time, and may fail. */
-import { IsthmusError } from '../../core/errors.js';
+
 import { isUnacknowledged } from '../../core/subscriptions/index.js';
+import { IsthmusError } from '../../modules/errors.js';
 import type { LockedSubscription, ObservedSegment, SubscriptionCluster } from '../../ports/index.js';
 import type { SimulatedCluster } from './cluster.js';
 import { deliveryOf, type SimulatedSegment, type Stored } from './segment.js';

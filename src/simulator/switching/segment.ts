@@ -1,6 +1,7 @@
 /** A simulated segment with the state of one subscription: any message can be acknowledged, and markers count as backlog. */
-import { comparePositions, LAST_ID, type SourcePosition } from '../../core/entry/index.js';
+
 import { ackSetOf } from '../../core/subscriptions/index.js';
+import { comparePositions, LAST_ID, type SourcePosition } from '../../modules/entry/index.js';
 import type { DeliveredEntry, StoredEntry } from '../../ports/index.js';
 
 export interface Message {

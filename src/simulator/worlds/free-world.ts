@@ -1,5 +1,6 @@
 /** Simulates clusters without layout controllers. Only the events of the schedule change the layouts. */
-import { applyShape, equalShapes, joinShapes, shapeOf } from '../../core/layout/index.js';
+import { applyShape } from '../../core/layout-changes/index.js';
+import { equalShapes, joinShapes, shapeOf } from '../../modules/join-lattice/index.js';
 import { checkComplete, settle } from '../checks/settling.js';
 import { ReplicationWorld } from './replication-world.js';
 

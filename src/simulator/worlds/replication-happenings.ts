@@ -5,8 +5,8 @@ import {
   rolloverSegments,
   type Segment,
   splitSegment,
-} from '../../core/layout/index.js';
-import { equalWidthSplits } from '../../core/ring/index.js';
+} from '../../modules/layout/index.js';
+import { equalWidthSplits } from '../../modules/ring/index.js';
 import { hasLedgers } from '../cluster/ledgers.js';
 import { type EntryKind, type MoveEntryKind, picked } from '../cluster/producers.js';
 import type { OnceFault } from '../link/direction.js';

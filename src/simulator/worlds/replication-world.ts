@@ -3,8 +3,10 @@
  * choices. Layouts change, connections break, answers are lost, and processes die between any two calls. The invariants of
  * replication are checked at every call and every stored entry.
  */
-import type { Codec, Codecs } from '../../core/entry/index.js';
-import { IsthmusError } from '../../core/errors.js';
+
+import { canPrune } from '../../core/replication/index.js';
+import type { Codec, Codecs } from '../../modules/entry/index.js';
+import { IsthmusError } from '../../modules/errors.js';
 import {
   createLayout,
   type Layout,
@@ -13,8 +15,7 @@ import {
   rebucketSegment,
   rolloverSegments,
   type Segment,
-} from '../../core/layout/index.js';
-import { canPrune } from '../../core/replication/index.js';
+} from '../../modules/layout/index.js';
 import { seededRandom } from '../../testing/index.js';
 import { BrokenInvariant } from '../broken-invariant.js';
 import { type Repeat, Truth } from '../checks/truth.js';

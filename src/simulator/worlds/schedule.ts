@@ -1,5 +1,5 @@
 /** The inputs of a simulation: a schedule, which determines all its events, and the caller's settings. */
-import type { Codecs } from '../../core/entry/index.js';
+import type { Codecs } from '../../modules/entry/index.js';
 
 /** An event of a simulation. */
 export interface SimulationHappening {

@@ -1,7 +1,7 @@
 /** The acceptance suite for a store of spans. */
-import { show } from '../../core/errors.js';
-import { forwardLog, type SpanDestination, type SpanOffer } from '../../core/forwarding/index.js';
-import { divide } from '../../core/forwarding/internal.js';
+import { show } from '../../modules/errors.js';
+import { forwardLog, type SpanDestination, type SpanOffer } from '../../modules/forwarding/index.js';
+import { divide } from '../../modules/forwarding/internal.js';
 import { check, checkEqual, pause, type RegisterTest } from '../suite/index.js';
 import { commonTests } from './common-tests.js';
 import { type ForwardingStoreSetup, type Protocol, trialsOf } from './trial.js';

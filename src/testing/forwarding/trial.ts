@@ -1,7 +1,7 @@
 /** Sends batches to a store under test, as numbered batches or as spans, and compares its segments with them. */
-import type { Destination } from '../../core/forwarding/index.js';
-import { type Target, type Targets, targetsOf } from '../../core/forwarding/internal.js';
-import { contains } from '../../core/ring/index.js';
+import type { Destination } from '../../modules/forwarding/index.js';
+import { type Target, type Targets, targetsOf } from '../../modules/forwarding/internal.js';
+import { contains } from '../../modules/ring/index.js';
 import type { StepSetup } from '../steps.js';
 import { check, checkEqual, needed, type RegisterTest, type SuiteSetup, testsOf } from '../suite/index.js';
 

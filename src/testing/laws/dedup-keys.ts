@@ -1,7 +1,7 @@
 import fc from 'fast-check';
-import type { Acceptance, DedupFloor, Offer, OfferAnswer, SegmentIdentity } from '../../core/dedup/index.js';
-import { formatSourcePosition, type SourcePosition } from '../../core/entry/index.js';
-import { contains, FULL_RANGE, type HashRange, RING_END } from '../../core/ring/index.js';
+import type { Acceptance, DedupFloor, Offer, OfferAnswer, SegmentIdentity } from '../../modules/dedup-keys/internal.js';
+import { formatSourcePosition, type SourcePosition } from '../../modules/entry/index.js';
+import { contains, FULL_RANGE, type HashRange, RING_END } from '../../modules/ring/index.js';
 import { arbSourcePosition } from '../positions.js';
 import { checkEqual, type RegisterTest } from '../suite/index.js';
 import { lawsOf } from './law.js';

@@ -1,8 +1,8 @@
 import fc from 'fast-check';
-import { type Entry, encodeMessage, joinBuffers, type OuterFields, parseEntry } from '../../core/entry/index.js';
-import type { Segment } from '../../core/layout/index.js';
-import { covers } from '../../core/ring/index.js';
-import type { Path, RemoteLayout, SourceSegment } from '../../core/routing/index.js';
+import { type Entry, encodeMessage, joinBuffers, type OuterFields, parseEntry } from '../../modules/entry/index.js';
+import type { Path, RemoteLayout, SourceSegment } from '../../modules/fit-checks/index.js';
+import type { Segment } from '../../modules/layout/index.js';
+import { covers } from '../../modules/ring/index.js';
 import { check, checkEqual, type RegisterTest } from '../suite/index.js';
 import { lawsOf } from './law.js';
 import {

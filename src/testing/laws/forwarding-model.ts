@@ -10,8 +10,8 @@ import type {
   SourceWindow,
   SpanDestination,
   SpanOffer,
-} from '../../core/forwarding/index.js';
-import { contains, cutRange, equalRanges, FULL_RANGE, type HashRange, overlaps } from '../../core/ring/index.js';
+} from '../../modules/forwarding/index.js';
+import { contains, cutRange, equalRanges, FULL_RANGE, type HashRange, overlaps } from '../../modules/ring/index.js';
 import { check, checkEqual, needed } from '../suite/index.js';
 
 /** An implementation of `isthmus/forwarding`. `admitOffer`, `admitSpan` and `inheritWindows` may answer with a promise. */

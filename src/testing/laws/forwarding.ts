@@ -1,6 +1,6 @@
 import fc from 'fast-check';
-import type { SourceBatch } from '../../core/forwarding/index.js';
-import { contains, FULL_RANGE, type HashRange } from '../../core/ring/index.js';
+import type { SourceBatch } from '../../modules/forwarding/index.js';
+import { contains, FULL_RANGE, type HashRange } from '../../modules/ring/index.js';
 import { check, checkEqual, type RegisterTest } from '../suite/index.js';
 import { BOUNDARIES, type Fault, type Forwarding, HASHES, type Item, Store } from './forwarding-model.js';
 import { lawsOf } from './law.js';

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
-import { boundariesOf, formatShape, parseShape, type Shape } from '../../core/layout/index.js';
-import { contains } from '../../core/ring/index.js';
+import { boundariesOf, formatShape, parseShape, type Shape } from '../../modules/join-lattice/internal.js';
+import { contains } from '../../modules/ring/index.js';
 import { arbShape } from '../layouts.js';
 import { check, checkEqual, type RegisterTest } from '../suite/index.js';
 import { lawsOf, sortedSet } from './law.js';

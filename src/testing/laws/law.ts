@@ -1,6 +1,6 @@
 /** Registers the laws of a pure module as fast-check properties. */
 import fc from 'fast-check';
-import { messageOf } from '../../core/errors.js';
+import { messageOf } from '../../modules/errors.js';
 import type { RegisterTest } from '../suite/index.js';
 
 /** Registers a test that fails, with a reduced input, unless `holds` ends without an error for all generated inputs. */

@@ -1,7 +1,13 @@
 import fc from 'fast-check';
-import { type ColdMarks, type NextShape, type NextShapeInput, NO_MARKS } from '../../core/convergence/index.js';
-import { boundariesOf, formatShape, parseShape, type Shape, siblingBoundaries } from '../../core/layout/index.js';
-import { cutRange, equalRanges, FULL_RANGE, type HashRange, overlaps } from '../../core/ring/index.js';
+import { boundariesOf, formatShape, parseShape, type Shape } from '../../modules/join-lattice/internal.js';
+import {
+  type ColdMarks,
+  type NextShape,
+  type NextShapeInput,
+  NO_MARKS,
+  siblingBoundaries,
+} from '../../modules/merge-rule/index.js';
+import { cutRange, equalRanges, FULL_RANGE, type HashRange, overlaps } from '../../modules/ring/index.js';
 import { check, checkEqual, type RegisterTest } from '../suite/index.js';
 import { lawsOf, sortedSet } from './law.js';
 

@@ -7,8 +7,9 @@ import {
   parseEntry,
   readBatch,
   SOURCE_POSITION_PROPERTY,
-} from '../../core/entry/index.js';
-import type { Part, RebatchOptions, RemoteLayout, SourceSegment } from '../../core/routing/index.js';
+} from '../../modules/entry/index.js';
+import type { RemoteLayout, SourceSegment } from '../../modules/fit-checks/index.js';
+import type { Part, RebatchOptions } from '../../modules/re-batcher/index.js';
 import { check, checkEqual, type RegisterTest, sameValue } from '../suite/index.js';
 import { lawsOf } from './law.js';
 import {

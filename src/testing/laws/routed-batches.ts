@@ -3,6 +3,7 @@
  * of the messages or at the ends of the source segment, where a wrong comparison shows.
  */
 import fc from 'fast-check';
+import { applyShape } from '../../core/layout-changes/index.js';
 import {
   batchMessage,
   type Entry,
@@ -11,10 +12,18 @@ import {
   type MessageFields,
   type OuterFields,
   parseEntry,
-} from '../../core/entry/index.js';
-import { applyShape, createLayout, type Segment } from '../../core/layout/index.js';
-import { bucketHash, contains, cutRange, FULL_RANGE, hashKey, RING_END, segmentHash } from '../../core/ring/index.js';
-import type { RemoteLayout, SourceSegment } from '../../core/routing/index.js';
+} from '../../modules/entry/index.js';
+import type { RemoteLayout, SourceSegment } from '../../modules/fit-checks/index.js';
+import { createLayout, type Segment } from '../../modules/layout/index.js';
+import {
+  bucketHash,
+  contains,
+  cutRange,
+  FULL_RANGE,
+  hashKey,
+  RING_END,
+  segmentHash,
+} from '../../modules/ring/index.js';
 import { describeSegments, printedAs } from '../layouts.js';
 import { sortedSet } from './law.js';
 

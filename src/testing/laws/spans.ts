@@ -1,7 +1,7 @@
 /** The laws of `forwardLog` and `admitSpan`. */
 import fc from 'fast-check';
-import type { SourceLog } from '../../core/forwarding/index.js';
-import { contains, FULL_RANGE } from '../../core/ring/index.js';
+import type { SourceLog } from '../../modules/forwarding/index.js';
+import { contains, FULL_RANGE } from '../../modules/ring/index.js';
 import { check, checkEqual, needed } from '../suite/index.js';
 import { type Fault, type Forwarding, type Item, Store } from './forwarding-model.js';
 import type { Law } from './law.js';

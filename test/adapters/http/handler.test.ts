@@ -6,7 +6,7 @@ import {
   type HttpExchangeHandlerOptions,
   nodeListener,
 } from '../../../src/adapters/http/index.js';
-import { IsthmusError } from '../../../src/core/errors.js';
+import { IsthmusError } from '../../../src/modules/errors.js';
 import { arbPeerState } from '../../../src/testing/peer-states.js';
 import { recordingHandler, requestFor, serve, stateOf } from '../../support/http.js';
 

@@ -20,7 +20,7 @@ import type {
   SubscribeOptions,
   TopicSchema,
 } from '../../../src/adapters/pulsar/protocol/index.js';
-import type { EntryBuffers } from '../../../src/core/entry/index.js';
+import type { EntryBuffers } from '../../../src/modules/entry/index.js';
 
 export const refusal = (code: number, message = 'said the broker'): Refusal => ({ type: 'refused', code, message });
 

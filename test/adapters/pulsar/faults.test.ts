@@ -6,7 +6,7 @@ import { createLayout, createReplicator, defaultCodecs, type Layout } from 'isth
 import { pulsarRemote, pulsarSource, StateTopic } from 'isthmus/adapters/pulsar';
 import { encodeMessage, parseEntry, segmentHash, splitSegment } from 'isthmus/core';
 import { expect, it } from 'vitest';
-import { joinBuffers } from '../../../src/core/entry/index.js';
+import { joinBuffers } from '../../../src/modules/entry/index.js';
 import { Notifier, systemClock } from '../../../src/platform/index.js';
 import type { Clock } from '../../../src/ports/index.js';
 import { ModelBroker } from './model-broker.js';

@@ -9,7 +9,7 @@ import { brokerOn, numbered } from '../../support/storage.js';
 
 it('`writeEntry` writes 400,000 messages with 128 MB of heap', async () => {
   const code = `
-    import { countMessages, joinBuffers, writeEntry } from './src/core/entry/index.ts';
+    import { countMessages, joinBuffers, writeEntry } from './src/modules/entry/index.ts';
     const payload = new Uint8Array(0);
     const messages = Array.from({ length: 400_000 }, (_, n) => ({ partitionKey: String(n), payload }));
     console.log(countMessages(joinBuffers(writeEntry(messages, { producerName: 'p', publishTimeMs: 0 }))));`;

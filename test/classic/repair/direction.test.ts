@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import type { RepairFacts } from '../../../src/classic/decide/index.js';
 import type { RepairOptions } from '../../../src/classic/repair/direction.js';
 import { AuditedGaps } from '../../../src/classic/repair/index.js';
-import { parseEntry } from '../../../src/core/entry/index.js';
+import { parseEntry } from '../../../src/modules/entry/index.js';
 import type { SendResult, StoredEntry } from '../../../src/ports/index.js';
 import { loadProgress } from '../../../src/runtime/audit/index.js';
 import { at, batch, chunk, gapOf, message, NO_LIMITS, NOW_MS, Pair } from '../pair.js';

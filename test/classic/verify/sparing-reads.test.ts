@@ -9,7 +9,7 @@ import {
   parseEntry,
   positionBefore,
   restamp,
-} from '../../../src/core/entry/index.js';
+} from '../../../src/modules/entry/index.js';
 import type { AuditedTopic, StoredEntry } from '../../../src/ports/index.js';
 import { auditRound } from '../../../src/runtime/audit/round.js';
 import { legacyLayout } from '../../../src/simulator/cluster/classic-layouts.js';

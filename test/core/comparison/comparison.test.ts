@@ -2,10 +2,10 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { Comparison, type Difference, MessageDifferences } from '../../../src/core/comparison/index.js';
-import { formatSourcePosition, joinBuffers, parseEntry } from '../../../src/core/entry/index.js';
-import { createLayout, type Layout, type Segment, splitSegment } from '../../../src/core/layout/index.js';
 import { planSends, type StoredEntry } from '../../../src/core/replication/index.js';
-import { choosePath } from '../../../src/core/routing/index.js';
+import { formatSourcePosition, joinBuffers, parseEntry } from '../../../src/modules/entry/index.js';
+import { choosePath } from '../../../src/modules/fit-checks/index.js';
+import { createLayout, type Layout, type Segment, splitSegment } from '../../../src/modules/layout/index.js';
 import { codecs } from '../../support/codecs.js';
 import { batchOf, FIVE_MIB, keysIn, OUTER, single } from '../../support/rebatch.js';
 

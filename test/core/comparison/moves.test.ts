@@ -2,11 +2,11 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { Comparison, MessageDifferences } from '../../../src/core/comparison/index.js';
-import { type Entry, joinBuffers, parseEntry } from '../../../src/core/entry/index.js';
-import { createLayout, isLegacy, type Layout, type Segment } from '../../../src/core/layout/index.js';
 import { planSends, type StoredEntry } from '../../../src/core/replication/index.js';
-import { hashKey, PARTITION_HASHES, type PartitionHash } from '../../../src/core/ring/index.js';
-import { choosePath, partitionerOf } from '../../../src/core/routing/index.js';
+import { type Entry, joinBuffers, parseEntry } from '../../../src/modules/entry/index.js';
+import { choosePath, partitionerOf } from '../../../src/modules/fit-checks/internal.js';
+import { createLayout, isLegacy, type Layout, type Segment } from '../../../src/modules/layout/index.js';
+import { hashKey, PARTITION_HASHES, type PartitionHash } from '../../../src/modules/ring/index.js';
 import { cases } from '../../support/cases.js';
 import { codecs } from '../../support/codecs.js';
 import { chosenPartition, classicLayout } from '../../support/moves.js';

@@ -7,13 +7,15 @@ import {
   type ExchangeErrorCode,
   type ExchangeResult,
   type ManualOperation,
-  type PeerState,
   type PolicyDecision,
   startController,
   statedShape,
   stepController,
 } from '../../../src/core/convergence/index.js';
-import { executeOperation, type Layout, type Operation, parseLayout, shapeOf } from '../../../src/core/layout/index.js';
+import { executeOperation, type Operation } from '../../../src/core/layout-changes/index.js';
+import { shapeOf } from '../../../src/modules/join-lattice/index.js';
+import { type Layout, parseLayout } from '../../../src/modules/layout/index.js';
+import type { PeerState } from '../../../src/modules/merge-rule/internal.js';
 import { layoutText, marks, marksText, peer, shape, shapeText } from './shorthand.js';
 
 export const START_MS = 1_700_000_000_000;

@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import { controllerStatus, stepController } from '../../../src/core/convergence/index.js';
 import { type HealthState, judgeHealth } from '../../../src/core/health/index.js';
-import { splitSegment } from '../../../src/core/layout/index.js';
+import { splitSegment } from '../../../src/modules/layout/index.js';
 import { Bench, met, START_MS, split } from './bench.js';
 import { peer } from './shorthand.js';
 

@@ -15,8 +15,10 @@ import {
 } from 'isthmus/core';
 import { arbLayout } from 'isthmus/testing';
 import { expect, it } from 'vitest';
-import { IsthmusError } from '../../../src/core/errors.js';
-import { executeOperation, type Layout, shapeOf } from '../../../src/core/layout/index.js';
+import { executeOperation } from '../../../src/core/layout-changes/index.js';
+import { IsthmusError } from '../../../src/modules/errors.js';
+import { shapeOf } from '../../../src/modules/join-lattice/index.js';
+import type { Layout } from '../../../src/modules/layout/index.js';
 import {
   checkPlan,
   checkRemoval,

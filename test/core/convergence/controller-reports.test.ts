@@ -1,7 +1,7 @@
 /** Defects that were reported for other systems, reproduced as sequences of events. test/field-reports.md lists them. */
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { NO_MARKS, nextShape, type PeerState } from '../../../src/core/convergence/index.js';
+import { NO_MARKS, nextShape, type PeerState } from '../../../src/modules/merge-rule/internal.js';
 import { Bench, met, split } from './bench.js';
 import { peer, shape, shapeText } from './shorthand.js';
 

@@ -6,24 +6,22 @@ import { describe, expect, it } from 'vitest';
 import {
   type ControllerStep,
   controllerStatus,
-  isNewer,
   type ManualOperation,
-  NO_MARKS,
-  type PeerState,
   startController,
   statedShape,
   stepController,
 } from '../../../src/core/convergence/index.js';
+import { applyShape } from '../../../src/core/layout-changes/index.js';
+import { shapeOf } from '../../../src/modules/join-lattice/index.js';
 import {
-  applyShape,
   createLayout,
   type Layout,
   mergeSegments,
   rebucketSegment,
-  shapeOf,
   splitSegment,
-} from '../../../src/core/layout/index.js';
-import { equalWidthSplits } from '../../../src/core/ring/index.js';
+} from '../../../src/modules/layout/index.js';
+import { isNewer, NO_MARKS, type PeerState } from '../../../src/modules/merge-rule/internal.js';
+import { equalWidthSplits } from '../../../src/modules/ring/index.js';
 import { checkPlan } from '../../../src/simulator/checks/layout-invariants.js';
 import { refusal } from '../../support/expect.js';
 import { Bench, effectText, met, START_MS, split } from './bench.js';

@@ -6,24 +6,26 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { controllerStatus, joinedBase, statedShape } from '../../../src/core/convergence/index.js';
-import { both, without } from '../../../src/core/convergence/marks.js';
+import { planOperations } from '../../../src/core/layout-changes/index.js';
 import {
   boundariesOf,
-  createLayout,
-  equalWidthCount,
   joinShapes,
-  type Layout,
-  mergeSegments,
-  planOperations,
-  rebucketSegment,
-  type Segment,
   type Shape,
   shapeOf,
   shapeText,
-  siblingBoundaries,
+} from '../../../src/modules/join-lattice/internal.js';
+import {
+  createLayout,
+  equalWidthCount,
+  type Layout,
+  mergeSegments,
+  rebucketSegment,
+  type Segment,
   splitSegment,
-} from '../../../src/core/layout/index.js';
-import { equalWidthSplits, overlaps } from '../../../src/core/ring/index.js';
+} from '../../../src/modules/layout/index.js';
+import { siblingBoundaries } from '../../../src/modules/merge-rule/index.js';
+import { both, without } from '../../../src/modules/merge-rule/marks.js';
+import { equalWidthSplits, overlaps } from '../../../src/modules/ring/index.js';
 import { NO_FAULTS } from '../../../src/testing/lossy-network.js';
 import { cases } from '../../support/cases.js';
 import { ConvergenceWorld, PULSAR_OPERATIONS, type WorldPolicy } from './world.js';

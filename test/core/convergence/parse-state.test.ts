@@ -5,7 +5,7 @@ import {
   readExchangeRequests,
   readExchangeResults,
 } from '../../../src/core/convergence/parse-state.js';
-import { IsthmusError } from '../../../src/core/errors.js';
+import { IsthmusError } from '../../../src/modules/errors.js';
 import { arbPeerState } from '../../../src/testing/peer-states.js';
 import { stateOf } from '../../support/http.js';
 

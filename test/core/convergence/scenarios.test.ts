@@ -24,27 +24,25 @@
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import {
-  type ColdMarks,
   type ControllerOptions,
   type ControllerReport,
   controllerStatus,
   type ManualOperation,
-  type PeerState,
   type PolicyDecision,
   statedShape,
 } from '../../../src/core/convergence/index.js';
-import { IsthmusError } from '../../../src/core/errors.js';
+import type { Operation } from '../../../src/core/layout-changes/index.js';
+import { IsthmusError } from '../../../src/modules/errors.js';
+import { equalShapes, shapeOf } from '../../../src/modules/join-lattice/index.js';
 import {
   createLayout,
-  equalShapes,
   findActiveSegment,
   type Layout,
   mergeSegments,
-  type Operation,
-  shapeOf,
   splitSegment,
-} from '../../../src/core/layout/index.js';
-import { equalWidthSplits, formatRange, type HashRange } from '../../../src/core/ring/index.js';
+} from '../../../src/modules/layout/index.js';
+import type { ColdMarks, PeerState } from '../../../src/modules/merge-rule/internal.js';
+import { equalWidthSplits, formatRange, type HashRange } from '../../../src/modules/ring/index.js';
 import { hexNumber, hexText, layoutText, shapeText } from './shorthand.js';
 import { ConvergenceWorld, type WorldCluster, type WorldEvent } from './world.js';
 

@@ -3,9 +3,11 @@
  * (hex) with two. Buckets of unequal width are listed: `0/(1234 8000)`. `8000 0-7fff:4000,c000` marks a segment boundary, and two
  * bucket boundaries in a range.
  */
-import type { ColdMarks, PeerState, ShapeDifference } from '../../../src/core/convergence/index.js';
-import { type Layout, type Shape, shapeOf, shapeText } from '../../../src/core/layout/index.js';
-import { equalWidthSplits, type HashRange } from '../../../src/core/ring/index.js';
+
+import { type Shape, shapeOf, shapeText } from '../../../src/modules/join-lattice/internal.js';
+import type { Layout } from '../../../src/modules/layout/index.js';
+import type { ColdMarks, PeerState, ShapeDifference } from '../../../src/modules/merge-rule/internal.js';
+import { equalWidthSplits, type HashRange } from '../../../src/modules/ring/index.js';
 
 export function hexNumber(text: string): number {
   return Number.parseInt(text, 16);

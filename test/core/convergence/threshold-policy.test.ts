@@ -1,11 +1,11 @@
 /** Tests each auto-scaling rule of PIP-483 and PIP-486 at its thresholds, and the invariants of all policy decisions. */
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { NO_MARKS } from '../../../src/core/convergence/peer-state.js';
 import type { PolicyDecision, PolicyView, SegmentLoad } from '../../../src/core/convergence/policy.js';
 import { thresholdPolicy } from '../../../src/core/convergence/threshold-policy.js';
 import { DEFAULT_THRESHOLDS, type ThresholdSettings } from '../../../src/core/convergence/threshold-settings.js';
-import { IsthmusError } from '../../../src/core/errors.js';
+import { IsthmusError } from '../../../src/modules/errors.js';
+import { shapeOf } from '../../../src/modules/join-lattice/index.js';
 import {
   createLayout,
   type Layout,
@@ -13,11 +13,11 @@ import {
   parseLayout,
   pruneSegment,
   rebucketSegment,
-  shapeOf,
-  siblingBoundaries,
   splitSegment,
-} from '../../../src/core/layout/index.js';
-import { equalWidthSplits, unionBoundaries } from '../../../src/core/ring/index.js';
+} from '../../../src/modules/layout/index.js';
+import { siblingBoundaries } from '../../../src/modules/merge-rule/index.js';
+import { NO_MARKS } from '../../../src/modules/merge-rule/peer-state.js';
+import { equalWidthSplits, unionBoundaries } from '../../../src/modules/ring/index.js';
 import { arbLayout } from '../../../src/testing/layouts.js';
 import { cases } from '../../support/cases.js';
 

@@ -12,22 +12,16 @@ import {
   type ControllerState,
   type ExchangeResult,
   type ManualOperation,
-  type PeerState,
   type PolicyDecision,
   startController,
   statedShape,
   stepController,
 } from '../../../src/core/convergence/index.js';
-import { IsthmusError } from '../../../src/core/errors.js';
-import {
-  boundariesOf,
-  equalShapes,
-  executeOperation,
-  type Layout,
-  type Operation,
-  type Shape,
-  shapeOf,
-} from '../../../src/core/layout/index.js';
+import { executeOperation, type Operation } from '../../../src/core/layout-changes/index.js';
+import { IsthmusError } from '../../../src/modules/errors.js';
+import { boundariesOf, equalShapes, type Shape, shapeOf } from '../../../src/modules/join-lattice/internal.js';
+import type { Layout } from '../../../src/modules/layout/index.js';
+import type { PeerState } from '../../../src/modules/merge-rule/internal.js';
 import { BrokenInvariant } from '../../../src/simulator/broken-invariant.js';
 import {
   checkPlan,

@@ -1,7 +1,7 @@
 /** A process can still know the layout of a new topic when a backup has brought back the deleted one, together with its cursor. */
 import { expect, it } from 'vitest';
-import { createLayout } from '../../../src/core/layout/index.js';
 import { CheckpointTable } from '../../../src/core/replication/recovery/checkpoints.js';
+import { createLayout } from '../../../src/modules/layout/index.js';
 
 const CREATED_MS = 1_800_000_000_000;
 

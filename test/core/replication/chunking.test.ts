@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import type { ChunkInfo, SourcePosition } from '../../../src/core/entry/index.js';
 import { DEFAULT_SEGMENT_OPTIONS, newCounters } from '../../../src/core/replication/index.js';
 import { Chunking } from '../../../src/core/replication/planning/chunking.js';
 import type { EntryRecord, LaneSend } from '../../../src/core/replication/segment/entry-record.js';
 import { EntryWindow } from '../../../src/core/replication/segment/entry-window.js';
+import type { ChunkInfo, SourcePosition } from '../../../src/modules/entry/index.js';
 import { partition } from '../../support/moves.js';
 
 const at = (entryId: number): SourcePosition => ({ ledgerId: 7n, entryId: BigInt(entryId) });

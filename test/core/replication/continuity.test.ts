@@ -1,5 +1,4 @@
 import { expect, it } from 'vitest';
-import { createLayout, type Layout, pruneSegment, splitSegment } from '../../../src/core/layout/index.js';
 import {
   CONTINUITY,
   type ContinuityFacts,
@@ -12,6 +11,7 @@ import {
   type Question,
   withLimits,
 } from '../../../src/core/replication/index.js';
+import { createLayout, type Layout, pruneSegment, splitSegment } from '../../../src/modules/layout/index.js';
 import { ask, type FactSources } from '../../../src/runtime/step-backs/ask.js';
 
 const VALUES = {

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import type { SourcePosition } from '../../../src/core/entry/index.js';
-import { createLayout, type Segment } from '../../../src/core/layout/index.js';
 import { Cursor, newRecord, recordOf } from '../../../src/core/replication/cursor/cursor.js';
+import type { SourcePosition } from '../../../src/modules/entry/index.js';
+import { createLayout, type Segment } from '../../../src/modules/layout/index.js';
 
 const at = (entryId: number): SourcePosition => ({ ledgerId: 7n, entryId: BigInt(entryId) });
 const CHECKPOINTS = new Map([[3, at(40)]]);

@@ -3,11 +3,11 @@
  * later ones.
  */
 import { describe, expect, it } from 'vitest';
-import { parseEntry } from '../../../src/core/entry/index.js';
-import { IsthmusError } from '../../../src/core/errors.js';
-import { createLayout } from '../../../src/core/layout/index.js';
 import type { SegmentOptions } from '../../../src/core/replication/index.js';
 import { holdOf } from '../../../src/core/replication/planning/plan-sends.js';
+import { parseEntry } from '../../../src/modules/entry/index.js';
+import { IsthmusError } from '../../../src/modules/errors.js';
+import { createLayout } from '../../../src/modules/layout/index.js';
 import { batchOf, single } from '../../support/rebatch.js';
 import { type Process, SegmentStage, START_MS } from '../../support/segment-stage.js';
 import { encodeEntry } from '../../support/stage-entries.js';

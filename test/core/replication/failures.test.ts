@@ -3,8 +3,8 @@
  * replicator reads back what they have stored (`readBack`).
  */
 import { describe, expect, it } from 'vitest';
-import { createLayout } from '../../../src/core/layout/index.js';
 import { FAILURES, type FailureClass, STOP_REASONS, type StopReason } from '../../../src/core/replication/index.js';
+import { createLayout } from '../../../src/modules/layout/index.js';
 import type { SendResult } from '../../../src/ports/index.js';
 import { type Process, SegmentStage, START_MS, type StageOptions } from '../../support/segment-stage.js';
 import { encodeEntry } from '../../support/stage-entries.js';

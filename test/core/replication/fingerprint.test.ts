@@ -1,10 +1,11 @@
 /** If a copy had another fingerprint than its original, the original would be sent again after a crash. */
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { joinBuffers, parseEntry, restamp } from '../../../src/core/entry/index.js';
 import { KnownCopies, readCopy } from '../../../src/core/replication/recovery/found.js';
-import { FULL_RANGE } from '../../../src/core/ring/index.js';
-import { type RemoteLayout, rebatch } from '../../../src/core/routing/index.js';
+import { joinBuffers, parseEntry, restamp } from '../../../src/modules/entry/index.js';
+import type { RemoteLayout } from '../../../src/modules/fit-checks/index.js';
+import { rebatch } from '../../../src/modules/re-batcher/index.js';
+import { FULL_RANGE } from '../../../src/modules/ring/index.js';
 import { codecs } from '../../support/codecs.js';
 import { arbAnyEntry } from '../../support/entries.js';
 import { ENTRIES, fixtureBytes } from '../../support/fixtures.js';

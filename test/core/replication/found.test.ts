@@ -1,9 +1,9 @@
 /** Tests how a replicator recognises its own copies on the remote, so that it does not resend their source entries. */
 import { describe, expect, it } from 'vitest';
-import { type OuterFields, SOURCE_POSITION_PROPERTY, type SourcePosition } from '../../../src/core/entry/index.js';
-import { createLayout, type Segment } from '../../../src/core/layout/index.js';
 import { completeCopies, type FoundCopy, KnownCopies, readCopy } from '../../../src/core/replication/recovery/found.js';
-import { FULL_RANGE } from '../../../src/core/ring/index.js';
+import { type OuterFields, SOURCE_POSITION_PROPERTY, type SourcePosition } from '../../../src/modules/entry/index.js';
+import { createLayout, type Segment } from '../../../src/modules/layout/index.js';
+import { FULL_RANGE } from '../../../src/modules/ring/index.js';
 import { OUTER, single } from '../../support/rebatch.js';
 
 const at = (entryId: number): SourcePosition => ({ ledgerId: 7n, entryId: BigInt(entryId) });

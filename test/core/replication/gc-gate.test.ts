@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { createLayout, type Segment, splitSegment } from '../../../src/core/layout/index.js';
 import { canPrune } from '../../../src/core/replication/index.js';
+import { createLayout, type Segment, splitSegment } from '../../../src/modules/layout/index.js';
 
 const nowMs = 1_700_000_000_000;
 const split = splitSegment(createLayout({ segments: 1, nowMs }), 0, { nowMs });

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import type { SourcePosition } from '../../../src/core/entry/index.js';
 import { Lane } from '../../../src/core/replication/lanes/lane.js';
 import type { LaneSend } from '../../../src/core/replication/segment/entry-record.js';
 import { EntryWindow } from '../../../src/core/replication/segment/entry-window.js';
-import { FULL_RANGE } from '../../../src/core/ring/index.js';
+import type { SourcePosition } from '../../../src/modules/entry/index.js';
+import { FULL_RANGE } from '../../../src/modules/ring/index.js';
 
 const at = (entryId: number): SourcePosition => ({ ledgerId: 7n, entryId: BigInt(entryId) });
 const laneFrom = () => new Lane(3, FULL_RANGE);

@@ -1,8 +1,8 @@
 /** Tests the send queues of a source segment together: opening, retries, seals and checkpoints. */
 import { describe, expect, it } from 'vitest';
 import type { MemoryRemoteOptions } from '../../../src/adapters/memory/index.js';
-import type { SourcePosition } from '../../../src/core/entry/index.js';
-import { createLayout, pruneSegment } from '../../../src/core/layout/index.js';
+import type { SourcePosition } from '../../../src/modules/entry/index.js';
+import { createLayout, pruneSegment } from '../../../src/modules/layout/index.js';
 import { type Process, SegmentStage, START_MS } from '../../support/segment-stage.js';
 import { encodeEntry } from '../../support/stage-entries.js';
 

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import type { SourcePosition } from '../../../src/core/entry/index.js';
-import { createLayout, type Layout, mergeSegments, splitSegment } from '../../../src/core/layout/index.js';
 import { pinPlaces } from '../../../src/core/replication/index.js';
+import type { SourcePosition } from '../../../src/modules/entry/index.js';
+import { createLayout, type Layout, mergeSegments, splitSegment } from '../../../src/modules/layout/index.js';
 
 const there = (entryId: number): SourcePosition => ({ ledgerId: 1n, entryId: BigInt(entryId) });
 const nowMs = 1_700_000_000_000;

@@ -1,8 +1,8 @@
 /** Tests how one entry is replicated: the metadata of its copies, and the reasons to hold it. */
 import { expect, it } from 'vitest';
-import { type Entry, joinBuffers, parseEntry, verifyChecksum } from '../../../src/core/entry/index.js';
 import { type Plan, planSends } from '../../../src/core/replication/planning/plan-sends.js';
-import { choosePath, type RemoteLayout } from '../../../src/core/routing/index.js';
+import { type Entry, joinBuffers, parseEntry, verifyChecksum } from '../../../src/modules/entry/index.js';
+import { choosePath, type RemoteLayout } from '../../../src/modules/fit-checks/index.js';
 import { codecs } from '../../support/codecs.js';
 import { batch, FIVE_MIB, message, remoteOf, STAMP, single, WHOLE_SOURCE } from '../../support/rebatch.js';
 

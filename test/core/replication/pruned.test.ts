@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { createLayout, pruneSegment, splitSegment } from '../../../src/core/layout/index.js';
 import { type CursorRecord, forgottenSegment, type SourceLoss } from '../../../src/core/replication/index.js';
+import { createLayout, pruneSegment, splitSegment } from '../../../src/modules/layout/index.js';
 
 const at = (entryId: number) => ({ ledgerId: 7n, entryId: BigInt(entryId) });
 const lossAfter = (entryId?: number): SourceLoss => ({

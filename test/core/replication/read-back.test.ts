@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { createLayout, splitSegment } from '../../../src/core/layout/index.js';
 import { ReadBack } from '../../../src/core/replication/recovery/read-back.js';
+import { createLayout, splitSegment } from '../../../src/modules/layout/index.js';
 
 it('a new topic whose clock lags can reuse the id of a segment that has a checkpoint', () => {
   const [old, end] = [10n, 2n].map((ledgerId) => ({ ledgerId, entryId: 0n }));

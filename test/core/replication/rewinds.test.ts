@@ -1,6 +1,5 @@
 /** Segment 1, a child of segment 0, is replicated up to entry 5. Its last copy is in remote segment 7. */
 import { expect, it } from 'vitest';
-import { createLayout, pruneSegment, splitSegment } from '../../../src/core/layout/index.js';
 import {
   type CursorRecord,
   DELETED_PARENTS,
@@ -11,6 +10,7 @@ import {
   stepBack,
   vouchesForParents,
 } from '../../../src/core/replication/index.js';
+import { createLayout, pruneSegment, splitSegment } from '../../../src/modules/layout/index.js';
 
 type State = FactsFor<'position'>;
 

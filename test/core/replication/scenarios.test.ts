@@ -30,8 +30,7 @@
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { MemoryTopic } from '../../../src/adapters/memory/index.js';
-import { hasReached, parseSourcePosition } from '../../../src/core/entry/index.js';
-import { applyShape, createLayout, type Layout, pruneSegment, splitSegment } from '../../../src/core/layout/index.js';
+import { applyShape } from '../../../src/core/layout-changes/index.js';
 import {
   afterRemoteWentBack,
   afterSourceWentBack,
@@ -40,6 +39,8 @@ import {
   stepBack,
 } from '../../../src/core/replication/index.js';
 import { layoutText, positionText as position, verdictLines } from '../../../src/core/replication/trace/transcript.js';
+import { hasReached, parseSourcePosition } from '../../../src/modules/entry/index.js';
+import { createLayout, type Layout, pruneSegment, splitSegment } from '../../../src/modules/layout/index.js';
 import type { CursorRecord, SendResult } from '../../../src/ports/index.js';
 import { createReplicator } from '../../../src/runtime/index.js';
 import { type ProcessHost, Process as SimulatedProcess } from '../../../src/simulator/process.js';

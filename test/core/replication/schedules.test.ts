@@ -4,9 +4,10 @@
  */
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { parseEntry, readBatch } from '../../../src/core/entry/index.js';
-import { applyShape, createLayout } from '../../../src/core/layout/index.js';
+import { applyShape } from '../../../src/core/layout-changes/index.js';
 import type { SegmentOptions } from '../../../src/core/replication/index.js';
+import { parseEntry, readBatch } from '../../../src/modules/entry/index.js';
+import { createLayout } from '../../../src/modules/layout/index.js';
 import { cases } from '../../support/cases.js';
 import { codecs } from '../../support/codecs.js';
 import { batch, message, single } from '../../support/rebatch.js';

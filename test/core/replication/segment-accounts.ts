@@ -1,6 +1,6 @@
-import { comparePositions, isSameEntry } from '../../../src/core/dedup/index.js';
-import type { SourcePosition } from '../../../src/core/entry/index.js';
 import type { SegmentEvent, SegmentNotice } from '../../../src/core/replication/index.js';
+import type { SourcePosition } from '../../../src/modules/entry/index.js';
+import { comparePositions, isSameEntry } from '../../../src/modules/entry/index.js';
 import type { CursorRecord, SendResult } from '../../../src/ports/index.js';
 
 /** The test's own record of stored and skipped entries, used to verify that the replicator settles no entry too early. */

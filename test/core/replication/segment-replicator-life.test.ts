@@ -1,8 +1,8 @@
 /** How a segment replicator starts, reports what it waits for, and ends. */
 import { describe, expect, it } from 'vitest';
-import type { SourcePosition } from '../../../src/core/entry/index.js';
-import { createLayout, splitSegment } from '../../../src/core/layout/index.js';
 import type { SegmentOptions } from '../../../src/core/replication/index.js';
+import type { SourcePosition } from '../../../src/modules/entry/index.js';
+import { createLayout, splitSegment } from '../../../src/modules/layout/index.js';
 import type { CursorRecord } from '../../../src/ports/index.js';
 import { type Process, SegmentStage, START_MS, type StageOptions } from '../../support/segment-stage.js';
 import { encodeEntry } from '../../support/stage-entries.js';

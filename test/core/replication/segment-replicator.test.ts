@@ -4,15 +4,15 @@
  */
 import { describe, expect, it } from 'vitest';
 import type { MemoryRemoteOptions } from '../../../src/adapters/memory/index.js';
+import type { SegmentOptions } from '../../../src/core/replication/index.js';
+import { positionText as position } from '../../../src/core/replication/trace/transcript.js';
 import {
   encodeMessage,
   parseEntry,
   SOURCE_POSITION_PROPERTY,
   type SourcePosition,
-} from '../../../src/core/entry/index.js';
-import { createLayout, mergeSegments } from '../../../src/core/layout/index.js';
-import type { SegmentOptions } from '../../../src/core/replication/index.js';
-import { positionText as position } from '../../../src/core/replication/trace/transcript.js';
+} from '../../../src/modules/entry/index.js';
+import { createLayout, mergeSegments } from '../../../src/modules/layout/index.js';
 import { type Process, SegmentStage, START_MS } from '../../support/segment-stage.js';
 import { encodeEntry } from '../../support/stage-entries.js';
 import { storedText } from '../../support/stage-text.js';

@@ -1,6 +1,5 @@
 /** Sends events to a segment replicator, and checks invariants on the effects that the replicator returns. */
 import { expect } from 'vitest';
-import type { SourcePosition } from '../../../src/core/entry/index.js';
 import {
   type LaneReport,
   type SegmentEffect,
@@ -8,7 +7,8 @@ import {
   SegmentReplicator,
   type SegmentReplicatorStart,
 } from '../../../src/core/replication/index.js';
-import { overlaps } from '../../../src/core/ring/index.js';
+import type { SourcePosition } from '../../../src/modules/entry/index.js';
+import { overlaps } from '../../../src/modules/ring/index.js';
 import type { CursorRecord, RemoteTopicLayout } from '../../../src/ports/index.js';
 import { Accounts, isAfter } from './segment-accounts.js';
 

@@ -1,6 +1,5 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { joinBuffers } from '../../../src/core/entry/index.js';
 import {
   choosePath,
   type Message,
@@ -9,6 +8,7 @@ import {
   readEntry,
   writeEntries,
 } from '../../../src/core/index.js';
+import { joinBuffers } from '../../../src/modules/entry/index.js';
 import { arbLayout } from '../../../src/testing/layouts.js';
 
 const options = { producerName: 'p', publishTimeMs: 1_700_000_000_123 };

@@ -1,6 +1,4 @@
 import { expect, it } from 'vitest';
-import { joinBuffers, parseEntry, parseSourcePosition, writeEntry } from '../../../src/core/entry/index.js';
-import { createLayout, pruneSegment, splitSegment } from '../../../src/core/layout/index.js';
 import { type CursorRecord, DELETED_PARENTS, stepBack, withStepBack } from '../../../src/core/replication/index.js';
 import {
   deletedUnsent,
@@ -11,6 +9,8 @@ import {
   parseStandbyPosition,
   sentToEarlierTopic,
 } from '../../../src/core/subscriptions/index.js';
+import { joinBuffers, parseEntry, parseSourcePosition, writeEntry } from '../../../src/modules/entry/index.js';
+import { createLayout, pruneSegment, splitSegment } from '../../../src/modules/layout/index.js';
 
 const at = parseSourcePosition;
 const created = createLayout({ segments: 1, nowMs: 100 });

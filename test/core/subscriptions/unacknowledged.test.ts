@@ -1,7 +1,7 @@
 /** Tests how a subscription failover carries acknowledgements over from one cluster to another. */
 import { expect, it } from 'vitest';
-import { encodeMessage, joinBuffers, parseEntry, restamp } from '../../../src/core/entry/index.js';
 import { Unacknowledged } from '../../../src/core/subscriptions/index.js';
+import { encodeMessage, joinBuffers, parseEntry, restamp } from '../../../src/modules/entry/index.js';
 import { batch, message } from '../../support/rebatch.js';
 import { retainedBy } from '../../support/retained.js';
 

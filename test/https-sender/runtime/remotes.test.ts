@@ -1,7 +1,6 @@
 /** Tests creating remotes and changing their passwords, and checks that no secret leaks into any output. */
 import { inspect } from 'node:util';
 import { describe, expect, it } from 'vitest';
-import { IsthmusError } from '../../../src/core/errors.js';
 import { CredentialKeys } from '../../../src/https-sender/credentials/index.js';
 import {
   createRemoteSender,
@@ -11,6 +10,7 @@ import {
   sealRemote,
 } from '../../../src/https-sender/index.js';
 import { createAuthority, edgeAnswer } from '../../../src/https-sender/testing/index.js';
+import { IsthmusError } from '../../../src/modules/errors.js';
 import { refusal } from '../../support/expect.js';
 import { until } from '../../support/until.js';
 import { Cursors, KEYS, Metadata, Parents, Stage } from './stage.js';

@@ -70,7 +70,7 @@ export function reasonParts(): Record<string, string> {
 }
 
 export function errorParts(): Record<string, string> {
-  const codes = explanationsIn('src/core/errors.ts', 'IsthmusErrorCode');
+  const codes = explanationsIn('src/modules/errors.ts', 'IsthmusErrorCode');
   return {
     errors: table(
       ['code', 'meaning'],

@@ -2,7 +2,7 @@
 import { type Clock, createLayout, createReplicator, type Replicator, type StoredEntry, writeEntry } from 'isthmus';
 import { MemoryTopic } from 'isthmus/adapters/memory';
 import { joinBuffers, type OuterFields, parseEntry, type Segment, type SourcePosition } from 'isthmus/core';
-import { countMessages, type Entry } from '../../../src/core/entry/index.js';
+import { countMessages, type Entry } from '../../../src/modules/entry/index.js';
 import { sharedAbortController } from '../../../src/platform/index.js';
 import type { AuditedTopic, AuditPorts, AuditStore, RepairPorts } from '../../../src/ports/index.js';
 import { type VerifyEvent, verifyDirection } from '../../../src/runtime/audit/index.js';

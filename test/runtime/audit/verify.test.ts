@@ -3,7 +3,7 @@ import { readEntry } from 'isthmus';
 import { mergeSegments, parseEntry, pruneSegment, restamp, splitSegment } from 'isthmus/core';
 import { describe, expect, it } from 'vitest';
 import type { MemoryTopic } from '../../../src/adapters/memory/index.js';
-import { joinBuffers } from '../../../src/core/entry/index.js';
+import { joinBuffers } from '../../../src/modules/entry/index.js';
 import type { CompareStep } from '../../../src/runtime/audit/index.js';
 import { single } from '../../support/rebatch.js';
 import { interrupted, Stage, type StageOptions, type Stored } from './stage.js';

@@ -1,10 +1,10 @@
 /** How much a cut-over reads for its subscriptions, and when it trusts its preparation. The simulator checks it under faults. */
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { entryKey } from '../../../src/core/entry/index.js';
 import { SourceCursor } from '../../../src/core/subscriptions/cutover/source-cursor.js';
 import { rangeAt, runsIn, unionOf, withoutRanges } from '../../../src/core/subscriptions/position-ranges.js';
 import { Stretches } from '../../../src/core/subscriptions/stretches.js';
+import { entryKey } from '../../../src/modules/entry/index.js';
 import { sharedAbortController } from '../../../src/platform/index.js';
 import type { CutoverRun } from '../../../src/runtime/cutover/run.js';
 import { cases } from '../../support/cases.js';

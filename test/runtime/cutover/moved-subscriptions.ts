@@ -1,8 +1,8 @@
 /** A move with subscriptions, for the tests of their positions. */
 import { parseEntry, type SourcePosition } from 'isthmus/core';
 import { expect } from 'vitest';
-import { entryKey, parseSourcePosition } from '../../../src/core/entry/index.js';
 import { unionOf } from '../../../src/core/subscriptions/position-ranges.js';
+import { entryKey, parseSourcePosition } from '../../../src/modules/entry/index.js';
 import { sharedAbortController } from '../../../src/platform/index.js';
 import type { CutoverPorts } from '../../../src/ports/index.js';
 import type { CountedTopic, TopicPositions } from '../../../src/ports/private/index.js';

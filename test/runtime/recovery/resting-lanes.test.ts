@@ -3,7 +3,7 @@ import { createLayout, createReplicator, type Replicator, type ReplicatorOptions
 import { MemoryTopic } from 'isthmus/adapters/memory';
 import { encodeMessage, parseEntry, splitSegment } from 'isthmus/core';
 import { afterEach, describe, expect, it } from 'vitest';
-import { hasReached } from '../../../src/core/entry/index.js';
+import { hasReached } from '../../../src/modules/entry/index.js';
 import type { RemotePin, RemoteTopic, SendResult } from '../../../src/ports/index.js';
 import { codecs } from '../../support/codecs.js';
 import { intercepted, losingAnswers } from '../../support/remotes.js';

@@ -1,11 +1,11 @@
 /** Tests that cursors record the entries that replication has left out, so that a switch does not acknowledge them. */
 import { expect, it } from 'vitest';
 import { MemoryTopic } from '../../../src/adapters/memory/index.js';
-import { writeEntry } from '../../../src/core/entry/index.js';
-import { createLayout, pruneSegment, splitSegment } from '../../../src/core/layout/index.js';
 import { Cursor } from '../../../src/core/replication/cursor/cursor.js';
 import { formatCursor, parseCursor } from '../../../src/core/replication/index.js';
 import { omissionsOf } from '../../../src/core/subscriptions/index.js';
+import { writeEntry } from '../../../src/modules/entry/index.js';
+import { createLayout, pruneSegment, splitSegment } from '../../../src/modules/layout/index.js';
 import { createReplicator, planTransfer, type ReplicatorOptions } from '../../../src/runtime/index.js';
 import { codecs } from '../../support/codecs.js';
 import { until } from '../../support/until.js';

@@ -1,8 +1,8 @@
 /** Tests the counts that `isthmus switch` prints for a subscription transfer. The simulator tests the delivery to consumers. */
 import { expect, it } from 'vitest';
 import { MemoryTopic } from '../../../src/adapters/memory/index.js';
-import { countMessages, type OuterFields, parseEntry } from '../../../src/core/entry/index.js';
-import { createLayout } from '../../../src/core/layout/index.js';
+import { countMessages, type OuterFields, parseEntry } from '../../../src/modules/entry/index.js';
+import { createLayout } from '../../../src/modules/layout/index.js';
 import type { DeliveredEntry } from '../../../src/ports/index.js';
 import { createReplicator, planTransfer } from '../../../src/runtime/index.js';
 import { codecs } from '../../support/codecs.js';

@@ -2,9 +2,9 @@
 import { expect, it, onTestFinished } from 'vitest';
 import { ClassicTransfer } from '../../../src/classic/decide/index.js';
 import { switchClassic } from '../../../src/classic/sync/index.js';
-import { encodeMessage, joinBuffers, parseEntry, restamp } from '../../../src/core/entry/index.js';
 import { BacklogSet } from '../../../src/core/subscriptions/entry-set.js';
 import { SegmentPlan, Unacknowledged } from '../../../src/core/subscriptions/index.js';
+import { encodeMessage, joinBuffers, parseEntry, restamp } from '../../../src/modules/entry/index.js';
 import { systemClock } from '../../../src/platform/index.js';
 import type { DeliveredEntry, LockedSubscription } from '../../../src/ports/index.js';
 import { planTransfer } from '../../../src/runtime/index.js';

@@ -7,7 +7,7 @@ import { rest } from '../../../scripts/real-brokers/rest.js';
 import { createPulsarClient, type PulsarClient } from '../../../src/adapters/pulsar/protocol/index.js';
 import { lastPositionOf, openReader } from '../../../src/adapters/pulsar/reading/index.js';
 import { openLink } from '../../../src/adapters/pulsar/remote/index.js';
-import { encodeMessage, parseEntry } from '../../../src/core/entry/index.js';
+import { encodeMessage, parseEntry } from '../../../src/modules/entry/index.js';
 
 const MESSAGES = 100;
 const REST_MS = 2_000;

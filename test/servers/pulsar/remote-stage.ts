@@ -30,7 +30,7 @@ import {
   pulsarRemote,
 } from '../../../src/adapters/pulsar/remote/index.js';
 import { topicRequests } from '../../../src/adapters/pulsar/topic/requests.js';
-import { comparePositions } from '../../../src/core/dedup/index.js';
+import { comparePositions } from '../../../src/modules/entry/index.js';
 
 export const SOURCE = 's';
 

@@ -8,7 +8,7 @@ import {
   type PulsarClient,
   type SubscribeOptions,
 } from '../../../src/adapters/pulsar/index.js';
-import { encodeMessage, type OuterFields } from '../../../src/core/entry/index.js';
+import { encodeMessage, type OuterFields } from '../../../src/modules/entry/index.js';
 import { readEntry } from '../broker/entries.js';
 
 /** A broker as a script uses it. Not each one has tokens. */

@@ -2,8 +2,8 @@
  * A client for the parts of Pulsar's admin REST API that replication needs: scalable topics with their subscriptions and layouts,
  * the namespace and topics in which isthmus stores its state, and policies. No call creates a topic as a side effect.
  */
-import { checkInteger } from '../../../core/errors.js';
-import { type Layout, parseLayout, type Segment } from '../../../core/layout/index.js';
+import { checkInteger } from '../../../modules/errors.js';
+import { type Layout, parseLayout, type Segment } from '../../../modules/layout/index.js';
 import { objectOf, texts } from './answers.js';
 import { ClassicAdmin, isClassic, subscriptionInPath } from './classic.js';
 import { AdminHttp } from './http.js';

@@ -1,6 +1,6 @@
 /** Checks the JSON values that the admin REST API returns. A schema names only the members that its reader needs. */
 import { z } from 'zod';
-import { isRecord, show } from '../../../core/errors.js';
+import { isRecord, show } from '../../../modules/errors.js';
 import type { AdminResult } from './types.js';
 
 /** Returns a function that checks a value. Its error names the first member that does not fit. */

@@ -3,8 +3,8 @@
  * a scalable topic are immutable, so they are set in the request that creates the topic.
  */
 
-import { messageOf } from '../../../core/errors.js';
 import type { LookUp } from '../../../core/topic-creation/index.js';
+import { messageOf } from '../../../modules/errors.js';
 import { RETRY, retry, systemClock } from '../../../platform/index.js';
 import type { CreationResult, TopicAttributes, TopicKind } from '../../../ports/index.js';
 import { objectOf } from './answers.js';

@@ -1,8 +1,8 @@
 /** The requests for classic topics, which are the same on Pulsar 4.0 and 5.0. Topic names are `persistent://tenant/namespace/name`. */
 
 import { z } from 'zod';
-import { checkInteger } from '../../../core/errors.js';
-import { type Layout, parseLayout } from '../../../core/layout/index.js';
+import { checkInteger } from '../../../modules/errors.js';
+import { type Layout, parseLayout } from '../../../modules/layout/index.js';
 import { getOrCreate, onNextTurn } from '../../../platform/index.js';
 import { CLIENT_VERSION } from '../protocol/index.js';
 import { COUNT, objectOf, reader, texts } from './answers.js';

@@ -1,5 +1,5 @@
 /** Sends requests to the admin REST, a limited number at a time, and returns failures instead of throwing them. */
-import { checkInteger, IsthmusError, messageOf, show } from '../../../core/errors.js';
+import { checkInteger, IsthmusError, messageOf, show } from '../../../modules/errors.js';
 import {
   backgroundTimer,
   ConcurrencyLimit,

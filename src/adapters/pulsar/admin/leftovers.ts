@@ -4,7 +4,7 @@
  * terminated, the new topic cannot write to it.
  */
 
-import { isLegacy, type Layout } from '../../../core/layout/index.js';
+import { isLegacy, type Layout } from '../../../modules/layout/index.js';
 import { systemClock } from '../../../platform/index.js';
 import type { AdminReply, PulsarAdmin } from './admin.js';
 import { segmentSuffix } from './paths.js';

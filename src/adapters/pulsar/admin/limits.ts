@@ -2,7 +2,7 @@
  * Reads the limits of a namespace that affect replication: times to live, quotas, rates, and numbers of producers and consumers.
  * If the namespace does not set a value, the broker's default applies, which only a super-user may read.
  */
-import { messageOf, show } from '../../../core/errors.js';
+import { messageOf, show } from '../../../modules/errors.js';
 import type { PulsarAdmin } from './admin.js';
 import { texts } from './answers.js';
 import type { AdminFailure, AdminResult } from './types.js';

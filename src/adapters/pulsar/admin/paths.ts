@@ -1,7 +1,7 @@
 /** Encodes names for URL paths of the admin REST API. Refuses names such as `..`, to prevent path traversal. */
 import { unescape as percentDecoded } from 'node:querystring';
-import { IsthmusError, show } from '../../../core/errors.js';
-import type { Segment } from '../../../core/layout/index.js';
+import { IsthmusError, show } from '../../../modules/errors.js';
+import type { Segment } from '../../../modules/layout/index.js';
 
 /**
  * Validates a topic name, and returns `tenant/namespace/name` encoded for a URL. Throws `invalidArgument` for an invalid name,

@@ -3,7 +3,7 @@
  * layout changes can cause this. The repair repeats the create request for an existing subscription, which makes the broker
  * create the missing Pulsar topics.
  */
-import { isLegacy } from '../../../core/layout/index.js';
+import { isLegacy } from '../../../modules/layout/index.js';
 import type { AdminReply, PulsarAdmin } from './admin.js';
 import { durableOnly } from './durable.js';
 import { layoutIn, subscriptionsOf } from './statistics.js';

@@ -4,14 +4,14 @@
  */
 
 import { z } from 'zod';
-import { messageOf, show } from '../../../core/errors.js';
-import { parseLayout } from '../../../core/layout/index.js';
 import {
   type Creation,
   type LookUp,
   type LookUpFailure,
   MAX_INITIAL_SEGMENTS,
 } from '../../../core/topic-creation/index.js';
+import { messageOf, show } from '../../../modules/errors.js';
+import { parseLayout } from '../../../modules/layout/index.js';
 import { detached } from '../../../platform/index.js';
 import type {
   CreationResult,

@@ -1,6 +1,5 @@
 /** Checks whether the topics of `classicTopics` can be compared, and whether their subscriptions can be synced and switched. */
 import { observerCosts } from '../../../core/comparison/index.js';
-import { messageOf } from '../../../core/errors.js';
 import { placeText, type Uncovered } from '../../../core/health/index.js';
 import {
   type ClassicTopicSettings,
@@ -10,6 +9,7 @@ import {
   listedSubscriptions,
   namespaceOf,
 } from '../../../core/selection/index.js';
+import { messageOf } from '../../../modules/errors.js';
 import { getOrCreate } from '../../../platform/index.js';
 import type { PlacedFinding } from '../../../ports/index.js';
 import { classicFindings, destinationsOf, isObserved, type Site, Sites } from '../classic/index.js';

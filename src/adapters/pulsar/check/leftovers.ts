@@ -1,8 +1,8 @@
 /** Finds what the state topic of a cluster still has of topics that are no longer replicated, and records that cannot be read. */
 
-import { messageOf, NewerVersionError, show } from '../../../core/errors.js';
 import { placed } from '../../../core/health/index.js';
 import { namespaceOf, type Selection, settingsFor } from '../../../core/selection/index.js';
+import { messageOf, NewerVersionError, show } from '../../../modules/errors.js';
 import type { PlacedFinding } from '../../../ports/index.js';
 import { plainName } from '../admin/index.js';
 import type { PulsarConnection } from '../connection/index.js';

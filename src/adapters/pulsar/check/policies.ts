@@ -1,5 +1,5 @@
 /** Compares the policies of the namespaces with what replication needs of them. */
-import { messageOf } from '../../../core/errors.js';
+
 import { placed, placeText } from '../../../core/health/index.js';
 import {
   allSettings,
@@ -10,6 +10,7 @@ import {
   settingsFor,
 } from '../../../core/selection/index.js';
 import { CREATION_RIGHTS } from '../../../core/topic-creation/index.js';
+import { messageOf } from '../../../modules/errors.js';
 import type { PlacedFinding } from '../../../ports/index.js';
 import {
   type AdminFailure,

@@ -1,8 +1,8 @@
 /** Names what the settings `mergeColdSegments` and `keepLowestCap` change in the auto-scale policy of a topic. */
 import { DEFAULT_CAPS } from '../../../core/convergence/index.js';
-import { messageOf } from '../../../core/errors.js';
 import { placeText } from '../../../core/health/index.js';
 import { settingsFor } from '../../../core/selection/index.js';
+import { messageOf } from '../../../modules/errors.js';
 import type { PlacedFinding } from '../../../ports/index.js';
 import { PulsarScaling } from '../layout/index.js';
 import type { ClusterSurvey } from './survey.js';

@@ -1,5 +1,5 @@
 /** Checks the settings `subscriptions` and `active`. */
-import { messageOf } from '../../../core/errors.js';
+
 import type { Uncovered } from '../../../core/health/index.js';
 import {
   listedSubscriptions,
@@ -11,6 +11,7 @@ import {
   unlistedSubscriptions,
 } from '../../../core/selection/index.js';
 import { CLUSTER_ROLES } from '../../../core/subscriptions/index.js';
+import { messageOf } from '../../../modules/errors.js';
 import { didYouMean, getOrCreate } from '../../../platform/index.js';
 import type { PlacedFinding } from '../../../ports/index.js';
 import { applicationSubscriptions } from '../subscriptions/index.js';

@@ -1,8 +1,8 @@
 /** What a repair of a classic topic asks and sends. It needs the permissions `consume` on both clusters and `produce` on the destination. */
 import { z } from 'zod';
 import type { ClassicRepairPorts } from '../../../classic/ports/index.js';
-import type { Segment } from '../../../core/layout/index.js';
 import { namespaceOf } from '../../../core/selection/index.js';
+import type { Segment } from '../../../modules/layout/index.js';
 import { systemClock } from '../../../platform/index.js';
 import {
   COMPACTION,

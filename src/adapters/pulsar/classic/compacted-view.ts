@@ -1,5 +1,5 @@
 /** Reads a classic topic as a reader of its compacted view does: the result of the last compaction, and then the log. */
-import { LAST_ID } from '../../../core/entry/index.js';
+import { LAST_ID } from '../../../modules/entry/index.js';
 import { systemClock } from '../../../platform/index.js';
 import type { AuditedTopic } from '../../../ports/index.js';
 import { CompactedReader, PacedFlow } from '../reading/index.js';

@@ -3,8 +3,8 @@ import { z } from 'zod';
 import type { Stored, Usage } from '../../../classic/decide/index.js';
 import type { ClassicPartition, FollowedTopic } from '../../../classic/ports/index.js';
 import { hasQuota, lacksPosition } from '../../../core/comparison/index.js';
-import type { SourcePosition } from '../../../core/entry/index.js';
 import { isSelectable, namespaceOf } from '../../../core/selection/index.js';
+import type { SourcePosition } from '../../../modules/entry/index.js';
 import { getOrCreate, systemClock } from '../../../platform/index.js';
 import {
   byPartition,

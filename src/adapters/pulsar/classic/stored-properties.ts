@@ -1,7 +1,7 @@
 /** The properties that isthmus stores with the subscription of a standby. */
 import { z } from 'zod';
 import type { Role, Stored } from '../../../classic/decide/index.js';
-import { entryKey, parseSourcePosition } from '../../../core/entry/index.js';
+import { entryKey, parseSourcePosition } from '../../../modules/entry/index.js';
 
 const ROLE = 'isthmus.role';
 const MARKS = ['forgotten', 'lost'] as const;

@@ -3,8 +3,8 @@
  * the segment is sealed, unloaded or deleted. A reader takes no lock, and changes no subscription.
  */
 
-import { isAfter, later } from '../../../core/entry/index.js';
 import { recordOf, resetSessionOf } from '../../../core/replication/index.js';
+import { isAfter, later } from '../../../modules/entry/index.js';
 import { allEnded, getOrCreate } from '../../../platform/index.js';
 import type { IdleWatch, WatchIdle } from '../../../ports/index.js';
 import type { PulsarConnection } from '../connection/index.js';

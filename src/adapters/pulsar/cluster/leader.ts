@@ -4,7 +4,7 @@
  * long, it resigns before the broker gives the lock to another process.
  */
 
-import { checkInteger } from '../../../core/errors.js';
+import { checkInteger } from '../../../modules/errors.js';
 import { Backoff, callHost, deferred, RETRY, sleepOrAbort, systemClock } from '../../../platform/index.js';
 import type { Clock } from '../../../ports/index.js';
 import {

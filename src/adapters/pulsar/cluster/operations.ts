@@ -1,7 +1,7 @@
 /** Verify, reset and end on Pulsar. They reach the running processes through the state topics, so they work from any machine. */
 
-import { IsthmusError, messageOf } from '../../../core/errors.js';
 import { moveOf, type Selection } from '../../../core/selection/index.js';
+import { IsthmusError, messageOf } from '../../../modules/errors.js';
 import { pollUntil, sharedAbortController, systemClock } from '../../../platform/index.js';
 import type { DirectionOperations, NamedDirection, Operations, StoredDirection } from '../../../ports/private/index.js';
 import { checkClusters } from '../check/index.js';

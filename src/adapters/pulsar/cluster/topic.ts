@@ -1,6 +1,7 @@
 /** A scalable topic on one Pulsar cluster, as the supervisor uses it. */
-import type { Caps } from '../../../core/convergence/index.js';
-import type { Layout } from '../../../core/layout/index.js';
+
+import type { Layout } from '../../../modules/layout/index.js';
+import type { Caps } from '../../../modules/merge-rule/internal.js';
 import type { AuditPorts, DirectionConnection, LayoutHost, Notify, SupervisedTopic } from '../../../ports/index.js';
 import { deleteOldSegments, replaceTerminated } from '../admin/index.js';
 import type { PulsarConnection } from '../connection/index.js';

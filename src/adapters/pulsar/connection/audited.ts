@@ -1,7 +1,7 @@
 /** Reads and appends to the segments of a topic, for a comparison with another cluster. */
 
-import { isRecord } from '../../../core/errors.js';
-import { isLegacy, type Layout, type Segment } from '../../../core/layout/index.js';
+import { isRecord } from '../../../modules/errors.js';
+import { isLegacy, type Layout, type Segment } from '../../../modules/layout/index.js';
 import { systemClock, timeOfDay } from '../../../platform/index.js';
 import type { AuditedTopic, AuditPorts, RepairPorts } from '../../../ports/index.js';
 import { appliedRetention, isClassic, objectOf, type PulsarAdmin, plainName } from '../admin/index.js';

@@ -1,6 +1,6 @@
 /** Finds configurations whose URLs lead to other clusters than they name. */
-import { FIRST_POSITION } from '../../../core/entry/index.js';
-import type { Segment } from '../../../core/layout/index.js';
+import { FIRST_POSITION } from '../../../modules/entry/index.js';
+import type { Segment } from '../../../modules/layout/index.js';
 import { randomId } from '../../../platform/index.js';
 import type { Finding } from '../../../ports/index.js';
 import { type AdminResult, objectOf } from '../admin/index.js';

@@ -1,5 +1,5 @@
 /** The names of a cluster: the configured one, and the one that its brokers use. */
-import { show } from '../../../core/errors.js';
+import { show } from '../../../modules/errors.js';
 import { type PulsarClient, reasonOf } from '../protocol/index.js';
 
 /** The name that a broker makes for a producer: the cluster, the number of the broker, and a counter. */

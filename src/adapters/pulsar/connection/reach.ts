@@ -2,7 +2,7 @@
  * Checks whether the single brokers of a cluster can be reached. Any broker answers simple requests, but replication needs
  * the one that owns a segment or controls a topic.
  */
-import { FIRST_POSITION } from '../../../core/entry/index.js';
+import { FIRST_POSITION } from '../../../modules/entry/index.js';
 import type { Finding } from '../../../ports/index.js';
 import type { AdminResult } from '../admin/index.js';
 import type { Refusal } from '../protocol/index.js';

@@ -1,5 +1,5 @@
 /** Subscribes on a source topic before its replication starts. */
-import { isLegacy, type Layout } from '../../../core/layout/index.js';
+import { isLegacy, type Layout } from '../../../modules/layout/index.js';
 import { systemClock } from '../../../platform/index.js';
 import type { PulsarAdmin } from '../admin/index.js';
 import { PulsarLayouts } from '../layout/index.js';

@@ -2,8 +2,9 @@
  * Tries the rights that replication needs on a topic. The requests name a segment that does not exist: a broker checks the
  * permissions of its topic first, and then changes nothing.
  */
-import { FIRST_POSITION } from '../../../core/entry/index.js';
+
 import type { Direction } from '../../../core/selection/index.js';
+import { FIRST_POSITION } from '../../../modules/entry/index.js';
 import type { Finding } from '../../../ports/index.js';
 import { type Refusal, SERVER_ERROR } from '../protocol/index.js';
 import { subscriptionsOf } from '../topic/index.js';

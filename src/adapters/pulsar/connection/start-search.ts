@@ -1,7 +1,7 @@
 /** Finds where the recent entries of a partition or a segment begin, without reading the older ones. */
 import { z } from 'zod';
 import { ReadPace } from '../../../core/comparison/index.js';
-import { hasReached, LAST_ID, positionBefore, type SourcePosition } from '../../../core/entry/index.js';
+import { hasReached, LAST_ID, positionBefore, type SourcePosition } from '../../../modules/entry/index.js';
 import { within } from '../../../platform/index.js';
 import type { StoredEntry } from '../../../ports/index.js';
 import { type PulsarAdmin, persistentPath, reader, resultOf } from '../admin/index.js';

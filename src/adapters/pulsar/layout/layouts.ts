@@ -3,9 +3,9 @@
  * change. A broken watch is reopened after a backoff.
  */
 
-import { messageOf } from '../../../core/errors.js';
-import { formatLayout, isLegacy, type Layout, parseLayout, type Segment } from '../../../core/layout/index.js';
 import { layoutVerdict } from '../../../core/replication/index.js';
+import { messageOf } from '../../../modules/errors.js';
+import { formatLayout, isLegacy, type Layout, parseLayout, type Segment } from '../../../modules/layout/index.js';
 import {
   ABORTED,
   Backoff,

@@ -1,6 +1,5 @@
 /** Checks the moves of the settings as the running processes do, and says what each will carry and leave behind. */
 
-import { messageOf } from '../../../core/errors.js';
 import { placed } from '../../../core/health/index.js';
 import {
   acceptText,
@@ -21,6 +20,7 @@ import {
   type Selection,
   settingsFor,
 } from '../../../core/selection/index.js';
+import { messageOf } from '../../../modules/errors.js';
 import { ConcurrencyLimit, getOrCreate } from '../../../platform/index.js';
 import type { Finding, PlacedFinding, PlannedMove } from '../../../ports/index.js';
 import type { PatternCount } from '../../../ports/private/index.js';

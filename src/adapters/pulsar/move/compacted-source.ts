@@ -2,7 +2,7 @@
  * Lets a move read a compacted partition as one log: first the compacted view, for the positions whose ledgers are deleted, and
  * then all entries that the log still has. The replicator copies both alike, so a restart neither loses nor repeats an entry.
  */
-import { isAfter, isSameEntry, later, type SourcePosition } from '../../../core/entry/index.js';
+import { isAfter, isSameEntry, later, type SourcePosition } from '../../../modules/entry/index.js';
 import type { CursorRecord, CursorStore, EntrySource } from '../../../ports/index.js';
 import type { PulsarClient } from '../protocol/index.js';
 import { CompactedReader } from '../reading/index.js';

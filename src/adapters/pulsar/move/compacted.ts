@@ -1,6 +1,6 @@
 /** Carries the compacted view of a classic source: the last message of each key, also where the log has deleted it. */
-import { formatSourcePosition, parseSourcePosition, type SourcePosition } from '../../../core/entry/index.js';
-import { IsthmusError, isRecord } from '../../../core/errors.js';
+import { formatSourcePosition, parseSourcePosition, type SourcePosition } from '../../../modules/entry/index.js';
+import { IsthmusError, isRecord } from '../../../modules/errors.js';
 import type { DirectionConnection } from '../../../ports/index.js';
 import { COMPACTION, isClassic } from '../admin/index.js';
 import type { AuditedCluster } from '../connection/index.js';

@@ -1,7 +1,8 @@
 /** The ports with which a move is compared and cut over. They work from any process that reaches both clusters. */
-import { IsthmusError } from '../../../core/errors.js';
-import { PARTITION_HASHES } from '../../../core/ring/index.js';
+
 import type { Move, Moves, Selection } from '../../../core/selection/index.js';
+import { IsthmusError } from '../../../modules/errors.js';
+import { PARTITION_HASHES } from '../../../modules/ring/index.js';
 import { allEnded, detached, pollUntil, sharedAbortController, systemClock } from '../../../platform/index.js';
 import type { AuditPorts, CutoverPorts, CutoverRecord, RepairPorts } from '../../../ports/index.js';
 import { type AdminResult, isClassic, type PulsarAdmin } from '../admin/index.js';

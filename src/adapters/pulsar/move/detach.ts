@@ -2,7 +2,7 @@
  * Frees the destination of a finished move from our subscriptions. They keep every later message, so with a backlog quota they
  * would block the producers as soon as isthmus or the source is gone.
  */
-import { messageOf } from '../../../core/errors.js';
+import { messageOf } from '../../../modules/errors.js';
 import { pollUntil, RETRY, retry, sharedAbortController, systemClock } from '../../../platform/index.js';
 import type { AuditedCluster } from '../connection/index.js';
 import { directionNames, keeperOf, type NamedDirection, topicRequests } from '../topic/index.js';

@@ -1,5 +1,5 @@
 /** Asks the brokers of a source whether a fence can be set, and whether it holds. */
-import type { Layout, Segment } from '../../../core/layout/index.js';
+import type { Layout, Segment } from '../../../modules/layout/index.js';
 import { isClassic, objectOf, type PulsarAdmin, persistentPath, plainName } from '../admin/index.js';
 import type { AuditedCluster } from '../connection/index.js';
 import { type Refusal, SERVER_ERROR } from '../protocol/index.js';

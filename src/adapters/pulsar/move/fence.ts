@@ -3,8 +3,9 @@
  * connection. So a running process holds it, and not the command of the cut-over, and opens it again at once. A broker does not
  * tell a producer that another one has displaced it, so the statistics are checked as long as the fence is needed.
  */
-import { messageOf } from '../../../core/errors.js';
+
 import type { Condition } from '../../../core/health/index.js';
+import { messageOf } from '../../../modules/errors.js';
 import { Notifier, sharedAbortController, systemClock } from '../../../platform/index.js';
 import type { CutoverStage, MoveContext } from '../../../ports/index.js';
 import type { GroupRecord } from '../../../ports/private/index.js';

@@ -1,6 +1,7 @@
 /** Decides whether a move can begin or go on. Changes nothing, so `check` and the running processes come to the same result. */
-import { needsHash } from '../../../core/routing/index.js';
+
 import { type Move, namespaceOf } from '../../../core/selection/index.js';
+import { needsHash } from '../../../modules/fit-checks/internal.js';
 import type { Finding } from '../../../ports/index.js';
 import { isClassic, isHidden, nameObstacle } from '../admin/index.js';
 import { checkDistinct, type PulsarConnection } from '../connection/index.js';

@@ -1,5 +1,5 @@
 /** Finds the reasons why a move would harm its source, or could never be cut over. Changes nothing. */
-import { parseEntry } from '../../../core/entry/index.js';
+import { parseEntry } from '../../../modules/entry/index.js';
 import { systemClock, timeOfDay } from '../../../platform/index.js';
 import type { Finding } from '../../../ports/index.js';
 import { isClassic, limitOf, readQuota, resultOf } from '../admin/index.js';

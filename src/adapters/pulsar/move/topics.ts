@@ -1,8 +1,8 @@
 /** Finds, describes and samples the topics of a move, which can be classic or scalable. */
 
-import { isLegacy, type Layout, type Segment } from '../../../core/layout/index.js';
-import { partitionCountOf } from '../../../core/routing/index.js';
 import { namespaceOf } from '../../../core/selection/index.js';
+import { partitionCountOf } from '../../../modules/fit-checks/internal.js';
+import { isLegacy, type Layout, type Segment } from '../../../modules/layout/index.js';
 import type { StoredEntry } from '../../../ports/index.js';
 import {
   isClassic,

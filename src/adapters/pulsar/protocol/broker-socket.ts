@@ -1,8 +1,8 @@
 /** A socket to a broker. It sends pings, and writes all commands of one turn of the event loop together. */
 import { connect as connectTcp, isIP, type OnReadOpts, type Socket } from 'node:net';
 import { type ConnectionOptions, checkServerIdentity, connect as connectTls } from 'node:tls';
-import type { EntryBuffers } from '../../../core/entry/index.js';
-import { messageOf } from '../../../core/errors.js';
+import type { EntryBuffers } from '../../../modules/entry/index.js';
+import { messageOf } from '../../../modules/errors.js';
 import { after, onNextTurn, timeOfDay } from '../../../platform/index.js';
 import { type BaseCommand, type Command, decodeCommand, encodeCommand } from './commands.js';
 import type { SendFlag } from './entry-commands.js';

@@ -1,5 +1,5 @@
 /** Finds the broker that owns a topic. The client connects only to configured URLs and to addresses that a broker has returned. */
-import { show } from '../../../core/errors.js';
+import { show } from '../../../modules/errors.js';
 import { refused, unreachable } from './commands.js';
 import { Connection } from './connection.js';
 import { Pool, type Purpose } from './pool.js';

@@ -1,5 +1,5 @@
 /** Refuses invalid topic names and ids before they are sent to a broker. */
-import { IsthmusError, show } from '../../../core/errors.js';
+import { IsthmusError, show } from '../../../modules/errors.js';
 import type { EntryPosition } from './types.js';
 
 const MAX_ID = (1n << 63n) - 1n;

@@ -2,7 +2,7 @@
  * By default, Pulsar's clients fill a chunk up to the broker's `max_message_size`, so every copy of it is larger. Brokers accept
  * 10 KiB more, and so do bookies with Pulsar's own configuration. Bookies without that margin cannot store the original chunks either.
  */
-import { type EntryBuffers, parseEntry } from '../../../core/entry/index.js';
+import { type EntryBuffers, parseEntry } from '../../../modules/entry/index.js';
 
 export const CHUNK_PADDING_BYTES = 3_072;
 

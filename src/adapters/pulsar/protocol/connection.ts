@@ -1,6 +1,6 @@
 /** One connection to a broker. When it ends, its requests, producers and consumers get the reason. It is never reopened. */
 
-import type { EntryBuffers } from '../../../core/entry/index.js';
+import type { EntryBuffers } from '../../../modules/entry/index.js';
 import { after, timeOfDay } from '../../../platform/index.js';
 import { type BrokerSocket, DEFAULT_MAX_MESSAGE_BYTES } from './broker-socket.js';
 import {

@@ -1,5 +1,5 @@
 /** A consumer on one connection. The broker stores the position of a durable consumer, but not that of a reader. */
-import { checkInteger, IsthmusError } from '../../../core/errors.js';
+import { checkInteger, IsthmusError } from '../../../modules/errors.js';
 import { checkDataTopic, checkPosition } from './checks.js';
 import { type BaseCommand, type Command, positionOf, refused, unreachable } from './commands.js';
 import type { Connection, MakeRequest, RequestResult } from './connection.js';

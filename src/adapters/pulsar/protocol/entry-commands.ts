@@ -2,7 +2,7 @@
  * Reads and writes the commands that come with every entry: SEND, SEND_RECEIPT and MESSAGE. The general protobuf library would
  * take several times as long and create many objects.
  */
-import { WireReader } from '../../../core/entry/index.js';
+import { WireReader } from '../../../modules/entry/index.js';
 import type { AckPosition } from './types.js';
 
 /** The type number of each command. It is also the number of the command's field in BaseCommand. */

@@ -2,7 +2,7 @@
  * Reads and writes the frames of Pulsar's binary protocol: `[total u32][command size u32][command][entry]`, all big-endian.
  * `total` is the number of bytes after it. Only frames that carry an entry have the last part.
  */
-import { type EntryBuffers, readUint32, writeUint32 } from '../../../core/entry/index.js';
+import { type EntryBuffers, readUint32, writeUint32 } from '../../../modules/entry/index.js';
 import { MAX_SEND_BYTES, type SendFlag, writeSend } from './entry-commands.js';
 
 const SIZE_BYTES = 4;

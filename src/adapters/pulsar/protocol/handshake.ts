@@ -1,4 +1,4 @@
-import { messageOf } from '../../../core/errors.js';
+import { messageOf } from '../../../modules/errors.js';
 import { after } from '../../../platform/index.js';
 import { BrokerSocket } from './broker-socket.js';
 import { refused } from './commands.js';

@@ -1,5 +1,5 @@
 /** Reads the layouts of a scalable topic that a broker sends: the current one, and a new one after every change. */
-import type { Segment } from '../../../core/layout/index.js';
+import type { Segment } from '../../../modules/layout/index.js';
 import type { LayoutSegment } from './command-fields.js';
 import { refused } from './commands.js';
 import type { StreamKind } from './stream.js';

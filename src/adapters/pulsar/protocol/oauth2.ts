@@ -1,6 +1,6 @@
 /** Gets tokens from an OAuth2 server with the client credentials grant, as Pulsar's own clients do. */
 
-import { messageOf } from '../../../core/errors.js';
+import { messageOf } from '../../../modules/errors.js';
 import { parseUrl, systemClock } from '../../../platform/index.js';
 import type { Clock } from '../../../ports/index.js';
 import type { TokenProvider } from './types.js';

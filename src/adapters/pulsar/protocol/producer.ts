@@ -1,6 +1,6 @@
 /** A producer on one connection. It sends entries unchanged, and without waiting for answers. */
-import type { EntryBuffers } from '../../../core/entry/index.js';
-import { checkInteger, IsthmusError } from '../../../core/errors.js';
+import type { EntryBuffers } from '../../../modules/entry/index.js';
+import { checkInteger, IsthmusError } from '../../../modules/errors.js';
 import { checkDataTopic, checkId } from './checks.js';
 import { exceeds } from './chunk-padding.js';
 import type { BaseCommand, Command } from './commands.js';

@@ -1,5 +1,5 @@
 /** Describes protobuf messages by their fields, and encodes and decodes them. Unknown fields are skipped. */
-import { BYTES, VARINT, WireReader, WireWriter } from '../../../core/entry/index.js';
+import { BYTES, VARINT, WireReader, WireWriter } from '../../../modules/entry/index.js';
 import { getOrCreate } from '../../../platform/index.js';
 
 /** Writes and reads the values of one protobuf type. */

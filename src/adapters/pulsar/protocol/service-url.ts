@@ -1,6 +1,6 @@
 /** Addresses of brokers: `pulsar://host[:port]`, or `pulsar+ssl://host[:port]` for TLS. */
 
-import { IsthmusError, show } from '../../../core/errors.js';
+import { IsthmusError, show } from '../../../modules/errors.js';
 import { parseUrl, splitHosts } from '../../../platform/index.js';
 
 export interface ServiceUrl {

@@ -1,5 +1,5 @@
 /** Checks the options of a client and fills in the defaults. */
-import { checkInteger, IsthmusError, show } from '../../../core/errors.js';
+import { checkInteger, IsthmusError, show } from '../../../modules/errors.js';
 import { systemClock } from '../../../platform/index.js';
 import type { Clock } from '../../../ports/index.js';
 import { RepeatedFailures } from './repeated-failures.js';

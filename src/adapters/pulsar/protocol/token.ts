@@ -2,7 +2,7 @@
  * Authenticates this client, when it connects and each time the broker requests it. If the client has a token, it is read again
  * each time, and never appears in an error message. Otherwise, the certificate of the TLS connection identifies the client.
  */
-import { messageOf } from '../../../core/errors.js';
+import { messageOf } from '../../../modules/errors.js';
 import { callHost } from '../../../platform/index.js';
 import type { BrokerSocket } from './broker-socket.js';
 import type { Settings } from './settings.js';

@@ -4,9 +4,10 @@
  * event callbacks run in the broker's order, never before the opening call has resolved and never after `close()`. Event
  * callbacks must not throw.
  */
-import type { EntryBuffers } from '../../../core/entry/index.js';
-import type { Segment } from '../../../core/layout/index.js';
+
 import type { MemoryBudget } from '../../../core/replication/index.js';
+import type { EntryBuffers } from '../../../modules/entry/index.js';
+import type { Segment } from '../../../modules/layout/index.js';
 import type { Clock } from '../../../ports/index.js';
 
 /** Error codes of the broker that callers may need to distinguish. */

@@ -1,6 +1,7 @@
 /** Asks a broker whether a topic still has an entry that it had before, with readers that change nothing. */
-import { isAfter, isSameEntry, positionBefore, type SourcePosition } from '../../../core/entry/index.js';
+
 import { type Evidence, entryChecksum, entryFact, type Fact } from '../../../core/replication/index.js';
+import { isAfter, isSameEntry, positionBefore, type SourcePosition } from '../../../modules/entry/index.js';
 import { deferred, within } from '../../../platform/index.js';
 import type { StoredEntry } from '../../../ports/index.js';
 import { Feed } from './feed.js';

@@ -1,6 +1,6 @@
 import type { ReadPace } from '../../../core/comparison/index.js';
-import type { SourcePosition } from '../../../core/entry/index.js';
 import type { SourceGap } from '../../../core/replication/index.js';
+import type { SourcePosition } from '../../../modules/entry/index.js';
 import type { Clock, ReadLimits } from '../../../ports/index.js';
 import type { EntryPosition, PulsarClient } from '../protocol/index.js';
 

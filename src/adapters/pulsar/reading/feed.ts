@@ -3,9 +3,9 @@
  * opens another Pulsar reader whenever the present one has failed, is at the wrong position, or may have missed entries.
  */
 
-import { backoffMs } from '../../../core/backoff.js';
-import { isAfter, isSameEntry, type SourcePosition } from '../../../core/entry/index.js';
 import { firstEntries, publishTimeOf, type SourceGap } from '../../../core/replication/index.js';
+import { backoffMs } from '../../../modules/backoff.js';
+import { isAfter, isSameEntry, type SourcePosition } from '../../../modules/entry/index.js';
 import {
   Notifier,
   onNextTurn,

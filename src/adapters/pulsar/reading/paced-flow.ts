@@ -1,6 +1,6 @@
 /** Applies a pace to the flow permits of one reader, and tells it how promptly the broker delivers. */
 import type { ReadPace } from '../../../core/comparison/index.js';
-import { countMessages } from '../../../core/entry/index.js';
+import { countMessages } from '../../../modules/entry/index.js';
 import type { Clock } from '../../../ports/index.js';
 import type { Consumer } from '../protocol/index.js';
 

@@ -1,5 +1,5 @@
 /** Converts positions. Brokers also use an entry id of -1, which is before the first entry of a ledger. */
-import { FIRST_POSITION, LAST_ID, type SourcePosition } from '../../../core/entry/index.js';
+import { FIRST_POSITION, LAST_ID, type SourcePosition } from '../../../modules/entry/index.js';
 import type { EntryPosition } from '../protocol/index.js';
 
 /** The start position of a reader at the end of a segment. */

@@ -1,5 +1,5 @@
 /** Holds the entries that a reader has received ahead, and decides how many more messages the broker may send. */
-import { countMessages } from '../../../core/entry/index.js';
+import { countMessages } from '../../../modules/entry/index.js';
 import type { StoredEntry } from '../../../ports/index.js';
 import type { ReaderMemory } from './reader-memory.js';
 

@@ -1,6 +1,6 @@
 /** Asks a broker about the positions of a topic, with readers that receive no entries. */
 
-import { FIRST_POSITION, isAfter, later, type SourcePosition } from '../../../core/entry/index.js';
+import { FIRST_POSITION, isAfter, later, type SourcePosition } from '../../../modules/entry/index.js';
 import { type EntryPosition, type PulsarClient, reasonOf } from '../protocol/index.js';
 import { boundAt, entryAt, LATEST } from './positions.js';
 import { newReaderName } from './reader-name.js';

@@ -2,7 +2,7 @@
  * Reads the stored entries of a segment, up to a barrier or to the end of a sealed segment. A barrier is an
  * entry that the broker stores but does not deliver. When the broker reports it as acknowledged, all entries before it were read.
  */
-import { isAfter, type SourcePosition } from '../../../core/entry/index.js';
+import { isAfter, type SourcePosition } from '../../../modules/entry/index.js';
 import { callHost } from '../../../platform/index.js';
 import type { Clock, RemoteTopic, StoredEntry } from '../../../ports/index.js';
 import type { PulsarClient } from '../protocol/index.js';

@@ -1,6 +1,6 @@
 /** Decides when the reader of a feed must be replaced. The deletion of a ledger moves a reader without any message. */
 
-import { isAfter, type SourcePosition } from '../../../core/entry/index.js';
+import { isAfter, type SourcePosition } from '../../../modules/entry/index.js';
 import type { EntryPosition } from '../protocol/index.js';
 
 export class ReaderDoubts {

@@ -2,7 +2,7 @@
  * When the positions of a reader jump, the range between them had only markers, or the broker has deleted it and moved the reader.
  * If it may be the latter, the reader is replaced, because only the start of a new reader shows the gap.
  */
-import type { SourcePosition } from '../../../core/entry/index.js';
+import type { SourcePosition } from '../../../modules/entry/index.js';
 import type { StoredEntry } from '../../../ports/index.js';
 import type { EntryPosition } from '../protocol/index.js';
 import type { BufferedReader } from './buffered-reader.js';

@@ -1,5 +1,5 @@
 /** Asks the broker how far a reader has come. The received entries do not show that, because markers are never delivered. */
-import { isAfter, LAST_ID, type SourcePosition } from '../../../core/entry/index.js';
+import { isAfter, LAST_ID, type SourcePosition } from '../../../modules/entry/index.js';
 import { type EntryPosition, reasonOf } from '../protocol/index.js';
 import type { BufferedReader } from './buffered-reader.js';
 import type { FeedOptions } from './feed-types.js';

@@ -4,7 +4,7 @@
  * end is the last position that the broker reports after the layout has shown the seal.
  */
 
-import { isAfter } from '../../../core/entry/index.js';
+import { isAfter } from '../../../modules/entry/index.js';
 import { deferred, within } from '../../../platform/index.js';
 import type { Clock } from '../../../ports/index.js';
 import type { Consumer, EntryPosition, PulsarClient } from '../protocol/index.js';

@@ -1,7 +1,7 @@
 /** Passes the entries of a segment to a callback as they arrive, and knows when it has passed all up to a position. */
 
-import { isAfter, type SourcePosition } from '../../../core/entry/index.js';
-import { messageOf } from '../../../core/errors.js';
+import { isAfter, type SourcePosition } from '../../../modules/entry/index.js';
+import { messageOf } from '../../../modules/errors.js';
 import { systemClock } from '../../../platform/index.js';
 import type { SegmentReader, StoredEntry } from '../../../ports/index.js';
 import type { PulsarClient } from '../protocol/index.js';

@@ -1,5 +1,5 @@
 /** Keeps a reader from fetching entries outside a range, because each of them can cross a link between regions. */
-import { countMessages, hasReached, LAST_ID, type SourcePosition } from '../../../core/entry/index.js';
+import { countMessages, hasReached, LAST_ID, type SourcePosition } from '../../../modules/entry/index.js';
 
 /** By default, a broker sends a whole entry for each permit, and up to this many at once. */
 const DISPATCH_ENTRIES = 100;

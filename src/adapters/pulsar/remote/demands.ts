@@ -3,7 +3,7 @@
  * for their size, their delivery delay, or because they are not encrypted. So an entry that exceeds all stored ones in one of these
  * respects must be answered before the next one is sent.
  */
-import { type EntryBuffers, parseEntry } from '../../../core/entry/index.js';
+import { type EntryBuffers, parseEntry } from '../../../modules/entry/index.js';
 
 /** The properties of an entry that the SEND command and the policies of a topic use. */
 export interface Traits {

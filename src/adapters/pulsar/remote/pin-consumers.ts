@@ -2,7 +2,7 @@
  * The consumers with which this process is connected to the pin, one for each segment. Such a consumer is exclusive and receives no
  * entries. It stays connected so that the subscription does not expire, until its segment is sealed and fully acknowledged.
  */
-import { hasReached } from '../../../core/entry/index.js';
+import { hasReached } from '../../../modules/entry/index.js';
 import { after, getOrCreate } from '../../../platform/index.js';
 import type { Clock } from '../../../ports/index.js';
 import { type Consumer, isTaken, type PulsarClient, type Refusal, SERVER_ERROR } from '../protocol/index.js';

@@ -2,8 +2,8 @@
  * The pin: a subscription that retains entries on the remote until they have been read back. This code creates, moves and deletes
  * it. It remembers no position: the broker knows where the pin is, and the runtime knows where it should be.
  */
-import { hasReached, type SourcePosition } from '../../../core/entry/index.js';
-import { messageOf } from '../../../core/errors.js';
+import { hasReached, type SourcePosition } from '../../../modules/entry/index.js';
+import { messageOf } from '../../../modules/errors.js';
 import { allEnded, deferred, orUndefined } from '../../../platform/index.js';
 import type { RemotePin } from '../../../ports/index.js';
 import { type Consumer, type EntryPosition, isTaken, type Refusal, reasonOf } from '../protocol/index.js';

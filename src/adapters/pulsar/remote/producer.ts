@@ -3,8 +3,9 @@
  * After a failed send, a broker may still store later ones. So this producer stops at the first failure, and reports all later
  * sends as failed too. The replicator then reads the segment to find out which entries are stored, and opens a new producer.
  */
-import { type EntryBuffers, encodeMessage, type SourcePosition } from '../../../core/entry/index.js';
+
 import { Fifo } from '../../../core/replication/index.js';
+import { type EntryBuffers, encodeMessage, type SourcePosition } from '../../../modules/entry/index.js';
 import { after } from '../../../platform/index.js';
 import type { Clock, RemoteProducer, Send, SendResult } from '../../../ports/index.js';
 import { isClassic } from '../admin/index.js';

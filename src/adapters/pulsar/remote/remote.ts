@@ -2,9 +2,10 @@
  * Writes replicated entries of one source cluster to a topic of a Pulsar cluster. The broker's own detection of duplicates is
  * not used, because it does not survive a restart of the broker. Instead, duplicates are found by reading the stored entries.
  */
-import type { SegmentIdentity } from '../../../core/dedup/index.js';
-import { checkInteger } from '../../../core/errors.js';
+
 import { type Evidence, layoutVerdict } from '../../../core/replication/index.js';
+import type { SegmentIdentity } from '../../../modules/dedup-keys/index.js';
+import { checkInteger } from '../../../modules/errors.js';
 import { systemClock } from '../../../platform/index.js';
 import type {
   Clock,

@@ -1,7 +1,7 @@
 /** Direct read and append access to one Pulsar segment. Applications and replicators can keep using the segment. */
 
-import type { SourcePosition } from '../../../core/entry/index.js';
-import type { Segment } from '../../../core/layout/index.js';
+import type { SourcePosition } from '../../../modules/entry/index.js';
+import type { Segment } from '../../../modules/layout/index.js';
 import { deferred, systemClock } from '../../../platform/index.js';
 import type { Send, SendResult, StoredEntry } from '../../../ports/index.js';
 import type { PulsarClient } from '../protocol/index.js';

@@ -6,6 +6,8 @@
  * ledger. A subscription whose entries have expired ends at the same position. Only a reader that was waiting all the time, or
  * the entries that are left, can show the difference.
  */
+
+import { type Evidence, entryChecksum, type Fact, type SourceGap } from '../../../core/replication/index.js';
 import {
   isAfter,
   isSameEntry,
@@ -13,8 +15,7 @@ import {
   later,
   positionBefore,
   type SourcePosition,
-} from '../../../core/entry/index.js';
-import { type Evidence, entryChecksum, type Fact, type SourceGap } from '../../../core/replication/index.js';
+} from '../../../modules/entry/index.js';
 import { deferred } from '../../../platform/index.js';
 import type { EntryRead, StoredEntry } from '../../../ports/index.js';
 import { type Consumer, type EntryPosition, type Refusal, reasonOf } from '../protocol/index.js';

@@ -4,10 +4,10 @@
  * replicates.
  */
 
-import { isAfter, LAST_ID, type SourcePosition } from '../../../core/entry/index.js';
-import { checkInteger, messageOf } from '../../../core/errors.js';
-import type { Layout } from '../../../core/layout/index.js';
 import type { DiscardRule, Evidence } from '../../../core/replication/index.js';
+import { isAfter, LAST_ID, type SourcePosition } from '../../../modules/entry/index.js';
+import { checkInteger, messageOf } from '../../../modules/errors.js';
+import type { Layout } from '../../../modules/layout/index.js';
 import { after, getOrCreate, systemClock } from '../../../platform/index.js';
 import type { Clock, EntrySource, LayoutReader, SegmentClaim, StoredEntry } from '../../../ports/index.js';
 import { isTaken, type PulsarClient, type Refusal, reasonOf, SERVER_ERROR } from '../protocol/index.js';

@@ -3,8 +3,8 @@
  * subscription is registered on the topic.
  */
 
-import type { Segment } from '../../../core/layout/index.js';
 import type { DiscardRule } from '../../../core/replication/index.js';
+import type { Segment } from '../../../modules/layout/index.js';
 import { timeOfDay } from '../../../platform/index.js';
 import type { Clock } from '../../../ports/index.js';
 import { type PulsarClient, reasonOf, SERVER_ERROR } from '../protocol/index.js';

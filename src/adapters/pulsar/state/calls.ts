@@ -2,7 +2,7 @@
  * Request/reply between processes over the state topic, a compacted topic that all of them read. The requester writes a record
  * (the question). The responsible process overwrites it with the answer, and the requester then deletes the record.
  */
-import { messageOf } from '../../../core/errors.js';
+import { messageOf } from '../../../modules/errors.js';
 import { randomId, within } from '../../../platform/index.js';
 import type { Clock, CursorWrite } from '../../../ports/index.js';
 import type { StateLog } from './log.js';

@@ -4,8 +4,9 @@
  * depend on the order of the records, which compaction changes. A record that this process cannot read, for example one of a
  * later version, affects only the topic and remote in its key.
  */
-import { IsthmusError } from '../../../core/errors.js';
+
 import { CURSOR_PROGRESS, parseCursor } from '../../../core/replication/index.js';
+import { IsthmusError } from '../../../modules/errors.js';
 import { getOrCreate } from '../../../platform/index.js';
 import type { Clock, CursorWrite } from '../../../ports/index.js';
 import type { StateCalls } from './calls.js';

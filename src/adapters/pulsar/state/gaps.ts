@@ -3,7 +3,7 @@
  * first deletion on, each record must follow the one before: in its ledger, and among those of its writer. Neither shows the loss of
  * the last records of a writer, if they are also the last of their ledger.
  */
-import { isAfter, type SourcePosition } from '../../../core/entry/index.js';
+import { isAfter, type SourcePosition } from '../../../modules/entry/index.js';
 
 interface Written {
   readonly producerName: string;

@@ -7,8 +7,8 @@
  * keys for ever. So the topic is also read again after a gap in the records.
  */
 
-import { encodeMessage, FIRST_POSITION, parseEntry } from '../../../core/entry/index.js';
-import { messageOf } from '../../../core/errors.js';
+import { encodeMessage, FIRST_POSITION, parseEntry } from '../../../modules/entry/index.js';
+import { messageOf } from '../../../modules/errors.js';
 import { RETRY, randomId, retry, Sequence } from '../../../platform/index.js';
 import type { Clock } from '../../../ports/index.js';
 import {

@@ -3,9 +3,7 @@
  * found missing. The key of a note has the session of its cursor, so that a late write of an old process replaces no newer one.
  */
 
-import { earliest, hasReached, isSameEntry, later } from '../../../core/entry/index.js';
 import { flag, integer, optional, position, record, versioned } from '../../../core/forms/index.js';
-import type { Layout } from '../../../core/layout/index.js';
 import {
   type Evidence,
   KEPT_PRUNED,
@@ -13,6 +11,8 @@ import {
   type SourceNote,
   type SourceNotes,
 } from '../../../core/replication/index.js';
+import { earliest, hasReached, isSameEntry, later } from '../../../modules/entry/index.js';
+import type { Layout } from '../../../modules/layout/index.js';
 import { orUndefined } from '../../../platform/index.js';
 import type { CursorWrite } from '../../../ports/index.js';
 import { StateCauses } from './causes.js';

@@ -10,7 +10,7 @@ import {
   readExchangeRequests,
   readExchangeResults,
 } from '../../../core/convergence/index.js';
-import { messageOf, show } from '../../../core/errors.js';
+import { messageOf, show } from '../../../modules/errors.js';
 import { detached } from '../../../platform/index.js';
 import type { ExchangeHandler, PeerChannel } from '../../../ports/index.js';
 import type { StateTopic } from './topic.js';

@@ -1,5 +1,5 @@
 /** Prepares the state topic of a destination cluster, in which processes store their progress, or reports what is missing. */
-import { IsthmusError, show } from '../../../core/errors.js';
+import { IsthmusError, show } from '../../../modules/errors.js';
 import type { AdminFailure, AdminResult, PulsarAdmin } from '../admin/index.js';
 
 /** The requests to the admin REST that `prepareState` needs. */

@@ -3,8 +3,7 @@
  * the session number of the process that wrote it. So a late write of an old process cannot replace the record of its
  * successor.
  */
-import type { SourcePosition } from '../../../core/entry/index.js';
-import { IsthmusError, show } from '../../../core/errors.js';
+
 import {
   bySegment,
   integer,
@@ -21,6 +20,8 @@ import {
   versioned,
 } from '../../../core/forms/index.js';
 import { formatCursor, parseCursor } from '../../../core/replication/index.js';
+import type { SourcePosition } from '../../../modules/entry/index.js';
+import { IsthmusError, show } from '../../../modules/errors.js';
 import type { CursorRecord } from '../../../ports/index.js';
 
 /** The format version of all records except cursors, which have their own. Readers ignore members that they do not know. */

@@ -1,6 +1,7 @@
 /** The current records of one topic and remote in a state topic. */
-import { IsthmusError } from '../../../core/errors.js';
+
 import { type CursorProgress, formatCursor } from '../../../core/replication/index.js';
+import { IsthmusError } from '../../../modules/errors.js';
 import type { CursorRecord, CursorWrite } from '../../../ports/index.js';
 import { type Bundle, cursorKey, type SubscriptionRecord } from './records.js';
 

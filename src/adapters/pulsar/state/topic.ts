@@ -4,7 +4,7 @@
  * their start to find duplicates.
  */
 
-import { checkInteger } from '../../../core/errors.js';
+import { checkInteger } from '../../../modules/errors.js';
 import { getOrCreate, randomId, sharedAbortController } from '../../../platform/index.js';
 import type {
   AuditStore,

@@ -1,6 +1,7 @@
 /** A scalable topic on one Pulsar cluster, as the port that moves consumers. */
-import { hasReached } from '../../../core/entry/index.js';
+
 import { parseStandbyPosition } from '../../../core/subscriptions/index.js';
+import { hasReached } from '../../../modules/entry/index.js';
 import { systemClock } from '../../../platform/index.js';
 import type { FailoverRecord, FailoverStore, SubscriptionCluster } from '../../../ports/index.js';
 import { storedRanges } from '../admin/index.js';

@@ -1,6 +1,7 @@
 /** An exclusive consumer on one partition of an application's subscription. Its backlog can be read once. */
-import { countMessages, isAfter, type SourcePosition } from '../../../core/entry/index.js';
+
 import { BATCH_DISTANCE } from '../../../core/subscriptions/index.js';
+import { countMessages, isAfter, type SourcePosition } from '../../../modules/entry/index.js';
 import { Notifier, systemClock } from '../../../platform/index.js';
 import type { Acknowledgement, DeliveredEntry } from '../../../ports/index.js';
 import {

@@ -2,8 +2,8 @@
  * Takes over an application's subscription, to read its backlog and acknowledge selected entries. An exclusive consumer on each
  * segment locks out the application's own consumers.
  */
-import { hasReached, isAfter, type SourcePosition } from '../../../core/entry/index.js';
-import { IsthmusError, messageOf } from '../../../core/errors.js';
+import { hasReached, isAfter, type SourcePosition } from '../../../modules/entry/index.js';
+import { IsthmusError, messageOf } from '../../../modules/errors.js';
 import { detached, withSignals } from '../../../platform/index.js';
 import type { Acknowledgement, BacklogReadOptions, DeliveredEntry, LockedSubscription } from '../../../ports/index.js';
 import { boundAt, entryAt, lastPositionOf, openReader, SILENCE_MS } from '../reading/index.js';

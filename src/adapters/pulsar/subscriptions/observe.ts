@@ -1,12 +1,12 @@
 /** Finds out how far a subscription is acknowledged, without disturbing its consumers. */
 
-import { checkInteger, IsthmusError, isRecord } from '../../../core/errors.js';
 import type {
   ObservedSegment,
   ObservedSegments,
   SegmentBacklog,
   SegmentBacklogs,
 } from '../../../core/subscriptions/index.js';
+import { checkInteger, IsthmusError, isRecord } from '../../../modules/errors.js';
 import type { TopicSubscription } from '../admin/index.js';
 import { isClassic, topicPath } from '../admin/index.js';
 import { CLIENT_VERSION, type PulsarClient } from '../protocol/index.js';

@@ -1,5 +1,5 @@
 /** Locks the subscriptions of applications on single partitions or segments, without the statistics of the whole topic. */
-import { IsthmusError } from '../../../core/errors.js';
+import { IsthmusError } from '../../../modules/errors.js';
 import { allEnded } from '../../../platform/index.js';
 import { HeldPartition } from './held-partition.js';
 import { type PulsarTopicOptions, segmentTopicsOf } from './segments.js';

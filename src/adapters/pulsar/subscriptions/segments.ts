@@ -1,5 +1,5 @@
 /** The segments of a scalable topic: their names and their ends. */
-import type { SourcePosition } from '../../../core/entry/index.js';
+import type { SourcePosition } from '../../../modules/entry/index.js';
 import type { PulsarAdmin, TopicSubscription } from '../admin/index.js';
 import { plainName } from '../admin/index.js';
 import type { PulsarClient } from '../protocol/index.js';

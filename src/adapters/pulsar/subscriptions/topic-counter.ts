@@ -3,8 +3,8 @@
  * also count entries that consumers never see.
  */
 
-import { countMessages } from '../../../core/entry/index.js';
 import type { SegmentContent, SegmentCounts } from '../../../core/subscriptions/index.js';
+import { countMessages } from '../../../modules/entry/index.js';
 import { boundAt, lastEntryOf, lastPositionOf, openReader, type VisitingReader } from '../reading/index.js';
 import { type PulsarTopicOptions, segmentTopicsOf } from './segments.js';
 

@@ -2,7 +2,7 @@
  * Finds acknowledgements that are pending in a transaction. A broker delivers such messages to no consumer, also if they are only
  * a part of a batch. They look acknowledged, but come again if the transaction is aborted.
  */
-import { checkInteger, isRecord } from '../../../core/errors.js';
+import { checkInteger, isRecord } from '../../../modules/errors.js';
 import { isClassic, type PulsarAdmin, plainName, topicPath } from '../admin/index.js';
 
 export interface PendingAcknowledgements {

@@ -2,8 +2,8 @@
  * Finds out whether a broker has withheld entries of a backlog for an open transaction, which a segment does not report. They are
  * in the size of the backlog, but so are new entries. A reader that takes nothing counts those in the same statistics.
  */
-import type { SourcePosition } from '../../../core/entry/index.js';
-import { checkInteger } from '../../../core/errors.js';
+import type { SourcePosition } from '../../../modules/entry/index.js';
+import { checkInteger } from '../../../modules/errors.js';
 import { isClassic, objectOf, persistentPath } from '../admin/index.js';
 import { reasonOf } from '../protocol/index.js';
 import { newReaderName } from '../reading/index.js';

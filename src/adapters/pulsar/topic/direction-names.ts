@@ -1,7 +1,7 @@
 /** The names of the subscriptions and the cursor store for one replication direction of a topic, or for one move. */
 
-import { IsthmusError, show } from '../../../core/errors.js';
-import { hashKey } from '../../../core/ring/index.js';
+import { IsthmusError, show } from '../../../modules/errors.js';
+import { hashKey } from '../../../modules/ring/index.js';
 import type { StoreName } from '../state/index.js';
 
 /** One direction of a topic, `tenant/namespace/name`. */

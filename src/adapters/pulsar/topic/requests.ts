@@ -1,6 +1,6 @@
 /** The requests to the admin REST that a source or a destination needs for its topic. */
 
-import type { Segment } from '../../../core/layout/index.js';
+import type { Segment } from '../../../modules/layout/index.js';
 import { allEnded, backgroundTimer, RETRY, retry } from '../../../platform/index.js';
 import {
   type AdminFailure,

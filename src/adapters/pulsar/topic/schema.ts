@@ -1,5 +1,5 @@
 /** Translates schema versions between two clusters, because each cluster numbers the versions of a topic itself. */
-import { messageOf } from '../../../core/errors.js';
+import { messageOf } from '../../../modules/errors.js';
 import { getOrCreate } from '../../../platform/index.js';
 import type { SchemaTranslation, SchemaTranslator } from '../../../ports/index.js';
 import { type PulsarClient, type Refusal, reasonOf, SERVER_ERROR, type TopicSchema } from '../protocol/index.js';

@@ -1,7 +1,8 @@
 /** Finds the topics that store the segments of a scalable topic. */
-import { IsthmusError, messageOf, show } from '../../../core/errors.js';
-import { isLegacy, type Layout, type Segment } from '../../../core/layout/index.js';
+
 import { layoutVerdict } from '../../../core/replication/index.js';
+import { IsthmusError, messageOf, show } from '../../../modules/errors.js';
+import { isLegacy, type Layout, type Segment } from '../../../modules/layout/index.js';
 import type { LayoutReader } from '../../../ports/index.js';
 import { segmentSuffix } from '../admin/index.js';
 import type { PulsarClient } from '../protocol/index.js';

@@ -1,6 +1,7 @@
 /** Finds out why a long backlog is smaller on the standby, without reading all of it. */
-import type { SourcePosition } from '../../../core/entry/index.js';
+
 import { commonRanges, type PositionRanges, runsIn, withoutRanges } from '../../../core/subscriptions/index.js';
+import type { SourcePosition } from '../../../modules/entry/index.js';
 import { type ClassicSide, entriesIn, isMeantFor, openOn, type Reading, readRanges, sample } from '../sync/twins.js';
 
 /** A part of the source's backlog with at most this number of entries is read. */

@@ -3,7 +3,6 @@
  * standby. Unlike a dry run, it reads only the beginning of both backlogs.
  */
 
-import { formatSourcePosition, hasReached, isAfter, later, type SourcePosition } from '../../../core/entry/index.js';
 import type { FailoverEffect } from '../../../core/health/index.js';
 import { isMoveOrigin } from '../../../core/recovery-point/index.js';
 import {
@@ -13,6 +12,7 @@ import {
   rangeAt,
   withoutRanges,
 } from '../../../core/subscriptions/index.js';
+import { formatSourcePosition, hasReached, isAfter, later, type SourcePosition } from '../../../modules/entry/index.js';
 import {
   allBefore,
   allOf,

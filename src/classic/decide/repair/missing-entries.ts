@@ -1,5 +1,5 @@
 /** The entries of one partition that a repair has to send. Only their positions are kept, so their size does not matter. */
-import { type Entry, hasReached, parseEntry, type SourcePosition } from '../../../core/entry/index.js';
+
 import type { StoredEntry } from '../../../core/replication/index.js';
 import {
   appendRange,
@@ -9,6 +9,7 @@ import {
   unionOf,
   withoutRanges,
 } from '../../../core/subscriptions/index.js';
+import { type Entry, hasReached, parseEntry, type SourcePosition } from '../../../modules/entry/index.js';
 
 export interface Original {
   readonly position: SourcePosition;

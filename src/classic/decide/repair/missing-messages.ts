@@ -1,5 +1,5 @@
 /** Names the messages of a missing entry, so that an application can find them or publish them again. */
-import { type Codecs, type Entry, entryKey, readBatch, type SourcePosition } from '../../../core/entry/index.js';
+import { type Codecs, type Entry, entryKey, readBatch, type SourcePosition } from '../../../modules/entry/index.js';
 
 export interface MissingMessage {
   readonly partition: number;

@@ -2,7 +2,7 @@
  * The entries that the destination has refused for good. Its policies refuse an entry for its size, its delay, or because it is not
  * encrypted. Each refusal costs a new producer and a marker, so entries that demand at least as much are not tried without end.
  */
-import type { Entry } from '../../../core/entry/index.js';
+import type { Entry } from '../../../modules/entry/index.js';
 
 /** A single refusal can have another cause, such as a damaged frame. */
 const TRIED = 3;

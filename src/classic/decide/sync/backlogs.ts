@@ -1,12 +1,5 @@
 /** Finds the messages that are open on the source, and that consumers would not get on the destination. */
-import {
-  earliest,
-  hasReached,
-  isAfter,
-  isSameEntry,
-  type SegmentPlace,
-  type SourcePosition,
-} from '../../../core/entry/index.js';
+
 import {
   BacklogSet,
   commonRanges,
@@ -18,6 +11,14 @@ import {
   unionOf,
   withoutRanges,
 } from '../../../core/subscriptions/index.js';
+import {
+  earliest,
+  hasReached,
+  isAfter,
+  isSameEntry,
+  type SegmentPlace,
+  type SourcePosition,
+} from '../../../modules/entry/index.js';
 import type { RepairedOnStandby } from './repaired-copies.js';
 import {
   allBefore,

@@ -4,6 +4,9 @@
  * sent such a message, its place is before all that the source has, and the source has deleted entries since the message was due.
  * A reader at the end of the topic would narrow the gap, but not close it at an unload or during an outage of isthmus.
  */
+
+import type { BacklogSet, Identity } from '../../../core/subscriptions/index.js';
+import { commonRanges } from '../../../core/subscriptions/index.js';
 import {
   earliest,
   hasReached,
@@ -11,9 +14,7 @@ import {
   later,
   lowestPosition,
   type SourcePosition,
-} from '../../../core/entry/index.js';
-import type { BacklogSet, Identity } from '../../../core/subscriptions/index.js';
-import { commonRanges } from '../../../core/subscriptions/index.js';
+} from '../../../modules/entry/index.js';
 import { firstOpenOf } from './backlogs.js';
 import { RepairedOnSource } from './repaired-copies.js';
 import { allOf, type ClassicSource, DISORDER_MS, entriesIn, openOn, type Reading, sample } from './twins.js';

@@ -5,7 +5,7 @@
  * entries do, because the brokers' replicator can lose messages without a trace. They are read while the standby has such a message,
  * and only at the acknowledged positions that no copy has named.
  */
-import { hasReached, isAfter, isRepaired, later, type SourcePosition } from '../../../core/entry/index.js';
+
 import { continuity } from '../../../core/replication/index.js';
 import {
   appendRange,
@@ -20,6 +20,7 @@ import {
   unionOf,
   withoutRanges,
 } from '../../../core/subscriptions/index.js';
+import { hasReached, isAfter, isRepaired, later, type SourcePosition } from '../../../modules/entry/index.js';
 import { DeletedCopies } from './deleted-copies.js';
 import { LedgerSamples } from './ledger-samples.js';
 import {

@@ -2,8 +2,9 @@
  * A copy names the position of its original, but a restored or recreated topic gives old positions to new entries. It does so in new
  * ledgers, and the standby stores their copies after the old ones. So one original vouches for all later copies from its ledger.
  */
-import { earliest, entryKey, hasReached, later, type SourcePosition } from '../../../core/entry/index.js';
+
 import { rangeOfEntry, unionOf } from '../../../core/subscriptions/index.js';
+import { earliest, entryKey, hasReached, later, type SourcePosition } from '../../../modules/entry/index.js';
 import { type ClassicSide, type Reading, readRanges, type Sampled } from './twins.js';
 
 /** `gone`: the source has another entry at that position. `unknown`: it has delivered none. */

@@ -2,7 +2,7 @@
  * Reads the unacknowledged entries of a standby, and sorts them by the state of their twins. Each pass reads the new entries, and
  * the earlier ones whose twins the source has just acknowledged. An entry that is left out can only be redelivered.
  */
-import { type Entry, hasReached, isAfter, later, type SourcePosition } from '../../../core/entry/index.js';
+
 import type { Identity } from '../../../core/subscriptions/index.js';
 import {
   appendRange,
@@ -14,6 +14,7 @@ import {
   unionOf,
   withoutRanges,
 } from '../../../core/subscriptions/index.js';
+import { type Entry, hasReached, isAfter, later, type SourcePosition } from '../../../modules/entry/index.js';
 import type { TwinEvidence, TwinState } from './evidence.js';
 import { OpenIndex } from './open-index.js';
 import { RepairedOnStandby } from './repaired-copies.js';

@@ -2,7 +2,7 @@
  * The copies of one origin keep their order, and the follower uses that to read little. A repair stores old messages at the end of a
  * partition instead. This finds such copies in a backlog, where a conclusion from the order would be wrong.
  */
-import { hasReached, isRepaired, later, type SourcePosition } from '../../../core/entry/index.js';
+
 import {
   appendRange,
   BacklogSet,
@@ -14,6 +14,7 @@ import {
   unionOf,
   withoutRanges,
 } from '../../../core/subscriptions/index.js';
+import { hasReached, isRepaired, later, type SourcePosition } from '../../../modules/entry/index.js';
 import { OpenIndex } from './open-index.js';
 import { allBefore, type ClassicSide, openOn, type Reading, readRanges } from './twins.js';
 

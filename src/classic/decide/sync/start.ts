@@ -1,6 +1,7 @@
 /** Finds where a new mirror begins, so that the follower need not read the messages that the clusters only retain. */
-import { earliest, hasReached, positionBefore, type SourcePosition } from '../../../core/entry/index.js';
+
 import { prefixOf, withoutRanges } from '../../../core/subscriptions/index.js';
+import { earliest, hasReached, positionBefore, type SourcePosition } from '../../../modules/entry/index.js';
 import { firstOpenOf } from './backlogs.js';
 import {
   allBefore,

@@ -2,7 +2,7 @@
  * Carries the acknowledgements of one subscription in one partition to another cluster. The destination's cursor is the state: all
  * that is kept here only saves reads.
  */
-import { hasReached, isAfter, later, type SourcePosition } from '../../../core/entry/index.js';
+
 import type { Acknowledgement } from '../../../core/subscriptions/index.js';
 import {
   commonRanges,
@@ -16,6 +16,7 @@ import {
   unionOf,
   withoutRanges,
 } from '../../../core/subscriptions/index.js';
+import { hasReached, isAfter, later, type SourcePosition } from '../../../modules/entry/index.js';
 import { hasPassedOpen } from './backlogs.js';
 import { TwinEvidence } from './evidence.js';
 import { type Judge, StandbyPass } from './pass.js';

@@ -4,16 +4,6 @@
  * needs, and continues when the runtime has made them.
  */
 import { originOf } from '../../../core/comparison/index.js';
-import {
-  type Entry,
-  hasReached,
-  isAfter,
-  isRepaired,
-  later,
-  parseEntry,
-  positionBefore,
-  type SourcePosition,
-} from '../../../core/entry/index.js';
 import type { Fact, StoredEntry } from '../../../core/replication/index.js';
 import type { Identity } from '../../../core/subscriptions/index.js';
 import {
@@ -26,6 +16,16 @@ import {
   runsIn,
   withoutRanges,
 } from '../../../core/subscriptions/index.js';
+import {
+  type Entry,
+  hasReached,
+  isAfter,
+  isRepaired,
+  later,
+  parseEntry,
+  positionBefore,
+  type SourcePosition,
+} from '../../../modules/entry/index.js';
 
 /** Positions that are stored with a subscription, because its cursor does not show them. */
 export interface Marks {

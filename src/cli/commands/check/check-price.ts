@@ -1,7 +1,7 @@
 /** The price of syncing and the audit, as `check` shows it. */
 import type { PulsarConnection } from '../../../adapters/pulsar/cluster/index.js';
 import { priceOfClassic } from '../../../classic/index.js';
-import { messageOf } from '../../../core/errors.js';
+import { messageOf } from '../../../modules/errors.js';
 import type { Config } from '../../config/index.js';
 import { sizeText } from '../../status/index.js';
 

@@ -7,7 +7,6 @@ import {
   MoveRecords,
   movedRetryTopics,
 } from '../../../adapters/pulsar/cluster/index.js';
-import { messageOf } from '../../../core/errors.js';
 import {
   configuredMove,
   isPattern,
@@ -16,6 +15,7 @@ import {
   moveOf,
   namespaceOf,
 } from '../../../core/selection/index.js';
+import { messageOf } from '../../../modules/errors.js';
 import type { GroupMember } from '../../../ports/private/index.js';
 import { isUnfinished, listed, onAll } from '../../../runtime/index.js';
 import { retryTopicsAmong } from '../../operate/retry-topics.js';

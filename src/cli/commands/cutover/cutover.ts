@@ -1,6 +1,6 @@
 /** The command `cutover`: ends the moves of all named topics as one group, or undoes that. */
 import { once } from 'node:events';
-import { messageOf } from '../../../core/errors.js';
+import { messageOf } from '../../../modules/errors.js';
 import { defaultCodecs, getOrCreate, sharedAbortController } from '../../../platform/index.js';
 import { cutOverGroup, GroupFailure, type GroupOptions, onAll, undoGroup } from '../../../runtime/index.js';
 import type { Invocation } from '../../invocation.js';

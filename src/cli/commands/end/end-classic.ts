@@ -8,7 +8,6 @@ import {
   hasRemains,
 } from '../../../classic/index.js';
 import { classicNames } from '../../../classic/topics/index.js';
-import { messageOf } from '../../../core/errors.js';
 import {
   type ClassicTopicSettings,
   classicSettingsFor,
@@ -16,6 +15,7 @@ import {
   isPattern,
   namespaceOf,
 } from '../../../core/selection/index.js';
+import { messageOf } from '../../../modules/errors.js';
 import { ConcurrencyLimit, systemClock } from '../../../platform/index.js';
 import { STILL_SELECTED } from '../../../runtime/operations/index.js';
 import { type Job, NotApplicable } from '../../jobs.js';

@@ -1,5 +1,5 @@
 /** The command `run`. */
-import { messageOf } from '../../../core/errors.js';
+import { messageOf } from '../../../modules/errors.js';
 import type { Call } from '../../arguments.js';
 import type { Cluster } from '../../cluster.js';
 import { type Config, ConfigFollower } from '../../config/index.js';

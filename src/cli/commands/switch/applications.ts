@@ -1,7 +1,7 @@
 /** Says in a dry run whether applications can start on the standby. A difference may be intended, so it does not fail the command. */
 import { standbyRefusals } from '../../../adapters/pulsar/cluster/index.js';
-import { messageOf } from '../../../core/errors.js';
 import { topicsText } from '../../../core/health/index.js';
+import { messageOf } from '../../../modules/errors.js';
 import { ConcurrencyLimit, getOrCreate } from '../../../platform/index.js';
 import type { ClassicMove } from '../../classic-subscriptions.js';
 import type { Result } from '../../jobs.js';

@@ -1,6 +1,5 @@
 /** Adds to `verify` what the configuration selects and no process has begun. The state topics know nothing of that. */
 import { listTopics, storeOf, topicsOn } from '../../../adapters/pulsar/cluster/index.js';
-import { messageOf } from '../../../core/errors.js';
 import {
   moveOf,
   namespaceOf,
@@ -8,6 +7,7 @@ import {
   sourceNamespaces,
   type TopicSettings,
 } from '../../../core/selection/index.js';
+import { messageOf } from '../../../modules/errors.js';
 import { getOrCreate } from '../../../platform/index.js';
 import { followsPolicies, matches, settingsFor } from '../../config/index.js';
 import type { OperatedCluster, Session } from '../../operate/session.js';

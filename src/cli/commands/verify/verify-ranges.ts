@@ -1,5 +1,5 @@
 /** Joins the differences of adjacent entries, so that a gap takes one line. */
-import { earliest, entryKey, later, type SourcePosition } from '../../../core/entry/index.js';
+import { earliest, entryKey, later, type SourcePosition } from '../../../modules/entry/index.js';
 import { getOrCreate } from '../../../platform/index.js';
 import type { VerifyEvent } from '../../../runtime/audit/index.js';
 import { plural } from '../../status/index.js';

@@ -2,8 +2,8 @@
 
 import type { DirectionVerdict } from '../../../classic/verify/index.js';
 import { describeDifferences, type NotCompared } from '../../../core/comparison/index.js';
-import { entryKey, type SourcePosition } from '../../../core/entry/index.js';
-import { formatRange } from '../../../core/ring/index.js';
+import { entryKey, type SourcePosition } from '../../../modules/entry/index.js';
+import { formatRange } from '../../../modules/ring/index.js';
 import type { CompareStep, VerifyEvent, VerifyResult } from '../../../runtime/audit/index.js';
 import { plural } from '../../status/index.js';
 

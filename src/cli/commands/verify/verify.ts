@@ -1,6 +1,6 @@
 /** The command `verify`: compares the clusters, and prints the differences and what was not compared. */
 import { type Coverage, coverageOf, verdictOf } from '../../../core/comparison/index.js';
-import { messageOf } from '../../../core/errors.js';
+import { messageOf } from '../../../modules/errors.js';
 import { defaultCodecs, systemClock } from '../../../platform/index.js';
 import type { NamedDirection } from '../../../ports/private/index.js';
 import { type CompareStep, type VerifyResult, withSpool } from '../../../runtime/audit/index.js';

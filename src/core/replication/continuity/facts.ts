@@ -1,7 +1,7 @@
 /** Turns layouts, entries, notes and limits into the facts of the decision. */
 
-import { hasReached, isAfter, isSameEntry, type SourcePosition } from '../../entry/index.js';
-import { isLegacy, type Layout, type Segment } from '../../layout/index.js';
+import { hasReached, isAfter, isSameEntry, type SourcePosition } from '../../../modules/entry/index.js';
+import { isLegacy, type Layout, type Segment } from '../../../modules/layout/index.js';
 import type { CursorRecord } from '../cursor/cursor-record.js';
 import { type Evidence, entryChecksum } from '../cursor/evidence.js';
 import type { StoredEntry } from '../remote-values.js';

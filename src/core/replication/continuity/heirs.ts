@@ -1,8 +1,8 @@
 /** A pruned remote segment is no proof that it had its copies: it may have been restored first. The windows of its heirs show that. */
-import type { DedupFloor } from '../../dedup/index.js';
-import { hasReached, type SourcePosition } from '../../entry/index.js';
-import type { Layout } from '../../layout/index.js';
-import { coverTogether, equalRanges, FULL_RANGE, type HashRange } from '../../ring/index.js';
+import type { DedupFloor } from '../../../modules/dedup-keys/index.js';
+import { hasReached, type SourcePosition } from '../../../modules/entry/index.js';
+import type { Layout } from '../../../modules/layout/index.js';
+import { coverTogether, equalRanges, FULL_RANGE, type HashRange } from '../../../modules/ring/index.js';
 import type { RemoteSupport } from '../remote-values.js';
 
 /** An active remote segment that has keys of a sealed or pruned one, with what its window knows of one source segment. */

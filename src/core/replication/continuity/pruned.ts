@@ -1,7 +1,7 @@
 /** Finds restores in segments that the source has pruned, where only the notes and the cursors are left to compare. */
 
-import { hasReached } from '../../entry/index.js';
-import type { Layout } from '../../layout/index.js';
+import { hasReached } from '../../../modules/entry/index.js';
+import type { Layout } from '../../../modules/layout/index.js';
 import { recordOf } from '../cursor/cursor.js';
 import type { CursorRecord } from '../cursor/cursor-record.js';
 import { sessionRecord } from '../cursor/reset.js';

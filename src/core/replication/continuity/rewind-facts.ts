@@ -2,8 +2,8 @@
  * The facts from which `rewinds` decides. Replication goes on while the clusters are asked, so a finding comes with the cursor that it
  * was compared with.
  */
-import type { SourcePosition } from '../../entry/index.js';
-import type { Layout } from '../../layout/index.js';
+import type { SourcePosition } from '../../../modules/entry/index.js';
+import type { Layout } from '../../../modules/layout/index.js';
 import type { CursorRecord } from '../cursor/cursor-record.js';
 import type { CopyPlace } from '../cursor/step-backs.js';
 import type { FactsFor } from './decision.js';

@@ -1,6 +1,6 @@
 /** Decides from which cursors replication starts again, if the source or the remote of a segment was restored. */
-import { hasReached } from '../../entry/index.js';
-import { coverTogether } from '../../ring/index.js';
+import { hasReached } from '../../../modules/entry/index.js';
+import { coverTogether } from '../../../modules/ring/index.js';
 import { copyRunOf } from '../cursor/copy-run.js';
 import type { CursorRecord } from '../cursor/cursor-record.js';
 import { DELETED_PARENTS, withLoss } from '../cursor/losses.js';

@@ -2,7 +2,7 @@
  * If neither floors nor restored cursors can show a restore, only a remote segment itself shows its last copy. So the replicator must
  * look between the seal and the pruning. Otherwise it cannot tell whether the copies exist.
  */
-import type { Layout } from '../../layout/index.js';
+import type { Layout } from '../../../modules/layout/index.js';
 import type { SealCheck } from '../cursor/cursor-record.js';
 import type { FactsFor } from './decision.js';
 import { createdAtMsOf, segmentFact } from './facts.js';

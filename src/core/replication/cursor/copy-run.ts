@@ -9,7 +9,7 @@ import {
   later,
   parseSourcePosition,
   type SourcePosition,
-} from '../../entry/index.js';
+} from '../../../modules/entry/index.js';
 import type { CopyRun, CursorRecord } from './cursor-record.js';
 
 /** A run reaches back at least this far, and at most twice as far, so that old copies leave its bounds. In milliseconds. */

@@ -1,4 +1,6 @@
 /** The JSON form in which cursor records are stored. */
+
+import { parseRange } from '../../../modules/ring/index.js';
 import {
   bySegment,
   converted,
@@ -12,7 +14,6 @@ import {
   record,
   versioned,
 } from '../../forms/index.js';
-import { parseRange } from '../../ring/index.js';
 import type { CopyRun, CursorRecord, SealCheck, StepBack } from './cursor-record.js';
 import type { SourceLoss } from './losses.js';
 import type { CursorProgress } from './sharing.js';

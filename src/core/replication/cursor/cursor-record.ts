@@ -1,5 +1,5 @@
-import type { SourcePosition } from '../../entry/index.js';
-import type { HashRange } from '../../ring/index.js';
+import type { SourcePosition } from '../../../modules/entry/index.js';
+import type { HashRange } from '../../../modules/ring/index.js';
 import type { Evidence } from './evidence.js';
 import type { SourceLoss } from './losses.js';
 

@@ -4,9 +4,9 @@
  * crash could undo the skip, and the entry could be sent after the later ones.
  */
 
-import { comparePositions, hasReached, isSameEntry, later, type SourcePosition } from '../../entry/index.js';
-import { show } from '../../errors.js';
-import { isLegacy, type Layout, type Segment } from '../../layout/index.js';
+import { comparePositions, hasReached, isSameEntry, later, type SourcePosition } from '../../../modules/entry/index.js';
+import { show } from '../../../modules/errors.js';
+import { isLegacy, type Layout, type Segment } from '../../../modules/layout/index.js';
 import { createdAtMsOf } from '../continuity/facts.js';
 import type { ResolvedOptions } from '../segment/segment-events.js';
 import { CopyRuns } from './copy-run.js';

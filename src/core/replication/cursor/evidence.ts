@@ -9,7 +9,7 @@ import {
   joinBuffers,
   parseEntry,
   type SourcePosition,
-} from '../../entry/index.js';
+} from '../../../modules/entry/index.js';
 
 /** An entry that a segment has had. */
 export interface Evidence {

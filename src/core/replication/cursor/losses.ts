@@ -1,5 +1,5 @@
 /** Describes the entries that a source has deleted before they were replicated, or may have. */
-import type { SourcePosition } from '../../entry/index.js';
+import type { SourcePosition } from '../../../modules/entry/index.js';
 import type { ReplicatorCounters } from '../counters.js';
 
 /** A range of positions that a read has passed, because the source has no entries there any more. */

@@ -1,4 +1,4 @@
-import type { Layout, Segment } from '../../layout/index.js';
+import type { Layout, Segment } from '../../../modules/layout/index.js';
 import { recordOf } from './cursor.js';
 import type { CursorRecord } from './cursor-record.js';
 

@@ -2,8 +2,8 @@
  * A cluster makes a step back when it forgets entries that it had confirmed: after a restored backup, a failover to a replica that
  * lags, or a power failure. These functions return the cursor record from which replication then continues.
  */
-import { earliest, hasReached, type SourcePosition } from '../../entry/index.js';
-import type { Layout } from '../../layout/index.js';
+import { earliest, hasReached, type SourcePosition } from '../../../modules/entry/index.js';
+import type { Layout } from '../../../modules/layout/index.js';
 import type { CursorRecord, LastCopy, StepBack } from './cursor-record.js';
 
 export function stepBack(

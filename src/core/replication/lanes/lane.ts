@@ -2,10 +2,11 @@
  * A send queue ("lane") from one source segment to one remote segment. It sends entries in the order of their source positions.
  * After a failure, it sends no later entry until the failed one is stored or skipped.
  */
-import { comparePositions } from '../../dedup/index.js';
-import type { SourcePosition } from '../../entry/index.js';
-import { show } from '../../errors.js';
-import type { HashRange } from '../../ring/index.js';
+
+import type { SourcePosition } from '../../../modules/entry/index.js';
+import { comparePositions } from '../../../modules/entry/index.js';
+import { show } from '../../../modules/errors.js';
+import type { HashRange } from '../../../modules/ring/index.js';
 import type { DuplicateCause } from '../counters.js';
 import type { LaneSend } from '../segment/entry-record.js';
 import type { LaneReport } from '../segment/segment-events.js';

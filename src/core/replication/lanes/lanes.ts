@@ -2,8 +2,8 @@
  * Manages the lanes of one source segment, including send failures and sealed remote segments. To preserve key order, a lane
  * starts only when no earlier message with the same keys can still arrive in another remote segment.
  */
-import type { Segment } from '../../layout/index.js';
-import { overlaps } from '../../ring/index.js';
+import type { Segment } from '../../../modules/layout/index.js';
+import { overlaps } from '../../../modules/ring/index.js';
 import type { Chunking } from '../planning/chunking.js';
 import { ReadBack } from '../recovery/read-back.js';
 import type { LaneControl, Opened, RemoteCopies } from '../recovery/remote-copies.js';

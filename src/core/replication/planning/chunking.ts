@@ -3,8 +3,7 @@
  * remote segment, and the cursor waits until all are stored. If that segment is sealed midway, the whole message is resent. If
  * chunks are missing on the source, the replicator stops waiting for them after a timeout.
  */
-import { comparePositions } from '../../dedup/index.js';
-import { type ChunkInfo, copiedUuid, type SourcePosition } from '../../entry/index.js';
+import { type ChunkInfo, comparePositions, copiedUuid, type SourcePosition } from '../../../modules/entry/index.js';
 import type { ChunkedMessage, EntryRecord } from '../segment/entry-record.js';
 import type { SegmentReplicatorStart } from '../segment/segment-events.js';
 import type { SegmentState } from '../segment/segment-state.js';

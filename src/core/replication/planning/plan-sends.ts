@@ -6,17 +6,17 @@ import {
   type RestampOptions,
   restamp,
   type SourcePosition,
-} from '../../entry/index.js';
-import { IsthmusError, messageOf } from '../../errors.js';
-import { bucketHash } from '../../ring/index.js';
+} from '../../../modules/entry/index.js';
+import { IsthmusError, messageOf } from '../../../modules/errors.js';
 import {
   inspectBatch,
   type Path,
   type Rectangle,
   type RemoteLayout,
-  rebatch,
   type SourceSegment,
-} from '../../routing/index.js';
+} from '../../../modules/fit-checks/internal.js';
+import { rebatch } from '../../../modules/re-batcher/index.js';
+import { bucketHash } from '../../../modules/ring/index.js';
 import { type HoldReason, UNSENDABLE } from '../counters.js';
 import type { SegmentOptions } from '../segment/segment-events.js';
 

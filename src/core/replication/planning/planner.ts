@@ -1,7 +1,6 @@
 /** Routes source entries to remote segments. To preserve order, an entry that has to wait blocks all later entries. */
 
-import { type Entry, parseEntry } from '../../entry/index.js';
-import { contains, equalRanges, FULL_RANGE, overlaps, segmentHash } from '../../ring/index.js';
+import { type Entry, parseEntry } from '../../../modules/entry/index.js';
 import {
   choosePath,
   entryKeyHash,
@@ -9,7 +8,8 @@ import {
   type PathOptions,
   type Rectangle,
   skipReason,
-} from '../../routing/index.js';
+} from '../../../modules/fit-checks/internal.js';
+import { contains, equalRanges, FULL_RANGE, overlaps, segmentHash } from '../../../modules/ring/index.js';
 import { count, type HoldReason, type PassReason } from '../counters.js';
 import { originalOn } from '../cursor/copy-run.js';
 import { checksumOf } from '../cursor/evidence.js';

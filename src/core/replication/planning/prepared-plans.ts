@@ -2,7 +2,7 @@
  * Plans that were made ahead, for example on another thread. `planSends` is pure, so a plan for equal input is the one that it would
  * return. Any other is ignored, and the order of the sends never depends on it.
  */
-import type { Entry } from '../../entry/index.js';
+import type { Entry } from '../../../modules/entry/index.js';
 import { type Plan, type PlanInput, planSends } from './plan-sends.js';
 
 export class PreparedPlans {

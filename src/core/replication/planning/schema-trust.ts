@@ -3,7 +3,7 @@
  * Entries do not show that, but the new schema comes with a new producer. A translation certainly holds for the entries that were
  * read before it was requested.
  */
-import type { Entry } from '../../entry/index.js';
+import type { Entry } from '../../../modules/entry/index.js';
 
 /** A translation is requested again after this time, in milliseconds, in case a producer has kept its name and its sequence. */
 const TRUSTED_MS = 30_000;

@@ -1,7 +1,7 @@
 /** Keeps the checkpoints of one source segment, and knows which remote segments need a search. See invariants.ts. */
 
-import { comparePositions, hasReached, type SourcePosition } from '../../entry/index.js';
-import type { Segment } from '../../layout/index.js';
+import { comparePositions, hasReached, type SourcePosition } from '../../../modules/entry/index.js';
+import type { Segment } from '../../../modules/layout/index.js';
 import { createdAtMsOf } from '../continuity/facts.js';
 import { type Checkpoints, checkpointOf } from '../cursor/cursor.js';
 import type { CursorRecord } from '../cursor/cursor-record.js';

@@ -2,7 +2,7 @@
  * Checksums that an entry shares with its copies. A copy names the position of its original, but not the segment, and the
  * segments of a topic may use the same positions.
  */
-import { type Codecs, crc32c, type DecodeLimits, type Entry, openBatch } from '../../entry/index.js';
+import { type Codecs, crc32c, type DecodeLimits, type Entry, openBatch } from '../../../modules/entry/index.js';
 
 /** The codecs and limits for opening a batch. */
 export interface Decoding {

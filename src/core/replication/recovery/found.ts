@@ -3,18 +3,21 @@
  * from copies found on the remote. Unlike a watermark, a copy does not prove that
  * earlier entries are stored too.
  */
-import { comparePositions, type DedupFloor, hasWholeMessage, isSameEntry } from '../../dedup/index.js';
+
+import { type DedupFloor, hasWholeMessage } from '../../../modules/dedup-keys/internal.js';
 import {
+  comparePositions,
   type Entry,
   entryKey,
+  isSameEntry,
   PARTITION_PROPERTY,
   parseEntry,
   parseSourcePosition,
   type SourcePosition,
-} from '../../entry/index.js';
-import { isLegacy, type Segment } from '../../layout/index.js';
-import { covers, coverTogether, FULL_RANGE, type HashRange, RING_END } from '../../ring/index.js';
-import { parseResidue, type Rectangle, type SourceSegment } from '../../routing/index.js';
+} from '../../../modules/entry/index.js';
+import { parseResidue, type Rectangle, type SourceSegment } from '../../../modules/fit-checks/internal.js';
+import { isLegacy, type Segment } from '../../../modules/layout/index.js';
+import { covers, coverTogether, FULL_RANGE, type HashRange, RING_END } from '../../../modules/ring/index.js';
 import type { StoredEntry } from '../remote-values.js';
 import { type Decoding, fingerprintOf, messageFingerprints } from './fingerprint.js';
 

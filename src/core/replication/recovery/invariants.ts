@@ -8,8 +8,8 @@
  *    has no copy of an unsettled entry, and is not searched.
  * 4. An unused remote segment has no copy of an unsettled entry, and this process sends there only after another cursor write.
  */
-import { hasReached, type SourcePosition } from '../../entry/index.js';
-import { show } from '../../errors.js';
+import { hasReached, type SourcePosition } from '../../../modules/entry/index.js';
+import { show } from '../../../modules/errors.js';
 import type { Checkpoints } from '../cursor/cursor.js';
 
 /** Invariant 1, for two records of one process. */

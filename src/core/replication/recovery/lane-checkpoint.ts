@@ -1,5 +1,5 @@
 /** The checkpoint of one lane. It passes the copies in the remote segment one by one, as the cursor passes their entries. */
-import { comparePositions, hasReached, type SourcePosition } from '../../entry/index.js';
+import { comparePositions, hasReached, type SourcePosition } from '../../../modules/entry/index.js';
 import { Fifo } from '../lanes/fifo.js';
 import type { Candidate } from './checkpoints.js';
 

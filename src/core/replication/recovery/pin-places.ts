@@ -2,10 +2,11 @@
  * Computes how far the pin may advance in each remote segment. The pin must retain every entry that a restarted replicator may
  * read back. It therefore stops at the lowest checkpoint among the source segments that can send to that remote segment.
  */
-import { lowestPosition } from '../../dedup/index.js';
-import type { SourcePosition } from '../../entry/index.js';
-import { isLegacy, type Layout, type Segment } from '../../layout/index.js';
-import { overlaps } from '../../ring/index.js';
+
+import type { SourcePosition } from '../../../modules/entry/index.js';
+import { lowestPosition } from '../../../modules/entry/index.js';
+import { isLegacy, type Layout, type Segment } from '../../../modules/layout/index.js';
+import { overlaps } from '../../../modules/ring/index.js';
 import { checkpointOf, recordOf } from '../cursor/cursor.js';
 import type { CursorRecord } from '../cursor/cursor-record.js';
 import { areParentsDrained } from '../cursor/parent-gate.js';

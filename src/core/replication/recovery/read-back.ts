@@ -2,8 +2,8 @@
  * Asks a remote without dedup state what it has: the runtime searches each segment for copies. This file keeps that search short.
  * It moves the checkpoints after which a search begins, and knows which segments need none. See invariants.ts.
  */
-import { hasReached, later, type SourcePosition } from '../../entry/index.js';
-import type { Segment } from '../../layout/index.js';
+import { hasReached, later, type SourcePosition } from '../../../modules/entry/index.js';
+import type { Segment } from '../../../modules/layout/index.js';
 import type { Checkpoints } from '../cursor/cursor.js';
 import type { Lane } from '../lanes/lane.js';
 import type { RemoteTopicLayout } from '../remote-values.js';

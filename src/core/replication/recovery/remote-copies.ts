@@ -3,8 +3,8 @@
  * watermark, see watermarks.ts. Any other remote is searched for copies, see read-back.ts. Both put the answer into `KnownCopies`,
  * and the planner sends only the rest. docs/internals/life-of-an-entry.md explains why nothing is lost or doubled.
  */
-import type { SourcePosition } from '../../entry/index.js';
-import type { Segment } from '../../layout/index.js';
+import type { SourcePosition } from '../../../modules/entry/index.js';
+import type { Segment } from '../../../modules/layout/index.js';
 import type { Checkpoints } from '../cursor/cursor.js';
 import type { Lane } from '../lanes/lane.js';
 import type { RemoteTopicLayout } from '../remote-values.js';

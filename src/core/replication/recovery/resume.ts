@@ -2,7 +2,7 @@
  * Decides what a process has to search for when it starts a source segment whose remote is read back. The search never depends
  * on what the remote retains, unless the stored cursors cannot show where earlier processes have sent.
  */
-import { isLegacy, type Layout, type Segment } from '../../layout/index.js';
+import { isLegacy, type Layout, type Segment } from '../../../modules/layout/index.js';
 import { recordOf } from '../cursor/cursor.js';
 import type { CursorRecord } from '../cursor/cursor-record.js';
 import { resetSessionOf } from '../cursor/reset.js';

@@ -1,6 +1,6 @@
 /** Asks a remote with dedup windows what it has. Each segment answers with a watermark: the last position that it has stored. */
-import { comparePositions, formatSourcePosition, later, type SourcePosition } from '../../entry/index.js';
-import { isLegacy } from '../../layout/index.js';
+import { comparePositions, formatSourcePosition, later, type SourcePosition } from '../../../modules/entry/index.js';
+import { isLegacy } from '../../../modules/layout/index.js';
 import type { Checkpoints } from '../cursor/cursor.js';
 import type { Lane } from '../lanes/lane.js';
 import type { RemoteTopicLayout } from '../remote-values.js';

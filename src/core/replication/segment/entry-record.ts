@@ -1,6 +1,6 @@
 /** What a replicator knows of one source entry, until the entry is replicated or skipped. */
-import type { Entry, SourcePosition } from '../../entry/index.js';
-import type { Rectangle } from '../../routing/index.js';
+import type { Entry, SourcePosition } from '../../../modules/entry/index.js';
+import type { Rectangle } from '../../../modules/fit-checks/internal.js';
 import type { DuplicateCause, HoldReason } from '../counters.js';
 import type { Original } from '../cursor/copy-run.js';
 import type { Send } from '../remote-values.js';

@@ -2,9 +2,10 @@
  * Buffers the source entries from the cursor to the last entry read. The cursor advances only over consecutive settled entries,
  * so an entry that settles out of order stays in the buffer, without its bytes.
  */
-import { comparePositions } from '../../dedup/index.js';
-import type { SourcePosition } from '../../entry/index.js';
-import { show } from '../../errors.js';
+
+import type { SourcePosition } from '../../../modules/entry/index.js';
+import { comparePositions } from '../../../modules/entry/index.js';
+import { show } from '../../../modules/errors.js';
 import type { EntryRecord } from './entry-record.js';
 
 const COMPACT_AT = 4096;

@@ -2,7 +2,7 @@
  * Decides which entries to read next from the source, and how many at once. There is only one read at a time. Entries that were
  * read before and are needed again come first.
  */
-import { comparePositions, hasReached, isSameEntry, type SourcePosition } from '../../entry/index.js';
+import { comparePositions, hasReached, isSameEntry, type SourcePosition } from '../../../modules/entry/index.js';
 import type { StoredEntry } from '../remote-values.js';
 import type { EntryRecord } from './entry-record.js';
 import type { EntryWindow } from './entry-window.js';

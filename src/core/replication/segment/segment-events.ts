@@ -1,9 +1,9 @@
 /** What goes into and comes out of the state machine that replicates a segment: options, events, effects and reports. */
 
-import type { DedupFloor } from '../../dedup/index.js';
-import type { Codecs, DecodeLimits, SourcePosition } from '../../entry/index.js';
-import type { HashRange } from '../../ring/index.js';
-import type { MoveOptions, SourceSegment } from '../../routing/index.js';
+import type { DedupFloor } from '../../../modules/dedup-keys/index.js';
+import type { Codecs, DecodeLimits, SourcePosition } from '../../../modules/entry/index.js';
+import type { MoveOptions, SourceSegment } from '../../../modules/fit-checks/internal.js';
+import type { HashRange } from '../../../modules/ring/index.js';
 import type { HoldReason, ReplicatorCounters } from '../counters.js';
 import type { CursorRecord } from '../cursor/cursor-record.js';
 import type { LossNotice, SourceLoss } from '../cursor/losses.js';

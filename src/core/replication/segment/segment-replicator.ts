@@ -1,5 +1,5 @@
+import { comparePositions, hasReached, isSameEntry, type SourcePosition } from '../../../modules/entry/index.js';
 import { detached } from '../../detached.js';
-import { comparePositions, hasReached, isSameEntry, type SourcePosition } from '../../entry/index.js';
 import { isRemoteReplaced } from '../continuity/facts.js';
 import { mayBeRestored } from '../continuity/heirs.js';
 import type { Sharing } from '../cursor/sharing.js';

@@ -1,7 +1,7 @@
-import { backoffMs } from '../../backoff.js';
-import type { SourcePosition } from '../../entry/index.js';
-import { isLegacy, type Segment } from '../../layout/index.js';
-import { overlaps } from '../../ring/index.js';
+import { backoffMs } from '../../../modules/backoff.js';
+import type { SourcePosition } from '../../../modules/entry/index.js';
+import { isLegacy, type Segment } from '../../../modules/layout/index.js';
+import { overlaps } from '../../../modules/ring/index.js';
 import { count, type HoldReason } from '../counters.js';
 import { Cursor } from '../cursor/cursor.js';
 import { KnownCopies } from '../recovery/found.js';

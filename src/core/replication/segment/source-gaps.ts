@@ -1,5 +1,5 @@
 /** Moves the cursor past what the source does not deliver: markers, and entries that it has deleted. Reports the losses. */
-import { comparePositions, hasReached, type SourcePosition } from '../../entry/index.js';
+import { comparePositions, hasReached, type SourcePosition } from '../../../modules/entry/index.js';
 import { countLoss, type SourceLoss } from '../cursor/losses.js';
 import type { Lanes } from '../lanes/lanes.js';
 import type { Chunking } from '../planning/chunking.js';

@@ -8,8 +8,8 @@ import {
   readBatch,
   type SourcePosition,
   verifyChecksum,
-} from '../../entry/index.js';
-import { formatRange } from '../../ring/index.js';
+} from '../../../modules/entry/index.js';
+import { formatRange } from '../../../modules/ring/index.js';
 import { type ContinuityFacts, continuity } from '../continuity/decision.js';
 import type { CursorRecord } from '../cursor/cursor-record.js';
 import type { FoundCopy } from '../recovery/found.js';

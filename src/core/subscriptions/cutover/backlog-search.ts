@@ -2,7 +2,7 @@
  * Finds the acknowledgements of a subscription in a segment that shows only its position and the size of its backlog. An entry is
  * acknowledged if the broker leaves it out. The size says how many such entries there are, so the rest need not be delivered.
  */
-import { countMessages, hasReached, type SourcePosition } from '../../entry/index.js';
+import { countMessages, hasReached, type SourcePosition } from '../../../modules/entry/index.js';
 import type { DeliveredEntry } from '../ack-set.js';
 import { appendRange, countEntries, openRuns, type PositionRanges, runsIn } from '../position-ranges.js';
 

@@ -3,7 +3,7 @@
  * consumers are running, so nothing shows which batches they have acknowledged in part. An earlier cut-over may have carried such a
  * part, and that is no loss.
  */
-import { hasReached, type SourcePosition } from '../../entry/index.js';
+import { hasReached, type SourcePosition } from '../../../modules/entry/index.js';
 import { countEntries, prefixOf, rangeAt, runsIn } from '../position-ranges.js';
 import type { ByPartition, Original } from './source-cursor.js';
 

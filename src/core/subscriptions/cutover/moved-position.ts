@@ -6,7 +6,7 @@
  * acknowledged as long as the subscription on the source has acknowledged all of `source`. After a seek or a wrong guess,
  * it starts again with the stretches that are wholly consumed.
  */
-import { FIRST_POSITION, hasReached, later, type SourcePosition } from '../../entry/index.js';
+import { FIRST_POSITION, hasReached, later, type SourcePosition } from '../../../modules/entry/index.js';
 import type { DeliveredEntry } from '../ack-set.js';
 import { type Needed, type PlannedEntry, SegmentPlan, TransferPlan } from '../plan.js';
 import {

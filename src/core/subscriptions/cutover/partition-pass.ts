@@ -4,7 +4,7 @@
  *
  * Leaving an entry out can only make a consumer get it again, because an entry is acknowledged only after it was judged.
  */
-import { type Entry, hasReached, parseEntry, type SourcePosition } from '../../entry/index.js';
+import { type Entry, hasReached, parseEntry, type SourcePosition } from '../../../modules/entry/index.js';
 import { originalPositionOf, type StoredEntry } from '../../replication/index.js';
 import { type Arrivals, hasArrived } from '../arrivals.js';
 import { countEntries, type PositionRanges, prefixOf, rangeAt, runsIn } from '../position-ranges.js';

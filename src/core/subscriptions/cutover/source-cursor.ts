@@ -1,5 +1,5 @@
 /** The entries that one subscription has consumed on the source of a move. */
-import { hasReached, later, type SourcePosition } from '../../entry/index.js';
+import { hasReached, later, type SourcePosition } from '../../../modules/entry/index.js';
 import {
   openRuns,
   type PositionRanges,

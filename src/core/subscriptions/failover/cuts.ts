@@ -3,9 +3,9 @@
  * one. Instead of reading messages, it uses "cuts": periodic snapshots of both clusters' message counts and end positions.
  */
 
-import { comparePositions } from '../../dedup/index.js';
+import type { SourcePosition } from '../../../modules/entry/index.js';
+import { comparePositions } from '../../../modules/entry/index.js';
 import { detached } from '../../detached.js';
-import type { SourcePosition } from '../../entry/index.js';
 
 /** Entries and messages appended to a segment since counting began, excluding entries that consumers never see. */
 export interface SegmentCount {

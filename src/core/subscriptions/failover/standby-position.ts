@@ -1,6 +1,6 @@
 /** How far a subscription may be acknowledged on a standby cluster, and the JSON form in which this is stored. */
-import type { SourcePosition } from '../../entry/index.js';
-import { isRecord } from '../../errors.js';
+import type { SourcePosition } from '../../../modules/entry/index.js';
+import { isRecord } from '../../../modules/errors.js';
 import {
   converted,
   type Form,

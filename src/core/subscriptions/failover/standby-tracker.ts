@@ -13,8 +13,9 @@
  * Otherwise the size of a backlog proves nothing: the unacknowledged entries may be the oldest ones. A segment without an
  * observation is unproven. Markers in the backlog and counts that lag can only delay a proof.
  */
-import { comparePositions } from '../../dedup/index.js';
-import type { SourcePosition } from '../../entry/index.js';
+
+import type { SourcePosition } from '../../../modules/entry/index.js';
+import { comparePositions } from '../../../modules/entry/index.js';
 import type { StandbyPosition } from './standby-position.js';
 
 /** The entries appended to a segment of the source since counting began. */

@@ -2,11 +2,12 @@
  * Advances a mirror while its follower runs. The replicator from the standby has seen each entry there, and its cursor says where
  * only copies from the active cluster lie. Those are acknowledged by their position, so that they do not cross the link again.
  */
-import { hasReached, type SourcePosition } from '../../../core/entry/index.js';
-import type { Layout } from '../../../core/layout/index.js';
+
 import { totalOf } from '../../../core/recovery-point/index.js';
 import { type CopyRun, copyRunOf, recordOf } from '../../../core/replication/index.js';
 import { haveAllArrived, type StandbyPosition, TransferPlan } from '../../../core/subscriptions/index.js';
+import { hasReached, type SourcePosition } from '../../../modules/entry/index.js';
+import type { Layout } from '../../../modules/layout/index.js';
 import { allEnded } from '../../../platform/index.js';
 import type { SubscriptionCluster } from '../../../ports/index.js';
 import { applyPlan } from '../apply-plan.js';

@@ -1,7 +1,8 @@
 /** Measures what a failover of one subscription of a scalable topic would miss and skip. It asks the standby only about a backlog. */
-import { countMessages } from '../../../core/entry/index.js';
+
 import type { FailoverEffect } from '../../../core/health/index.js';
 import { BacklogBalance, type Backlogs, totalOf } from '../../../core/recovery-point/index.js';
+import { countMessages } from '../../../modules/entry/index.js';
 import { orUndefined, withTimeLimit } from '../../../platform/index.js';
 import type { Clock, StoredEntry, SubscriptionCluster } from '../../../ports/index.js';
 import { clusterOf, type SubscriptionTopic } from '../arrival.js';

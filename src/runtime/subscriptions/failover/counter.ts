@@ -1,7 +1,5 @@
 /** Counts the entries and messages that are appended to a topic, by reading them. A broker's statistics count only entries. */
 
-import { countMessages, hasReached, type SourcePosition } from '../../../core/entry/index.js';
-import type { Layout } from '../../../core/layout/index.js';
 import {
   decided,
   type Evidence,
@@ -10,6 +8,8 @@ import {
   type StoredEntry,
 } from '../../../core/replication/index.js';
 import type { SegmentTallies, SegmentTally } from '../../../core/subscriptions/index.js';
+import { countMessages, hasReached, type SourcePosition } from '../../../modules/entry/index.js';
+import type { Layout } from '../../../modules/layout/index.js';
 import type { SegmentReader, SubscriptionCluster } from '../../../ports/index.js';
 import { layoutOf } from '../layout.js';
 import { entryOn } from '../stale-cursors.js';

@@ -1,6 +1,5 @@
 /** The failover: lets the consumers of a lost cluster continue on a standby, from the record that a follower has stored there. */
-import { hasReached, parseEntry, type SourcePosition } from '../../../core/entry/index.js';
-import { IsthmusError } from '../../../core/errors.js';
+
 import { lastStepBackMs } from '../../../core/replication/index.js';
 import {
   hasArrived,
@@ -11,6 +10,8 @@ import {
   type StandbyPosition,
   TransferPlan,
 } from '../../../core/subscriptions/index.js';
+import { hasReached, parseEntry, type SourcePosition } from '../../../modules/entry/index.js';
+import { IsthmusError } from '../../../modules/errors.js';
 import { systemClock } from '../../../platform/index.js';
 import type { Clock, DeliveredEntry, SubscriptionCluster } from '../../../ports/index.js';
 import { applyPlan } from '../apply-plan.js';

@@ -1,6 +1,5 @@
 /** Follows subscriptions from the time that consumers connect until they leave. After a failure, a new session starts afresh. */
-import { messageOf } from '../../../core/errors.js';
-import type { Layout } from '../../../core/layout/index.js';
+
 import { lastStepBackMs } from '../../../core/replication/index.js';
 import {
   formatStandbyPosition,
@@ -8,6 +7,8 @@ import {
   type StandbyPosition,
   StandbyTracker,
 } from '../../../core/subscriptions/index.js';
+import { messageOf } from '../../../modules/errors.js';
+import type { Layout } from '../../../modules/layout/index.js';
 import { withSignals } from '../../../platform/index.js';
 import type { Clock, FailoverRecord, FailoverStore, SubscriptionCluster } from '../../../ports/index.js';
 import { clusterOf, type SubscriptionTopic, waitForArrivals } from '../arrival.js';

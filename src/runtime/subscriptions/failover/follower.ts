@@ -2,8 +2,9 @@
  * Prepares the failover of subscriptions from one cluster to a standby. While consumers are connected, it stores on the standby
  * how far they are. If the standby is a mirror, it also advances its subscription, so that the standby can delete consumed messages.
  */
-import { messageOf } from '../../../core/errors.js';
+
 import type { FailoverEffect, StandbyStatus } from '../../../core/health/index.js';
+import { messageOf } from '../../../modules/errors.js';
 import {
   orAborted,
   orUndefined,

@@ -1,7 +1,8 @@
 /** Counts the copies of a move in the backlog of a scalable topic. A segment without any costs one read of its first entry. */
-import { isSameEntry, parseEntry, type SourcePosition } from '../../../core/entry/index.js';
+
 import { type Backlogs, entriesUpTo, isMoveOrigin, movedInBacklog } from '../../../core/recovery-point/index.js';
 import { allButLast, type ObservedSegments, prefixOf } from '../../../core/subscriptions/index.js';
+import { isSameEntry, parseEntry, type SourcePosition } from '../../../modules/entry/index.js';
 import type { StoredEntry, SubscriptionCluster } from '../../../ports/index.js';
 
 interface MovedPart {

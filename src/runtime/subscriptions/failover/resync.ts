@@ -1,7 +1,8 @@
 /** Ends a stop of the syncing: makes a standby a mirror again, and gives it back what its consumers have taken. */
-import { IsthmusError, show } from '../../../core/errors.js';
+
 import { totalOf } from '../../../core/recovery-point/index.js';
 import { parseStandbyPosition } from '../../../core/subscriptions/index.js';
+import { IsthmusError, show } from '../../../modules/errors.js';
 import { systemClock } from '../../../platform/index.js';
 import type { Clock, SubscriptionCluster } from '../../../ports/index.js';
 import { eachOnce, withAttempts } from '../attempts.js';

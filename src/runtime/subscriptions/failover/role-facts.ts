@@ -1,5 +1,5 @@
 /** Asks the clusters of a topic for the facts from which the rule of syncing decides. */
-import { IsthmusError } from '../../../core/errors.js';
+
 import {
   type ClusterFacts,
   type ClusterRoles,
@@ -10,6 +10,7 @@ import {
   NO_ROLES,
   roleOf,
 } from '../../../core/subscriptions/index.js';
+import { IsthmusError } from '../../../modules/errors.js';
 import type { SubscriptionCluster } from '../../../ports/index.js';
 import { loadRoles, readConsumerReport } from '../stored-roles.js';
 

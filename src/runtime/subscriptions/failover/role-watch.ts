@@ -1,5 +1,5 @@
 /** Applies the rule of syncing to one subscription on the two clusters of a follower, and stores what it decides. */
-import { messageOf } from '../../../core/errors.js';
+
 import {
   afterDecision,
   type ClusterFacts,
@@ -13,6 +13,7 @@ import {
   type StandbyVerdict,
   standbyReport,
 } from '../../../core/subscriptions/index.js';
+import { messageOf } from '../../../modules/errors.js';
 import { allEnded, orUndefined, Sequence } from '../../../platform/index.js';
 import type { SubscriptionCluster } from '../../../ports/index.js';
 import { clusterOf } from '../arrival.js';

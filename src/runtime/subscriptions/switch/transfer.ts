@@ -1,7 +1,8 @@
 /** Transfers a subscription's acknowledgements to another cluster, so that its consumers can resume there without loss. */
-import { type Codecs, hasReached } from '../../../core/entry/index.js';
-import { IsthmusError } from '../../../core/errors.js';
+
 import { type Arrivals, TransferPlan, Unacknowledged } from '../../../core/subscriptions/index.js';
+import { type Codecs, hasReached } from '../../../modules/entry/index.js';
+import { IsthmusError } from '../../../modules/errors.js';
 import type { LockedSubscription } from '../../../ports/index.js';
 import { applyPlan } from '../apply-plan.js';
 

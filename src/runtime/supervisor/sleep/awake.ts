@@ -2,7 +2,7 @@
  * A topic while it is awake in this process. Its owner runs it alone, without layout controllers. If it needs the leaders or more
  * hands, the owner calls all processes, and they run it together as if no topic slept.
  */
-import { equalShapes } from '../../../core/layout/index.js';
+import { equalShapes } from '../../../modules/join-lattice/index.js';
 import { ABORTED, deferred, orUndefined, sharedAbortController, sleepOrAbort } from '../../../platform/index.js';
 import type { SupervisedTopic } from '../../../ports/index.js';
 import type { Activity } from '../../replicator/types.js';

@@ -1,6 +1,6 @@
 /** Watches a topic on a cluster that only receives copies from this process: its watermarks show that it still has them. */
-import type { SegmentIdentity } from '../../../core/dedup/index.js';
-import { formatSourcePosition } from '../../../core/entry/index.js';
+import type { SegmentIdentity } from '../../../modules/dedup-keys/index.js';
+import { formatSourcePosition } from '../../../modules/entry/index.js';
 import type { SupervisedCluster, WatchIdle } from '../../../ports/index.js';
 import { currentLayout } from '../../current-layout.js';
 import { withTopic } from '../../operations/with-topic.js';

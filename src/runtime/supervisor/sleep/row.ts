@@ -1,7 +1,8 @@
 /** All that a process keeps of a topic that is not awake in it. */
-import type { Layout } from '../../../core/layout/index.js';
-import { hashKey } from '../../../core/ring/index.js';
+
 import type { Direction } from '../../../core/selection/index.js';
+import type { Layout } from '../../../modules/layout/index.js';
+import { hashKey } from '../../../modules/ring/index.js';
 import type { IdleWatch } from '../../../ports/index.js';
 import type { ResolvedSettings } from '../topic.js';
 

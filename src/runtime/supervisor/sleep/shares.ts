@@ -3,9 +3,10 @@
  * Among those nearest to the source, the highest hash of process and topic wins, so a process that comes or goes moves only its own
  * share. While their lists differ, a direction can have two owners, but never none. The claims on segments keep two apart.
  */
-import { hashKey } from '../../../core/ring/index.js';
+
 import { distanceOf } from '../../../core/routing/index.js';
 import type { Direction, Selection } from '../../../core/selection/index.js';
+import { hashKey } from '../../../modules/ring/index.js';
 import type { MeetProcesses, SupervisedCluster } from '../../../ports/index.js';
 import type { Context } from '../context.js';
 

@@ -1,5 +1,5 @@
 /** Opens, confirms and closes the watches of the rows. A row keeps its proof only while all its watches last. */
-import { messageOf } from '../../../core/errors.js';
+import { messageOf } from '../../../modules/errors.js';
 import { callHost, getOrCreate, orUndefined, sleepOrAbort, WorkQueue } from '../../../platform/index.js';
 import type { WatchIdle } from '../../../ports/index.js';
 import type { Context } from '../context.js';

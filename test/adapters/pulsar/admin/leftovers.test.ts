@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { type PulsarAdmin, replaceTerminated } from '../../../../src/adapters/pulsar/index.js';
-import { createLayout } from '../../../../src/core/layout/index.js';
+import { createLayout } from '../../../../src/modules/layout/index.js';
 
 it('the repair ends with a reason if a broker keeps reporting a terminated segment that the layout lacks', async () => {
   const admin = {

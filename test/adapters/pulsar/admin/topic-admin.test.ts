@@ -2,8 +2,8 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { type AdminOptions, pulsarTopicAdmin } from '../../../../src/adapters/pulsar/admin/index.js';
-import { createLayout, formatLayout } from '../../../../src/core/layout/index.js';
 import type { Creation } from '../../../../src/core/topic-creation/index.js';
+import { createLayout, formatLayout } from '../../../../src/modules/layout/index.js';
 import type { TopicLookUps, TopicName } from '../../../../src/ports/index.js';
 import { serve } from '../../../support/http.js';
 

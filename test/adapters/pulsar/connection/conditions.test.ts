@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
 import { stateConditions } from '../../../../src/adapters/pulsar/connection/conditions.js';
 import type { StateTopic } from '../../../../src/adapters/pulsar/index.js';
-import { IsthmusError, NewerVersionError } from '../../../../src/core/errors.js';
 import { defaultSettings, type Selection } from '../../../../src/core/selection/index.js';
+import { IsthmusError, NewerVersionError } from '../../../../src/modules/errors.js';
 
 const selection: Selection = {
   clusters: new Map(),

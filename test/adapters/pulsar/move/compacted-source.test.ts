@@ -12,7 +12,7 @@ import {
   parseEntry,
   readBatch,
   type SourcePosition,
-} from '../../../../src/core/entry/index.js';
+} from '../../../../src/modules/entry/index.js';
 import { createReplicator } from '../../../../src/runtime/index.js';
 import { classicLayout } from '../../../support/moves.js';
 import { OUTER } from '../../../support/rebatch.js';

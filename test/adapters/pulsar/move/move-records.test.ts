@@ -9,7 +9,7 @@ import {
   keeperOf,
   storeOf,
 } from '../../../../src/adapters/pulsar/topic/direction-names.js';
-import { encodeMessage, joinBuffers, type SegmentPlace } from '../../../../src/core/entry/index.js';
+import { encodeMessage, joinBuffers, type SegmentPlace } from '../../../../src/modules/entry/index.js';
 import { systemClock } from '../../../../src/platform/index.js';
 import { ModelBroker } from '../model-broker.js';
 

@@ -1,7 +1,7 @@
 /** Moves into a topic that has a standby, on the simulated Pulsar. */
 
 import { expect, it } from 'vitest';
-import { parseEntry } from '../../../../src/core/entry/index.js';
+import { parseEntry } from '../../../../src/modules/entry/index.js';
 import { delivered } from '../../../classic/gaps.js';
 import { pass } from '../../../classic/stage.js';
 import { readEntry, SOURCE_POSITION, writeEntry } from '../../../world/broker/entries.js';

@@ -9,7 +9,7 @@ import type {
   SendError,
   SendReceipt,
 } from '../../../../src/adapters/pulsar/protocol/index.js';
-import type { EntryBuffers } from '../../../../src/core/entry/index.js';
+import type { EntryBuffers } from '../../../../src/modules/entry/index.js';
 import { until } from '../../../support/until.js';
 import { clientOf, connected, nothing, type Peer, type ScriptedBroker, scriptedBroker } from './scripted-broker.js';
 

@@ -5,7 +5,7 @@ import { splitSegment } from 'isthmus/core';
 import { describe, expect, it } from 'vitest';
 import { type PulsarRemoteOptions, pulsarRemote } from '../../../../src/adapters/pulsar/remote/index.js';
 import { RequestError, type TopicRequests } from '../../../../src/adapters/pulsar/topic/requests.js';
-import { batchMessage, encodeBatch, encodeMessage, type OuterFields } from '../../../../src/core/entry/index.js';
+import { batchMessage, encodeBatch, encodeMessage, type OuterFields } from '../../../../src/modules/entry/index.js';
 import { deferred } from '../../../../src/platform/index.js';
 import { PinKeeper } from '../../../../src/runtime/recovery/pin-keeper.js';
 import { chain, sendOf } from '../../../../src/testing/remote-lane.js';

@@ -19,13 +19,13 @@ import { readBack } from '../../../../src/adapters/pulsar/reading/range.js';
 import { pulsarSource } from '../../../../src/adapters/pulsar/source/index.js';
 import { StateTopic } from '../../../../src/adapters/pulsar/state/index.js';
 import type { TopicRequests } from '../../../../src/adapters/pulsar/topic/requests.js';
-import { joinBuffers, parseEntry } from '../../../../src/core/entry/index.js';
 import {
   isAlarming,
   RESTORED_REMOTE,
   type SourceLoss,
   UNREADABLE_LIMITS,
 } from '../../../../src/core/replication/index.js';
+import { joinBuffers, parseEntry } from '../../../../src/modules/entry/index.js';
 import { Notifier } from '../../../../src/platform/index.js';
 import { Timeline } from '../../../../src/simulator/timeline.js';
 import { cases } from '../../../support/cases.js';

@@ -11,7 +11,7 @@ import {
 } from '../../../../src/adapters/pulsar/source/index.js';
 import { type Members, StateTopic } from '../../../../src/adapters/pulsar/state/index.js';
 import type { TopicRequests } from '../../../../src/adapters/pulsar/topic/requests.js';
-import { joinBuffers } from '../../../../src/core/entry/index.js';
+import { joinBuffers } from '../../../../src/modules/entry/index.js';
 import { Notifier, systemClock } from '../../../../src/platform/index.js';
 import type { Clock } from '../../../../src/ports/index.js';
 import { HandClock } from '../../../support/hand-clock.js';

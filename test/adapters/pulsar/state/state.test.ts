@@ -7,7 +7,7 @@ import type { PulsarClient } from '../../../../src/adapters/pulsar/protocol/inde
 import { answerPeers, StateTopic, statePeerChannel } from '../../../../src/adapters/pulsar/state/index.js';
 import { Group } from '../../../../src/adapters/pulsar/state/members.js';
 import { pauseKey } from '../../../../src/adapters/pulsar/state/records.js';
-import { joinBuffers } from '../../../../src/core/entry/index.js';
+import { joinBuffers } from '../../../../src/modules/entry/index.js';
 import { systemClock } from '../../../../src/platform/index.js';
 import { ModelBroker } from '../model-broker.js';
 

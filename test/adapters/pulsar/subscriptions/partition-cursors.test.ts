@@ -1,7 +1,7 @@
 /** The internal statistics of a partition decide what a cut-over acknowledges. */
 import { expect, it } from 'vitest';
 import { parseCursors } from '../../../../src/adapters/pulsar/subscriptions/cursors.js';
-import { parseSourcePosition as at } from '../../../../src/core/entry/index.js';
+import { parseSourcePosition as at } from '../../../../src/modules/entry/index.js';
 
 const cursor = (markDeletePosition: string, individuallyDeletedMessages?: string) => ({
   markDeletePosition,

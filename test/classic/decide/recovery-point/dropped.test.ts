@@ -8,7 +8,7 @@ import {
   lossesOf,
   NO_LOSSES,
 } from '../../../../src/classic/decide/index.js';
-import { joinBuffers, parseEntry, restamp } from '../../../../src/core/entry/index.js';
+import { joinBuffers, parseEntry, restamp } from '../../../../src/modules/entry/index.js';
 import { at, batch, message, NOW_MS, Pair } from '../../pair.js';
 import { first, run, sideOf } from './lists.js';
 

@@ -1,7 +1,7 @@
 /** Runs the procedures of the recovery point on lists of entries. */
 import type { ClassicSide, Reading } from '../../../../src/classic/decide/index.js';
-import { hasReached, isAfter } from '../../../../src/core/entry/index.js';
 import type { PositionRanges } from '../../../../src/core/subscriptions/index.js';
+import { hasReached, isAfter } from '../../../../src/modules/entry/index.js';
 import { at, type Log } from '../../pair.js';
 
 /** The first `count` entries. */

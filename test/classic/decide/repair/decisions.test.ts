@@ -13,8 +13,8 @@ import {
   whyUnlike,
 } from '../../../../src/classic/decide/index.js';
 import { GIVE_WAY_AT } from '../../../../src/core/comparison/index.js';
-import { parseEntry } from '../../../../src/core/entry/index.js';
-import type { Segment } from '../../../../src/core/layout/index.js';
+import { parseEntry } from '../../../../src/modules/entry/index.js';
+import type { Segment } from '../../../../src/modules/layout/index.js';
 import { at, batch, chunk, ENCRYPTED, message, NO_LIMITS, NOW_MS } from '../../pair.js';
 
 const saying = (words: string | undefined) => (words === undefined ? undefined : expect.stringContaining(words));

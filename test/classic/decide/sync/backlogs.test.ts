@@ -5,7 +5,7 @@ import {
   startBeforeOthers,
   startOfMirror,
 } from '../../../../src/classic/decide/sync/index.js';
-import { hasReached, type SourcePosition } from '../../../../src/core/entry/index.js';
+import { hasReached, type SourcePosition } from '../../../../src/modules/entry/index.js';
 import { type Log, resultOf, sideOf, threeLogs } from './twin-logs.js';
 
 const countAfter = (log: Log, start: SourcePosition | undefined) =>

@@ -6,6 +6,7 @@ import { UNUSED } from '../../../../src/classic/decide/sync/usage.js';
 import type { FollowedTopic } from '../../../../src/classic/ports/index.js';
 import { ClusterView } from '../../../../src/classic/sync/cluster-view.js';
 import { StandbyDirection } from '../../../../src/classic/sync/direction.js';
+import { type PositionRanges, rangeOfEntry, unionOf } from '../../../../src/core/subscriptions/index.js';
 import {
   encodeMessage,
   hasReached,
@@ -15,8 +16,7 @@ import {
   repairedCopy,
   restamp,
   type SourcePosition,
-} from '../../../../src/core/entry/index.js';
-import { type PositionRanges, rangeOfEntry, unionOf } from '../../../../src/core/subscriptions/index.js';
+} from '../../../../src/modules/entry/index.js';
 import { ConcurrencyLimit, systemClock } from '../../../../src/platform/index.js';
 import { batch } from '../../pair.js';
 

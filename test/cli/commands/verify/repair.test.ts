@@ -6,7 +6,7 @@ import {
   parseEntry,
   repairedCopy,
   SENT_AGAIN_PROPERTY,
-} from '../../../../src/core/entry/index.js';
+} from '../../../../src/modules/entry/index.js';
 import { afterCopies, delivered, lose, REPAIR, said } from '../../../classic/gaps.js';
 import { onStage, pass, type Stage, TOPIC } from '../../../classic/stage.js';
 import type { Entry } from '../../../world/broker/disk.js';

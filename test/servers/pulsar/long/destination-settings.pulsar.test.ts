@@ -16,7 +16,7 @@ import {
   readSegment,
   SERVER_ERROR,
 } from '../../../../src/adapters/pulsar/index.js';
-import { parseEntry } from '../../../../src/core/entry/index.js';
+import { parseEntry } from '../../../../src/modules/entry/index.js';
 import { getOrCreate } from '../../../../src/platform/index.js';
 import { BOTH, FORTH, settle, waitFor } from '../scenario.js';
 import { CHECK, expectOk, type Side, Stage } from '../stage.js';

@@ -4,7 +4,7 @@ import type { MessageSpec, ProducerSettings } from '../../../../scripts/real-bro
 import { ReplicatorProcess } from '../../../../scripts/real-brokers/replicator.js';
 import { rest } from '../../../../scripts/real-brokers/rest.js';
 import { PulsarConnection, storeOf } from '../../../../src/adapters/pulsar/cluster/index.js';
-import { encodeMessage } from '../../../../src/core/entry/index.js';
+import { encodeMessage } from '../../../../src/modules/entry/index.js';
 import { backlogsOf, segmentNames, waitFor } from '../scenario.js';
 import { CHECK, expectOk, type Side, Stage, subscribeCheck } from '../stage.js';
 

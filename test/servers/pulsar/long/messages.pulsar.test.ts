@@ -18,7 +18,7 @@ import {
   type PulsarClient,
   type TopicSchema,
 } from '../../../../src/adapters/pulsar/protocol/index.js';
-import { SOURCE_POSITION_PROPERTY } from '../../../../src/core/entry/index.js';
+import { SOURCE_POSITION_PROPERTY } from '../../../../src/modules/entry/index.js';
 import { FORTH, settle, stored, waitFor, write } from '../scenario.js';
 import { CHECK, type Side, Stage } from '../stage.js';
 

@@ -2,7 +2,7 @@
 import { expect, it, onTestFinished } from 'vitest';
 import { rest } from '../../../../scripts/real-brokers/rest.js';
 import { createPulsarClient } from '../../../../src/adapters/pulsar/index.js';
-import { encodeMessage } from '../../../../src/core/entry/index.js';
+import { encodeMessage } from '../../../../src/modules/entry/index.js';
 import { type Application, numbered, numbersOf, outcomeOf, type Producing } from '../judge/index.js';
 import { cutOverAll, expectCall, startMoves, useJudge } from '../move-stage.js';
 

@@ -2,7 +2,7 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { startNamed } from '../../../../scripts/real-brokers/brokers.js';
 import { isConverged, type ReplicatorProcess } from '../../../../scripts/real-brokers/replicator.js';
-import { shapeOf } from '../../../../src/core/layout/index.js';
+import { shapeOf } from '../../../../src/modules/join-lattice/index.js';
 import { BOTH, expectEqual, settle, waitFor, write } from '../scenario.js';
 import { expectOk, type Side, Stage } from '../stage.js';
 

@@ -6,7 +6,7 @@ import { mergeSegments, parseEntry, pruneSegment, type Segment, splitSegment } f
 import { expect } from 'vitest';
 import type { MemoryTopic } from '../../../../src/adapters/memory/index.js';
 import { type AuditProgress, hasDifferences, parseAuditProgress } from '../../../../src/core/comparison/index.js';
-import { entryKey } from '../../../../src/core/entry/index.js';
+import { entryKey } from '../../../../src/modules/entry/index.js';
 import { sharedAbortController } from '../../../../src/platform/index.js';
 import type { AuditedTopic, AuditPorts } from '../../../../src/ports/index.js';
 import { Auditor } from '../../../../src/runtime/audit/index.js';

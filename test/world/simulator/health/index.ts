@@ -2,8 +2,8 @@
  * Simulates whether the status tells the truth. Brokers throttle, refuse and fall silent, operators pause, entries expire, and
  * processes die, over hours of virtual time. The same seed always gives the same simulation.
  */
-import { messageOf } from '../../../../src/core/errors.js';
-import { splitSegment } from '../../../../src/core/layout/index.js';
+import { messageOf } from '../../../../src/modules/errors.js';
+import { splitSegment } from '../../../../src/modules/layout/index.js';
 import { BrokenInvariant } from '../../../../src/simulator/broken-invariant.js';
 import { seededRandom } from '../../../../src/testing/index.js';
 import type { SupervisionOptions, SupervisionReport } from '../supervision/index.js';

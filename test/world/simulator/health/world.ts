@@ -1,7 +1,7 @@
 /** One topic that supervisors replicate from `east` to `west`, on clusters whose calls can be refused, delayed or swallowed. */
 import { MemoryTopic } from '../../../../src/adapters/memory/index.js';
-import { readEntry, writeEntry } from '../../../../src/core/entry/index.js';
-import { createLayout } from '../../../../src/core/layout/index.js';
+import { readEntry, writeEntry } from '../../../../src/modules/entry/index.js';
+import { createLayout } from '../../../../src/modules/layout/index.js';
 import { Notifier } from '../../../../src/platform/index.js';
 import { acceptLosses, type Supervisor } from '../../../../src/runtime/index.js';
 import { BrokenInvariant } from '../../../../src/simulator/broken-invariant.js';

@@ -1,5 +1,5 @@
 /** The stored state of a simulated cluster: its topics, its lease, its policies and its pauses. */
-import type { Layout } from '../../../../src/core/layout/index.js';
+import type { Layout } from '../../../../src/modules/layout/index.js';
 import { deferred, Notifier } from '../../../../src/platform/index.js';
 import type { ExchangeHandler, ProcessNotice } from '../../../../src/ports/index.js';
 import type { Process } from '../../../../src/simulator/process.js';

@@ -3,7 +3,7 @@
  * policies change, operators pause and halt, leases are lost, calls fail and processes die. The same seed always gives the same
  * simulation.
  */
-import { messageOf } from '../../../../src/core/errors.js';
+import { messageOf } from '../../../../src/modules/errors.js';
 import { BrokenInvariant } from '../../../../src/simulator/broken-invariant.js';
 import { happen } from './happenings.js';
 import { settle, shutDown } from './settling.js';

@@ -1,4 +1,4 @@
-import type { Layout } from '../../../../src/core/layout/index.js';
+import type { Layout } from '../../../../src/modules/layout/index.js';
 import type { DirectionConnection, SupervisedTopic } from '../../../../src/ports/index.js';
 import { directionKey } from './stage.js';
 import { TopicPorts } from './topic-ports.js';

@@ -1,8 +1,8 @@
 /** A topic on one cluster, from its creation to its deletion. It knows what was written, and checks the copies of that. */
 import { MemoryTopic } from '../../../../src/adapters/memory/index.js';
-import { readEntry, writeEntry } from '../../../../src/core/entry/index.js';
-import type { Layout } from '../../../../src/core/layout/index.js';
-import { hashKey, segmentHash } from '../../../../src/core/ring/index.js';
+import { readEntry, writeEntry } from '../../../../src/modules/entry/index.js';
+import type { Layout } from '../../../../src/modules/layout/index.js';
+import { hashKey, segmentHash } from '../../../../src/modules/ring/index.js';
 import { getOrCreate } from '../../../../src/platform/index.js';
 import { Claims } from '../../../../src/simulator/link/claims.js';
 

@@ -1,5 +1,5 @@
 /** A simulated process that runs a supervisor. */
-import { messageOf } from '../../../../src/core/errors.js';
+import { messageOf } from '../../../../src/modules/errors.js';
 import type { Supervisor, SupervisorSettings } from '../../../../src/runtime/index.js';
 import { Outage } from '../../../../src/simulator/process.js';
 import { createSupervisor } from '../../../../src/supervisor/index.js';

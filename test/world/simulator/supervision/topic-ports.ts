@@ -1,5 +1,5 @@
 /** The ports of one topic on one cluster, in one process. They check what the supervisor does with them. */
-import type { Layout } from '../../../../src/core/layout/index.js';
+import type { Layout } from '../../../../src/modules/layout/index.js';
 import type {
   CursorStore,
   EntrySource,

@@ -1,5 +1,5 @@
 /** Lists the ledgers of a segment, for which brokers have no request. A reader at the start of one stands at the end of the one before. */
-import { isAfter, type SourcePosition } from '../../../../core/entry/index.js';
+import { isAfter, type SourcePosition } from '../../../../modules/entry/index.js';
 import { deletedUpTo, entryAt, entryUpTo, lastEntryOf } from '../../reading/index.js';
 
 type Place = Parameters<typeof deletedUpTo>[0];

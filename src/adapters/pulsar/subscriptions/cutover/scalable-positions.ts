@@ -1,5 +1,5 @@
 /** The subscriptions of a scalable topic, as a cut-over uses them. Brokers do not show the cursors of its segments. */
-import type { SourcePosition } from '../../../../core/entry/index.js';
+import type { SourcePosition } from '../../../../modules/entry/index.js';
 import { allEnded } from '../../../../platform/index.js';
 import type { Backlogs, CountedTopic, Ledgers, OpenBacklog } from '../../../../ports/private/index.js';
 import { isClassic } from '../../admin/index.js';

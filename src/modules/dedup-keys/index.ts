@@ -1,0 +1,28 @@
+/**
+ * The dedup keys: identify each copy, and recognise one that a segment has already stored.
+ *
+ * The key of a copy is `producerKey`, which names its source cluster and segment, and its `SourcePosition`: the ledger id, the
+ * entry id and, for a part of a divided batch, the part index. A `DedupWindow` remembers the last stored position of each producer
+ * key. `testDedupKeys` of `isthmus/testing` checks the laws.
+ *
+ * {@includeCode ../../examples/modules/dedup-keys.ts}
+ *
+ * @packageDocumentation
+ */
+export {
+  comparePositions,
+  formatSourcePosition,
+  parseSourcePosition,
+  type SourcePosition,
+} from '../entry/index.js';
+export type { DedupFloor } from './floors.js';
+export {
+  producerKey,
+  type SegmentIdentity,
+} from './producer-key.js';
+export {
+  type DedupSnapshot,
+  DedupWindow,
+  type Offer,
+  type OfferAnswer,
+} from './window.js';

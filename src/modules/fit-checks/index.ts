@@ -1,0 +1,28 @@
+/**
+ * The fit checks: decide whether a batch can be copied to another cluster without opening it.
+ *
+ * A batch fits if one remote segment covers its source segment, and its keys lie in one bucket of that segment. `checkFit`
+ * makes both checks on hashes, for any format. For Pulsar's entries, `choosePath` reads the hashes from the metadata, and `restamp`
+ * writes the copy. `isthmus/re-batcher` divides a batch that does not fit. `testFitChecks` of `isthmus/testing` checks the laws.
+ *
+ * {@includeCode ../../examples/modules/fit-checks.ts}
+ *
+ * @packageDocumentation
+ */
+export { type Entry, parseEntry, type RestampOptions, restamp, type Stamp } from '../entry/index.js';
+export type { HashRange } from '../ring/index.js';
+export {
+  checkFit,
+  type Fit,
+} from './fit.js';
+export {
+  choosePath,
+  inspectBatch,
+  type Path,
+  type PathOptions,
+} from './path.js';
+export type {
+  RemoteLayout,
+  RemoteSegments,
+  SourceSegment,
+} from './routes.js';

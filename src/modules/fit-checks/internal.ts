@@ -1,0 +1,31 @@
+/** The names that other folders need beside the published ones. */
+export {
+  entryPartitionHash,
+  HashSurvey,
+  type MoveOptions,
+  messagePartitionHash,
+  needsHash,
+  type Partitioner,
+  partitionCountOf,
+  partitionerOf,
+} from './partitions.js';
+export { choosePath, inspectBatch, type Path, type PathOptions, type SkipReason, skipReason } from './path.js';
+export {
+  checkRectangles,
+  coversMessage,
+  formatResidue,
+  type PartitionHasher,
+  parseResidue,
+  type Rectangle,
+  type Residue,
+} from './rectangle.js';
+export {
+  entryKeyHash,
+  messageKeyHash,
+  type RemoteLayout,
+  type RemoteSegments,
+  Routes,
+  routesOf,
+  type SourceSegment,
+  sourceOfRange,
+} from './routes.js';
