@@ -15,6 +15,7 @@ const PACKAGES = [
   '@nats-io/kv',
   '@nats-io/transport-node',
   '@opentelemetry/api',
+  '@redis/client',
   'fast-check',
   'lmdb',
   'tsx',

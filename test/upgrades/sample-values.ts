@@ -50,3 +50,17 @@ export const PREPARED = {
     readBytes: 600,
   },
 };
+
+const line = { topic: 'shop/eu/orders', to: 'west', atMs: MS };
+
+export const FIGURES = {
+  lastKnown: [
+    { ...line, messages: 12, isEstimate: true, completeBeforeMs: MS - 1 },
+    { ...line, segmentId: 4, entries: 3 },
+  ],
+  standbys: [
+    { ...line, subscription: 'billing', state: 'mirror' },
+    { ...line, subscription: 'search', state: 'waiting', isAtRisk: true },
+    { ...line, subscription: 'drill', state: 'stopped', skips: 2 },
+  ],
+};
