@@ -1,8 +1,8 @@
 /**
  * Acceptance suite for `CopyStore`. Pass `it` or `test` of your test runner, and a `setup` that creates a fresh topic for each
- * test. `testRemoteTopic` tests the same store over HTTP, but only this suite also writes to sealed segments.
+ * test. `testRemoteTopic` tests the same store through a transport, but only this suite also writes to sealed segments.
  */
-import type { DedupSnapshot } from '../modules/dedup-keys/index.js';
+import { type DedupSnapshot, DedupWindow, inheritedWindow } from '../modules/dedup-keys/internal.js';
 import { joinBuffers } from '../modules/entry/index.js';
 import type { CopyStore } from '../ports/index.js';
 import { bodiesOf, type RemoteTopicSetup, sendOf } from './remote-lane.js';
@@ -24,7 +24,7 @@ import {
 export interface CopyStoreSetup
   extends SuiteSetup,
     StepSetup,
-    Pick<RemoteTopicSetup, 'stored' | 'split' | 'failNextWrite'> {
+    Pick<RemoteTopicSetup, 'stored' | 'split' | 'merge' | 'prune' | 'failNextWrite'> {
   readonly copies: CopyStore;
   /** Opens the same topic again, as another process does after this one has crashed. */
   reopen(): Promise<CopyStore> | CopyStore;
@@ -44,6 +44,13 @@ const FULL_WINDOW: DedupSnapshot = {
   checksums: { suite: 2 ** 32 - 1 },
   sourceRanges: { suite: { start: 0, end: 0xffff }, merged: { start: 0, end: 0x7fff } },
   floors: { merged: [{ range: { start: 0, end: 0x3fff }, watermark: '7:9', incomplete: ['7:8'], checksum: 0 }] },
+};
+
+/** The window of a segment that has received from many source segments. It has about 9 kB as JSON. */
+const LONG_WINDOW: DedupSnapshot = {
+  producers: Object.fromEntries(
+    Array.from({ length: 150 }, (_, i) => [`a-long-name.${i}@1700000000000`, `9007199254740993:${i}`]),
+  ),
 };
 
 /**
@@ -129,6 +136,9 @@ export function testCopyStore(
       await write(segmentId, [entryOf('7:6')], windowUpTo('7:6'));
       const next = { sealed: false, bodies: '7:5 7:6', window: windowUpTo('7:6') };
       await checkStored(made, segmentId, next, 'after a write with fewer members');
+      await write(segmentId, [entryOf('7:7')], LONG_WINDOW);
+      const long = { sealed: false, bodies: '7:5 7:6 7:7', window: LONG_WINDOW };
+      await checkStored(made, segmentId, long, 'after a write with 150 producers');
     });
 
     it(
@@ -155,6 +165,32 @@ export function testCopyStore(
     );
   }
 
+  it('the segments of a split inherit the dedup state of their parent', async (made) => {
+    const split = needed(made.split, 'split');
+    const segmentId = await activeSegment(made.copies);
+    await made.copies.store(segmentId, [entryOf('7:5')], FULL_WINDOW);
+    await split(segmentId);
+    await checkInherited(made, new Map([[segmentId, FULL_WINDOW]]), 'a split');
+  });
+
+  it('the segment of a merge inherits the dedup state of both parents', async (made) => {
+    const { copies } = made;
+    const [split, merge] = [needed(made.split, 'split'), needed(made.merge, 'merge')];
+    const segmentId = await activeSegment(copies);
+    await split(segmentId);
+    const [left, right] = (await layoutOf(copies)).active;
+    check(left !== undefined && right !== undefined, 'the layout does not show a split');
+    // Each parent is ahead for one producer, so the window of either parent alone is wrong.
+    const windows = new Map([
+      [left.segmentId, { producers: { suite: '7:5', other: '7:1' } }],
+      [right.segmentId, { producers: { suite: '7:2', other: '7:6' } }],
+    ]);
+    for (const [parentId, window] of windows) await copies.store(parentId, [entryOf('7:5')], window);
+    await merge(left.segmentId, right.segmentId);
+    await made.prune?.(segmentId);
+    await checkInherited(made, windows, 'a merge');
+  });
+
   it(
     'if another process writes between any two statements of a split, the entry is stored and inherited, or refused',
     raceEachStep(async (made, racing) => {
@@ -178,6 +214,29 @@ export function testCopyStore(
       checkEqual(bodiesOf(await stored(segmentId)), '7:1', 'two processes do not store an entry exactly once');
     }),
   );
+}
+
+/** Checks the windows of the segments that have replaced these parents, before and after the parents are pruned. */
+async function checkInherited(
+  made: WithOptionalSplit<CopyStoreSetup>,
+  parents: ReadonlyMap<number, DedupSnapshot>,
+  change: string,
+): Promise<void> {
+  const layout = await layoutOf(made.copies);
+  const children = layout.active.filter(({ parentIds }) => parentIds.some((id) => parents.has(id)));
+  check(children.length > 0, `the layout does not show ${change}`);
+  const checkChildren = async (when: string) => {
+    for (const store of [made.copies, await made.reopen()]) {
+      for (const { segmentId, parentIds } of children) {
+        const expected = inheritedWindow(parentIds, layout, (id) => DedupWindow.restore(parents.get(id))).snapshot();
+        const rule = `a new segment lacks the dedup state that \`inheritedWindow\` gives it ${when}`;
+        checkEqual((await store.segment(segmentId))?.window, expected, rule);
+      }
+    }
+  };
+  await checkChildren(`after ${change}`);
+  for (const parentId of parents.keys()) await needed(made.prune, 'prune')(parentId);
+  await checkChildren(`after ${change}, once its parents are pruned`);
 }
 
 async function checkRaceWithSplit(

@@ -9,7 +9,7 @@ import {
   SOURCE_SEGMENT,
   textOf,
 } from './remote-lane.js';
-import { check, checkEqual, needed, type RegisterTest, skip } from './suite/index.js';
+import { check, checkEqual, needed, type RegisterTest, secondSegment, skip } from './suite/index.js';
 
 const NO_FLOORS = 'the remote reports no floors, so a crash around a layout change can store messages twice';
 
@@ -19,7 +19,8 @@ export function testFloors(setup: RemoteSuiteFactory, test: RegisterTest): void 
   it('a merged segment reports the higher watermark of its pruned parents as a floor, until it has reached it', async (made) => {
     const merge = needed(made.merge, 'merge');
     const [left, right] = (await presentLayout(made.remote)).active;
-    if (left === undefined || right === undefined) skip('a merge needs two active segments');
+    secondSegment(made.otherId);
+    check(left !== undefined && right !== undefined, 'the layout has lost a segment');
     const lane = await made.open(left.segmentId);
     await lane.store(['7:5']);
     await lane.close();

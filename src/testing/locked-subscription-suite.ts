@@ -7,6 +7,7 @@ import type { Acknowledgement, BacklogReadOptions, DeliveredEntry, LockedSubscri
 import {
   check,
   checkEqual,
+  needed,
   type RegisterTest,
   rejects,
   type SuiteSetup,
@@ -84,6 +85,7 @@ export function testLockedSubscription(setup: () => Promise<Setup> | Setup, test
       );
       checkEqual(ends.get(id), entries.at(-1)?.position, 'the end of a segment is not the position of its last entry');
     }
+    needed(split, 'split', 'sealed segments');
   });
 
   it('after `cover`, a read with `upTo` returns at least the entries up to those positions', async (topic) => {

@@ -1,5 +1,5 @@
 /** Runs the acceptance suite for `CopyStore` on faulty stores. The suite must fail and name the broken rule. */
-import type { CopyStore } from 'isthmus';
+import { type CopyStore, DedupWindow, inheritedWindow, type Segment } from 'isthmus';
 import type { MemoryTopic } from 'isthmus/adapters/memory';
 import { testCopyStore } from 'isthmus/testing';
 import { expect, it } from 'vitest';
@@ -83,3 +83,40 @@ it.each(['floors', 'incomplete', 'checksums', 'sourceRanges', 'completeTo'])(
     expect(await verdictOf((test) => testCopyStore(dropping, test))).toMatch(/the dedup window of a segment is wrong/);
   },
 );
+
+it('a store that cuts a long dedup window is refused', async () => {
+  const cutting = () => {
+    const setup = copySetup();
+    const store: CopyStore['store'] = (segmentId, entries, window) => {
+      const producers = Object.fromEntries(Object.entries(window.producers).slice(0, 100));
+      return setup.copies.store(segmentId, entries, { ...window, producers });
+    };
+    return { ...setup, copies: { ...setup.copies, store } };
+  };
+  expect(await verdictOf((test) => testCopyStore(cutting, test))).toMatch(/after a write with 150 producers/);
+});
+
+it.each<[string, (segment: Segment) => readonly number[], RegExp]>([
+  ['nothing', () => [], /lacks the dedup state that `inheritedWindow` gives it after a split:/],
+  ['from only one parent of a merge', ({ parentIds }) => parentIds.slice(0, 1), /gives it after a merge:/],
+  ['only while their parents exist', ({ parentIds }) => parentIds, /after a split, once its parents are pruned/],
+])('a store whose new segments inherit %s is refused, although its setup has no `intercept`', async (_, from, rule) => {
+  const forgetful = () => {
+    const topic = newTopic();
+    const setup = copySetup(topic);
+    const isLazy = rule.source.includes('pruned');
+    const segment: CopyStore['segment'] = async (segmentId) => {
+      const [found, listed] = [await setup.copies.segment(segmentId), topic.layout.segments.get(segmentId)];
+      if (found === undefined || listed === undefined || segmentId < 2 || topic.entries(segmentId).length > 0)
+        return found;
+      if (!isLazy && from(listed).length === listed.parentIds.length) return found;
+      const parents = from(listed);
+      const windows = await Promise.all(parents.map(setup.copies.segment));
+      const windowOf = (id: number) => DedupWindow.restore(windows[parents.indexOf(id)]?.window);
+      return { ...found, window: inheritedWindow(parents, topic.layout, windowOf).snapshot() };
+    };
+    const copies = { ...setup.copies, segment };
+    return { ...setup, copies, reopen: () => copies };
+  };
+  expect(await verdictOf((test) => testCopyStore(forgetful, test))).toMatch(rule);
+});

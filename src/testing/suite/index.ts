@@ -1,8 +1,12 @@
 /** Helpers of the acceptance suites: a fresh adapter for each test, waits, and failures that name the broken rule. */
+import { type Lack, lackOfHook, uncheckedOf } from './unchecked.js';
+
+export { lackOfHook, printUnchecked } from './unchecked.js';
 
 /**
  * Registers one test, like `test` of vitest, jest and node. A test that does not apply to your adapter is reported as skipped,
  * with the reason, if the runner passes an object with a method `skip`, as vitest and node do. Otherwise the reason is printed.
+ * After its last test, a suite prints one line that names what it could not check because your setup lacks a hook.
  */
 export type RegisterTest = (name: string, test: (...context: readonly unknown[]) => Promise<void>) => void;
 
@@ -34,21 +38,34 @@ export function checkEqual(found: unknown, expected: unknown, rule: string): voi
   throw Object.assign(new Error(`${rule}: expected ${wanted}, found ${actual}`), { actual, expected: wanted });
 }
 
-class Skipped extends Error {}
+class Skipped extends Error {
+  constructor(
+    reason: string,
+    readonly lack?: Lack,
+  ) {
+    super(reason);
+  }
+}
 
 /** Ends a test that does not apply to the adapter. */
 export function skip(reason: string): never {
   throw new Skipped(reason);
 }
 
-/** Returns an optional hook of an acceptance suite's setup. If the hook is missing, skips the rest of the test. */
-export function needed<Hook>(hook: Hook | undefined, name: string): Hook {
-  return hook ?? skip(`the setup has no \`${name}\`, so the rest of this rule is not tested`);
+/**
+ * Returns an optional hook of an acceptance suite's setup. If the hook is missing, skips the rest of the test, and the suite's last
+ * line names `duty` as unchecked. The common hooks have a default for it; otherwise it is the title of the test.
+ */
+export function needed<Hook>(hook: Hook | undefined, name: string, duty?: string): Hook {
+  if (hook !== undefined && hook !== null) return hook;
+  throw new Skipped(`the setup has no \`${name}\`, so the rest of this rule is not tested`, lackOfHook(name, duty));
 }
 
 /** Returns the id of a second active segment. On a host with one log for each topic, skips the rest of the test. */
 export function secondSegment(segmentId: number | undefined): number {
-  return segmentId ?? skip('the topic has only one active segment, so the rest of this rule is not tested');
+  if (segmentId !== undefined) return segmentId;
+  const lack = { what: 'two active segments', duty: 'rules for several segments' };
+  throw new Skipped('the topic has only one active segment, so the rest of this rule is not tested', lack);
 }
 
 /** The body of a test. If it resolves with `again`, it runs once more with a fresh adapter and the next round number. */
@@ -63,25 +80,33 @@ export function testsOf<Setup extends SuiteSetup>(
   setup: () => Promise<Setup> | Setup,
   test: RegisterTest,
 ): (title: string, work: Work<Setup & { readonly eventually: Eventually }>) => void {
-  return (title, work) =>
+  const unchecked = uncheckedOf(port, setup);
+  return (title, work) => {
+    const ended = unchecked.add(title);
     test(`${port}: ${title}`, async (...[context]) => {
-      let reason: string | undefined;
-      for (let round = 0, isDone = false; !isDone && reason === undefined; round++) {
-        const made = await setup();
-        try {
-          isDone = (await work({ ...made, eventually: eventuallyWithin(made.patienceMs ?? 2_000) }, round)) !== 'again';
-        } catch (error) {
-          if (!(error instanceof Skipped)) throw error;
-          reason = error.message;
-        } finally {
-          await made.teardown?.();
+      let skipped: Skipped | undefined;
+      try {
+        for (let round = 0, isDone = false; !isDone; round++) {
+          const made = await setup();
+          try {
+            const eventually = eventuallyWithin(made.patienceMs ?? 2_000);
+            isDone = (await work({ ...made, eventually }, round)) !== 'again';
+          } finally {
+            await made.teardown?.();
+          }
         }
+      } catch (error) {
+        if (!(error instanceof Skipped)) throw error;
+        skipped = error;
+      } finally {
+        ended(skipped?.lack);
       }
-      if (reason === undefined) return;
+      if (skipped === undefined) return;
       const runner = context as { skip?: (reason: string) => void } | undefined;
-      if (typeof runner?.skip === 'function') runner.skip(reason);
-      else console.warn(`skipped: ${reason}`);
+      if (typeof runner?.skip === 'function') runner.skip(skipped.message);
+      else console.warn(`skipped: ${skipped.message}`);
     });
+  };
 }
 
 /** Checks the condition in a few consecutive turns of the event loop, then every 10 ms. */
