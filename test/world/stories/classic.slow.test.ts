@@ -10,6 +10,8 @@ import { connectTo, failRequests, runCommand } from './command-line.js';
 const ALL = { subscriptions: ['*'], active: 'east' };
 const FILE = { classicTopics: { [TOPIC]: ALL } };
 const DRY_RUN = 'switch --all --from east --to west --dry-run';
+/** An orphan is deleted within this time. */
+const DELETED_SECONDS = 340;
 const linesOf = (program: Supervisor) => program.status().topics.flatMap(({ subscriptions }) => subscriptions);
 const codesOf = (program: Supervisor) => program.status().problems.map(({ code }) => code);
 
@@ -66,6 +68,26 @@ describe('the mirror of a deleted subscription', () => {
     await mirrored(stage);
     await wait(330);
     expect([created, stage.west.subscriptions]).toEqual([1, []]);
+  });
+
+  story('is deleted alone, and the other mirrors of its topic stay', { partitions: 0 }, async (stage) => {
+    const { east, west } = stage;
+    east.partitions[0]?.subscribe('shipping', 'earliest');
+    await mirrored(stage);
+    const other = west.partitions[0]?.subscriptions.get('shipping') ?? expect.unreachable();
+    unsubscribe(east);
+    await wait(DELETED_SECONDS);
+    expect(west.subscriptions).toEqual([]);
+    expect(west.partitions[0]?.subscriptions.get('shipping')).toBe(other);
+  });
+
+  story('stays in all partitions while one partition has the original', {}, async (stage) => {
+    const { east, west } = stage;
+    await mirrored(stage);
+    const before = west.subscriptions;
+    east.partitions[1]?.unsubscribe('billing');
+    await wait(DELETED_SECONDS);
+    expect(west.subscriptions.map((one) => before.indexOf(one))).toEqual([0, 1]);
   });
 
   story('stays as a problem if no process has seen the deletion, until the remedy ends it', {}, async (stage) => {
@@ -198,6 +220,17 @@ story('--lost leaves a subscription whose active cluster is a third one', { hasN
   );
   await wait(30);
   expect(linesOf(program)).toMatchObject([{ from: 'east' }, { from: 'east' }]);
+});
+
+story('--lost holds against a higher term that only the lost cluster has', { partitions: 0 }, async (stage) => {
+  await (await mirrored(stage)).stop();
+  const role = JSON.stringify({ version: 1, cluster: 'east', active: 'east', term: 9 });
+  for (const { stored } of stage.east.partitions)
+    stored.subscriptionProperties = new Map([['billing', { 'isthmus.role': role }]]);
+  await stage.command(`${TOPIC} billing --lost east --to west`);
+  const program = stage.run(ALL);
+  await wait(30);
+  expect(linesOf(program)).toMatchObject([{ from: 'west', to: 'east' }]);
 });
 
 story('a cluster that release 0.6.0 has replaced by itself returns stopped', {}, async ({ east, west, run }) => {

@@ -25,6 +25,16 @@ story('--lost stores the role while consumers run on the standby', async (stage)
   expect([stage.east.backlog(), stage.lines()]).toMatchObject([2, [{ from: 'west', state: 'stopped' }]]);
 });
 
+story('a dry run of --lost stores no role while consumers run on the standby', async (stage) => {
+  await stage.start(NAMED);
+  await stage.east.send(2);
+  await stage.west.consume(2, async () => {
+    expect((await run('switch --all --lost east --to west --dry-run')).said).toContain('west would become');
+    await wait(20);
+  });
+  expect(stage.lines()).toMatchObject([{ from: 'east', to: 'west' }]);
+});
+
 story('--lost stores the role of a subscription that has never had a consumer', async (stage) => {
   await stage.start(NAMED);
   expect(await run('switch --all --lost east --to west')).toMatchObject({
