@@ -13,7 +13,7 @@
  */
 export const THREAD_SOURCE = `
 const { parentPort: port, workerData, receiveMessageOnPort } = require('node:worker_threads');
-const { lmdbFile, path, options, tables, bell, opened, inbox } = workerData;
+const { lmdbFile, path, options, tables, bell, isWriting, isExiting, opened, inbox } = workerData;
 let root, stores;
 
 // lmdb-js prints each failed commit, which the caller gets as an error anyway.
@@ -29,11 +29,23 @@ port.once('message', () => {
   }
   let last = Promise.resolve();
   inbox.on('message', (request) => {
-    last = last.then(() => (request === 'close' ? root.close().then(() => inbox.close()) : write(request)));
+    last = last.then(() => (request === 'close' ? root.close().then(() => inbox.close()) : writeUnlessExiting(request)));
   });
   port.postMessage({ type: 'ready' });
 });
 port.postMessage({ type: 'ready' });
+
+// Each side sets its own flag before it reads the other's. So the host's exit waits for a write, or that write never begins.
+async function writeUnlessExiting(request) {
+  Atomics.store(isWriting, 0, 1);
+  try {
+    if (Atomics.load(isExiting, 0) === 0) await write(request);
+    else port.postMessage({ type: 'refused', message: 'the process exits' });
+  } finally {
+    Atomics.store(isWriting, 0, 0);
+    Atomics.notify(isWriting, 0);
+  }
+}
 
 async function write(request) {
   // A process that has died during a read would keep LMDB from reusing any page.
@@ -65,7 +77,7 @@ function nextRequest(waitMs) {
     const rings = Atomics.load(bell, 0);
     const received = receiveMessageOnPort(inbox);
     if (received !== undefined) return received.message;
-    if (Atomics.wait(bell, 0, rings, waitMs) === 'timed-out') return undefined;
+    if (Atomics.load(isExiting, 0) === 1 || Atomics.wait(bell, 0, rings, waitMs) === 'timed-out') return undefined;
   }
 }
 

@@ -36,16 +36,18 @@ export async function startThread(
   const lmdbFile = resolveModule('lmdb');
   // Requests have a channel of their own, because Deno cannot read the port of a thread synchronously.
   const { port1: requests, port2: inbox } = new MessageChannel();
-  const [bell, opened] = [sharedNumber(), sharedNumber()];
+  const signals = { bell: sharedNumber(), isWriting: sharedNumber(), isExiting: sharedNumber() };
+  const opened = sharedNumber();
   const tables = all.map((table) => ({ name: table.name, options: table.options }));
   const worker = startWorker(THREAD_SOURCE, {
     eval: true,
-    workerData: { lmdbFile, path, options, tables, bell, opened, inbox },
+    workerData: { lmdbFile, path, options, tables, ...signals, opened, inbox },
     transferList: [inbox],
   });
   let answer = (_: Reply): void => undefined;
   let end: Reply | undefined;
   const fail = (message: string) => {
+    unwatch(signals);
     end ??= { type: 'failed', message };
     answer(end);
   };
@@ -68,6 +70,7 @@ export async function startThread(
   // Block until the thread has opened the folder, because an exit at that moment would crash or hang in lmdb-js.
   Atomics.wait(opened, 0, 0);
   await ready();
+  watch(signals);
 
   return {
     async write({ id, holdMs, draft }) {
@@ -77,18 +80,53 @@ export async function startThread(
       } catch (error) {
         return { type: 'refused', message: messageOf(error) };
       }
-      Atomics.add(bell, 0, 1);
-      Atomics.notify(bell, 0);
+      ring(signals.bell);
       return nextReply();
     },
     async close() {
       requests.postMessage('close');
       await nextReply();
+      unwatch(signals);
     },
   };
 }
 
 const sharedNumber = () => new Int32Array(new SharedArrayBuffer(4));
+
+function ring(bell: Int32Array): void {
+  Atomics.add(bell, 0, 1);
+  Atomics.notify(bell, 0);
+}
+
+/** The memory that a thread shares with its host. */
+type Signals = Readonly<Record<'bell' | 'isWriting' | 'isExiting', Int32Array>>;
+
+/** The longest time by which all folders together delay an exit. */
+const EXIT_WAIT_MS = 2_000;
+const openThreads = new Set<Signals>();
+
+function watch(signals: Signals): void {
+  if (openThreads.size === 0) process.on('exit', finishCommits);
+  openThreads.add(signals);
+}
+
+function unwatch(signals: Signals): void {
+  if (openThreads.delete(signals) && openThreads.size === 0) process.off('exit', finishCommits);
+}
+
+/**
+ * Lets the commits under way end before Node stops their threads. If Node stops a thread in the callback of a transaction, the
+ * call gives no result. `write_progress` in `writer.cpp` of lmdb 3.5.9 still reads its uninitialised `result`, which on Node 26
+ * can end the process with a segmentation fault. Remove this listener once the oldest supported lmdb checks the status of that call.
+ */
+function finishCommits(): void {
+  for (const { isExiting, bell } of openThreads) {
+    Atomics.store(isExiting, 0, 1);
+    ring(bell);
+  }
+  const endMs = performance.now() + EXIT_WAIT_MS;
+  for (const { isWriting } of openThreads) Atomics.wait(isWriting, 0, 1, Math.max(0, endMs - performance.now()));
+}
 
 /**
  * Lists the table, the key and the value of each change. Binary values go into one buffer, and the list has their length, because

@@ -39,6 +39,8 @@ const ENDINGS: Readonly<Record<string, (writer: Writer) => unknown>> = {
   },
   'is killed': (writer) =>
     keepWriting(writer, (n) => n === 20 && setTimeout(() => process.kill(process.pid, 'SIGKILL'), 1)),
+  'exits at a random moment': (writer) =>
+    keepWriting(writer, (n) => n === 5 && setTimeout(() => process.exit(3), Math.random() * 10)),
   'terminates its worker': (writer) => keepWriting(writer, (n) => n === 20 && parentPort?.postMessage('now')),
   'exits during a large write': ({ close }) =>
     close().then(async () => {

@@ -127,3 +127,16 @@ it.skipIf(process.platform === 'win32')('large writes on a full disk do not cras
   const { end, stderr } = await start('lmdbStorage', ending, newFolder(), { before: 'ulimit -f 100000;' }).ended;
   expect([end, stderr]).toEqual([0, expect.stringContaining('File too large')]);
 });
+
+// Without the exit listener, some of these exits crash on Node 26.
+it.skipIf(process.platform === 'win32')(
+  'each of 40 exits between and during writes has its own exit code',
+  async () => {
+    for (let run = 0; run < 40; run++) {
+      const folder = newFolder();
+      const { end, confirmed } = await start('lmdbStorage', 'exits at a random moment', folder).ended;
+      expect(end).toBe(3);
+      expect([confirmed, confirmed + 1]).toContain(await storedIn('lmdbStorage', folder));
+    }
+  },
+);
