@@ -5,7 +5,7 @@
  * entry id and, for a part of a divided batch, the part index. A `DedupWindow` remembers the last stored position of each producer
  * key. `testDedupKeys` of `isthmus/testing` checks the laws.
  *
- * {@includeCode ../../examples/modules/dedup-keys.ts}
+ * {@includeCode ../../../examples/modules/dedup-keys.ts}
  *
  * @packageDocumentation
  */

@@ -5,7 +5,7 @@
  * makes both checks on hashes, for any format. For Pulsar's entries, `choosePath` reads the hashes from the metadata, and `restamp`
  * writes the copy. `isthmus/re-batcher` divides a batch that does not fit. `testFitChecks` of `isthmus/testing` checks the laws.
  *
- * {@includeCode ../../examples/modules/fit-checks.ts}
+ * {@includeCode ../../../examples/modules/fit-checks.ts}
  *
  * @packageDocumentation
  */

@@ -5,7 +5,7 @@
  * join is commutative, associative and idempotent, so clusters reach the same shape without a leader. `testJoinLattice` of
  * `isthmus/testing` checks these laws.
  *
- * {@includeCode ../../examples/modules/join-lattice.ts}
+ * {@includeCode ../../../examples/modules/join-lattice.ts}
  *
  * @packageDocumentation
  */

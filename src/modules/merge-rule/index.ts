@@ -5,7 +5,7 @@
  * two segments only if they are siblings and no cluster needs their boundary. `testMergeRule` of `isthmus/testing` checks these
  * laws.
  *
- * {@includeCode ../../examples/modules/merge-rule.ts}
+ * {@includeCode ../../../examples/modules/merge-rule.ts}
  *
  * @packageDocumentation
  */

@@ -5,7 +5,7 @@
  * batch and layout always give the same parts, and each part has an index, by which `isthmus/dedup-keys` recognises it. For
  * Pulsar's entries, `rebatch` also opens the batch and writes the parts. `testReBatcher` of `isthmus/testing` checks the laws.
  *
- * {@includeCode ../../examples/modules/re-batcher.ts}
+ * {@includeCode ../../../examples/modules/re-batcher.ts}
  *
  * @packageDocumentation
  */
