@@ -16,10 +16,10 @@ const LIMITS = {
   're-batcher': 40,
   'dedup-keys': 12,
   'merge-rule': 14,
-  forwarding: 22,
+  forwarding: 40,
 };
 /** The same with gzip, where the manual states it. */
-const GZIP_LIMITS = { forwarding: 8 };
+const GZIP_LIMITS = { forwarding: 12 };
 
 const project = resolve(process.argv[2]);
 cpSync(join(project, 'node_modules/isthmus/examples/modules'), join(project, 'modules'), { recursive: true });

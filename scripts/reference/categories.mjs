@@ -9,7 +9,7 @@ export const MAIN = {
   'isthmus/re-batcher': words('planParts rebatch Part'),
   'isthmus/dedup-keys': words('producerKey SourcePosition DedupWindow'),
   'isthmus/merge-rule': words('nextShape ColdMarks'),
-  'isthmus/forwarding': words('forwardLog admitSpan createForwarder Destination admitOffer inheritWindows'),
+  'isthmus/forwarding': words('forwardTopic admitSpans forwardLog admitSpan createForwarder admitOffer inheritWindows'),
   isthmus: words('createSupervisor Supervisor BrokerStorage createReplicator createLayoutController IsthmusError'),
   'isthmus/core': words('createLayout writeEntry readEntry hashKey SegmentReplicator'),
   'isthmus/adapters/storage': words('openBroker Broker BrokerTopic Producer Consumer'),

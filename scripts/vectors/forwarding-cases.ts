@@ -82,7 +82,7 @@ export const FORWARDING: Inputs = {
     'an end before the start': span(undefined, { upTo: '8' }),
     'a position that is no text': span(undefined, { after: 9 }),
     'falling positions in an overlap': span('[2,[0,65535,"11"]]', { records: records.toReversed() }),
-    'a later format': span('[3]'),
+    'a later format': span('[4]'),
   },
   inheritWindows: {
     'a split': { windows: [windowOf('[1,[0,65535,7]]'), windowOf('[2,[0,65535,"7"]]', 5, 'b')], range: UPPER },

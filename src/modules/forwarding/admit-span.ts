@@ -1,9 +1,9 @@
 /** The storing side: decides whether a span follows what a segment has, and which of its records are new. */
-import { contains, type HashRange, overlaps } from '../ring/index.js';
+import { checkRange, contains, type HashRange, overlaps } from '../ring/index.js';
 import { checkedFloors } from './admit.js';
 import { checkFunctions, clipped, placeOf, refuse } from './batch.js';
-import { checkPosition, checkRising, earlier, isPositionText, later, type SpanOffer } from './span.js';
-import { type Floor, formatFloors, isOfSpan, joined, type SourceWindow } from './window.js';
+import { checkPosition, checkRising, earlier, isPositionText, later, type SpanAnswer, type SpanOffer } from './span.js';
+import { type Floor, floorsOf, formatFloors, isOfSpan, joined, type SourceWindow } from './window.js';
 
 /**
  * Decides which records of a span are new. Call it inside the transaction that stores them, after you have locked the segment and
@@ -40,21 +40,38 @@ export function admitSpan<Item, Whole extends Iterable<Item> = readonly Item[]>(
   readonly records: Whole | readonly Item[] | undefined;
   /** Replaces the window of this source in this segment, in the transaction of the records. Write it also if there are none. */
   readonly window: SourceWindow;
-  /** Plain JSON; return it after the commit. The segment has all its records up to `has`. If that is before `upTo`, it has found a gap. */
-  readonly answer: { readonly has: string } | 'unknownSource';
+  /** Plain JSON; return it after the commit. */
+  readonly answer:
+    | {
+        /** The segment has all its records up to here. If that is before `upTo`, it has found a gap. */
+        readonly has: string;
+        /**
+         * Why the segment has no window for this offer: a parent has not ended, or a question has met the window of another number
+         * of partitions. In that case, `has` and `partitions` are those of that window.
+         */
+        readonly lacks?: 'parents' | 'partitions';
+        readonly partitions?: number | undefined;
+      }
+    | 'unknownSource';
 } {
+  return admitWith(offer, window, host);
+}
+
+/** `admitSpan`, which also sees the windows of the parents. */
+export function admitWith<Item, Whole extends Iterable<Item>>(
+  offer: SpanOffer<Item, Whole>,
+  window: SourceWindow | undefined | null,
+  host: Parameters<typeof admitSpan<Item>>[2],
+  windows?: ReadonlyMap<string, SourceWindow>,
+): ReturnType<typeof admitSpan<Item, Whole>> {
   const stored = checkedFloors(offer, window, host);
   checkFunctions('host', host, 'positionOf');
-  const { source, range, partitions, isFirst } = offer;
+  const { source, range, partitions, isFirst, isQuestion } = offer;
   const after = parsed('after', offer.after);
   const upTo = checkPosition('upTo', parsed('upTo', offer.upTo), after);
   if (typeof isFirst !== 'boolean') refuse('isFirst', isFirst, 'must be true or false');
   const seenAtMs = Math.max(host.nowMs, window?.seenAtMs ?? 0);
-  const result = (
-    answer: { has: string } | 'unknownSource',
-    floors: readonly Floor[],
-    records?: Whole | readonly Item[],
-  ) => ({
+  const result = (answer: SpanAnswer, floors: readonly Floor[], records?: Whole | readonly Item[]) => ({
     records: Array.isArray(records) && records.length === 0 ? undefined : records,
     window: { source, floors: formatFloors(floors), seenAtMs },
     answer,
@@ -63,20 +80,27 @@ export function admitSpan<Item, Whole extends Iterable<Item> = readonly Item[]>(
   // Numbers of batches say nothing about positions, and a partition has other keys after partitions were added.
   const known = stored.filter((floor) => isOfSpan(floor) && floor.partitions === partitions);
   const unknown = without(range, known);
-  if (unknown.length > 0 && !isFirst) return result('unknownSource', stored);
-  const floorOf = ({ start, end }: HashRange, position: bigint) => ({ start, end, position, partitions });
-  const own = unknown.map((part) => floorOf(part, after));
+  if (unknown.length > 0) {
+    const old = stored.filter((floor) => isOfSpan(floor) && floor.partitions !== partitions);
+    if (isQuestion && old.length > 0)
+      return result({ has: `${lowestOf(old)}`, lacks: 'partitions', partitions: old[0]?.partitions }, stored);
+    if (!haveEnded(offer, unknown, windows)) return result({ has: '-1', lacks: 'parents' }, stored);
+    if (!isFirst) return result('unknownSource', stored);
+  }
+  const own: Floor[] = unknown.map((part) => ({ ...part, position: after, partitions, hasEnded: false }));
   const others: Floor[] = [];
   for (const floor of known) {
-    const position = BigInt(floor.position);
-    if (overlaps(floor, range)) own.push(floorOf(clipped(floor, range), position));
-    for (const part of without(floor, [range])) others.push(floorOf(part, position));
+    if (overlaps(floor, range)) own.push({ ...floor, ...clipped(floor, range) });
+    for (const part of without(floor, [range])) others.push({ ...floor, ...part });
   }
-  const has = own.map(({ position }) => position).reduce(earlier);
-  if (has < after) return result({ has: `${has}` }, joined([...others, ...own]));
+  const has = lowestOf(own);
+  if (has < after || isQuestion) return result({ has: `${has}` }, joined([...others, ...own]));
 
   const answer = { has: `${later(has, upTo)}` };
-  const raised = joined([...others, ...own.map((floor) => floorOf(floor, later(floor.position, upTo)))]);
+  const hasEnded = offer.ended === true;
+  const raise = (floor: Floor) =>
+    floor.position < upTo || (hasEnded && floor.position === upTo) ? { ...floor, position: upTo, hasEnded } : floor;
+  const raised = joined([...others, ...own.map(raise)]);
   if (has >= upTo) return result(answer, raised);
   if (own.every(({ position }) => position === after)) return result(answer, raised, offer.records);
   const records = Array.from<Item>(offer.records);
@@ -88,6 +112,25 @@ export function admitSpan<Item, Whole extends Iterable<Item> = readonly Item[]>(
   };
   return result(answer, raised, records.filter(isNew));
 }
+
+/**
+ * True if the window of each parent has ended wherever it shares one of these ranges. The check is in the transaction that opens the
+ * child's window. So that window proves that all ancestors are complete there, and each backup keeps the proof.
+ */
+function haveEnded(
+  { parents = [], partitions }: Pick<SpanOffer<unknown>, 'parents' | 'partitions'>,
+  ranges: readonly HashRange[],
+  windows: ReadonlyMap<string, SourceWindow> | undefined,
+): boolean {
+  return parents.every(({ source, range }) => {
+    checkRange(range, 'the range of a parent', 'invalidArgument');
+    const window = windows?.get(source);
+    const ended = window ? floorsOf(window).filter((floor) => floor.hasEnded && floor.partitions === partitions) : [];
+    return without(range, ended).every((open) => !ranges.some((one) => overlaps(one, open)));
+  });
+}
+
+const lowestOf = (floors: readonly Floor[]) => floors.map(({ position }) => BigInt(position)).reduce(earlier);
 
 function parsed(name: string, text: unknown): bigint {
   return isPositionText(text) ? BigInt(text) : refuse(name, text, 'must be a position as decimal text');

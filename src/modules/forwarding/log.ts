@@ -31,13 +31,23 @@ export interface SourceLog<Item, Whole extends Iterable<Item> = readonly Item[]>
         readonly upTo?: number | bigint | undefined;
         /** True if no record is to follow, as at the end of a sealed shard. */
         readonly ended?: boolean | undefined;
+        /** True if the log has lost its end, and no longer has the position `after`. That stops the source with `ahead`. */
+        readonly wentBack?: boolean | undefined;
       }
     | 'trimmed'
   >;
   /** Gets the position up to which the destination has all records, about once a second. After a restore, it falls. */
   saveCursor(position: bigint): Promise<unknown> | unknown;
-  /** The highest position that the log has given out, or -1. Without it, a log that was restored or recreated goes unnoticed. */
+  /**
+   * The highest position that the log has given out, or -1. Without it, a log that was restored or recreated goes unnoticed, and so
+   * does a reader that does not get on.
+   */
   lastPosition?(): Promise<number | bigint>;
+  /**
+   * The position of the earliest record that the log still has, or of its next one if it is empty. With it, a new source begins at
+   * that record, unless `startAfter` is later.
+   */
+  firstPosition?(): Promise<number | bigint>;
 }
 
 /** The store to which logs are forwarded. `testSpanStore` of `isthmus/testing` checks yours. */

@@ -1,75 +1,112 @@
 /**
- * The time, the waits and the end of one `forwardLog`. After the end, no wait resolves, so each task stops where it is. Time passes in
- * short ticks, because a long timer would keep the host's process alive after the end.
+ * The time, the calls and the end of a loop, or of one shard in it. After the end, no wait resolves, so each task stops where it is.
+ * Time passes in short ticks, because a long timer would keep the host's process alive after the end.
  */
+import { backoffMs, withJitter } from '../backoff.js';
 import { messageOf, show } from '../errors.js';
-import { refuse } from './batch.js';
+import { hashKey } from '../ring/index.js';
+import { checkFunctions, refuse } from './batch.js';
+import type { Facts, ForwardingReport } from './report.js';
 
 export const TICK_MS = 100;
-const MAX_BACKOFF_MS = 5_000;
 /** A call without an answer is reported after this time, and again after each such time. Only the host can cancel it. */
-const OVERDUE_MS = 60_000;
+export const OVERDUE_MS = 60_000;
+const BACKOFF = { initialMs: TICK_MS, maxMs: 5_000 };
 
-interface Host {
+export interface Host {
   readonly wait: (ms: number) => Promise<unknown>;
-  readonly onError: (error: Error) => void;
+  readonly onError: (report: ForwardingReport) => void;
   readonly signal?: { readonly aborted: boolean } | undefined;
 }
 
-type Aborted = { readonly type: 'aborted' };
+export type Outcome<Value> = { readonly value: Value } | { readonly cause: unknown };
 
-export class Run<Result> {
-  readonly result: Promise<Result | Aborted>;
+export function checkHost(options: Host): void {
+  checkFunctions('options', options, 'wait', 'onError');
+  const { signal } = options;
+  if (signal !== undefined && typeof signal?.aborted !== 'boolean') refuse('signal', signal, 'must be an AbortSignal');
+}
+
+export class Run {
+  /** Resolves at the end of this run, and rejects if a task of the whole loop has thrown. */
+  readonly done: Promise<void>;
+  /** The run of the whole loop. It alone has the time, the sleepers and the calls. */
+  readonly #root: Run;
+  readonly #sleepers = new Set<{ readonly run: Run; readonly untilMs: number; readonly wake: () => void }>();
+  readonly #calls = new Set<{
+    readonly run: Run;
+    readonly name: string;
+    readonly facts: Facts | undefined;
+    readonly sinceMs: number;
+  }>();
   #nowMs = 0;
   #hasEnded = false;
-  #settle: (result: Result | Aborted | Promise<never>) => void = () => undefined;
-  readonly #sleepers = new Set<{ readonly untilMs: number; readonly wake: () => void }>();
-  readonly #calls = new Set<{ readonly name: string; readonly sinceMs: number }>();
+  #stopped: ForwardingReport | undefined;
+  #settle: (failure?: Promise<never>) => void = () => undefined;
 
   constructor(
-    private readonly source: string,
-    private readonly options: Host,
+    readonly host: Host,
+    private readonly source?: string,
+    root?: Run,
   ) {
-    this.result = new Promise((resolve) => {
+    this.#root = root ?? this;
+    this.done = new Promise((resolve) => {
       this.#settle = resolve;
     });
-    this.start(() => this.#tick());
+  }
+
+  get nowMs(): number {
+    return this.#root.#nowMs;
   }
 
   get isOver(): boolean {
-    return this.#hasEnded || this.options.signal?.aborted === true;
+    return this.#hasEnded || this.#root.#hasEnded || this.host.signal?.aborted === true;
   }
 
-  /** Starts a task. If it throws, the run rejects. */
+  /** The report of the stop that has ended this run. */
+  get stopped(): ForwardingReport | undefined {
+    return this.#stopped;
+  }
+
+  /** Starts a task. If it throws, the run of a shard stops, and that of a whole loop rejects. */
   start(task: () => Promise<unknown>): void {
-    task().catch((error: unknown) => {
-      // A `wait` of the host may reject when its signal aborts.
-      this.#settle(this.isOver ? { type: 'aborted' } : Promise.reject(error));
-      this.#hasEnded = true;
-    });
+    task().catch((error: unknown) => this.#fail(error));
   }
 
-  end(result: Result | Aborted, problem?: string): void {
-    if (problem !== undefined) this.report(problem);
+  end(): void {
     this.#hasEnded = true;
-    this.#settle(result);
+    this.#settle();
   }
 
-  report(problem: string, failure?: { readonly cause: unknown }): void {
-    const text = `forwarding ${show(this.source)}: ${problem}${failure ? `: ${messageOf(failure.cause)}` : ''}`;
-    if (!this.isOver) this.options.onError(new Error(text, failure));
+  stop(code: ForwardingReport['code'], problem: string, facts: Facts): void {
+    this.#stopped = this.report(code, problem, facts);
+    this.end();
+  }
+
+  report(code: ForwardingReport['code'], problem: string, facts: Facts = {}): ForwardingReport {
+    const { source } = this;
+    const name = source === undefined ? 'a topic' : show(source);
+    const text = `forwarding ${name}: ${problem}${'cause' in facts ? `: ${messageOf(facts.cause)}` : ''}`;
+    const report = Object.assign(new Error(text, facts), { code, source }, facts);
+    try {
+      if (!this.isOver) this.host.onError(report);
+    } catch (error) {
+      this.#root.#fail(error);
+    }
+    return report;
   }
 
   /** Calls the host, and returns a failure as a value. */
-  call<Value>(name: string, work: () => Value | Promise<Value>): Promise<{ value: Value } | { cause: unknown }> {
+  call<Value>(name: string, work: () => Value | Promise<Value>, facts?: Facts): Promise<Outcome<Value>> {
     return new Promise((resolve) => {
       if (this.isOver) return;
-      const call = { name, sinceMs: this.#nowMs };
-      const done = (outcome: { value: Value } | { cause: unknown }) => {
-        this.#calls.delete(call);
+      const calls = this.#root.#calls;
+      const call = { run: this, name, facts, sinceMs: this.nowMs };
+      const done = (outcome: Outcome<Value>) => {
+        calls.delete(call);
         if (!this.isOver) resolve(outcome);
       };
-      this.#calls.add(call);
+      calls.add(call);
       try {
         Promise.resolve(work()).then(
           (value) => done({ value }),
@@ -82,40 +119,69 @@ export class Run<Result> {
   }
 
   /** Calls the host until it succeeds. */
-  async insist<Value>(name: string, work: () => Value | Promise<Value>): Promise<Value> {
+  async insist<Value>(name: string, work: () => Value | Promise<Value>, facts?: Facts): Promise<Value> {
     for (let failures = 1; ; failures++) {
-      const outcome = await this.call(name, work);
+      const outcome = await this.call(name, work, facts);
       if ('value' in outcome) return outcome.value;
-      this.report(`${name} has failed`, outcome);
+      this.report('callFailed', `${name} has failed`, { ...facts, ...outcome });
       await this.backOff(failures);
     }
   }
 
+  /** The jitter is a hash, because this code has no random source. It differs between sources, and between attempts. */
   backOff(failures: number): Promise<void> {
-    return this.sleep(Math.min(MAX_BACKOFF_MS, TICK_MS * 2 ** (failures - 1)));
+    const random = hashKey(`${this.source} ${this.nowMs}`) / 2 ** 32;
+    return this.sleep(withJitter(backoffMs(BACKOFF, failures - 1), random));
   }
 
   sleep(ms: number): Promise<void> {
-    return new Promise((wake) => this.#sleepers.add({ untilMs: this.#nowMs + ms, wake }));
+    return new Promise((wake) => this.#root.#sleepers.add({ run: this, untilMs: this.nowMs + ms, wake }));
   }
 
-  async #tick(): Promise<void> {
-    const { wait } = this.options;
-    while (!this.isOver) {
-      for (const sleeper of this.#sleepers) {
-        if (sleeper.untilMs > this.#nowMs) continue;
-        this.#sleepers.delete(sleeper);
-        sleeper.wake();
+  /** Repeats some work. All shards of a topic do it in the same tick, so that they share their transactions. */
+  every(ms: number, work: () => Promise<void>): void {
+    this.start(async () => {
+      for (;;) await this.sleep(ms - (this.nowMs % ms)).then(work);
+    });
+  }
+
+  /** Lets time pass until the end. Call it once, on the run of the whole loop. */
+  keepTime(): void {
+    const { wait } = this.host;
+    this.start(async () => {
+      while (!this.isOver) {
+        this.#tick();
+        const waiting = wait(TICK_MS);
+        if (typeof waiting?.then !== 'function') refuse('the result of options.wait', waiting, 'must be a promise');
+        await waiting;
+        this.#nowMs += TICK_MS;
       }
-      const [oldest] = this.#calls;
-      const waitedMs = this.#nowMs - (oldest?.sinceMs ?? this.#nowMs);
-      if (waitedMs > 0 && waitedMs % OVERDUE_MS === 0)
-        this.report(`${oldest?.name} has not answered for ${waitedMs / 1000} s`);
-      const waiting = wait(TICK_MS);
-      if (typeof waiting?.then !== 'function') refuse('the result of options.wait', waiting, 'must be a promise');
-      await waiting;
-      this.#nowMs += TICK_MS;
+      this.end();
+    });
+  }
+
+  #tick(): void {
+    for (const sleeper of this.#sleepers) {
+      if (sleeper.untilMs > this.#nowMs) continue;
+      this.#sleepers.delete(sleeper);
+      if (!sleeper.run.isOver) sleeper.wake();
     }
-    this.end({ type: 'aborted' });
+    // Each run reports only its oldest call.
+    const seen = new Set<Run>();
+    for (const { run, name, facts, sinceMs } of this.#calls) {
+      const waitedMs = this.#nowMs - sinceMs;
+      if (waitedMs < OVERDUE_MS) break;
+      if (!seen.has(run) && waitedMs % OVERDUE_MS === 0)
+        run.report('callOverdue', `${name} has not answered for ${waitedMs / 1000} s`, facts);
+      seen.add(run);
+    }
+  }
+
+  #fail(error: unknown): void {
+    // A `wait` of the host may reject when its signal aborts.
+    if (this.isOver) return this.end();
+    if (this !== this.#root) return this.stop('invalid', 'the shard is stopped', { cause: error });
+    this.#settle(Promise.reject(error));
+    this.end();
   }
 }

@@ -21,9 +21,20 @@ export interface SpanOffer<Item, Whole extends Iterable<Item> = readonly Item[]>
   readonly upTo: string;
   /** If true, a segment that does not know the source begins at `after`. */
   readonly isFirst: boolean;
+  /** If true, the offer only asks what the segment has. It has no records, and opens no window. */
+  readonly isQuestion?: boolean | undefined;
+  /** The window of this source opens only if that of each parent has ended, in the part of `range` that the two share. */
+  readonly parents?: readonly { readonly source: string; readonly range: HashRange }[] | undefined;
+  /** If true, the log ends at `upTo`, and the window keeps that. */
+  readonly ended?: boolean | undefined;
   /** It can be empty. Such an offer must be stored like any other. */
   readonly records: Whole | readonly Item[];
 }
+
+/** The `answer` of `admitSpan`. */
+export type SpanAnswer =
+  | { readonly has: string; readonly lacks?: 'parents' | 'partitions'; readonly partitions?: number | undefined }
+  | 'unknownSource';
 
 export function isPositionText(text: unknown): text is string {
   return typeof text === 'string' && /^(-1|0|[1-9]\d*)$/.test(text);

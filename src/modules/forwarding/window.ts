@@ -22,20 +22,25 @@ export interface Floor extends HashRange {
   readonly position: Position;
   /** The number of partitions that the range refers to; undefined for a range of hashes. */
   readonly partitions?: number | undefined;
+  /** True if the log ends at `position`. */
+  readonly hasEnded?: boolean;
 }
 
-/** The formats. Numbered batches keep the first, so that earlier releases can share their windows. */
+/** The formats. A window has the first that can express it, so that earlier releases can share most windows. */
 const NUMBERED = 1;
 const SPANS = 2;
+const ENDS = 3;
+/** In the third format, this follows the position of a floor whose log has ended. */
+const ENDED = ' ended';
 
 export const isOfSpan = ({ position }: Floor): boolean => typeof position === 'bigint';
 
 export function formatFloors(floors: readonly Floor[]): string {
-  const version = floors.every(isOfSpan) ? SPANS : NUMBERED;
-  const quote = version === SPANS ? '"' : '';
+  const version = floors.some(({ hasEnded }) => hasEnded) ? ENDS : floors.every(isOfSpan) ? SPANS : NUMBERED;
+  const quote = version === NUMBERED ? '' : '"';
   let text = `[${version}`;
-  for (const { start, end, position, partitions } of floors)
-    text += `,[${start},${end},${quote}${position}${quote}${partitions ? `,${partitions}` : ''}]`;
+  for (const { start, end, position, partitions, hasEnded } of floors)
+    text += `,[${start},${end},${quote}${position}${hasEnded ? ENDED : ''}${quote}${partitions ? `,${partitions}` : ''}]`;
   return `${text}]`;
 }
 
@@ -53,17 +58,20 @@ export function floorsOf(window: SourceWindow): Floor[] {
     throw malformed();
   }
   if (!Array.isArray(json)) throw malformed();
-  checkVersion('a window of forwarding', json[0], SPANS);
-  const hasSpans = json[0] === SPANS;
+  checkVersion('a window of forwarding', json[0], ENDS);
+  const hasSpans = json[0] >= SPANS;
+  const hasEnds = json[0] === ENDS;
   if (json.length < 2 && !hasSpans) throw malformed();
   checkInteger('seenAtMs of a window', window.seenAtMs, 0, undefined, 'invalidState');
   return json.slice(1).map((item: unknown) => {
     if (!Array.isArray(item)) throw malformed();
-    const [start, end, position, partitions] = item as [number, number, number, number?];
-    const isPosition = hasSpans ? isPositionText(position) : Number.isSafeInteger(position) && position >= 0;
+    const [start, end, text, partitions] = item as [number, number, number | string, number?];
+    const hasEnded = hasEnds && `${text}`.endsWith(ENDED);
+    const position = hasEnded ? `${text}`.slice(0, -ENDED.length) : text;
+    const isPosition = hasSpans ? isPositionText(position) : Number.isSafeInteger(position) && Number(position) >= 0;
     const isCount = partitions === undefined || (Number.isSafeInteger(partitions) && partitions > end);
     if (!isRange({ start, end }) || !isPosition || !isCount) throw malformed();
-    return { start, end, position: hasSpans ? BigInt(position) : position, partitions };
+    return { start, end, position: hasSpans ? BigInt(position) : Number(position), partitions, hasEnded };
   });
 }
 
@@ -111,7 +119,8 @@ export function joined(floors: readonly Floor[]): readonly Floor[] {
     (a, b) => Number(a.position > b.position) - Number(a.position < b.position) || a.start - b.start,
   )) {
     const last = result.at(-1);
-    if (last?.position !== floor.position || floor.start > last.end + 1) result.push(floor);
+    if (last?.position !== floor.position || last.hasEnded !== floor.hasEnded || floor.start > last.end + 1)
+      result.push(floor);
     else result[result.length - 1] = { ...last, end: Math.max(last.end, floor.end) };
   }
   return result;

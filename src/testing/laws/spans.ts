@@ -55,7 +55,14 @@ export function spanLaws(tested: Forwarding, law: Law, { cut, hashes, fault }: I
     async (input) => {
       const store = new Store(tested, input.cut);
       store.base = input.base;
-      store.faults = [...input.faults];
+      // The faults begin with the first records, because a start alone takes several offers for each segment.
+      const storeSpan = store.storeSpan.bind(store);
+      let faults = input.faults;
+      store.storeSpan = (offer) => {
+        if (offer.records.length > 0) store.faults.push(...faults);
+        if (offer.records.length > 0) faults = [];
+        return storeSpan(offer);
+      };
       const sourceRange = input.hasRange ? { start: 0x4000, end: 0xbfff } : FULL_RANGE;
       const records = recordsOf(input.hashes.filter((hash) => hash === undefined || contains(sourceRange, hash)));
       const skipped: Item[] = [];

@@ -6,6 +6,7 @@ import { type Order, OrderStore } from '../../support/forwarding-store.js';
 import { VirtualTime } from '../../support/virtual-time.js';
 
 const orderOf = (id: number) => ({ key: `k${id % 997}`, id });
+const isOpener = ({ isFirst, isQuestion }: SpanOffer<Order>) => isFirst || isQuestion;
 const never = () => new Promise<never>(() => undefined);
 
 /** A log with the positions 0 to `length` - 1, which is read ten records at a time. */
@@ -98,7 +99,7 @@ describe('forwardLog', () => {
     void start();
     await pass(2_000);
     expectAll();
-    expect(storeSpan.mock.calls.length - 256).toBeLessThanOrEqual(300 * 11);
+    expect(storeSpan.mock.calls.filter(([offer]) => !isOpener(offer)).length).toBeLessThanOrEqual(300 * 11);
     expect(cursors.at(-1)).toBeGreaterThanOrEqual(3_000 - 2_560);
     await pass(10_000);
     expect(cursors.at(-1)).toBe(2_999n);
@@ -106,7 +107,7 @@ describe('forwardLog', () => {
 
   it('reads only up to its limit while one segment is down, and retries with one offer at a time', async () => {
     const { start, pass, storeSpan, write, read, errors, expectAll } = worldOf(2, 5_000);
-    const isDown = (offer: SpanOffer<Order>) => offer.segmentId === 1 && !offer.isFirst;
+    const isDown = (offer: SpanOffer<Order>) => offer.segmentId === 1 && !isOpener(offer);
     storeSpan.mockImplementation((offer) => (isDown(offer) ? Promise.reject(new Error('down')) : write(offer)));
     void start({}, { maxBytesInFlight: 100_000 });
     await pass(60_000);
@@ -146,7 +147,7 @@ describe('forwardLog', () => {
     void start({}, { maxJoinedBytes: 1e6 });
     await pass(100);
     expectAll();
-    expect(storeSpan.mock.calls.filter(([{ isFirst }]) => !isFirst)).toHaveLength(partitions * offers);
+    expect(storeSpan.mock.calls.filter(([offer]) => !isOpener(offer))).toHaveLength(partitions * offers);
   });
 
   it('shares a call of layout among logs, and goes on while the layout cannot be read', async () => {

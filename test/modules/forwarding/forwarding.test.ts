@@ -232,7 +232,7 @@ describe('a window', () => {
 
   it.each<[object, RegExp]>([
     [{ source: 'b' }, /must be that of the source "a"/],
-    [{ floors: '[3]' }, /A later version of isthmus wrote it/],
+    [{ floors: '[4]' }, /A later version of isthmus wrote it/],
     [{ seenAtMs: '9' }, /seenAtMs of a window is "9"/],
     ...[
       '',

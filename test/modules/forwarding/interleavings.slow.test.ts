@@ -6,7 +6,8 @@ import { admitSpan, type HashRange, inheritWindows, type SourceWindow } from 'is
 import { expect, it } from 'vitest';
 import type { Lane, Span } from '../../../src/modules/forwarding/lane.js';
 import { Pipeline } from '../../../src/modules/forwarding/pipeline.js';
-import { targetsOf } from '../../../src/modules/forwarding/targets.js';
+import { openerOf, routeOf } from '../../../src/modules/forwarding/route.js';
+import { type Target, targetsOf } from '../../../src/modules/forwarding/targets.js';
 
 /** A record is its position. Even ones have a key in the lower half, and odd ones in the upper. */
 const RECORDS = [0, 1, 2, 3];
@@ -42,36 +43,45 @@ interface State {
 
 /** Gives the answers to a new pipeline. Returns its offers in flight and its cursor. */
 function replay({ epoch, answers }: Sender, readEnds: readonly number[]) {
-  const pipeline = new Pipeline<number, number[]>({ source: 'a' }, targetsOf(LAYOUTS[epoch] ?? []), -1n, true);
+  const route = routeOf({ source: 'a' }, targetsOf(LAYOUTS[epoch] ?? []));
+  const unopened = [...route.segments];
+  const positions: bigint[] = [];
+  let at = 0;
+  for (; unopened.length > 0 && at < answers.length; at++) {
+    const [index, has] = answers[at] ?? expect.unreachable();
+    if (has !== 'lost') positions[route.segments.indexOf(unopened.splice(index, 1)[0] as Target)] = BigInt(has);
+  }
+  const opening = `${epoch} ${positions}`;
+  if (unopened.length > 0) {
+    const offers = unopened.map((target) => openerOf<number, number[]>(route, target, 'isFirst', -1n, []));
+    return { offers, cursor: -1n, name: opening };
+  }
+
+  const pipeline = new Pipeline<number, number[]>(route, positions, false);
   const flying: { lane: Lane<number, number[]>; span: Span<readonly number[]> }[] = [];
   const send = () => {
     for (const lane of pipeline.lanes) {
-      lane.isPaused = false;
       const take = () => lane.take(1e6, pipeline.lanes.length > 1);
       for (let span = take(); span !== undefined; span = take()) flying.push({ lane, span });
     }
     flying.sort((a, b) => a.lane.target.segmentId - b.lane.target.segmentId);
   };
-  /** As in the loop, each read is sent before the next one. */
-  const readAndSend = () => {
+  // As in the loop, each read is sent before the next one.
+  for (const end of readEnds) {
+    pipeline.add({ records: RECORDS.filter((id) => id > pipeline.readTo && id <= end), bytes: 1 }, HOST);
     send();
-    for (const end of pipeline.asking === 0 ? readEnds : []) {
-      pipeline.add({ records: RECORDS.filter((id) => id > pipeline.readTo && id <= end), bytes: 1 }, HOST);
-      send();
-    }
-  };
+  }
   /** Lanes do not affect each other, so the order of answers counts only within a lane. */
   const histories = pipeline.lanes.map((): string[] => []);
-  send();
-  for (const [index, has] of answers) {
+  for (const [index, has] of answers.slice(at)) {
     const { lane, span } = flying.splice(index, 1)[0] ?? expect.unreachable();
     histories[pipeline.lanes.indexOf(lane)]?.push(`${span.after} ${span.upTo} ${has}`);
-    if (has === 'lost') lane.fail();
-    else if (!pipeline.answer(lane, span, BigInt(has))) throw new Error('a sender finds a restore');
-    readAndSend();
+    if (has !== 'lost' && !pipeline.answer(lane, span, BigInt(has))) throw new Error('a sender finds a restore');
+    if (has === 'lost' && lane.fail()) lane.resume();
+    send();
   }
   const offers = flying.map(({ lane, span }) => pipeline.offerOf(lane, span));
-  return { offers, cursor: pipeline.cursor, name: JSON.stringify([epoch, histories]) };
+  return { offers, cursor: pipeline.cursor, name: JSON.stringify([opening, histories]) };
 }
 
 /** Returns the number of orders. Throws if one of them stores a wrong record, confirms too early, or ends incomplete. */

@@ -1,0 +1,64 @@
+/** The storing side of a topic: decides all offers of one transaction. */
+
+import type { admitSpan } from './admit-span.js';
+import { admitWith } from './admit-span.js';
+import { refuse } from './batch.js';
+import type { SpanOffer } from './span.js';
+import type { SourceWindow } from './window.js';
+
+/** A window whose positions stay the same is written again after this time, so that a host does not forget a source that is idle. */
+const RENEW_MS = 3_600_000;
+
+/**
+ * Decides which records of several spans are new. Call it inside the transaction that stores them, after you have locked the segment
+ * and seen that it is not sealed. `windows` are all that the segment has of the `sources` of `storeSpans`. It opens the window of a shard
+ * only if those of its parents have ended. Throws `invalidArgument` or `invalidState`.
+ *
+ * @example
+ * ```ts
+ * type Row = { key: string; offset: number };
+ * const format = { hashOf: (row: Row) => hashKey(row.key) >>> 16, positionOf: (row: Row) => row.offset };
+ * const stored = new Map<string, SourceWindow>();
+ * const rows: Row[] = [];
+ * function storeSpans(offers: SpanOffer<Row>[], sources: string[]) {
+ *   const before = sources.flatMap((source) => stored.get(source) ?? []);
+ *   const { batches, windows, answers } = admitSpans(offers, before, { ...format, nowMs: Date.now() });
+ *   for (const { records } of batches) for (const row of records) rows.push(row);
+ *   for (const window of windows) stored.set(window.source, window);
+ *   return answers;
+ * }
+ * ```
+ */
+export function admitSpans<Item, Whole extends Iterable<Item> = readonly Item[]>(
+  offers: readonly SpanOffer<Item, Whole>[],
+  windows: Iterable<SourceWindow>,
+  host: Parameters<typeof admitSpan<Item>>[2],
+): {
+  /** The new records, in their order. If a whole span is new, `records` is the object of its offer. */
+  readonly batches: readonly { readonly source: string; readonly records: Whole | readonly Item[] }[];
+  /** The windows that have changed. Write them in the transaction of the records. An idle check has none, except once an hour. */
+  readonly windows: readonly SourceWindow[];
+  /** Plain JSON; return it after the commit. */
+  readonly answers: readonly ReturnType<typeof admitSpan>['answer'][];
+} {
+  if (!Array.isArray(offers)) refuse('offers', offers, 'must be a list');
+  if (typeof windows?.[Symbol.iterator] !== 'function') refuse('windows', windows, 'must be a list');
+  const current = new Map<string, SourceWindow>();
+  for (const window of windows) current.set(window?.source, window);
+  const changed = new Map<string, SourceWindow>();
+  const batches: { source: string; records: Whole | readonly Item[] }[] = [];
+  const answers = offers.map((offer: SpanOffer<Item, Whole>) => {
+    const before = current.get(offer?.source);
+    const { records, window, answer } = admitWith(offer, before, host, current);
+    const { source, segmentId } = offer;
+    if (segmentId !== offers[0]?.segmentId) refuse('segmentId', segmentId, 'all offers must be for one segment');
+    if (records !== undefined) batches.push({ source, records });
+    const isKnown = answer !== 'unknownSource' && answer.lacks === undefined;
+    if (isKnown && (window.floors !== before?.floors || window.seenAtMs - before.seenAtMs >= RENEW_MS)) {
+      current.set(source, window);
+      changed.set(source, window);
+    }
+    return answer;
+  });
+  return { batches, windows: [...changed.values()], answers };
+}
