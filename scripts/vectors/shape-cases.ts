@@ -2,7 +2,7 @@
 import fc from 'fast-check';
 import { type ColdMarks, FULL_RANGE, type NextShapeInput, NO_MARKS, type Shape } from 'isthmus/core';
 import { arbShape } from 'isthmus/testing';
-import { arbMergeInput } from '../../src/testing/laws/merge-rule.js';
+import { arbMergeInput } from '../../src/testing/laws/merge-inputs.js';
 import { randomCases, shape } from './inputs.js';
 import type { Inputs } from './operations.js';
 

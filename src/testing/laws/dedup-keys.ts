@@ -1,29 +1,22 @@
 import fc from 'fast-check';
-import type { Acceptance, DedupFloor, Offer, OfferAnswer, SegmentIdentity } from '../../modules/dedup-keys/internal.js';
+import type { Offer } from '../../modules/dedup-keys/index.js';
 import { formatSourcePosition, type SourcePosition } from '../../modules/entry/index.js';
-import { contains, FULL_RANGE, type HashRange, RING_END } from '../../modules/ring/index.js';
+import { cutRange, FULL_RANGE, type HashRange, overlaps, RING_END } from '../../modules/ring/index.js';
 import { arbSourcePosition } from '../positions.js';
 import { checkEqual, type RegisterTest } from '../suite/index.js';
+import { historyLaw } from './dedup-history.js';
+import {
+  arbEntries,
+  type DedupKeys,
+  expectAnswer,
+  hasMessage,
+  offersOf,
+  rank,
+  reopened,
+  store,
+  type TestedWindow,
+} from './dedup-model.js';
 import { lawsOf } from './law.js';
-
-/** The methods of `DedupWindow` that the laws call. Each may answer with a promise, and so may `commit`. */
-export interface TestedWindow {
-  offer(producer: string, offer: Offer): OfferAnswer | Promise<OfferAnswer>;
-  /** The state of the window as any JSON value. */
-  snapshot(): unknown;
-  /** Without this method, the law of the floors checks only that no message is lost. */
-  floors?(producer: string): readonly DedupFloor[] | Promise<readonly DedupFloor[]>;
-}
-
-/** An implementation of `isthmus/dedup-keys`. Its functions may answer with a promise. */
-export interface DedupKeys<Window extends TestedWindow = TestedWindow> {
-  producerKey(sourceCluster: string, source: SegmentIdentity): string | Promise<string>;
-  readonly DedupWindow: {
-    new (): Window;
-    restore(snapshot: unknown): Window | Promise<Window>;
-    inherit(parents: readonly { readonly window: Window; readonly range: HashRange }[]): Window | Promise<Window>;
-  };
-}
 
 const LOWER: HashRange = { start: 0, end: 0x7fff };
 const UPPER: HashRange = { start: 0x8000, end: RING_END };
@@ -40,7 +33,7 @@ const UPPER: HashRange = { start: 0x8000, end: RING_END };
 export function testDedupKeys<Window extends TestedWindow>(keys: DedupKeys<Window>, test: RegisterTest): void {
   const law = lawsOf('dedup keys', test);
   const { DedupWindow } = keys;
-  const restarted = async (window: Window) => DedupWindow.restore(JSON.parse(JSON.stringify(await window.snapshot())));
+  const restarted = (window: Window) => reopened(keys, window);
   const windowAfter = async (...offers: readonly Offer[]) => {
     const window = new DedupWindow();
     for (const offer of offers) await store(await expectAnswer(window, offer, 'accept'));
@@ -152,6 +145,43 @@ export function testDedupKeys<Window extends TestedWindow>(keys: DedupKeys<Windo
     await expectStored(await DedupWindow.inherit(parents), positions, counts[0]);
   });
 
+  // The last two end at the first hash of the second quarter, and begin at its last.
+  const sourceRange = fc.constantFrom(
+    undefined,
+    LOWER,
+    UPPER,
+    { start: 0, end: 0x4000 },
+    { start: 0x7fff, end: RING_END },
+  );
+  const claim = fc.record({
+    count: fc.constantFrom(0, 0, 1, 2, 3),
+    own: fc.option(fc.record({ sourceRange }), { freq: 2 }),
+  });
+  const claims = fc.record({ positions: arbEntries(3), sourceRange, parents: fc.tuple(claim, claim, claim) });
+  law(
+    'a parent that knows a producer always counts, and others unless all agree on a source range',
+    claims,
+    async (input) => {
+      const quarters = cutRange(FULL_RANGE, [0x4000, 0x8000]);
+      const parents = input.parents.map(({ count, own }, i) => {
+        return { count, sourceRange: (own ?? input).sourceRange, range: quarters[i] as HashRange };
+      });
+      const [agreed, ...others] = new Set(parents.filter(({ count }) => count > 0).map((one) => one.sourceRange));
+      const source = (others.length === 0 && agreed) || FULL_RANGE;
+      const counted = parents.filter(({ count, range }) => count > 0 || overlaps(range, source));
+      const windows = [];
+      for (const { count, range, sourceRange } of parents) {
+        const offers = input.positions.slice(0, count).map((position) => ({ position, sourceRange }));
+        windows.push({ range, window: await restarted(await windowAfter(...offers)) });
+      }
+      await expectStored(
+        await DedupWindow.inherit(windows),
+        input.positions,
+        Math.min(...counted.map(({ count }) => count)),
+      );
+    },
+  );
+
   law('a new segment accepts all chunks of a message that its parent has only in part', changes, async (input) => {
     const { positions } = input;
     const complete = Math.min(input.counts[0], positions.length - 1);
@@ -194,7 +224,7 @@ export function testDedupKeys<Window extends TestedWindow>(keys: DedupKeys<Windo
           const isStored = i < count && !open.includes(i);
           if (isStored && floors === undefined) continue;
           const isCovered =
-            answer.type === 'duplicate' || (floors ?? []).some((floor) => covers(floor, range.start, position));
+            answer.type === 'duplicate' || (floors ?? []).some((floor) => hasMessage(floor, range.start, position));
           const what = `the message at ${formatSourcePosition(position)} with the hash ${range.start}`;
           checkEqual(isCovered, isStored, `${what} would be ${isStored ? 'stored twice' : 'lost'}`);
         }
@@ -204,6 +234,33 @@ export function testDedupKeys<Window extends TestedWindow>(keys: DedupKeys<Windo
     },
   );
 
+  historyLaw(keys, law);
+
+  law('a checksum stays with the position of its entry, through restarts and merges', histories, async (input) => {
+    const { positions } = input;
+    if (new DedupWindow().checksum === undefined) return;
+    const parents = [];
+    const handedOn = [];
+    for (const [{ count, open }, range] of [
+      [input.lower, LOWER],
+      [input.upper, UPPER],
+    ] as const) {
+      const offers = offersOf(positions.slice(0, count), open).map((offer, checksum) => ({ ...offer, checksum }));
+      parents.push({ range, window: await restarted(await windowAfter(...offers)) });
+      handedOn.push({ last: Math.min(offers.length, ...open) - 1, isStoredLast: offers.length <= Math.min(...open) });
+    }
+    const child = await restarted(await DedupWindow.inherit(parents));
+    const last = Math.min(...handedOn.map((one) => one.last));
+    // A parent that goes back before a chunked message does not know the checksum there. Of two equal parents, either may count.
+    const allowed = handedOn
+      .filter((one) => one.last === last)
+      .map((one) => (one.isStoredLast && last >= 0 ? last : undefined));
+    const found = await child.checksum?.('a');
+    checkEqual(found, allowed.includes(found) ? found : allowed[0], 'the checksum of the watermark is wrong');
+    for (const { watermark, checksum } of (await child.floors?.('a')) ?? [])
+      checkEqual(checksum, positions.map(rank).indexOf(rank(watermark)), 'the checksum of a floor is wrong');
+  });
+
   law('parents whose ranges overlap leave no floor', changes, async ({ positions, counts }) => {
     const parents = [
       await parentOf(positions.slice(0, counts[0]), FULL_RANGE),
@@ -212,44 +269,4 @@ export function testDedupKeys<Window extends TestedWindow>(keys: DedupKeys<Windo
     const floors = await (await DedupWindow.inherit(parents)).floors?.('a');
     checkEqual(floors?.length ?? 0, 0, 'a floor covers the keys of another partition');
   });
-}
-
-/** `open` has the indexes of the entries that begin a chunked message which stays incomplete, in ascending order. */
-function offersOf(positions: readonly SourcePosition[], open: readonly number[]): Offer[] {
-  const completeTo = positions[(open[0] ?? 0) - 1] ?? null;
-  return positions.map((position, i) => {
-    const incomplete = positions.filter((_, j) => j <= i && open.includes(j));
-    return incomplete.length === 0 ? { position } : { position, completeTo, incomplete };
-  });
-}
-
-function covers({ range, watermark, incomplete = [] }: DedupFloor, hash: number, position: SourcePosition): boolean {
-  return contains(range, hash) && rank(position) <= rank(watermark) && !incomplete.map(rank).includes(rank(position));
-}
-
-/** The positions of some entries of a source segment, in order. */
-function arbEntries(): fc.Arbitrary<readonly SourcePosition[]> {
-  return fc
-    .uniqueArray(arbSourcePosition({ parts: 'never' }), { minLength: 1, maxLength: 6, selector: rank })
-    .map((positions) => positions.toSorted((a, b) => (rank(a) < rank(b) ? -1 : 1)));
-}
-
-/** One number that orders positions. A whole entry ends where its last part ends. */
-function rank({ ledgerId, entryId, part = RING_END }: SourcePosition): bigint {
-  return (ledgerId << 80n) | (entryId << 16n) | BigInt(part);
-}
-
-async function expectAnswer(
-  window: TestedWindow,
-  offer: Offer,
-  type: OfferAnswer['type'],
-  producer = 'a',
-): Promise<OfferAnswer> {
-  const answer = await window.offer(producer, offer);
-  checkEqual(answer.type, type, `the answer to ${formatSourcePosition(offer.position)} is wrong`);
-  return answer;
-}
-
-async function store(answer: OfferAnswer): Promise<void> {
-  await (answer as Acceptance).commit();
 }

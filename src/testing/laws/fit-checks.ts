@@ -1,10 +1,11 @@
 import fc from 'fast-check';
 import { type Entry, encodeMessage, joinBuffers, type OuterFields, parseEntry } from '../../modules/entry/index.js';
-import type { Path, RemoteLayout, SourceSegment } from '../../modules/fit-checks/index.js';
+import type { checkFit, Fit, Path, RemoteLayout, SourceSegment } from '../../modules/fit-checks/index.js';
 import type { Segment } from '../../modules/layout/index.js';
 import { covers } from '../../modules/ring/index.js';
 import { check, checkEqual, type RegisterTest } from '../suite/index.js';
-import { lawsOf } from './law.js';
+import { checkFitLaws } from './check-fit.js';
+import { type Law, lawsOf, requireOneOf } from './law.js';
 import {
   arbRoutedBatch,
   batchOf,
@@ -16,24 +17,37 @@ import {
   withBase64Keys,
 } from './routed-batches.js';
 
-/** An implementation of `isthmus/fit-checks`. It may answer with a promise. `entry.bytes` is the entry as it is stored. */
+/** The fit checks for Pulsar's entries. The function may answer with a promise. `entry.bytes` is the entry as it is stored. */
 export interface FitChecks {
   choosePath(entry: Entry, source: SourceSegment, remote: RemoteLayout): Path | Promise<Path>;
 }
 
+/** Each source range that is not the whole ring lacks one of these keys. */
+const STRAY_KEYS = ['key-0', 'key-1', 'key-2', 'key-3', 'key-4', 'key-5'];
 const ENCRYPTED: OuterFields = { ...OUTER, encryptionKeys: [{ key: 'app', value: Uint8Array.of(1) }] };
 
 /**
- * Registers the laws of the fit checks as property tests: an entry is copied unopened if its metadata proves that it fits, and
- * never if it does not fit. The remote is a scalable topic.
+ * Registers the laws of the fit checks as property tests: a batch is copied unopened if its hashes prove that it fits, and never
+ * if it does not fit. Give it `checkFit` for any format, `choosePath` for Pulsar's entries, or both. Each may answer with a
+ * promise. The remote is a scalable topic.
  *
  * @example
  * ```ts
- * testFitChecks({ choosePath: myChoosePath }, it);
+ * testFitChecks({ checkFit: myCheckFit }, it);
  * ```
  */
-export function testFitChecks(checks: FitChecks, test: RegisterTest): void {
+export function testFitChecks(
+  checks: FitChecks | { checkFit(...args: Parameters<typeof checkFit>): Fit | Promise<Fit> },
+  test: RegisterTest,
+): void {
+  requireOneOf(checks, 'checkFit', 'choosePath');
   const law = lawsOf('fit checks', test);
+  if ('checkFit' in checks && typeof checks.checkFit === 'function')
+    checkFitLaws((...args) => checks.checkFit(...args), law);
+  if ('choosePath' in checks && typeof checks.choosePath === 'function') entryLaws(checks, law);
+}
+
+function entryLaws(checks: FitChecks, law: Law): void {
   const pathOf = async (entry: Entry, { source, remote }: RoutedBatch) => checks.choosePath(entry, source, remote);
   const batches = arbRoutedBatch();
 
@@ -86,6 +100,18 @@ export function testFitChecks(checks: FitChecks, test: RegisterTest): void {
 
   law('a single message is copied verbatim into the segment of its key', batches, (batch) =>
     checkSingles(batch, batch.messages),
+  );
+
+  law('a key outside its source range goes to the covering segment, as its batch would', batches, async (batch) => {
+    const segmentId = coveringSegment(batch)?.segmentId;
+    for (const partitionKey of segmentId === undefined ? [] : STRAY_KEYS) {
+      const path = await pathOf(singleOf({ partitionKey }), batch);
+      checkEqual(path.kind === 'verbatim' && path.segmentId, segmentId, 'a key can reach two segments');
+    }
+  });
+
+  law('an empty key is a key, with the hash 0', batches, (batch) =>
+    checkSingles({ ...batch, source: { ...batch.source, legacy: true } }, [{ partitionKey: '' }]),
   );
 
   law('a message without a key goes to the fixed hash of its source segment', batches, (batch) =>

@@ -1,30 +1,31 @@
 import fc from 'fast-check';
-import { boundariesOf, formatShape, parseShape, type Shape } from '../../modules/join-lattice/internal.js';
-import {
-  type ColdMarks,
-  type NextShape,
-  type NextShapeInput,
-  NO_MARKS,
-  siblingBoundaries,
-} from '../../modules/merge-rule/index.js';
-import { cutRange, equalRanges, FULL_RANGE, type HashRange, overlaps } from '../../modules/ring/index.js';
+import { boundariesOf, formatShape, parseShape } from '../../modules/join-lattice/internal.js';
+import { type NextShape, type NextShapeInput, NO_MARKS, siblingBoundaries } from '../../modules/merge-rule/index.js';
+import { cutRange, FULL_RANGE } from '../../modules/ring/index.js';
 import { check, checkEqual, type RegisterTest } from '../suite/index.js';
 import { lawsOf, sortedSet } from './law.js';
+import { arbEqualWidthInput, arbIrregularInput, arbMergeInput } from './merge-inputs.js';
+import {
+  baseOf,
+  clustersOf,
+  exceedsLimits,
+  isTooLargeAlone,
+  joined,
+  needed,
+  neededBuckets,
+  roundedUp,
+  shapeWith,
+  without,
+} from './merge-model.js';
 
 /** An implementation of `isthmus/merge-rule`. It may answer with a promise, for example from another process. */
 export interface MergeRule {
   nextShape(input: NextShapeInput): NextShape | Promise<NextShape>;
 }
 
-/** The boundaries of a cluster, and those of them that it no longer needs. */
-interface Marked {
-  readonly shape: Shape;
-  readonly coldMarks?: ColdMarks;
-}
-
 /**
  * Registers the laws of the merge rule as property tests: a boundary stays while any cluster needs it or has not reported, and two
- * siblings merge once no cluster needs their boundary. The clusters can make buckets of any width.
+ * siblings merge once no cluster needs their boundary. An implementation may ignore `equalWidth`, if it always does.
  *
  * @example
  * ```ts
@@ -38,7 +39,7 @@ export function testMergeRule(rule: MergeRule, test: RegisterTest): void {
     const shape = parseShape(result.shape, 'the next shape: ');
     return { ...result, shape, boundaries: boundariesOf(shape) };
   };
-  const inputs = arbMergeInput();
+  const inputs = fc.oneof({ withCrossShrink: true }, arbMergeInput(), arbIrregularInput());
 
   law('the next shape has each segment boundary that a cluster needs', inputs, async (input) => {
     const { boundaries } = await next(input);
@@ -54,13 +55,34 @@ export function testMergeRule(rule: MergeRule, test: RegisterTest): void {
     inputs,
     async (input) => {
       const cells = cutRange(FULL_RANGE, joined(input)).map((range) => ({ range, entryBucketSplits: [] }));
-      const base = sortedSet([input, ...input.peers].flatMap((cluster) => cluster.base ?? []));
-      const expected = without(siblingBoundaries({ cells }, base), clustersOf(input).flatMap(needed));
+      const expected = without(siblingBoundaries({ cells }, baseOf(input)), clustersOf(input).flatMap(needed));
       const { boundaries, removed } = await next(input);
       checkEqual(without(boundariesOf(input.local), boundaries), expected, 'the wrong boundaries are removed');
       checkEqual(removed, expected, '`removed` is wrong');
     },
   );
+
+  law(
+    'if all boundaries are cold everywhere, all siblings merge, in any tree of splits',
+    arbIrregularInput(),
+    async (input) => {
+      const base = baseOf(input);
+      for (const { shape } of clustersOf(input)) {
+        const localMarks = { segments: boundariesOf(shape), buckets: [] };
+        const peers = [{ cluster: 'west', shape, coldMarks: localMarks }];
+        const { removed } = await next({ ...input, local: shape, localMarks, base, peers });
+        checkEqual(
+          removed,
+          siblingBoundaries(shape, base),
+          `the wrong boundaries of ${formatShape(shape)} are removed`,
+        );
+      }
+    },
+  );
+
+  law('the next base has the initial boundaries of all clusters', inputs, async (input) => {
+    checkEqual((await next(input)).base, baseOf(input), '`base` is wrong');
+  });
 
   law('each segment has exactly the bucket boundaries that a cluster needs in its range', inputs, async (input) => {
     for (const { range, entryBucketSplits } of (await next(input)).shape.cells) {
@@ -110,6 +132,40 @@ export function testMergeRule(rule: MergeRule, test: RegisterTest): void {
     }
   });
 
+  law('a peer is left out only if it has no room, and the others are adopted in full', inputs, async (given) => {
+    for (const limits of limitsAround(given)) {
+      const input = { ...given, ...limits };
+      const { shape, leftOut } = await next(input);
+      const at = `at the limits of ${limits.foldLimit} segments and ${limits.bucketLimit} buckets`;
+      const adopted = input.peers.filter(({ cluster }) => !leftOut.includes(cluster));
+      checkEqual(formatShape(shape), formatShape(shapeWith(input, adopted)), `the shape ${at} is wrong`);
+      const alone = shapeWith(input, []);
+      const isExcessive = exceedsLimits(shape, input, alone) && exceedsLimits(shape, input, input.local);
+      check(!isExcessive, `a peer is adopted without room, ${at}`);
+      // Which of two rivals gets the room is left open.
+      const subsets = Array.from({ length: 2 ** adopted.length }, (_, bits) =>
+        adopted.filter((_, i) => (bits >> i) & 1),
+      );
+      for (const peer of input.peers.filter((one) => !adopted.includes(one))) {
+        const lacksRoom = subsets.some((some) => exceedsLimits(shapeWith(input, [...some, peer]), input, alone));
+        check(lacksRoom || isTooLargeAlone(peer, input), `${peer.cluster} is left out although it fits, ${at}`);
+      }
+    }
+  });
+
+  law(
+    'if a cluster needs equal buckets, each segment gets the fewest that have its boundaries',
+    arbEqualWidthInput(),
+    async (input) => {
+      const probes = await Promise.all(EQUAL_WIDTH_PROBES.map(next));
+      const isIgnored = probes.every(({ shape }) => shape.cells[0]?.entryBucketSplits.join() === `${0x4000}`);
+      const isNeeded = !isIgnored && [input, ...input.peers].some(({ equalWidth }) => equalWidth);
+      const plain = shapeWith(input, input.peers);
+      const expected = isNeeded ? roundedUp(plain, input.bucketLimit ?? 1024) : plain;
+      checkEqual(formatShape((await next(input)).shape), formatShape(expected), 'the buckets are wrong');
+    },
+  );
+
   law('the order of the peers does not change the next shape', inputs, async (given) => {
     // The order could matter where the limit has room for the boundaries of only some peers.
     for (let foldLimit = given.local.cells.length; foldLimit <= joined(given).length + 1; foldLimit++) {
@@ -121,60 +177,24 @@ export function testMergeRule(rule: MergeRule, test: RegisterTest): void {
   });
 }
 
-/** Clusters with boundaries from a short list, most of them cold, so that merges and refused merges are both common. */
-export function arbMergeInput(): fc.Arbitrary<NextShapeInput> {
-  const marks = (boundaries: readonly number[]) => {
-    const state = fc.constantFrom('absent', 'cold', 'cold', 'needed');
-    return fc.tuple(...boundaries.map(() => state)).map((states) => ({
-      all: boundaries.filter((_, i) => states[i] !== 'absent'),
-      cold: boundaries.filter((_, i) => states[i] === 'cold'),
-    }));
-  };
-  const buckets = fc.array(marks([0x4000, 0x8000]), { minLength: 1, maxLength: 3 });
-  const segments = marks([0x2000, 0x4000, 0x5555, 0x8000, 0xc000]);
-  const base = fc.constantFrom<readonly number[]>([], [], [], [0x5555], [0xc000]);
-  const cluster = fc.record({ segments, buckets, base }).map((drawn) => {
-    const cells = cutRange(FULL_RANGE, drawn.segments.all).map((range, i) => ({ range, ...drawn.buckets[i] }));
-    const shape = { cells: cells.map(({ range, all = [] }) => ({ range, entryBucketSplits: all })) };
-    const cold = cells.flatMap(({ range, cold = [] }) => (cold.length === 0 ? [] : [{ range, boundaries: cold }]));
-    return { shape, coldMarks: { segments: drawn.segments.cold, buckets: cold }, base: drawn.base };
-  });
-  const peer = fc.tuple(cluster, fc.nat({ max: 5 })).map(([{ coldMarks, ...state }, draw]) => {
-    // A peer whose policy has not run yet reports no marks, and needs all its boundaries.
-    return draw === 5 ? state : { ...state, coldMarks };
-  });
-  return fc.tuple(cluster, fc.array(peer, { minLength: 1, maxLength: 3 })).map(([local, peers]) => ({
-    local: local.shape,
-    localMarks: local.coldMarks,
-    base: local.base,
-    peers: peers.map((state, i) => ({ cluster: `peer-${i}`, ...state })),
+const UNEQUAL = { cells: [{ range: FULL_RANGE, entryBucketSplits: [0x4000] }] };
+/** An implementation that rounds up neither of these knows only clusters that can make any buckets. */
+const EQUAL_WIDTH_PROBES = [true, false].map(
+  (isLocal): NextShapeInput => ({
+    local: UNEQUAL,
+    localMarks: NO_MARKS,
+    equalWidth: isLocal,
+    peers: [{ cluster: 'west', shape: UNEQUAL, equalWidth: !isLocal }],
     unheard: [],
     foldLimit: 64,
-  }));
-}
+  }),
+);
 
-function clustersOf({ local, localMarks, peers }: NextShapeInput): readonly Marked[] {
-  return [{ shape: local, coldMarks: localMarks }, ...peers];
-}
-
-function needed({ shape, coldMarks }: Marked): number[] {
-  return without(boundariesOf(shape), coldMarks?.segments ?? []);
-}
-
-function neededBuckets({ shape, coldMarks }: Marked, range: HashRange): number[] {
-  return shape.cells
-    .filter((cell) => overlaps(cell.range, range))
-    .flatMap((cell) => {
-      const marks = coldMarks?.buckets.find((one) => equalRanges(one.range, cell.range));
-      return without(cell.entryBucketSplits, marks?.boundaries ?? []);
-    });
-}
-
-/** The local segment boundaries, and those that a peer needs. */
-function joined({ local, peers }: NextShapeInput): number[] {
-  return sortedSet([...boundariesOf(local), ...peers.flatMap(needed)]);
-}
-
-function without(boundaries: readonly number[], others: readonly number[]): number[] {
-  return boundaries.filter((boundary) => !others.includes(boundary));
+/** Limits that the local shape or the adoption of peers just meets, or just exceeds. */
+function limitsAround(input: NextShapeInput): { foldLimit: number; bucketLimit: number }[] {
+  const [own, all] = [input.local.cells.length, shapeWith(input, input.peers).cells.length];
+  return [
+    ...sortedSet([1, own, own + 1, all - 1, all]).map((foldLimit) => ({ foldLimit, bucketLimit: 64 })),
+    ...[1, 2, 3].map((bucketLimit) => ({ foldLimit: 64, bucketLimit })),
+  ];
 }

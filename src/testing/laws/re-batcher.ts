@@ -9,9 +9,10 @@ import {
   SOURCE_POSITION_PROPERTY,
 } from '../../modules/entry/index.js';
 import type { RemoteLayout, SourceSegment } from '../../modules/fit-checks/index.js';
-import type { Part, RebatchOptions } from '../../modules/re-batcher/index.js';
+import type { MessageHashes, Part, PlannedPart, planParts, RebatchOptions } from '../../modules/re-batcher/index.js';
 import { check, checkEqual, type RegisterTest, sameValue } from '../suite/index.js';
-import { lawsOf } from './law.js';
+import { checkTooLarge, type Law, lawsOf, requireOneOf } from './law.js';
+import { planPartsLaws } from './plan-parts.js';
 import {
   arbRoutedBatch,
   batchOf,
@@ -23,7 +24,7 @@ import {
   withBase64Keys,
 } from './routed-batches.js';
 
-/** An implementation of `isthmus/re-batcher`. It may answer with a promise. `entry.bytes` is the entry as it is stored. */
+/** The re-batcher for Pulsar's entries. The function may answer with a promise. `entry.bytes` is the entry as it is stored. */
 export interface ReBatcher {
   rebatch(
     entry: Entry,
@@ -50,19 +51,37 @@ const OPTIONS: RebatchOptions = {
 const LARGE_PAYLOAD_BYTES = 1_000;
 /** More than the metadata of a generated entry, or of one of its messages, can take. */
 const METADATA_BYTES = 200;
+/** Halving can shorten the part index in the metadata, but by fewer bytes than this. */
+const INDEX_DIGITS = 5;
 
 /**
  * Registers the laws of the re-batcher as property tests: each message arrives once, unchanged, in its segment and bucket, and in
- * the order of its key, also if the layout changes between two attempts. The batches are not compressed, and the remote is a
- * scalable topic.
+ * the order of its key, also if the layout changes between two attempts. Give it `planParts` for any format, `rebatch` for Pulsar's
+ * entries, or both. Each may answer with a promise. The batches are not compressed, and the remote is a scalable topic.
  *
  * @example
  * ```ts
- * testReBatcher({ rebatch: myRebatch }, it);
+ * testReBatcher({ planParts: myPlanParts }, it);
  * ```
  */
-export function testReBatcher(batcher: ReBatcher, test: RegisterTest): void {
+export function testReBatcher(
+  batcher:
+    | ReBatcher
+    | {
+        planParts<Message extends MessageHashes>(
+          ...args: Parameters<typeof planParts<Message>>
+        ): readonly PlannedPart<Message>[] | Promise<readonly PlannedPart<Message>[]>;
+      },
+  test: RegisterTest,
+): void {
+  requireOneOf(batcher, 'planParts', 'rebatch');
   const law = lawsOf('re-batcher', test);
+  if ('planParts' in batcher && typeof batcher.planParts === 'function')
+    planPartsLaws((...args) => batcher.planParts(...args), law);
+  if ('rebatch' in batcher && typeof batcher.rebatch === 'function') entryLaws(batcher, law);
+}
+
+function entryLaws(batcher: ReBatcher, law: Law): void {
   const batches = arbRoutedBatch();
   const divide = async (batch: RoutedBatch, options: Partial<RebatchOptions> = {}, entry = batchOf(batch.messages)) => {
     const parts = await batcher.rebatch(entry, batch.source, batch.remote, { ...OPTIONS, ...options });
@@ -168,6 +187,13 @@ export function testReBatcher(batcher: ReBatcher, test: RegisterTest): void {
     }
     checkEachOnce(parts, batch);
     checkIndexes(parts);
+  });
+
+  law('a part may have the size of the limit, and one key that exceeds it is refused', batches, async (given) => {
+    const batch = { ...given, messages: given.messages.map(() => given.messages[0] ?? {}) };
+    const [maxEntryBytes = 0] = (await divide(batch)).map(({ entry }) => entry.bytes.length);
+    checkEachOnce(await divide(batch, { maxEntryBytes }), batch);
+    await checkTooLarge(divide(batch, { maxEntryBytes: maxEntryBytes - INDEX_DIGITS }));
   });
 
   const attempts = fc.record({ batch: batches, isStored: fc.array(fc.boolean(), { minLength: 4, maxLength: 4 }) });

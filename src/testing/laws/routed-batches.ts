@@ -25,7 +25,7 @@ import {
   segmentHash,
 } from '../../modules/ring/index.js';
 import { describeSegments, printedAs } from '../layouts.js';
-import { sortedSet } from './law.js';
+import { picked, sortedSet } from './law.js';
 
 /** The keys of a message. */
 export type Keys = Pick<MessageFields, 'partitionKey' | 'partitionKeyB64' | 'orderingKey'>;
@@ -82,10 +82,6 @@ export function arbRoutedBatch(): fc.Arbitrary<RoutedBatch> {
     };
     return { source, messages, remote: remoteOf(layouts[0]), later: remoteOf(layouts[1]) };
   });
-}
-
-function picked<T>(list: readonly T[], pick: number): T {
-  return list[pick % list.length] as T;
 }
 
 function around(hashes: readonly number[]): number[] {
