@@ -13,6 +13,7 @@ export { arbCursorRecord } from './cursor-values.js';
 export { type CutoverPortsSetup, testCutoverPorts } from './cutover-suite.js';
 export { arbDedupSnapshot, arbHashRange, arbOffer, arbStamp } from './dedup-values.js';
 export { arbEntry } from './entries.js';
+export { testSourceLog } from './forwarding/log-suite.js';
 export { type SpanStoreSetup, testSpanStore } from './forwarding/span-suite.js';
 export { testForwardingStore } from './forwarding/store-suite.js';
 export type { ForwardingStoreSetup } from './forwarding/trial.js';

@@ -47,7 +47,9 @@ export type StoreFault =
   | 'takes each span for a first one'
   | 'skips empty spans'
   | 'rounds positions'
-  | 'loses the positions of records';
+  | 'loses the positions of records'
+  | 'answers idle checks from memory'
+  | 'cuts a window at 4,000 characters';
 
 type Offer = BatchOffer<Order> | SpanOffer<Order>;
 type Admit<Given, Answer> = (
@@ -69,6 +71,7 @@ export class OrderStore implements Destination<Order>, SpanDestination<Order> {
   readonly shards: StoredShard[] = [];
   /** Runs before each statement, and after the commit. */
   step: () => Promise<void> | undefined = () => undefined;
+  private readonly confirmed = new Set<string>();
   private lock: Promise<unknown> = Promise.resolve();
 
   /** `cut` has the boundaries of the shards, or is a number of partitions. */
@@ -103,6 +106,11 @@ export class OrderStore implements Destination<Order>, SpanDestination<Order> {
     if (fault === 'takes a span for a numbered batch')
       return this.store({ ...offer, position: Number(offer.upTo) }) as never;
     if (fault === 'skips empty spans' && offer.records.length === 0) return success;
+    if (fault === 'answers idle checks from memory' && offer.after === offer.upTo && !offer.isFirst) {
+      const name = `${offer.segmentId} ${offer.source} ${offer.upTo}`;
+      if (this.confirmed.has(name)) return success;
+      this.confirmed.add(name);
+    }
     const sent = {
       ...offer,
       ...(fault === 'ignores the start of a span' && { after: '-1' }),
@@ -151,7 +159,8 @@ export class OrderStore implements Destination<Order>, SpanDestination<Order> {
     }
     if (fault === 'has no transaction') await step();
     const skips = fault === 'writes no window' || (fault === 'writes the window only with records' && !records);
-    if (!skips) shard.windows.set(name, window);
+    const floors = window.floors.slice(0, fault === 'cuts a window at 4,000 characters' ? 4_000 : undefined);
+    if (!skips) shard.windows.set(name, { ...window, floors });
     if (fault === 'keeps 128 sources' && shard.windows.size > 128) shard.windows.clear();
     await step();
     return answer;

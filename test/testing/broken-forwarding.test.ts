@@ -9,6 +9,7 @@ import {
 } from 'isthmus/testing';
 import { describe, expect, it } from 'vitest';
 import { OrderStore, type StoreFault } from '../support/forwarding-store.js';
+import { type TopicFault, topicSetup } from '../support/topic-store.js';
 
 /** Runs the one test whose title has this text. */
 function run(suite: (test: RegisterTest) => void, title: string): Promise<void> {
@@ -24,7 +25,8 @@ describe.concurrent.each([
   ['three partitions', 3],
 ])('a store with %s', (_, cut) => {
   testForwardingStore(() => new OrderStore(cut).setup(), it);
-  testSpanStore(() => new OrderStore(cut).setup(), it);
+  describe('and storeSpan', () => testSpanStore(() => new OrderStore(cut).setup(), it));
+  describe('and storeSpans', () => testSpanStore(() => topicSetup(cut), it));
 });
 
 type Case = [fault: StoreFault, title: string, rule: RegExp];
@@ -74,9 +76,54 @@ it.concurrent.each<Case>([
   ['skips empty spans', 'an empty span', /is skipped/],
   ['rounds positions', '56 digits', /is rounded/],
   ['loses the positions of records', 'overlaps a stored one', /positionOf/],
+  ['answers idle checks from memory', 'sees what another process', /from memory/],
+  ['answers idle checks from memory', 'sees a seal', /from memory/],
+  ['answers idle checks from memory', 'a window is gone', /from memory/],
+  ['cuts a window at 4,000 characters', 'a long window', /is cut/],
 ])('a store of spans that %s fails the test "%s"', (fault, title, rule) =>
   expect(run((test) => testSpanStore(setupOf(fault), test), title)).rejects.toThrow(rule),
 );
+
+it.concurrent.each<[TopicFault, string, RegExp]>([
+  ['drops parents', 'only after all its parents', /opens before its parent/],
+  ['drops parents', 'after a restore', /a restore has taken back/],
+  ['keeps only the first parent', 'only after all its parents', /opens before its parent/],
+  ['drops the range of a parent', 'many children', /does not reach the window/],
+  ['reads no windows of parents', 'only after all its parents', /parents are not read/],
+  ['drops ended', 'only after all its parents', /`ended` does not reach/],
+  ['writes windows only with records', 'only after all its parents', /`ended` does not reach/],
+  ['drops lacks', 'only after all its parents', /loses `lacks`/],
+  ['drops the partitions of an answer', 'a question', /loses `lacks` or `partitions`/],
+  ['drops isQuestion', 'a question', /`isQuestion` does not reach/],
+  ['inherits no end', 'both halves of a split know', /does not inherit an end/],
+  ['inherits no end', 'a merged segment knows', /does not inherit an end/],
+  ['remembers ended parents', 'after a restore', /a restore has taken back/],
+  ['reads 100 windows', 'offers of many sources', /all its windows/],
+  ['reads 100 windows', 'many children', /parents are not read/],
+  ['writes only the first batch', 'offers of many sources', /number of stored records/],
+  ['sorts the offers', 'sees the earlier ones', /in their order/],
+  ['commits each offer', 'an invalid offer', /not in one transaction/],
+  ['commits each offer', 'all stored, or none', /not in one transaction/],
+  ['has no lock', 'calls for all segments overlap', /windows of each other/],
+  ['has no lock', 'race with the first batch', /without a lock/],
+  ['answers idle checks from memory', 'sees a restore', /from memory/],
+])('a store of a topic that %s fails the test "%s"', (fault, title, rule) => {
+  const setup = () => topicSetup(fault === 'drops the partitions of an answer' ? 3 : [0x8000], fault);
+  return expect(run((test) => testSpanStore(setup, test), title)).rejects.toThrow(rule);
+});
+
+it.each<[string, StoreFault | undefined, TopicFault | undefined]>([
+  ['storeSpan', 'has no lock', undefined],
+  ['storeSpans', undefined, 'has no lock'],
+])('a store with both calls fails if only its %s has no lock', (_, ofSpan, ofSpans) => {
+  const setup = () => {
+    const store = new OrderStore([0x8000], ofSpan);
+    const { destination, ...rest } = topicSetup(store, ofSpans);
+    const storeSpan: OrderStore['storeSpan'] = (offer) => store.storeSpan(offer);
+    return { ...rest, destination: { ...destination, storeSpan }, reopen: undefined };
+  };
+  return expect(run((test) => testSpanStore(setup, test), 'at the same time')).rejects.toThrow(/without a lock/);
+});
 
 const { admitOffer, admitSpan, createForwarder, forwardLog, inheritWindows } = forwarding;
 

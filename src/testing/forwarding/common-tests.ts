@@ -1,14 +1,14 @@
 /** The tests that a store must pass both for numbered batches and for spans. */
 import { failEachStep, raceEachStep } from '../steps.js';
 import { check, checkEqual, needed, pause } from '../suite/index.js';
-import { RECORDS, type Sharded, type trialsOf } from './trial.js';
+import { RECORDS, type Sharded, type TrialTests } from './trial.js';
 
 /** More sources and records than a small cache or one page of a query has. */
-const MANY_SOURCES = 300;
+export const MANY_SOURCES = 300;
 const MANY_RECORDS = 1_000;
 
 export function commonTests<Item, To extends Sharded<Item>, Offer>(
-  it: ReturnType<typeof trialsOf<Item, To, Offer>>,
+  it: TrialTests<Item, To, Offer>,
   admit: string,
 ): void {
   it('a batch is stored in order, and a repetition stores nothing', async ({ trial }) => {
@@ -132,10 +132,13 @@ export function commonTests<Item, To extends Sharded<Item>, Offer>(
     for (const source of ['a', 'b']) await trial.push(0, source);
     await pause(5);
     const timeMs = Date.now();
-    await trial.push(0, 'b');
+    const position = trial.protocol.renewsHourly ? 1 : 0;
+    await trial.push(position, 'b');
     await forget(timeMs);
-    for (const source of ['a', 'b']) await trial.push(0, source);
-    await trial.expect([0, [0, 'b'], 0], 'the window of a repetition is not stored, or an idle one stays');
+    await trial.push(0);
+    await trial.push(position, 'b');
+    const ofB = [...new Set([0, position])].map((one) => [one, 'b'] as const);
+    await trial.expect([0, ...ofB, 0], 'the window of a repetition is not stored, or an idle one stays');
   });
 
   it(

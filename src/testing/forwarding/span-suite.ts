@@ -1,23 +1,34 @@
 /** The acceptance suite for a store of spans. */
-import { show } from '../../modules/errors.js';
-import { forwardLog, type SpanDestination, type SpanOffer } from '../../modules/forwarding/index.js';
-import { divide } from '../../modules/forwarding/internal.js';
-import { check, checkEqual, pause, type RegisterTest } from '../suite/index.js';
+import { messageOf } from '../../modules/errors.js';
+import { forwardLog, type SpanDestination, type TopicDestination } from '../../modules/forwarding/index.js';
+import { checkEqual, needed, pause, type RegisterTest, skip } from '../suite/index.js';
 import { commonTests } from './common-tests.js';
-import { type ForwardingStoreSetup, type Protocol, trialsOf } from './trial.js';
+import { insist, type SpanTests, spanTrialsOf } from './span-trial.js';
+import { topicTests } from './topic-tests.js';
+import type { ForwardingStoreSetup } from './trial.js';
 
-/** The setup of `testSpanStore`. The position of each record that `recordOf` makes must be its id. */
-export interface SpanStoreSetup<Item> extends Omit<ForwardingStoreSetup<Item>, 'destination' | 'reopen'> {
-  readonly destination: SpanDestination<Item>;
+/**
+ * The setup of `testSpanStore`. The position of each record that `recordOf` makes must be its id. For a store of `forwardTopic`, `To`
+ * is `TopicDestination<Item>`.
+ */
+export interface SpanStoreSetup<Item, To = SpanDestination<Item>>
+  extends Omit<ForwardingStoreSetup<Item>, 'destination' | 'reopen'> {
+  readonly destination: To;
   /** Opens the same data as another process would, without `intercept`. */
-  readonly reopen?: (() => Promise<SpanDestination<Item>> | SpanDestination<Item>) | undefined;
+  readonly reopen?: (() => Promise<To> | To) | undefined;
+  /** Copies all records and windows. The returned function puts the copy back, without a word to `destination`. */
+  readonly backUp?: (() => Promise<() => unknown> | (() => unknown)) | undefined;
 }
+
+/** A window has one floor for each merged segment whose position differs. So many make it about 7 kB long. */
+const MANY_FLOORS = 128;
 
 /** A store may resolve conflicts by failing. After so many reports for each segment without progress, the suite takes it for broken. */
 const MAX_ERRORS = 12;
 
 /**
- * Registers the tests of a store for `forwardLog`. They cannot see whether a write is durable.
+ * Registers the tests of a store for `forwardTopic` or `forwardLog`: of its `storeSpans`, its `storeSpan`, or both. They cannot
+ * see whether a write is durable.
  *
  * @example
  * ```ts
@@ -25,11 +36,15 @@ const MAX_ERRORS = 12;
  * ```
  */
 export function testSpanStore<Item>(
-  setup: () => Promise<SpanStoreSetup<Item>> | SpanStoreSetup<Item>,
+  setup: () =>
+    | Promise<SpanStoreSetup<Item, SpanDestination<Item> | TopicDestination<Item>>>
+    | SpanStoreSetup<Item, SpanDestination<Item> | TopicDestination<Item>>,
   test: RegisterTest,
 ): void {
-  const it = trialsOf(spans<Item>(), setup, test);
+  const { it, itOfTopic } = spanTrialsOf<Item>(setup, test);
   commonTests(it, 'admitSpan');
+  idleTests(it);
+  topicTests(itOfTopic);
 
   it('a span after a gap is refused, and stored once the gap is filled', async ({ trial, destination }) => {
     await trial.push(0);
@@ -65,6 +80,25 @@ export function testSpanStore<Item>(
     }
   });
 
+  it('a long window is stored and inherited whole', async ({ trial, destination, split }) => {
+    const [offer] = await trial.offersOf(0);
+    const { start, end } = offer.range;
+    if (end - start < MANY_FLOORS) skip('a fixed partition has only short windows');
+    const offerAt = (i: number) => ({ ...offer, range: { start: start + i, end: start + i }, records: [] });
+    const positionAt = (i: number) => `${10n ** 39n + BigInt(i)}`;
+    const rule = 'a window of several kB is cut or refused';
+    const checkAt = async (i: number, changes: object) => {
+      const answer = await insist(() => destination.storeSpan({ ...offerAt(i), ...changes })).catch(messageOf);
+      checkEqual(answer, { has: positionAt(i) }, rule);
+    };
+    for (let i = 0; i < MANY_FLOORS; i++) await checkAt(i, { upTo: positionAt(i) });
+    for (const change of [undefined, split]) {
+      await change?.(offer.segmentId);
+      const segmentId = await trial.first();
+      for (const i of [0, MANY_FLOORS - 1]) await checkAt(i, { segmentId, isFirst: false });
+    }
+  });
+
   it('a log with many reads in flight is stored in order', async ({ trial, destination }) => {
     const batches = Array.from({ length: 20 }, (_, position) => trial.batchOf(position, 'a', 48));
     const read = async (after: bigint) => {
@@ -85,20 +119,49 @@ export function testSpanStore<Item>(
   });
 }
 
-function spans<Item>(): Protocol<Item, SpanDestination<Item>, SpanOffer<Item>> {
-  return {
-    title: 'span store',
-    offersOf({ source, after, upTo, records }, targets, hashOf) {
-      const parts = new Map(divide({ source }, records, targets, hashOf));
-      const span = { source, partitions: targets.partitions, after: `${after}`, upTo: `${upTo}`, isFirst: after < 0 };
-      return targets.segments.map((segment, index) => ({ ...span, ...segment, records: parts.get(index) ?? [] }));
-    },
-    async store(to, offer) {
-      const answer = await to.storeSpan(offer);
-      if (answer === 'sealed' || answer === 'unknownSource') return answer;
-      check(typeof answer?.has === 'string', `the store returns ${show(answer)}, and not the answer of admitSpan`);
-      if (answer.has === offer.upTo) return 'stored';
-      return BigInt(answer.has) > BigInt(offer.upTo) ? 'overtaken' : `a gap after ${answer.has}`;
-    },
-  };
+/** An idle check is how the loop finds a restore, so it must read the store although it seems to change nothing. */
+function idleTests<Item>(it: SpanTests<Item>): void {
+  const rule = 'an idle check is answered from memory';
+  type Made = Parameters<Parameters<SpanTests<Item>>[1]>[0];
+
+  /** Stores a batch and checks it twice. Returns a function that repeats the check. */
+  async function idleAfter({ trial, destination }: Made, position: number) {
+    await trial.push(position);
+    const [offer] = await trial.offersOf(position);
+    const ask = () => insist(() => destination.storeSpan({ ...offer, after: offer.upTo, isFirst: false, records: [] }));
+    for (const _ of [1, 2]) checkEqual(await ask(), { has: offer.upTo }, 'an idle check gets a wrong answer');
+    return ask;
+  }
+
+  it('an idle check sees what another process has stored', async (made) => {
+    const other = await needed(made.reopen, 'reopen')();
+    const ask = await idleAfter(made, 0);
+    await made.trial.push(1, 'a', undefined, other);
+    checkEqual(await ask(), { has: `${made.trial.batchOf(1).upTo}` }, rule);
+  });
+
+  it('an idle check sees a seal', async (made) => {
+    const split = needed(made.split, 'split');
+    const ask = await idleAfter(made, 0);
+    await split(await made.trial.first());
+    checkEqual(await ask(), 'sealed', rule);
+  });
+
+  it('an idle check sees that a window is gone', async (made) => {
+    const forget = needed(made.forget, 'forget');
+    const ask = await idleAfter(made, 0);
+    await forget('a');
+    checkEqual(await ask(), 'unknownSource', rule);
+  });
+
+  it('an idle check sees a restore', async (made) => {
+    const { trial } = made;
+    await trial.push(0);
+    const restore = await needed(made.backUp, 'backUp')();
+    const ask = await idleAfter(made, 1);
+    await restore();
+    checkEqual(await ask(), { has: `${trial.batchOf(0).upTo}` }, rule);
+    await trial.push(1);
+    await trial.expect([0, 1], 'the records and their windows are not restored together');
+  });
 }

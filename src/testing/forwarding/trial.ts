@@ -3,7 +3,7 @@ import type { Destination } from '../../modules/forwarding/index.js';
 import { type Target, type Targets, targetsOf } from '../../modules/forwarding/internal.js';
 import { contains } from '../../modules/ring/index.js';
 import type { StepSetup } from '../steps.js';
-import { check, checkEqual, needed, type RegisterTest, type SuiteSetup, testsOf } from '../suite/index.js';
+import { check, checkEqual, needed, type RegisterTest, type SuiteSetup, testsOf, type Work } from '../suite/index.js';
 
 /** An empty store with two or more segments or partitions, if it can have them, and the hooks of the suite. */
 export interface ForwardingStoreSetup<Item> extends SuiteSetup, StepSetup {
@@ -37,7 +37,7 @@ const KEYS = 48;
 /** A batch has each key twice, so that the order within a batch shows. */
 export const RECORDS = 2 * KEYS;
 /** A store may resolve a conflict by failing, so a push is tried as often as a forwarder tries it. */
-const ATTEMPTS = 3;
+export const ATTEMPTS = 3;
 
 export type Sharded<Item> = Pick<Destination<Item>, 'hashOf' | 'layout'>;
 
@@ -58,6 +58,8 @@ interface Offered<Item> extends Target {
 /** The differences between numbered batches and spans. */
 export interface Protocol<Item, To, Offer> {
   readonly title: string;
+  /** True if a repetition renews `seenAtMs` only once an hour. */
+  readonly renewsHourly?: boolean;
   offersOf(batch: Batch<Item>, targets: Targets, hashOf: Sharded<Item>['hashOf']): (Offer & Offered<Item>)[];
   /** Returns `stored`, `overtaken`, `sealed`, or another refusal. */
   store(to: To, offer: Offer): Promise<string>;
@@ -66,11 +68,17 @@ export interface Protocol<Item, To, Offer> {
 /** A position of the source `a`; or a position, its source, and the number of its records. */
 type Pushed = number | readonly [position: number, source: string, count?: number];
 
+/** Registers one test, which gets the setup and its trial. */
+export type TrialTests<Item, To extends Sharded<Item>, Offer, More = unknown> = (
+  title: string,
+  work: Work<SetupOf<Item, To> & More & { readonly trial: Trial<Item, To, Offer> }>,
+) => void;
+
 export function trialsOf<Item, To extends Sharded<Item>, Offer>(
   protocol: Protocol<Item, To, Offer>,
   setup: () => Promise<SetupOf<Item, To>> | SetupOf<Item, To>,
   test: RegisterTest,
-) {
+): TrialTests<Item, To, Offer> {
   const withTrial = async () => {
     const made = await setup();
     return { ...made, trial: new Trial(protocol, made) };
@@ -84,7 +92,7 @@ export class Trial<Item, To extends Sharded<Item>, Offer> {
   private readonly batches: (Batch<Item> & { readonly ids: readonly number[] })[] = [];
 
   constructor(
-    private readonly protocol: Protocol<Item, To, Offer>,
+    readonly protocol: Protocol<Item, To, Offer>,
     private readonly setup: SetupOf<Item, To>,
   ) {}
 
@@ -131,8 +139,11 @@ export class Trial<Item, To extends Sharded<Item>, Offer> {
 
   /** The offers of a batch in the order of their ranges, without storing them. */
   async offersOf(position: number, source = 'a', count = RECORDS, to: To = this.setup.destination) {
-    const batch = this.batchOf(position, source, count);
-    const offers = this.protocol.offersOf(batch, await this.targets(to), (record) => to.hashOf(record));
+    return this.divide(this.batchOf(position, source, count), await this.targets(to), to);
+  }
+
+  divide(batch: Batch<Item>, targets: Targets, to: To = this.setup.destination) {
+    const offers = this.protocol.offersOf(batch, targets, (record) => to.hashOf(record));
     return offers.sort((a, b) => a.range.start - b.range.start) as [Offer & Offered<Item>, ...typeof offers];
   }
 
