@@ -204,9 +204,8 @@ export class Copier<Item, Whole extends Iterable<Item>> {
   }
 
   #send(pipeline: Pipeline<Item, Whole>, lane: Lane<Item, Whole>): void {
-    const { maxJoinedBytes, topic } = this.shared;
     while (this.#current === pipeline) {
-      const span = lane.take(maxJoinedBytes, topic === undefined && pipeline.lanes.length > 1);
+      const span = lane.take(this.shared.maxJoinedBytes, pipeline.lanes.length > 1);
       if (span === undefined) return;
       this.run.start(() => this.#offer(pipeline, lane, span));
     }

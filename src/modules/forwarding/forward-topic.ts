@@ -67,8 +67,7 @@ export async function forwardTopic<Item, Whole extends Iterable<Item> = readonly
   const shared: Shared<Item, Whole> = {
     format: destination,
     budget: new Budget(run, checkInteger('maxBytesInFlight', options.maxBytesInFlight ?? 16 * 2 ** 20, 1)),
-    // A transaction joins offers, so they need not be joined themselves.
-    maxJoinedBytes: 0,
+    maxJoinedBytes,
     checkEveryMs: checkInteger('checkEveryMs', options.checkEveryMs ?? 10_000, TICK_MS),
     layout: new LayoutWatch(
       run,
