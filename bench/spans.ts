@@ -1,4 +1,4 @@
-/** Measures how much of a long link one source of `forwardLog` gets, and what it costs in writes and memory. */
+/** Measures how much of a long link one source gets from each loop, and what it costs in writes and memory. */
 import { findServer, NOT_INSTALLED } from '../examples/redis/server.js';
 import { type Row, rowOf } from './harness.js';
 import { backlogCost } from './spans/backlog.js';
@@ -22,7 +22,9 @@ export async function spanRows(): Promise<Row[]> {
     ] as const) {
       const load = { batchBytes, partitions, jitterMs, totalBytes: 250e6 };
       const measure = `virtual link, reads of ${batchBytes / 1_000} kB, ${partitions} partitions, jitter of ${jitterMs} ms`;
-      add('Mbit/s', measure, 'five in flight', await spanRate(load), await fiveInFlightRate(load));
+      const plain = await fiveInFlightRate(load);
+      for (const loop of ['forwardTopic', 'forwardLog'] as const)
+        add('Mbit/s', `${loop}, ${measure}`, 'five in flight', await spanRate(load, loop), plain);
     }
   }
   const small = await backlogCost(5_000);

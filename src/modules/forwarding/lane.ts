@@ -38,9 +38,9 @@ type State =
 const FULL_DEPTH = 256;
 /**
  * A segment refuses all offers after one that has overtaken another. So after a gap, a lane sends fewer and larger offers, which are
- * further apart on the link. It does so for `first` confirmations. If gaps recur, each lasts `factor` times as long, up to `most`.
+ * further apart on the link. It does so for `first` confirmations, and for `again` if the gap soon follows another.
  */
-const JOINING = { depth: 3, growth: 0.1, first: 4, factor: 16, most: 1024 };
+const JOINING = { depth: 3, growth: 0.1, first: 4, again: 1024 };
 /** Each offer costs a transaction, and divided reads make many small ones. With so many in flight, further parts are joined. */
 const SMALL_OFFERS = 4;
 
@@ -170,7 +170,7 @@ export class Lane<Item, Whole extends Iterable<Item>> {
 
   #slowDown(): void {
     const recurs = this.#sinceGap < this.#joinFor + FULL_DEPTH;
-    this.#joinFor = recurs ? Math.min(JOINING.most, this.#joinFor * JOINING.factor) : JOINING.first;
+    this.#joinFor = recurs ? JOINING.again : JOINING.first;
     this.#sinceGap = 0;
     this.#depth = Math.max(1, Math.min(JOINING.depth, this.#depth / 2));
     this.#state = 'rewinding';

@@ -63,19 +63,19 @@ it('idle shards whose reads wait for seconds do not use up the budget', async ()
 });
 
 it('a small shard does not wait for a backlog, and backlogs take turns', async () => {
-  const { topic, start, pass, store, time, log } = stageOf(4, 1);
-  for (const index of [0, 1, 2]) topic.produce(10_000, log(index));
+  const { topic, start, pass, store, time, log } = stageOf(21, 1);
+  for (let index = 0; index < 20; index++) topic.produce(1_500, log(index));
   let freeAtMs = 0;
   vi.spyOn(store, 'storeSpans').mockImplementation(async (...given) => {
     freeAtMs = Math.max(freeAtMs, time.nowMs) + 10 * given[1].flatMap(({ records }) => records).length;
     return time.wait(freeAtMs - time.nowMs).then(() => store.write(...given));
   });
-  const sender = start(undefined, { maxBytesInFlight: 30_000, maxJoinedBytes: 15_000 });
+  const sender = start(undefined, { maxBytesInFlight: 50_000, maxJoinedBytes: 15_000 });
   await pass(10_000);
-  topic.produce(1, log(3));
+  topic.produce(1, log(20));
   await pass(500);
   expect(store.data.rows.some(({ id }) => id === 30_000)).toBe(true);
-  for (const { confirmed } of sender.status.slice(0, 3)) expect(confirmed).toBeGreaterThan(280n);
+  for (const { confirmed } of sender.status.slice(0, 20)) expect(confirmed).toBeGreaterThan(35n);
 });
 
 it('a record that the store refuses holds only its shard, which names its span and keeps no budget', async () => {

@@ -1,0 +1,84 @@
+/** The storing side of a topic. */
+import { admitSpan, admitSpans, inheritWindows, type SourceWindow, type SpanOffer } from 'isthmus/forwarding';
+import { expect, it } from 'vitest';
+
+const host = { hashOf: (id: number) => id, positionOf: (id: number) => id, nowMs: 5 };
+const [LOW, HIGH] = [
+  { start: 0, end: 9 },
+  { start: 10, end: 19 },
+];
+const range = { start: 0, end: 19 };
+const offerOf = (source: string, more: Partial<SpanOffer<number>> = {}): SpanOffer<number> => ({
+  ...{ source, segmentId: 0, range, after: '-1', upTo: '-1', isFirst: true, records: [] },
+  ...more,
+});
+const windowOf = (source: string, floors: string): SourceWindow => ({ source, floors, seenAtMs: 5 });
+
+it('offers of one transaction build on each other, and a parent can end in that of its child', () => {
+  const records = [1, 2];
+  const offers = [
+    offerOf('parent', { upTo: '2', records }),
+    offerOf('child', { parents: [{ source: 'parent', range }] }),
+    offerOf('parent', { after: '1', upTo: '3', records: [2, 3], ended: true }),
+    offerOf('child', { upTo: '0', records: [0], parents: [{ source: 'parent', range }] }),
+  ];
+  const admitted = admitSpans(offers, [], host);
+  expect(admitted).toEqual({
+    batches: [
+      { source: 'parent', records },
+      { source: 'parent', records: [3] },
+      { source: 'child', records: [0] },
+    ],
+    windows: [windowOf('parent', '[3,[0,19,"3 ended"]]'), windowOf('child', '[2,[0,19,"0"]]')],
+    answers: [{ has: '2' }, { has: '-1', lacks: 'parents' }, { has: '3' }, { has: '0' }],
+  });
+  expect(admitted.batches[0]?.records).toBe(records);
+});
+
+it('a merge keeps where a parent has ended, and a child opens only there', () => {
+  const windows = inheritWindows(
+    [windowOf('parent', '[3,[0,9,"3 ended"]]'), windowOf('parent', '[2,[10,19,"3"]]')],
+    range,
+  );
+  expect(windows).toEqual([windowOf('parent', '[3,[0,9,"3 ended"],[10,19,"3"]]')]);
+  const childOf = (shared: typeof range, i: number) =>
+    offerOf(`${i}`, { parents: [{ source: 'parent', range: shared }] });
+  const lacking = { has: '-1', lacks: 'parents' };
+  expect(admitSpans([LOW, HIGH, range].map(childOf), windows, host).answers).toEqual([{ has: '-1' }, lacking, lacking]);
+});
+
+it.each([
+  ['keeps its end through an old offer', '2', '[3,[0,19,"3 ended"]]'],
+  ['loses its end if the log goes on', '4', '[2,[0,19,"4"]]'],
+])('a window %s', (_, upTo, floors) => {
+  expect(admitSpan(offerOf('a', { upTo }), windowOf('a', '[3,[0,19,"3 ended"]]'), host).window.floors).toBe(floors);
+});
+
+it.each([
+  ['no window', [], 'unknownSource'],
+  ['a window', [windowOf('a', '[2,[0,0,"7",6]]')], { has: '7' }],
+  [
+    'that of another number of partitions',
+    [windowOf('a', '[2,[0,0,"7",5]]')],
+    { has: '7', lacks: 'partitions', partitions: 5 },
+  ],
+])('a question to a segment with %s writes nothing', (_, windows, answer) => {
+  const question = offerOf('a', {
+    range: { start: 0, end: 0 },
+    partitions: 6,
+    isFirst: false,
+    isQuestion: true,
+    upTo: '9',
+  });
+  expect(admitSpans([question], windows, host)).toEqual({ batches: [], windows: [], answers: [answer] });
+});
+
+it.each<[RegExp, unknown, unknown]>([
+  [/offers is undefined: must be a list/, undefined, []],
+  [/windows is undefined: must be a list/, [], undefined],
+  [/segmentId is 1: all offers must be for one segment/, [offerOf('a'), offerOf('b', { segmentId: 1 })], []],
+  [/the range of a parent is undefined/, [offerOf('a', { parents: [{ source: 'b' } as never] })], []],
+  [/must be as admitOffer has returned it/, [offerOf('a')], [windowOf('a', '[2,[0,19,"3 ended"]]')]],
+])('admitSpans throws %s', (message, offers, windows) => {
+  expect(() => admitSpans(offers as never, windows as never, host)).toThrow(message);
+});
