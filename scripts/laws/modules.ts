@@ -48,7 +48,7 @@ export const MODULES: Readonly<Record<string, Module>> = {
   },
   forwarding: {
     files: /^(forwarding\/|ring\/range)/,
-    operations: ['divideBatch', 'admitOffer', 'admitSpan', 'inheritWindows'],
+    operations: ['divideBatch', 'admitOffer', 'admitSpan', 'admitSpans', 'inheritWindows'],
     laws: (build, test) => testForwarding(build.forwarding, test),
   },
 };

@@ -28,6 +28,22 @@ const ofPartition = {
   partitions: 3,
   records: [6, 3].map((hash, i) => ({ hash, position: `${10 + i}` })),
 };
+const QUESTION = { isQuestion: true, upTo: '9', records: [] };
+/** The offers change the usual span. The windows are the floors of each source. */
+const transaction = (offers: readonly object[], floors: Readonly<Record<string, string>>, nowMs = 2_000) => ({
+  offers: offers.map((more) => span(undefined, more).offer),
+  windows: Object.entries(floors).map(([source, text]) => windowOf(text, 1_000, source)),
+  nowMs,
+});
+const child = { isFirst: true, parents: [{ source: 'p', range: ALL }] };
+const ofTwoParents = {
+  isFirst: true,
+  parents: [
+    { source: 'p', range: LOWER },
+    { source: 'q', range: UPPER },
+  ],
+};
+const ENDED = '[3,[0,65535,"4 ended"]]';
 
 export const FORWARDING: Inputs = {
   divideBatch: {
@@ -83,6 +99,51 @@ export const FORWARDING: Inputs = {
     'a position that is no text': span(undefined, { after: 9 }),
     'falling positions in an overlap': span('[2,[0,65535,"11"]]', { records: records.toReversed() }),
     'a later format': span('[4]'),
+    'a question': span('[2,[0,65535,"11"]]', QUESTION),
+    'a question about an unknown source': span(undefined, QUESTION),
+    'a question after partitions were added': span('[2,[0,0,"10",2]]', { ...ofPartition, ...QUESTION }),
+    'the last span of a log': span('[2,[0,65535,"9"]]', { ended: true }),
+    'an end at the stored position': span('[2,[0,65535,"14"]]', { ended: true }),
+    'an end after a gap': span('[2,[0,65535,"8"]]', { ended: true }),
+    'an end before the stored position': span('[2,[0,65535,"20"]]', { ended: true }),
+    'a repetition keeps an end': span('[3,[0,65535,"14 ended"]]'),
+    'a later span removes an end': span('[3,[0,65535,"9 ended"]]'),
+    'an end in the second format': span('[2,[0,65535,"9 ended"]]'),
+    'a parent is never known': span(undefined, child),
+  },
+  admitSpans: {
+    'no offer': transaction([], {}),
+    'two sources': transaction([{}, { source: 'b', isFirst: true }], { a: '[2,[0,65535,"11"]]' }),
+    'an offer sees the one before it': transaction([{ upTo: '11', records: records.slice(0, 2) }, {}], {
+      a: '[2,[0,65535,"9"]]',
+    }),
+    'a gap and an unknown source change no window': transaction([{}, { source: 'b' }], { a: '[2,[0,65535,"8"]]' }),
+    'an idle check writes no window': transaction([QUESTION], { a: '[2,[0,65535,"9"]]' }, 3_600_999),
+    'an idle check renews a window after an hour': transaction([QUESTION], { a: '[2,[0,65535,"9"]]' }, 3_601_000),
+    'a parent has ended': transaction([child], { p: ENDED }),
+    'a parent has not ended': transaction([child], { p: '[2,[0,65535,"4"]]' }),
+    'a parent has no window': transaction([child], {}),
+    'a parent has ended in only a part of the range': transaction([child], {
+      p: '[3,[0,32767,"4 ended"],[32768,65535,"4"]]',
+    }),
+    'a parent ends in the same transaction': transaction([{ source: 'p', isFirst: true, ended: true }, child], {}),
+    'both parents have ended': transaction([ofTwoParents], {
+      p: '[3,[0,32767,"4 ended"]]',
+      q: '[3,[32768,65535,"7 ended"]]',
+    }),
+    'one of two parents has ended': transaction([ofTwoParents], { p: ENDED }),
+    'a parent counts only where the child has no floor': transaction([child], {
+      a: '[2,[0,32767,"9"]]',
+      p: '[3,[32768,65535,"4 ended"]]',
+    }),
+    'an open child needs no parent': transaction([child], { a: '[2,[0,65535,"9"]]' }),
+    'a question about a child that must wait': transaction([{ ...child, ...QUESTION, isFirst: false }], {}),
+    'a question about a child that may begin': transaction([{ ...child, ...QUESTION, isFirst: false }], { p: ENDED }),
+    'a parent has ended under another number of partitions': transaction(
+      [{ ...ofPartition, isFirst: true, parents: [{ source: 'p', range: only(0) }] }],
+      { p: '[3,[0,0,"4 ended",2]]' },
+    ),
+    'offers for two segments': transaction([{}, { segmentId: 1 }], {}),
   },
   inheritWindows: {
     'a split': { windows: [windowOf('[1,[0,65535,7]]'), windowOf('[2,[0,65535,"7"]]', 5, 'b')], range: UPPER },
@@ -97,6 +158,11 @@ export const FORWARDING: Inputs = {
     },
     'a merge of both formats': {
       windows: [windowOf('[1,[0,32767,70]]'), windowOf('[2,[32768,65535,"9"]]')],
+      range: ALL,
+    },
+    'a split keeps an end': { windows: [windowOf(ENDED)], range: UPPER },
+    'a merge of one position, of which one parent has the end': {
+      windows: [windowOf('[3,[0,32767,"4 ended"]]'), windowOf('[2,[32768,65535,"4"]]')],
       range: ALL,
     },
     'a partition': { windows: [windowOf('[2,[0,0,"7",3]]')], range: ALL },

@@ -2,6 +2,7 @@
 import {
   admitOffer,
   admitSpan,
+  admitSpans,
   type BatchOffer,
   type HashRange,
   inheritWindows,
@@ -32,6 +33,11 @@ export const FORWARDING_OPERATIONS = {
     admitOffer(offer, window, { hashOf, nowMs }),
   admitSpan: ({ offer, window, nowMs }: Admitted<SpanOffer<RecordJson>>) =>
     admitSpan(offer, window, { hashOf, positionOf, nowMs }),
+  admitSpans: (input: {
+    readonly offers: readonly SpanOffer<RecordJson>[];
+    readonly windows: readonly SourceWindow[];
+    readonly nowMs: number;
+  }) => admitSpans(input.offers, input.windows, { hashOf, positionOf, nowMs: input.nowMs }),
   inheritWindows: (input: { readonly windows: readonly SourceWindow[]; readonly range: HashRange }) =>
     inheritWindows(input.windows, input.range),
 };

@@ -4,7 +4,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { buildSync } from 'esbuild';
 import * as today from 'isthmus/forwarding';
-import { afterAll, expect, it } from 'vitest';
+import { type Forwarding, testForwarding } from 'isthmus/testing';
+import { afterAll, describe, expect, it } from 'vitest';
 import { checkOut } from '../../scripts/releases.js';
 import { copyLog, FIRST, type Layout, type Spans } from './sample-log.js';
 
@@ -13,7 +14,7 @@ afterAll(() => rmSync(folder, { recursive: true }));
 await checkOut('e47c31fa', folder, 'src/core', 'src/forwarding');
 const outfile = join(folder, 'forwarding.mjs');
 buildSync({ entryPoints: [join(folder, 'src/forwarding/index.ts')], outfile, bundle: true, format: 'esm' });
-const old: Spans = await import(outfile);
+const old: Spans & Forwarding = await import(outfile);
 
 const stores: { name: string; layout: Layout; windows: today.SourceWindow[] }[] = JSON.parse(
   readFileSync('test/fixtures/releases/e47c31fa/spans.json', 'utf8'),
@@ -44,3 +45,5 @@ it('a merge of the windows of 0.7.0 keeps what each parent has stored', async ()
   const copy = { sender: today, receiver: today, layout: [{ segmentId: 0, range }], windows, cursor: -1, count: 6 };
   expect(await copyLog(copy)).toEqual({ type: 'ended', stored: [3, 4, 5] });
 });
+
+describe('the forwarding of 0.7.0 keeps the laws of today', () => testForwarding(old, it));

@@ -2,19 +2,22 @@
 import type {
   Admission,
   admitSpan,
+  admitSpans,
   BatchOffer,
   Destination,
   Forwarded,
   forwardLog,
+  forwardTopic,
   SourceBatch,
   SourceWindow,
   SpanDestination,
   SpanOffer,
+  TopicDestination,
 } from '../../modules/forwarding/index.js';
 import { contains, cutRange, equalRanges, FULL_RANGE, type HashRange, overlaps } from '../../modules/ring/index.js';
 import { check, checkEqual, needed } from '../suite/index.js';
 
-/** An implementation of `isthmus/forwarding`. `admitOffer`, `admitSpan` and `inheritWindows` may answer with a promise. */
+/** An implementation of `isthmus/forwarding`. Each of its pure functions may answer with a promise. */
 export interface Forwarding {
   createForwarder<Item>(destination: Destination<Item>): (batch: SourceBatch<Item>) => Promise<Forwarded>;
   admitOffer<Item>(
@@ -28,6 +31,11 @@ export interface Forwarding {
   admitSpan?<Item>(
     ...args: Parameters<typeof admitSpan<Item>>
   ): ReturnType<typeof admitSpan<Item>> | Promise<ReturnType<typeof admitSpan<Item>>>;
+  /** With this and `admitSpans`, whole topics are tested too. */
+  forwardTopic?<Item>(...args: Parameters<typeof forwardTopic<Item>>): Promise<void>;
+  admitSpans?<Item>(
+    ...args: Parameters<typeof admitSpans<Item>>
+  ): ReturnType<typeof admitSpans<Item>> | Promise<ReturnType<typeof admitSpans<Item>>>;
 }
 
 export interface Item {
@@ -37,19 +45,18 @@ export interface Item {
 }
 
 /** The boundaries of segments, or a number of partitions. */
-type Cut = readonly number[] | number;
+export type Cut = readonly number[] | number;
 /** The outcome of one call of `store`. With boundaries, the layout changes just before it. */
 export type Fault = 'none' | 'fails' | 'losesAnswer' | 'arrivesLate' | readonly number[];
 
-type Address = Pick<BatchOffer<Item>, 'source' | 'segmentId'>;
 type Admitted<Answer> = Omit<Admission<Item>, 'answer'> & { readonly answer: Answer };
-type Admit<Answer> = (window: SourceWindow | undefined) => Admitted<Answer> | Promise<Admitted<Answer>>;
+type Segment = { readonly segmentId: number; readonly range: HashRange; readonly windows: Map<string, SourceWindow> };
 
 export const BOUNDARIES = [0x4000, 0x5555, 0x8000, 0xc000];
 export const HASHES = [undefined, 0, 0xffff, ...BOUNDARIES.flatMap((at) => [at - 1, at])];
 
 /** A store that deletes the windows of a segment as soon as it is sealed. */
-export class Store implements Destination<Item>, SpanDestination<Item> {
+export class Store implements Destination<Item>, SpanDestination<Item>, TopicDestination<Item> {
   /** All stored records in their order, each with the range of its segment. */
   readonly log: { readonly record: Item; readonly range: HashRange }[] = [];
   /** Each of these delivers an offer whose call has already failed. */
@@ -59,7 +66,7 @@ export class Store implements Destination<Item>, SpanDestination<Item> {
   hashed = 0;
   /** The position of the record with the id 0. */
   base = 0n;
-  active: { segmentId: number; range: HashRange; windows: Map<string, SourceWindow> }[] = [];
+  active: Segment[] = [];
   private nextId = 0;
   private turn: Promise<unknown> = Promise.resolve();
 
@@ -87,11 +94,21 @@ export class Store implements Destination<Item>, SpanDestination<Item> {
   readonly positionOf = ({ id }: Item) => this.base + BigInt(id);
 
   store(offer: BatchOffer<Item>) {
-    return this.deliver(offer, (window) => this.tested.admitOffer(offer, window, this));
+    return this.storeOne(offer, (window) => this.tested.admitOffer(offer, window, this));
   }
 
   storeSpan(offer: SpanOffer<Item>) {
-    return this.deliver(offer, (window) => needed(this.tested.admitSpan?.(offer, window, this), 'admitSpan'));
+    return this.storeOne(offer, (window) => needed(this.tested.admitSpan?.(offer, window, this), 'admitSpan'));
+  }
+
+  storeSpans(segmentId: number, offers: readonly SpanOffer<Item>[], sources: readonly string[]) {
+    return this.deliver(segmentId, async (segment) => {
+      const before = sources.flatMap((source) => segment.windows.get(source) ?? []);
+      const { batches, windows, answers } = await needed(this.tested.admitSpans?.(offers, before, this), 'admitSpans');
+      for (const { records } of batches) this.append(segment, records);
+      for (const window of windows) segment.windows.set(window.source, JSON.parse(JSON.stringify(window)));
+      return answers;
+    });
   }
 
   /** Returns a function that restores the present state. Both wait for the offers under way. */
@@ -113,13 +130,14 @@ export class Store implements Destination<Item>, SpanDestination<Item> {
     return result;
   }
 
-  private deliver<Answer>(offer: Address, admit: Admit<Answer>): Promise<Answer | 'sealed'> {
+  private deliver<Answer>(segmentId: number, write: (segment: Segment) => Promise<Answer>): Promise<Answer | 'sealed'> {
     return this.inTurn(async () => {
       const fault = this.faults.shift() ?? 'none';
       if (typeof fault === 'object') await this.change(fault);
-      if (fault === 'arrivesLate') this.late.push(() => this.deliver(offer, admit));
+      if (fault === 'arrivesLate') this.late.push(() => this.deliver(segmentId, write));
       if (fault === 'fails' || fault === 'arrivesLate') throw new Error('the store has not answered');
-      const answer = await this.write(offer, admit);
+      const segment = this.active.find((one) => one.segmentId === segmentId);
+      const answer = segment === undefined ? 'sealed' : await write(segment);
       if (fault === 'losesAnswer') throw new Error('the answer is lost');
       return answer;
     });
@@ -142,14 +160,24 @@ export class Store implements Destination<Item>, SpanDestination<Item> {
     this.active = after;
   }
 
-  private async write<Answer>(offer: Address, admit: Admit<Answer>) {
-    const segment = this.active.find(({ segmentId }) => segmentId === offer.segmentId);
-    if (segment === undefined) return 'sealed';
-    const admission = await admit(segment.windows.get(offer.source));
-    for (const record of admission.records ?? []) this.log.push({ record, range: segment.range });
-    segment.windows.set(offer.source, JSON.parse(JSON.stringify(admission.window)));
-    return admission.answer;
+  private storeOne<Answer>(
+    { source, segmentId }: Pick<BatchOffer<Item>, 'source' | 'segmentId'>,
+    admit: (window: SourceWindow | undefined) => Admitted<Answer> | Promise<Admitted<Answer>>,
+  ) {
+    return this.deliver(segmentId, async (segment) => {
+      const { records = [], window, answer } = await admit(segment.windows.get(source));
+      this.append(segment, records);
+      segment.windows.set(source, JSON.parse(JSON.stringify(window)));
+      return answer;
+    });
   }
+
+  private append({ range }: Segment, records: readonly Item[]): void {
+    for (const record of records) this.log.push({ record, range });
+  }
+
+  /** The clock of a loop. Time passes only while the store is idle, so that a slow implementation sees the same time as a fast one. */
+  readonly wait = () => this.inTurn(() => new Promise((resolve) => setImmediate(resolve)));
 
   /** Each call uses a new forwarder, as another process would. */
   forward(batch: SourceBatch<Item>): Promise<Forwarded> {

@@ -2,17 +2,20 @@ import fc from 'fast-check';
 import type { SourceBatch } from '../../modules/forwarding/index.js';
 import { contains, FULL_RANGE, type HashRange } from '../../modules/ring/index.js';
 import { check, checkEqual, type RegisterTest } from '../suite/index.js';
+import { batchWindowLaws } from './batch-windows.js';
 import { BOUNDARIES, type Fault, type Forwarding, HASHES, type Item, Store } from './forwarding-model.js';
 import { lawsOf } from './law.js';
+import { spanWindowLaws, transactionLaws } from './span-windows.js';
 import { spanLaws } from './spans.js';
+import { topicLaw } from './topics.js';
 
 /**
  * Registers the laws of forwarding as property tests: each record is stored once, in its segment and in the order of its key,
- * whatever fails, is repeated, or changes in the layout.
+ * whatever fails, is repeated, or changes in the layout. The laws of spans and of topics run if their functions are given.
  *
  * @example
  * ```ts
- * testForwarding({ createForwarder, admitOffer, inheritWindows, forwardLog, admitSpan }, it);
+ * testForwarding({ createForwarder, admitOffer, inheritWindows, forwardLog, admitSpan, forwardTopic, admitSpans }, it);
  * ```
  */
 export function testForwarding(tested: Forwarding, test: RegisterTest): void {
@@ -99,5 +102,38 @@ export function testForwarding(tested: Forwarding, test: RegisterTest): void {
     checkEqual([...new Set(times)], [2_000], 'a living source could be forgotten');
   });
 
+  const origin = fc.record({ at: fc.nat(4), count: fc.constantFrom(undefined, 2, 3, 5), isRange: fc.boolean() });
+  law(
+    'a source partition or range keeps no record from the place of its key',
+    fc.tuple(history, origin),
+    async (input) => {
+      const [{ cut, hashes, changes }, { at, count, isRange }] = input;
+      const partitions = typeof cut === 'number' ? cut : undefined;
+      const number = at % (count ?? 5);
+      // Without a number of partitions, a range means hashes unless the destination has partitions.
+      const isPartition = count === undefined ? partitions !== undefined : !isRange;
+      const sourceRange = isPartition ? { start: number, end: number } : { start: BOUNDARIES[at] ?? 0, end: 0xffff };
+      const sourcePartitions = isPartition ? count : undefined;
+      const isOwn = (hash: number) =>
+        isPartition ? hash % (count ?? 1) === number % (count ?? 1) : contains(sourceRange, hash);
+      const own = hashes.filter((hash) => hash === undefined || isOwn(hash));
+      const batch = { ...batchOf('a', 0, [...own, undefined]), sourceRange, sourcePartitions };
+      const store = new Store(tested, cut);
+      await store.forward(batch);
+      const keyless = partitions === undefined ? (isPartition ? 0 : sourceRange.start) : sourceRange.start % partitions;
+      for (const { record, range } of store.log)
+        check(record.hash !== undefined || contains(range, keyless), 'a record without a key is in a wrong segment');
+      for (const change of changes) {
+        await store.change(change);
+        await store.forward(batch);
+      }
+      store.expect([batch]);
+    },
+  );
+
+  batchWindowLaws(tested, law);
   if (tested.forwardLog !== undefined || tested.admitSpan !== undefined) spanLaws(tested, law, { cut, hashes, fault });
+  if (tested.admitSpan !== undefined) spanWindowLaws(tested, law);
+  if (tested.admitSpans !== undefined) transactionLaws(tested, law);
+  if (tested.forwardTopic !== undefined) topicLaw(tested, law, { cut, hashes, fault });
 }

@@ -3,10 +3,10 @@ import fc from 'fast-check';
 import type { SourceLog } from '../../modules/forwarding/index.js';
 import { contains, FULL_RANGE } from '../../modules/ring/index.js';
 import { check, checkEqual, needed } from '../suite/index.js';
-import { type Fault, type Forwarding, type Item, Store } from './forwarding-model.js';
-import type { Law } from './law.js';
+import { BOUNDARIES, type Fault, type Forwarding, type Item, Store } from './forwarding-model.js';
+import { type Law, picked } from './law.js';
 
-interface Inputs {
+export interface Inputs {
   readonly cut: fc.Arbitrary<readonly number[] | number>;
   readonly hashes: fc.Arbitrary<(number | undefined)[]>;
   readonly fault: fc.Arbitrary<Fault>;
@@ -34,9 +34,7 @@ export function spanLaws(tested: Forwarding, law: Law, { cut, hashes, fault }: I
     };
     let errors = 0;
     const onError = (error: Error) => check(++errors < MAX_ERRORS, `the loop does not get on: ${error.message}`);
-    // Time passes only while the store is idle, so that a slow implementation sees the same time as a fast one.
-    const wait = () => store.inTurn(() => new Promise((resolve) => setImmediate(resolve)));
-    return needed(tested.forwardLog?.(log, store, { wait, onError }), 'forwardLog');
+    return needed(tested.forwardLog?.(log, store, { wait: store.wait, onError }), 'forwardLog');
   }
 
   const size = fc.integer({ min: 1, max: 5 });
@@ -78,6 +76,26 @@ export function spanLaws(tested: Forwarding, law: Law, { cut, hashes, fault }: I
       store.expect([{ records }]);
       store.faults = [];
       for (const deliver of store.late) await deliver();
+      store.expect([{ records }]);
+    },
+  );
+
+  const counts = fc.array(fc.nat(12), { minLength: 2, maxLength: 5 });
+  const uneven = fc.record({ hashes, counts, size, later: fc.subarray(BOUNDARIES) });
+  law(
+    'spans go on exactly from segments with different positions, also after they are merged',
+    uneven,
+    async (input) => {
+      const store = new Store(tested, BOUNDARIES);
+      const records = recordsOf([...input.hashes, ...input.hashes]);
+      for (const [i, { segmentId, range }] of store.active.entries()) {
+        const read = records.slice(0, picked(input.counts, i));
+        const own = read.filter(({ hash = 0 }) => contains(range, hash));
+        const upTo = `${read.at(-1)?.id ?? -1}`;
+        await store.storeSpan({ source: 'a', segmentId, range, after: '-1', upTo, isFirst: true, records: own });
+      }
+      await store.change(input.later);
+      checkEqual(await forward(store, records, input.size, { cursor: -1 }), { type: 'ended' }, 'the log does not end');
       store.expect([{ records }]);
     },
   );
