@@ -83,12 +83,12 @@ export const FORWARDING_MUTANTS: readonly TestedMutant[] = [
     title: 'a merge keeps',
   },
   {
-    what: 'forwarding: an idle check writes its window',
+    what: 'forwarding: a question writes its window',
     file: 'modules/forwarding/admit-spans.ts',
     from: 'window.floors !== before?.floors',
     to: 'true',
-    test: 'modules/forwarding/topic-cost.test.ts',
-    title: 'writes no window',
+    test: 'modules/forwarding/admit-spans.test.ts',
+    title: 'writes nothing',
   },
   {
     what: 'forwarding: a new call reads during the read of an aborted one',

@@ -1,10 +1,11 @@
 /** The storing side of a topic: decides all offers of one transaction. */
 
+import { isRange } from '../ring/index.js';
 import type { admitSpan } from './admit-span.js';
 import { admitWith } from './admit-span.js';
 import { refuse } from './batch.js';
-import type { SpanOffer } from './span.js';
-import type { SourceWindow } from './window.js';
+import { isPositionText, type SpanOffer } from './span.js';
+import { formatFloors, type SourceWindow } from './window.js';
 
 /** A window whose positions stay the same is written again after this time, so that a host does not forget a source that is idle. */
 const RENEW_MS = 3_600_000;
@@ -49,16 +50,28 @@ export function admitSpans<Item, Whole extends Iterable<Item> = readonly Item[]>
   const batches: { source: string; records: Whole | readonly Item[] }[] = [];
   const answers = offers.map((offer: SpanOffer<Item, Whole>) => {
     const before = current.get(offer?.source);
+    if (offer?.segmentId !== offers[0]?.segmentId) refuse('the offer', offer, 'all must be for one segment');
+    const isFresh = before !== undefined && host.nowMs - before.seenAtMs < RENEW_MS;
+    if (isFresh && offer.after === offer.upTo && isIdle(offer, before)) return { has: offer.upTo };
     const { records, window, answer } = admitWith(offer, before, host, current);
-    const { source, segmentId } = offer;
-    if (segmentId !== offers[0]?.segmentId) refuse('segmentId', segmentId, 'all offers must be for one segment');
+    const { source } = offer;
     if (records !== undefined) batches.push({ source, records });
     const isKnown = answer !== 'unknownSource' && answer.lacks === undefined;
-    if (isKnown && (window.floors !== before?.floors || window.seenAtMs - before.seenAtMs >= RENEW_MS)) {
+    if (isKnown && (window.floors !== before?.floors || !isFresh)) {
       current.set(source, window);
       changed.set(source, window);
     }
     return answer;
   });
   return { batches, windows: [...changed.values()], answers };
+}
+
+/** True if the window is exactly what this empty offer would leave. Most offers of a wide topic are such, and this spares the parsing. */
+function isIdle<Item>(
+  { range, partitions, upTo, ended }: SpanOffer<Item, Iterable<Item>>,
+  window: SourceWindow,
+): boolean {
+  if (!isPositionText(upTo) || !isRange(range)) return false;
+  const floor = { start: range.start, end: range.end, position: BigInt(upTo), partitions, hasEnded: ended === true };
+  return window.floors === formatFloors([floor]);
 }

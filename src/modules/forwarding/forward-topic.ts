@@ -83,7 +83,7 @@ export async function forwardTopic<Item, Whole extends Iterable<Item> = readonly
   };
 
   async function follow(): Promise<void> {
-    const listed = checkedList(await run.insist('the list of shards', shards));
+    const listed = checkedList(await run.insist('the list of shards', shards), copiers);
     for (const [name, copier] of copiers) {
       const source = listed.get(name);
       if (source !== undefined && !mustRestart(copier, source)) continue;
@@ -119,12 +119,17 @@ export async function forwardTopic<Item, Whole extends Iterable<Item> = readonly
 
 function checkedList<Item, Whole extends Iterable<Item>>(
   list: readonly TopicShard<Item, Whole>[],
+  copiers: ReadonlyMap<string, Copier<Item, Whole>>,
 ): Map<string, Source<Item, Whole>> {
   if (!Array.isArray(list)) refuse('the list of shards', list, 'must be a list');
   checkInteger('the number of shards', list.length, 0, MAX_SHARDS);
   const sources = new Map<string, Source<Item, Whole>>();
   for (const log of list as readonly TopicShard<Item, Whole>[]) {
-    const source = checkedSource<Item, Whole>({ log, read: (...given) => log.read(...given) }, log?.parents);
+    const copier = copiers.get(log?.source);
+    const isSame = copier !== undefined && copier.source.log === log && copier.run.stopped === undefined;
+    const source = isSame
+      ? copier.source
+      : checkedSource<Item, Whole>({ log, read: (...given) => log.read(...given) }, log?.parents);
     if (sources.has(log.source)) refuse('source', log.source, 'must be in the list only once');
     sources.set(log.source, source);
   }
@@ -137,5 +142,5 @@ function mustRestart<Item, Whole extends Iterable<Item>>(
 ): boolean {
   if (run.stopped !== undefined && listed.isNew && (!source.isNew || listed.start !== source.start)) return true;
   const textOf = ({ origin, parents }: Source<Item, Whole>) => JSON.stringify([origin, parents]);
-  return textOf(listed) !== textOf(source);
+  return listed !== source && textOf(listed) !== textOf(source);
 }

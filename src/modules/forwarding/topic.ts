@@ -4,7 +4,10 @@ import type { SourceLog, SpanDestination } from './log.js';
 import type { ForwardingReport } from './report.js';
 import type { SpanOffer } from './span.js';
 
-/** One shard or partition of a topic. The loop keeps the first object that is listed for a source, until that shard starts again. */
+/**
+ * One shard or partition of a topic. The loop keeps the first object that is listed for a source. It starts the shard again if a new
+ * object has another range, number of partitions or parents.
+ */
 export interface TopicShard<Item, Whole extends Iterable<Item> = readonly Item[]>
   extends Omit<SourceLog<Item, Whole>, 'read' | 'saveCursor'> {
   /**

@@ -76,7 +76,7 @@ it.each([
 it.each<[RegExp, unknown, unknown]>([
   [/offers is undefined: must be a list/, undefined, []],
   [/windows is undefined: must be a list/, [], undefined],
-  [/segmentId is 1: all offers must be for one segment/, [offerOf('a'), offerOf('b', { segmentId: 1 })], []],
+  [/all must be for one segment/, [offerOf('a'), offerOf('b', { segmentId: 1 })], []],
   [/the range of a parent is undefined/, [offerOf('a', { parents: [{ source: 'b' } as never] })], []],
   [/must be as admitOffer has returned it/, [offerOf('a')], [windowOf('a', '[2,[0,19,"3 ended"]]')]],
 ])('admitSpans throws %s', (message, offers, windows) => {
