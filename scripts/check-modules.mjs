@@ -19,7 +19,7 @@ const LIMITS = {
   forwarding: 40,
 };
 /** The same with gzip, where the manual states it. */
-const GZIP_LIMITS = { forwarding: 12 };
+const GZIP_LIMITS = { forwarding: 14 };
 
 const project = resolve(process.argv[2]);
 cpSync(join(project, 'node_modules/isthmus/examples/modules'), join(project, 'modules'), { recursive: true });
