@@ -1,6 +1,8 @@
 /** The example replicator between two real servers, through a relay that delays and limits the connection to the destination. */
+import { setTimeout as wait } from 'node:timers/promises';
+import { forwardTopic } from 'isthmus/forwarding';
 import { rangesOf } from '../../examples/redis/converge.js';
-import { copyShard } from '../../examples/redis/copy-shard.js';
+import { shardsOf } from '../../examples/redis/reader.js';
 import { connect, startServer } from '../../examples/redis/server.js';
 import { StreamLog } from '../../examples/redis/stream-log.js';
 import { Link } from '../../scripts/chaos/link.js';
@@ -9,7 +11,7 @@ import { LINK_MBITS } from './virtual-link.js';
 const MESSAGES = 200_000;
 const MESSAGE_BYTES = 1_000;
 
-/** The Mbit/s of keys and values, while one sealed shard is copied from its start to its end. */
+/** The Mbit/s of keys and values, while one shard is copied from its start to its end. */
 export async function redisRate(): Promise<number> {
   const east = await startServer();
   const west = await startServer();
@@ -24,12 +26,18 @@ export async function redisRate(): Promise<number> {
       value: 'v'.repeat(MESSAGE_BYTES - 10),
     }));
     for (let sent = 0; sent < MESSAGES; sent += messages.length) await from.produce(messages);
-    const shards = await from.layout();
-    await from.reshape(rangesOf([0x8000]));
+    const stream = `stream:${(await to.layout())[0]?.segmentId}`;
+    const signal = { aborted: false };
+    const onError = (error: Error) => {
+      throw error;
+    };
     const startMs = performance.now();
-    for (const shard of shards) await copyShard(shard, from, to);
+    const copying = forwardTopic(() => shardsOf(from), to, { wait, onError, signal });
+    while ((await west.call<number>(['XLEN', stream])) < MESSAGES) await Promise.race([copying, wait(20)]);
     const ms = performance.now() - startMs;
-    const stored = await west.call<number>(['XLEN', `stream:${(await to.layout())[0]?.segmentId}`]);
+    signal.aborted = true;
+    await copying;
+    const stored = await west.call<number>(['XLEN', stream]);
     if (stored !== MESSAGES) throw new Error(`${stored} of ${MESSAGES} messages are stored`);
     return (8 * MESSAGES * MESSAGE_BYTES) / ms / 1_000;
   } finally {

@@ -20,10 +20,6 @@ for (const { call } of [east, west]) await new StreamLog(call).reshape(rangesOf(
 const start = (from: Server, to: Server) =>
   fork(new URL('replicator.ts', import.meta.url), [`${from.port}`, `${to.port}`]);
 let replicators = [start(east, west), start(west, east)];
-function restart(): void {
-  for (const replicator of replicators) replicator.kill('SIGKILL');
-  replicators = [start(east, west), start(west, east)];
-}
 process.prependListener('exit', () => replicators.map((replicator) => replicator.kill()));
 
 const sent: { key: string; value: string }[] = [];
@@ -61,7 +57,8 @@ await west.call(['SADD', 'needed', 0x8000, 0xc000]);
 await show('east and west split differently', 4);
 
 await produce(east, west);
-restart();
+for (const replicator of replicators) replicator.kill('SIGKILL');
+replicators = [start(east, west), start(west, east)];
 await show('both replicators are killed', 4);
 
 await west.call(['WAIT', 1, 0]);
@@ -69,8 +66,10 @@ await replica.call(['REPLICAOF', 'NO', 'ONE']);
 await produce(east);
 await show('the replica of west misses 1000 messages', 4);
 await west.kill();
-west = replica;
-restart();
+await new StreamLog(replica.call).promote();
+// The replica takes over the address, and the replicators go on.
+await replica.call(['CONFIG', 'SET', 'port', west.port]);
+west = { ...replica, port: west.port };
 await show('west fails over to that replica', 4);
 
 await east.call(['SREM', 'needed', 0x4000, 0x8000]);

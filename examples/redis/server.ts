@@ -22,10 +22,11 @@ export function findServer(): string | undefined {
   return ['valkey-server', 'redis-server'].find((name) => spawnSync(name, ['--version']).status === 0);
 }
 
-/** A lost connection stays closed, and its calls reject. */
-export async function connect(port: number, onLost: (error: Error) => void = () => undefined): Promise<Call> {
-  const client = createClient({ RESP: 2, socket: { host: '127.0.0.1', port, reconnectStrategy: false } });
-  await client.on('error', onLost).connect();
+/** Calls reject while the connection is lost. */
+export async function connect(port: number, reconnects = false): Promise<Call> {
+  const socket = { host: '127.0.0.1', port, reconnectStrategy: reconnects && 100 };
+  const client = createClient({ RESP: 2, socket, disableOfflineQueue: true });
+  await client.on('error', () => undefined).connect();
   return (command) => client.sendCommand(command.map(String));
 }
 

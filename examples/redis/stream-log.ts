@@ -1,13 +1,13 @@
-/** A sharded log on the streams of one Redis or Valkey server. It is both a source and a destination of `forwardLog`. */
+/** A sharded log on the streams of one Redis or Valkey server. It is both a source and a destination of `forwardTopic`. */
 import { randomInt } from 'node:crypto';
 import {
-  admitSpan,
+  admitSpans,
   type HashRange,
   hashKey,
   inheritWindows,
   type SourceWindow,
-  type SpanDestination,
   type SpanOffer,
+  type TopicDestination,
 } from 'isthmus/forwarding';
 import type { Call } from './server.js';
 
@@ -27,16 +27,20 @@ export interface Shard {
   readonly state: 'planned' | 'open' | 'sealed';
 }
 
-/** Appends to an open shard. For copies, it also replaces their window, or returns the window if that is not the expected one. */
+type Entry = [id: string, fields: string[]];
+type Batch = { readonly source: string; readonly records: readonly Pick<Message, 'key' | 'value'>[] };
+
+/** The id of the marker that ends a sealed shard. It comes after all others, also after those that a failover has lost. */
+const END = `${2n ** 64n - 1n}-0`;
+
+/** Appends messages to an open shard, and writes windows. If a window is not the expected one, it only returns all windows. */
 const APPEND = `
-local id, source, expected, window = unpack(ARGV, 1, 4)
-if redis.call('SISMEMBER', KEYS[1], id) == 0 then return 'sealed' end
-if source ~= '' then
-  local found = redis.call('HGET', KEYS[2], source) or ''
-  if found ~= expected then return found end
-  redis.call('HSET', KEYS[2], source, window)
+if redis.call('SISMEMBER', KEYS[1], ARGV[1]) == 0 then return 'sealed' end
+for source, window in pairs(cjson.decode(ARGV[2])) do
+  if (redis.call('HGET', KEYS[2], source) or '') ~= window then return redis.call('HVALS', KEYS[2]) end
 end
-for i = 5, #ARGV, 2 do redis.call('XADD', KEYS[3], '*', 'key', ARGV[i], 'value', ARGV[i + 1], 'from', source) end
+for source, window in pairs(cjson.decode(ARGV[3])) do redis.call('HSET', KEYS[2], source, window) end
+for i = 4, #ARGV, 3 do redis.call('XADD', KEYS[3], '*', 'key', ARGV[i], 'value', ARGV[i + 1], 'from', ARGV[i + 2]) end
 return 'done'`;
 
 /** Replaces the list of shards and runs some commands, unless another process has changed the list. */
@@ -45,9 +49,9 @@ if (redis.call('GET', KEYS[1]) or '[]') ~= ARGV[1] then return end
 redis.call('SET', KEYS[1], ARGV[2])
 for _, command in ipairs(cjson.decode(ARGV[3])) do redis.call(unpack(command)) end`;
 
-export class StreamLog implements SpanDestination<Message> {
-  /** For each shard and source: the window that the offers in flight will leave. */
-  private readonly expected = new Map<string, { window: string }>();
+export class StreamLog implements TopicDestination<Message> {
+  /** For each shard: the windows that the calls in flight will leave, by source. */
+  private readonly expected = new Map<number, Map<string, SourceWindow>>();
 
   constructor(readonly call: Call) {}
 
@@ -59,23 +63,25 @@ export class StreamLog implements SpanDestination<Message> {
   }
 
   /**
-   * A script cannot call `admitSpan`. So this process decides on the window that it expects, and the script checks that. Offers then
+   * A script cannot call `admitSpans`. So this process decides on the windows that it expects, and the script checks them. Calls then
    * follow each other without waiting, and each costs one round trip.
    */
-  async storeSpan(offer: SpanOffer<Message>) {
-    const name = `${offer.segmentId} ${offer.source}`;
+  async storeSpans(segmentId: number, offers: readonly SpanOffer<Message>[], sources: readonly string[]) {
     for (;;) {
-      const guess = this.expected.get(name) ?? { window: '' };
-      const before = guess.window;
+      const guess = this.expected.get(segmentId) ?? new Map<string, SourceWindow>();
+      const known = sources.flatMap((source) => guess.get(source) ?? []);
       const host = { hashOf: this.hashOf, positionOf: this.positionOf, nowMs: Date.now() };
-      const { records = [], window, answer } = admitSpan(offer, before === '' ? undefined : JSON.parse(before), host);
-      guess.window = JSON.stringify(window);
-      this.expected.set(name, guess);
-      const result = await this.append(offer.segmentId, records, [offer.source, before, guess.window]);
-      if (result === 'done') return answer;
+      const { batches, windows, answers } = admitSpans(offers, known, host);
+      const before = textOf(sources, guess);
+      for (const window of windows) guess.set(window.source, window);
+      this.expected.set(segmentId, guess);
+      const changed = windows.map(({ source }) => source);
+      const result = await this.append(segmentId, batches, before, textOf(changed, guess));
+      if (result === 'done') return answers;
       if (result === 'sealed') return result;
-      // All offers that built on a wrong guess come back. The first one corrects it.
-      if (this.expected.get(name) === guess) this.expected.set(name, { window: result });
+      // All calls that built on a wrong guess come back. The first one corrects it.
+      if (this.expected.get(segmentId) === guess)
+        this.expected.set(segmentId, new Map(result.map(windowOf).map((window) => [window.source, window])));
     }
   }
 
@@ -83,47 +89,47 @@ export class StreamLog implements SpanDestination<Message> {
   async produce(messages: readonly Pick<Message, 'key' | 'value'>[]): Promise<void> {
     for (const { segmentId, range } of await this.layout()) {
       const own = messages.filter((one) => range.start <= this.hashOf(one) && this.hashOf(one) <= range.end);
-      if (own.length > 0 && (await this.append(segmentId, own, ['', '', ''])) === 'sealed') await this.produce(own);
+      if (own.length > 0 && (await this.append(segmentId, [{ source: '', records: own }])) === 'sealed')
+        await this.produce(own);
     }
   }
 
-  async read(segmentId: number, after: bigint, count: number): Promise<{ messages: Message[]; ended: boolean }> {
-    // The server looks at the seal first. Otherwise a message could be appended between the read and the seal.
-    const [isOpen, entries] = await Promise.all([
-      this.call<number>(['SISMEMBER', 'open', segmentId]),
-      this.call<[string, string[]][]>(['XRANGE', `stream:${segmentId}`, idOf(after + 1n), '+', 'COUNT', count]),
-    ]);
-    const messages = entries.map(([id, [, key = '', , value = '', , from]]) => ({
-      key,
-      value,
-      position: numberOf(id),
-      isCopy: from !== '',
-    }));
-    return { messages, ended: isOpen === 0 && entries.length < count };
+  async read(segmentId: number, after: bigint, count: number) {
+    const entries = await this.call<Entry[]>(['XRANGE', `stream:${segmentId}`, idOf(after + 1n), '+', 'COUNT', count]);
+    const messages = entries.flatMap(([id, [, key = '', , value = '', , from]]): Message[] =>
+      id === END ? [] : [{ key, value, position: numberOf(id), isCopy: from !== '' }],
+    );
+    const upTo = lastOf(entries) ?? after;
+    return { messages, upTo, ended: upTo === numberOf(END) };
   }
 
-  /** Stream ids begin with the time of the server, so none is after this one unless that time has gone back. */
-  async lastPosition(): Promise<bigint> {
-    const [seconds, micros] = await this.call<[string, string]>(['TIME']);
-    return numberOf(`${BigInt(seconds) * 1000n + BigInt(micros) / 1000n + 1n}-0`) - 1n;
+  async lastPosition(segmentId: number): Promise<bigint> {
+    return lastOf(await this.call<Entry[]>(['XREVRANGE', `stream:${segmentId}`, '+', '-', 'COUNT', 1])) ?? -1n;
+  }
+
+  /** Makes a replica the primary, before clients use it. It may lack entries that a replicator has read, so its shards must end. */
+  async promote(): Promise<void> {
+    await this.call(['REPLICAOF', 'NO', 'ONE']);
+    const ranges = (await this.layout()).map(({ range }) => range);
+    await this.reshape(ranges, () => false);
   }
 
   /** Seals the shards that these ranges replace, and plans their children. Does nothing if another change comes first. */
-  async reshape(ranges: readonly HashRange[]): Promise<void> {
+  async reshape(ranges: readonly HashRange[], keeps = isSame): Promise<void> {
     const shards = await this.shards();
     const open = shards.filter(({ state }) => state === 'open');
-    const replaced = open.filter((shard) => !ranges.some((range) => isSame(range, shard.range)));
+    const replaced = open.filter((shard) => !ranges.some((range) => keeps(range, shard.range)));
     const next = shards.map((shard): Shard => (replaced.includes(shard) ? { ...shard, state: 'sealed' } : shard));
-    for (const range of ranges.filter((one) => !open.some((shard) => isSame(one, shard.range)))) {
+    for (const range of ranges.filter((one) => !open.some((shard) => keeps(one, shard.range)))) {
       const parents = replaced.filter((shard) => overlap(shard.range, range)).map(({ segmentId }) => segmentId);
       next.push({ segmentId: randomInt(2 ** 47), range, parents, state: 'planned' });
     }
     if (next.length === shards.length) return;
-    await this.change(
-      shards,
-      next,
-      replaced.map(({ segmentId }) => ['SREM', 'open', `${segmentId}`]),
-    );
+    const seal = ({ segmentId }: Shard) => [
+      ['SREM', 'open', `${segmentId}`],
+      ['XADD', `stream:${segmentId}`, END, 'end', ''],
+    ];
+    await this.change(shards, next, replaced.flatMap(seal));
     await this.shards();
   }
 
@@ -133,8 +139,7 @@ export class StreamLog implements SpanDestination<Message> {
     const commands: string[][] = [];
     for (const { segmentId, range, parents } of shards.filter(({ state }) => state === 'planned')) {
       const texts = await Promise.all(parents.map((id) => this.call<string[]>(['HVALS', `windows:${id}`])));
-      const windows = texts.flat().map((text): SourceWindow => JSON.parse(text));
-      for (const window of inheritWindows(windows, range))
+      for (const window of inheritWindows(texts.flat().map(windowOf), range))
         commands.push(['HSET', `windows:${segmentId}`, window.source, JSON.stringify(window)]);
       commands.push(['SADD', 'open', `${segmentId}`]);
     }
@@ -144,9 +149,10 @@ export class StreamLog implements SpanDestination<Message> {
     return this.shards();
   }
 
-  private append(id: number, messages: readonly Pick<Message, 'key' | 'value'>[], ofCopies: readonly string[]) {
-    const fields = messages.flatMap(({ key, value }) => [key, value]);
-    return this.call<string>(['EVAL', APPEND, 3, 'open', `windows:${id}`, `stream:${id}`, id, ...ofCopies, ...fields]);
+  private append(id: number, batches: readonly Batch[], before = '{}', after = '{}') {
+    const keys = ['open', `windows:${id}`, `stream:${id}`];
+    const fields = batches.flatMap(({ source, records }) => records.flatMap(({ key, value }) => [key, value, source]));
+    return this.call<'done' | 'sealed' | string[]>(['EVAL', APPEND, 3, ...keys, id, before, after, ...fields]);
   }
 
   private change(before: readonly Shard[], after: readonly Shard[], commands: readonly string[][]) {
@@ -154,6 +160,10 @@ export class StreamLog implements SpanDestination<Message> {
   }
 }
 
+const windowOf = (text: string): SourceWindow => JSON.parse(text);
+const textOf = (sources: readonly string[], windows: ReadonlyMap<string, SourceWindow>) =>
+  JSON.stringify(Object.fromEntries(sources.map((source) => [source, JSON.stringify(windows.get(source)) ?? ''])));
+const lastOf = (entries: readonly Entry[]) => entries.slice(-1).map(([id]) => numberOf(id))[0];
 const numberOf = (id: string) => id.split('-').reduce((high, low) => (high << 64n) + BigInt(low), 0n);
 const idOf = (position: bigint) => `${position >> 64n}-${BigInt.asUintN(64, position)}`;
 const isSame = (a: HashRange, b: HashRange) => a.start === b.start && a.end === b.end;

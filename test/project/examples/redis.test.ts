@@ -2,26 +2,69 @@
 import { fork } from 'node:child_process';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { contains } from 'isthmus/core';
-import type { SourceWindow } from 'isthmus/forwarding';
-import { seededRandom, testSpanStore } from 'isthmus/testing';
+import { forwardTopic, type SourceWindow } from 'isthmus/forwarding';
+import { seededRandom, testSourceLog, testSpanStore } from 'isthmus/testing';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { rangesOf } from '../../../examples/redis/converge.js';
-import { type Server, startServer } from '../../../examples/redis/server.js';
+import { shardsOf } from '../../../examples/redis/reader.js';
+import { type Call, type Server, startServer } from '../../../examples/redis/server.js';
 import { type Message, StreamLog } from '../../../examples/redis/stream-log.js';
 import { cases } from '../../support/cases.js';
 
 const boundariesOf = async (log: StreamLog) => (await log.layout()).slice(1).map(({ range }) => range.start);
 
+/** A server with two shards. `intercept` sees the commands of `log`, and not those of `other`. */
+async function openLog() {
+  const { call, kill } = await startServer();
+  let step: () => Promise<void> | undefined = () => undefined;
+  const log = new StreamLog(async (command) => {
+    await step();
+    return call(command);
+  });
+  const other = new StreamLog(call);
+  await other.reshape(rangesOf([0x8000]));
+  const intercept = (next: typeof step) => {
+    step = next;
+  };
+  return { call, log, other, hooks: { intercept, backUp: () => backUp(call), teardown: kill } };
+}
+
+async function backUp(call: Call) {
+  for (const key of await call<string[]>(['KEYS', '*'])) await call(['COPY', key, key, 'DB', 1]);
+  return async () => {
+    await call(['SWAPDB', 0, 1]);
+    // Stream ids come from the clock, and a real restore takes more than a millisecond.
+    await sleep(2);
+  };
+}
+
+describe('the reader of a shard', () =>
+  testSourceLog<Message>(async () => {
+    const { call, log, other, hooks } = await openLog();
+    const ids = (await other.layout()).map(({ segmentId }) => segmentId);
+    const shardOf = async (of: StreamLog, index: number) => (await shardsOf(of))[index] ?? expect.unreachable();
+    const append = (index: number, values: readonly unknown[], from = '') =>
+      Promise.all(
+        values.map((value) =>
+          call(['XADD', `stream:${ids[index]}`, '*', 'key', 'k', 'value', `${value}`, 'from', from]),
+        ),
+      );
+    return {
+      ...hooks,
+      log: await shardOf(log, 0),
+      positionOf: log.positionOf,
+      idOf: ({ value }) => Number(value),
+      append: (values) => append(0, values),
+      appendSkipped: (count) => append(0, Array.from({ length: count }), 'a peer'),
+      seal: () => other.reshape(rangesOf([0x4000, 0x8000])),
+      reopen: () => shardOf(other, 0),
+      sibling: { log: await shardOf(log, 1), append: (values) => append(1, values) },
+    };
+  }, it));
+
 describe('a log on streams', () =>
   testSpanStore<Message>(async () => {
-    const { call, kill } = await startServer();
-    let step: () => Promise<void> | undefined = () => undefined;
-    const log = new StreamLog(async (command) => {
-      await step();
-      return call(command);
-    });
-    const other = new StreamLog(call);
-    await other.reshape(rangesOf([0x8000]));
+    const { call, log, other, hooks } = await openLog();
     const rangeOf = async (id: number) =>
       (await other.shards()).find(({ segmentId }) => segmentId === id)?.range ?? expect.unreachable();
     const forget = async (isGone: (window: SourceWindow) => boolean) => {
@@ -31,6 +74,7 @@ describe('a log on streams', () =>
       }
     };
     return {
+      ...hooks,
       destination: log,
       reopen: () => other,
       recordOf: (key, id) => ({ key, value: `${id}`, position: BigInt(id), isCopy: false }),
@@ -46,12 +90,48 @@ describe('a log on streams', () =>
       prune: (id) => call(['DEL', `stream:${id}`, `windows:${id}`]),
       forget: (name) => forget(({ source }) => source === name),
       forgetBefore: (timeMs) => forget(({ seenAtMs }) => seenAtMs < timeMs),
-      intercept: (next) => {
-        step = next;
-      },
-      teardown: kill,
     };
   }, it));
+
+it('a source that fails over to a replica without its last messages and its seal goes on in order', async () => {
+  const [primary, peer] = [await startServer(), await startServer()];
+  const signal = { aborted: false };
+  const [from, to] = [new StreamLog(primary.call), new StreamLog(peer.call)];
+  for (const log of [from, to]) await log.reshape(rangesOf([]));
+  const reports: string[] = [];
+  const onError = ({ message }: Error) => reports.push(message);
+  const copy = () => forwardTopic(() => shardsOf(from), to, { wait: sleep, onError, signal });
+  let copying = copy();
+  onTestFinished(async () => {
+    signal.aborted = true;
+    await copying;
+    await Promise.all([primary.kill(), peer.kill()]);
+  });
+  const [{ segmentId } = expect.unreachable()] = await to.layout();
+  const values: string[] = [];
+  const produce = () => from.produce([{ key: 'k', value: `${values.push(`${values.length + 1}`)}` }]);
+  const copied = async () => (await to.read(segmentId, -1n, 100)).messages.map(({ value }) => value);
+  const caughtUp = () => expect.poll(copied, { timeout: 20_000 }).toEqual(values);
+
+  // The loop goes on through the first failover. It starts anew after the second, which takes back only a message.
+  for (const restarts of [false, true]) {
+    await primary.call(['EVAL', "redis.call('SELECT', 1) redis.call('FLUSHDB')", 0]);
+    const restore = await backUp(primary.call);
+    await produce();
+    if (!restarts) await from.reshape(rangesOf([0x8000]));
+    await produce();
+    await caughtUp();
+    signal.aborted = restarts;
+    if (restarts) await copying;
+    await restore();
+    await from.promote();
+    await produce();
+    signal.aborted = false;
+    if (restarts) copying = copy();
+    await caughtUp();
+  }
+  expect(reports).toEqual([]);
+}, 60_000);
 
 it('both logs get each message once and in order, despite kills, rivals, new layouts and a lagging replica', async () => {
   const east = await startServer();
@@ -86,10 +166,13 @@ it('both logs get each message once and in order, despite kills, rivals, new lay
   }
   const reshape = ({ call }: Server) =>
     new StreamLog(call).reshape(rangesOf([0x8000, ...[0x4000, 0xc000].filter(() => random() < 0.5)]));
-  async function count({ call }: Server) {
-    const keys = await call<string[]>(['KEYS', 'stream:*']);
-    return (await Promise.all(keys.map((key) => call<number>(['XLEN', key])))).reduce((a, b) => a + b, 0);
-  }
+  // The marker at the end of a sealed shard is no message.
+  const COUNT = `local sum = 0
+    for _, key in ipairs(redis.call('KEYS', 'stream:*')) do
+      sum = sum + redis.call('XLEN', key) - #redis.call('XRANGE', key, '${2n ** 64n - 1n}', '+')
+    end
+    return sum`;
+  const count = ({ call }: Server) => call<number>(['EVAL', COUNT, 0]);
   const caughtUp = (server: Server) =>
     expect.poll(() => count(server), { timeout: 90_000 }).toBeGreaterThanOrEqual(sent.length);
 
@@ -114,9 +197,10 @@ it('both logs get each message once and in order, despite kills, rivals, new lay
   await caughtUp(primary);
   expect(await count(replica)).toBeLessThanOrEqual(sent.length - 3_000);
   await primary.kill();
-  west = replica;
+  await new StreamLog(replica.call).promote();
+  await replica.call(['CONFIG', 'SET', 'port', primary.port]);
+  west = { ...replica, port: primary.port };
   for (const server of [east, west]) await produce(server);
-  for (const i of replicators.keys()) restart(i);
   await east.call(['SADD', 'needed', 0x8000]);
   await west.call(['SADD', 'needed', 0x8000, 0xc000]);
 
