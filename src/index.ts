@@ -183,6 +183,7 @@ export {
   type DirectionChoice,
   type DirectionControl,
   type DirectionPlace,
+  directRemote,
   type FailoverOptions,
   type FailoverResult,
   type FollowedSubscription,

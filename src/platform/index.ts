@@ -4,6 +4,7 @@ export * from '../core/detached.js';
 export * from './clock.js';
 export * from './codecs.js';
 export * from './concurrency.js';
+export * from './copy-writes.js';
 export * from './events.js';
 export * from './get-or-create.js';
 export * from './host-call.js';

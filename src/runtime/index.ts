@@ -6,7 +6,9 @@
 export type { PatternCount } from '../ports/private/index.js';
 export type { VerifyEvent, VerifyResult } from './audit/index.js';
 export { answerOf, ClusterAdmin, type ConnectAdmin, topicShape } from './cluster-admin.js';
+export { currentLayout } from './current-layout.js';
 export * from './cutover/index.js';
+export * from './direct-remote.js';
 export * from './exchange.js';
 export * from './layout-controller.js';
 export * from './metrics.js';

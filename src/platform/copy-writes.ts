@@ -1,0 +1,62 @@
+/** Writes the sends of replicators to a `CopyStore`, whether they have come over HTTP or from the same process. */
+
+import { firstEntries } from '../core/replication/index.js';
+import { type DedupSnapshot, DedupWindow, type Offer } from '../modules/dedup-keys/internal.js';
+import type { CopyStore, SendResult } from '../ports/index.js';
+import { Sequence } from './concurrency.js';
+import { getOrCreate } from './get-or-create.js';
+import { admit, SEALED } from './window-remote.js';
+
+/** Runs the work of each key one at a time. */
+export class Turns<Key> {
+  private readonly running = new Map<Key, Sequence>();
+
+  run<T>(key: Key, work: () => Promise<T>): Promise<T> {
+    const turns = getOrCreate(this.running, key, () => new Sequence());
+    return turns
+      .run(work)
+      .finally(() => turns.size === 0 && this.running.get(key) === turns && this.running.delete(key));
+  }
+}
+
+/** Stores the entries that the segment does not have yet, in as many writes as the store needs. Returns one result for each. */
+export async function storeNew(
+  store: CopyStore,
+  segmentId: number,
+  snapshot: DedupSnapshot,
+  name: string,
+  sends: readonly (Offer & { readonly bytes: Uint8Array })[],
+): Promise<SendResult[]> {
+  const all: SendResult[] = [];
+  let known = snapshot;
+  while (all.length < sends.length) {
+    const waiting = sends.slice(all.length);
+    const some = store.writeLimits === undefined ? waiting : firstEntries(waiting, store.writeLimits);
+    let results: SendResult[] = [];
+    const decide = (window: DedupSnapshot) => {
+      const judged = admit(DedupWindow.restore(window), name, some, store.maxEntryBytes);
+      [results, known] = [judged.results, judged.window];
+      return judged;
+    };
+    // Another process may have moved the window since it was read, so `update` judges the entries while the segment is locked.
+    const outcome = await (store.update?.(segmentId, decide) ?? storeUnlocked(store, segmentId, decide(known)));
+    all.push(...(outcome === 'stored' ? results : waiting.map(() => SEALED)));
+  }
+  return all;
+}
+
+async function storeUnlocked(store: CopyStore, segmentId: number, { entries, window }: ReturnType<typeof admit>) {
+  return entries.length === 0 ? 'stored' : store.store(segmentId, entries, window);
+}
+
+/** True if the segment has another creation time than the sender knows, because the topic was deleted and created again. */
+export async function isRecreated(
+  store: CopyStore,
+  { segmentId, createdAtMs }: { readonly segmentId: number; readonly createdAtMs?: number | undefined },
+  signal: AbortSignal,
+): Promise<boolean> {
+  if (createdAtMs === undefined) return false;
+  for await (const { segments } of store.layouts(signal))
+    return (segments.get(segmentId)?.createdAtMs ?? createdAtMs) !== createdAtMs;
+  throw new Error('the store has yielded no layout');
+}
