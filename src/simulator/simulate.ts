@@ -9,6 +9,7 @@ import fc from 'fast-check';
 import type { Codecs } from '../modules/entry/index.js';
 import { checkInteger, IsthmusError, messageOf, show } from '../modules/errors.js';
 import { BrokenInvariant } from './broken-invariant.js';
+import { seedsOf } from './seeds.js';
 import { type SimulationFailure, shortened } from './simulation-failure.js';
 import { MAX_CLUSTERS } from './worlds/replication-world.js';
 import type { SimulationSchedule, SimulationSettings } from './worlds/schedule.js';
@@ -99,15 +100,6 @@ async function breakOf(
     const message = messageOf(error);
     return { invariant: error instanceof BrokenInvariant ? (message.split(':')[0] ?? '') : 'error', message };
   }
-}
-
-function seedsOf({ seeds = 100, firstSeed = 1 }: SimulateOptions): readonly number[] {
-  if (typeof seeds !== 'number') {
-    return seeds.map((seed) => checkInteger('a seed', seed, Number.MIN_SAFE_INTEGER));
-  }
-  checkInteger('seeds', seeds, 1);
-  checkInteger('firstSeed', firstSeed, Number.MIN_SAFE_INTEGER, Number.MAX_SAFE_INTEGER - seeds);
-  return Array.from({ length: seeds }, (_, i) => firstSeed + i);
 }
 
 function checkOptions({ clusters = 2, steps = 0, faults = [], scenario = 'replication' }: SimulateOptions): void {

@@ -2,6 +2,7 @@
  * Shrinks a failing schedule of simulated events by delta debugging: removes halves, quarters and finally single events, then
  * simplifies the remaining events and the settings. A step is kept only if the same invariant still breaks.
  */
+import { leaveOutSteps } from './shrink.js';
 import type { SimulationHappening, SimulationSchedule } from './worlds/schedule.js';
 
 /** The first simulation that broke an invariant. */
@@ -39,14 +40,9 @@ export async function shortened(
     if (seen !== undefined) best = { schedule: candidate, message: seen };
     return seen !== undefined;
   };
-  const leaveOut = async (size: number): Promise<void> => {
-    for (let at = 0; at < best.schedule.happenings.length; ) {
-      const { happenings } = best.schedule;
-      if (!(await accepts({ happenings: [...happenings.slice(0, at), ...happenings.slice(at + size)] }))) at += size;
-    }
-  };
-  for (let size = Math.ceil(schedule.happenings.length / 2); size > 1; size = Math.ceil(size / 2)) await leaveOut(size);
-  await leaveOut(1);
+  const leaveOut = (firstSize?: number) =>
+    leaveOutSteps(best.schedule.happenings, (happenings) => accepts({ happenings }), firstSize);
+  await leaveOut();
   for (const change of plainer(best.schedule)) await accepts(change);
   for (const [i, { afterMs, pick }] of best.schedule.happenings.entries()) {
     const change = (part: Partial<SimulationHappening>) => ({

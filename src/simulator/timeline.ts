@@ -7,6 +7,7 @@ import { VirtualClock } from '../testing/index.js';
 export class Timeline {
   readonly clock = new VirtualClock();
   private failure: Error | undefined;
+  private readonly realWork: Promise<unknown>[] = [];
 
   /** If `isTogether` is true, all timers that are due in the same millisecond run in one step. */
   constructor(private readonly isTogether: boolean) {}
@@ -14,6 +15,12 @@ export class Timeline {
   /** Records an invariant violation. The next simulation step throws the first recorded violation. */
   fail(error: Error): void {
     this.failure ??= error;
+  }
+
+  /** Stops virtual time until `work` has ended, which takes real time. Returns `work`. */
+  waitFor<T>(work: Promise<T>): Promise<T> {
+    this.realWork.push(Promise.allSettled([work]));
+    return work;
   }
 
   /** Runs the next timer. Returns false if there is none. */
@@ -37,6 +44,10 @@ export class Timeline {
   /** Drains the microtask queue: Node runs a `setImmediate` callback only after all queued promise callbacks. */
   private async settleJobs(): Promise<void> {
     await new Promise(setImmediate);
+    while (this.realWork.length > 0) {
+      await Promise.all(this.realWork.splice(0));
+      await new Promise(setImmediate);
+    }
     if (this.failure !== undefined) throw this.failure;
   }
 }

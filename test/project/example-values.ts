@@ -6,6 +6,7 @@ import type { MemoryTopic } from 'isthmus/adapters/memory';
 import type { Broker } from 'isthmus/adapters/storage';
 import type { Shape } from 'isthmus/join-lattice';
 import type { MessageHashes, RemoteLayout, SourceSegment } from 'isthmus/re-batcher';
+import type { HostSetup } from 'isthmus/simulator';
 
 export { createServer } from 'node:http';
 export { it } from 'node:test';
@@ -25,6 +26,7 @@ export declare const eastShape: Shape;
 export declare const eastTopic: MemoryTopic;
 export declare const evidence: isthmus.Evidence;
 export declare const handlerOptions: HttpExchangeHandlerOptions;
+export declare const hostOn: (cluster: string, segments: number) => HostSetup['open'];
 export declare const json: string;
 export declare const layout: isthmus.Layout;
 export declare const loads: isthmus.LoadSource;

@@ -1,0 +1,30 @@
+import { testHost } from 'isthmus/simulator';
+import type { Omission } from './leaky-host.js';
+import { verdictOf } from './verdict.js';
+
+/** Each omission with its duty in `docs/library/ports.md`, one of the default seeds that finds it, and the failure of that seed. */
+export const OMISSIONS: readonly (readonly [duty: number, Omission, seed: number, failure: RegExp])[] = [
+  [1, 'deletes what only the consumer has acknowledged', 6, /^loss: /],
+  [1, 'numbers its entries anew after a deletion', 1, /^reports: .* `wentBack`/],
+  [1, 'ends a sealed segment at the first page', 13, /^loss: /],
+  [2, 'stores the entries before their window', 5, /^duplicates: /],
+  [2, 'stores the window before its entries', 5, /^loss: /],
+  [2, 'stores copies in a sealed segment', 9, /^progress: /],
+  [2, 'forgets where a copy is from', 1, /^duplicates: /],
+  [3, 'confirms entries before they are on disk', 1, /^loss: /],
+  [3, 'confirms cursors before they are on disk', 1, /^reports: /],
+  [4, 'lets a replaced process write cursors', 1, /^fencing: \w+ stores the cursors of a replaced process/],
+  [5, 'lets producers write to a sealed segment', 1, /^loss: /],
+  [5, 'forgets its seals in a crash', 2, /^progress: /],
+  [5, 'commits on any epoch', 1, /^fencing: \w+ answers a commit on an old epoch with committed/],
+  [5, 'keeps pruned segments', 3, /^layouts: \w+ keeps segment/],
+  [6, 'starts new segments with an empty window', 6, /^duplicates: /],
+  [6, 'computes the inherited windows before the seal', 3, /^duplicates: /],
+  [8, 'delivers children before parents', 2, /^order: /],
+  [10, 'has no `holds`', 2, /^loss: /],
+  [10, 'has no `deletedUpTo`', 2, /^loss: /],
+];
+
+type Parts = Parameters<typeof testHost>;
+
+export const verdictOn = (setup: Parts[0], options?: Parts[2]) => verdictOf((test) => testHost(setup, test, options));
