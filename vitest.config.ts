@@ -15,6 +15,7 @@ const SLOW = [
   'test/**/*.slow.test.ts',
   // The manual, the examples, the scripts, the releases and the HTTPS sender.
   'test/{project,upgrades,https-sender}/**/*.test.ts',
+  'examples/small-host/*.test.ts',
   // Our own suites and generators.
   'test/**/{broken-*,arbitraries}.test.ts',
   // Tests with child processes, disks or real time.

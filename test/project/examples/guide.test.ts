@@ -1,7 +1,10 @@
 /** Checks the examples for hosts. */
-import { readFileSync } from 'node:fs';
-import { expect, it } from 'vitest';
-import { testBroker } from '../../../examples/guide/suites.js';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, it, onTestFinished, vi } from 'vitest';
+import { openJournal } from '../../../examples/small-host/journal.js';
+import { programOf } from '../typescript.js';
 
 const root = new URL('../../../', import.meta.url);
 const read = (path: string) => readFileSync(new URL(path, root), 'utf8');
@@ -12,10 +15,33 @@ it('the broker on SQLite has at most 100 lines', () => {
   expect(lines).toBeLessThanOrEqual(100);
 });
 
-// Run only the first test of each suite here. All tests of these suites run in test/adapters/memory/suites.test.ts.
-const suites = new Set<string>();
-testBroker((name, test) => {
-  const suite = name.replace(/:.*/s, '');
-  if (!suites.has(suite)) it(name, test);
-  suites.add(suite);
+it('the types that the manual shows for the four ports fit the published ones', { timeout: 240_000 }, () => {
+  const folder = mkdtempSync(join(tmpdir(), 'isthmus-contract-'));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const path = join(folder, 'contract.mts');
+  const fits = ['EntrySource', 'CursorStore', 'CopyStore', 'LayoutHost'].map(
+    (port) => `export const as${port} = (shown: ${port}): import('isthmus').${port} => shown;`,
+  );
+  writeFileSync(path, [read('examples/guide/contract.ts'), ...fits].join('\n'));
+  const program = programOf([path]);
+  expect(program.getSemanticDiagnostics(program.getSourceFile(path)).map(({ messageText }) => messageText)).toEqual([]);
+});
+
+it('the small host replicates a message, and makes two layouts equal', async () => {
+  const log = vi.spyOn(console, 'log').mockImplementation(() => undefined);
+  onTestFinished(() => log.mockRestore());
+  await import('../../../examples/small-host/main.js');
+  expect(log.mock.calls).toEqual([['hello from east'], ['east has 2 segments, as west']]);
+});
+
+it('the journal of the small host drops a line without its end, and takes writes after it', async () => {
+  const folder = mkdtempSync(join(tmpdir(), 'isthmus-journal-'));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const path = join(folder, 'journal');
+  writeFileSync(path, '"whole"\n"to');
+  const journal = await openJournal<string>(path);
+  await journal.append('next');
+  await journal.close();
+  expect(journal.changes).toEqual(['whole']);
+  expect(readFileSync(path, 'utf8')).toBe('"whole"\n"next"\n');
 });

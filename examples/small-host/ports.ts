@@ -1,0 +1,126 @@
+/** The four ports of a log. The numbers of the duties are those of docs/library/ports.md. */
+import {
+  type CopyStore,
+  type CursorStore,
+  type EntrySource,
+  entryChecksum,
+  formatCursor,
+  formatLayout,
+  type LayoutHost,
+  laterSession,
+  type SourcePosition,
+  type StoredEntry,
+} from 'isthmus';
+import { comparePositions } from 'isthmus/dedup-keys';
+import type { Log } from './log.js';
+
+export function portsOf(cluster: string, log: Log) {
+  return {
+    source: (to: string) => entrySource(cluster, log, `isthmus.${to}`),
+    cursors: (to: string) => cursorStore(log, to),
+    layoutHost: () => layoutHost(log),
+    copies: copyStore(log),
+  };
+}
+
+function entrySource(cluster: string, log: Log, subscription: string): EntrySource {
+  const positionOf = (segmentId: number, index: number) => ({ ledgerId: BigInt(segmentId), entryId: BigInt(index) });
+  const lastOf = (segmentId: number, count: number) => (count === 0 ? undefined : positionOf(segmentId, count - 1));
+  const acknowledged = (segmentId: number) => log.segment(segmentId).acknowledged.get(subscription) ?? 0;
+  /** The number of entries up to a position, which can lie before or after the segment. */
+  const countUpTo = (segmentId: number, position: SourcePosition | undefined) => {
+    const { length } = log.segment(segmentId).entries;
+    if (position === undefined || comparePositions(position, positionOf(segmentId, 0)) < 0) return 0;
+    return comparePositions(position, positionOf(segmentId, length)) < 0 ? Number(position.entryId) + 1 : length;
+  };
+  return {
+    cluster,
+    layouts: (signal) => log.layouts(signal),
+    lastPosition: async (segmentId) => lastOf(segmentId, log.segment(segmentId).entries.length),
+    acknowledged: async (segmentId) => lastOf(segmentId, acknowledged(segmentId)),
+    backlog: async (segmentId) => log.segment(segmentId).entries.length - acknowledged(segmentId),
+    async read(segmentId, after, { maxEntries, maxBytes, signal }) {
+      for (signal.throwIfAborted(); ; await log.changed(signal)) {
+        const { entries: all, sealed } = log.segment(segmentId);
+        const start = countUpTo(segmentId, after);
+        const entries: StoredEntry[] = [];
+        let size = 0;
+        for (const bytes of all.slice(start, start + maxEntries)) {
+          size += bytes.length;
+          if (size > maxBytes && entries.length > 0) break;
+          entries.push({ position: positionOf(segmentId, start + entries.length), bytes });
+        }
+        if (entries.length > 0 || sealed) return { entries, ended: sealed && start + entries.length === all.length };
+      }
+    },
+    acknowledge: (segmentId, position) =>
+      log.transaction(async (write) => {
+        const count = countUpTo(segmentId, position);
+        if (count <= acknowledged(segmentId)) return;
+        await write({ type: 'acknowledge', subscription, counts: [[segmentId, count]] });
+      }),
+    release: () => log.transaction((write) => write({ type: 'unsubscribe', subscription })),
+
+    // Duty 10: the journal can be restored from a backup. This log deletes only whole segments (duty 1).
+    deletedUpTo: async () => undefined,
+    async holds(segmentId, { position, checksum }) {
+      if (comparePositions(position, positionOf(segmentId, 0)) < 0) return true;
+      const bytes = log.segment(segmentId).entries[Number(position.entryId)];
+      if (bytes === undefined || position.ledgerId !== BigInt(segmentId)) return false;
+      return checksum === undefined || checksum === entryChecksum(bytes);
+    },
+  };
+}
+
+function cursorStore(log: Log, to: string): CursorStore {
+  const load = async () => new Map(log.cursors.get(to));
+  return {
+    load,
+    write: (records) =>
+      log.transaction(async (write) => {
+        // Duty 4: a replaced process must not write.
+        const session = laterSession(await load(), records);
+        if (session !== undefined) return { type: 'fenced', session };
+        const rows = Array.from(records, ([id, record]): [number, object | null] => [
+          id,
+          record === undefined ? null : formatCursor(record),
+        ]);
+        await write({ type: 'cursors', to, rows });
+        return { type: 'written' };
+      }),
+  };
+}
+
+function layoutHost(log: Log): LayoutHost {
+  return {
+    store: {
+      load: async () => log.layout,
+      watch: (signal) => log.layouts(signal),
+      commit: (expectedEpoch, layout) =>
+        log.transaction(async (write) => {
+          if (log.layout.epoch !== expectedEpoch) return { type: 'conflict' };
+          await write({ type: 'layout', layout: formatLayout(layout) });
+          return { type: 'committed' };
+        }),
+    },
+    segments: {
+      supports: { atomicLayoutChange: true },
+      list: async () => Array.from(log.segments, ([segmentId, { sealed }]) => ({ segmentId, sealed })),
+      // `commit` has created the segments already.
+      create: async () => undefined,
+      seal: (segmentIds) => log.transaction((write) => write({ type: 'seal', segmentIds })),
+    },
+  };
+}
+
+function copyStore(log: Log): CopyStore {
+  return {
+    maxEntryBytes: 1024 * 1024,
+    layouts: (signal) => log.layouts(signal),
+    async segment(segmentId) {
+      const segment = log.segments.get(segmentId);
+      return segment && { sealed: segment.sealed, window: segment.window };
+    },
+    store: (segmentId, entries, window) => log.append(segmentId, entries, window),
+  };
+}
