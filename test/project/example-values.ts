@@ -11,10 +11,10 @@ import type { HostSetup } from 'isthmus/simulator';
 export { createServer } from 'node:http';
 export { it } from 'node:test';
 export { DedupWindow as MyWindow, producerKey as myProducerKey } from 'isthmus/dedup-keys';
-export { choosePath as myChoosePath } from 'isthmus/fit-checks';
+export { checkFit as myCheckFit, choosePath as myChoosePath } from 'isthmus/fit-checks';
 export { joinShapes as myJoin } from 'isthmus/join-lattice';
 export { nextShape as myNextShape } from 'isthmus/merge-rule';
-export { rebatch as myRebatch } from 'isthmus/re-batcher';
+export { planParts as myPlanParts, rebatch as myRebatch } from 'isthmus/re-batcher';
 
 export declare const bytes: Uint8Array;
 export declare const channel: isthmus.PeerChannel;

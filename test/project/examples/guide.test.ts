@@ -34,6 +34,13 @@ it('the small host replicates a message, and makes two layouts equal', async () 
   expect(log.mock.calls).toEqual([['hello from east'], ['east has 2 segments, as west']]);
 });
 
+it('the example on fixed partitions puts a copy into the partition of its key', async () => {
+  const log = vi.spyOn(console, 'log').mockImplementation(() => undefined);
+  onTestFinished(() => log.mockRestore());
+  await import('../../../examples/guide/partitions.js');
+  expect(log.mock.calls).toEqual([['copies in the partition of the key: 1']]);
+});
+
 it('the journal of the small host drops a line without its end, and takes writes after it', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'isthmus-journal-'));
   onTestFinished(() => rmSync(folder, { recursive: true }));
