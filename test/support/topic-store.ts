@@ -1,6 +1,5 @@
 /** The store in memory, with `storeSpans` as its only call. Each duty of that call can be broken. */
 import { admitSpans, type SourceWindow, type SpanOffer, type TopicDestination } from 'isthmus/forwarding';
-import type { SpanStoreSetup } from 'isthmus/testing';
 import { type Order, OrderStore } from './forwarding-store.js';
 
 type Offer = SpanOffer<Order>;
@@ -87,10 +86,7 @@ function destinationOf(store: OrderStore, step: OrderStore['step'], fault?: Topi
   };
 }
 
-export function topicSetup(
-  cut: readonly number[] | number | OrderStore,
-  fault?: TopicFault,
-): SpanStoreSetup<Order, TopicDestination<Order>> {
+export function topicSetup(cut: readonly number[] | number | OrderStore, fault?: TopicFault) {
   const store = cut instanceof OrderStore ? cut : new OrderStore(cut);
   if (fault === 'inherits no end') {
     const change = store.change.bind(store);

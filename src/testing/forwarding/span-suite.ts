@@ -7,15 +7,12 @@ import { insist, type SpanTests, spanTrialsOf } from './span-trial.js';
 import { topicTests } from './topic-tests.js';
 import type { ForwardingStoreSetup } from './trial.js';
 
-/**
- * The setup of `testSpanStore`. The position of each record that `recordOf` makes must be its id. For a store of `forwardTopic`, `To`
- * is `TopicDestination<Item>`.
- */
-export interface SpanStoreSetup<Item, To = SpanDestination<Item>>
-  extends Omit<ForwardingStoreSetup<Item>, 'destination' | 'reopen'> {
-  readonly destination: To;
+/** The setup of `testSpanStore`. The position of each record that `recordOf` makes must be its id. */
+export interface SpanStoreSetup<Item> extends Omit<ForwardingStoreSetup<Item>, 'destination' | 'reopen'> {
+  /** `testSpanStore` also takes a `TopicDestination`, here and from `reopen`. */
+  readonly destination: SpanDestination<Item>;
   /** Opens the same data as another process would, without `intercept`. */
-  readonly reopen?: (() => Promise<To> | To) | undefined;
+  readonly reopen?: (() => Promise<SpanDestination<Item>> | SpanDestination<Item>) | undefined;
   /** Copies all records and windows. The returned function puts the copy back, without a word to `destination`. */
   readonly backUp?: (() => Promise<() => unknown> | (() => unknown)) | undefined;
 }
@@ -37,8 +34,18 @@ const MAX_ERRORS = 12;
  */
 export function testSpanStore<Item>(
   setup: () =>
-    | Promise<SpanStoreSetup<Item, SpanDestination<Item> | TopicDestination<Item>>>
-    | SpanStoreSetup<Item, SpanDestination<Item> | TopicDestination<Item>>,
+    | Promise<SpanStoreSetup<Item>>
+    | SpanStoreSetup<Item>
+    | Promise<
+        Omit<SpanStoreSetup<Item>, 'destination' | 'reopen'> & {
+          readonly destination: TopicDestination<Item>;
+          readonly reopen?: (() => Promise<TopicDestination<Item>> | TopicDestination<Item>) | undefined;
+        }
+      >
+    | (Omit<SpanStoreSetup<Item>, 'destination' | 'reopen'> & {
+        readonly destination: TopicDestination<Item>;
+        readonly reopen?: (() => Promise<TopicDestination<Item>> | TopicDestination<Item>) | undefined;
+      }),
   test: RegisterTest,
 ): void {
   const { it, itOfTopic } = spanTrialsOf<Item>(setup, test);
