@@ -97,8 +97,12 @@ const TABLE = {
   },
   mutants: {
     about: 'each deliberate error in the source must be caught',
-    minutes: 90,
-    steps: [project('mutants'), { name: 'mutants:all', command: 'npm run --silent mutants' }],
+    minutes: 100,
+    steps: [
+      project('mutants'),
+      { name: 'mutants:all', command: 'npm run --silent mutants' },
+      { name: 'mutants:laws', command: 'npm run --silent mutation -- laws' },
+    ],
   },
   sweep: {
     about: 'each request of each command fails in turn, and the command is killed after each write',

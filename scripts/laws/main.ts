@@ -7,7 +7,9 @@
  * the first 100 faults in the order of their hashes. `--unfiltered` takes any mutants that the laws or the vectors reach instead,
  * and never fails. `--count` and `--seeds` change the size of the sample and the seeds.
  */
+import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
+import { setImmediate } from 'node:timers/promises';
 import { isDeepStrictEqual, parseArgs } from 'node:util';
 import fc from 'fast-check';
 import type { Operation, Vector } from '../vectors/operations.js';
@@ -17,8 +19,6 @@ import { type Copy, type Mutant, type Mutants, mutantsOf } from './mutants.js';
 const LEAST_SHARE = 0.9;
 /** No vector passes so many branches. */
 const VECTOR_STEPS = 200_000;
-/** A law that takes so long waits for a promise that never settles. */
-const STUCK_MS = 60_000;
 
 const { values, positionals } = parseArgs({
   allowPositionals: true,
@@ -90,18 +90,22 @@ async function baselineOf(module: Module, mutants: Mutants) {
 
 async function isKilled(module: Module, copy: Copy, runs: Awaited<ReturnType<typeof baselineOf>>): Promise<boolean> {
   const laws = lawsOf(module, copy);
-  let timer: NodeJS.Timeout | undefined;
+  // A law that waits for ever leaves the event loop empty. A time limit would also kill mutants on a busy machine.
+  const watch = new AbortController();
+  const stuck = once(process, 'beforeExit', { signal: watch.signal }).then(async () => {
+    await setImmediate();
+    throw new Error('the law waits for ever');
+  });
   try {
     for (const { index, steps } of runs) {
       copy.allow(20 * steps + VECTOR_STEPS);
-      clearTimeout(timer);
-      await Promise.race([laws[index]?.(), new Promise((_, fail) => (timer = setTimeout(fail, STUCK_MS)))]);
+      await Promise.race([laws[index]?.(), stuck]);
     }
     return false;
   } catch {
     return true;
   } finally {
-    clearTimeout(timer);
+    watch.abort();
     // This stops the loops that a failed law has left running.
     copy.allow(0);
   }

@@ -37,8 +37,12 @@ export function planPartsLaws(tested: (...args: Arguments) => Parts | Promise<Pa
   law('planParts makes one part for each segment and bucket that gets messages', batches, async (batch) => {
     const sets = (all: readonly { segmentId: number; messages: readonly NumberedMessage[] }[]) =>
       all.map(({ segmentId, messages }) => `${segmentId}: ${indexesOf(messages).sort((a, b) => a - b)}`).sort();
-    const expected = groupsOf(batch).map(({ segment, messages }) => ({ segmentId: segment.segmentId, messages }));
-    checkEqual(sets(await plan(batch)), sets(expected), 'the messages of the segments are wrong');
+    for (const sourceRange of [batch.sourceRange, ...batch.ranges]) {
+      const variant = { ...batch, sourceRange };
+      const expected = groupsOf(variant).map(({ segment, messages }) => ({ segmentId: segment.segmentId, messages }));
+      const rule = `the parts for the source range ${sourceRange.start}..${sourceRange.end} are wrong`;
+      checkEqual(sets(await plan(variant)), sets(expected), rule);
+    }
   });
 
   law('planParts keeps the order of the batch in each part', batches, async (batch) => {
