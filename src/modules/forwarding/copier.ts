@@ -287,13 +287,13 @@ export class Copier<Item, Whole extends Iterable<Item>> {
       this.#failures = 0;
       this.#checkSegments(pipeline);
     }
-    if (this.#state !== 'ended') await this.#compareEnds(pipeline?.highest ?? -1n);
+    await this.#compareEnds(pipeline?.highest ?? -1n);
     this.advance();
 
     const { confirmed: after, last: upTo } = this.#progress;
     const isWaiting = this.#state === 'waiting';
     const parent = isWaiting ? this.source.parents.find(({ source }) => !topic?.lists(source)) : undefined;
-    const isBehind = isWaiting ? parent !== undefined : this.#state !== 'ended' && (upTo ?? -1n) > (after ?? -1n);
+    const isBehind = isWaiting ? parent !== undefined : (upTo ?? -1n) > (after ?? -1n);
     if (!this.#progress.check(isBehind, this.run.nowMs)) return;
     const problem = parent
       ? `it waits for its parents, and ${show(parent.source)} is not listed here`

@@ -21,7 +21,7 @@ export interface SpanOffer<Item, Whole extends Iterable<Item> = readonly Item[]>
   readonly upTo: string;
   /** If true, a segment that does not know the source begins at `after`. */
   readonly isFirst: boolean;
-  /** If true, the offer only asks what the segment has. It has no records, and opens no window. */
+  /** If true, the offer only asks what the segment has. It has no records, and is not `isFirst`. */
   readonly isQuestion?: boolean | undefined;
   /** The window of this source opens only if that of each parent has ended, in the part of `range` that the two share. */
   readonly parents?: readonly { readonly source: string; readonly range: HashRange }[] | undefined;

@@ -67,6 +67,17 @@ describe('forwardTopic', () => {
     expect(reports).toMatchObject([{ code: 'stalled', source: 's1', after: 9n, upTo: 29n }]);
   });
 
+  it('reports a shard that gets records after its end', async () => {
+    const { topic, start, pass, log, reports } = stageOf(1, 1);
+    topic.produce(10);
+    log(0).isSealed = true;
+    start();
+    await pass(1_000);
+    topic.produce(5);
+    await pass(75_000);
+    expect(reports).toMatchObject([{ code: 'stalled', after: 9n, upTo: 14n }]);
+  });
+
   it('stops only the shard that breaks a rule', async () => {
     const { topic, start, pass, log, store, reports } = stageOf(2, 1);
     topic.produce(100);
