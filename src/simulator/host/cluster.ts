@@ -224,8 +224,7 @@ export class HostCluster {
     for await (const event of replicator) {
       if (!process.isAlive) return;
       if (!isAlarm(event, this.world.hasRestored)) continue;
-      const detail = 'error' in event ? `: ${messageOf(event.error)}` : 'message' in event ? `: ${event.message}` : '';
-      const alarm = `the replicator of ${this.name} reports \`${event.type}\` in segment ${event.segmentId}${detail}`;
+      const alarm = `the replicator of ${this.name} reports \`${event.type}\` in segment ${event.segmentId}${detailOf(event)}`;
       this.world.timeline.fail(new BrokenInvariant(`reports: ${alarm}`));
     }
   }
@@ -239,4 +238,11 @@ function isAlarm(event: ReplicatorEvent, hasRestored: boolean): boolean {
   // After a restore, a replicator can fence its own segments, and then starts again. If it does not, its backlog stays.
   if (event.type === 'stoppedBy') return !hasRestored || event.reason !== 'fenced';
   return event.type === 'held' || event.type === 'keyOutsideRange';
+}
+
+function detailOf(event: ReplicatorEvent): string {
+  if (event.type === 'wentBack')
+    return `: its ${event.side === 'remote' ? 'destination' : 'source'} has forgotten entries, windows or cursors without a restore`;
+  if ('error' in event) return `: ${messageOf(event.error)}`;
+  return 'message' in event ? `: ${event.message}` : '';
 }
