@@ -54,6 +54,8 @@ const ON_BROKERS: Options = {
   hookTimeout: 300_000,
 };
 
+const ON_KAFKA: Options = { maxWorkers: 1, testTimeout: 600_000, hookTimeout: 300_000 };
+
 const PROJECTS: Readonly<Record<string, Options>> = {
   quick: {
     ...IN_PROCESS,
@@ -70,6 +72,8 @@ const PROJECTS: Readonly<Record<string, Options>> = {
     testTimeout: 300_000,
     hookTimeout: 120_000,
   },
+  kafka: { ...ON_KAFKA, include: ['test/servers/kafka/gate/*.kafka.ts'] },
+  elections: { ...ON_KAFKA, include: ['test/servers/kafka/long/*.kafka.ts'] },
   brokers: { ...ON_BROKERS, include: ['test/servers/pulsar/gate/*.pulsar.test.ts'], maxWorkers: 2 },
   // These tests wait more than they work; but brokers and clients share the machine with them.
   pulsar: { ...ON_BROKERS, include: ['test/servers/pulsar/long/*.pulsar.test.ts'], maxWorkers: 3 },

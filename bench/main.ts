@@ -10,6 +10,7 @@ import { dedupRows } from './dedup.js';
 import { printRows, type Row } from './harness.js';
 import { hostRows } from './hosts.js';
 import { startPeer } from './java-peer.js';
+import { kafkaRows } from './kafka.js';
 import { layoutRows } from './layout.js';
 import { memoryRows } from './memory.js';
 import { postgresRows } from './postgres.js';
@@ -33,6 +34,7 @@ const suites = {
   replicator: replicatorRows,
   hosts: hostRows,
   spans: spanRows,
+  kafka: kafkaRows,
   readBack: readBackRows,
   postgres: postgresRows,
   storageTopics: postgresTopicRows,

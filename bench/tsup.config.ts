@@ -7,6 +7,6 @@ export default defineConfig({
   format: ['esm'],
   platform: 'node',
   target: 'node20',
-  external: ['@redis/client', 'better-sqlite3'],
+  external: ['@redis/client', 'better-sqlite3', 'esbuild'],
   silent: true,
 });

@@ -23,6 +23,7 @@ jobs:
           - deployments
           - production
           - adapter
+          - elections
           - faults
           - heavy
           - seeds

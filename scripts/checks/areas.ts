@@ -55,6 +55,12 @@ const TABLE = {
   deployments: onBrokers('deployments', 16, 'ZooKeeper, proxies, rolling restarts, TLS and rights'),
   production: onBrokers('production', 12, "all jobs in one story, with Pulsar's features switched on"),
   adapter: onBrokers('adapter', 6, 'each port of the Pulsar adapter'),
+  elections: {
+    about: 'the Kafka example on three brokers, through clean and unclean elections',
+    minutes: 4,
+    tools: ['kafka', 'postgres'],
+    steps: [project('elections')],
+  },
   faults: {
     about: 'random faults on real clusters, for replication, restores and moves',
     minutes: 25,

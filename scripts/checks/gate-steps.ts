@@ -9,6 +9,7 @@ import type { Steps } from './steps.js';
 export const TESTS = {
   slow: project('slow', { limitMinutes: 30 }),
   postgres: project('postgres'),
+  kafka: project('kafka'),
   brokers: project('brokers', { limitMinutes: 30 }),
 } as const;
 
@@ -18,9 +19,9 @@ const SCRIPTS = ['packages', 'old-programs', 'demo', 'types:src', 'demo:nats', '
 export async function runGate(steps: Steps): Promise<void> {
   await steps.runInPairs([
     [{ name: 'npm test', command: 'npm test', hasTests: true }],
-    [provide('pulsar', 'postgres', 'nats', 'redis'), build(steps.scratch), script('lint')],
+    [provide('pulsar', 'kafka', 'postgres', 'nats', 'redis'), build(steps.scratch), script('lint')],
   ]);
-  await steps.runInPairs([[TESTS.slow], [TESTS.postgres], ...SCRIPTS.map((name) => [script(name)])]);
+  await steps.runInPairs([[TESTS.slow], [TESTS.postgres], [TESTS.kafka], ...SCRIPTS.map((name) => [script(name)])]);
   // Brokers miss their timeouts if other work runs beside them.
   await steps.run(TESTS.brokers);
 }

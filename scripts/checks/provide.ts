@@ -4,6 +4,7 @@
  */
 import { spawnSync } from 'node:child_process';
 import { findServer } from '../../examples/redis/server.js';
+import { kafkaTools } from '../kafka/tools.js';
 import { findPostgres } from '../postgres/server.js';
 import { brokerTools } from '../real-brokers/brokers.js';
 import { javaTools4 } from '../real-brokers/java.js';
@@ -22,14 +23,19 @@ const program = (command: string, debianPackage: string): Need => ({
   debianPackage,
 });
 
+const JAVA: readonly Need[] = [
+  {
+    what: `a JDK of Java ${MIN_JAVA} or newer`,
+    isThere: () => findJava() !== undefined,
+    debianPackage: `openjdk-${MIN_JAVA}-jdk-headless`,
+  },
+  program('mvn', 'maven'),
+];
+
 const TOOLS = {
+  kafka: JAVA,
   pulsar: [
-    {
-      what: `a JDK of Java ${MIN_JAVA} or newer`,
-      isThere: () => findJava() !== undefined,
-      debianPackage: `openjdk-${MIN_JAVA}-jdk-headless`,
-    },
-    program('mvn', 'maven'),
+    ...JAVA,
     {
       what: 'pip for Python 3',
       isThere: () => runs('python3', '-m', 'pip', '--version'),
@@ -83,5 +89,6 @@ for (const tool of process.argv.slice(2)) {
     await javaTools4();
     await brokerTools();
   }
+  if (tool === 'kafka') await kafkaTools();
   console.log(`${tool} is ready`);
 }

@@ -117,8 +117,8 @@ function withJars(tools: JavaTools, lib: string): JavaTools {
 }
 
 /** Returns the folder with the jars that the pom.xml in a folder beside this file names. Downloads them the first time. */
-async function jarsOf(
-  { java }: JavaTools,
+export async function jarsOf(
+  { java }: Pick<JavaTools, 'java'>,
   folder: string,
   name = folder,
   properties: readonly string[] = [],

@@ -1,0 +1,54 @@
+/** Fetches and builds what the runs on Kafka need: its jars, the Java client, and a Node that the example's Kafka client supports. */
+import { execFileSync } from 'node:child_process';
+import { existsSync, mkdirSync, statSync } from 'node:fs';
+import { delimiter, dirname, join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { jarsOf } from '../real-brokers/java.js';
+import { findJava, MIN_JAVA } from '../real-brokers/java-home.js';
+
+const pathOf = (relative: string) => fileURLToPath(new URL(`../../${relative}`, import.meta.url));
+const CACHE = pathOf('node_modules/.cache/isthmus-kafka');
+const NODE = '22.24.0';
+
+export interface KafkaTools {
+  readonly java: string;
+  readonly classPath: string;
+  readonly node: string;
+}
+
+export async function kafkaTools(): Promise<KafkaTools> {
+  const home = findJava()?.home;
+  if (home === undefined) throw new Error(`Java ${MIN_JAVA} or newer is missing: install a JDK`);
+  const java = join(home, 'bin', 'java');
+  // This path also holds in the bundle of the benchmarks.
+  const jars = join(await jarsOf({ java }, '../../scripts/kafka', 'kafka'), '*');
+  const [source, compiled] = [pathOf('scripts/kafka/Client.java'), join(CACHE, 'classes', 'Client.class')];
+  if (!existsSync(compiled) || statSync(compiled).mtimeMs < statSync(source).mtimeMs)
+    execFileSync(`${java}c`, ['-proc:none', '--release', `${MIN_JAVA}`, '-cp', jars, '-d', dirname(compiled), source]);
+  return { java, classPath: [dirname(compiled), jars].join(delimiter), node: newNode() };
+}
+
+/** Returns this Node if it is new enough. Otherwise installs one apart, so that no script finds it on its path. */
+function newNode(): string {
+  const [major = 0, minor = 0] = process.versions.node.split('.').map(Number);
+  if (major > 24 || (major === 24 && minor >= 6) || (major === 22 && minor >= 22)) return process.execPath;
+  const { platform, arch } = process;
+  const name = `${platform === 'darwin' && arch === 'arm64' ? 'node-bin' : 'node'}-${platform}-${arch}`;
+  const folder = join(CACHE, `node-${NODE}`);
+  // npm makes this link when the package is complete.
+  const node = join(folder, 'node_modules', '.bin', 'node');
+  if (!existsSync(node)) {
+    mkdirSync(folder, { recursive: true });
+    execFileSync('npm', ['install', '--prefix', folder, '--no-audit', '--no-fund', `${name}@${NODE}`]);
+  }
+  return node;
+}
+
+/** Bundles a program of this repository, which then starts without a compiler. Returns its path. */
+export async function bundle(file: string): Promise<string> {
+  const { build } = await import('esbuild');
+  const outfile = join(CACHE, 'programs', file.replace(/\.ts$/, '.mjs'));
+  const external = ['pg', '@platformatic/kafka'];
+  await build({ entryPoints: [pathOf(file)], outfile, bundle: true, format: 'esm', platform: 'node', external });
+  return outfile;
+}
