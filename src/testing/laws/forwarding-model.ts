@@ -9,6 +9,7 @@ import type {
   forwardLog,
   forwardTopic,
   SourceBatch,
+  SourceLog,
   SourceWindow,
   SpanDestination,
   SpanOffer,
@@ -27,7 +28,14 @@ export interface Forwarding {
   ): Admission<Item> | Promise<Admission<Item>>;
   inheritWindows(parents: SourceWindow[], range: HashRange): SourceWindow[] | Promise<SourceWindow[]>;
   /** With this and `admitSpan`, the laws of spans are tested too. */
-  forwardLog?<Item>(...args: Parameters<typeof forwardLog<Item>>): ReturnType<typeof forwardLog>;
+  forwardLog?<Item>(
+    ...args: [
+      log: SourceLog<Item>,
+      destination: SpanDestination<Item>,
+      // The laws take any `Error` as a report.
+      options: Omit<Parameters<typeof forwardLog>[2], 'onError'> & { readonly onError: (error: Error) => void },
+    ]
+  ): ReturnType<typeof forwardLog>;
   admitSpan?<Item>(
     ...args: Parameters<typeof admitSpan<Item>>
   ): ReturnType<typeof admitSpan<Item>> | Promise<ReturnType<typeof admitSpan<Item>>>;
