@@ -42,7 +42,8 @@ function showLag(shards: readonly ShardStatus[]): void {
     Math.max(0, Number(offsetOf(last ?? -1n) - offsetOf(confirmed ?? -1n))),
   );
   const count = (wanted: ShardStatus['state']) => shards.filter(({ state }) => state === wanted).length;
-  const lag = lags.reduce((sum, one) => sum + one, 0);
+  const isKnown = shards.length > 0 && shards.every(({ last }) => last !== undefined);
+  const lag = isKnown ? lags.reduce((sum, one) => sum + one, 0) : 'unknown';
   const line = `${shards.length} partitions: ${count('starting')} starting, ${count('stopped')} stopped, lag ${lag}`;
   if (line === shown.line && Date.now() < shown.atMs + 60_000) return;
   shown = { line, atMs: Date.now() };

@@ -113,9 +113,8 @@ export function openTopic(brokers: string[], topic: string, { group = '', accept
         if (result.upTo <= after) return WENT_BACK;
         largestBatch = Math.max(largestBatch, batch.length + 12);
         for (const { offsetDelta, key, value, length } of batch.attributes & IS_CONTROL ? [] : batch.records) {
-          const position = first + BigInt(offsetDelta);
-          if (position <= after) continue;
-          result.records.push({ partition, position, key, value });
+          if (offsetDelta < fetchOffset - batch.firstOffset) continue;
+          result.records.push({ partition, position: first + BigInt(offsetDelta), key, value });
           result.bytes += length;
         }
       }
