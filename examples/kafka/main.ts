@@ -9,10 +9,10 @@ import { connect, createTables, reshape, transactionsOf } from './table.js';
 const USAGE = `main.ts --postgres URL --brokers HOST:PORT,... --topic NAME [--segments 4] [--group NAME] [--set-aside] [--accept-loss]
 main.ts --postgres URL --split SEGMENT`;
 /** Both clients wrap their errors, so the innermost message is added. */
-function textOf(error: Error): string {
+function textOf(error: Error, outer = error.message): string {
   const inner = error instanceof AggregateError ? error.errors[0] : error.cause;
-  const reason = inner instanceof Error ? textOf(inner) : '';
-  return error.message.includes(reason) ? error.message : `${error.message} (${reason})`;
+  if (inner instanceof Error) return textOf(inner, outer);
+  return outer.includes(error.message) ? outer : `${outer} (${error.message})`;
 }
 process.on('uncaughtException', (error) => {
   console.error(textOf(error));
