@@ -5,12 +5,12 @@
 import { gunzipSync, gzipSync } from 'node:zlib';
 import { directionsTo, type InventoryCluster } from '../adapters/pulsar/cluster/index.js';
 import type { StateTopic } from '../adapters/pulsar/index.js';
-import { topicsOf } from '../core/health/index.js';
+import { newestFigures, topicsOf } from '../core/health/index.js';
 import { messageOf } from '../modules/errors.js';
 import type { TopicPage } from '../runtime/index.js';
 import type { Call } from './arguments.js';
 import { matches } from './config/index.js';
-import { joinStatus, readableStatus, type StatusDocument, statusOf } from './status/index.js';
+import { joinStatus, readableStatus, type StatusDocument, statusOf, storedOutageLines } from './status/index.js';
 import { namesPattern, otherTopics } from './targets.js';
 
 /** A request for the status of one process. It is sent through a state topic. */
@@ -68,13 +68,13 @@ export async function readStatus(
   call: Call,
   isShort = false,
 ): Promise<StatusDocument | string> {
-  const failures: string[] = [];
+  const failures = new Map<string, string>();
   const states = Array.from(clusters, async ([name, cluster]) => {
     try {
       await directionsTo(cluster);
       return cluster.state;
     } catch (error) {
-      failures.push(`cluster ${name} does not answer: ${messageOf(error)}`);
+      failures.set(name, `cluster ${name} does not answer: ${messageOf(error)}`);
       return [];
     }
   });
@@ -84,9 +84,11 @@ export async function readStatus(
   if (first === undefined) {
     const names = [...runningIn(read).keys()];
     const reason = names.length === 0 ? 'no process replicates' : `${names.join(', ')} does not answer`;
-    return [...failures, ...(read.length === 0 ? [] : [`${reason}. To start one: ${call.suggest(['run'])}`])].join(
-      '\n',
+    const stored = [...failures.keys()].flatMap((name) =>
+      storedOutageLines(name, newestFigures(read.map(({ figures }) => figures.read(name))), call.suggest, isShort),
     );
+    const start = read.length === 0 ? [] : [`${reason}. To start one: ${call.suggest(['run'])}`];
+    return [...failures.values(), ...stored, ...start].join('\n');
   }
   const status = joinStatus(first, ...others);
   const { topic, all } = call;

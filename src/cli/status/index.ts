@@ -13,6 +13,7 @@ export { grouped } from './grouped.js';
 export { joinStatus, statusOf } from './join.js';
 export { metricsText } from './metrics.js';
 export { readableStatus } from './other-versions.js';
+export { storedOutageLines } from './outage-text.js';
 export { withOutageReports } from './outages.js';
 export { Progress } from './progress.js';
 export { remedyText } from './remedy.js';

@@ -1,5 +1,5 @@
 /** The report of a cluster that does not answer, as text for a terminal. */
-import type { Outage } from '../../core/health/index.js';
+import { countFigures, type LastFigures, measuredAtMs, type Outage, problemOf } from '../../core/health/index.js';
 import type { Suggest } from '../suggest.js';
 import type { StatusDocument } from './document.js';
 import { reportOf } from './outages.js';
@@ -10,6 +10,20 @@ const SHORT_ROWS = 6;
 
 export function silenceText({ cluster, sinceMs }: Outage, nowMs: number): string {
   return `${cluster} has not answered since ${timeText(sinceMs)} (${duration(Math.max(0, nowMs - sinceMs))})`;
+}
+
+/** For a cluster that does not answer while no process runs: what its standbys have stored. Nothing if they have no figures. */
+export function storedOutageLines(
+  cluster: string,
+  figures: LastFigures,
+  suggest: Suggest,
+  isShort: boolean,
+): readonly string[] {
+  if (countFigures(figures) === 0) return [];
+  const sinceMs = measuredAtMs(figures) ?? 0;
+  const problems = [problemOf({ code: 'clusterUnreachable', place: { cluster }, cause: '' }, sinceMs)];
+  const empty = { process: '', atMs: sinceMs, uptimeMs: 0, members: [], topics: [], obstacles: [] };
+  return [...outageLines({ ...empty, problems, outages: [{ cluster, sinceMs, ...figures }] }, suggest, isShort), ''];
 }
 
 export function* outageLines(status: StatusDocument, suggest: Suggest, isShort: boolean): Iterable<string> {

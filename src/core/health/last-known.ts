@@ -58,6 +58,11 @@ function withSkipsOf(older: LastStandby | undefined, newer: LastStandby): LastSt
   return newer.skips === undefined && older?.state === newer.state ? { ...newer, skips: older.skips } : newer;
 }
 
+/** When the cluster was last measured. Undefined without a figure. */
+export function measuredAtMs({ lastKnown }: LastFigures): number | undefined {
+  return lastKnown.length === 0 ? undefined : lastKnown.reduce((latest, { atMs }) => Math.max(latest, atMs), 0);
+}
+
 /** Joins what several processes know. Each segment and each standby counts once, with its newest figure. */
 export function newestFigures(all: readonly Partial<LastFigures>[]): LastFigures {
   const byAge = (a: { readonly atMs: number }, b: { readonly atMs: number }) => a.atMs - b.atMs;

@@ -8,6 +8,7 @@ import {
   type HealthState,
   isWriteDue,
   type LastFigures,
+  measuredAtMs,
   newestFigures,
   type ObstacleFacts,
   type Outage,
@@ -47,7 +48,12 @@ export class Outages {
   readonly isSilent = (cluster: string): boolean => this.silent.has(cluster);
 
   list(): readonly Outage[] {
-    return Array.from(this.silent, ([cluster, sinceMs]) => ({ cluster, sinceMs, ...this.knownOf(cluster) }));
+    return Array.from(this.silent, ([cluster, sinceMs]) => {
+      const known = this.knownOf(cluster);
+      // A process that has started during the outage knows the last answer only from the stored figures.
+      const answeredAtMs = this.topics.ready.has(cluster) ? undefined : measuredAtMs(known);
+      return { cluster, sinceMs: Math.min(sinceMs, answeredAtMs ?? sinceMs), ...known };
+    });
   }
 
   /** Makes the directions from the clusters unknown that cannot be read. */
@@ -81,9 +87,10 @@ export class Outages {
     return { ...status, subscriptions };
   }
 
-  /** The address of a cluster that has been used before is hardly the cause of its silence. */
+  /** The address of a cluster that has been used before is hardly the cause of its silence. That is an outage, as without a restart. */
   withRemedy(obstacle: Obstacle): Obstacle {
-    return this.isOutage(obstacle) ? { ...obstacle, remedy: PROBLEM_KINDS.clusterUnreachable.remedy } : obstacle;
+    const code = 'clusterUnreachable';
+    return this.isOutage(obstacle) ? { ...obstacle, code, remedy: PROBLEM_KINDS[code].remedy } : obstacle;
   }
 
   noteSegments(place: Pick<DirectionLag, 'topic' | 'from' | 'to'>, segments: readonly SegmentLag[]): void {

@@ -1,12 +1,15 @@
 /** The status of whole processes on the model of a broker, when a cluster is lost, or when nothing protects a topic. */
 import { describe, expect, it, vi } from 'vitest';
 import { supervisedCluster } from '../../../src/adapters/pulsar/cluster/index.js';
+import { parseCall } from '../../../src/cli/arguments.js';
 import type { Program } from '../../../src/cli/commands/run/program.js';
+import { readStatus } from '../../../src/cli/processes.js';
 import { statusText } from '../../../src/cli/status/index.js';
 import { createSupervisor } from '../../../src/index.js';
 import { defaultCodecs } from '../../../src/platform/index.js';
 import { NAMESPACE, onStage, pass, type Stage, TOPIC } from '../../classic/stage.js';
 import { Site } from '../../classic/sync/standby-stage.js';
+import { connectTo } from '../../world/stories/command-line.js';
 
 vi.setConfig({ testTimeout: 60_000 });
 
@@ -74,6 +77,28 @@ describe('after the loss of the active cluster', () => {
       }
     }),
   );
+
+  it('the command shows the stored figures without a process, and a new process dates the outage by them', () =>
+    onStage({ senders: ['a', 'b'] }, async (stage) => {
+      const first = await protect(stage);
+      stage.block();
+      await stage.write('a', 7);
+      await pass(40_000);
+      await first.stop();
+      stage.broker('a').end('killed');
+      const killedAtMs = Date.now();
+      await pass(600_000);
+      const { clusters } = connectTo(['a', 'b'], CLASSIC);
+      const text = await readStatus(clusters, parseCall(['status'], {}));
+      expect(text).toMatch(
+        /^cluster a does not answer.* only a has 7 messages.*standby b: mirror.*--lost a --to b.*no process/s,
+      );
+      const program = stage.program('new', CLASSIC);
+      await pass(90_000);
+      const [{ sinceMs = 0 } = {}] = program.status().outages ?? [];
+      expect([sinceMs <= killedAtMs, sinceMs > killedAtMs - 60_000]).toEqual([true, true]);
+      expect(codesOf(program)?.filter((code) => code.startsWith('cluster'))).toEqual(['clusterUnreachable']);
+    }));
 
   it('a new process shows the backlog and the standby of a scalable topic', () =>
     onStage({ senders: [] }, async (stage) => {

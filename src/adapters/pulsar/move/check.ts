@@ -82,6 +82,7 @@ interface Checked {
 }
 
 function failureOf(what: string): Pick<Finding, 'what' | 'remedy'> {
+  if (/namespace does not exist/i.test(what)) return { what, remedy: 'correct the name, or the settings from and to' };
   return { what, remedy: namesMissingRight(what) ? GRANT : 'check that the brokers answer' };
 }
 

@@ -229,7 +229,7 @@ async function checkCreation(
   else if (copyAttributes !== true)
     refuse(
       `the namespace ${namespace} does not exist on ${name}`,
-      'create it, set copyAttributes: true, or correct as',
+      'create the namespace, set copyAttributes: true, or correct the setting as',
     );
   if (!hasNamespace) await checkTenant(admin, namespace);
   const badName = 'partitions' in shape && nameFault(as, shape.partitions);
