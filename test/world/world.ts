@@ -21,6 +21,10 @@ import type { Happening } from './plan/happening.js';
 import { BILLING, type Mix } from './plan/mix.js';
 import { describeHappening, KINDS } from './plan/plan.js';
 
+const ABSENCES = /Process|Host|Route|Broker|revokeRights|overload/;
+/** isthmus looks at consumers every 10 s. A broker may need a minute to drop a silent leader. */
+const BLIND_MS = { before: 10_000, after: 60_000 };
+
 export class World {
   readonly network: Network;
   readonly record: Record;
@@ -41,12 +45,15 @@ export class World {
   waiting: Happening[] = [];
   /** The time by which all happenings so far have ended. */
   calmAtMs = 0;
+  /** The times in which isthmus was down or cut off from a cluster. The first is its start. */
+  private readonly absences: { readonly fromMs: number; readonly untilMs: number }[] = [];
   private readonly producers: ReadonlyMap<string, Producer>;
 
   constructor(
     readonly loop: Loop,
     readonly mix: Mix,
   ) {
+    this.absences.push({ fromMs: loop.nowMs, untilMs: loop.nowMs });
     this.network = new Network(loop, mix.latencyMs, mix.bytesPerSecond);
     this.record = new Record(loop);
     this.product = new Product(loop, mix);
@@ -91,7 +98,15 @@ export class World {
     this.loop.trace(() => `HAPPENS ${describeHappening(happening).trim()}`);
     this.record.count(kind);
     this.calmAtMs = Math.max(this.calmAtMs, this.loop.nowMs + ms);
+    if (ABSENCES.test(kind)) this.absences.push({ fromMs: this.loop.nowMs, untilMs: this.loop.nowMs + ms });
     KINDS.get(kind)?.apply(this, happening, this.broker(cluster));
+  }
+
+  /** True if isthmus was down or cut off at that time, or before its next look. */
+  wasBlindAt(atMs: number): boolean {
+    return this.absences.some(
+      ({ fromMs, untilMs }) => atMs >= fromMs - BLIND_MS.before && atMs <= untilMs + BLIND_MS.after,
+    );
   }
 
   /** Ends a broker, and starts it again. */

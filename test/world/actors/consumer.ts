@@ -19,6 +19,8 @@ export class Consumer {
     string,
     { readonly subscription: Subscription; readonly connected: Connected; readonly atMs: number }
   >();
+  /** By cluster: when it has last acknowledged there. */
+  readonly acknowledgedAtMs = new Map<string, number>();
   private readonly dice: Dice;
   /** What a client keeps across its connections: the schemas by version, and for each partition the id up to which it discards. */
   private readonly memory = { schemas: new Map<number, string | undefined>(), ids: new Map<string, Position>() };
@@ -118,6 +120,7 @@ export class Consumer {
       if (this.type === 'queue' && this.dice.chance(0.2)) left |= 1n << BigInt(i);
       else this.record.processed.add(payload);
     }
+    this.acknowledgedAtMs.set(this.broker.name, this.broker.loop.nowMs);
     if (this.type === 'stream') subscription.acknowledgeUpTo(position, this.version);
     else subscription.acknowledge(position, this.version, left);
   }

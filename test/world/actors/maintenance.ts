@@ -66,7 +66,7 @@ export class Maintenance {
     const direction = directions.find((one) => isAt(place, one));
     if (direction === undefined) return;
     if (code === 'failoverAtRisk' && cause.includes('an unfinished switch')) operator.settleStop(direction);
-    if (code === 'failoverAtRisk' && cause.includes('until consumers acknowledge')) this.sendOnceMore(direction);
+    if (code === 'failoverAtRisk' && cause.includes('until consumers acknowledge')) this.endWait(direction);
     const isTooSmall = uses(mix, 'smallDestination') && direction.from === 'a' && direction.to === 'b';
     if (code === 'entryHeld' && isTooSmall) this.skip(direction);
     // The manual: a process that a full quota refuses lets the pin pass its copies, which the next process then cannot find.
@@ -74,11 +74,18 @@ export class Maintenance {
     if (isPinLost && record.counts.has('broker:quotaRefusal')) this.resetDirection(direction, undefined);
   }
 
-  /** A standby waits for an acknowledgement that isthmus can see. When all is calm, the next messages must end that wait. */
-  private sendOnceMore({ topic, from }: Direction): void {
+  /**
+   * A standby waits for an acknowledgement. If there was none, the resync that the status names ends that. If isthmus was down or cut off
+   * at the last one, the next messages must. Otherwise isthmus has overlooked it, and the problem stays.
+   */
+  private endWait(direction: Direction): void {
     const { world } = this;
-    const isCalm = world.loop.nowMs > world.calmAtMs && world.operator.running === 0;
-    if (isCalm && this.take(`send ${topic} ${from} ${world.calmAtMs}`)) world.producer(from).sendToEachSegment(topic);
+    const { topic, from } = direction;
+    if (world.loop.nowMs <= world.calmAtMs || world.operator.running > 0) return;
+    const lastMs = world.consumers.get(topic)?.acknowledgedAtMs.get(from);
+    if (lastMs === undefined) world.operator.resync(direction);
+    else if (world.wasBlindAt(lastMs) && this.take(`send ${topic} ${from} ${world.calmAtMs}`))
+      world.producer(from).sendToEachSegment(topic);
   }
 
   /** Asks the processes to skip the entries that they hold. */

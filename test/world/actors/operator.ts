@@ -1,7 +1,7 @@
 /** The operator, who runs commands. Each command is a process of its own. None of them repairs a fault. */
 import { supervisedCluster } from '../../../src/adapters/pulsar/cluster/index.js';
 import { failOverSubscription, type SubscriptionCluster, switchSubscription } from '../../../src/index.js';
-import { declareMirror, loadRoles } from '../../../src/runtime/index.js';
+import { declareMirror, loadRoles, resyncSubscription } from '../../../src/runtime/index.js';
 import { BILLING } from '../plan/mix.js';
 import type { World } from '../world.js';
 import { Commands } from './commands.js';
@@ -42,6 +42,17 @@ export class Operator extends Commands<World> {
       if (active && mirror) await declareMirror({ subscription: BILLING, active, mirror });
     };
     this.run('declare', declare, () => undefined);
+  }
+
+  resync({ topic, from, to }: Record<'topic' | 'from' | 'to', string>): void {
+    const { product, broken } = this.world;
+    if (broken.has(from) || broken.has(to)) return;
+    const resync = async (process: string) => {
+      const [active, mirror] = subscriptionsOn(product.connect(process), topic, [from, to]);
+      if (active && mirror)
+        await resyncSubscription({ subscription: BILLING, from: active, to: mirror, confirm: async () => true });
+    };
+    this.run('resync', resync, () => undefined);
   }
 
   switch(topic: string, choice: number): void {
