@@ -203,7 +203,7 @@ const TABLE = {
       to: { help: 'the standby' },
       yes: { help: 'do not ask. Without a terminal, the command needs it' },
     },
-    summary: 'let a standby follow the active cluster again, as after a drill',
+    summary: 'let a standby follow the active cluster again',
     details:
       'Stop the consumers on the standby first. It rewinds what they have consumed. Without SUBSCRIPTION, it takes all subscriptions that the configuration lists.',
     examples: ['resync shop/eu/orders billing --from east --to west', 'resync --all --from east --to west --dry-run'],

@@ -2,9 +2,7 @@
 
 import type { Condition } from '../../core/health/index.js';
 import { classicSettingsFor, coverOf, type Selection } from '../../core/selection/index.js';
-import { replicatedSubscriptionText } from '../../core/subscriptions/index.js';
 import { ConcurrencyLimit, getOrCreate } from '../../platform/index.js';
-import { isReplicatedByPulsar } from '../decide/index.js';
 import type { Context } from '../topics/index.js';
 import { ClassicFollower } from './follower.js';
 import { Roster } from './roster.js';
@@ -66,20 +64,6 @@ export class ClassicFollowing {
         cause: `its subscriptions cannot be read: ${whyUnlisted}`,
       };
     }
-    yield* this.conflictsOn(topic);
-  }
-
-  /** The synced subscriptions that Pulsar replicates too. */
-  private *conflictsOn(topic: string): Iterable<Condition> {
-    const views = this.of(topic)?.roles.views ?? [];
-    for (const subscription of this.isReplicated(topic) ? this.listedOn(topic) : []) {
-      const clusters = views.flatMap((view) =>
-        isReplicatedByPulsar(view.of(subscription).statistics) ? view.cluster : [],
-      );
-      if (clusters.length === 0) continue;
-      const text = replicatedSubscriptionText(topic, subscription, clusters);
-      yield { code: 'subscriptionReplicated', place: { topic, subscription }, ...text };
-    }
   }
 
   /** Adds the topics that were found. A follower remembers consumers, so it outlives a failure of the search, and a change of `active`. */
@@ -113,7 +97,7 @@ export class ClassicFollowing {
           message: `the active cluster of the subscription ${name} is now ${cluster}`,
         });
       const onGivenUp = (name: string, from: string, to: string, entries: number) => {
-        const message = `to stay below a backlog quota, the subscription ${name} on ${to} has given up entries that ${from} does not have: ${entries}`;
+        const message = `to stay below a backlog quota, the subscription ${name} on ${to} has given up entries that consumers on ${from} will not get: ${entries}`;
         emit({ type: 'notice', place: { topic, from, to }, message });
       };
       const onDeleted = (name: string, from: string, to: string) => {

@@ -4,7 +4,16 @@ import { type ClusterFacts, prefixOf } from '../../core/subscriptions/index.js';
 import { isAfter, type SourcePosition } from '../../modules/entry/index.js';
 import { IsthmusError } from '../../modules/errors.js';
 import { allEnded } from '../../platform/index.js';
-import { type ClassicPlan, ClassicTransfer, isProcessed, laterMarks, type Marks, UNUSED } from '../decide/index.js';
+import {
+  type ClassicPlan,
+  ClassicTransfer,
+  entriesIn,
+  isProcessed,
+  laterMarks,
+  type Marks,
+  openOn,
+  UNUSED,
+} from '../decide/index.js';
 import type { ClassicPartition } from '../ports/index.js';
 import { type ClusterView, type Partitions, sideOf, type ViewOptions } from './cluster-view.js';
 import { runReadings } from './reads.js';
@@ -101,6 +110,19 @@ export class StandbyDirection {
       const plan = transfers.get(name)?.plan();
       return plan === undefined ? [] : { name, partition, ...plan };
     });
+  }
+
+  /** The backlog of the destination in the partitions where the source lacks the subscription, in entries. */
+  orphanedEntries(name: string): number {
+    const { from, to } = this;
+    if (from.partitions === undefined || from.omission !== undefined) return 0;
+    let entries = 0;
+    for (const [id, there] of to.partitions ?? []) {
+      if (!there.acknowledged.has(name) || from.partitions.get(id)?.acknowledged.has(name)) continue;
+      const side = sideOf(to.cluster, name, there);
+      entries += entriesIn(side, openOn(side));
+    }
+    return entries;
   }
 
   /** Judges some plans by the counters of the source, which must be newer. `unsynced` is the number of messages that they decide on. */

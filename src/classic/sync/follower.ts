@@ -118,6 +118,7 @@ export class ClassicFollower {
       const terms = roles.views.map((one) => subscriptions.map((name) => one.of(name).role?.term)).join();
       if (isBlocked || view.failure !== undefined || terms !== this.terms) pace.wake(clock.now());
       this.terms = terms;
+      for (const one of own) if (one.direction.to === view) void one.watchQuotas();
       const isCalm = pace.isCalm(clock.now());
       if (isCalm && count % CALM_EVERY > 0) continue;
       // A slow round counts too for a while, because more requests would slow busy brokers further.

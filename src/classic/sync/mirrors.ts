@@ -97,7 +97,7 @@ export function storeRoles(
   return view.store(name, () => new Map(Array.from(rolesOf(), ([partition, role]) => [partition, { role }])), model);
 }
 
-/** Removes the subscriptions of one cluster that isthmus has created, and that show no trace of a consumer. Returns their names. */
+/** Removes the mirrors of one cluster that isthmus has created, and that show no trace of a consumer. Returns their names. */
 export async function removeMirrors(
   topic: FollowedTopic,
   { isKept, isDryRun }: { readonly isKept: (name: string) => boolean; readonly isDryRun: boolean },
@@ -105,7 +105,8 @@ export async function removeMirrors(
   const unused = [...((await topic.subscriptions()) ?? [])].filter(([name, statistics]) => {
     const one = new WatchedSubscription(topic.cluster);
     one.noteStatistics(statistics, 0);
-    return !isKept(name) && one.role?.isCreated && !isUsed(one.facts()) && !one.hasConsumers;
+    const isOurs = one.role?.isCreated && one.role.mirror !== undefined;
+    return !isKept(name) && isOurs && !isUsed(one.facts()) && !one.hasConsumers;
   });
   const names = unused.map(([name]) => name).sort();
   if (!isDryRun) await allEnded(names.map((name) => topic.remove(name)));

@@ -1,10 +1,11 @@
-/** Deletes a mirror whose original was deleted. Otherwise it would fill the standby's quota, and then block the active cluster. */
+/** Deletes a mirror whose original was deleted. That only tidies up: quota-relief.ts keeps it from blocking a producer meanwhile. */
 import { allEnded } from '../../platform/index.js';
 import type { Clock } from '../../ports/index.js';
 import { isDeletionDue, nextOriginal, type OriginalState, type TopicReading, UNEXPLAINED } from '../decide/index.js';
 import { type Partitions, sideOf } from './cluster-view.js';
 import type { StandbyDirection } from './direction.js';
 import { removeMirrors } from './mirrors.js';
+import type { Roles } from './roles.js';
 
 export interface OrphansOptions {
   readonly onDeleted: (subscription: string, from: string, to: string) => void;
@@ -16,12 +17,13 @@ export class Orphans {
 
   constructor(
     private readonly direction: StandbyDirection,
+    private readonly roles: Roles,
     private readonly options: OrphansOptions,
   ) {}
 
   willDelete(name: string): boolean {
-    const { mirrorUse, hasConsumers } = this.direction.to.of(name);
-    return this.originals.get(name)?.state === 'deleted' && mirrorUse === 'unused' && !hasConsumers;
+    const { from, to } = this.direction;
+    return this.originals.get(name)?.state === 'deleted' && this.roles.isDisposable(from, to, name);
   }
 
   forget(name: string): void {
@@ -29,7 +31,7 @@ export class Orphans {
   }
 
   /** Call this before each round, because the original can go while its mirror is created. It uses the readings that the follower has made anyway. */
-  async follow(name: string, isNearQuota: boolean): Promise<void> {
+  async follow(name: string): Promise<void> {
     const { from, to } = this.direction;
     const { clock, onDeleted } = this.options;
     if (to.of(name).exists && !to.of(name).role?.isCreated) return this.forget(name);
@@ -37,7 +39,7 @@ export class Orphans {
     const reading = await readingOf(from.cluster, name, from.partitions);
     const original = nextOriginal(this.originals.get(name) ?? UNEXPLAINED, reading, clock.now());
     this.originals.set(name, original);
-    if (!isDeletionDue(original, clock.now(), isNearQuota) || !this.willDelete(name)) return;
+    if (!isDeletionDue(original, clock.now()) || !this.willDelete(name)) return;
     const removed = await removeMirrors(to.topic, { isKept: (other) => other !== name, isDryRun: false });
     this.forget(name);
     if (removed.length > 0) onDeleted(name, from.cluster, to.cluster);

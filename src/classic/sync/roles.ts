@@ -19,6 +19,7 @@ import {
   isWorthSearching,
   nextActivation,
   type Role,
+  wasMirrorOf,
 } from '../decide/index.js';
 import { type ClusterView, type Partitions, sideOf } from './cluster-view.js';
 import { groupOf } from './groups.js';
@@ -55,6 +56,8 @@ export class Roles {
   private readonly failures = new Map<string, string | undefined>();
   /** How the standbys that wait differ from the active cluster. */
   private readonly differences = new Map<string, Difference>();
+  /** When this process has found a standby stopped. */
+  private readonly stoppedAtMs = new Map<string, number>();
   private firstAtMs: number | undefined;
 
   constructor(
@@ -87,6 +90,16 @@ export class Roles {
     return this.decisions.get(keyOf(a, name)) === this.decisions.get(keyOf(b, name));
   }
 
+  /** True if isthmus may give up what only this standby keeps: it has created the mirror, and nothing speaks for an application there. */
+  isDisposable(active: ClusterView, standby: ClusterView, name: string): boolean {
+    const { role, mirrorUse, hasConsumers } = standby.of(name);
+    const answers = this.isCurrent(active, name) && active.omission === undefined && this.isCurrent(standby, name);
+    const isMirror = this.stored(standby, name)?.active === active.cluster && role?.active === active.cluster;
+    const isUnused = mirrorUse === 'unused' && !hasConsumers && this.verdictOf(standby, name)?.state !== 'stopped';
+    const isNamed = this.options.active() === standby.cluster;
+    return role?.isCreated === true && isMirror && isUnused && !isNamed && answers;
+  }
+
   /** The activation with which a new mirror is stored. */
   activationFor(view: ClusterView, name: string, active: string): Activation {
     return this.stored(view, name) ?? nextActivation(undefined, { active, setting: this.options.active() }, 'follower');
@@ -101,7 +114,11 @@ export class Roles {
   readonly refresh = async (view: ClusterView): Promise<Partitions> => {
     const { subscriptions } = this.options;
     if (subscriptions.some((name) => this.isOutdated(view, name))) await view.readStatistics();
+    // A mirror that was found after this reading has begun can be newer than the reading.
+    const mirrors = this.mirrorsOf(view);
     const partitions = await view.refresh((name) => this.needsCounters(view, name));
+    for (const { name, mirror, ids } of mirrors)
+      for (const id of ids) if (partitions.get(id)?.acknowledged.has(name) === false) mirror.noteOrphan(id);
     for (const name of subscriptions) await this.store(view, name);
     return partitions;
   };
@@ -129,7 +146,10 @@ export class Roles {
   async store(view: ClusterView, name: string): Promise<void> {
     const key = keyOf(view, name);
     const one = view.of(name);
-    if (this.verdictOf(view, name)?.state === 'mirror' && one.mirrorUse !== 'used') one.confirmMirror();
+    const { state } = this.verdictOf(view, name) ?? {};
+    if (state === 'mirror' ? one.mirrorUse !== 'used' : state === 'waiting' && one.mirrorUse === 'unused')
+      one.confirmMirror();
+    one.forgetOrphans(this.adopted(view, name));
     const storing = storeRoles(view, name, () => this.newRoles(view, name), this.activeOf(view, name));
     this.failures.set(key, await storing.then(() => undefined, messageOf));
     if (this.verdictOf(view, name)?.state !== 'waiting') this.differences.delete(key);
@@ -148,10 +168,41 @@ export class Roles {
       return isDue ? one.rolesFor(stored, 'active') : [];
     }
     const verdict = standbys?.get(cluster);
-    if (verdict?.state === 'stopped') return one.rolesFor(stored ?? { active: cluster, term: 0 }, verdict.reason);
-    if (verdict?.state !== 'mirror' || active === undefined) return [];
+    if (verdict?.state === 'stopped') {
+      const mayBeFailover = verdict.reason === 'used' && this.mayBeFailover(view, name);
+      return one.rolesFor(stored ?? { active: cluster, term: 0 }, verdict.reason, { mayBeFailover });
+    }
+    if (verdict === undefined || active === undefined) return [];
     if (!this.isCurrent(view, name) || this.hasOtherWriter(view, active)) return [];
-    return one.rolesFor(this.activationFor(view, name, active), verdict.isGuess ? 'guess' : 'mirror');
+    if (verdict.state === 'waiting') return one.role?.active === active ? one.rolesWhileWaiting() : [];
+    const adopted = this.adopted(view, name);
+    const orphans = one.orphans.filter((id) => !adopted.includes(id));
+    return one.rolesFor(this.activationFor(view, name, active), verdict.isGuess ? 'guess' : 'mirror', { orphans });
+  }
+
+  /** The mirrors that this process keeps for a cluster, with their partitions. */
+  private mirrorsOf({ cluster }: ClusterView) {
+    const { subscriptions, leads } = this.options;
+    return (leads(cluster) ? this.views : []).flatMap((view) =>
+      subscriptions.flatMap((name) => {
+        const mirror = view.of(name);
+        const isMirror = mirror.role?.active === cluster && mirror.role.mirror !== undefined;
+        return isMirror ? { name, mirror, ids: [...mirror.statistics.keys()] } : [];
+      }),
+    );
+  }
+
+  /** The partitions whose new original has just been compared, and takes nothing from the mirror. */
+  private adopted(view: ClusterView, name: string): readonly number[] {
+    const isEqual = this.differences.get(keyOf(view, name)) === 'none';
+    return isEqual ? view.of(name).returnedOn(this.activeOf(view, name)?.of(name)) : [];
+  }
+
+  /** See `Role`. */
+  private mayBeFailover(view: ClusterView, name: string): boolean {
+    const active = this.activeOf(view, name);
+    if (active === undefined || !wasMirrorOf(active.cluster, view.of(name).role)) return false;
+    return active.askedAtMs <= (this.stoppedAtMs.get(keyOf(view, name)) ?? Number.NEGATIVE_INFINITY);
   }
 
   private decide(view: ClusterView, name: string): void {
@@ -170,7 +221,10 @@ export class Roles {
       decision = { active: view.of(name).exists ? view.cluster : undefined, standbys: new Map() };
     else decision = decideRoles({ clusters, ...given });
     for (const [index, one] of group.entries()) {
-      this.decisions.set(keyOf(one, name), decision);
+      const key = keyOf(one, name);
+      this.decisions.set(key, decision);
+      if (decision.standbys.get(one.cluster)?.state !== 'stopped') this.stoppedAtMs.delete(key);
+      else if (!this.stoppedAtMs.has(key)) this.stoppedAtMs.set(key, this.options.clock.now());
       if (one.cluster === stored) one.of(name).forgetConsumers();
       else if (group.length > 1) one.of(name).remember(clusters[index]?.consumers ?? 'none');
     }

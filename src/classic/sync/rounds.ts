@@ -1,13 +1,13 @@
 /** The rounds of the follower in one direction: each creates missing mirrors, compares the clusters, and acknowledges on mirrors. */
 import { messageOf } from '../../modules/errors.js';
 import { type Pace, ROUND_MS } from '../decide/index.js';
-import { type Planned, type Snapshot, type StandbyDirection, sumOf } from './direction.js';
+import { type Planned, type StandbyDirection, sumOf } from './direction.js';
 import { createMissing } from './mirrors.js';
 import { Orphans, type OrphansOptions } from './orphans.js';
 import { QuotaRelief, type ReliefOptions } from './quota-relief.js';
-import { quotaReason, reasonOf } from './reasons.js';
+import { reasonOf } from './reasons.js';
 import type { Roles } from './roles.js';
-import { LATE_MS, type LinesOptions, StandbyLines } from './standby-lines.js';
+import { LATE_MS, type Line, type LinesOptions, StandbyLines } from './standby-lines.js';
 
 export interface RoundsOptions extends ReliefOptions, LinesOptions, OrphansOptions {
   readonly subscriptions: readonly string[];
@@ -31,6 +31,9 @@ export class Rounds {
   private readonly orphans: Orphans;
   /** By subscription: when the last round has ended that acknowledged something. */
   private readonly flowedAtMs = new Map<string, number>();
+  /** The mirrors whose backlog the last round has moved or found empty, in each partition. */
+  private readonly moving = new Set<string>();
+  private isWatchingQuotas = false;
   private markedAtMs = Number.NEGATIVE_INFINITY;
 
   constructor(
@@ -39,9 +42,9 @@ export class Rounds {
     private readonly pace: Pace,
     private readonly options: RoundsOptions,
   ) {
-    this.orphans = new Orphans(direction, options);
+    this.orphans = new Orphans(direction, roles, options);
     this.lines = new StandbyLines(direction, roles, this.orphans, options);
-    this.relief = new QuotaRelief(direction, options);
+    this.relief = new QuotaRelief(direction, roles, options);
   }
 
   /** A round that is due while another one runs begins after it. */
@@ -52,7 +55,7 @@ export class Rounds {
       const atMs = options.clock.now();
       const names = options.subscriptions.filter((name) => lines.workOn(name) !== undefined);
       if (lines.isEmpty) direction.reset();
-      if (names.length < options.subscriptions.length) void this.watchQuotas();
+      for (const name of this.moving) if (!names.includes(name)) this.moving.delete(name);
       await this.followDeletions();
       if (names.length > 0) await this.run(names, atMs);
       const states = options.subscriptions.map((name) => `${lines.workOn(name)} ${lines.of(name)?.state}`).join();
@@ -61,11 +64,33 @@ export class Rounds {
     }
   }
 
+  /**
+   * Looks at the quotas of the standbys whose backlog stands still, for whatever reason. A quota can fill between two calm rounds, so call
+   * this more often.
+   */
+  async watchQuotas(): Promise<void> {
+    const { lines, relief, moving, direction } = this;
+    if (this.isWatchingQuotas) return;
+    this.isWatchingQuotas = true;
+    const isHeld = ({ state, repeats }: Line) =>
+      state === 'mirror' ? repeats !== undefined && direction.from.failure === undefined : state !== undefined;
+    const isStill = (name: string) => {
+      const line = lines.of(name);
+      return line !== undefined && isHeld(line) && !(line.state === 'mirror' && moving.has(name));
+    };
+    for (const name of this.options.subscriptions.filter(isStill)) {
+      const quota = await relief.look(name);
+      if (quota !== undefined && isStill(name)) lines.note(name, { quota });
+    }
+    this.isWatchingQuotas = false;
+  }
+
   private async run(names: readonly string[], atMs: number): Promise<void> {
     this.isRunning = true;
     await this.round(names, atMs).catch((error: unknown) => {
       this.pace.wake(this.options.clock.now());
       this.flowedAtMs.clear();
+      this.moving.clear();
       for (const name of names) this.lines.note(name, { failure: messageOf(error) });
     });
     this.isRunning = false;
@@ -94,8 +119,8 @@ export class Rounds {
     await direction.survey(names, snapshot);
     await this.compare(names.filter((name) => (lines.workOn(name) ?? 'acknowledge') !== 'acknowledge'));
     for (const name of names.filter((one) => lines.workOn(one) === 'keep'))
-      await this.report(name, direction.plan(name), { atMs });
-    await this.acknowledge(names, snapshot, atMs);
+      this.report(name, direction.plan(name), { atMs, isApplied: false });
+    await this.acknowledge(names, atMs);
   }
 
   /** Gives the rule the difference that it waits for. */
@@ -106,22 +131,27 @@ export class Rounds {
     await direction.from.readStatistics();
     for (const name of names) {
       const plans = direction.plan(name);
-      if (plans.length < direction.from.of(name).statistics.size) continue;
-      const { difference } = direction.differenceOf(name, plans);
-      const isAhead =
-        direction.to.of(name).mirrorUse === 'unknown' && difference === 'none' && plans.some(({ skips }) => skips);
+      const standby = direction.to.of(name);
+      const returned = standby.returnedOn(direction.from.of(name));
+      const renewed = plans.filter(({ partition }) => returned.includes(partition));
+      if (plans.length < direction.from.of(name).statistics.size || renewed.length < returned.length) continue;
+      // The consumers of the other partitions go on meanwhile.
+      const isOnlyDoubt = renewed.length > 0 && standby.mirrorUse === 'unused' && !standby.role?.isGuess;
+      const { difference } = direction.differenceOf(name, isOnlyDoubt ? renewed : plans);
+      const isAhead = standby.mirrorUse === 'unknown' && difference === 'none' && plans.some(({ skips }) => skips);
       await roles.noteComparison(direction.to, name, isAhead ? 'processed' : difference);
     }
-    void this.watchQuotas();
   }
 
-  private async acknowledge(names: readonly string[], snapshot: Snapshot, atMs: number): Promise<void> {
+  private async acknowledge(names: readonly string[], atMs: number): Promise<void> {
     const { direction, roles, lines } = this;
     const { to } = direction;
     const { clock } = this.options;
     // A role that could not be stored would not outlast this process.
     const isMirror = (name: string) => lines.workOn(name) === 'acknowledge' && to.of(name).mirrorUse === 'unused';
-    const all = new Map(names.filter(isMirror).map((name) => [name, direction.plan(name)]));
+    const plansOf = (name: string) =>
+      direction.plan(name).filter((one) => !to.of(name).orphans.includes(one.partition));
+    const all = new Map(names.filter(isMirror).map((name) => [name, plansOf(name)]));
     // A switch changes roles, which only the statistics show. It needs stopped consumers, so a steady flow can do without them.
     const isFlowing = (name: string) => atMs - (this.flowedAtMs.get(name) ?? Number.NEGATIVE_INFINITY) < 1.5 * ROUND_MS;
     const resumes = [...all].some(([name, plans]) => sumOf(plans, 'entries') > 0 && !isFlowing(name));
@@ -138,32 +168,33 @@ export class Rounds {
       for (const [name, plans] of all)
         await direction.storeMarks(name, plans, isMarkDue ? ['forgotten', 'lost'] : ['forgotten']);
     });
-    for (const [name, plans] of all) await this.report(name, plans, { atMs, snapshot });
+    for (const [name, plans] of all) this.report(name, plans, { atMs, isApplied: true });
     for (const name of names.filter((one) => !all.has(one))) {
       const failure = roles.failureOf(to, name);
       if (failure !== undefined && lines.of(name) !== undefined) lines.note(name, { failure });
     }
   }
 
-  /** `snapshot` is that of plans which were applied. */
-  private async report(
+  private report(
     name: string,
     plans: readonly Planned[],
-    { atMs, snapshot }: { readonly atMs: number; readonly snapshot?: Snapshot },
-  ): Promise<void> {
-    const { from, to } = this.direction;
+    { atMs, isApplied }: { readonly atMs: number; readonly isApplied: boolean },
+  ): void {
+    const { direction, lines } = this;
+    const { from, to } = direction;
     const place = { from: from.cluster, to: to.cluster };
-    const quota =
-      snapshot &&
-      (await this.relief
-        .run(name, plans, snapshot)
-        .then((isFull) => (isFull ? quotaReason(place) : undefined), messageOf));
-    const failure = this.roles.failureOf(to, name) ?? reasonOf(plans, from.of(name).statistics.size, place) ?? quota;
+    const failure = this.roles.failureOf(to, name) ?? reasonOf(plans, from.of(name).statistics.size, place);
     if (sumOf(plans, 'entries') > 0) this.flowedAtMs.set(name, this.options.clock.now());
-    if (snapshot !== undefined) this.pace.flow(sumOf(plans, 'messages'), atMs);
-    if (this.lines.of(name)?.repeats === undefined) this.options.onBegun(name, from.cluster, to.cluster);
+    if (isApplied) this.pace.flow(sumOf(plans, 'messages'), atMs);
+    if (lines.of(name)?.repeats === undefined) this.options.onBegun(name, from.cluster, to.cluster);
     const repeats = sumOf(plans, 'messages') + sumOf(plans, 'unproven');
-    this.lines.note(name, { atMs, repeats, failure, isSkipping: plans.some(({ skips }) => skips) });
+    lines.note(name, { atMs, repeats, failure, isSkipping: plans.some(({ skips }) => skips) });
+    lines.noteSurplus(name, sumOf(plans, 'surplus') + direction.orphanedEntries(name));
+    if (plans.length < to.of(name).statistics.size || plans.some(({ isStill }) => isStill)) this.moving.delete(name);
+    else {
+      this.moving.add(name);
+      lines.note(name, { quota: undefined });
+    }
   }
 
   private async followDeletions(): Promise<void> {
@@ -172,17 +203,7 @@ export class Rounds {
       const line = lines.of(name);
       const onFailure = (error: unknown) => lines.note(name, { failure: messageOf(error), advice: undefined });
       if (line === undefined || line.state === 'stopped') orphans.forget(name);
-      else await orphans.follow(name, line.isNearQuota === true).catch(onFailure);
-    }
-  }
-
-  /** A standby that waits or has stopped collects a backlog. If its quota cannot be read, the last answer stays. */
-  private async watchQuotas(): Promise<void> {
-    const { lines, relief } = this;
-    const isHeld = (name: string) => (lines.of(name)?.state ?? 'mirror') !== 'mirror';
-    for (const name of this.options.subscriptions.filter(isHeld)) {
-      const isNearQuota = await relief.isNear(name).catch(() => undefined);
-      if (isNearQuota !== undefined && isHeld(name)) lines.note(name, { isNearQuota });
+      else await orphans.follow(name).catch(onFailure);
     }
   }
 }

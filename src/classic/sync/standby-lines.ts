@@ -1,11 +1,13 @@
 /** Says which subscriptions of one direction a round may work on, and keeps their lines of the status. */
-import { type StandbySituation, standbyReport } from '../../core/subscriptions/index.js';
+import { type StandbySituation, Surplus, standbyReport } from '../../core/subscriptions/index.js';
+import { getOrCreate } from '../../platform/index.js';
 import type { Clock } from '../../ports/index.js';
 import type { FollowedSubscription } from '../../runtime/subscriptions/index.js';
-import { DELETION_DELAY_MINUTES } from '../decide/index.js';
 import type { StandbyDirection } from './direction.js';
 import { areLinked } from './groups.js';
 import type { Orphans } from './orphans.js';
+import type { QuotaState } from './quota-relief.js';
+import { quotaReason } from './reasons.js';
 import type { Roles } from './roles.js';
 
 export interface LinesOptions {
@@ -20,13 +22,20 @@ export const LATE_MS = 30_000;
 
 export const FIRST_ROUND = 'the first round has not ended yet';
 
-type Line = Partial<Omit<FollowedSubscription, 'subscription' | 'from' | 'to' | 'ageMs'>> & { readonly atMs: number };
+export interface Line
+  extends Partial<Omit<FollowedSubscription, 'subscription' | 'from' | 'to' | 'ageMs' | 'isNearQuota'>> {
+  readonly atMs: number;
+  /** Absent while the backlog moves. */
+  readonly quota?: QuotaState | undefined;
+}
 
 /** `compare`: the rule needs the difference of the two clusters. `keep`: the same for a mirror by guess, which has its figures. */
 export type Work = 'acknowledge' | 'keep' | 'compare';
 
 export class StandbyLines {
   private readonly known = new Map<string, Line>();
+  /** Only for mirrors. */
+  private readonly surpluses = new Map<string, Surplus>();
   /** The subscriptions whose acknowledgements wait until the consumers of the standby leave. */
   private readonly heldUp = new Set<string>();
 
@@ -47,19 +56,31 @@ export class StandbyLines {
 
   all(): readonly FollowedSubscription[] {
     const { from, to } = this.direction;
-    return [...this.known].flatMap(([subscription, { atMs, repeats, failure, ...rest }]) => {
+    const place = { from: from.cluster, to: to.cluster };
+    return [...this.known].flatMap(([subscription, { atMs, repeats, failure, quota, ...rest }]) => {
       const ageMs = this.options.clock.now() - atMs;
       const late = ageMs > LATE_MS ? `${to.cluster} has not caught up for more than ${LATE_MS / 1_000} s` : undefined;
-      const isBeingCreated = rest.state === 'mirror' && failure === FIRST_ROUND && !to.of(subscription).exists;
-      const standby: typeof rest = isBeingCreated ? { state: 'waiting' } : rest;
-      const line = { subscription, from: from.cluster, to: to.cluster, repeats, ageMs, ...standby };
+      const isMirror = rest.state === 'mirror';
+      const surplus = isMirror ? this.surplusOf(subscription, quota) : rest.surplus;
+      // The quota of a mirror without a surplus is filled by messages that consumers need.
+      const isNearQuota = isMirror && surplus === undefined ? undefined : quota?.isNearQuota;
+      const full = isMirror && quota?.isNearQuota && !isNearQuota ? quotaReason(place) : undefined;
+      const isBeingCreated = isMirror && failure === FIRST_ROUND && !to.of(subscription).exists;
+      const standby = isBeingCreated ? { state: 'waiting' as const } : { ...rest, surplus, isNearQuota };
+      const line = { subscription, ...place, repeats, ageMs, ...standby };
       const unread = rest.state === 'stopped' ? undefined : (from.failure ?? from.omission);
-      return this.isWanted(subscription) ? { ...line, failure: unread ?? failure ?? late } : [];
+      return this.isWanted(subscription)
+        ? { ...line, failure: unread ?? failure ?? quota?.failure ?? full ?? late }
+        : [];
     });
   }
 
   note(name: string, change: Partial<Line>): void {
     this.known.set(name, { atMs: this.options.clock.now(), ...this.known.get(name), ...change });
+  }
+
+  noteSurplus(name: string, messages: number): void {
+    getOrCreate(this.surpluses, name, () => new Surplus()).note(messages, this.options.clock.now());
   }
 
   holdUp(name: string): void {
@@ -72,6 +93,7 @@ export class StandbyLines {
     const verdict = this.roles.verdictOf(to, name);
     if (!this.isWanted(name)) {
       this.known.delete(name);
+      this.surpluses.delete(name);
       return undefined;
     }
     if (!this.known.has(name)) this.note(name, { failure: FIRST_ROUND });
@@ -80,17 +102,25 @@ export class StandbyLines {
     if (verdict === undefined || !this.roles.isShared(from, to, name)) return this.unless(name, failure, 'compare');
     const { state, advice, failure: held } = standbyReport(verdict, this.situationOf(name));
     const isMirror = verdict.state === 'mirror';
-    if (isMirror && this.of(name)?.state !== state) this.note(name, { failure: FIRST_ROUND });
-    this.note(name, isMirror ? { state, advice, isNearQuota: undefined } : { state, advice, repeats: undefined });
+    if (isMirror && this.of(name)?.state !== state) this.note(name, { failure: FIRST_ROUND, quota: undefined });
+    if (!isMirror) this.surpluses.delete(name);
+    const surplus = (!isMirror && verdict.reason === 'orphaned' && this.direction.orphanedEntries(name)) || undefined;
+    this.note(name, isMirror ? { state, advice, surplus } : { state, advice, surplus, repeats: undefined });
     if (isMirror) return this.unless(name, failure ?? this.obstacleOf(name), verdict.isGuess ? 'keep' : 'acknowledge');
     // Its growing backlog would hide what the consumers of a stopped standby have taken, so that is searched for.
     this.note(name, { failure: state === 'stopped' ? held : (failure ?? held), isSkipping: state === 'stopped' });
     if (verdict.reason === 'orphaned' && this.orphans.willDelete(name)) {
-      const remedy = `wait: isthmus deletes this mirror ${DELETION_DELAY_MINUTES} minutes after its original. To keep it, take it out of subscriptions`;
-      this.note(name, { advice: { remedy } });
+      const deletion = 'Otherwise isthmus deletes this mirror an hour after its original';
+      this.note(name, { advice: { remedy: `${advice?.remedy}. ${deletion}` } });
     }
     const isCompared = ['uncompared', 'unproven', 'unobserved', 'unconfirmed'].includes(verdict.reason);
     return isCompared && failure === undefined && from.of(name).exists && to.of(name).exists ? 'compare' : undefined;
+  }
+
+  /** Near a quota, a new surplus of a mirror is shown at once. */
+  private surplusOf(name: string, quota: QuotaState | undefined): number | undefined {
+    const { messages = 0, isLasting = false } = this.surpluses.get(name) ?? {};
+    return messages > 0 && (isLasting || quota?.isNearQuota) ? messages : undefined;
   }
 
   private unless(name: string, failure: string | undefined, work: Work): Work | undefined {

@@ -1,10 +1,10 @@
 /** The planned switch for a topic that the brokers replicate themselves, and what a failover would do now. */
 
-import { isSureMirror, maySwitchUnasked } from '../../core/subscriptions/index.js';
+import { isSureMirror, isUsed, maySwitchUnasked } from '../../core/subscriptions/index.js';
 import { IsthmusError } from '../../modules/errors.js';
 import { allEnded } from '../../platform/index.js';
 import type { SwitchResult } from '../../runtime/subscriptions/index.js';
-import { isSynced, type Replaced, type WatchedSubscription } from '../decide/index.js';
+import { isSynced, type Replaced, type WatchedSubscription, wasMirrorOf } from '../decide/index.js';
 import { type Attempt, attempts, type CommandOptions } from './attempt.js';
 import { sumOf } from './direction.js';
 import { createMissing } from './mirrors.js';
@@ -79,8 +79,8 @@ async function trySwitch(
 /** Without a stored role, only the cluster that alone has the subscription can count as active, as it does for the follower. */
 function isFromActive({ from, to, name, stored, options }: Attempt): boolean | undefined {
   if (stored !== undefined) return stored.active === from.cluster;
-  const isUsed = from.of(name).facts().consumers !== 'none';
-  const isNamed = options.active === undefined ? isUsed : options.active === from.cluster;
+  const isVisited = from.of(name).facts().consumers !== 'none';
+  const isNamed = options.active === undefined ? isVisited : options.active === from.cluster;
   return (!to.of(name).exists && isNamed) || undefined;
 }
 
@@ -124,7 +124,7 @@ export type Replacement =
   | { readonly type: 'wasMirror' | 'wasNoMirror' | 'wasActive' }
   | { readonly type: 'elsewhere'; readonly active: string };
 
-/** Makes `to` the active cluster without contacting `from`. */
+/** Makes `to` the active cluster without contacting `from`. `confirm` asks whether consumers that have come first are the application. */
 export function replaceLostCluster(options: CommandOptions): Promise<Replacement> {
   const { others, clock, isDryRun } = options;
   // A later attempt can find the role that an earlier one has stored.
@@ -136,7 +136,7 @@ export function replaceLostCluster(options: CommandOptions): Promise<Replacement
     if (!standby.exists) throw new IsthmusError('invalidOperation', `${to.cluster} has no subscription ${name}`);
     const { active = from.cluster } = attempt.stored ?? {};
     if (others.some(({ cluster }) => cluster === active)) return { type: 'elsewhere', active };
-    if (active !== to.cluster) replaced = replacementOf(from.cluster, standby);
+    if (active !== to.cluster) replaced = await replacementOf(from.cluster, standby, attempt.options);
     const next = attempt.next(to);
     // The lost cluster may have stored a higher term than this one knows. The time in milliseconds is higher still.
     const term = Math.max(next.term, Math.floor(clock.timeOfDay?.() ?? 0));
@@ -154,8 +154,13 @@ export function replaceLostCluster(options: CommandOptions): Promise<Replacement
   });
 }
 
-function replacementOf(lost: string, standby: WatchedSubscription): Replaced {
+async function replacementOf(
+  lost: string,
+  standby: WatchedSubscription,
+  { confirm }: CommandOptions,
+): Promise<Replaced> {
   if (!isSynced(standby.role)) return { cluster: lost, by: 'unsynced' };
-  const isMirror = standby.role?.active === lost && isSureMirror(standby.facts());
+  const facts = standby.facts();
+  const isMirror = wasMirrorOf(lost, standby.role) && (isUsed(facts) ? await confirm(0) : isSureMirror(facts));
   return { cluster: lost, by: isMirror ? 'mirror' : undefined };
 }

@@ -334,26 +334,29 @@ export const PROBLEM_KINDS = Object.freeze({
    */
   layoutUnknown: warning('check that both clusters answer, and that each has a leader', EFFECT),
   /**
-   * A standby has stopped or waits, so it gets no acknowledgements, and its backlog has reached 80 % of a quota. A full quota stops
+   * A standby gets no acknowledgements or has `standbyKeepsMessages`, and its backlog is near 80 % of a quota. A full quota stops
    * the replication to that cluster, and can then block the producers of the active cluster.
-   * Do: Run the command that the status names, or raise the quota on the standby.
+   * Do: Follow the remedy in the status, or raise the quota on the standby.
    */
   standbyNearQuota: critical('make the standby a mirror again, or raise its backlog quota'),
   /**
+   * For a minute, a mirror has kept messages that consumers on the active cluster will not get. They may be the only copies.
+   */
+  standbyKeepsMessages: warning('consume them on the standby, and resync; or clear its backlog'),
+  /**
    * A consumer has acknowledged on the standby of a subscription, or a former active cluster has kept its backlog. isthmus
    * acknowledges nothing between these two clusters until you choose, and the backlog of the unused one grows.
-   * Do: If the consumers have moved, run `isthmus switch`, with `--lost` while the active cluster is down. If it was a drill, run `isthmus resync TOPIC --from ACTIVE --to STANDBY`. If both regions need every
+   * Do: If the consumers have moved, run `isthmus switch`, with `--lost` while the active cluster is down. Otherwise run `isthmus resync TOPIC --from ACTIVE --to STANDBY`. If both regions need every
    * message, take the subscription out of `subscriptions`.
    */
-  syncingStopped: warning('run isthmus switch if the consumers have moved, or isthmus resync after a drill', {
+  syncingStopped: warning('run isthmus switch if the consumers have moved, and otherwise isthmus resync', {
     afterMs: 10_000,
   }),
   /**
-   * A synced subscription is also a replicated subscription of Pulsar. Pulsar carries acknowledgements in both directions, so test
-   * consumers on the standby would erase the backlog of the active cluster.
-   * Do: Remove `replicateSubscriptionState` from the consumers. Then run the command of `pulsar-admin` that the status names.
+   * Only `check` says this: a synced subscription is also a replicated subscription of Pulsar. That is no fault, but test consumers
+   * under its name on a standby would erase the backlog of the active cluster.
    */
-  subscriptionReplicated: warning("switch Pulsar's replication of the subscription off"),
+  subscriptionReplicated: warning('drill with a dry run, or under another name'),
   /**
    * For a minute, the acknowledgements of a subscription under `subscriptions` have not been synced, or its standby has lacked
    * unacknowledged messages that no replicator will send. A failover would redeliver more messages, or miss or skip some.

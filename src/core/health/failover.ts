@@ -39,11 +39,16 @@ export function withRecoveryPoints<Topic extends Measured>(
 export function* failoverConditions({ topic, isClassic = false, subscriptions }: TopicFacts): Iterable<Condition> {
   for (const { subscription, from, to, failure, skips = 0, isEstimate, ...standby } of subscriptions) {
     const place = { topic, from, to, subscription };
-    const { state = 'mirror', advice, isNearQuota } = standby;
+    const { state = 'mirror', advice, surplus, isNearQuota } = standby;
+    const kept = surplus && `${to} keeps ${messagesText(surplus, true)} that consumers on ${from} will not get`;
+    const nearQuota = isNearQuota ? `the backlog on ${to} is near a quota: ` : '';
+    if (state === 'mirror' && kept) {
+      const code = isNearQuota ? 'standbyNearQuota' : 'standbyKeepsMessages';
+      yield { code, place, cause: nearQuota + kept, remedy: surplusRemedy(place) };
+    }
     if (state !== 'mirror' && failure !== undefined) {
       const code = isNearQuota ? 'standbyNearQuota' : state === 'stopped' ? 'syncingStopped' : 'failoverAtRisk';
-      const cause = isNearQuota ? `the backlog on ${to} is near a quota: ${failure}` : failure;
-      yield { code, place, cause, ...advice };
+      yield { code, place, cause: `${nearQuota}${failure}${kept ? `; ${kept}` : ''}`, ...advice };
     } else if (standby.movedMisses) {
       yield movedCondition(place, standby.movedMisses, true);
     } else if (skips > 0) {
@@ -65,6 +70,12 @@ export function movedCondition(place: Place, messages: number, isEstimate: boole
     cause,
     remedy: `let the consumers on ${place.from} process it before a failover`,
   };
+}
+
+function surplusRemedy({ subscription, from, to }: Place): string {
+  const save = `they may be the only copies. To process them, run consumers of ${subscription} on ${to}, and then resync`;
+  const giveUp = `To give them up, clear its backlog on ${to} when the consumers on ${from} have caught up`;
+  return `${save}. ${giveUp}. If ${from} has lost the subscription in a partition, delete it there on ${to} too`;
 }
 
 const SCALABLE_REMEDY = {

@@ -146,7 +146,9 @@ export interface StandbyStatus {
   readonly state?: 'mirror' | 'waiting' | 'stopped' | undefined;
   /** What to do. A mirror has it only if the setting `active` names another cluster than the stored role. */
   readonly advice?: { readonly remedy: string; readonly command?: readonly string[] } | undefined;
-  /** True if the standby is no mirror, and its backlog is near a quota. */
+  /** About how many messages the standby keeps that consumers on the active cluster will not get. Absent if none is known. */
+  readonly surplus?: number | undefined;
+  /** True if the standby is no mirror or has a `surplus`, and its backlog is near a quota. */
   readonly isNearQuota?: boolean | undefined;
 }
 

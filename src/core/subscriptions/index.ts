@@ -66,4 +66,5 @@ export * from './segment-progress.js';
 export * from './standby-advice.js';
 export * from './standby-rule.js';
 export type { Bounds, Stretch } from './stretches.js';
+export { Surplus } from './surplus.js';
 export * from './switch/unacknowledged.js';

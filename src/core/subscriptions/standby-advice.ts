@@ -52,6 +52,7 @@ function waitText(reason: Wait, { from, to, stored }: StandbySituation): string 
   const texts: Readonly<Record<Wait, string>> = {
     unanswered: `until ${from} and ${to} answer`,
     orphaned: `and the backlog on ${to} grows, because the active cluster ${from} lacks the subscription`,
+    returned: `for a decision, because the subscription on ${from} was deleted and created again, and skips messages that ${to} still has`,
     retired: `for a decision, because the stored active cluster ${stored} is no longer part of the topic`,
     preexisting: `for a decision, because only a pattern selects the subscription, and ${to} had it already`,
     visited: `for a decision, because consumers or an unfinished switch have used the standby ${to}`,
@@ -78,6 +79,10 @@ function adviceOf(reason: Wait | Stop, situation: StandbySituation): Advice {
   }
   if (presence === 'unknown' || reason === 'unanswered' || reason === 'uncompared')
     return { remedy: 'check that both clusters answer' };
+  if (reason === 'returned') {
+    const giveUp = `If the application belongs on ${from}, and they are processed or not needed, make ${to} a mirror`;
+    return { remedy: `${rescueOf(situation)}. ${giveUp}`, command: commandOf('resync', situation) };
+  }
   if (reason === 'contested') return { remedy: 'settle that standby first' };
   if (reason === 'unproven' || reason === 'unconfirmed')
     return { remedy: `if the application runs on ${from}, set active to ${from}` };
@@ -89,10 +94,18 @@ function adviceOf(reason: Wait | Stop, situation: StandbySituation): Advice {
 function withoutOriginal(reason: Wait | Stop, situation: StandbySituation): Advice {
   const { subscription, from, to, stored } = situation;
   if (stored !== from) return { remedy: `if the application runs on ${to}, correct the setting active` };
-  const create = `if the application belongs on ${from}, create it there`;
-  if (reason === 'used')
-    return { remedy: `${create}. If it has moved to ${to}, switch`, command: failoverOf(situation) };
-  return { remedy: `${create}. If no application needs ${subscription} any more, unsubscribe it on ${to}` };
+  if (reason === 'used') {
+    const remedy = `if the application belongs on ${from}, create it there. If it has moved to ${to}, switch`;
+    return { remedy, command: failoverOf(situation) };
+  }
+  const create = `If the application belongs on ${from}, start it there afterwards`;
+  return {
+    remedy: `${rescueOf(situation)}. ${create}. If no application needs ${subscription} any more, unsubscribe it on ${to}`,
+  };
+}
+
+function rescueOf({ subscription, to }: StandbySituation): string {
+  return `first save the messages that only ${to} may still have: run consumers of ${subscription} there`;
 }
 
 /** Only a person knows where the application belongs, so no command is singled out unless the consumers speak for it. */
@@ -126,13 +139,10 @@ function commandOf(name: string, { topic, subscription, from, to }: StandbySitua
   return [name, topic, subscription, '--from', from, '--to', destination];
 }
 
-/** For a synced subscription that is also a replicated subscription of Pulsar on some clusters. */
-export function replicatedSubscriptionText(topic: string, subscription: string, clusters: readonly string[]) {
-  const where = clusters.join(' and on ');
-  const name = /^[\w.:-]+$/.test(subscription) ? subscription : `'${subscription.replaceAll("'", "'\\''")}'`;
-  const command = `pulsar-admin topics set-replicated-subscription-status persistent://${topic} --subscription ${name} --disable`;
+/** For a synced subscription that is also a replicated subscription of Pulsar. */
+export function replicatedSubscriptionText(subscription: string) {
   return {
-    cause: `${subscription} is also a replicated subscription of Pulsar on ${where}, so a drill on the standby would erase the backlog of the active cluster`,
-    remedy: `remove replicateSubscriptionState from its consumers, and then run this on ${where}: ${command}`,
+    cause: `Pulsar replicates ${subscription} too, so test consumers under that name on a standby would erase the backlog of the active cluster`,
+    remedy: 'drill with a dry run, or under another name',
   };
 }

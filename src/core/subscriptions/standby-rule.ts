@@ -28,6 +28,10 @@ export interface ClusterFacts {
   readonly isUnobserved?: boolean | undefined;
   /** True for a mirror that was created while no setting and no consumer confirmed the active cluster. */
   readonly isGuess?: boolean | undefined;
+  /** True for a mirror whose original was absent, and is there again. The new one's position proves nothing about the old backlog. */
+  readonly hasNewOriginal?: boolean | undefined;
+  /** True for a replicated subscription of Pulsar. */
+  readonly isReplicated?: boolean | undefined;
   /** For a cluster that lacks the subscription: false if a new one would begin at the first entry. */
   readonly hasHistory?: boolean | undefined;
   /**
@@ -52,11 +56,12 @@ export interface RoleFacts {
  * - `retired`: the stored active cluster has left the topic. `preexisting`: a pattern has found the subscription on the standby too.
  * - `visited`: the standby shows a trace of consumers. `contested`: another standby does, and no role is stored yet.
  * - `idle`, `unobserved`: no consumer acknowledges on the active cluster. `unconfirmed`: none ever has, and no setting names it.
- * - `uncompared`, `unproven`: see `difference`.
+ * - `uncompared`, `unproven`: see `difference`. `returned`: the mirror would lose messages by following a new original.
  */
 export type Wait =
   | 'unanswered'
   | 'orphaned'
+  | 'returned'
   | 'retired'
   | 'preexisting'
   | 'visited'
@@ -123,6 +128,7 @@ function verdictOf(one: ClusterFacts, context: Context): StandbyVerdict {
   if (context.isRetired) return waiting('retired');
   if (one.role === undefined) return withoutRole(one, context);
   if (context.active?.presence === 'absent') return waiting('orphaned');
+  if (one.hasNewOriginal && one.difference !== 'none') return waiting(one.difference ? 'returned' : 'uncompared');
   return one.isGuess ? ofGuessedMirror(one, context) : ofMirror(one, context);
 }
 
@@ -143,7 +149,9 @@ function withoutRole(one: ClusterFacts, context: Context): StandbyVerdict {
   if (active === undefined) return waiting('idle');
   if (active.presence === 'absent') return waiting('orphaned');
   // An unload resets the counters of a subscription, so one without a trace can belong to a job that is between its runs.
-  if (context.isByPattern && one.presence === 'present') return waiting('preexisting');
+  // Pulsar creates a replicated subscription on the standby itself, and acknowledges there anyway.
+  const isOfPulsar = one.isReplicated && active.isReplicated;
+  if (context.isByPattern && one.presence === 'present' && !isOfPulsar) return waiting('preexisting');
   if (hasTrace(one)) return waiting('visited');
   if (stored === undefined && standbys.some(hasTrace)) return waiting('contested');
   return one.presence === 'absent' ? toCreate(one, active, context) : toTakeOver(one, context);
@@ -166,7 +174,7 @@ function toTakeOver({ difference }: ClusterFacts, context: Context): StandbyVerd
 
 /** True if the facts of this cluster alone show that it has got only the acknowledgements of a confirmed active cluster. */
 export function isSureMirror(one: ClusterFacts): boolean {
-  return one.role === 'mirror' && !isUsed(one) && !one.isUnobserved && !one.isGuess;
+  return one.role === 'mirror' && !isUsed(one) && !one.isUnobserved && !one.isGuess && !one.hasNewOriginal;
 }
 
 /**
@@ -175,7 +183,7 @@ export function isSureMirror(one: ClusterFacts): boolean {
  */
 export function maySwitchUnasked(isActive: boolean | undefined, to: ClusterFacts, isByPattern = false): boolean {
   if (to.difference === 'none') return true;
-  if (isActive === false || isUsed(to) || to.role === 'kept') return false;
+  if (isActive === false || isUsed(to) || to.role === 'kept' || to.hasNewOriginal) return false;
   if (isActive && (to.presence === 'absent' || isSureMirror(to))) return true;
   if (isByPattern && to.presence === 'present' && to.role === undefined) return false;
   return to.difference === 'processed' && (isActive === true || !hasTrace(to));

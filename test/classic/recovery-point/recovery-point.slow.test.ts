@@ -70,13 +70,15 @@ describe.for([
       expect(problemsOf(program).join()).not.toContain('replicatorStalled');
     }));
 
-  it('is green if it is replicated one way on purpose, also if the standby has messages of its own', () =>
+  it('is up to date if it is replicated one way on purpose, and only a mirror reports the messages of the standby', () =>
     onStage({ isOneWay: true }, async ({ east, west, run }) => {
       east.publish('m', 10);
       west.publish('local', 2);
       const program = run(settings);
       await wait(150);
-      expect([problemsOf(program), lagsOf(program)]).toEqual([[], ['east upToDate']]);
+      const kept = 'standbyKeepsMessages: west keeps about 2 messages that consumers on east will not get';
+      const problems = 'audit' in settings ? [] : [kept];
+      expect([problemsOf(program), lagsOf(program)]).toEqual([problems, ['east upToDate']]);
     }));
 });
 

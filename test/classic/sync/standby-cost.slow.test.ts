@@ -174,7 +174,7 @@ it('near a quota, a mirror gives up what the active cluster does not have, and r
     }
     await wait(4);
     expect(west.open).toEqual(['m79.0', 'm79.1']);
-    expect(log.join()).toContain('has given up entries that east does not have: 1');
+    expect(log.join()).toContain('has given up entries that consumers on east will not get');
     east.publish('backlog', 150);
     await wait(30);
     expect(west.open).toContain('m79.0');

@@ -155,8 +155,8 @@ export const CLASSIC_SCENES = [
   scenesOf(
     'a subscription that Pulsar replicates',
     after(mirrored, (stage) => Object.assign(stage.topic('a').stored, { replicated: new Set(['billing']) })),
-    [`${SWITCH} --dry-run`, 1, '--disable'],
-    ['check', 1, '--disable'],
+    [`${SWITCH} --dry-run`, 0, 'test consumers under that name'],
+    ['check', 0, 'test consumers under that name'],
   ),
   scenesOf('a lost standby', { ...after(mirrored), names: ['a', 'b', 'c'] }, [
     `switch ${TOPIC} billing --lost c --to b`,

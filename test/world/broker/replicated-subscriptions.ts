@@ -27,6 +27,8 @@ export class ReplicatedSubscriptions {
   /** For each subscription, the last snapshot that it has passed. */
   private readonly told = new Map<string, Position>();
   private willAsk = false;
+  /** True while an update creates its subscription. */
+  isSubscribing = false;
 
   constructor(private readonly topic: Topic) {}
 
@@ -59,7 +61,9 @@ export class ReplicatedSubscriptions {
     else if (marker.type === 'response') this.onResponse(marker.id, origin, marker.last, position);
     else if (marker.type === 'update') {
       const upTo = marker.positions[topic.broker.name];
+      this.isSubscribing = true;
       const subscription = topic.subscribe(marker.subscription, 'earliest');
+      this.isSubscribing = false;
       this.add(marker.subscription);
       if (upTo === undefined || typeof subscription !== 'object') return;
       // An update causes no update in return.

@@ -15,7 +15,7 @@ export interface Advice {
 
 /** Sentences that ask for nothing here: the consumers run and subscribe by themselves, and no second region is left. */
 const IDLE =
-  /^(if both regions need|otherwise start its consumers|check that both|settle that|wait:|to keep it|if no application needs|if the application belongs on \w+, create it|if this is a drill, resync when)/;
+  /^(if both regions need|otherwise start its consumers|check that both|settle that|first save|otherwise isthmus deletes|if no application needs|if the application belongs on \w+, (create|start) it|if this is a drill, resync when)/;
 
 /** That of the standbys which are no mirrors, and of the subscriptions without a line. */
 export function adviceIn(statuses: readonly SupervisorStatus[]): Advice[] {

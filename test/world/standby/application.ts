@@ -175,7 +175,7 @@ export class Application {
         const client = Client.connect(world, partition, name, 'earliest');
         if (client === undefined) world.count('application:is refused');
         else this.clients.push(client);
-        if (name === NATIVE) partition.replication.subscriptions.add(name);
+        if (name === NATIVE || world.mix.isReplicated) partition.replication.subscriptions.add(name);
       }
     }
   }

@@ -4,6 +4,7 @@ import type { Broker } from '../broker/broker.js';
 import type { Entry } from '../broker/disk.js';
 import { ledgerOf } from '../broker/position.js';
 import { cursorName } from '../broker/replicator.js';
+import { BILLING } from '../plan/mix.js';
 import { historyOf, messagesOn, partitionsOf } from './disks.js';
 import type { SubscriptionRecord } from './record.js';
 import type { World } from './world.js';
@@ -15,6 +16,9 @@ export function judgeAuthority(world: World, record: SubscriptionRecord, payload
   if (record.commands === 0 && record.isKnownToBeUsed) return world.report('consumers: not stopped', what);
   if ([record, ...others].some(({ processed }) => processed.has(payload)))
     return world.count('isthmus:acknowledges what is processed');
+  const isOnlyCopy = record.onlyCopies.has(payload) && record.commands === 0 && !record.wasDeclaredActive;
+  if (isOnlyCopy && !givesWay(record, payload))
+    return world.report('consumers: unprocessed', `${what}, after its original has returned`);
   if (others.some(({ acknowledged }) => acknowledged.has(payload))) return world.count('isthmus:mirrors a drop');
   if (isForgottenUnseen(world, record, payload)) return world.count('excused:forgotten');
   if (others.some((one) => isLostUnseen(world, record, one.broker, payload))) return world.count('excused:lost');
@@ -50,9 +54,12 @@ function isLostUnseen(world: World, { broker, topic }: SubscriptionRecord, other
   );
 }
 
-/** Under a quota, a mirror that isthmus has created gives up the messages that another cluster never got. */
-function givesWay({ broker, topic, others, isCreated }: SubscriptionRecord, payload: string): boolean {
+/** Under a quota, a mirror that isthmus has created gives up the messages that another cluster never got, or has no subscription for. */
+function givesWay({ broker, topic, others, isCreated, onlyCopies }: SubscriptionRecord, payload: string): boolean {
   const hasQuota = partitionsOf(broker, topic).some(({ policies }) => policies.backlogQuota ?? policies.ageQuota);
   const lacks = (other: Broker) => !historyOf(other, topic).some(({ payloads }) => payloads.includes(payload));
-  return isCreated && hasQuota && others.some((other) => lacks(other.broker));
+  const { segmentId = 0 } = broker.disk.history.find(({ entry }) => entry.payloads.includes(payload)) ?? {};
+  const isOrphan = (other: Broker) => partitionsOf(other, topic)[segmentId]?.subscriptions.has(BILLING) === false;
+  const isUnowed = onlyCopies.has(payload) || others.some((other) => lacks(other.broker) || isOrphan(other.broker));
+  return isCreated && hasQuota && isUnowed;
 }

@@ -4,6 +4,7 @@ import type { Acknowledged } from '../broker/broker.js';
 import type { Entry } from '../broker/disk.js';
 import { BY_REPLICATOR, cursorName, isReplicator, remoteOf } from '../broker/replicator.js';
 import type { Direction } from '../judges/record.js';
+import { NAMESPACE } from '../plan/mix.js';
 import { countOf, historyOf, idOf, messagesOn, partitionsOf } from './disks.js';
 import { isOfIsthmus } from './record.js';
 import type { World } from './world.js';
@@ -214,7 +215,10 @@ export class CopyJudge {
       world.report('truth: silent loss', `${says}, despite ${idOf(first)}`);
     // A restored source has new messages at the positions of copies, so the clusters do differ.
     if (this.wasSetBack(from)) return;
-    const isTooMany = verdict.missing > messagesIn(now.mayLack) || verdict.extra > messagesIn(now.doubled);
+    // A destination that now retains all does lack the copies that it has deleted before, as after a truncation.
+    const isGone = (entry: Entry) => (earlier.retainsAll || now.retainsAll) && !now.mayLack.includes(entry);
+    const lacking = [...now.mayLack, ...now.deleted.filter(isGone)];
+    const isTooMany = verdict.missing > messagesIn(lacking) || verdict.extra > messagesIn(now.doubled);
     if (isTooMany || verdict.changed > 0 || (verdict.outOfOrder > messagesIn(now.doubled) && !this.wasSetBack(to)))
       world.report('truth: false difference', says);
     if (!isCalm || world.lacksPositions(from) || this.wasSetBack(to)) return;
@@ -271,6 +275,8 @@ export class CopyJudge {
       copied: all.flatMap(({ id, entry }) => (now.has(id) && !entry.origin ? id : [])),
       hasCopyOf: (id: string) => now.has(id),
       hasAllCopies,
+      retainsAll: destination.disk.namespaces.get(NAMESPACE)?.retention?.retentionTimeInMinutes === -1,
+      deleted: originals.filter((entry) => copies(ever, entry) > 0 && copies(now, entry) === 0),
       /** True if the destination retains all, or still has the copy of an earlier entry of the partition. */
       rulesDeletionOut(original: Entry): boolean {
         const { partition } = all.find(({ entry }) => entry === original) ?? {};

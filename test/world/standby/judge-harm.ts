@@ -6,7 +6,7 @@ import type { SubscriptionRecord } from './record.js';
 import type { World } from './world.js';
 
 /** isthmus polls. It looks at a topic with a quota every 15 s, and for a new quota once in a minute. */
-const NOTICE_MS = { backlog: 22_000, policy: 60_000 };
+export const NOTICE_MS = { backlog: 22_000, policy: 60_000 };
 
 export class HarmJudge {
   private readonly blockedSinceMs = new WeakMap<Topic, number>();

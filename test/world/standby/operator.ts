@@ -103,24 +103,24 @@ export class Operator extends Commands<World> {
         'truth: false alarm',
         `the application runs on ${home.name}, and the status advises ${command} from ${from} to ${to}`,
       );
-    else if (flag === '--lost') this.failOver(topic, [from, to]);
+    else if (flag === '--lost') this.failOver(topic, [from, to], undefined, true);
     else if (command === 'switch') this.runSwitch(topic, [from, to], { isForced: false, confirms: true }, onEnd);
     else this.resync(topic, [from, to], true, onEnd);
   }
 
-  /** `switch --lost`. Only a failover to a mirror lets isthmus acknowledge on the lost cluster. */
-  failOver(topic: string, names: readonly [string, string], onEnd?: () => void): void {
+  /** `switch --lost`. Only a failover to a mirror, or to consumers that are confirmed, lets isthmus acknowledge on the lost cluster. */
+  failOver(topic: string, names: readonly [string, string], onEnd?: () => void, confirms = false): void {
     const { world } = this;
     const lost = world.record(world.broker(names[0]), topic);
     const to = world.record(world.broker(names[1]), topic);
-    const mayBeMirror = !to.isKnownToBeUsed;
+    const mayBeMirror = confirms || !to.isKnownToBeUsed;
     if (mayBeMirror) lost.commands++;
     to.wasDeclaredActive = true;
     world.setActive(topic, undefined);
     const work = (process: string) => {
       world.loop.trace(() => `${process} begins for ${topic} from ${names.join(' to ')}`);
       world.readOnly.set(process, names[0]);
-      return replaceLostCluster(this.optionsOf(process, topic, names, {}));
+      return replaceLostCluster(this.optionsOf(process, topic, names, { confirm: async () => confirms }));
     };
     this.run('failOver', work, (result) => {
       world.count(`failOver:${result?.type ?? 'failed'}`);

@@ -119,6 +119,24 @@ export const PEOPLE: Readonly<Record<string, Kind>> = {
   skipWhileConsuming: { share: 0.15, apply: skip },
   subscribeAtEnd: onBacklog(0.2, subscribeAtEnd),
   unsubscribe: onBacklog(0.1, unsubscribe),
+  /** The stopped application loses its subscription in one partition or in all. That returns at the end, or at the first entry. */
+  deleteOriginal: {
+    share: 0.2,
+    most: 1,
+    ms: [20_000, 150_000],
+    apply(world, { topic, ms, choice }) {
+      const application = world.application(topic);
+      const { home } = application;
+      const hit = () => partitionsOf(home, topic).slice(choice % 4 < 2 ? -1 : 0);
+      application.stop(ms + 1_000);
+      application.produce(ms);
+      for (const partition of hit()) if (partition.unsubscribe(BILLING)) world.record(home, topic).onLost();
+      world.changes++;
+      world.later(ms, () => {
+        for (const partition of choice % 2 === 1 ? hit() : []) world.subscribe(partition, BILLING, 'latest');
+      });
+    },
+  },
   rewind: { share: 0.2, apply: rewind },
   wrongArgument: { share: 0.2, apply: wrongArgument },
   changePolicy: {

@@ -27,6 +27,10 @@ export interface Mix {
   readonly hasOldRole?: boolean;
   /** If true, the operator reads the status during an outage too. */
   readonly isOnCall?: boolean;
+  /** If true, Pulsar replicates the followed subscription too. */
+  readonly isReplicated?: boolean;
+  /** With this choice, the subscription is deleted at the end while the standbys have a quota. */
+  readonly lastDeletion?: number | undefined;
   readonly type: SubscriptionType;
   readonly isCumulative: boolean;
   /** How many messages a consumer gets before it processes them. */
@@ -75,6 +79,8 @@ export function drawPlan(seed: number): Plan {
     isByPattern: roles.chance(0.25),
     isOnCall: roles.chance(0.5),
     hasOldRole: roles.chance(0.15) && drawn.isPrepared,
+    isReplicated: roles.chance(0.15),
+    lastDeletion: roles.chance(0.2) ? roles.int(0, 3) : undefined,
   };
   const manner = new Dice(seed, 'standby manner');
   const [lengthMs, unrest] = [manner.span(40_000, 240_000), manner.pick([0.25, 1])];

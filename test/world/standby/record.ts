@@ -1,6 +1,7 @@
 /** What has really happened to the followed subscription of one topic on one cluster. The judges compare isthmus with it. */
 import type { Broker } from '../broker/broker.js';
 import type { Topic } from '../broker/topic.js';
+import { BILLING } from '../plan/mix.js';
 import { CLIENT } from './client.js';
 import { partitionsOf } from './disks.js';
 import type { World } from './world.js';
@@ -34,6 +35,10 @@ export class SubscriptionRecord {
   /** True if isthmus has ever created the subscription. */
   isCreated = false;
   hadConsumers = false;
+  /** The messages that only this mirror had when its original returned. They stay until a confirmed command. */
+  readonly onlyCopies = new Set<string>();
+  /** The names of the partitions in which isthmus has created the present subscription, beside no foreign one. */
+  private readonly ownPartitions = new Set<string>();
   /** True once a command has let it become a mirror. */
   wasGivenUp = false;
   /** True once a command may have stored its cluster as the active one. */
@@ -60,6 +65,13 @@ export class SubscriptionRecord {
     return this.world.records.filter((one) => one.topic === this.topic && one !== this);
   }
 
+  /** True if isthmus has created the present subscription in all partitions. */
+  get isOurs(): boolean {
+    return partitionsOf(this.broker, this.topic).every(
+      ({ name, subscriptions }) => !subscriptions.has(BILLING) || this.ownPartitions.has(name),
+    );
+  }
+
   /** True if isthmus must know that consumers have acknowledged here. A round that is under way cannot. */
   get isKnownToBeUsed(): boolean {
     const { use, world } = this;
@@ -81,9 +93,13 @@ export class SubscriptionRecord {
   giveUp(): void {
     this.use = undefined;
     this.wasGivenUp = true;
+    this.onlyCopies.clear();
   }
 
-  onCreated(): void {
+  onSubscribed(partition: string, isByIsthmus: boolean): void {
+    this.ownPartitions.add(partition);
+    if (!isByIsthmus || !this.isOurs) this.ownPartitions.clear();
+    if (!isByIsthmus) return this.onUpset();
     this.isCreated = true;
     // A subscription that replaces that of an application may stay stopped.
     this.isMirror = !this.hadConsumers;
@@ -128,6 +144,10 @@ export class SubscriptionRecord {
     this.use = undefined;
     this.isMirror = false;
     this.rewound.clear();
+    this.onlyCopies.clear();
+    this.ownPartitions.clear();
+    // A mirror may wait for a resync when its original returns.
+    for (const one of this.world.active(this.topic) === this.broker ? this.others : []) one.isMirror = false;
     this.onUpset();
     // It may have had the only role that names the active cluster. Consumers here would have made isthmus store a second one.
     for (const { use } of wasNoticed ? [] : this.others) if (use !== undefined) use.isNoticed = false;

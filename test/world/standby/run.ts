@@ -12,6 +12,7 @@ const TICK_MS = 1_000;
 /** The time for which the application stays on each cluster at the end. The judges need more than their limit of the follower. */
 const VISIT_MS = 16_000;
 const OUTAGE_MS = 100_000;
+const DELETION_MS = 120_000;
 const SETTLE_MS = 300_000;
 /** Enough for a problem that shows after a minute, a new file, and two commands for each standby. */
 const MAX_STEPS = 14;
@@ -78,10 +79,20 @@ async function live(world: World, { mix, happenings }: Plan): Promise<void> {
     await until(() => operator.running === 0);
   }
   await settle(world);
+  await pass(4_000);
+  await until(() => !world.balance.isWaiting);
   for (const topic of mix.topics) operator.verify(topic);
   operator.check();
   await until(() => operator.running === 0);
   if (world.violations.size === 0) await addLocalJob(world, (ms) => pass(ms).then(() => observe(world)));
+  if (mix.follows && mix.lastDeletion !== undefined) {
+    const place = { topic: mix.topics[0] ?? '', cluster: 'a', process: '', atMs: 0 };
+    const backlogQuota = { limitSize: 3_000, limitTime: -1, policy: 'producer_exception' };
+    for (const broker of world.brokers.slice(1)) world.setPolicies(broker, { backlogQuota });
+    world.happen({ ...place, kind: 'deleteOriginal', ms: DELETION_MS, choice: mix.lastDeletion });
+    await pass(DELETION_MS + VISIT_MS);
+    for (const broker of world.brokers) world.setPolicies(broker, NO_LIMITS);
+  }
   if (!mix.audit || !mix.hasLastOutage) return;
   for (const topic of mix.topics)
     world.happen({ kind: 'blockAllRoutes', topic, cluster: 'b', process: '', atMs: 0, ms: OUTAGE_MS, choice: 0 });
@@ -108,6 +119,7 @@ async function observe(world: World): Promise<readonly SupervisorStatus[]> {
   world.harm.observe();
   world.consumers.observe();
   world.consumers.judgeStatus(statuses);
+  world.balance.judgeStatus(statuses);
   world.copies.judgeStatus(statuses);
   world.recoveryPoint.judgeStatus(statuses);
   if (world.mix.isOnCall && world.operator.running === 0)

@@ -1,6 +1,6 @@
 /** Runs the whole program on simulated clusters that replicate classic topics themselves. ../README.md explains the judges. */
 import { expect, it } from 'vitest';
-import { describeFailure, drawPlan, runWorld, search } from './search.js';
+import { describeFailure, drawPlan, runWorld } from './search.js';
 
 /** With the next test, they also find each mutant of `standby-mutants.ts`. */
 const SEEDS = [2, 5, 8, 20, 23, 25, 31, 53, 67, 68, 100, 161, 7_020, 14_492];
@@ -21,13 +21,20 @@ const EVENTS = [
   ...['verify:healthy', 'verify:loss without a replicator', 'audit:without a replicator'],
 ];
 
+/** The seeds were chosen for worlds without these features, which `written.slow.test.ts` has. */
+function planOf(seed: number) {
+  const { mix, happenings } = drawPlan(seed);
+  const others = happenings.filter(({ kind }) => kind !== 'deleteOriginal');
+  return { seed, mix: { ...mix, isReplicated: false, lastDeletion: undefined }, happenings: others };
+}
+
 const events = new Set<string>();
 
 it.each(SEEDS)('no judge objects to the world of seed %i', { timeout: 300_000 }, async (seed) => {
-  for await (const { failure, counts } of search(seed, 1)) {
-    expect(failure && describeFailure(failure)).toBeUndefined();
-    for (const event of counts.keys()) events.add(event);
-  }
+  const plan = planOf(seed);
+  const { violations, counts } = await runWorld(plan);
+  expect(violations.map((violation) => describeFailure({ plan, violation }))).toEqual([]);
+  for (const event of counts.keys()) events.add(event);
 });
 
 it('those worlds have had each event', () => {

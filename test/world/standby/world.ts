@@ -12,8 +12,9 @@ import type { Happening } from '../plan/happening.js';
 import { BILLING, NAMESPACE } from '../plan/mix.js';
 import { describeHappening } from '../plan/plan.js';
 import { Application } from './application.js';
-import { partitionsOf } from './disks.js';
+import { messagesOn, partitionsOf } from './disks.js';
 import { judgeAuthority } from './judge-authority.js';
+import { BalanceJudge } from './judge-balance.js';
 import { ConsumerJudge } from './judge-consumers.js';
 import { CopyJudge } from './judge-copies.js';
 import { HarmJudge } from './judge-harm.js';
@@ -40,6 +41,7 @@ export class World {
   readonly applications: readonly Application[];
   readonly records: readonly SubscriptionRecord[];
   readonly harm = new HarmJudge(this);
+  readonly balance = new BalanceJudge(this);
   readonly operator = new Operator(this);
   readonly consumers = new ConsumerJudge(this);
   readonly copies = new CopyJudge(this);
@@ -314,16 +316,27 @@ export class World {
 
   /** The start of a new subscription acknowledges all before it. The request has set that start only when it has ended. */
   private onSubscribed(broker: Broker, topic: string): void {
-    const by = this.isPersonSubscribing ? BY_OPERATOR : 'isthmus';
+    const isByPulsar = broker.loaded.get(topic)?.replication.subscriptions.isSubscribing;
+    const by = this.isPersonSubscribing || isByPulsar ? BY_OPERATOR : 'isthmus';
     const record = this.recordOf({ broker, name: topic });
-    if (isOfIsthmus(by)) record.onCreated();
-    else record.onUpset();
+    record.onSubscribed(topic, isOfIsthmus(by));
+    const { segmentId } = partsOf(topic);
+    const orphans = record.others.filter((one) => this.balance.isOrphan(one, broker, segmentId));
     this.changes++;
     this.loop.after(0, () => {
       const partition = broker.loaded.get(topic);
       const start = partition?.subscriptions.get(BILLING)?.cursor.markDelete ?? 0;
       for (const { position, isMarker, payloads } of partition?.ledgers.entries ?? [])
         if (position <= start && !isMarker) this.onAcknowledged(broker, { topic, subscription: BILLING, payloads, by });
+      const openOn = (one: Broker) =>
+        messagesOn(one, record.topic, BILLING).flatMap(({ id, isOpen, partition }) =>
+          isOpen && partition === segmentId ? id : [],
+        );
+      for (const mirror of orphans) {
+        const owed = openOn(broker);
+        for (const id of openOn(mirror.broker)) if (!owed.includes(id)) mirror.onlyCopies.add(id);
+        if (mirror.onlyCopies.size > 0) this.count('original:returns without its backlog');
+      }
     });
   }
 

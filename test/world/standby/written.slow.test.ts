@@ -81,3 +81,22 @@ it('a mirror gets its own messages whose copies the active cluster has deleted',
   const mix = { writesEverywhere: true, retentionMinutes: 0, broker: { ...PLAIN.broker, entriesPerLedger: 3 } };
   expect(await eventsOf(mix, [25, 'traffic', 60], [110, 'traffic', 1])).toContain('broker:trimmed');
 });
+
+it('a partition that has lost its original is reported', async () => {
+  expect(await eventsOf({ partitions: 2 }, [25, 'deleteOriginal', 130])).toContain('balance:reported');
+});
+
+it('a mirror that has lost its original blocks no producer', async () => {
+  const backlogQuota = { limitSize: 2_500, limitTime: -1, policy: 'producer_exception' };
+  const events = await eventsOf({ limits: { b: { backlogQuota } } }, [25, 'deleteOriginal', 130]);
+  expect([events.includes('excused:quota'), events.includes('quota:full')]).toEqual([true, false]);
+});
+
+it('a subscription that returns at the end takes nothing from its mirror', async () => {
+  expect(await eventsOf({}, [25, 'deleteOriginal', 50])).toContain('original:returns without its backlog');
+});
+
+it('a subscription that Pulsar replicates too fails over and returns', async () => {
+  const mix = { isReplicated: true, isByPattern: true, comesBackMs: 30_000 };
+  expect(await eventsOf(mix, [1, 'traffic', 100], [40, 'loseCluster', 30])).toContain('application:comes back');
+});

@@ -1,6 +1,7 @@
 /** The stories of syncing that only a classic topic has. */
-import { describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { supervisedCluster } from '../../../src/adapters/pulsar/cluster/index.js';
+import * as deletion from '../../../src/classic/decide/sync/deletion.js';
 import { type ClassicRemains, classicRemains, endClassic } from '../../../src/classic/index.js';
 import { createSupervisor, type Supervisor } from '../../../src/index.js';
 import { onStage, type Site, type Stage, type StageOptions, TOPIC, wait } from '../../classic/sync/standby-stage.js';
@@ -10,8 +11,6 @@ import { connectTo, failRequests, runCommand } from './command-line.js';
 const ALL = { subscriptions: ['*'], active: 'east' };
 const FILE = { classicTopics: { [TOPIC]: ALL } };
 const DRY_RUN = 'switch --all --from east --to west --dry-run';
-/** An orphan is deleted within this time. */
-const DELETED_SECONDS = 340;
 const linesOf = (program: Supervisor) => program.status().topics.flatMap(({ subscriptions }) => subscriptions);
 const codesOf = (program: Supervisor) => program.status().problems.map(({ code }) => code);
 
@@ -32,14 +31,25 @@ async function mirrored({ east, run }: Stage): Promise<Supervisor> {
 }
 
 describe('the mirror of a deleted subscription', () => {
-  story('is deleted after five minutes, and a new subscription gets a new one', {}, async (stage) => {
+  /** For the deletion alone, five minutes count as an hour. An hour of rounds would cost seconds in each story. */
+  const SPEED = 12;
+  const DELETED_SECONDS = 340;
+  const { isDeletionDue } = deletion;
+  beforeAll(() => {
+    vi.spyOn(deletion, 'isDeletionDue').mockImplementation((original, nowMs) =>
+      isDeletionDue(original, nowMs + (SPEED - 1) * (original.state === 'deleted' ? nowMs - original.sinceMs : 0)),
+    );
+  });
+  afterAll(() => void vi.restoreAllMocks());
+
+  story('is deleted after an hour, and a new subscription gets a new one', {}, async (stage) => {
     const { east, west } = stage;
     const program = await mirrored(stage);
     unsubscribe(east);
-    await wait(290);
+    await wait(295);
     expect([west.subscriptions.length, linesOf(program)[0]?.advice?.remedy]).toEqual([
       2,
-      expect.stringMatching(/^wait/),
+      expect.stringMatching(/^first save .* deletes this mirror an hour after/),
     ]);
     await wait(90);
     expect([west.subscriptions, linesOf(program), codesOf(program)]).toEqual([[], [], []]);
@@ -48,25 +58,13 @@ describe('the mirror of a deleted subscription', () => {
     expect([west.subscriptions.length, linesOf(program)]).toMatchObject([2, [{ state: 'mirror' }]]);
   });
 
-  story('is deleted before it fills a quota', { partitions: 0 }, async (stage) => {
-    const { east, west } = stage;
-    west.setPolicies({ backlogQuota: { limitSize: 8_000, limitTime: -1, policy: 'producer_exception' } });
-    await mirrored(stage);
-    unsubscribe(east);
-    for (let second = 0; second < 150; second++, await wait(1)) {
-      east.publish('new', 1);
-      expect(west.partitions[0]?.isOverQuota).toBe(false);
-    }
-    expect(west.subscriptions).toEqual([]);
-  });
-
   story('is deleted also if the original goes while the mirror is created', { partitions: 0 }, async (stage) => {
     let created = 0;
     stage.west.broker.observer.onSubscribed = (_, name) => {
       if (name === 'billing' && ++created === 1) unsubscribe(stage.east);
     };
     await mirrored(stage);
-    await wait(330);
+    await wait(DELETED_SECONDS);
     expect([created, stage.west.subscriptions]).toEqual([1, []]);
   });
 
@@ -77,7 +75,7 @@ describe('the mirror of a deleted subscription', () => {
     const other = west.partitions[0]?.subscriptions.get('shipping') ?? expect.unreachable();
     unsubscribe(east);
     await wait(DELETED_SECONDS);
-    expect(west.subscriptions).toEqual([]);
+    expect(west.subscriptions.length).toBe(0);
     expect(west.partitions[0]?.subscriptions.get('shipping')).toBe(other);
   });
 
@@ -94,7 +92,7 @@ describe('the mirror of a deleted subscription', () => {
     await (await mirrored(stage)).stop();
     unsubscribe(stage.east);
     const program = stage.run(ALL);
-    await wait(340);
+    await wait(DELETED_SECONDS);
     expect([stage.west.subscriptions.length, program.status().problems]).toMatchObject([
       2,
       [{ remedy: expect.stringContaining('unsubscribe it on west') }],
@@ -104,7 +102,7 @@ describe('the mirror of a deleted subscription', () => {
     expect([stage.west.subscriptions, codesOf(program)]).toEqual([[], []]);
   });
 
-  const DOUBTS: Record<string, (stage: Stage) => Promise<void>> = {
+  const DOUBTS: Record<string, (stage: Stage, program: Supervisor) => Promise<void>> = {
     async 'the active cluster has come back without it, as after a restore'({ east }) {
       unsubscribe(east);
       east.unload();
@@ -120,6 +118,10 @@ describe('the mirror of a deleted subscription', () => {
       await wait(30);
       west.consume('m1');
     },
+    async 'the setting active names its cluster'({ east }, program) {
+      program.change({ topics: {}, classicTopics: { 'geo/shop/*': { ...ALL, active: 'west' } } });
+      unsubscribe(east);
+    },
     async 'isthmus has not created it'({ east, west }) {
       unsubscribe(west);
       west.subscribe();
@@ -131,15 +133,15 @@ describe('the mirror of a deleted subscription', () => {
   for (const [doubt, act] of Object.entries(DOUBTS)) {
     story(`stays as a problem if ${doubt}`, { partitions: 0 }, async (stage) => {
       const program = await mirrored(stage);
-      await act(stage);
-      await wait(340);
+      await act(stage, program);
+      await wait(DELETED_SECONDS);
       expect(stage.west.subscriptions).toHaveLength(1);
       expect(
         program
           .status()
           .problems.map(({ remedy }) => remedy)
           .join(),
-      ).toContain('if the application belongs on east');
+      ).toContain('the application belongs on east');
     });
   }
 });
@@ -247,24 +249,38 @@ story('a cluster that release 0.6.0 has replaced by itself returns stopped', {},
   expect([east.open, linesOf(program)]).toMatchObject([['m0', 'm1'], [{ from: 'west', state: 'stopped' }]]);
 });
 
-story(
-  'a subscription that Pulsar replicates too is a problem in check, the dry run and the status',
-  {},
-  async (stage) => {
-    for (const { replication } of stage.east.partitions) replication.subscriptions.add('billing');
+describe('a subscription that Pulsar replicates too', () => {
+  const replicate = ({ partitions }: Site) => {
+    for (const { replication } of partitions) replication.subscriptions.add('billing');
+  };
+
+  story('passes check and the dry run with a note, and is no problem', {}, async (stage) => {
+    replicate(stage.east);
     const program = await mirrored(stage);
-    const remedy = expect.stringContaining(
-      `on east: pulsar-admin topics set-replicated-subscription-status persistent://${TOPIC} --subscription billing --disable`,
+    const note = expect.stringContaining('test consumers under that name on a standby would erase the backlog');
+    const { isReady, findings } = await program.check();
+    expect([isReady, codesOf(program)]).toEqual([true, []]);
+    expect(findings).toContainEqual(
+      expect.objectContaining({ code: 'subscriptionReplicated', severity: 'advice', what: note }),
     );
-    const problem = expect.objectContaining({ code: 'subscriptionReplicated', remedy });
-    expect(program.status().problems).toEqual([problem]);
-    expect((await program.check()).findings).toContainEqual(problem);
-    expect(await runCommand(DRY_RUN, FILE)).toEqual({ code: 1, said: remedy });
-    for (const { stored } of stage.east.partitions) stored.replicated?.clear();
-    await wait(90);
-    expect([codesOf(program), (await runCommand(DRY_RUN, FILE)).code]).toEqual([[], 0]);
-  },
-);
+    expect(await runCommand(DRY_RUN, FILE)).toEqual({ code: 0, said: note });
+  });
+
+  story('becomes a mirror under a pattern, although Pulsar has created it on the standby', {}, async (stage) => {
+    const { east, west } = stage;
+    replicate(east);
+    east.publish('old', 2);
+    await wait(5);
+    east.connect();
+    east.consume();
+    await wait(5);
+    expect(west.subscriptions.length).toBe(2);
+    const program = await mirrored(stage);
+    east.consume('m0');
+    await wait(70);
+    expect([west.open, linesOf(program)[0]?.state, codesOf(program)]).toEqual([['m0'], 'mirror', []]);
+  });
+});
 
 story(
   'a dry run fails, and counts the backlog as skipped, if the standby lacks the subscription',

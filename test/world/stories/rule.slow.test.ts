@@ -6,11 +6,11 @@ const backlogsOf = ({ east, west }: Stage) => Promise.all([east.backlog(), west.
 const statesOf = ({ lines }: Stage) => lines().flatMap(({ to, state }) => (state ? `${to}: ${state}` : []));
 const adviceOf = ({ lines }: Stage) => lines().find(({ advice }) => advice)?.advice;
 
-/** Runs the command that the status names, and confirms it. */
-async function follow(stage: Stage, expected: string): Promise<void> {
+/** Runs the command that the status names, and confirms it unless that is switched off. */
+async function follow(stage: Stage, expected: string, confirms = true): Promise<void> {
   const line = adviceOf(stage)?.command?.join(' ');
   expect(line?.replace(` ${stage.names}`, '')).toBe(expected);
-  await stage.run(`${line} --yes`);
+  await stage.run(confirms ? `${line} --yes` : `${line}`);
 }
 
 /** The consumers of one cluster process new messages, and the other cluster follows. */
@@ -58,7 +58,7 @@ const STORIES: Record<string, (stage: Stage) => Promise<void>> = {
   async 'consumers fail over without a command, and the commands of the status protect them again'(stage) {
     await outage(stage, async () => {
       await stage.west.consume();
-      await follow(stage, 'switch --lost east --to west');
+      await follow(stage, 'switch --lost east --to west', false);
     });
     expect([await backlogsOf(stage), statesOf(stage)]).toEqual([[2, 0], ['east: stopped']]);
     await follow(stage, 'resync --from west --to east');

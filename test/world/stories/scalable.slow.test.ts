@@ -106,7 +106,7 @@ story('the mirror of a cluster that has left gets nothing until the command that
   expect([west.backlog(), lines()]).toMatchObject([0, [{ from: 'east', state: 'mirror' }]]);
 });
 
-for (const remedy of ['unsubscribe it on west', 'create it there']) {
+for (const remedy of ['unsubscribe it on west', 'start it there']) {
   story(`the mirror of a deleted subscription is a problem until you ${remedy}`, async (stage) => {
     const { east, west } = stage;
     const { controller, disk } = east.broker;
@@ -132,3 +132,20 @@ for (const remedy of ['unsubscribe it on west', 'create it there']) {
     expect(stage.problems()).toEqual([]);
   });
 }
+
+story('a message that only the mirror has is counted after a minute, until its backlog is cleared', async (stage) => {
+  const { east, west } = stage;
+  await stage.start(NAMED);
+  await west.send(1, { replicateTo: ['west'] });
+  await east.send(2);
+  await east.consume(2, async () => {
+    await wait(50);
+    expect(stage.problems()).toEqual([]);
+    await wait(80);
+    const cause = 'west keeps about 1 message that consumers on east will not get';
+    expect(stage.problems()).toMatchObject([{ code: 'standbyKeepsMessages', cause }]);
+    west.clear();
+    await wait(20);
+    expect(stage.problems()).toEqual([]);
+  });
+});

@@ -5,8 +5,10 @@ import {
   type ClassicTopicSettings,
   classicSettingsFor,
   coverOf,
+  isPattern,
   isSelectable,
   listedSubscriptions,
+  matches,
   namespaceOf,
 } from '../../../core/selection/index.js';
 import { messageOf } from '../../../modules/errors.js';
@@ -78,7 +80,28 @@ export async function checkClassicTopics(
     isOwn: entries.get(topic)?.subscriptions !== undefined,
   }));
   const unknown = await unknownSubscriptions(wanted, async (topic) => subscriptions.get(topic));
-  return { findings: [...unlisted, ...ofTopics, ...unknown], uncovered };
+  return { findings: [...unlisted, ...withUnprotected(ofTopics, entries, [...having.keys()]), ...unknown], uncovered };
+}
+
+/** A pattern may select local topics too. If it has `subscriptions` and selects no others, that is a fault. */
+function withUnprotected(
+  findings: readonly PlacedFinding[],
+  entries: ReadonlyMap<string, ClassicTopicSettings>,
+  topics: readonly string[],
+): readonly PlacedFinding[] {
+  const isLocalNote = ({ code, place }: PlacedFinding) => code === 'directionMissing' && place.cluster === undefined;
+  const local = new Set(findings.filter(isLocalNote).map(({ place }) => place.topic));
+  const faults = [...entries].flatMap(([topic, { subscriptions = [] }]): PlacedFinding | [] => {
+    const selected = topics.filter((one) => matches(topic, one));
+    if (subscriptions.length === 0 || !isPattern(topic) || selected.length === 0) return [];
+    if (!selected.every((one) => local.has(one))) return [];
+    return {
+      ...{ severity: 'fault', code: 'patternEmpty', place: { topic }, where: placeText({ topic }) },
+      what: 'Pulsar replicates none of these topics between the configured clusters, so a failover protects nothing',
+      remedy: 'add the standby to their replication clusters, or remove subscriptions from this entry',
+    };
+  });
+  return [...findings, ...faults];
 }
 
 /** True for a subscription that matches a pattern, but is not selected, because the active cluster lacks it. */

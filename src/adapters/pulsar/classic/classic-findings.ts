@@ -57,7 +57,7 @@ export function classicFindings(facts: ClassicFacts): readonly PlacedFinding[] {
     ];
     return at({ topic, cluster: site.cluster }, notes);
   });
-  return [...ofSites, ...at({ topic }, [...activeNotes(facts, sources), ...stopNotes(facts), ...conflictNotes(facts)])];
+  return [...ofSites, ...at({ topic }, [...activeNotes(facts, sources), ...stopNotes(facts), ...drillNotes(facts)])];
 }
 
 function* wrongName({ cluster, rules }: Site): Iterable<Note> {
@@ -201,6 +201,15 @@ function* activeNotes(
       `Pulsar does not replicate it from the active cluster ${active}, so a failover would miss what is published there`,
       `add the standby to its replication clusters on ${active}, or correct active`,
     );
+  const named = sites.find(({ cluster }) => cluster === active)?.use;
+  for (const name of subscriptions.filter((one) => named?.subscriptions.has(one) === false)) {
+    const other = sites.find(({ use }) => use?.subscriptions.has(name) && !use.subscriptions.get(name)?.isSynced);
+    if (other !== undefined)
+      yield risk(
+        `${name} exists on ${other.cluster}, but not on the active cluster ${active}`,
+        'set active to the cluster of its consumers',
+      );
+  }
   for (const name of active === undefined ? subscriptions : []) {
     const plain = sites
       .flatMap(({ use }) => use?.subscriptions.get(name) ?? [])
@@ -226,15 +235,15 @@ function* stopNotes({ settings: { subscriptions = [] }, sites }: ClassicFacts): 
     else if (stopped.length > 0)
       yield note('advice', 'syncingStopped')(
         `the syncing of ${name} has stopped on ${stopped.join(' and on ')}`,
-        'run isthmus switch if the consumers have moved, or isthmus resync after a drill',
+        'run isthmus switch if the consumers have moved, and otherwise isthmus resync',
       );
   }
 }
 
-function* conflictNotes({ topic, settings: { subscriptions = [] }, sites }: ClassicFacts): Iterable<Note> {
+function* drillNotes({ settings: { subscriptions = [] }, sites }: ClassicFacts): Iterable<Note> {
   for (const name of subscriptions) {
-    const clusters = sites.flatMap(({ cluster, use }) => (use?.subscriptions.get(name)?.isReplicated ? cluster : []));
-    const { cause, remedy } = replicatedSubscriptionText(topic, name, clusters);
-    if (clusters.length > 0) yield note('fault', 'subscriptionReplicated')(cause, remedy);
+    const { cause, remedy } = replicatedSubscriptionText(name);
+    if (sites.some(({ use }) => use?.subscriptions.get(name)?.isReplicated))
+      yield note('advice', 'subscriptionReplicated')(cause, remedy);
   }
 }

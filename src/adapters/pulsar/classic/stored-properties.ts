@@ -19,6 +19,8 @@ const STORED_ROLE = z.object({
   setting: z.string().optional(),
   mirror: z.object({ newestLedger: z.coerce.bigint(), departed: z.number() }).optional(),
   isCreated: z.boolean().optional(),
+  isOrphaned: z.boolean().optional(),
+  mayBeFailover: z.boolean().optional(),
   isGuess: z.boolean().optional(),
   stop: z.enum(['used', 'kept']).optional(),
   replaced: z.object({ cluster: z.string(), by: z.enum(['mirror', 'unsynced']).optional() }).optional(),

@@ -22,8 +22,8 @@ export type OriginalState =
 
 export const UNEXPLAINED: OriginalState = { state: 'unexplained' };
 
-/** After a deletion by mistake, an operator has this time to save the backlog. */
-export const DELETION_DELAY_MINUTES = 5;
+/** After a deletion by mistake, the alert comes first, and an operator can save the backlog. The advice names this time. */
+const DELETION_DELAY_MS = 3_600_000;
 
 /** `now` must have all partitions. */
 export function nextOriginal(before: OriginalState, now: TopicReading, nowMs: number): OriginalState {
@@ -36,8 +36,8 @@ export function nextOriginal(before: OriginalState, now: TopicReading, nowMs: nu
   return keepsLedger ? { state: 'deleted', last: now, sinceMs: nowMs } : UNEXPLAINED;
 }
 
-export function isDeletionDue(original: OriginalState, nowMs: number, isNearQuota: boolean): boolean {
-  return original.state === 'deleted' && (isNearQuota || nowMs - original.sinceMs >= DELETION_DELAY_MINUTES * 60_000);
+export function isDeletionDue(original: OriginalState, nowMs: number): boolean {
+  return original.state === 'deleted' && nowMs - original.sinceMs >= DELETION_DELAY_MS;
 }
 
 function isSameTopic(before: TopicReading, now: TopicReading): boolean {

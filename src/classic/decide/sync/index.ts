@@ -5,6 +5,7 @@
  * - transfer.ts: which entries of a standby have a twin that the source has acknowledged.
  */
 export * from './backlogs.js';
+export { endOfOldest, upTo } from './balance.js';
 export * from './cursor-history.js';
 export * from './deletion.js';
 export * from './pace.js';

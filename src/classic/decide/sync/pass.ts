@@ -53,6 +53,8 @@ export class StandbyPass {
   readonly unproven = new Tally();
   /** Positions at which readers get nothing. A marker there would keep the mark-delete position from advancing. */
   hidden: PositionRanges = [];
+  /** The entries that come after a later message of their origin: a replicator or a repair has sent them again. */
+  secondCopies: PositionRanges = [];
   /** All entries up to here were judged at least once. */
   judgedUpTo: SourcePosition | undefined;
   /** Why the last pass has ended early. `ahead`: the source has acknowledged nothing after that. */
@@ -68,6 +70,7 @@ export class StandbyPass {
   drop(acknowledged: PositionRanges): void {
     for (const tally of [this.acknowledged, this.unproven]) tally.settle(acknowledged);
     this.hidden = withoutRanges(this.hidden, acknowledged);
+    this.secondCopies = withoutRanges(this.secondCopies, acknowledged);
   }
 
   *run(standby: ClassicSide, evidence: TwinEvidence, judge: Judge): Reading<void> {
@@ -78,6 +81,7 @@ export class StandbyPass {
     const due = index.rangesWith(evidence.isOutdated ? 'all' : evidence.fresh);
     const changed = commonRanges(open, unionOf(due, this.overdue));
     const visited: Range[] = [];
+    const again: Range[] = [];
     let openInARow = 0;
     let isAhead = false;
     const stoppedAt = yield* readRanges(standby, unionOf(changed, unseen), (twin, entry, at) => {
@@ -87,6 +91,7 @@ export class StandbyPass {
       if (!isNew) return true;
       appendRange(visited, rangeOfEntry(at));
       if (twin !== undefined) {
+        if (hasReached(latest.get(twin.cluster), twin.position)) appendRange(again, rangeOfEntry(at));
         latest.set(twin.cluster, later(latest.get(twin.cluster) ?? twin.position, twin.position));
         if (state !== 'acknowledged') index.add(at, twin);
       }
@@ -96,6 +101,7 @@ export class StandbyPass {
         [...evidence.highest].every(([origin, last]) => hasReached(latest.get(origin), last));
       return !isAhead;
     });
+    this.secondCopies = unionOf(this.secondCopies, again);
     this.stop = stoppedAt && (isAhead ? 'ahead' : 'transaction');
     this.overdue = stoppedAt ? withoutRanges(changed, [[undefined, stoppedAt]]) : [];
     this.judgedUpTo = later(judgedUpTo, stoppedAt ?? standby.ledgers.at(-1));

@@ -34,8 +34,12 @@ export interface Replaced {
 export interface Role extends Activation {
   /** Present on a mirror. */
   readonly mirror?: MirrorCheck | undefined;
-  /** True for a mirror that isthmus has created. */
+  /** True if isthmus has created the subscription, as a mirror. Each later role keeps that. */
   readonly isCreated?: boolean | undefined;
+  /** True for a partition of a mirror whose original was seen absent. */
+  readonly isOrphaned?: boolean | undefined;
+  /** True for the stop of a confirmed mirror, until the active cluster answers after it. */
+  readonly mayBeFailover?: boolean | undefined;
   /** See `ClusterFacts`. */
   readonly isGuess?: boolean | undefined;
   readonly stop?: Stop | undefined;
@@ -81,4 +85,9 @@ export function mirrorUseOf(
 /** True if a role shows that the subscription is synced. A pattern then selects it, whichever cluster has it. */
 export function isSynced(role: Role | undefined): boolean {
   return role !== undefined && role.term > 0 && role.replaced?.by !== 'unsynced';
+}
+
+/** True for a confirmed mirror of a cluster, and for one that has stopped since that cluster last answered. */
+export function wasMirrorOf(active: string, role: Role | undefined): boolean {
+  return role?.active === active && (role.mayBeFailover === true || (role.mirror !== undefined && !role.isGuess));
 }

@@ -18,6 +18,7 @@ import {
 } from '../../../core/subscriptions/index.js';
 import { hasReached, isAfter, later, type SourcePosition } from '../../../modules/entry/index.js';
 import { hasPassedOpen } from './backlogs.js';
+import { type Cut, cutOf, surplusOf } from './balance.js';
 import { TwinEvidence } from './evidence.js';
 import { type Judge, StandbyPass } from './pass.js';
 import {
@@ -45,6 +46,8 @@ export interface ClassicPlan {
   readonly unsynced: Unsynced;
   /** An upper bound on the messages that stay although consumers may have processed them. */
   readonly unproven: number;
+  /** About how many messages stay although consumers on the source will not get them. 0 if copies lack their positions. */
+  readonly surplus: number;
   /** The number of separate ranges that the destination then has after its first unacknowledged entry. */
   readonly ranges: number;
   /** True if some of the unproven messages are copies that do not name their original. */
@@ -70,6 +73,8 @@ export class ClassicTransfer {
   /** The acknowledgements of the destination after the last plan. */
   private expected: PositionRanges = [];
   private isMovedByOthers = true;
+  /** Those of the last two surveys. */
+  private cuts: { readonly earlier?: Cut | undefined; readonly last?: Cut | undefined } = {};
   /** The source's replicator had sent its messages up to here before the destination was read. */
   private arrived: SourcePosition | undefined;
   /** By how many entries the destination's backlog may exceed the source's without a repair, and the source's end at that time. */
@@ -114,6 +119,7 @@ export class ClassicTransfer {
     if (pass.stop !== 'transaction') evidence.skipUnneeded(destination, pass.stop === 'ahead', pass.judgedUpTo);
     evidence.deleted.settle(evidence.passed, pass.latest);
     this.isBlocked = pass.stop === 'transaction' && hasReached(judgedUpTo, pass.judgedUpTo);
+    this.cuts = { earlier: this.cuts.last, last: cutOf(source, destination.cluster, pass) ?? this.cuts.last };
     this.lacksPositions &&= pass.unproven.ranges.length > 0;
     // A message that the destination has dropped can reach the source later, so one that stays unacknowledged is checked too.
     const [first] = openRuns(source.acknowledged, source.ledgers);
@@ -178,6 +184,7 @@ export class ClassicTransfer {
       messages,
       unsynced: { messages, publishedAtMs, hasGaps: source.acknowledged.length > 1 },
       unproven: pass.unproven.messagesOn(destination),
+      surplus: this.lacksPositions ? 0 : surplusOf(source, destination, pass, this.cuts.earlier),
       ranges: this.expected.filter(([after]) => after !== undefined).length,
       lacksPositions: this.lacksPositions,
       skips: this.skips,

@@ -19,6 +19,12 @@ export type ClassicSubscription = ReadonlyMap<number, Stored & { readonly usage:
 /** With `Replaced`, the cluster becomes the active one in place of a lost one. */
 export type RoleKind = 'active' | 'mirror' | 'guess' | Stop | Replaced;
 
+/** See `Role`. A command stores neither. */
+interface RoleNotes {
+  readonly orphans?: readonly number[];
+  readonly mayBeFailover?: boolean | undefined;
+}
+
 /** A consumer that has acknowledged and left counts as running for this long. */
 const RECENT_MS = 10_000;
 
@@ -41,6 +47,8 @@ function summaryOf(statistics: ClassicSubscription) {
     hasDelivered: usages.some(({ delivered }) => delivered > 0),
     hasAdvanced: usages.some(({ delivered, advancedAtMs }) => delivered > 0 && advancedAtMs > 0),
     isAcknowledging: usages.some(({ acknowledgedAtMs }) => acknowledgedAtMs > 0),
+    isReplicated: usages.some(({ isReplicated }) => isReplicated),
+    orphans: [...statistics].flatMap(([id, { role }]) => (role?.isOrphaned ? id : [])),
     role: roles.find((role) => role?.term === latest?.term && role?.stop !== undefined) ?? latest,
   };
 }
@@ -50,6 +58,8 @@ export class WatchedSubscription {
   /** The strongest sign of consumers on this standby in a term. Its broker can lose the counters, or the subscription. */
   private trace: { readonly term: number; readonly consumers: 'visited' | 'acknowledged' } | undefined;
   private leftAtMs = Number.NEGATIVE_INFINITY;
+  /** The partitions whose roles do not have `isOrphaned` yet. */
+  private readonly newOrphans = new Set<number>();
   private summary = summaryOf(new Map());
 
   constructor(readonly cluster: string) {}
@@ -60,7 +70,12 @@ export class WatchedSubscription {
   }
 
   set statistics(statistics: ClassicSubscription) {
+    const term = this.role?.term;
     this.summary = summaryOf(statistics);
+    for (const id of this.newOrphans) {
+      const role = statistics.get(id)?.role;
+      if (role === undefined || role.isOrphaned || this.role?.term !== term) this.newOrphans.delete(id);
+    }
     if ((this.role?.term ?? 0) > (this.trace?.term ?? 0)) this.trace = undefined;
   }
 
@@ -94,6 +109,27 @@ export class WatchedSubscription {
       if (mirrorUse === 'unknown') worst = mirrorUse;
     }
     return worst;
+  }
+
+  /** The partitions of this mirror whose original was seen absent. */
+  get orphans(): readonly number[] {
+    const stored = this.summary.orphans;
+    return this.newOrphans.size === 0 ? stored : [...stored, ...this.newOrphans];
+  }
+
+  /** Those of the `orphans` in which `active` has a subscription of that name again. */
+  returnedOn(active: WatchedSubscription | undefined): readonly number[] {
+    return this.orphans.filter((id) => active?.histories.has(id));
+  }
+
+  noteOrphan(partition: number): void {
+    const role = this.statistics.get(partition)?.role;
+    if (role?.mirror !== undefined && !role.isOrphaned) this.newOrphans.add(partition);
+  }
+
+  /** Call this for partitions that lose nothing by following a new original. Their stored roles have to be replaced too. */
+  forgetOrphans(partitions: readonly number[]): void {
+    for (const id of partitions) this.newOrphans.delete(id);
   }
 
   noteStatistics(statistics: ClassicSubscription | undefined, atMs: number): void {
@@ -150,6 +186,8 @@ export class WatchedSubscription {
       consumers: this.consumersAt(nowMs, hasOtherWriter && mirrorUse ? 'unused' : mirrorUse),
       isGuess: this.role?.isGuess,
       isUnobserved: mirrorUse === 'unknown',
+      ...(this.returnedOn(active).length > 0 && { hasNewOriginal: true }),
+      ...(this.summary.isReplicated && { isReplicated: true }),
     };
   }
 
@@ -181,12 +219,36 @@ export class WatchedSubscription {
   }
 
   /** The roles of the partitions, without those that are stored already. */
-  rolesFor({ active, term, setting }: Activation, kind: RoleKind): Map<number, Role> {
+  rolesFor({ active, term, setting }: Activation, kind: RoleKind, notes: RoleNotes = {}): Map<number, Role> {
     const roles = new Map<number, Role>();
+    const shared = {
+      ...(this.role?.isCreated && { isCreated: true }),
+      ...(notes.mayBeFailover && { mayBeFailover: true }),
+    };
     for (const [partition, { role }] of this.statistics) {
       const own = this.partOf(partition, kind);
-      const wanted = own && { active, term, setting, ...own };
+      const wanted = own && {
+        active,
+        term,
+        setting,
+        ...own,
+        ...shared,
+        ...(notes.orphans?.includes(partition) && { isOrphaned: true }),
+      };
       if (wanted !== undefined && !isSame(wanted, role)) roles.set(partition, wanted);
+    }
+    return roles;
+  }
+
+  /** Like `rolesFor`, for a mirror that waits. It keeps its term, and gets new counters only if it is known to be unused. */
+  rolesWhileWaiting(): Map<number, Role> {
+    const { role, orphans } = this;
+    if (role !== undefined && this.mirrorUse === 'unused')
+      return this.rolesFor(role, role.isGuess ? 'guess' : 'mirror', { orphans });
+    const roles = new Map<number, Role>();
+    for (const id of this.newOrphans) {
+      const stored = this.statistics.get(id)?.role;
+      if (stored !== undefined) roles.set(id, { ...stored, isOrphaned: true });
     }
     return roles;
   }
@@ -202,7 +264,7 @@ export class WatchedSubscription {
     // Only the stored counter, and that from before the cursor was read, are known to be harmless.
     const { departed } = usage.departed === role?.mirror?.departed ? usage : last;
     const mirror = { newestLedger: last.newestLedger, departed };
-    return { mirror, isCreated: this.role?.isCreated, isGuess: kind === 'guess' || undefined };
+    return { mirror, isGuess: kind === 'guess' || undefined };
   }
 }
 
@@ -212,6 +274,8 @@ function isSame(a: Role, b: Role | undefined): boolean {
     a.term === b.term &&
     a.stop === b.stop &&
     a.isGuess === b.isGuess &&
+    a.isOrphaned === b.isOrphaned &&
+    a.mayBeFailover === b.mayBeFailover &&
     a.mirror?.newestLedger === b.mirror?.newestLedger &&
     a.mirror?.departed === b.mirror?.departed
   );

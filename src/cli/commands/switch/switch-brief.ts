@@ -21,6 +21,9 @@ export function switchBrief(to: string, isDryRun: boolean): BriefForm {
       const repeats = isForecast ? 'a failover would repeat messages' : 'messages may be repeated';
       const notes = [
         total('lacksSubscription') > 0 ? `${to} lacks the subscription` : [],
+        total('isReplicatedByPulsar') > 0
+          ? 'Pulsar replicates it too, so a test under its name would erase the active backlog'
+          : [],
         total('wasNoMirror') > 0 ? 'it was no mirror' : [],
         total('isUnprepared') > 0 ? 'not prepared, so consumers get the whole backlog there' : [],
         weight > 0 || total('atMs') > 0 ? repeats : [],

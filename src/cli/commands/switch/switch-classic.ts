@@ -104,7 +104,7 @@ async function switchOne(
   // By default, a consumer creates a missing subscription at the latest position.
   const unsubscribed = there === undefined ? Math.max(0, result.remaining - result.unproven) : 0;
   const failover = { ...compared, skipped: compared.skipped + unsubscribed };
-  const conflict = isDryRun ? await conflictOf(move, topic, subscription) : undefined;
+  const warning = isDryRun ? await drillWarningOf(move, topic, subscription) : undefined;
   const doubted = doubt(withoutEvidence, to.cluster, from.cluster);
   if (!isDryRun && !result.isApplied && (result.notDelivered === 0 || call.force))
     throw new Error(`${doubted}. Nothing was changed. If the application has run on ${from.cluster}, add --yes`);
@@ -118,7 +118,7 @@ async function switchOne(
     if (withoutEvidence > 0) log(`a switch would ask first: ${doubted}`);
     if (there === undefined)
       log(`${to.cluster} lacks ${where}. Consumers that create it at the latest position skip all messages there`);
-    if (conflict !== undefined) log(conflict);
+    if (warning !== undefined) log(warning);
   }
   const isBrief = isDryRun && !call.force;
   const options = {
@@ -130,12 +130,26 @@ async function switchOne(
     isForced: call.force || isDryRun,
   };
   const facts = { ...describeSwitch(result, { ...options, log: isBrief ? () => undefined : log }), withoutEvidence };
-  report.add(isDryRun ? { ...facts, failover, ...failover, lost, lacksSubscription: there === undefined } : facts);
+  report.add(
+    isDryRun
+      ? {
+          ...facts,
+          failover,
+          ...failover,
+          lost,
+          lacksSubscription: there === undefined,
+          ...(warning && { isReplicatedByPulsar: true }),
+        }
+      : facts,
+  );
   if (isBrief && lacksPositions) return 'cannotTell';
-  if (isBrief && (lost > 0 || there === undefined || conflict !== undefined)) return 'different';
+  if (isBrief && (lost > 0 || there === undefined)) return 'different';
   const isSafe = isDryRun && there !== undefined && result.acknowledged + result.notDelivered + failover.repeated === 0;
   return isSafe ? 'unchanged' : 'done';
 }
+
+/** A failover asks once for all its subscriptions. */
+const answers = new WeakMap<ClassicMove, Promise<boolean>>();
 
 async function failOver(
   move: ClassicMove,
@@ -145,10 +159,16 @@ async function failOver(
 ): ReturnType<Job['run']> {
   const from = move.source.name;
   const to = move.destination.name;
-  const result = await replaceLostCluster({
-    ...commandOptions(move, topic, subscription, report),
-    confirm: async () => false,
-  });
+  const confirm = async () => {
+    const consumers = `consumers have acknowledged on ${to} before this command`;
+    const harm = `${from} returns as a mirror, and loses what they have taken`;
+    if (report.isDryRun)
+      report.log(`${subscription} of ${topic}: ${consumers}. If you confirm that they are the application, ${harm}`);
+    const question = `${consumers}, for example those of ${subscription} of ${topic}. If all of them are the application, and no test, ${harm}. Are they?`;
+    if (!report.isDryRun && !answers.has(move)) answers.set(move, report.confirm(question));
+    return (await answers.get(move)) === true;
+  };
+  const result = await replaceLostCluster({ ...commandOptions(move, topic, subscription, report), confirm });
   if (result.type === 'elsewhere') throw new NotApplicable(`the active cluster is ${result.active}, and not ${from}`);
   const role = `the active cluster of ${subscription} of ${topic}`;
   const change = `${to} ${report.isDryRun ? 'would become' : 'is now'} ${role}`;
@@ -162,20 +182,18 @@ async function failOver(
   return result.type === 'wasActive' ? 'unchanged' : 'done';
 }
 
-/** Says how to switch Pulsar's own replication of a synced subscription off. Undefined if it is off. */
-async function conflictOf(
+/** Warns of a drill under the name of a synced subscription that Pulsar replicates too. Undefined for any other. */
+async function drillWarningOf(
   { config, source, destination }: ClassicMove,
   topic: string,
   subscription: string,
 ): Promise<string | undefined> {
   if (coverOf(subscriptionsFor(config, topic, true), subscription) !== 'listed') return undefined;
-  const clusters: string[] = [];
   for (const cluster of [source, destination]) {
     const all = await retry(() => cluster.followedTopic(topic).subscriptions(), RETRY.moment);
-    if (isReplicatedByPulsar(all?.get(subscription))) clusters.push(cluster.name);
+    if (isReplicatedByPulsar(all?.get(subscription))) return replicatedSubscriptionText(subscription).cause;
   }
-  const { cause, remedy } = replicatedSubscriptionText(topic, subscription, clusters);
-  return clusters.length > 0 ? `${cause}. Remedy: ${remedy}` : undefined;
+  return undefined;
 }
 
 async function refuseAbsent(move: ClassicMove, topic: string): Promise<never> {

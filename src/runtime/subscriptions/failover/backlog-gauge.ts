@@ -2,6 +2,7 @@
 
 import type { FailoverEffect } from '../../../core/health/index.js';
 import { BacklogBalance, type Backlogs, totalOf } from '../../../core/recovery-point/index.js';
+import { Surplus } from '../../../core/subscriptions/index.js';
 import { countMessages } from '../../../modules/entry/index.js';
 import { orUndefined, withTimeLimit } from '../../../platform/index.js';
 import type { Clock, StoredEntry, SubscriptionCluster } from '../../../ports/index.js';
@@ -27,6 +28,9 @@ const MAX_ENTRY_ID = 2n ** 32n;
 export class BacklogGauge {
   private balance = new BacklogBalance();
   private readonly moved: MovedBacklog;
+  /** The messages that the last advance of the mirror has left, although the consumers have passed them. */
+  private left = 0;
+  private readonly kept = new Surplus();
   private last: { readonly effect: FailoverEffect; readonly atMs: number } | undefined;
   private batches = { messages: 1, atMs: Number.NEGATIVE_INFINITY };
   /** A reading of the standby that overlaps the acknowledgements of isthmus would take them for those of an operator. */
@@ -44,12 +48,19 @@ export class BacklogGauge {
     return last !== undefined && this.options.clock.now() - last.atMs <= CURRENT_MS ? last.effect : {};
   }
 
+  get surplus(): number | undefined {
+    return this.kept.isLasting ? this.kept.messages : undefined;
+  }
+
   /** Runs a step that acknowledges on the standby. */
-  async syncing<Counts extends { readonly acknowledged: number }>(step: () => Promise<Counts>): Promise<Counts> {
+  async syncing<Counts extends Readonly<Record<'acknowledged' | 'unproven', number>>>(
+    step: () => Promise<Counts>,
+  ): Promise<Counts> {
     let counts: Counts | undefined;
     this.syncs.begun++;
     try {
       counts = await step();
+      this.left = counts.unproven;
       return counts;
     } finally {
       this.syncs.ended++;
@@ -64,6 +75,8 @@ export class BacklogGauge {
     if (!isActive || (await clusterOf(topic, to).failoversFrom(from).isWriter?.()) === false) {
       this.balance = new BacklogBalance();
       this.last = undefined;
+      this.left = 0;
+      this.kept.note(0, clock.now());
       return;
     }
     const source = clusterOf(topic, from);
@@ -71,7 +84,12 @@ export class BacklogGauge {
     const active = await backlogsOn(source, this.subscription);
     const isEmpty = totalOf(active) === 0;
     const waiting = isEmpty ? active : await unreplicated();
-    const standby = isEmpty ? active : await orUndefined(() => backlogsOn(clusterOf(topic, to), this.subscription));
+    const readStandby = () => orUndefined(() => backlogsOn(clusterOf(topic, to), this.subscription));
+    const standby = isEmpty ? active : await readStandby();
+    // Without new messages, no advance would show that an operator has cleared them.
+    const there = isEmpty && this.left > 0 ? await readStandby() : standby;
+    if (there !== undefined && totalOf(there) === 0) this.left = 0;
+    this.kept.note(this.left, clock.now());
     if (waiting === undefined) return;
     const isUndisturbed = isEmpty || this.syncs.begun === ended;
     const moved = await this.moved.count(source, active);

@@ -128,7 +128,18 @@ export class SubscriptionFollower {
       if (!this.isActive(watch) && failure === undefined) return [];
       const repeats = record?.evidence === undefined ? undefined : record.repeats;
       const ageMs = record && (this.clock.timeOfDay?.() ?? this.clock.now()) - record.atMs;
-      return { subscription, from, to, repeats, ageMs, ...standby, failure, ...gauge.effect };
+      const surplus = standby.state === 'mirror' ? gauge.surplus : undefined;
+      return {
+        subscription,
+        from,
+        to,
+        repeats,
+        ageMs,
+        ...standby,
+        failure,
+        ...gauge.effect,
+        ...(surplus && { surplus }),
+      };
     });
     // In an outage, the subscriptions report the cause themselves.
     const hasFailure = lines.some(({ failure }) => failure !== undefined);

@@ -193,12 +193,12 @@ describe('the roles that a decision stores', () => {
     ['active', {}],
     ['used', { stop: 'used' }],
     ['kept', { stop: 'kept' }],
-    ['mirror', { mirror: { newestLedger: 4n, departed: 0 }, isCreated: true }],
-    ['guess', { mirror: { newestLedger: 4n, departed: 0 }, isCreated: true, isGuess: true }],
+    ['mirror', { mirror: { newestLedger: 4n, departed: 0 } }],
+    ['guess', { mirror: { newestLedger: 4n, departed: 0 }, isGuess: true }],
   ] as const)('are written once for the kind %s', (kind, members) => {
     const one = first({ role: { ...MIRROR, isCreated: true }, newestLedger: 4n });
     const role = one.rolesFor(EAST, kind).get(0);
-    expect(role).toEqual({ ...EAST, ...members });
+    expect(role).toEqual({ ...EAST, isCreated: true, ...members });
     expect(read(one, { role, newestLedger: 4n }).rolesFor(EAST, kind).size).toBe(0);
     for (const other of [{ active: 'north' }, { term: 2 }])
       expect(one.rolesFor({ ...EAST, ...other }, kind).size).toBe(1);

@@ -98,14 +98,35 @@ describe('check of a classic topic', () => {
       expect(await classic(stage, FOLLOWED, { b: 'dr' })).toMatchObject(outcome(1, /cluster dr: .* lack this name/));
     }));
 
-  it('refuses a named topic that is not replicated, only mentions it under a pattern, and does not load it', () =>
+  it('refuses a failover of topics that are not replicated, only mentions them for an audit, and loads none', () =>
     onStage({ senders: [] }, async (stage) => {
+      const local = /does not replicate it/;
+      const check = (entry: string, settings: object) => checked(stage, { classicTopics: { [entry]: settings } });
       stage.broker('a').unload(`persistent://${TOPIC}`);
-      for (const [code, entry] of [ALL, TOPIC].entries())
-        expect(await checked(stage, { classicTopics: { [entry]: FOLLOWED } })).toMatchObject(
-          outcome(code, /does not replicate it/),
-        );
+      expect(await check(TOPIC, FOLLOWED)).toMatchObject(outcome(1, local));
+      expect(await check(ALL, FOLLOWED)).toMatchObject(outcome(1, local, /a failover protects nothing/));
+      expect(await check(ALL, { audit: true })).toMatchObject(outcome(0, local));
       expect(stage.broker('a').loaded.has(`persistent://${TOPIC}`)).toBe(false);
+    }));
+
+  it('accepts a pattern that selects a local topic beside a replicated one', () =>
+    onStage({ settings: { hasTopicPolicies: true } }, async (stage) => {
+      const local = `${TOPIC}-local`;
+      stage.broker('a').disk.topicPolicies.set(local, { replication: ['a'] });
+      stage.broker('a').createClassic(local, 0);
+      stage.topic('a').subscribe('billing', 'earliest');
+      const { code, said } = await checked(stage, { classicTopics: { [ALL]: FOLLOWED } });
+      expect([code, said]).toEqual([
+        0,
+        expect.arrayContaining([expect.stringMatching(/-local: Pulsar does not replicate it/)]),
+      ]);
+    }));
+
+  it('names a subscription that the active cluster lacks', () =>
+    onStage({ senders: ['a', 'b'] }, async (stage) => {
+      expect(await classic(stage, { ...FOLLOWED, active: 'b' })).toMatchObject(
+        outcome(0, /billing exists on a, but not on the active cluster b/),
+      );
     }));
 
   it('names a mirror whose subscription was deleted on the active cluster', () =>
