@@ -1,7 +1,7 @@
 /** The judges of `switch` and `resync`. Each function looks at the clusters before the command, and returns the judge of its result. */
 import { BILLING } from '../plan/mix.js';
 import type { Application } from './application.js';
-import { countOf, historyOf, idOf, messagesOn, type Stored } from './disks.js';
+import { countOf, historyOf, idOf, messagesOn, partitionsOf, type Stored } from './disks.js';
 import { isOfIsthmus } from './record.js';
 import type { World } from './world.js';
 
@@ -17,12 +17,17 @@ const once = (all: readonly Stored[]) => [...new Map(all.map((one) => [one.id, o
 /** The messages that consumers would lack or get again if they continued on `to` now. A partly acknowledged batch counts in full. */
 function failoverOf(world: World, topic: string, from: string, to: string) {
   const [source = [], destination = []] = [from, to].map((name) => messagesOn(world.broker(name), topic, BILLING));
-  const [wanted, open] = [once(source.filter(({ isOpen }) => isOpen)), destination.filter(({ isOpen }) => isOpen)];
+  // A partition that has lost the subscription has no backlog, and a command does not look at it.
+  const has = partitionsOf(world.broker(from), topic).map(({ subscriptions }) => subscriptions.has(BILLING));
+  const isDue = ({ isOpen, partition }: Stored) => isOpen && (has[partition] || !has.includes(true));
+  const [wanted, open] = [once(source.filter(isDue)), destination.filter(({ isOpen }) => isOpen)];
   const [wantedIds, openIds, sourceIds, storedIds] = [idsOf(wanted), idsOf(open), idsOf(source), idsOf(destination)];
   return {
     missing: wanted.filter(({ id }) => !storedIds.has(id)),
     skipped: wanted.filter(({ id }) => storedIds.has(id) && !openIds.has(id)),
-    repeated: open.filter(({ id }) => sourceIds.has(id) && !wantedIds.has(id)),
+    repeated: open
+      .filter(({ id }) => sourceIds.has(id) && !wantedIds.has(id))
+      .filter(({ partition }) => has[partition] !== false),
     open,
   };
 }
