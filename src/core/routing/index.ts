@@ -1,7 +1,4 @@
-/**
- * Decides to which remote segments an entry goes. Most entries are copied unchanged. A batch whose keys belong to several remote
- * segments or buckets is divided into smaller batches, which is called re-batching.
- */
+/** Finds missing directions, weighs where a direction runs, and writes messages as entries for the segments of a layout. */
 export * from './directions.js';
 export * from './placement.js';
 export * from './write-entries.js';

@@ -1,4 +1,4 @@
-/** Splits, merges and removes the segments of a topic on one cluster, and joins the layouts of several clusters. */
+/** Splits, merges and removes the segments of a topic on one cluster. */
 
 export { type NewSegment, replaceSegments } from './assemble.js';
 export { hasShape, requireShape } from './checks.js';
