@@ -205,6 +205,22 @@ export const STANDBY_MUTANTS: readonly TestedMutant[] = [
     title: 'against a higher term',
   },
   {
+    what: 'stories: a scalable mirror follows a subscription that has returned',
+    file: 'core/subscriptions/cluster-roles.ts',
+    from: "original === 'absent' ? roles.mirrors : roles.orphans",
+    to: 'undefined',
+    test: 'world/stories/scalable.slow.test.ts',
+    title: 'was deleted and returns',
+  },
+  {
+    what: 'stories: a subscription that returns between two readings counts as a cleared backlog',
+    file: 'classic/decide/sync/watched-subscription.ts',
+    from: 'originalAtMs !== atMs &&',
+    to: 'false &&',
+    test: 'world/standby/written.slow.test.ts',
+    title: 'returns at once',
+  },
+  {
     what: 'stories: a dry run fails over if consumers run on the standby',
     file: 'cli/commands/switch/switch.ts',
     from: 'if (!isDryRun) await declareLost',

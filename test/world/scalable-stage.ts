@@ -71,6 +71,12 @@ function siteOf(broker: Broker) {
       await meanwhile();
       subscription().remove(consumer);
     },
+    unsubscribe: () => broker.controller.unsubscribe(TOPIC, APP),
+    /** Creates the subscription again, after all stored messages. */
+    subscribeAtEnd() {
+      controller.subscribe(TOPIC, layout, APP, 'STREAM');
+      subscription().clear();
+    },
     clear: () => subscription().clear(),
     skip: () => void subscription().skip(1_000),
     expire: () => subscription().expireUpTo(last(1_000)),

@@ -16,6 +16,8 @@ export interface ClassicPartition extends PartitionCursors {
   /** The entries that were stored since the topic was loaded. */
   readonly added: number;
   createdAtMs(): Promise<number>;
+  /** When a subscription was created. Undefined if the broker does not say that. */
+  subscribedAtMs(subscription: string): Promise<number | undefined>;
 }
 
 /** The subscriptions of a topic that the brokers replicate themselves, on one cluster. Failures are rejections. */

@@ -88,6 +88,8 @@ export class StandbyDirection {
         // The spreads come last, because V8 creates a new hidden class each time that a literal begins with one and adds to it.
         const source = { oldClusters, ...facts, ...sideOf(from.cluster, name, here) };
         const destination = { marks, oldClusters, ...sideOf(to.cluster, name, there) };
+        const originalAtMs = await here.subscribedAtMs(name);
+        if (originalAtMs !== undefined) to.of(name).noteOriginal(id, source, originalAtMs);
         transfers.set(
           name,
           before.get(id)?.get(name)?.with(source, destination) ?? new ClassicTransfer(source, destination),

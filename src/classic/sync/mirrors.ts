@@ -38,8 +38,9 @@ export async function createMissing(
     const after = start === 'searched' ? await startOfNew(direction, name, id, snapshot) : undefined;
     const mirror = { newestLedger: there.newestLedger, departed: 0 };
     const properties = from.of(name).statistics.get(id)?.properties;
+    const originalAtMs = await sources.get(id)?.subscribedAtMs(name);
     await to.topic.create(name, id, after, {
-      role: { active, term, setting, mirror, isCreated, isGuess },
+      role: { active, term, setting, mirror, isCreated, isGuess, originalAtMs },
       marks: {},
       properties,
     });

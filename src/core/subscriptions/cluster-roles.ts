@@ -3,7 +3,7 @@
  * (standby-rule.ts). Each cluster stores a copy, and the copies are joined when they are read.
  */
 import { integer, list, optional, record, text, versioned } from '../forms/index.js';
-import { type ClusterFacts, isSureMirror, maySwitchUnasked, type RoleDecision } from './standby-rule.js';
+import { type ClusterFacts, isSureMirror, isUsed, maySwitchUnasked, type RoleDecision } from './standby-rule.js';
 
 interface Baseline {
   readonly cluster: string;
@@ -19,8 +19,12 @@ export interface ClusterRoles {
   readonly mirrors: readonly string[];
   /** The clusters on which consumers have acknowledged, or that were active earlier. Syncing to such a standby has stopped. */
   readonly used: readonly string[];
+  /** Those of them that were mirrors until the active cluster fell silent. Their consumers may be the application. */
+  readonly usedInOutage?: readonly string[] | undefined;
   /** The one of them that was active before the present one. */
   readonly replaced?: string | undefined;
+  /** The mirrors whose original was seen absent. A later one is new, so only a command lets them follow it. */
+  readonly orphans?: readonly string[] | undefined;
   /** For each mirror that remembers its consumers: what it showed when it became one. */
   readonly baselines?: readonly Baseline[] | undefined;
   /** Only release 0.5.0 reads it. It would let any other value of the setting `active` overrule the roles. */
@@ -45,7 +49,9 @@ export const CLUSTER_ROLES = versioned(
     active: optional(text),
     mirrors: list(text),
     used: list(text),
+    usedInOutage: optional(list(text)),
     replaced: optional(text),
+    orphans: optional(list(text)),
     baselines: optional(list(record({ cluster: text, lastAcknowledgement: integer }))),
     setting: optional(text),
   }),
@@ -54,22 +60,37 @@ export const CLUSTER_ROLES = versioned(
 const namesOf = (names: readonly (string | undefined)[], without: readonly string[] = []) =>
   [...new Set(names)].flatMap((name) => (name === undefined || without.includes(name) ? [] : name)).sort();
 
+function among(all: readonly string[], names: readonly string[] = []): readonly string[] | undefined {
+  const found = all.filter((name) => names.includes(name));
+  return found.length > 0 ? found : undefined;
+}
+
 /** No used cluster stays a mirror. Of two baselines, the lower one holds, because it excuses fewer acknowledgements. */
 function tidied(roles: ClusterRoles): ClusterRoles {
   const used = namesOf(roles.used);
   const mirrors = namesOf(roles.mirrors, used);
   const all = roles.baselines?.toSorted((a, b) => a.lastAcknowledgement - b.lastAcknowledgement) ?? [];
   const baselines = mirrors.flatMap((name) => all.find(({ cluster }) => cluster === name) ?? []);
-  return { ...roles, used, mirrors, baselines: baselines.length > 0 ? baselines : undefined };
+  return {
+    ...roles,
+    used,
+    usedInOutage: among(used, roles.usedInOutage),
+    mirrors,
+    orphans: among(mirrors, roles.orphans),
+    baselines: baselines.length > 0 ? baselines : undefined,
+  };
 }
 
 export function joinRoles(a: ClusterRoles, b: ClusterRoles): ClusterRoles {
   if (a.declaredAtMs !== b.declaredAtMs) return a.declaredAtMs > b.declaredAtMs ? a : b;
   const isFirst = a.moves === b.moves ? (a.active ?? '') >= (b.active ?? '') : a.moves > b.moves;
+  const usedOtherwise = [a, b].flatMap(({ used, usedInOutage }) => namesOf(used, usedInOutage));
   return tidied({
     ...(isFirst ? a : b),
     used: [...a.used, ...b.used],
+    usedInOutage: namesOf([...a.used, ...b.used], usedOtherwise),
     mirrors: [...a.mirrors, ...b.mirrors],
+    orphans: [...(a.orphans ?? []), ...(b.orphans ?? [])],
     baselines: [...(a.baselines ?? []), ...(b.baselines ?? [])],
   });
 }
@@ -88,19 +109,34 @@ export function declareRoles(
     active,
     mirrors: namesOf([...roles.mirrors, mirror], [active]),
     used: namesOf([...roles.used, roles.active === active ? undefined : roles.active], [mirror]),
+    usedInOutage: undefined,
     replaced: [roles.active, roles.replaced].find((name) => name !== active && name !== mirror),
+    orphans: namesOf(roles.orphans ?? [], [mirror]),
     baselines: baseline === undefined ? others : [...others, { cluster: mirror, lastAcknowledgement: baseline }],
   });
 }
 
+/** True if `to` was a mirror of `lost` until its own consumers came, during this outage. Only a person knows who they are. */
+export function haveConsumersComeFirst(roles: ClusterRoles, lost: string, to: ConsumerReport): boolean {
+  const facts = factsOf(roles, to);
+  const wasMirror = facts.role === 'mirror' || roles.usedInOutage?.includes(to.cluster) === true;
+  return roles.active === lost && wasMirror && isUsed(facts);
+}
+
 /**
  * `switch --lost` has named the active cluster. Unless that was its mirror, the lost cluster may have messages that only it would
- * deliver, so it returns stopped.
+ * deliver, so it returns stopped. `isApplication` is a person's word about consumers that have come first.
  */
-export function declareFailover(roles: ClusterRoles, lost: string, to: ConsumerReport, nowMs: number): ClusterRoles {
+export function declareFailover(
+  roles: ClusterRoles,
+  { lost, isApplication }: { readonly lost: string; readonly isApplication: boolean },
+  to: ConsumerReport,
+  nowMs: number,
+): ClusterRoles {
   const declared = declareRoles(roles, { active: to.cluster, mirror: lost, baseline: undefined }, nowMs);
   if (roles.active === to.cluster) return { ...roles, declaredAtMs: declared.declaredAtMs };
   if (roles.active === lost && isSureMirror(factsOf(roles, to))) return declared;
+  if (isApplication && haveConsumersComeFirst(roles, lost, to)) return declared;
   return tidied({ ...declared, used: [...declared.used, lost], replaced: lost });
 }
 
@@ -140,17 +176,25 @@ export function factsOf(roles: ClusterRoles, report: ConsumerReport, before?: nu
   return { ...facts, consumers: isConnected || last !== (before ?? last) ? 'acknowledging' : 'acknowledged' };
 }
 
+/** What the roles add to the facts of a standby, if the active cluster has the subscription. */
+export function originalOf({ orphans }: ClusterRoles, cluster: string): Pick<ClusterFacts, 'hasNewOriginal'> {
+  return orphans?.includes(cluster) ? { hasNewOriginal: true } : {};
+}
+
 /** True if consumers account for all that only `from` has acknowledged. */
 export const isAccountedFor = (from: Provenance, to: Provenance): boolean => from.isProcessed && !to.isRewound;
+
+interface Findings {
+  readonly consumerReports: readonly ConsumerReport[];
+  readonly clusters: readonly ClusterFacts[];
+  readonly setting: string | undefined;
+}
 
 /** The roles to store after a decision of the rule. */
 export function afterDecision(
   roles: ClusterRoles,
   { active, standbys }: RoleDecision,
-  {
-    consumerReports,
-    setting,
-  }: { readonly consumerReports: readonly ConsumerReport[]; readonly setting: string | undefined },
+  { consumerReports, clusters, setting }: Findings,
 ): ClusterRoles {
   const mirrors = [...standbys].flatMap(([cluster, { state }]) => (state === 'mirror' ? cluster : []));
   const storedActive = roles.active ?? (mirrors.length > 0 ? active : undefined);
@@ -159,8 +203,11 @@ export function afterDecision(
   const baselines = consumerReports
     .filter((one) => one.remembersConsumers && !roles.baselines?.some(({ cluster }) => cluster === one.cluster))
     .map(({ cluster, lastAcknowledgement }) => ({ cluster, lastAcknowledgement }));
+  const original = clusters.find(({ cluster }) => cluster === roles.active)?.presence ?? 'unknown';
   return tidied({
     ...roles,
+    usedInOutage: original === 'unknown' ? [...(roles.usedInOutage ?? []), ...roles.mirrors] : undefined,
+    orphans: original === 'absent' ? roles.mirrors : roles.orphans,
     ...(storedActive !== undefined && { active: storedActive, setting: roles.setting ?? setting }),
     mirrors: [...roles.mirrors, ...mirrors],
     used: namesOf([...roles.used, ...used.map(({ cluster }) => cluster)]),
@@ -176,7 +223,11 @@ export function maySwitch(roles: ClusterRoles, from: ConsumerReport, to: Consume
   const isProcessed = from.isProcessed || from.hadConsumers || roles.used.includes(from.cluster);
   const difference = isAccountedFor({ ...from, isProcessed }, to) ? 'processed' : 'unproven';
   const isActive = roles.active === undefined ? undefined : roles.active === from.cluster;
-  return maySwitchUnasked(isActive, { ...factsOf(roles, to), difference }, isByPattern);
+  return maySwitchUnasked(
+    isActive,
+    { ...factsOf(roles, to), ...originalOf(roles, to.cluster), difference },
+    isByPattern,
+  );
 }
 
 /** False if the roles contradict a record from `lost` that was not in doubt when it was written. */

@@ -52,7 +52,7 @@ function waitText(reason: Wait, { from, to, stored }: StandbySituation): string 
   const texts: Readonly<Record<Wait, string>> = {
     unanswered: `until ${from} and ${to} answer`,
     orphaned: `and the backlog on ${to} grows, because the active cluster ${from} lacks the subscription`,
-    returned: `for a decision, because the subscription on ${from} was deleted and created again, and skips messages that ${to} still has`,
+    returned: `for a decision, because the subscription on ${from} was deleted and created again, and may skip messages that ${to} still has`,
     retired: `for a decision, because the stored active cluster ${stored} is no longer part of the topic`,
     preexisting: `for a decision, because only a pattern selects the subscription, and ${to} had it already`,
     visited: `for a decision, because consumers or an unfinished switch have used the standby ${to}`,

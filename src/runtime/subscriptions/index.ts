@@ -17,7 +17,7 @@ export {
 } from './failover/follower.js';
 export { type ResyncOptions, type ResyncResult, resyncSubscription } from './failover/resync.js';
 export { SubscriptionRoster, unknownToActive } from './roster.js';
-export { declareLost, declareMirror, loadRoles } from './stored-roles.js';
+export { declareLost, declareMirror, hasEarlyConsumers, loadRoles } from './stored-roles.js';
 export { type SwitchOptions, type SwitchResult, switchSubscription } from './switch/switch.js';
 export {
   type PlannedTransfer,

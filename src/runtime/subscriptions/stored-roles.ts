@@ -5,6 +5,7 @@ import {
   type ConsumerReport,
   declareFailover,
   declareRoles,
+  haveConsumersComeFirst,
   joinRoles,
   NO_ROLES,
 } from '../../core/subscriptions/index.js';
@@ -47,17 +48,32 @@ export async function declareMirror(declaration: Declaration): Promise<void> {
   for (const cluster of clusters.slice(sparesActive ? 1 : 0)) await cluster.roles?.write(subscription, roles);
 }
 
+interface Loss {
+  readonly subscription: string;
+  readonly lost: string;
+  readonly to: SubscriptionCluster;
+  /** See `declareFailover`. */
+  readonly isApplication?: boolean | undefined;
+  readonly clock?: Clock | undefined;
+}
+
+async function readStandby({ subscription, to }: Loss) {
+  const roles = await loadRoles([to], subscription);
+  return { roles, report: await readConsumerReport(to, subscription, { isConnected: false, hadConsumers: false }) };
+}
+
+/** True if `to` was a mirror of the lost cluster until its own consumers came, during this outage. */
+export async function hasEarlyConsumers(loss: Loss): Promise<boolean> {
+  const { roles, report } = await readStandby(loss);
+  return haveConsumersComeFirst(roles, loss.lost, report);
+}
+
 /** Stores that `to` is active in place of a lost cluster. Consumers may run there. */
-export async function declareLost(
-  subscription: string,
-  lost: string,
-  to: SubscriptionCluster,
-  clock: Clock = systemClock,
-): Promise<void> {
-  const before = await loadRoles([to], subscription);
-  const report = await readConsumerReport(to, subscription, { isConnected: false, hadConsumers: false });
-  const roles = declareFailover(before, lost, report, clock.timeOfDay?.() ?? clock.now());
-  await to.roles?.write(subscription, CLUSTER_ROLES.format(roles));
+export async function declareLost(loss: Loss): Promise<void> {
+  const { subscription, lost, to, isApplication = false, clock = systemClock } = loss;
+  const { roles, report } = await readStandby(loss);
+  const declared = declareFailover(roles, { lost, isApplication }, report, clock.timeOfDay?.() ?? clock.now());
+  await to.roles?.write(subscription, CLUSTER_ROLES.format(declared));
 }
 
 /** A host without roles promises that `observe` and its backlog show only what may be carried. */

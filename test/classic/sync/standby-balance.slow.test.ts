@@ -265,6 +265,31 @@ describe('a subscription that was deleted and returns', () => {
     );
   }
 
+  for (const isRunning of [true, false]) {
+    story(
+      `takes nothing from the mirror if no reading has seen it absent; isthmus runs: ${isRunning}`,
+      {},
+      async (stage) => {
+        const { east, west, run, command } = stage;
+        const first = await mirrored(stage);
+        if (!isRunning) await first.stop();
+        unsubscribe(east);
+        east.subscribe('latest');
+        await flow(east, 2);
+        east.disconnect();
+        if (!isRunning) expect((await command(TO_WEST)).said).toEqual([expect.stringContaining('add --yes')]);
+        const program = isRunning ? first : run(EAST);
+        await flow(east, 90);
+        expect(west.open).toEqual(expect.arrayContaining(['m0', 'm1', 'm3']));
+        expect(program.status().problems).toMatchObject([{ command: ['resync', ...TO_WEST.split(' ')] }]);
+        await command(`resync ${TO_WEST} --yes`);
+        east.consume();
+        await wait(30);
+        expect([west.open, codesOf(program)]).toEqual([[], []]);
+      },
+    );
+  }
+
   story('is followed again at once if it has the old backlog', {}, async (stage) => {
     const { east, west } = stage;
     const program = await mirrored(stage);

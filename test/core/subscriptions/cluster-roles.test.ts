@@ -25,6 +25,7 @@ function look(roles: ClusterRoles, consumed: string, setting?: string, lost?: st
   const clusters = [...consumerReports.map((one) => factsOf(roles, one)), ...silent];
   return afterDecision(roles, decideRoles({ stored: roles.active, setting, clusters, isByPattern: false }), {
     consumerReports,
+    clusters,
     setting,
   });
 }
@@ -40,10 +41,12 @@ const IDLE = {
   isProcessed: false,
   isRewound: false,
 };
-const failedOver = (roles: ClusterRoles) => declareFailover(roles, 'a', IDLE, 0);
+const failedOver = (roles: ClusterRoles) => declareFailover(roles, { lost: 'a', isApplication: false }, IDLE, 0);
+const confirmed = (roles: ClusterRoles) => declareFailover(roles, { lost: 'a', isApplication: true }, IDLE, 0);
 const summary = (roles: ClusterRoles) =>
   ['a', 'b', 'c'].map((name) => (name === roles.active ? 'active' : (roleOf(roles, name) ?? 'none'))).join(' ');
 const FIRST = look(NO_ROLES, 'a', 'a');
+const IN_OUTAGE = look(FIRST, 'b', 'a', 'a');
 
 it.each([
   ['a setting stores no active cluster without a mirror', look(NO_ROLES, 'a', 'b'), 'used none none'],
@@ -53,6 +56,24 @@ it.each([
   ['a failover to a mirror makes the lost cluster one', failedOver(FIRST), 'mirror active mirror'],
   ['a repeated failover changes no role', failedOver(failedOver(FIRST)), 'mirror active mirror'],
   ['a failover to a stopped standby stops the lost cluster', failedOver(look(FIRST, 'b')), 'kept active mirror'],
+  ['consumers that came first stop the lost cluster', failedOver(IN_OUTAGE), 'kept active mirror'],
+  ['the application that came first makes it a mirror', confirmed(IN_OUTAGE), 'mirror active mirror'],
+  [
+    'no word counts for a stop before the outage',
+    confirmed(look(look(FIRST, 'b'), 'b', 'a', 'a')),
+    'kept active mirror',
+  ],
+  ['no word counts for a stop in an earlier outage', confirmed(look(IN_OUTAGE, 'b')), 'kept active mirror'],
+  [
+    'no word counts if one copy has seen the active cluster since',
+    confirmed(joinRoles(IN_OUTAGE, look(IN_OUTAGE, 'b'))),
+    'kept active mirror',
+  ],
+  [
+    'a copy from before the outage takes no question away',
+    confirmed(joinRoles(FIRST, IN_OUTAGE)),
+    'mirror active mirror',
+  ],
   ['a failover without roles stops the lost cluster', failedOver(NO_ROLES), 'kept active none'],
   [
     'a cluster that release 0.6.0 has replaced is stopped',
@@ -80,4 +101,13 @@ it('two processes that make first mirrors by opposite settings leave neither of 
 
 it('a failover keeps the setting that release 0.5.0 would otherwise apply again', () => {
   expect(CLUSTER_ROLES.format(failedOver(FIRST))).toMatchObject({ version: 1, active: 'b', setting: 'a' });
+});
+
+it('a mirror stays an orphan in each join, until a command names it', () => {
+  const clusters = [{ cluster: 'a', presence: 'absent', consumers: 'none' }] as const;
+  const decision = { active: 'a', standbys: new Map() };
+  const orphaned = afterDecision(FIRST, decision, { consumerReports: [], clusters, setting: undefined });
+  const stored = CLUSTER_ROLES.parse(CLUSTER_ROLES.format(look(joinRoles(FIRST, orphaned), 'a')));
+  expect(stored.orphans).toEqual(['b', 'c']);
+  expect(joinRoles(stored, switched(stored, 'b', 'a')).orphans).toEqual(['c']);
 });

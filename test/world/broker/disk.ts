@@ -15,6 +15,7 @@ export interface Ledger {
 }
 
 export interface Cursor {
+  readonly createdAtMs?: number | undefined;
   /** All entries up to this position are acknowledged. */
   markDelete: Position;
   /** The later entries with acknowledged messages. Each has one bit for each message that is still unacknowledged. */

@@ -3,7 +3,7 @@ import { partitionNames, partsOf } from './disk.js';
 import { showPosition } from './position.js';
 import { isReplicator } from './replicator.js';
 import { type Call, DONE, failure, type Handler, ofNamespace, ok, type Route, route } from './rest-route.js';
-import { internalStatistics, topicStatistics } from './statistics.js';
+import { formEncoded, internalStatistics, topicStatistics } from './statistics.js';
 import type { Topic } from './topic.js';
 
 const missing = (name: string, status = 404) => failure(status, `Topic persistent://${name} not found`);
@@ -110,7 +110,12 @@ export const CLASSIC_ROUTES: readonly Route[] = [
         // The open ledger has the time of the request.
         ledgers: ledgers.map(({ id, closedAtMs = broker.loop.nowMs }) => ({ ledgerId: id, timestamp: closedAtMs })),
         terminatedPosition: terminatedAt === undefined ? undefined : showPosition(terminatedAt),
-        cursors: Object.fromEntries(Array.from(cursors.keys(), (cursor) => [cursor, {}])),
+        cursors: Object.fromEntries(
+          Array.from(cursors, ([cursor, one]) => [
+            formEncoded(cursor),
+            { creationDate: new Date(one.createdAtMs ?? createdAtMs).toISOString() },
+          ]),
+        ),
       });
     }),
   ),

@@ -133,11 +133,12 @@ function replicationStatistics({ subscriptions, replication, ownInflow, broker }
 
 /** The open ledger is listed without entries. A batch that is acknowledged in part is in no range. */
 export function internalStatistics({ stored, ledgers, subscriptions, added }: Topic): object {
-  const cursorOf = ({ cursor: { markDelete }, ranges: pairs, readPosition }: Subscription) => {
+  const cursorOf = ({ cursor: { markDelete }, ranges: pairs, readPosition, openedAtMs }: Subscription) => {
     const ranges = pairs.map(([after, upTo]) => `(${showPosition(after)}..${showPosition(upTo)}]`);
     return {
       markDeletePosition: showPosition(markDelete),
       readPosition: showPosition(readPosition),
+      lastLedgerSwitchTimestamp: new Date(openedAtMs).toISOString(),
       individuallyDeletedMessages: `[${ranges.join(',')}]`,
     };
   };
@@ -155,7 +156,7 @@ export function internalStatistics({ stored, ledgers, subscriptions, added }: To
   };
 }
 
-const formEncoded = (name: string) => new URLSearchParams({ '': name }).toString().slice(1);
+export const formEncoded = (name: string) => new URLSearchParams({ '': name }).toString().slice(1);
 
 function consumersOf({ accounts }: Subscription): object[] {
   return [...accounts].map(([{ clientVersion, address }, { messagesOut, acknowledgedAtMs }]) => {

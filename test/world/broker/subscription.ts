@@ -34,6 +34,8 @@ const STORE_MS = 1_000;
 
 export class Subscription {
   readonly consumers = new Set<Consumer>();
+  /** When it was created or loaded. */
+  readonly openedAtMs: number;
   type: SubscriptionType | undefined;
   readsCompacted = false;
   /** When a consumer last asked for entries; 0 if none has since the load. */
@@ -61,6 +63,7 @@ export class Subscription {
     readonly isDurable: boolean,
   ) {
     this.read = cursor.markDelete;
+    this.openedAtMs = topic.broker.loop.nowMs;
   }
 
   get backlog(): number {
@@ -189,7 +192,7 @@ export class Subscription {
     const { maxStoredRanges: most } = topic.broker.settings;
     const end = most === undefined ? undefined : this.ranges[most]?.[0];
     const later = new Map(end === undefined ? cursor.later : [...cursor.later].filter(([position]) => position <= end));
-    topic.stored.cursors.set(this.name, { markDelete: cursor.markDelete, later });
+    topic.stored.cursors.set(this.name, { createdAtMs: cursor.createdAtMs, markDelete: cursor.markDelete, later });
   }
 
   deliverSoon(): void {

@@ -52,8 +52,8 @@ export class Topic {
     this.isTerminated = stored.terminatedAt !== undefined;
     this.ledgers = new Ledgers(stored, () => broker.disk.nextLedgerId++, broker.loop.nowMs);
     this.producers = new Producers(this);
-    for (const [key, { markDelete, later }] of stored.cursors) {
-      const cursor = { markDelete: this.ledgers.recovered(markDelete), later: new Map(later) };
+    for (const [key, { createdAtMs, markDelete, later }] of stored.cursors) {
+      const cursor = { createdAtMs, markDelete: this.ledgers.recovered(markDelete), later: new Map(later) };
       this.subscriptions.set(key, new Subscription(this, key, cursor, true));
     }
     if (this.policies.compactionThreshold) this.subscribe(COMPACTION, 'earliest');
@@ -260,7 +260,8 @@ export class Topic {
   }
 
   private add(name: string, markDelete: Position, isDurable: boolean): Subscription {
-    const subscription = new Subscription(this, name, { markDelete, later: new Map() }, isDurable);
+    const cursor = { createdAtMs: this.broker.loop.nowMs, markDelete, later: new Map() };
+    const subscription = new Subscription(this, name, cursor, isDurable);
     this.subscriptions.set(name, subscription);
     subscription.store();
     return subscription;

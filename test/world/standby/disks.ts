@@ -31,6 +31,13 @@ export function storedOn(broker: Broker, topic: string, subscription: string): S
 export const messagesOn = (broker: Broker, topic: string, subscription: string): Stored[] =>
   storedOn(broker, topic, subscription).filter(({ entry }) => !entry.isMarker);
 
+/** The backlog. A partition that has lost the subscription, while others keep it, has none. */
+export function owedOn(broker: Broker, topic: string, subscription: string): Stored[] {
+  const has = partitionsOf(broker, topic).map(({ subscriptions }) => subscriptions.has(subscription));
+  const all = messagesOn(broker, topic, subscription);
+  return all.filter(({ isOpen, partition }) => isOpen && (has[partition] || !has.includes(true)));
+}
+
 /** All entries of messages that a cluster has had, unless it has forgotten them in a restore. */
 export const historyOf = ({ disk }: Broker, topic: string): Entry[] =>
   disk.history.flatMap((one) => (one.topic === topic ? one.entry : []));

@@ -28,9 +28,9 @@ export class BalanceJudge {
 
   constructor(private readonly world: World) {}
 
-  /** True if isthmus must have seen that a partition of the active cluster lacks the subscription of this mirror. */
+  /** True if isthmus must know that a subscription which the active cluster creates now is not the original of this mirror. */
   isOrphan(record: SubscriptionRecord, active: Broker, partition: number): boolean {
-    const sinceMs = this.since.get(`absent ${record.topic} ${active.name} ${record.broker.name} ${partition}`);
+    const sinceMs = this.since.get(`followed ${record.topic} ${active.name} ${record.broker.name} ${partition}`);
     return sinceMs !== undefined && this.lookedAtMs - sinceMs >= SEEN_MS;
   }
 
@@ -97,7 +97,7 @@ export class BalanceJudge {
     let hasSurplus = false;
     for (const [id, partition] of partitionsOf(broker, topic).entries()) {
       if (!partition.subscriptions.has(BILLING)) continue;
-      if (originals[id] === false && known.has(record)) lasts(`absent PLACE ${id}`);
+      if (known.has(record)) lasts(`followed PLACE ${id}`);
       const backlog = open.filter((one) => one.partition === id);
       const first = backlog.find(isSurplus);
       if (first === undefined) continue;

@@ -2,7 +2,7 @@
 import type { SupervisorStatus } from '../../../src/index.js';
 import { cursorName } from '../broker/replicator.js';
 import { BILLING } from '../plan/mix.js';
-import { countOf, messagesOn, partitionsOf, type Stored, storedOn } from './disks.js';
+import { countOf, messagesOn, owedOn, partitionsOf, type Stored, storedOn } from './disks.js';
 import type { World } from './world.js';
 
 type Place = Readonly<Record<'topic' | 'from' | 'to', string>>;
@@ -77,9 +77,7 @@ export class RecoveryPointJudge {
     const key = keyOf(line);
     const there = messagesOn(world.broker(to), topic, BILLING);
     const delivered = new Set(there.flatMap(({ id, isOpen }) => (isOpen ? id : [])));
-    const lacking = messagesOn(world.broker(from), topic, BILLING).filter(
-      ({ id, isOpen }) => isOpen && !delivered.has(id),
-    );
+    const lacking = owedOn(world.broker(from), topic, BILLING).filter(({ id }) => !delivered.has(id));
     const byId = new Map(lacking.filter((one) => isOwed(one, to)).map((one) => [one.id, one]));
     const lasting = countOf(
       [...byId.values()].filter(({ id }) => this.lastedMs(`lacks ${key} ${id}`) > WITHIN_MS.search),

@@ -1,7 +1,7 @@
 /** The judges of `switch` and `resync`. Each function looks at the clusters before the command, and returns the judge of its result. */
 import { BILLING } from '../plan/mix.js';
 import type { Application } from './application.js';
-import { countOf, historyOf, idOf, messagesOn, partitionsOf, type Stored } from './disks.js';
+import { countOf, historyOf, idOf, messagesOn, owedOn, partitionsOf, type Stored } from './disks.js';
 import { isOfIsthmus } from './record.js';
 import type { World } from './world.js';
 
@@ -19,8 +19,7 @@ function failoverOf(world: World, topic: string, from: string, to: string) {
   const [source = [], destination = []] = [from, to].map((name) => messagesOn(world.broker(name), topic, BILLING));
   // A partition that has lost the subscription has no backlog, and a command does not look at it.
   const has = partitionsOf(world.broker(from), topic).map(({ subscriptions }) => subscriptions.has(BILLING));
-  const isDue = ({ isOpen, partition }: Stored) => isOpen && (has[partition] || !has.includes(true));
-  const [wanted, open] = [once(source.filter(isDue)), destination.filter(({ isOpen }) => isOpen)];
+  const [wanted, open] = [once(owedOn(world.broker(from), topic, BILLING)), destination.filter(({ isOpen }) => isOpen)];
   const [wantedIds, openIds, sourceIds, storedIds] = [idsOf(wanted), idsOf(open), idsOf(source), idsOf(destination)];
   return {
     missing: wanted.filter(({ id }) => !storedIds.has(id)),

@@ -132,7 +132,8 @@ export const PEOPLE: Readonly<Record<string, Kind>> = {
       application.produce(ms);
       for (const partition of hit()) if (partition.unsubscribe(BILLING)) world.record(home, topic).onLost();
       world.changes++;
-      world.later(ms, () => {
+      // After a forced deletion, a running consumer creates it again at once.
+      world.later(choice % 8 > 4 ? 100 : ms, () => {
         for (const partition of choice % 2 === 1 ? hit() : []) world.subscribe(partition, BILLING, 'latest');
       });
     },

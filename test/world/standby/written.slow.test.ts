@@ -96,6 +96,11 @@ it('a subscription that returns at the end takes nothing from its mirror', async
   expect(await eventsOf({}, [25, 'deleteOriginal', 50])).toContain('original:returns without its backlog');
 });
 
+it('a subscription that returns at once takes nothing from its mirror', async () => {
+  const events = await eventsOf({}, [20, 'stopApplication', 60], [60, 'deleteOriginal', 0.1]);
+  expect(events).toContain('original:returns without its backlog');
+});
+
 it('a subscription that Pulsar replicates too fails over and returns', async () => {
   const mix = { isReplicated: true, isByPattern: true, comesBackMs: 30_000 };
   expect(await eventsOf(mix, [1, 'traffic', 100], [40, 'loseCluster', 30])).toContain('application:comes back');

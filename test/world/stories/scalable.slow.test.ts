@@ -127,6 +127,8 @@ for (const remedy of ['unsubscribe it on west', 'start it there']) {
       controller.subscribe(TOPIC, disk.scalables.get(TOPIC) as Scalable, APP, 'STREAM');
       await east.send(2);
       await east.consume(4);
+      // The brokers do not show where the new subscription has begun.
+      expect((await run(`${stage.problems()?.[0]?.command?.join(' ')} --yes`)).code).toBe(0);
     }
     await wait(75);
     expect(stage.problems()).toEqual([]);
@@ -149,3 +151,56 @@ story('a message that only the mirror has is counted after a minute, until its b
     expect(stage.problems()).toEqual([]);
   });
 });
+
+story('a subscription that was deleted and returns takes nothing from the mirror until a resync', async (stage) => {
+  const { east, west } = stage;
+  await stage.start(NAMED);
+  await east.send(1);
+  await east.consume(1);
+  await east.send(5);
+  east.unsubscribe();
+  await wait(30);
+  await stage.stop();
+  east.subscribeAtEnd();
+  await stage.start(NAMED);
+  await east.send(2);
+  await east.consume(2);
+  expect(west.backlog()).toBe(7);
+  const command = ['resync', TOPIC, APP, '--from', 'east', '--to', 'west'];
+  expect(stage.problems()).toMatchObject([{ remedy: expect.stringMatching(/^first save/), command }]);
+  for (const line of ['switch --all --from east --to west', 'switch --all --lost east --to west', command.join(' ')])
+    expect(await run(line)).toMatchObject({ code: 1, said: expect.stringContaining('--yes') });
+  expect(await stage.resync(east)).toMatchObject({ isApplied: false, withoutEvidence: 7 });
+  expect(west.backlog()).toBe(7);
+  expect((await run(`${command.join(' ')} --yes`)).code).toBe(0);
+  await east.send(1);
+  await east.consume(1);
+  expect([west.backlog(), stage.problems()]).toEqual([0, []]);
+});
+
+for (const [flag, isOutage, state, backlog] of [
+  [' --yes', true, 'mirror', 0],
+  ['', true, 'stopped', 4],
+  [' --yes', false, 'stopped', 4],
+] as const) {
+  const when = isOutage ? 'during' : 'before';
+  story(`after consumers that came first ${when} the outage, --lost${flag} leaves east ${state}`, async (stage) => {
+    const { east, west } = stage;
+    const line = 'switch --all --lost east --to west';
+    await stage.start(NAMED);
+    await east.send(1);
+    await east.consume(1);
+    await east.send(3);
+    if (isOutage) east.broker.end('killed');
+    await west.consume(4, async () => {
+      await wait(40);
+      if (!isOutage) east.broker.end('killed');
+      await wait(40);
+      expect((await run(`${line} --dry-run`)).said.includes('If you confirm')).toBe(isOutage);
+      expect((await run(`${line}${flag}`)).code).toBe(0);
+      east.broker.start();
+      await west.send(1, { seconds: 120 });
+    });
+    expect([east.backlog(), stage.lines()]).toMatchObject([backlog, [{ from: 'west', state }]]);
+  });
+}

@@ -90,6 +90,31 @@ export const SUBSCRIPTION_TRAITS: Readonly<Record<string, (lab: Lab) => Promise<
     lab.see('its type, and whether it stays', [typeof first, written === first, (await began()) === first]);
   }),
 
+  'only a new subscription has a new creation time, and the statistics show when to ask for it': onBothVersions(
+    async (topic, lab) => {
+      const times = async () => [
+        (await topic.get('internal-info')).cursors['s+1'].creationDate,
+        (await topic.get('internalStats')).cursors['s+1'].lastLedgerSwitchTimestamp,
+      ];
+      const subscribe = () => topic.call('PUT', 'subscription/s%201');
+      await topic.create('s');
+      await subscribe();
+      let before = await times();
+      const after = async (what: string, step: () => Promise<unknown>) => {
+        await lab.pause();
+        await step();
+        const now = await times();
+        lab.see(what, [typeof now[0], now[0] === before[0], now[1] === before[1]]);
+        before = now;
+      };
+      await after('a cleared backlog', () =>
+        topic.write(3).then(() => topic.call('POST', 'subscription/s%201/skip_all')),
+      );
+      await after('a load', () => topic.reload());
+      await after('a deletion', () => topic.call('DELETE', 'subscription/s%201').then(subscribe));
+    },
+  ),
+
   'the counters show an expiry, and no eviction': onBothVersions(async (topic, lab) => {
     await topic.create('s');
     const look = watch(topic, 's');

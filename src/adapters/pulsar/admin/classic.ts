@@ -86,13 +86,16 @@ export class ClassicAdmin {
 
   /** The creation time of one partition; 0 if it does not exist. It survives unloads and restarts. */
   async createdAtMs(partition: string): Reply<number> {
-    const created = await this.requests.read(`${persistentPath(partition)}/internal-info`, (value) =>
-      // biome-ignore lint/style/noRestrictedGlobals: parsing a text reads no clock.
-      checkInteger('creationDate', Date.parse(String(objectOf(value).creationDate))),
-    );
+    const created = await this.creationTimes(partition);
+    return created.type === 'ok' ? { type: 'ok', value: created.value.atMs } : created;
+  }
+
+  /** Like `createdAtMs`, with the times of the cursors by their encoded names. */
+  async creationTimes(partition: string): Reply<ReturnType<typeof creationTimesIn>> {
+    const created = await this.requests.read(`${persistentPath(partition)}/internal-info`, creationTimesIn);
     // Brokers answer this request with status 500 if the partition is missing.
     const isMissing = created.type === 'refused' && (await this.ofPartition(partition)).type === 'notFound';
-    return isMissing ? { type: 'ok', value: 0 } : created;
+    return isMissing ? { type: 'ok', value: { atMs: 0, cursors: new Map() } } : created;
   }
 
   /** The number of cursors of the first partition that has any. The broker reads them from its metadata, and loads no topic. */
@@ -282,4 +285,13 @@ function subscriptionsIn({ count, partitions }: ClassicStatistics): ReadonlyMap<
       return found.length === 0 ? [] : [[name, subscription] as const];
     }),
   );
+}
+
+function creationTimesIn(value: unknown): { readonly atMs: number; readonly cursors: ReadonlyMap<string, number> } {
+  // biome-ignore lint/style/noRestrictedGlobals: parsing a text reads no clock.
+  const timeOf = (one: unknown) => Date.parse(String(objectOf(one).creationDate));
+  const all = Object.entries(objectOf(objectOf(value).cursors ?? {})).map(
+    ([name, one]) => [name, timeOf(one)] as const,
+  );
+  return { atMs: checkInteger('creationDate', timeOf(value)), cursors: new Map(all.filter(([, atMs]) => atMs > 0)) };
 }

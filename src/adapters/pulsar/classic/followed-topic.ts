@@ -24,6 +24,7 @@ import type { PositionOptions } from '../subscriptions/index.js';
 import { acknowledgeOn, commandsOf, parseCursors, parseProgress } from '../subscriptions/index.js';
 import { required } from '../topic/index.js';
 import type { BrokerVersion } from './broker-version.js';
+import { CreationTimes } from './creation-times.js';
 import type { SubscriptionExpiries } from './expiries.js';
 import { parseStored, propertiesOf } from './stored-properties.js';
 
@@ -52,8 +53,7 @@ export class PulsarFollowedTopic implements FollowedTopic {
   /** True if the cursors of all partitions do not fit into one answer. */
   private isLarge = false;
   private readonly readers = new Map<string, RepeatedReads>();
-  /** By partition. A topic that was created again begins with another ledger. */
-  private readonly created = new Map<number, { readonly ledgerId: bigint | undefined; readonly atMs: number }>();
+  private readonly created: CreationTimes;
 
   /** `topic` is `persistent://tenant/namespace/name`. */
   constructor(
@@ -63,6 +63,7 @@ export class PulsarFollowedTopic implements FollowedTopic {
     private readonly version: BrokerVersion,
   ) {
     this.cluster = options.name;
+    this.created = new CreationTimes(options.admin, options.name);
   }
 
   async subscriptions(onOmitted?: OnOmitted): ReturnType<FollowedTopic['subscriptions']> {
@@ -194,17 +195,9 @@ export class PulsarFollowedTopic implements FollowedTopic {
   }
 
   private partitionOf(partition: number, statistics: unknown): readonly [number, ClassicPartition] {
-    const cursors = parseCursors(statistics);
-    const createdAtMs = async () => {
-      const ledgerId = cursors.deleted[0]?.[1].ledgerId;
-      const known = this.created.get(partition);
-      if (known !== undefined && known.ledgerId === ledgerId) return known.atMs;
-      const atMs = required(await this.options.admin.classic.createdAtMs(this.nameOf(partition)), this.cluster);
-      if (atMs === 0) throw new Error(`${this.cluster} no longer has ${this.nameOf(partition)}`);
-      this.created.set(partition, { ledgerId, atMs });
-      return atMs;
-    };
-    return [partition, { createdAtMs, ...cursors, ...parseProgress(statistics) }];
+    const [cursors, progress] = [parseCursors(statistics), parseProgress(statistics)];
+    const { createdAtMs, subscribedAtMs } = this.created.of(this.nameOf(partition), progress.oldestLedger, statistics);
+    return [partition, { createdAtMs, subscribedAtMs, ...cursors, ...progress }];
   }
 
   private nameOf(partition: number): string {

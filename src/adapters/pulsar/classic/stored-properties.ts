@@ -19,6 +19,7 @@ const STORED_ROLE = z.object({
   setting: z.string().optional(),
   mirror: z.object({ newestLedger: z.coerce.bigint(), departed: z.number() }).optional(),
   isCreated: z.boolean().optional(),
+  originalAtMs: z.number().optional(),
   isOrphaned: z.boolean().optional(),
   mayBeFailover: z.boolean().optional(),
   isGuess: z.boolean().optional(),

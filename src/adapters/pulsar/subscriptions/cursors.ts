@@ -34,7 +34,7 @@ export function parseCursors(value: unknown): Cursors {
   // A new subscription of an emptied topic stands at the start of a deleted ledger, whose entries it never gets.
   const deleted = rangeOf(undefined, { ledgerId: ends[0]?.ledgerId ?? 0n, entryId: -1n });
   const all = Object.entries(objectOf(cursors)).map(
-    ([name, one]) => [decoded(name), unionOf(deleted, rangesIn(one))] as const,
+    ([name, one]) => [subscriptionOfCursor(name), unionOf(deleted, rangesIn(one))] as const,
   );
   const replicators = all.filter(([name]) => name.startsWith(REPLICATOR));
   return {
@@ -61,7 +61,7 @@ export function parseProgress(value: unknown) {
 }
 
 /** The name of a durable cursor is encoded like a field of a form. That of a reader is not. */
-function decoded(name: string): string {
+export function subscriptionOfCursor(name: string): string {
   if (!/[%+]/.test(name)) return name;
   return new URLSearchParams(`name=${name.replaceAll('&', '%26')}`).get('name') ?? name;
 }

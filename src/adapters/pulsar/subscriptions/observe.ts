@@ -37,6 +37,9 @@ export async function statisticsOf(options: PulsarSubscriptionOptions): Promise<
     throw new IsthmusError('invalidOperation', `${subscription} on ${cluster} ${reason}`);
   }
   if (found !== undefined) return found;
+  const [silent] = [...subscriptions.value.values()].flatMap(({ unavailable = [] }) => unavailable);
+  if (silent !== undefined)
+    throw new Error(`${cluster} does not report segment ${silent}, which may have ${subscription}`);
   const lasting = [...subscriptions.value.keys()].filter((name) => !READER_NAME.test(name));
   const names = lasting.sort().join(', ') || 'none';
   throw new IsthmusError('invalidOperation', `${cluster} has no subscription ${subscription}. It has ${names}`);

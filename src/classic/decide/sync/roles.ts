@@ -36,7 +36,9 @@ export interface Role extends Activation {
   readonly mirror?: MirrorCheck | undefined;
   /** True if isthmus has created the subscription, as a mirror. Each later role keeps that. */
   readonly isCreated?: boolean | undefined;
-  /** True for a partition of a mirror whose original was seen absent. */
+  /** On a mirror: when its original in this partition was created. */
+  readonly originalAtMs?: number | undefined;
+  /** True for a partition of a mirror whose original was seen absent or replaced. */
   readonly isOrphaned?: boolean | undefined;
   /** True for the stop of a confirmed mirror, until the active cluster answers after it. */
   readonly mayBeFailover?: boolean | undefined;

@@ -2,7 +2,7 @@
 import type { ClusterFacts, Stop } from '../../../core/subscriptions/index.js';
 import { CursorHistory, type CursorReading } from './cursor-history.js';
 import { type Activation, latestOf, type MirrorUse, mirrorUseOf, type Replaced, type Role } from './roles.js';
-import type { ClassicSide, Marks } from './twins.js';
+import type { ClassicSide, ClassicSource, Marks } from './twins.js';
 import { hasAcknowledgedBetween, type Usage } from './usage.js';
 
 /** What is stored with a subscription in one partition. */
@@ -60,6 +60,8 @@ export class WatchedSubscription {
   private leftAtMs = Number.NEGATIVE_INFINITY;
   /** The partitions whose roles do not have `isOrphaned` yet. */
   private readonly newOrphans = new Set<number>();
+  /** By partition: the subscription with which this one was last compared, in the present term. */
+  private readonly originals = new Map<number, { readonly cluster: string; readonly atMs: number }>();
   private summary = summaryOf(new Map());
 
   constructor(readonly cluster: string) {}
@@ -76,6 +78,7 @@ export class WatchedSubscription {
       const role = statistics.get(id)?.role;
       if (role === undefined || role.isOrphaned || this.role?.term !== term) this.newOrphans.delete(id);
     }
+    if (this.role?.term !== term) this.originals.clear();
     if ((this.role?.term ?? 0) > (this.trace?.term ?? 0)) this.trace = undefined;
   }
 
@@ -111,7 +114,7 @@ export class WatchedSubscription {
     return worst;
   }
 
-  /** The partitions of this mirror whose original was seen absent. */
+  /** The partitions of this mirror whose original was seen absent or replaced. */
   get orphans(): readonly number[] {
     const stored = this.summary.orphans;
     return this.newOrphans.size === 0 ? stored : [...stored, ...this.newOrphans];
@@ -125,6 +128,16 @@ export class WatchedSubscription {
   noteOrphan(partition: number): void {
     const role = this.statistics.get(partition)?.role;
     if (role?.mirror !== undefined && !role.isOrphaned) this.newOrphans.add(partition);
+  }
+
+  /**
+   * `atMs` is when the source has created the subscription. It shows a replacement that no reading has seen. A topic that was created
+   * again acknowledges no message of the old one, so its subscription takes nothing from the mirror.
+   */
+  noteOriginal(partition: number, { cluster, createdAtMs }: ClassicSource, atMs: number): void {
+    const { active, originalAtMs = atMs } = this.statistics.get(partition)?.role ?? {};
+    if (active === cluster && originalAtMs !== atMs && originalAtMs >= createdAtMs) this.noteOrphan(partition);
+    this.originals.set(partition, { cluster, atMs });
   }
 
   /** Call this for partitions that lose nothing by following a new original. Their stored roles have to be replaced too. */
@@ -233,6 +246,7 @@ export class WatchedSubscription {
         setting,
         ...own,
         ...shared,
+        ...(own.mirror && { originalAtMs: this.originalOf(partition, active) }),
         ...(notes.orphans?.includes(partition) && { isOrphaned: true }),
       };
       if (wanted !== undefined && !isSame(wanted, role)) roles.set(partition, wanted);
@@ -251,6 +265,12 @@ export class WatchedSubscription {
       if (stored !== undefined) roles.set(id, { ...stored, isOrphaned: true });
     }
     return roles;
+  }
+
+  private originalOf(partition: number, active: string): number | undefined {
+    const [seen, stored] = [this.originals.get(partition), this.statistics.get(partition)?.role];
+    if (seen?.cluster === active) return seen.atMs;
+    return stored?.active === active ? stored.originalAtMs : undefined;
   }
 
   /** Undefined for a partition of a mirror whose cursor was not read yet. */
@@ -274,6 +294,7 @@ function isSame(a: Role, b: Role | undefined): boolean {
     a.term === b.term &&
     a.stop === b.stop &&
     a.isGuess === b.isGuess &&
+    a.originalAtMs === b.originalAtMs &&
     a.isOrphaned === b.isOrphaned &&
     a.mayBeFailover === b.mayBeFailover &&
     a.mirror?.newestLedger === b.mirror?.newestLedger &&

@@ -21,6 +21,7 @@ import {
 import { type Job, NotApplicable, type Report } from '../../jobs.js';
 import { plural } from '../../status/index.js';
 import { namesPattern } from '../../targets.js';
+import { areApplication } from './early-consumers.js';
 import { describeSwitch } from './switch.js';
 
 export function switchClassic(
@@ -148,9 +149,6 @@ async function switchOne(
   return isSafe ? 'unchanged' : 'done';
 }
 
-/** A failover asks once for all its subscriptions. */
-const answers = new WeakMap<ClassicMove, Promise<boolean>>();
-
 async function failOver(
   move: ClassicMove,
   topic: string,
@@ -159,15 +157,7 @@ async function failOver(
 ): ReturnType<Job['run']> {
   const from = move.source.name;
   const to = move.destination.name;
-  const confirm = async () => {
-    const consumers = `consumers have acknowledged on ${to} before this command`;
-    const harm = `${from} returns as a mirror, and loses what they have taken`;
-    if (report.isDryRun)
-      report.log(`${subscription} of ${topic}: ${consumers}. If you confirm that they are the application, ${harm}`);
-    const question = `${consumers}, for example those of ${subscription} of ${topic}. If all of them are the application, and no test, ${harm}. Are they?`;
-    if (!report.isDryRun && !answers.has(move)) answers.set(move, report.confirm(question));
-    return (await answers.get(move)) === true;
-  };
+  const confirm = () => areApplication(move, `${subscription} of ${topic}`, report);
   const result = await replaceLostCluster({ ...commandOptions(move, topic, subscription, report), confirm });
   if (result.type === 'elsewhere') throw new NotApplicable(`the active cluster is ${result.active}, and not ${from}`);
   const role = `the active cluster of ${subscription} of ${topic}`;

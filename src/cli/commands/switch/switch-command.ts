@@ -10,6 +10,7 @@ import { plural } from '../../status/index.js';
 import { leftBehind } from '../../subscription-cover.js';
 import { findJobs, type Move } from '../../subscription-jobs.js';
 import { applicationLines } from './applications.js';
+import { areApplication } from './early-consumers.js';
 import { declareOnly, replaceLost, switchConsumers } from './switch.js';
 import { switchBrief } from './switch-brief.js';
 import { switchClassic } from './switch-classic.js';
@@ -68,7 +69,9 @@ async function moveOne(move: Move, topic: string, subscription: string, report: 
   const options = { topic, subscription, subscriptionPrefix, to: destination, isDryRun, log, progress, confirm };
   if (lost !== undefined) {
     const others = [...clustersOf(config, topic)].filter((name) => name !== lost && name !== destination.name);
-    report.add(await replaceLost({ ...options, lost, others, isRunning: await hasConsumers(destination) }));
+    const isRunning = await hasConsumers(destination);
+    const confirmApplication = () => areApplication(move, `${subscription} of ${topic}`, report);
+    report.add(await replaceLost({ ...options, lost, others, isRunning, confirmApplication }));
     return 'done';
   }
   const { startAt, directions } = settingsFor(config, topic);

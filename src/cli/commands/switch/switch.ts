@@ -2,14 +2,17 @@
 import { RANGES_SETTING } from '../../../adapters/pulsar/admin/index.js';
 import { subscriptionsOf } from '../../../adapters/pulsar/cluster/index.js';
 import { pulsarSubscriptions } from '../../../adapters/pulsar/index.js';
-import { defaultCodecs } from '../../../platform/index.js';
+import { defaultCodecs, systemClock } from '../../../platform/index.js';
 import {
   declareLost,
   declareMirror,
+  eachOnce,
   failOverSubscription,
+  hasEarlyConsumers,
   loadRoles,
   type SwitchResult,
   switchSubscription,
+  withAttempts,
 } from '../../../runtime/index.js';
 import type { Cluster } from '../../cluster.js';
 import type { Direction } from '../../config/index.js';
@@ -170,6 +173,8 @@ interface LostOptions extends CommandOptions {
   readonly others?: readonly string[];
   /** True if consumers are connected on `to`. They keep their position. */
   readonly isRunning?: boolean;
+  /** Asks whether consumers that have come first are the application. Without it, the answer is no. */
+  readonly confirmApplication?: () => Promise<boolean>;
 }
 
 /** Fails a subscription over from the cluster `lost`, which is not contacted. */
@@ -180,19 +185,22 @@ export async function replaceLost(options: LostOptions): Promise<Facts> {
   const { active = lost } = others.length > 0 ? await loadRoles([port], subscription) : {};
   if (others.includes(active)) throw new NotApplicable(`the active cluster is ${active}, and not ${lost}`);
   const change = `${to} ${isDryRun ? 'would become' : 'is now'} the active cluster of ${subscription} of ${topic}`;
+  const named = { subscription, lost, to: port };
+  const onWaiting = eachOnce(options.progress ?? log);
+  const patience = { clock: systemClock, signal: new AbortController().signal };
+  const isInQuestion = await withAttempts(() => hasEarlyConsumers(named), patience, onWaiting);
+  const loss = { ...named, isApplication: isInQuestion && (await options.confirmApplication?.()) };
   if (options.isRunning) {
-    if (!isDryRun) await declareLost(subscription, lost, port);
+    if (!isDryRun) await declareLost(loss);
     log(`${change}. It has consumers on ${to} already, and they keep their position`);
     return { from: lost, to };
   }
   const doubt = doubtOf(options, lost);
   const result = await failOverSubscription({
+    ...loss,
     confirm: doubt.confirm,
-    subscription,
-    lost,
-    to: port,
     isDryRun,
-    onWaiting: options.progress ?? log,
+    onWaiting,
   });
   if (result === undefined) {
     // This rejects if the subscription is missing. No role was stored then.

@@ -32,6 +32,8 @@ export interface FailoverOptions {
    * the clusters may be swapped. Default: the answer is no.
    */
   readonly confirm?: (messages: number) => Promise<boolean>;
+  /** @internal A person's word that consumers which have come first are the application. */
+  readonly isApplication?: boolean | undefined;
   /** Called with a sentence for operators when a step has failed and is repeated. */
   readonly onWaiting?: (reason: string) => void;
   readonly clock?: Clock;
@@ -65,7 +67,7 @@ export async function failOverSubscription(options: FailoverOptions): Promise<Fa
   } = options;
   const onRetry = eachOnce(options.onWaiting);
   const repeated = <T>(task: () => Promise<T>) => withAttempts(task, { clock, signal }, onRetry);
-  const declare = () => repeated(() => declareLost(subscription, lost, to, clock));
+  const declare = () => repeated(() => declareLost(options));
   const record = (await to.failoversFrom(lost).load()).get(subscription);
   if (record === undefined) {
     if (!isDryRun && (await repeated(() => hasSubscription(to, subscription)))) await declare();

@@ -21,7 +21,10 @@ export interface ResyncOptions {
   readonly clusters?: readonly string[];
   /** If true, nothing is changed. */
   readonly isDryRun?: boolean;
-  /** Asked if no stored role names `from` as the active cluster, with the backlog of `to` in entries. Default: the answer is no. */
+  /**
+   * Asked with the backlog of `to` in entries, if no stored role names `from` as the active cluster, or if its subscription was
+   * deleted and created again. Default: the answer is no.
+   */
   readonly confirm?: (entries: number) => Promise<boolean>;
   /** Called with a sentence for operators when a step has failed and is repeated. */
   readonly onWaiting?: (reason: string) => void;
@@ -33,7 +36,7 @@ export interface ResyncOptions {
 export interface ResyncResult {
   /** False after a dry run, or if it was not confirmed. Nothing was changed then. */
   readonly isApplied: boolean;
-  /** The number of entries that need `confirm`. Absent if a stored role names `from`. */
+  /** The number of entries that need `confirm`. Absent if it is not asked. */
   readonly withoutEvidence?: number;
   /**
    * By how many entries the backlog of `to` is shorter than that of `from`. After a rewind, `to` has deleted them, or has not got
@@ -57,10 +60,10 @@ export async function resyncSubscription(options: ResyncOptions): Promise<Resync
     const standby = totalOf(await backlogsOn(to, subscription));
     return { standby, lacking: Math.max(0, active - standby) };
   };
-  const isStored = await repeated(() => checkResync(options));
+  const isSure = await repeated(() => checkResync(options));
   const before = await repeated(compare);
-  const doubt = isStored ? {} : { withoutEvidence: before.standby };
-  if (options.isDryRun || !(isStored || (await options.confirm?.(before.standby))))
+  const doubt = isSure ? {} : { withoutEvidence: before.standby };
+  if (options.isDryRun || !(isSure || (await options.confirm?.(before.standby))))
     return { isApplied: false, ...doubt, lacking: before.lacking };
   await repeated(async () => {
     await checkResync(options);
@@ -88,16 +91,16 @@ async function rewind({ subscription, from, to }: ResyncOptions, signal: AbortSi
   else await records.write(subscription, undefined);
 }
 
-/** Returns true if a stored role names `from`. */
+/** Returns true if a stored role names `from`, and `to` has followed its present subscription. */
 async function checkResync({ subscription, from, to, clusters }: ResyncOptions): Promise<boolean> {
   const refusal = (why: string) => new IsthmusError('invalidOperation', why);
   if (to.roles === undefined) throw refusal(`${to.cluster} stores no roles, so only a switch makes it a mirror`);
-  const { active } = await loadRoles([from, to], subscription);
+  const { active, orphans = [] } = await loadRoles([from, to], subscription);
   if (active !== undefined && active !== from.cluster && clusters?.includes(active) !== false)
     throw refusal(
       `the active cluster of ${subscription} is ${active}, not ${from.cluster}. Only a switch changes that`,
     );
   if ((await to.consumers(subscription)) > 0)
     throw refusal(`applications consume ${subscription} on ${to.cluster}. Stop them first`);
-  return active === from.cluster;
+  return active === from.cluster && !orphans.includes(to.cluster);
 }

@@ -8,6 +8,7 @@ import {
   isAccountedFor,
   joinRoles,
   NO_ROLES,
+  originalOf,
   roleOf,
 } from '../../../core/subscriptions/index.js';
 import { IsthmusError } from '../../../modules/errors.js';
@@ -69,10 +70,12 @@ export async function surveyRoles(
     const own = consumerReports.find((one) => one.cluster === cluster);
     if (own === undefined) return { cluster, presence, role: roleOf(roles, cluster), consumers: 'none' };
     const before = previous?.consumerReports.find((one) => one.cluster === cluster)?.lastAcknowledgement;
+    const facts = { ...factsOf(roles, own, before), ...originalOf(roles, cluster) };
+    // Only a lock would show whether a new original skips messages of the mirror.
+    if (facts.hasNewOriginal) return { ...facts, difference: 'unproven' };
     // The rule uses the difference only if one cluster has all the consumers.
     const source = consumerReports.find((one) => one !== own && one.lastAcknowledgement > 0);
-    const difference = source && (isAccountedFor(source, own) ? 'processed' : 'unproven');
-    return { ...factsOf(roles, own, before), difference };
+    return { ...facts, difference: source && (isAccountedFor(source, own) ? 'processed' : 'unproven') };
   });
   return { roles, copies, consumerReports, clusters, errors };
 }

@@ -117,7 +117,7 @@ export class RoleWatch {
       .filter(isUnasked)
       .map((cluster) => ({ cluster, presence: 'unknown', consumers: 'none' }) as const);
     const decision = decideRoles({ stored: before.active, setting, isByPattern, clusters: [...clusters, ...unasked] });
-    const roles = afterDecision(before, decision, { consumerReports, setting });
+    const roles = afterDecision(before, decision, { consumerReports, clusters, setting });
     signal.throwIfAborted();
     const outdated = [...copies].filter(([, copy]) => !isSameRoles(copy, roles));
     this.survey = { ...survey, roles, isUnstored: true };

@@ -181,6 +181,7 @@ export class Log implements FollowedTopic {
           newestLedgerBegan: `${this.next.ledgerId} after ${this.restores} restores`,
           added: this.added,
           createdAtMs: async () => this.createdAtMs,
+          subscribedAtMs: async () => undefined,
         },
       ],
     ]);

@@ -99,3 +99,24 @@ it.concurrent("an expiry of subscriptions spares the standby's", async () => {
   );
   expect((await backlogsOf(b, topic, APP)).get(0)).toBeGreaterThan(0);
 }, 400_000);
+
+it.concurrent('a subscription that was deleted and returns at the end takes nothing from the mirror', async () => {
+  const { a, b } = stage;
+  const { topic, replicator, clear, consumer } = await filled('returned', FOLLOWED);
+  const backlog = async () => (await backlogsOf(b, topic, APP)).get(0);
+  const resync = () => replicator.call('resync', topic, APP, '--from', 'a', '--to', 'b', '--yes');
+  expect(await resync()).toMatchObject({ code: 0 });
+  const before = await backlog();
+  await rest(a.broker, 'DELETE', `scalable/${topic}/subscriptions/${APP}`);
+  await untilFailure(replicator, 'lacks the subscription');
+  expectOk(await a.admin.putSubscription(topic, APP, 'STREAM'));
+  await clear(a);
+  await consumer(a);
+  await untilFailure(replicator, 'deleted and created again');
+  // Two advances of a mirror would have passed.
+  await new Promise((resolve) => setTimeout(resolve, 70_000));
+  expect(before).toBeGreaterThan(0);
+  expect(await backlog()).toBe(before);
+  expect(await resync()).toMatchObject({ code: 0 });
+  await waitFor('b follows again', async () => (await backlog()) === 0, 120_000);
+}, 400_000);
