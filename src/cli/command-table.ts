@@ -216,9 +216,9 @@ const TABLE = {
       force: { help: 'continue although the topics differ, or messages would stay behind' },
       yes: { help: 'do not ask before a source is terminated, or before running clients are sent on' },
     },
-    summary: 'finish a migration: hand subscriptions and producers over',
+    summary: 'hand the subscriptions and producers of a migration over',
     details:
-      'All named topics are cut over, or none. It says when to stop the consumers, and stops the producers itself. It can be interrupted and repeated.',
+      'All named topics are cut over, or none. It says when to stop the consumers, and stops the producers itself. It can be interrupted and repeated. Keep isthmus run running until --terminate.',
     examples: [
       'cutover shop/eu/orders --dry-run',
       'cutover shop/eu/orders shop/eu/payments',
@@ -299,7 +299,7 @@ export const JOB_WORDS: readonly (readonly [word: RegExp, answer: string])[] = [
   ],
   [
     /^(migrate|migration|move)$/i,
-    'To migrate a topic, list it under moves in the configuration, start isthmus run, and finish with: isthmus cutover TOPIC',
+    'To migrate a topic, list it under moves in the configuration, start isthmus run, and hand the applications over with: isthmus cutover TOPIC',
   ],
   [/^repair$/i, 'To send missing messages again, run: isthmus verify TOPIC --repair'],
 ];

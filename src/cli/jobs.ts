@@ -42,6 +42,8 @@ export interface Closing {
   /** Each makes the command fail. */
   readonly leftOut?: readonly string[];
   readonly notes?: readonly string[];
+  /** The last line of a command that has succeeded, if the work needs another step. */
+  readonly next?: string | undefined;
 }
 
 export interface Batch {
@@ -106,7 +108,7 @@ export async function runJobs(batch: Batch, { call, print, terminal }: Invocatio
   const output = call.json || brief ? { log: () => undefined, error: print.error } : print;
   const results = await runAll(batch, output, { isDryRun, confirm }, shown);
   const isVoid = results.length > 0 && results.every(({ outcome, failure }) => outcome === 'unchanged' && failure);
-  const { leftOut: found = [], notes = [] } = (await batch.close?.(results)) ?? {};
+  const { leftOut: found = [], notes = [], next } = (await batch.close?.(results)) ?? {};
   const late = [...(isVoid && batch.ifNoneApplies !== undefined ? [batch.ifNoneApplies] : []), ...found];
   for (const note of call.json ? [] : notes) print.log(oneLine(note));
   for (const reason of late) print.error(oneLine(reason));
@@ -118,7 +120,9 @@ export async function runJobs(batch: Batch, { call, print, terminal }: Invocatio
     print.log(JSON.stringify({ command: call.command, isDryRun, leftOut, items, ...(notes.length > 0 && { notes }) }));
   }
   const unknown = leftOut.map((reason): Coverage => ({ type: 'notChecked', reason }));
-  return verdictOf([...results.map(coverageOf), ...unknown], batch.failureCode).exitCode;
+  const { exitCode } = verdictOf([...results.map(coverageOf), ...unknown], batch.failureCode);
+  if (exitCode === 0 && next !== undefined && !call.json) print.log(oneLine(next));
+  return exitCode;
 }
 
 function coverageOf({ outcome, failure }: Result): Coverage {

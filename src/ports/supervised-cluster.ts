@@ -195,6 +195,8 @@ export interface MoveContext {
   readonly onChanged: () => void;
   /** Call this when the stage of the cut-over has changed. @internal */
   readonly onStage?: () => void;
+  /** Call this when closing the move lifts a fence that this process holds, and the source is not terminated. @internal */
+  readonly onFenceLifted?: (stage: CutoverStage) => void;
   /** Resolves when it is the turn of this move to open. Call it once, after a fence is set again. @internal */
   readonly untilTurn?: () => Promise<void>;
 }

@@ -28,7 +28,8 @@ function jobs([first, second]: readonly string[]): string {
 #classicTopics:
 #  shop/eu/*: { subscriptions: [billing], active: ${first} }
 
-# Migration of live topics, with their policies and permissions. Finish it with: isthmus cutover 'shop/us/*'
+# Migration of live topics, with their policies and permissions. Hand the applications over with: isthmus cutover 'shop/us/*'
+# Keep "isthmus run" running until you have repeated that command with --terminate.
 #moves:
 #  shop/us/*: { from: ${first}, to: ${second}, copyAttributes: true }
 

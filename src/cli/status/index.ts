@@ -19,4 +19,5 @@ export { Progress } from './progress.js';
 export { remedyText } from './remedy.js';
 export { type StatusServer, type StatusServerOptions, startStatusServer } from './server.js';
 export { statusText } from './text.js';
+export { unclosedLines, unclosedText } from './unclosed-moves.js';
 export { duration, plural, printable } from './words.js';

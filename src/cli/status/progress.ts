@@ -1,6 +1,7 @@
 /** Shows the progress in the last line of a terminal. Messages appear above it. */
 import { problemPlaceText } from '../../core/health/index.js';
 import type { StatusDocument } from './document.js';
+import { unclosedAmong } from './unclosed-moves.js';
 import { plural, printable } from './words.js';
 
 /** The parts of `process.stdout` that the progress line needs. */
@@ -63,6 +64,7 @@ function progressText({ topics: all, problems = [], lags = [], totals }: StatusD
   const directions = topics.flatMap((topic) => topic.directions);
   const converged = topics.filter(({ convergence }) => convergence.state === 'converged').length;
   const moved = topics.filter(({ move }) => move !== undefined).length;
+  const unclosed = unclosedAmong(topics).length;
   const verbatim = sum(directions.map(({ counters }) => counters.verbatimEntries));
   const rebatched = sum(directions.map(({ counters }) => counters.rebatchedEntries));
   const backlog = sum(directions.map((direction) => direction.backlog ?? 0));
@@ -74,7 +76,7 @@ function progressText({ topics: all, problems = [], lags = [], totals }: StatusD
     ...(all.length > 0 && moved === topics.length
       ? []
       : [`${converged} of ${plural(topics.length - moved, totals ? 'awake topic' : 'topic')} converged`]),
-    ...(moved > 0 ? [plural(moved, 'move')] : []),
+    ...(moved > 0 ? [`${plural(moved, 'move')}${unclosed > 0 ? `, ${unclosed} not closed` : ''}`] : []),
     ...(followed > 0 ? [`${plural(followed, 'subscription')} synced`] : []),
     ...(isAllClassic
       ? [`${upToDate} of ${plural(lags.length, 'direction')} up to date`]

@@ -15,6 +15,7 @@ import { grouped } from './grouped.js';
 import { withLastStandbys } from './outage-standbys.js';
 import { outageLines } from './outage-text.js';
 import { problemLines, summaryLine, type TopicRow, tableLines, topicRows, verifiedText } from './overview-text.js';
+import { unclosedAmong, unclosedLines } from './unclosed-moves.js';
 import { CLASSIC_TEXT, duration, plural, printable, timeText } from './words.js';
 
 /** More topics than this are shown as a table. */
@@ -39,6 +40,7 @@ export function statusText(given: StatusDocument, options: TextOptions = {}): st
     summaryLine(status, rows),
     ...outageLines(status, suggest, isShort),
     ...catchUpLines(status),
+    ...unclosedLines(unclosedAmong(status.topics), suggest),
     ...problemLines(status, suggest, isShort),
     '',
     ...status.members.map(({ name, version, uptimeMs }) => {

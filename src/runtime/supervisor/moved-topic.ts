@@ -4,7 +4,7 @@ import type { Condition } from '../../core/health/index.js';
 import { detourOf } from '../../core/routing/index.js';
 import type { Move, Moves, Selection, TopicSettings } from '../../core/selection/index.js';
 import { partitionCountOf } from '../../modules/fit-checks/internal.js';
-import type { CutoverPorts, Finding, OpenedMove, SupervisedCluster } from '../../ports/index.js';
+import type { CutoverPorts, CutoverStage, Finding, OpenedMove, SupervisedCluster } from '../../ports/index.js';
 import type { Context } from './context.js';
 import { Direction } from './direction.js';
 import { auditOf } from './direction-audit.js';
@@ -48,6 +48,7 @@ export class MovedTopic implements RunningTopic {
   private opened: OpenedMove | undefined;
   /** Only the first attempt takes a turn, so that a running move that is opened again does not wait for new ones. */
   private turn: 'due' | 'awaited' | 'taken' = 'due';
+  private isStopped = false;
 
   constructor(
     private readonly context: Context,
@@ -101,8 +102,19 @@ export class MovedTopic implements RunningTopic {
   }
 
   stop(): Promise<void> {
+    this.isStopped = true;
     this.opener.stop();
     return this.opener.stopped;
+  }
+
+  /** A restart is not reported, because it sets the fence again before anything else. */
+  private reportLiftedFence(stage: CutoverStage): void {
+    if (!this.isStopped) return;
+    const { place } = this;
+    const message =
+      'the stop has lifted the fence. Unless another process runs the move, producers can send to the source again, and nothing copies their messages';
+    const command = ['cutover', place.topic, ...(stage === 'done' ? ['--terminate'] : [])];
+    this.context.emit({ type: 'notice', place, message, command });
   }
 
   leadershipChanged({ sharesSegments }: SupervisedCluster): Promise<unknown> {
@@ -129,6 +141,7 @@ export class MovedTopic implements RunningTopic {
       selection: owner.selection,
       isLeader: () => owner.leadership(place.from)?.holds() === true,
       onStage: () => this.reconcile(),
+      onFenceLifted: (stage) => this.reportLiftedFence(stage),
       onChanged: () => {
         if (!signal.aborted) this.restart();
       },

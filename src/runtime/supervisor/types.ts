@@ -142,7 +142,13 @@ export type SupervisorEvent =
   /** The topic is gone from all clusters, or is no longer selected. Nothing of it is left in this process. */
   | { readonly type: 'forgotten'; readonly topic: string }
   /** A message of an adapter for operators. */
-  | { readonly type: 'notice'; readonly place: Place; readonly message: string }
+  | {
+      readonly type: 'notice';
+      readonly place: Place;
+      readonly message: string;
+      /** @internal The command that finishes a stopped move. The message is a warning then. */
+      readonly command?: readonly string[];
+    }
   /** A call to an adapter has failed, and is not an obstacle to replication. */
   | { readonly type: 'failed'; readonly place: Place; readonly error: unknown };
 

@@ -49,6 +49,20 @@ it('the status of a move names the phase of its group, and is not done before th
   expect(statusText(status)).toContain('1 segment; the cut-over of t/n/* is committing\n');
 });
 
+it.each([
+  [2, 'isthmus cutover t/n/a0 t/n/a1 --terminate'],
+  [30, 'repeat the cut-over with --terminate'],
+])('the second line of the status counts %i moves that are not closed, and says how to close them', (length, step) => {
+  const done = Array.from({ length }, (_, i) => moved({ ...OPEN, stage: 'done' }, `t/n/a${i}`));
+  const others = [
+    moved(OPEN, 't/n/copied'),
+    moved({ ...OPEN, stage: 'terminated' }, 't/n/closed'),
+    moved({ ...OPEN, stage: 'done', group: { name: 't/n/*', phase: 'undoing' } }, 't/n/undone'),
+  ];
+  const [, line] = statusText(documentOf(...done, ...others), { isShort: true }).split('\n');
+  expect(line).toMatch(new RegExp(`^${length} moves are not closed, .*: ${step}$`));
+});
+
 it('a replicated topic has no member move', () => {
   expect(documentOf(convergedTopic('t/n/x')).topics[0]).not.toHaveProperty('move');
 });
@@ -60,6 +74,7 @@ it('the table of many topics shows the stage of a move in place of its layouts',
 
 it.each([
   [[moved(OPEN)], '1 move · 0 entries/s'],
+  [[moved({ ...OPEN, stage: 'done' })], '1 move, 1 not closed · 0 entries/s'],
   [[moved(OPEN), convergedTopic('t/n/x')], '1 of 1 topic converged · 1 move · 0 entries/s'],
 ])('the progress line counts moves apart from replicated topics (%#)', (topics, start) => {
   const written: string[] = [];

@@ -452,6 +452,19 @@ it('the page shows a group in the earliest phase of its topics, and its name as 
   expect(complaints).toEqual([]);
 });
 
+it('the page shows a move that is cut over until its source is terminated', async () => {
+  const viewOf = (stage: 'done' | 'terminated') =>
+    statusView([
+      { topic: 't/n/a', clusters: [], directions: [], move: { from: 'east', to: 'west', as: 't/n/a', stage } },
+    ]);
+  const { page, complaints, tell } = await shown(viewOf('done'));
+  const list = page.getByRole('list', { name: 'cut-overs' });
+  expect(await list.textContent()).toMatch(/^1 move not closed: .* --terminate$/);
+  tell(viewOf('terminated'));
+  await expect.poll(() => list.count()).toBe(0);
+  expect(complaints).toEqual([]);
+});
+
 it('sleeping topics outside of the page are counted, and the filter asks the program for them', async () => {
   const topic = 'shop/eu/quiet';
   const { page, complaints } = await shown({

@@ -57,7 +57,7 @@ export class Fence {
     private readonly place: NamedDirection,
     private readonly records: MoveRecords,
     /** Two fences would displace each other, so only the leader opens one. */
-    private readonly context: Pick<MoveContext, 'isLeader' | 'onStage'>,
+    private readonly context: Pick<MoveContext, 'isLeader' | 'onStage' | 'onFenceLifted'>,
   ) {
     this.topics = new SegmentTopics(source.topic, source.layouts);
     this.fenced = { ...source, subscriptionPrefix: source.cluster.subscriptionPrefix };
@@ -90,6 +90,9 @@ export class Fence {
   }
 
   async close(): Promise<void> {
+    const { stage } = this;
+    const isHeld = this.held.size > 0 && !this.closing.signal.aborted;
+    if (isHeld && stage !== undefined && stage !== 'terminated') this.context.onFenceLifted?.(stage);
     this.closing.abort();
     await this.ended;
   }

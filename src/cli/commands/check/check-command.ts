@@ -6,7 +6,7 @@ import { coverageOfCheck } from '../../../runtime/operations/index.js';
 import type { Call } from '../../arguments.js';
 import type { Config } from '../../config/index.js';
 import type { Invocation } from '../../invocation.js';
-import { plural } from '../../status/index.js';
+import { plural, unclosedLines } from '../../status/index.js';
 import { check } from './check.js';
 import { summaryOf } from './check-findings.js';
 import { hasUnreadPolicies, moveText, nextStep, verdictOf } from './check-moves.js';
@@ -76,6 +76,10 @@ export async function checkCommand({ call, print }: Invocation, config: Config, 
     command &&
     `. Next: ${call.suggest([command, call.all || !call.topic ? '--all' : call.topic, ...flags], !call.encoded)}`;
   print.log(verdictOf(moves, replicates) + caveat + (next ?? `: ${call.suggest(['run'])}`));
+  // Other jobs, or moves at an earlier stage, must not hide these.
+  const unclosed = flags.includes('--terminate') ? [] : moves.filter(({ stage }) => stage === 'done');
+  const names = unclosed.map(({ topic }) => topic);
+  for (const line of unclosedLines(names, call.suggest)) print.log(line);
   return 0;
 }
 

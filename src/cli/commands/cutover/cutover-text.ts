@@ -8,7 +8,7 @@ import { type Brief, oneLine, type Result } from '../../jobs.js';
 import type { Operator } from '../../operate/operator.js';
 import type { Session } from '../../operate/session.js';
 import type { Print } from '../../output.js';
-import { grouped, plural } from '../../status/index.js';
+import { grouped, plural, unclosedText } from '../../status/index.js';
 import { clientLines } from '../check/check-moves.js';
 import { obstacleLines, planLines, wrapped } from '../check/plan-text.js';
 import type { Moved } from './cutover-group.js';
@@ -211,6 +211,19 @@ function topicsOf(results: readonly Result[]): string {
     results.map(({ job }) => job.topic),
     1,
   );
+}
+
+/** What remains to do once the topics are cut over. Undefined after an undo, and after a dry run of a step that is still due. */
+export function nextStep({ call }: Session, results: readonly Result[]): string | undefined {
+  const stages = results.flatMap(({ results: facts }) => facts.map(({ before }) => before));
+  const open = stages.filter((before) => before !== 'terminated').length;
+  const isDue = call['dry-run'] && (call.terminate ? open > 0 : !stages.every(isDone));
+  if (call.undo || isDue || stages.length === 0) return undefined;
+  const topics = call.all ? ['--all'] : call.topics;
+  if (open > 0 && !call.terminate)
+    return unclosedText(open, call.suggest(['cutover', ...topics, '--terminate'], !call.encoded));
+  const ends = topics.map((topic) => call.suggest(['end', topic], !call.encoded));
+  return `next: remove the move${stages.length > 1 ? 's' : ''} from the configuration, and then run: ${ends.join('; ')}`;
 }
 
 function withoutDryRun({ call }: Session): string {

@@ -19,7 +19,7 @@ import {
   whyIncomplete,
 } from './cutover-group.js';
 import { endRedirection } from './cutover-redirect.js';
-import { briefly, reportCutover, reportUndo } from './cutover-text.js';
+import { briefly, nextStep, reportCutover, reportUndo } from './cutover-text.js';
 
 /** Prints the result of one topic. */
 type Reporter = (operator: Operator, move: Moved) => 'done' | 'unchanged';
@@ -72,6 +72,7 @@ export async function cutover(session: Session, invocation: Invocation): Promise
       isPattern: all.length > 1 || namesPattern(call, session.topics.keys()),
       ifNoneApplies: 'no move has begun. isthmus check says why',
       brief: briefly(session, moved, print),
+      close: async (results) => ({ next: nextStep(session, results) }),
       destroys: call.terminate ? 'terminated' : undefined,
     },
     invocation,

@@ -58,8 +58,12 @@ export function eventLine(event: SupervisorEvent, suggest: Suggest, nowMs = Date
       const { topic, cluster } = event;
       return lineAt({ topic, cluster }, 'the topic was deleted and created again', { level: 'warning', code });
     }
-    case 'notice':
-      return lineAt(event.place, event.message, { level: 'info', code });
+    case 'notice': {
+      const { place, message, command } = event;
+      if (command === undefined) return lineAt(place, message, { level: 'info', code });
+      const text = `${message}. To do: run the move again, and finish it: ${suggest(command)}`;
+      return lineAt(place, text, { level: 'warning', code });
+    }
     case 'failed':
       return lineAt(event.place, `failed: ${messageOf(event.error)}`, { level: 'error', code });
     case 'obstacle':
