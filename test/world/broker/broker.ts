@@ -29,6 +29,8 @@ export interface BrokerSettings {
   readonly hasTopicPolicies?: boolean;
   /** With `hasTopicPolicies`: scalable topics can have some too, as since 5.0.2. */
   readonly hasScalablePolicies?: boolean;
+  /** If true, the broker is of 5.0.2, which decodes the name of a scalable topic in a path. */
+  readonly decodesNames?: boolean;
   /** If true, a classic topic or partition is deleted after a minute without subscriptions, producers and retention. */
   readonly deletesIdleTopics?: boolean;
   readonly maxMessageBytes?: number;
@@ -117,7 +119,7 @@ export class Broker implements Server {
   }
 
   get version(): string {
-    return this.settings.olderVersion ?? '5.0.1';
+    return this.settings.olderVersion ?? (this.settings.decodesNames ? '5.0.2' : '5.0.1');
   }
 
   /** Loads a topic if necessary. Undefined if it does not exist. */

@@ -26,8 +26,10 @@ export function answerRest(broker: Broker, request: HttpRequest, answer: (answer
   if (broker.settings.olderVersion !== undefined && / (scalable|segments)\//.test(line))
     return answer(unknownRoute(url.pathname));
   for (const [pattern, handle] of ROUTES) {
-    const [, name = '', ...more] = pattern.exec(line) ?? [];
-    if (name === '') continue;
+    const [, given = '', ...more] = pattern.exec(line) ?? [];
+    if (given === '') continue;
+    const isPlain = !broker.settings.decodesNames && / (scalable|segments)\//.test(line);
+    const name = isPlain ? given : decodeURIComponent(given);
     const action = / persistent\/.*\/subscription\//.test(line) ? 'consume' : undefined;
     if (name.includes('/') && !mayUse(broker, role, name, action)) return answer(failure(401, 'Unauthorized'));
     const call = { broker, role, name, more: more.map(decodeURIComponent), query: url.searchParams, answer };

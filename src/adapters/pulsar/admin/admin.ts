@@ -8,6 +8,7 @@ import { objectOf, texts } from './answers.js';
 import { ClassicAdmin, isClassic, subscriptionInPath } from './classic.js';
 import { AdminHttp } from './http.js';
 import { IdleWatch, type TopicActivity } from './idle-watch.js';
+import { isMisread } from './misread-names.js';
 import {
   nameObstacle,
   namespacePath,
@@ -141,12 +142,12 @@ export class PulsarAdmin {
 
   /** Terminates the Pulsar topic that stores a segment, so that the segment accepts no more messages. Needs a super-user. */
   async terminateSegment(topic: string, segment: Segment): AdminReply<void> {
-    return this.done('POST', `${segmentTopic(topic, segment)}/terminate`);
+    return this.atPath(topic, (path) => this.done('POST', `segments/${path}/${segmentSuffix(segment)}/terminate`));
   }
 
   /** Deletes the Pulsar topic that stores a segment, with its messages. The layout keeps the segment. Needs a super-user. */
   async deleteSegment(topic: string, segment: Segment): AdminReply<void> {
-    return this.done('DELETE', `${segmentTopic(topic, segment)}?force=true`);
+    return this.atPath(topic, (path) => this.done('DELETE', `segments/${path}/${segmentSuffix(segment)}?force=true`));
   }
 
   /** Returns the topic's own policy for automatic splits and merges; undefined if none is set at topic level. */
@@ -245,13 +246,28 @@ export class PulsarAdmin {
     signal?: AbortSignal,
     as?: 'data' | 'layout',
   ): AdminReply<T> {
-    const path = scalable(topic) + suffix;
-    return refusalOfName(topic) ?? this.read(path, parse, signal, as);
+    return this.atPath(topic, (path) => this.read(`scalable/${path}${suffix}`, parse, signal, as));
   }
 
   private async changeTopic(method: Method, topic: string, suffix: string, change?: Change): AdminReply<void> {
-    const path = scalable(topic) + suffix;
-    return refusalOfName(topic) ?? this.done(method, path, change);
+    return this.atPath(topic, (path) => this.done(method, `scalable/${path}${suffix}`, change));
+  }
+
+  /** @internal True if the brokers would take the name of this scalable topic for another one. No new work may begin on it then. */
+  misreads(topic: string): AdminReply<boolean> {
+    return isMisread(this.http, topic);
+  }
+
+  /**
+   * Sends a request with the path that leads to this scalable topic, and to no other. A misread name is encoded, so that a move
+   * can be finished, and `end` can remove its subscriptions, after an upgrade of the brokers.
+   */
+  private async atPath<T>(topic: string, send: (path: string) => AdminReply<T>): AdminReply<T> {
+    const path = scalablePath(plain(topic), topic);
+    const refusal = refusalOfName(topic);
+    if (refusal !== undefined || !path.includes('%')) return refusal ?? send(path);
+    const misread = await this.misreads(topic);
+    return misread.type === 'ok' ? send(misread.value ? topicPath(plain(topic)) : path) : misread;
   }
 
   /** @internal */
@@ -286,14 +302,6 @@ function refusalOfName(topic: string): AdminFailure | undefined {
 
 function plain(topic: string): string {
   return topic.replace(/^topic:\/\//, '');
-}
-
-function scalable(topic: string): string {
-  return `scalable/${scalablePath(plain(topic), topic)}`;
-}
-
-function segmentTopic(topic: string, segment: Segment): string {
-  return `segments/${scalablePath(plain(topic), topic)}/${segmentSuffix(segment)}`;
 }
 
 function policyOf(value: unknown): AutoScalePolicy | undefined {

@@ -20,6 +20,7 @@ export {
   type Values,
   valuesOf,
 } from './limits.js';
+export { MISREAD_NAME } from './misread-names.js';
 export { isHidden } from './not-found.js';
 export { byPartition, withOmitted } from './partitioned.js';
 export {

@@ -24,7 +24,7 @@ export function segmentSuffix({ range, segmentId }: Pick<Segment, 'range' | 'seg
 
 /**
  * Returns `tenant/namespace/name` for the requests on an existing scalable topic. Brokers of 5.0.1 decode its name only when they
- * create it, so the name is sent as it is wherever a URL allows that.
+ * create it, so the name is sent as it is wherever a URL allows that. Ask `isMisread` first.
  */
 export function scalablePath(topic: string, given = topic): string {
   const path = topicPath(topic, given);

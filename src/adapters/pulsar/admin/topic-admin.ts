@@ -24,6 +24,7 @@ import type {
 import { COUNT, reader, texts } from './answers.js';
 import { addToScalable, giveAttributes, readAttributes } from './attributes.js';
 import { AdminHttp, reasonOf, saidIn } from './http.js';
+import { isMisread, MISREAD_NAME } from './misread-names.js';
 import { isPlainInPath, namespacePath, scalablePath, topicPath } from './paths.js';
 import type { AdminCall, AdminOptions } from './types.js';
 
@@ -37,10 +38,11 @@ export function pulsarTopicAdmin(options: AdminOptions & { readonly subscription
     lookUps: lookUpsOf(http, `${options.subscriptionPrefix ?? 'isthmus'}.`),
     create: (topic, creation, signal, attributes) =>
       create(http, topic, detached(creation), signal, detached(attributes)),
-    addAttributes: (topic, kind, attributes) =>
-      kind === 'scalable'
-        ? addToScalable(http, scalable(topic), detached(attributes))
-        : giveAttributes(http, persistent(topic), detached(attributes)),
+    async addAttributes(topic, kind, given) {
+      const attributes = detached(given);
+      if (kind !== 'scalable') return giveAttributes(http, persistent(topic), attributes);
+      return asResult(await misreading(http, topic)) ?? addToScalable(http, scalable(topic), attributes);
+    },
   };
 }
 
@@ -52,17 +54,34 @@ function lookUpsOf(http: AdminHttp, ownPrefix: string): TopicLookUps {
       return ask(http, `${persistent(topic)}/partitions`, signal, isMissing, partitionsIn);
     },
     names: (topic, signal) => askNames(http, topic, signal),
-    segments: (topic, signal) =>
-      isPlainInPath(topic.name) ? askSegments(http, topic, signal) : askListed(http, topic, signal),
-    segment: (topic, segment, signal) => {
+    segments: async (topic, signal) => {
+      const misread = await misreading(http, topic, signal);
+      if (misread?.failure === 'unavailable') return misread;
+      if (misread === undefined && isPlainInPath(topic.name)) return askSegments(http, topic, signal);
+      const listed = await askListed(http, topic, signal);
+      return listed.type === 'failed' ? (misread ?? listed) : listed;
+    },
+    segment: async (topic, segment, signal) => {
       const path = `${scalable(topic)}/segments/${segment.segmentId}/stats`;
       const [begin, end] = [`Segment topic not found: segment://${plain(topic)}/`, `-${segment.segmentId}`];
       const isMissing = (said: string) => said.startsWith(begin) && said.endsWith(end);
-      return ask(http, path, signal, isMissing, () => true);
+      return (await misreading(http, topic, signal)) ?? ask(http, path, signal, isMissing, () => true);
     },
-    attributes: (topic, kind, signal) =>
+    attributes: async (topic, kind, signal) =>
+      (kind === 'scalable' ? await misreading(http, topic, signal) : undefined) ??
       readAttributes(http, kind === 'scalable' ? scalable(topic) : persistent(topic), kind, ownPrefix, signal),
   };
+}
+
+/** Returns why no request may name this scalable topic, if the brokers would or might take it for another one. */
+async function misreading(http: AdminHttp, topic: TopicName, signal?: AbortSignal): Promise<Failed | undefined> {
+  const misread = await isMisread(http, plain(topic), signal);
+  if (misread.type !== 'ok') return failed('unavailable', misread.reason);
+  return misread.value ? failed('unsupported', `${show(topic.name)}: ${MISREAD_NAME}`) : undefined;
+}
+
+function asResult(found: Failed | undefined): CreationResult | undefined {
+  return found && { type: found.failure === 'unavailable' ? 'failed' : 'refused', reason: found.reason };
 }
 
 /** Checks whether a namespace exists. If access is denied, falls back to listing its topics, which needs fewer permissions. */
@@ -117,6 +136,8 @@ async function create(
   if (isScalable && !isPlainInPath(topic.name)) {
     return { type: 'refused', reason: `${show(topic.name)} cannot be looked up` };
   }
+  const misread = isScalable ? asResult(await misreading(http, topic, signal)) : undefined;
+  if (misread !== undefined) return misread;
   const path = isScalable ? scalable(topic) : persistent(topic);
   const result = await sendOnce(
     http,
@@ -196,7 +217,9 @@ function isTransient(status: number): boolean {
   return status >= 500 || status === 429 || status === 408;
 }
 
-function failed(failure: LookUpFailure, reason: string): Extract<LookUp<never>, { readonly type: 'failed' }> {
+type Failed = Extract<LookUp<never>, { readonly type: 'failed' }>;
+
+function failed(failure: LookUpFailure, reason: string): Failed {
   return { type: 'failed', failure, reason };
 }
 

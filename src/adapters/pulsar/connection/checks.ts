@@ -2,7 +2,7 @@
 import { CLASSIC_REMEDY } from '../../../core/health/index.js';
 import { namespaceOf, type TopicSettings } from '../../../core/selection/index.js';
 import type { Finding } from '../../../ports/index.js';
-import { isAbsent, isOfOtherCluster, nameObstacle, resultOf } from '../admin/index.js';
+import { isAbsent, isOfOtherCluster, MISREAD_NAME, nameObstacle, resultOf } from '../admin/index.js';
 import { SERVER_ERROR } from '../protocol/index.js';
 import { prepareState } from '../state/index.js';
 import type { PulsarConnection } from './connection.js';
@@ -164,7 +164,10 @@ export async function checkTopicOn(
   const where = `topic ${topic} on cluster ${cluster.name}`;
   const { createTopics, convergeLayouts, directions } = settings;
   if (!directions.flat().includes(cluster.name)) return [];
-  const obstacle = nameObstacle(topic);
+  const misread = await cluster.admin.misreads(topic);
+  if (misread.type !== 'ok')
+    return [{ severity: 'fault', where, what: misread.reason, remedy: 'look into the logs of the brokers' }];
+  const obstacle = misread.value ? MISREAD_NAME : nameObstacle(topic);
   if (obstacle !== undefined) {
     const remedy = 'move its applications to a topic whose name has only ASCII letters, digits and - _ . : = +';
     return [{ severity: 'fault', code: 'topicUnusable', where, what: obstacle, remedy }];

@@ -18,6 +18,8 @@ export async function retain(
   const topic = `topic://${name}`;
   const { subscription } = subscriptionsOf(cluster.subscriptionPrefix, cluster.name, to);
   const requests = topicRequests(admin, topic);
+  // A refused topic is never replicated, so its backlog would only grow.
+  if (required(await admin.misreads(topic), topic)) return false;
   const layout = await admin.scalableLayout(topic);
   if (layout.type === 'notFound') return false;
   // A subscription would make the broker complete the topic, but an incomplete topic is left to the operator.

@@ -3,7 +3,7 @@
 import { type Move, namespaceOf } from '../../../core/selection/index.js';
 import { needsHash } from '../../../modules/fit-checks/internal.js';
 import type { Finding } from '../../../ports/index.js';
-import { isClassic, isHidden, nameObstacle } from '../admin/index.js';
+import { isClassic, isHidden, MISREAD_NAME, nameObstacle } from '../admin/index.js';
 import { checkDistinct, type PulsarConnection } from '../connection/index.js';
 import { directionNames, required } from '../topic/index.js';
 import { type Begun, isSameTopic, MoveRecords, type TopicMark } from './record.js';
@@ -179,6 +179,8 @@ async function only({ admin, name: cluster }: PulsarConnection, name: string): P
   const [first, second] = await topicsNamed(admin, name);
   if (second !== undefined)
     refuse(`${cluster} has a classic and a scalable topic ${name}`, 'delete the one that is not used');
+  if (first !== undefined && !isClassic(first.topic) && required(await admin.misreads(name), name))
+    refuse(`the scalable topic ${name} on ${cluster}: ${MISREAD_NAME}`, 'use a topic with another name');
   return first;
 }
 
@@ -235,7 +237,7 @@ async function checkCreation(
   const badName = 'partitions' in shape && nameFault(as, shape.partitions);
   if (badName) throw new Refusal([badName]);
   if ('partitions' in shape) return;
-  const obstacle = nameObstacle(as);
+  const obstacle = required(await admin.misreads(as), as) ? MISREAD_NAME : nameObstacle(as);
   if (obstacle !== undefined)
     refuse(`the destination ${as} cannot be scalable: ${obstacle}`, 'choose another name in as');
   const session = await client.openLayoutSession(`topic://${as}`, {

@@ -171,11 +171,11 @@ describe('PulsarAdmin: requests', () => {
   it('the name of a scalable topic is encoded to create it, and sent as it is afterwards', async () => {
     const { url, seen } = await answering(204);
     const admin = new PulsarAdmin({ urls: [url] });
-    await admin.createScalable('t/n/a+b%20c', 1);
-    await admin.split('t/n/a+b%20c', 0);
+    await admin.createScalable('t/n/a+b', 1);
+    await admin.split('t/n/a+b', 0);
     expect(seen.map(({ call }) => call)).toEqual([
-      'PUT scalable/t/n/a%2Bb%2520c?numInitialSegments=1',
-      'POST scalable/t/n/a+b%20c/split/0',
+      'PUT scalable/t/n/a%2Bb?numInitialSegments=1',
+      'POST scalable/t/n/a+b/split/0',
     ]);
   });
 

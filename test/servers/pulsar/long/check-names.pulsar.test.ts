@@ -29,6 +29,33 @@ describe.each(['5.0.1', '5.0.2'] as const)('on Pulsar %s', (version) => {
     },
   );
 
+  it.runIf(decodes)(
+    'a name that the brokers take for another one is refused, and requests reach only its own topic',
+    async () => {
+      const [topic, other] = ['public/default/x%20y', 'public/default/x y'];
+      for (const { admin } of stage.sides)
+        for (const one of [topic, other]) expectOk(await admin.createScalable(one, 1));
+      const { admin, broker } = stage.a;
+      const settings = { clusters: [broker, stage.b.broker], topics: [topic] };
+      expect(await ReplicatorProcess.run(settings, 'check')).toEqual({
+        code: 1,
+        output: expect.stringContaining('the name of another topic'),
+      });
+      const subscriptions = () =>
+        Promise.all(
+          ['x%2520y', 'x%20y'].map(async (name) => {
+            const stats = await rest(broker, 'GET', `scalable/public/default/${name}/stats`);
+            return Object.keys((stats as { subscriptions: object }).subscriptions);
+          }),
+        );
+      await rest(broker, 'PUT', 'scalable/public/default/x%20y/subscriptions/kept?type=QUEUE');
+      expectOk(await admin.putSubscription(topic, 'kept'));
+      expect(await subscriptions()).toEqual([['kept'], ['kept']]);
+      expectOk(await admin.deleteSubscription(topic, 'kept'));
+      expect(await subscriptions()).toEqual([[], ['kept']]);
+    },
+  );
+
   it.concurrent('if a URL cannot contain the name of a topic, check and the status say so, and ignore its twin', async () => {
     const namespace = 'public/unreachable-names';
     const topics = ['a b', 'ü', '100%'].map((name) => `${namespace}/${name}`);
