@@ -34,8 +34,9 @@ function jobs([first, second]: readonly string[]): string {
 #  shop/us/*: { from: ${first}, to: ${second}, copyAttributes: true }
 
 # Replication of the scalable (topic://) topics of Pulsar 5, in all directions.
+# isthmus switches off the merges of the brokers. With mergeColdSegments, it merges cold segments itself.
 #topics:
-#  public/default/orders: { createTopics: true, copyAttributes: true }
+#  public/default/orders: { createTopics: true, copyAttributes: true, mergeColdSegments: true }
 `;
 }
 

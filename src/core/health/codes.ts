@@ -268,8 +268,10 @@ export const PROBLEM_KINDS = Object.freeze({
   leftBehind: warning('follow its remedy in the plan of the move, or name its kind in the setting accept'),
   /** A policy of the namespace slows replication, or can lose messages in an outage. */
   policyLimits: warning('change the policy of the namespace, or accept its limit'),
-  /** Only `check` reports it. It names what `mergeColdSegments` and `keepLowestCap` change in the policy of a topic. */
-  scalingChanged: warning('accept the change, or remove the setting'),
+  /** Only `check` reports it. It names what isthmus changes in the `autoScalePolicy` of a topic. */
+  scalingChanged: warning('accept the change, or change the settings'),
+  /** Only `check` reports it. isthmus will copy legacy segments that Pulsar may have replicated. */
+  historyRepeated: warning('if it has, begin with startAt: latest'),
   /** The state namespace lacks a policy or a topic, or Pulsar replicates it. Do: Follow the remedy of `isthmus check`. */
   stateNotPrepared: warning('prepare the state namespace, or name a layoutToken of a tenant admin'),
   /**

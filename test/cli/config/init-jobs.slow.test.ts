@@ -104,6 +104,8 @@ it('the example for a scalable topic creates it on the other cluster, and copies
       controller.segmentsOf(SCALABLE)[0]?.append(stage.entry());
       await pass();
       expect(await isthmus(`verify ${SCALABLE}`)).toContain('a -> b: equal: 1 message compared');
+      // The thresholds stay, so that isthmus can merge by them.
+      expect(stage.broker('a').disk.scalables.get(SCALABLE)?.autoScalePolicy).toEqual({ maxDagDepth: 0 });
     });
   }));
 

@@ -1,4 +1,4 @@
-/** The faults for which `check` does not say "ready", in clusters and in the selection of scalable topics. */
+/** The faults for which `check` does not say "ready", and a warning, in clusters and in the selection of scalable topics. */
 import { NAMESPACE, TOPIC } from '../../classic/stage.js';
 import type { Connection } from '../../world/broker/connection.js';
 import { CODE, Refusal } from '../../world/broker/refusal.js';
@@ -36,7 +36,43 @@ const forbidden =
 const fault = (name: string, config: object, says: string, ...all: Step[]) =>
   scenesOf(name, { config, senders: [], prepare: [created('a'), ...all] }, ['check', 1, says]);
 
+const MISREAD = `${NAMESPACE}/a%20b`;
+const misread = (config: object, ...clusters: string[]) => ({
+  ...{ config, senders: [], settings: { decodesNames: true } },
+  prepare: clusters.map(
+    (cluster): Step =>
+      (stage) => {
+        for (const topic of [MISREAD, `${NAMESPACE}/a b`]) stage.broker(cluster).controller.create(topic, 1);
+      },
+  ),
+});
+const migrated: Step = async (stage) => {
+  await stage.write('a', 2);
+  for (const broker of Object.values(stage.brokers)) broker.controller.migrate(TOPIC);
+};
+
 export const CHECK_SCENES = [
+  scenesOf(
+    'a name that the brokers misread',
+    misread(selecting(MISREAD), 'a', 'b'),
+    ['check', 1, 'the name of another topic'],
+    ['run', 1, 'the name of another topic'],
+  ),
+  scenesOf('a source whose name is misread', misread({ moves: { [MISREAD]: { from: 'a', to: 'b' } } }, 'a'), [
+    'check',
+    1,
+    'on a: its name has %',
+  ]),
+  scenesOf(
+    'a destination whose name is misread',
+    misread({ moves: { [TOPIC]: { from: 'a', to: 'b', as: MISREAD, segments: 1 } } }),
+    ['check', 1, 'cannot be scalable: its name has %'],
+  ),
+  scenesOf('a migrated topic', { config: selecting(TOPIC), senders: [], prepare: migrated }, [
+    'check',
+    0,
+    'historyRepeated',
+  ]),
   fault('no right to consume', CONFIG, 'may not consume', created('b'), forbidden('subscribe')),
   fault('no right to produce', CONFIG, 'may not produce', created('b'), forbidden('getOrCreateSchema')),
   fault(

@@ -1,7 +1,7 @@
 /** The controller of the scalable topics: it creates and deletes them, changes their layouts in steps, and prunes sealed segments. */
 import type { Broker } from './broker.js';
-import { activeOf, partsOf, type Scalable, type Segment, segmentName } from './disk.js';
-import { type Change, childrenOf, initialSegments } from './layouts.js';
+import { activeOf, partitionNames, partsOf, type Scalable, type Segment, segmentName } from './disk.js';
+import { type Change, childrenOf, initialSegments, migratedSegments } from './layouts.js';
 import { retentionMs, type Topic } from './topic.js';
 
 /** Gets the text with which the broker refuses a change, or undefined when the change is complete. */
@@ -17,11 +17,21 @@ export class Controller {
 
   /** The new topic reuses the topics of segments that a deleted one has left behind. */
   create(topic: string, count: number, properties: object = {}): void {
+    this.store(topic, initialSegments(count, this.broker.loop.nowMs), properties);
+  }
+
+  /** Makes a classic topic scalable. Its partitions become sealed segments, and are the parents of all new ones. */
+  migrate(topic: string): void {
+    const partitions = partitionNames(this.broker.disk, topic);
+    for (const name of partitions) this.broker.topic(name)?.terminate();
+    this.store(topic, migratedSegments(partitions, this.broker.loop.nowMs), {});
+  }
+
+  private store(topic: string, segments: readonly Segment[], properties: object): void {
     const { broker } = this;
-    const segments = initialSegments(count, broker.loop.nowMs);
     broker.disk.scalables.set(topic, {
       epoch: 0,
-      nextSegmentId: count,
+      nextSegmentId: segments.length,
       segments: new Map(segments.map((segment) => [segment.segmentId, segment])),
       properties,
       subscriptions: new Map(),

@@ -48,6 +48,8 @@ export interface Segment {
   readonly entryBucketSplits: readonly number[];
   readonly createdAtEpoch: number;
   readonly createdAtMs: number;
+  /** The partition that stores a segment of a migrated topic. */
+  readonly legacyTopicName?: string;
   state: 'ACTIVE' | 'SEALED';
   parentIds: readonly number[];
   childIds: readonly number[];
@@ -150,7 +152,8 @@ export function emptyDisk(): Disk {
   };
 }
 
-export function segmentName(topic: string, { hashRange, segmentId }: Segment): string {
+export function segmentName(topic: string, { hashRange, segmentId, legacyTopicName }: Segment): string {
+  if (legacyTopicName !== undefined) return legacyTopicName;
   const hex = (hash: number) => hash.toString(16).padStart(4, '0');
   return `segment://${topic}/${hex(hashRange.start)}-${hex(hashRange.end)}-${segmentId}`;
 }

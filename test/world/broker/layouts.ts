@@ -24,6 +24,18 @@ export function initialSegments(count: number, nowMs: number): Segment[] {
   });
 }
 
+export function migratedSegments(partitions: readonly string[], nowMs: number): Segment[] {
+  const parentIds = partitions.map((_, i) => i);
+  const childIds = parentIds.map((id) => id + partitions.length);
+  const parents = partitions.map((legacyTopicName, segmentId): Segment => {
+    const birth = { segmentId, parentIds: [], createdAtEpoch: 0, createdAtMs: nowMs };
+    const whole = segmentOf({ start: 0, end: RING - 1, buckets: 1 }, birth);
+    return { ...whole, legacyTopicName, childIds, state: 'SEALED', sealedAtEpoch: 0, sealedAtMs: nowMs };
+  });
+  const children = initialSegments(partitions.length, nowMs);
+  return [...parents, ...children.map((one) => ({ ...one, segmentId: one.segmentId + partitions.length, parentIds }))];
+}
+
 /** Returns the children, or the text with which a broker refuses the change. */
 export function childrenOf(layout: Scalable, change: Change, nowMs: number): Segment[] | string {
   const shapes = shapesOf(layout, change);

@@ -78,5 +78,6 @@ function onWire(segment: Segment) {
     createdAtMs: BigInt(segment.createdAtMs),
     ...(isSealed && { sealedAtEpoch: BigInt(segment.sealedAtEpoch), sealedAtMs: BigInt(segment.sealedAtMs) }),
     entryBucketSplits: segment.entryBucketSplits,
+    ...(segment.legacyTopicName !== undefined && { legacyTopicName: segment.legacyTopicName }),
   };
 }

@@ -27,6 +27,7 @@ import { checkMoves } from '../move/index.js';
 import { checkClassicTopics } from './classic.js';
 import { each } from './each.js';
 import { leftovers } from './leftovers.js';
+import { legacyFindings } from './legacy-history.js';
 import { checkNamespace, checkStatePolicies, creationRights, topicsOn } from './policies.js';
 import { scalingFindings } from './scaling.js';
 import { subscriptionFindings, undeclaredStandbys } from './subscriptions.js';
@@ -70,12 +71,17 @@ export async function checkClusters(
   const moved = await checkMoves(selection, usable);
   const classic = await checkClassicTopics(found, [...clusters.keys()]);
   const scalable = isListed ? await subscriptionFindings(found) : undefined;
+  const ofTopics = await each(found.selected, (topic) => checkTopic(found, topic, isListed));
+  // Advice on a topic that cannot be used would only repeat why.
+  const unusable = new Set(ofTopics.flatMap(({ code, place }) => (code === 'topicUnusable' ? place.topic : [])));
+  const sound = isListed ? found.selected.filter((topic) => !unusable.has(topic)) : [];
   const rest = [
     unlisted,
     moved.findings,
     classic.findings,
-    await each(found.selected, (topic) => checkTopic(found, topic, isListed)),
-    await each(found.selected, (topic) => scalingFindings(found, topic)),
+    ofTopics,
+    await each(sound, (topic) => scalingFindings(found, topic)),
+    await each(sound, (topic) => legacyFindings(found, topic)),
     await creationRights(selection, usable, namespaces),
     await each(namespaces, (namespace) => checkNamespace(found, namespace)),
     await each(isEmpty ? [] : usable.values(), checkStatePolicies),

@@ -1,11 +1,18 @@
-/** Names what the settings `mergeColdSegments` and `keepLowestCap` change in the auto-scale policy of a topic. */
+/** Names what replication changes in the auto-scale policy of a topic. */
 import { DEFAULT_CAPS } from '../../../core/convergence/index.js';
 import { placeText } from '../../../core/health/index.js';
 import { settingsFor } from '../../../core/selection/index.js';
 import { messageOf } from '../../../modules/errors.js';
 import type { PlacedFinding } from '../../../ports/index.js';
-import { PulsarScaling } from '../layout/index.js';
+import { resultOf } from '../admin/index.js';
+import type { PulsarConnection } from '../connection/index.js';
+import { NO_MERGES, PulsarScaling, scalingStatistics } from '../layout/index.js';
 import type { ClusterSurvey } from './survey.js';
+
+const STOPPED = {
+  what: 'isthmus switches off the merges of its brokers, so each split stays. Copying a history can cause a split',
+  remedy: 'set mergeColdSegments to true, or merge segments yourself with isthmus merge',
+};
 
 export async function scalingFindings(
   { selection, clusters, listed }: ClusterSurvey,
@@ -17,7 +24,8 @@ export async function scalingFindings(
     mergeColdSegments: mergesCold = false,
     keepLowestCap,
   } = settingsFor(selection, topic);
-  if (!mergesCold && !keepLowestCap) return [];
+  const isTuned = mergesCold || keepLowestCap;
+  if (!isTuned && !convergeLayouts) return [];
   const advice = (place: PlacedFinding['place'], what: string, remedy: string): PlacedFinding => ({
     severity: 'advice',
     code: 'scalingChanged',
@@ -32,6 +40,9 @@ export async function scalingFindings(
   const names = [...new Set(directions.flat())];
   try {
     const having = names.flatMap((name) => (listed.get(topic)?.has(name) && clusters.get(name)) || []);
+    const isStopped = !mergesCold && (await Promise.all(having.map((one) => wouldMerge(one, topic)))).includes(true);
+    const stopped = isStopped ? [advice({ topic }, STOPPED.what, STOPPED.remedy)] : [];
+    if (!isTuned) return stopped;
     const scalings = await Promise.all(
       having.map(async (one) => ({ cluster: one.name, scaling: await PulsarScaling.open(one, topic) })),
     );
@@ -47,9 +58,18 @@ export async function scalingFindings(
       const what = `in its autoScalePolicy, isthmus sets ${members.join(', ')}`;
       return advice({ cluster, topic }, what, 'the earlier values come back when you end its replication');
     });
-    return await Promise.all(findings);
+    return [...stopped, ...(await Promise.all(findings))];
   } catch (error) {
     const what = `its autoScalePolicy was not checked: ${messageOf(error)}`;
     return [advice({ topic }, what, 'name a layoutToken of a tenant admin, or look into the logs of the brokers')];
   }
+}
+
+/** True if the brokers would merge cold segments without isthmus. A threshold of 0 on the topic counts as set by isthmus. */
+async function wouldMerge({ admin }: PulsarConnection, topic: string): Promise<boolean> {
+  const { policy } = resultOf(await admin.readTopic(topic, '/stats', scalingStatistics));
+  if (policy.enabled !== true || policy.maxDagDepth === 0) return false;
+  const zeros = Object.keys(NO_MERGES).filter((name) => policy[name] === 0);
+  const own = zeros.length === 0 ? undefined : resultOf(await admin.autoScalePolicy(topic));
+  return zeros.every((name) => own?.[name] === 0);
 }

@@ -175,7 +175,9 @@ describe('check with only clusters', () => {
 it('check names a standby of a scalable topic until it is declared', () =>
   onStage({}, async (stage) => {
     createScalable(stage);
-    const settings = (more = {}) => ({ topics: { [EVENTS]: { subscriptions: ['billing'], ...more } } });
+    const settings = (more = {}) => ({
+      topics: { [EVENTS]: { convergeLayouts: false, subscriptions: ['billing'], ...more } },
+    });
     expect(await checked(stage, settings())).toMatchObject(outcome(0, /the standby of billing is no mirror/));
     expect(await checked(stage, settings({ active: 'a' }))).toMatchObject(outcome(0));
     // The setting alone stores no role.
