@@ -63,7 +63,7 @@ export class Auditor {
   /** True while the comparison waits for the replicator. */
   private isWaiting = false;
   /** The cursors at which the last comparison has stopped, and the progress that it has stored. */
-  private stalled: { readonly cursors: Round['stalled']; readonly after: string } | undefined;
+  private stalled: { readonly stall: Round['stalled']; readonly after: string } | undefined;
   /** The number of complete comparisons in a row that began with this fingerprint. */
   private unchanged: { readonly fingerprint: string; readonly rounds: number } | undefined;
   /** What the last comparison has read. Only set for a direction that can rest. */
@@ -176,7 +176,7 @@ export class Auditor {
     const before = await loadProgress(ports.store);
     this.progress = before;
     // Another process can have compared meanwhile.
-    const stalled = this.stalled?.after === placesOf(before) ? this.stalled?.cursors : undefined;
+    const stalled = this.stalled?.after === placesOf(before) ? this.stalled?.stall : undefined;
     if (!isResponsible()) return undefined;
     const round = await auditRound(ports, before, {
       ...{ clock, signal, maxEntries, stalled, codecs: await this.options.codecs(), ttlMs: this.settings.ttlMs },
@@ -189,7 +189,7 @@ export class Auditor {
       },
     });
     const saved = round && (await this.save(ports.store, before, await withDuplicates(round, before, ports), signal));
-    this.stalled = saved?.stalled && { cursors: saved.stalled, after: placesOf(saved.progress) };
+    this.stalled = saved?.stalled && { stall: saved.stalled, after: placesOf(saved.progress) };
     if (saved !== undefined) await ports.keep?.(saved.progress, saved.isCut);
     return saved;
   }

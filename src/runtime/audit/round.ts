@@ -38,7 +38,14 @@ export interface RoundOptions extends CompareOptions {
   /** True if a quota leaves no time to wait for a replicator that lags. */
   readonly isUrgent?: () => boolean;
   /** The result `stalled` of the previous comparison. */
-  readonly stalled?: Places | undefined;
+  readonly stalled?: Stall | undefined;
+}
+
+export interface Stall {
+  /** The cursors of the segments whose next entries wait for the replicator. */
+  readonly cursors: Places;
+  /** The partitions among them that have no replicator, and whose destination has deleted no entry that may be a copy of those. */
+  readonly unsent: ReadonlySet<number>;
 }
 
 export interface Round {
@@ -47,8 +54,8 @@ export interface Round {
   readonly found?: DifferenceCounts & { readonly example: string };
   /** True if the source has more entries than the comparison has covered. */
   readonly isCut: boolean;
-  /** The cursors of the segments whose next entries wait for the replicator. Absent if there are none. */
-  readonly stalled?: Places;
+  /** Absent if no entry waits for the replicator. */
+  readonly stalled?: Stall;
   /** Absent if the source had no new entry. `others` if none of them was owed to the destination. */
   readonly entries?: 'own' | 'others';
 }
@@ -103,9 +110,14 @@ export async function auditRound(
     },
   });
   const kept = new Map<number, { deletedUpTo: SegmentPlace; isUnsent: boolean }>();
+  const unsent = new Set<number>();
   for (const [id, segment] of isCut && ports.brokerCopies ? destination.layout.segments : []) {
-    const isUnsent = stalled.has(id) || hasReached(reached.get(id), source.ends.get(id));
-    kept.set(id, { deletedUpTo: await readers.destination.deletedUpTo(segment), isUnsent });
+    const deletedUpTo = await readers.destination.deletedUpTo(segment);
+    // A replicator that has vanished may have sent the entries first.
+    const isCovered = hasReached(before.destination.get(id)?.copiesAfter, deletedUpTo);
+    if (!compare.cursors.has(id) && (isCovered || options.stalled?.unsent.has(id))) unsent.add(id);
+    const waits = stalled.has(id) && (compare.cursors.has(id) || unsent.has(id));
+    kept.set(id, { deletedUpTo, isUnsent: waits || hasReached(reached.get(id), source.ends.get(id)) });
   }
   // A step back during the comparison makes its result worthless. The next comparison begins at the new ends.
   if (!ports.brokerCopies && lastStepBackMs(await ports.cursors.load()) > before.sinceMs) return undefined;
@@ -141,7 +153,7 @@ export async function auditRound(
   return {
     progress,
     isCut,
-    ...(stalled.size > 0 && { stalled }),
+    ...(stalled.size > 0 && { stalled: { cursors: stalled, unsent } }),
     ...(readers.source.extents.size > 0 && { entries: spans.length > 0 || isCut ? 'own' : 'others' }),
     ...(hasDifferences(found) && { found: { ...found, example } }),
   };
@@ -168,7 +180,7 @@ async function readReplicated(
     return cursor?.drained || segment === undefined ? 'end' : cursor?.settled;
   };
   // The backlog of a replicator that has not moved is not read once more.
-  const stalled = new Map([...(options.stalled ?? [])].filter(([id, at]) => hasReached(at, cursorOf(id))));
+  const stalled = new Map([...(options.stalled?.cursors ?? [])].filter(([id, at]) => hasReached(at, cursorOf(id))));
   const patience = () => {
     const sinceMs = clock.now();
     return (stalledMs: number) => isWanted() && (isUrgent?.() ? clock.now() - sinceMs : stalledMs) < STALL_MS;

@@ -165,6 +165,40 @@ it('an audit whose replicator vanishes says so, keeps the new messages, and find
     expect([audit?.failure, audit?.difference]).toEqual([undefined, expect.stringMatching(/^3 messages missing/)]);
   }));
 
+it('copies that were sent before the replicator vanished, and were deleted unread, do not count as missing', () =>
+  onStage(DELETING, async (stage) => {
+    await (await started(stage)).stop();
+    await stage.write('a', 3);
+    await pass(5_000);
+    stage.replicate('a');
+    stage.topic('b').subscriptions.get('isthmus.audit.from-a')?.clear();
+    stage.roll('b');
+    await pass(5_000);
+    expect(stored(stage)).toEqual([3, 0]);
+    const supervisor = await started(stage);
+    await pass(60_000);
+    stage.replicate('a', 'b');
+    await pass(60_000);
+    const { audits, problems } = supervisor.status();
+    expect([audits[0]?.notCompared, problems.map(({ code }) => code)]).toEqual([3, ['auditGaveWay']]);
+  }));
+
+it('a ledger that the destination deletes while there is no replicator does not hide the loss', () =>
+  onStage(DELETING, async (stage) => {
+    const supervisor = await started(stage);
+    await stage.write('a', 5);
+    await pass(30_000);
+    stage.replicate('a');
+    await stage.write('a', 3);
+    await pass(60_000);
+    stage.roll('b');
+    await pass(60_000);
+    expect(stored(stage)).toEqual([8, 0]);
+    stage.replicate('a', 'b');
+    await pass(60_000);
+    expect(supervisor.status().audits[0]?.difference).toMatch(/^3 messages missing/);
+  }));
+
 it('end removes the running audit of a direction that is switched off, and leaves the other one', () =>
   onStage({ senders: ['a', 'b'] }, async (stage) => {
     const supervisor = await started(stage);
