@@ -100,11 +100,18 @@ export class ConsumerJudge {
     );
     for (const [place, { repeats, skips }] of this.overdue) {
       const line = lines.find(({ topic, from, to }) => `${topic} ${from} ${to}` === place);
-      const [topic, home] = place.split(' ');
+      const [topic = '', home, standby = ''] = place.split(' ');
       // The consumers run on a standby, or no cluster is active. Then no line is about this direction.
       const own = lines.filter((one) => one.topic === topic);
       const isElsewhere = own.some(({ to, failure }) => to === home && failure !== undefined);
-      const isUndecided = own.length === 0 && world.active(topic ?? '') === undefined;
+      // A broker acknowledges markers itself, so it shows the same for a consumer that has only got a message.
+      const looksUsed =
+        world.mix.hasMarkers &&
+        world.record(world.broker(standby), topic).hadConsumers &&
+        statuses.some(({ problems }) =>
+          problems.some((one) => one.code === 'syncingStopped' && one.place.topic === topic),
+        );
+      const isUndecided = own.length === 0 && (world.active(topic) === undefined || looksUsed);
       if (line?.failure !== undefined || isElsewhere || isUndecided) world.count('status:failure');
       else if (skips > 0)
         world.report('truth: green', `a failover of ${place} would skip ${skips}, and no line says so`);
