@@ -13,7 +13,8 @@ import { checkInteger, IsthmusError, show } from '../errors.js';
 export type SegmentHash = (key: Uint8Array) => number;
 
 const encoder = new TextEncoder();
-const LONE_SURROGATE = /[\uD800-\uDBFF](?![\uDC00-\uDFFF])|(?<![\uD800-\uDBFF])[\uDC00-\uDFFF]/g;
+/** With the flag `u`, a pair of surrogates is one character outside this range. */
+const LONE_SURROGATE = /[\uD800-\uDFFF]/gu;
 
 /** Hashes the bytes from `start` up to, but not including, `end`. */
 export function hashBytes(bytes: Uint8Array, start: number, end: number): number {
@@ -50,6 +51,32 @@ export function hashBytes(bytes: Uint8Array, start: number, end: number): number
   return h >>> 0;
 }
 
+/** Up to this many characters, reading them one by one is faster than a call of the encoder. */
+const SHORT_TEXT = 12;
+/** Holds a text while it is hashed. New memory for each key would take ten times as long as the hash. */
+const encoded = /* @__PURE__ */ new Uint8Array(4096);
+
+function hashShortText(text: string): number {
+  const bytes = encoded;
+  const { length } = text;
+  for (let i = 0; i < length; i++) {
+    const code = text.charCodeAt(i);
+    if (code > 0x7f) return hashText(text);
+    bytes[i] = code;
+  }
+  return hashBytes(bytes, 0, length);
+}
+
+function hashText(text: string): number {
+  const { read, written } = encoder.encodeInto(text, encoded);
+  // The encoder writes U+FFFD for a lone surrogate, which takes three bytes.
+  const isExact = read === text.length && (written === read || (text as WellFormed).isWellFormed?.());
+  return isExact ? hashBytes(encoded, 0, written) : hashKey(keyBytes(text));
+}
+
+/** Browsers from before 2023 lack this method. */
+type WellFormed = string & { isWellFormed?(): boolean };
+
 /**
  * The raw 32-bit hash of a key, unsigned. Bytes are hashed unchanged, also those of base64 text. A string is hashed as
  * UTF-8, with `?` for a lone surrogate, as in the Java client.
@@ -61,10 +88,10 @@ export function hashBytes(bytes: Uint8Array, start: number, end: number): number
  * ```
  */
 export function hashKey(key: Uint8Array | string): number {
-  const bytes = typeof key === 'string' ? keyBytes(key) : key;
-  if (typeof bytes?.length !== 'number')
+  if (typeof key === 'string') return key.length <= SHORT_TEXT ? hashShortText(key) : hashText(key);
+  if (typeof key?.length !== 'number')
     throw new IsthmusError('invalidArgument', `the key is ${show(key)}: must be a text or a Uint8Array`);
-  return hashBytes(bytes, 0, bytes.length);
+  return hashBytes(key, 0, key.length);
 }
 
 /** Replaces the high half of a key's hash with the result of `own`. Throws `invalidArgument` if that is out of range. */

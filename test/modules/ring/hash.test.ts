@@ -56,6 +56,37 @@ describe('key hashes', () => {
     );
   });
 
+  it('a text of any length and characters has the hash of its bytes', () => {
+    const edges = [
+      'a',
+      '\x7f',
+      '\x80',
+      'ÿ',
+      '\u07ff',
+      '\u0800',
+      '\ufffd',
+      '\ud800',
+      '\udbff',
+      '\udc00',
+      '\udfff',
+      '🚢',
+    ];
+    const end = fc.string({
+      unit: fc.oneof(fc.constantFrom(...edges), fc.nat(0xffff).map(String.fromCharCode)),
+      maxLength: 4,
+    });
+    // Short texts are read character by character, and those of up to 4,096 bytes share a buffer.
+    const length = fc.oneof(fc.nat(16), fc.integer({ min: 4_085, max: 4_100 }));
+    fc.assert(
+      fc.property(length, end, (count, rest) => {
+        const text = 'k'.repeat(count) + rest;
+        const characters = [...text].map((one) => (one.length === 1 && one >= '\ud800' && one <= '\udfff' ? '?' : one));
+        expect(hashKey(text)).toBe(murmurhash.v3(Buffer.from(characters.join('')), 0));
+      }),
+      { numRuns: 1000 },
+    );
+  });
+
   it('text is hashed as UTF-8, with a question mark for a lone surrogate', () => {
     expect(hashKey('ключ-é-🚢')).toBe(hashKey(Buffer.from('ключ-é-🚢', 'utf8')));
     expect(hashKey('a\ud800b')).toBe(hashKey('a?b'));
