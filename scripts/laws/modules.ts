@@ -32,7 +32,7 @@ export const MODULES: Readonly<Record<string, Module>> = {
     laws: (build, test) => testFitChecks(build.fitChecks, test),
   },
   're-batcher': {
-    files: /^(re-batcher\/(?!part|gather)|fit-checks\/|ring\/(buckets|range))/,
+    files: /^(re-batcher\/(?!part|scratch)|fit-checks\/|ring\/(buckets|range))/,
     operations: ['planParts', 'rebatch'],
     laws: (build, test) => testReBatcher(build.reBatcher, test),
   },

@@ -1,10 +1,12 @@
 /** Shared wrappers around Node and third-party packages: clock, timers, backoff, concurrency, codecs, events and meters. */
 
 export * from '../core/detached.js';
+export * from './checksum.js';
 export * from './clock.js';
 export * from './codecs.js';
 export * from './concurrency.js';
 export * from './copy-writes.js';
+export * from './entries.js';
 export * from './events.js';
 export * from './get-or-create.js';
 export * from './host-call.js';

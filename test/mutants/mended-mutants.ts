@@ -498,4 +498,20 @@ export const MENDED_MUTANTS: readonly TestedMutant[] = [
     test: 'world/catch-up.heavy.test.ts',
     title: 'its broker throttles',
   },
+  {
+    what: 'mended: the heads of copies share a buffer that a host can transfer',
+    file: 'modules/entry/wire.ts',
+    from: 'forbidTransfer(this.buffer);',
+    to: '',
+    test: 'modules/entry/memory.slow.test.ts',
+    title: 'in Node, the transfer',
+  },
+  {
+    what: 'mended: a call of the re-batcher from a codec gets the memory of the outer call',
+    file: 'modules/re-batcher/scratch.ts',
+    from: 'idle = undefined;',
+    to: '',
+    test: 'modules/re-batcher/scratch.test.ts',
+    title: 'that calls the re-batcher',
+  },
 ];

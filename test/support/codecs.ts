@@ -3,11 +3,13 @@ import { it } from 'vitest';
 import type { Codec, Codecs } from '../../src/modules/entry/index.js';
 import { defaultCodecs, zstdCodec } from '../../src/platform/index.js';
 
+type AllCodecs = Required<Omit<Codecs, 'crc32c'>>;
+
 const wasm = await zstdCodec('@foxglove/wasm-zstd');
 if (wasm === undefined) throw new Error('@foxglove/wasm-zstd is a dependency, but does not load');
 
 /** The codecs for all four compression types. The codec for zstd is the wasm package. */
-export const codecs: Codecs & Required<Codecs> = { ...((await defaultCodecs()) as Required<Codecs>), zstd: wasm };
+export const codecs: Codecs & AllCodecs = { ...((await defaultCodecs()) as AllCodecs), zstd: wasm };
 
 /** All zstd providers by name; undefined if a provider is missing on this machine. */
 export const ZSTD_PROVIDERS: readonly (readonly [name: string, codec: Codec | undefined])[] = [
@@ -37,7 +39,7 @@ export interface Ask {
   readonly limit: number;
 }
 
-export function recording(real: Required<Codecs>): { codecs: Codecs; asks: Ask[] } {
+export function recording(real: AllCodecs): { codecs: Codecs; asks: Ask[] } {
   const asks: Ask[] = [];
   const record = (codec: Codec): Codec => ({
     provider: codec.provider,

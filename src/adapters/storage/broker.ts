@@ -3,7 +3,7 @@ import type { Codecs } from '../../modules/entry/index.js';
 import { checkInteger, IsthmusError, NewerVersionError, show } from '../../modules/errors.js';
 import { type CreateLayoutOptions, checkStorable, createLayout } from '../../modules/layout/index.js';
 import type { SegmentHash } from '../../modules/ring/index.js';
-import { defaultCodecs, detached, systemClock, timeOfDay } from '../../platform/index.js';
+import { defaultCodecs, detached, systemClock, timeOfDay, withChecksum } from '../../platform/index.js';
 import type { BrokerStorage, Clock, SubscriptionCluster, TopicListUpdate, WatchIdle } from '../../ports/index.js';
 import { clearDeleted, markDeleted } from './deletion.js';
 import { BROKER, type BrokerRecord, checkName, FORMAT } from './format.js';
@@ -92,7 +92,7 @@ export async function openBroker(storage: BrokerStorage, options: BrokerOptions)
   const maxEntryBytes = entryLimitOf(storage, options.maxEntryBytes);
   const leaseMs = checkInteger('leaseMs', options.leaseMs ?? 10_000, 1);
   const pollMs = checkInteger('pollMs', options.pollMs ?? (storage.watch === undefined ? 100 : 1_000), 1);
-  const codecs = options.codecs ?? (await defaultCodecs());
+  const codecs = withChecksum(options.codecs ?? (await defaultCodecs()));
   const records = new Records(storage, clock, pollMs);
 
   const brokerIn = (values: Values): BrokerRecord => {

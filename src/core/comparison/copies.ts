@@ -3,6 +3,7 @@ import {
   type BatchTable,
   type Codecs,
   crc32c,
+  crc32cOf,
   type Entry,
   isPositionName,
   isRepaired,
@@ -93,14 +94,16 @@ export function eachMessage(
 ): void {
   const { metadata, payload } = entry;
   const hashing = { segmentHash };
+  const native = crc32cOf(codecs);
   const table = tableOf(entry, codecs);
   if (table !== undefined) {
     const { bytes, start, end, count } = table;
-    for (let i = 0; i < count; i++) visit(crc32c(bytes, start[i], end[i]), messageKeyHash(table, i, hashing));
+    for (let i = 0; i < count; i++)
+      visit(crc32c(bytes, start[i], end[i], 0, native), messageKeyHash(table, i, hashing));
     return;
   }
   // This entry is a single message or an unreadable batch. Both are replicated verbatim, so checksum the whole payload.
-  const checksum = crc32c(payload);
+  const checksum = crc32c(payload, 0, payload.length, 0, native);
   const keyHash = metadata.numMessagesInBatch === undefined ? entryKeyHash(entry, hashing) : -1;
   for (let i = 0; i < (metadata.numMessagesInBatch ?? 1); i++) visit((checksum + i) >>> 0, keyHash);
 }

@@ -7,13 +7,29 @@ import { hashBytes } from '../ring/index.js';
 import { type Codecs, DEFAULT_MAX_MESSAGES, type DecodeLimits } from './codec.js';
 import { type Entry, openPayload } from './entry.js';
 import { Inner } from './fields.js';
-import { locateKeyValue, readKeyValue } from './keyvalue.js';
+import { isShortKeyValue, locateKeyValue, readKeyValue } from './keyvalue.js';
 import { BYTES, decodeText, readUint32, toUint64, VARINT, WireReader } from './wire.js';
 
 /** The minimum size of a message in a batch, in bytes: a length prefix, and metadata with only `payload_size`. */
 const MIN_RECORD = 6;
 
-/** An index of a batch: the byte offsets of each message and its fields in the uncompressed payload; -1 for an absent field. */
+const COLUMNS = 10;
+
+/** Allocates the columns of a `BatchTable`. */
+export function newColumns(rows: number): Int32Array[] {
+  const memory = new Int32Array(rows * COLUMNS);
+  const columns: Int32Array[] = [];
+  for (let i = 0; i < COLUMNS; i++) columns.push(memory.subarray(i * rows, (i + 1) * rows));
+  return columns;
+}
+
+/** Provides the columns of a table, each with at least `rows` numbers of any value. */
+type Columns = (rows: number) => readonly Int32Array[];
+
+/**
+ * An index of a batch: the byte offsets of each message and its fields in the uncompressed payload; -1 for an absent field. A column
+ * may be longer than `count`.
+ */
 export class BatchTable {
   readonly count: number;
   /** The byte offset at which each message of the batch starts, including its size prefix. */
@@ -27,7 +43,7 @@ export class BatchTable {
   /** The sequence id as two signed 32-bit halves. Valid only if `hasSequenceId` is 1. */
   readonly sequenceHigh: Int32Array;
   readonly sequenceLow: Int32Array;
-  readonly hasSequenceId: Uint8Array;
+  readonly hasSequenceId: Int32Array;
   /** One bit for each flag, and one for the properties: set if any message has that field. Most batches have none. */
   private usedFields = 0;
 
@@ -36,24 +52,24 @@ export class BatchTable {
     readonly bytes: Uint8Array,
     count: number,
     compactedCount: number,
+    columnsFor: Columns = newColumns,
   ) {
     const capacity = Math.floor(bytes.length / MIN_RECORD);
     if (count < 0 || (count > capacity && compactedCount === 0)) {
       refuse(`declares ${count} messages, which do not fit into its ${bytes.length} bytes`);
     }
     const rows = Math.min(count, capacity);
-    const columns = new Int32Array(rows * 9 + Math.ceil(rows / 4));
-    const column = (i: number) => columns.subarray(i * rows, (i + 1) * rows);
-    this.start = column(0);
-    this.end = column(1);
-    this.metadataEnd = column(2);
-    this.keyStart = column(3);
-    this.keyEnd = column(4);
-    this.orderingKeyStart = column(5);
-    this.orderingKeyEnd = column(6);
-    this.sequenceHigh = column(7);
-    this.sequenceLow = column(8);
-    this.hasSequenceId = new Uint8Array(columns.buffer, rows * 9 * 4, rows);
+    const columns = columnsFor(rows);
+    this.start = columns[0] as Int32Array;
+    this.end = columns[1] as Int32Array;
+    this.metadataEnd = columns[2] as Int32Array;
+    this.keyStart = columns[3] as Int32Array;
+    this.keyEnd = columns[4] as Int32Array;
+    this.orderingKeyStart = columns[5] as Int32Array;
+    this.orderingKeyEnd = columns[6] as Int32Array;
+    this.sequenceHigh = columns[7] as Int32Array;
+    this.sequenceLow = columns[8] as Int32Array;
+    this.hasSequenceId = columns[9] as Int32Array;
     let found = this.locateUsual(rows);
     let at = found === 0 ? 0 : (this.end[found - 1] as number);
     const reader = new WireReader(bytes, 0, 0, 'undecodableBatch', 'the metadata of a message');
@@ -84,7 +100,8 @@ export class BatchTable {
     const sequenceTag = (Inner.sequenceId << 3) | VARINT;
     const timeTag = (Inner.eventTime << 3) | VARINT;
     const base64Tag = (Inner.partitionKeyB64 << 3) | VARINT;
-    for (const column of [keyStart, keyEnd, this.orderingKeyStart, this.orderingKeyEnd]) column.fill(-1);
+    for (const column of [keyStart, keyEnd, this.orderingKeyStart, this.orderingKeyEnd]) column.fill(-1, 0, rows);
+    for (const column of [hasSequenceId, this.sequenceHigh]) column.fill(0, 0, rows);
     let at = 0;
     for (let index = 0; index < rows; index++) {
       start[index] = at;
@@ -111,7 +128,7 @@ export class BatchTable {
           at += value;
           keyEnd[index] = at;
         } else if (tag === propertyTag && value <= stop - at) {
-          locateKeyValue(bytes, at, at + value, 'undecodableBatch');
+          if (!isShortKeyValue(bytes, at, at + value)) locateKeyValue(bytes, at, at + value, 'undecodableBatch');
           at += value;
           this.usedFields |= 1 << (tag >> 3);
         } else if (tag === timeTag || tag === base64Tag) this.usedFields |= 1 << (tag >> 3);
@@ -193,6 +210,15 @@ export class BatchTable {
     return new WireReader(this.bytes, start, this.metadataEnd[index] as number, 'undecodableBatch', 'a message');
   }
 
+  /** The value of a flag of message `index`, or undefined if it has none. */
+  flag(index: number, field: number): boolean | undefined {
+    if (!this.uses(field)) return undefined;
+    const reader = this.fields(index);
+    let value: boolean | undefined;
+    while (reader.next()) if (reader.field === field) value = reader.low !== 0 || reader.high !== 0;
+    return value;
+  }
+
   /** The 32-bit hash of the partition key of message `index`, or -1 if it has none. */
   keyHash(index: number): number {
     const start = this.keyStart[index] as number;
@@ -246,11 +272,11 @@ export class BatchMessage {
   }
 
   get partitionKeyB64(): boolean | undefined {
-    return this.flag(Inner.partitionKeyB64);
+    return this.table.flag(this.index, Inner.partitionKeyB64);
   }
 
   get nullPartitionKey(): boolean | undefined {
-    return this.flag(Inner.nullPartitionKey);
+    return this.table.flag(this.index, Inner.nullPartitionKey);
   }
 
   get orderingKey(): Uint8Array | undefined {
@@ -286,12 +312,12 @@ export class BatchMessage {
   }
 
   get nullValue(): boolean | undefined {
-    return this.flag(Inner.nullValue);
+    return this.table.flag(this.index, Inner.nullValue);
   }
 
   /** True for the placeholder of a message that compaction removed. */
   get compactedOut(): boolean | undefined {
-    return this.flag(Inner.compactedOut);
+    return this.table.flag(this.index, Inner.compactedOut);
   }
 
   /** The high half of the key's hash, which selects the segment. Undefined without a partition key. */
@@ -304,14 +330,6 @@ export class BatchMessage {
   get bucketHash(): number {
     return this.table.bucketHash(this.index, this.table.keyHash(this.index));
   }
-
-  private flag(field: number): boolean | undefined {
-    if (!this.table.uses(field)) return undefined;
-    const reader = this.table.fields(this.index);
-    let value: boolean | undefined;
-    while (reader.next()) if (reader.field === field) value = reader.low !== 0 || reader.high !== 0;
-    return value;
-  }
 }
 
 /**
@@ -319,7 +337,7 @@ export class BatchMessage {
  * new checksum, which would hide the damage. Throws `encryptedBatch`, `checksumMismatch`, `undecodableBatch` or
  * `codecUnavailable`, and `invalidArgument` for an entry that is not a batch.
  */
-export function openBatch(entry: Entry, codecs: Codecs, limits?: DecodeLimits): BatchTable {
+export function openBatch(entry: Entry, codecs: Codecs, limits?: DecodeLimits, columnsFor?: Columns): BatchTable {
   const { metadata } = entry;
   const count = metadata.numMessagesInBatch;
   if (count === undefined) {
@@ -333,7 +351,7 @@ export function openBatch(entry: Entry, codecs: Codecs, limits?: DecodeLimits): 
   if (!(maxMessages >= 1))
     throw new IsthmusError('invalidArgument', `maxMessages is ${show(maxMessages)}: must be 1 or more`);
   if (count > maxMessages) refuse(`declares ${count} messages; the limit \`maxMessages\` is ${maxMessages}`);
-  return new BatchTable(openPayload(entry, codecs, limits), count, metadata.compactedBatchIndexes.length);
+  return new BatchTable(openPayload(entry, codecs, limits), count, metadata.compactedBatchIndexes.length, columnsFor);
 }
 
 /** The messages of a batch, in order. Throws the same errors as `openBatch`. `limits` bounds the memory that it allocates. */

@@ -3,6 +3,7 @@
  * decompresses, and the actual size afterwards.
  */
 import { IsthmusError, messageOf, show } from '../errors.js';
+import type { Crc32c } from './crc32c.js';
 import type { CompressionType } from './metadata.js';
 
 /** A synchronous codec for one compression format. On corrupt input, it may throw an error of any type. */
@@ -15,6 +16,8 @@ export interface Codec {
    * memory than `declaredSize` or the size stated in the compressed data's header, whichever is larger.
    */
   decompress(input: Uint8Array, declaredSize: number | undefined, limit: number): Uint8Array;
+  /** The default codecs carry the checksum too, so that it stays with a host that spreads or picks them. @internal */
+  readonly crc32c?: Crc32c;
 }
 
 /**
@@ -26,6 +29,19 @@ export interface Codecs {
   readonly zlib?: Codec;
   readonly zstd?: Codec;
   readonly snappy?: Codec;
+  /**
+   * Computes the CRC32C of `bytes`, continuing from the unsigned CRC `previous` of the bytes before them. Without it, large entries
+   * are checked in JavaScript, which takes six times as long as native code. The codecs of `defaultCodecs()` bring their own.
+   */
+  readonly crc32c?: (bytes: Uint8Array, previous: number) => number;
+}
+
+/** The checksum that a host has injected, if any. Throws `invalidArgument` unless it is a function. */
+export function crc32cOf(codecs: Codecs | undefined): Crc32c | undefined {
+  const { crc32c, zlib, lz4, zstd, snappy } = codecs ?? {};
+  if (crc32c === undefined) return zlib?.crc32c ?? lz4?.crc32c ?? zstd?.crc32c ?? snappy?.crc32c;
+  if (typeof crc32c === 'function') return crc32c;
+  throw new IsthmusError('invalidArgument', `codecs.crc32c is ${show(crc32c)}: must be a function`);
 }
 
 /** Limits on the memory that opening one entry may take. */

@@ -3,7 +3,7 @@ import { readBatch } from './batch.js';
 import type { Codecs } from './codec.js';
 import { encodeBatch } from './encode.js';
 import { parseEntry } from './entry.js';
-import { joinBuffers } from './restamp.js';
+import { joinBuffers } from './frame.js';
 
 /**
  * Returns an entry without its empty records. A reader of an ordinary log would wait for ever for such a record at the end of the

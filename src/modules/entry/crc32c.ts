@@ -10,13 +10,6 @@ const NATIVE_FROM = 192;
 /** Computes the CRC32C of bytes, continuing from the CRC of the bytes before them. */
 export type Crc32c = (bytes: Uint8Array, previous: number) => number;
 
-let nativeCrc32c: Crc32c | undefined;
-
-/** Registers a native CRC32C implementation, which is used for inputs of at least 192 bytes. */
-export function useNativeCrc32c(crc: Crc32c): void {
-  nativeCrc32c = crc;
-}
-
 const SLICES = /* @__PURE__ */ buildSlices();
 
 function buildSlices(): Int32Array {
@@ -33,33 +26,41 @@ function buildSlices(): Int32Array {
   return slices;
 }
 
-/** The unsigned CRC32C of `bytes[start..end)`. `previous` is the CRC of the bytes before them. */
-export function crc32c(bytes: Uint8Array, start = 0, end = bytes.length, previous = 0): number {
-  if (nativeCrc32c !== undefined && end - start >= NATIVE_FROM) {
-    return nativeCrc32c(bytes.subarray(start, end), previous) >>> 0;
+/** The unsigned CRC32C of `bytes[start..end)`. `previous` is the CRC of the bytes before them. `native` gets the long inputs. */
+export function crc32c(bytes: Uint8Array, start = 0, end = bytes.length, previous = 0, native?: Crc32c): number {
+  if (native !== undefined && end - start >= NATIVE_FROM) {
+    return native(end - start === bytes.length ? bytes : bytes.subarray(start, end), previous) >>> 0;
   }
   const t = SLICES;
   let crc = ~previous;
   let at = start;
+  // A view reads words faster, but creating it takes as long as a hundred bytes.
+  const view = end - start > 128 ? new DataView(bytes.buffer, bytes.byteOffset, end) : undefined;
   for (const stop = end - ((end - start) & 7); at < stop; at += 8) {
-    const low =
-      crc ^
-      ((bytes[at] as number) |
-        ((bytes[at + 1] as number) << 8) |
-        ((bytes[at + 2] as number) << 16) |
-        ((bytes[at + 3] as number) << 24));
+    const low = crc ^ (view === undefined ? wordAt(bytes, at) : view.getInt32(at, true));
+    const high = view === undefined ? wordAt(bytes, at + 4) : view.getInt32(at + 4, true);
     crc =
+      (t[768 + (high & 0xff)] as number) ^
+      (t[512 + ((high >>> 8) & 0xff)] as number) ^
+      (t[256 + ((high >>> 16) & 0xff)] as number) ^
+      (t[high >>> 24] as number) ^
       (t[1792 + (low & 0xff)] as number) ^
       (t[1536 + ((low >>> 8) & 0xff)] as number) ^
       (t[1280 + ((low >>> 16) & 0xff)] as number) ^
-      (t[1024 + (low >>> 24)] as number) ^
-      (t[768 + (bytes[at + 4] as number)] as number) ^
-      (t[512 + (bytes[at + 5] as number)] as number) ^
-      (t[256 + (bytes[at + 6] as number)] as number) ^
-      (t[bytes[at + 7] as number] as number);
+      (t[1024 + (low >>> 24)] as number);
   }
   for (; at < end; at++) crc = (t[(crc ^ (bytes[at] as number)) & 0xff] as number) ^ (crc >>> 8);
   return ~crc >>> 0;
+}
+
+/** Reads four bytes in little-endian order. */
+export function wordAt(bytes: Uint8Array, at: number): number {
+  return (
+    (bytes[at] as number) |
+    ((bytes[at + 1] as number) << 8) |
+    ((bytes[at + 2] as number) << 16) |
+    ((bytes[at + 3] as number) << 24)
+  );
 }
 
 /** Multiplies two polynomials modulo the CRC polynomial. Bit 31 is x^0. */

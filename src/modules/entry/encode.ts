@@ -4,9 +4,9 @@ import { bucketHash, hashBytes, keyBytes } from '../ring/index.js';
 import { BatchMessage, BatchTable } from './batch.js';
 import { type Codecs, compressPayload } from './codec.js';
 import { Inner, Outer } from './fields.js';
+import { type EntryBuffers, frameEntry } from './frame.js';
 import { keyValue } from './keyvalue.js';
 import { type CompressionType, compressionCode, type Stamp } from './metadata.js';
-import { type EntryBuffers, frameEntry } from './restamp.js';
 import { copyBytes, shortAscii, WireWriter, writeUint32 } from './wire.js';
 
 /** The entry metadata that a producer sets, excluding batch fields. The `metadata` of a parsed `Entry` also fits this type. */
@@ -153,7 +153,7 @@ function frameBatch(
     highestSequenceId: sequenceId,
     stamp: stamped ? { min: lowest, max: highest } : undefined,
   });
-  return frameEntry(metadata, compressPayload(region, compression, codecs), options.checksum !== false);
+  return frameEntry(metadata, compressPayload(region, compression, codecs), options.checksum !== false, codecs);
 }
 
 /** Writes a single message. Throws `codecUnavailable`. */
@@ -168,7 +168,7 @@ export function encodeMessage(body: Uint8Array, options: EncodeMessageOptions): 
     uncompressedSize: body.length,
     stamp: options.stamp === false ? undefined : { min: hash, max: hash },
   });
-  return frameEntry(metadata, compressPayload(body, compression, codecs), options.checksum !== false);
+  return frameEntry(metadata, compressPayload(body, compression, codecs), options.checksum !== false, codecs);
 }
 
 function concatRecords(messages: readonly BatchMessage[]): Uint8Array {

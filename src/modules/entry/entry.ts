@@ -1,6 +1,6 @@
 /** Parses a stored entry: `[0x0e02 size broker-header]? [0x0e01 crc]? [size][metadata][payload]`, big-endian. */
 import { IsthmusError } from '../errors.js';
-import { type Codecs, type DecodeLimits, decompressPayload } from './codec.js';
+import { type Codecs, crc32cOf, type DecodeLimits, decompressPayload } from './codec.js';
 import { crc32c } from './crc32c.js';
 import { Broker } from './fields.js';
 import { EntryMetadata } from './metadata.js';
@@ -96,16 +96,17 @@ export function parseEntry(bytes: Uint8Array): Entry {
   return new Entry(bytes, header, checksum, metadataStart, metadataEnd, brokerStart, brokerEnd, metadata);
 }
 
-/** Returns whether the stored checksum is correct. This reads the whole entry. */
-export function verifyChecksum(entry: Entry): 'ok' | 'absent' | 'mismatch' {
+/** Returns whether the stored checksum is correct. This reads the whole entry, with the `crc32c` of `codecs` if there is one. */
+export function verifyChecksum(entry: Entry, codecs?: Codecs): 'ok' | 'absent' | 'mismatch' {
   if (entry.checksum === undefined) return 'absent';
-  return crc32c(entry.bytes, entry.metadataStart - 4) === entry.checksum ? 'ok' : 'mismatch';
+  const { bytes, metadataStart } = entry;
+  return crc32c(bytes, metadataStart - 4, bytes.length, 0, crc32cOf(codecs)) === entry.checksum ? 'ok' : 'mismatch';
 }
 
 /** Verifies the checksum and decompresses the payload. Throws `checksumMismatch`, `undecodableBatch` or `codecUnavailable`. */
 export function openPayload(entry: Entry, codecs: Codecs, limits?: DecodeLimits): Uint8Array {
   const { checksum, payload, metadata } = entry;
-  if (verifyChecksum(entry) === 'mismatch') {
+  if (verifyChecksum(entry, codecs) === 'mismatch') {
     throw new IsthmusError('checksumMismatch', `the stored checksum ${checksum} does not match the entry's bytes`);
   }
   return decompressPayload(payload, metadata.compression, metadata.uncompressedSize, codecs, limits);

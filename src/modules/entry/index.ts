@@ -1,7 +1,7 @@
 /** Reads and writes stored entries in Pulsar's wire format, opens batches, and adds the source position to a copy. */
 export * from './batch.js';
 export * from './codec.js';
-export { type Crc32c, crc32c, shiftCrc, useNativeCrc32c } from './crc32c.js';
+export { type Crc32c, crc32c, shiftCrc } from './crc32c.js';
 export * from './encode.js';
 export * from './entry.js';
 export {
@@ -13,6 +13,7 @@ export {
   SENT_AGAIN_PROPERTY,
   SOURCE_POSITION_PROPERTY,
 } from './fields.js';
+export { type EntryBuffers, joinBuffers } from './frame.js';
 export * from './messages.js';
 export {
   type ChunkInfo,
@@ -24,25 +25,25 @@ export {
 } from './metadata.js';
 export * from './order.js';
 export { entryKey, formatSourcePosition, parseSourcePosition, type SourcePosition } from './position.js';
-export {
-  type EntryBuffers,
-  joinBuffers,
-  restamp,
-} from './restamp.js';
+export { restamp } from './restamp.js';
 export type { RestampOptions } from './stamp.js';
-export { BYTES, copyOf, RunCopier, readUint32, VARINT, WireReader, WireWriter, writeUint32 } from './wire.js';
+export { BYTES, readUint32, VARINT, WireReader, WireWriter, writeUint32 } from './wire.js';
 
 // The following exports are for other folders of the core, not for users of the package.
 
 /** @internal */
 export { withoutCompactedOut } from './compacted.js';
 /** @internal */
+export { beginHead, endEntry, frameEntry } from './frame.js';
+/** @internal */
 export { keyValue, readKeyValue } from './keyvalue.js';
+/** @internal */
+export { allocate, copyOf } from './memory.js';
 /** @internal */
 export { checkPosition, LAST_ID } from './position.js';
 /** @internal */
 export { isRepaired, repairedCopy, repairedPosition } from './repaired.js';
 /** @internal */
-export { fieldsToRemove, frameEntry, isRemoved } from './restamp.js';
+export { fieldsToRemove, isRemoved } from './restamp.js';
 /** @internal */
-export { copiedUuid, stampOf } from './stamp.js';
+export { copiedUuid, writeStamp } from './stamp.js';

@@ -4,6 +4,7 @@ import { KeyValue, MOVED_POSITION_PROPERTY, SOURCE_POSITION_PROPERTY } from './f
 import { BYTES, decodeText, WireReader, WireWriter } from './wire.js';
 
 const POSITION_KEY = new TextEncoder().encode(SOURCE_POSITION_PROPERTY);
+/** The shorter of the two names. */
 const MOVED_KEY = /* @__PURE__ */ new TextEncoder().encode(MOVED_POSITION_PROPERTY);
 
 /** Returns the offsets of a property: key start, key end, value start, value end. */
@@ -33,6 +34,15 @@ export function locateKeyValue(
   return [keyStart, keyEnd, valueStart, valueEnd];
 }
 
+/** True for a valid property as clients write it: a key and then a value, each shorter than 128 bytes. It needs no reader. */
+export function isShortKeyValue(bytes: Uint8Array, start: number, end: number): boolean {
+  const keyLength = bytes[start + 1] as number;
+  const at = start + 2 + keyLength;
+  if (!(at + 2 <= end) || bytes[start] !== 0x0a || bytes[at] !== 0x12) return false;
+  const valueLength = bytes[at + 1] as number;
+  return (keyLength | valueLength) < 0x80 && at + 2 + valueLength === end;
+}
+
 /** Reads one property. Throws an error with `code` if it is malformed. */
 export function readKeyValue(bytes: Uint8Array, start: number, end: number, code: IsthmusErrorCode): [string, string] {
   const [keyStart, keyEnd, valueStart, valueEnd] = locateKeyValue(bytes, start, end, code);
@@ -41,6 +51,7 @@ export function readKeyValue(bytes: Uint8Array, start: number, end: number, code
 
 /** True if this property contains the source position. Throws `malformedEntry` if the property is malformed. */
 export function isPositionProperty(bytes: Uint8Array, start: number, end: number): boolean {
+  if (isShortKeyValue(bytes, start, end) && (bytes[start + 1] as number) < MOVED_KEY.length) return false;
   const [keyStart, keyEnd] = locateKeyValue(bytes, start, end, 'malformedEntry');
   // The two names have different lengths.
   const key = keyEnd - keyStart === MOVED_KEY.length ? MOVED_KEY : POSITION_KEY;

@@ -5,8 +5,8 @@ import type { Codecs, DecodeLimits } from './codec.js';
 import { encodeFields, encodeMessage, type MessageFields } from './encode.js';
 import { type Entry, openPayload, parseEntry } from './entry.js';
 import { isPositionName } from './fields.js';
+import type { EntryBuffers } from './frame.js';
 import type { CompressionType, EntryMetadata } from './metadata.js';
-import type { EntryBuffers } from './restamp.js';
 
 /** The metadata and the compression of a new entry. */
 export interface WriteEntryOptions {
@@ -15,7 +15,7 @@ export interface WriteEntryOptions {
   readonly publishTimeMs: number;
   /** How the payload is compressed. By default, it is not. */
   readonly compression?: CompressionType;
-  /** The codecs for the compression, for example from `defaultCodecs()`. */
+  /** The codecs for the compression and the checksum, for example from `defaultCodecs()`. */
   readonly codecs?: Codecs;
   /**
    * Marks the entry as a copy from this cluster, so that no replicator sends it on. A broker that stores messages in a format of

@@ -75,6 +75,9 @@ export class EntryMetadata {
   readonly present: number;
   /** True if one of the properties is the source position. @internal */
   readonly hasPosition: boolean;
+  /** The low 32 bits of the sequence id, signed. @internal */
+  readonly sequenceLow: number;
+  private readonly timeMs: number;
   private readonly keyStart: number;
   private readonly keyEnd: number;
   private readonly batchCount: number;
@@ -90,6 +93,8 @@ export class EntryMetadata {
     const reader = this.fields();
     let hasPosition = false;
     let present = 0;
+    let sequenceLow = 0;
+    let publishTimeMs = 0;
     let keyStart = -1;
     let keyEnd = -1;
     let batchCount = 0;
@@ -102,6 +107,12 @@ export class EntryMetadata {
       if (expected !== reader.wireType && expected !== 255) checkPacked(reader, bytes);
       if (field < 32) present |= 1 << field;
       switch (field) {
+        case Outer.sequenceId:
+          sequenceLow = reader.low;
+          break;
+        case Outer.publishTime:
+          publishTimeMs = (reader.high >>> 0) * 2 ** 32 + (reader.low >>> 0);
+          break;
         case Outer.properties:
           if (isPositionProperty(bytes, reader.valueStart, reader.valueEnd)) hasPosition = true;
           break;
@@ -128,6 +139,8 @@ export class EntryMetadata {
     }
     this.hasPosition = hasPosition;
     this.present = present;
+    this.sequenceLow = sequenceLow;
+    this.timeMs = publishTimeMs;
     this.keyStart = keyStart;
     this.keyEnd = keyEnd;
     this.batchCount = batchCount;
@@ -190,7 +203,7 @@ export class EntryMetadata {
   }
 
   get publishTimeMs(): number {
-    return Number(this.uint64(Outer.publishTime));
+    return this.timeMs;
   }
 
   /** The message properties as name-value pairs, in stored order. Names can repeat. */

@@ -5,10 +5,11 @@
  */
 import type { Entry } from './entry.js';
 import { Outer, SENT_AGAIN_PROPERTY } from './fields.js';
+import type { EntryBuffers } from './frame.js';
 import { keyValue } from './keyvalue.js';
 import type { EntryMetadata } from './metadata.js';
 import { entryKey, type SourcePosition } from './position.js';
-import { type EntryBuffers, fieldsToRemove, withFields } from './restamp.js';
+import { fieldsToRemove, withFields } from './restamp.js';
 import { WireWriter } from './wire.js';
 
 export interface RepairStamp {

@@ -35,15 +35,14 @@ let templates: (Uint8Array | undefined)[] = [];
 let templateName: string | undefined;
 let templateProperty = SOURCE_POSITION_PROPERTY;
 const digits = new Uint8Array(48);
-const stamp = /* @__PURE__ */ new WireWriter();
 
 /**
- * Encodes the metadata fields that replication adds to an entry, such as `replicated_from`. The next call overwrites the returned
- * buffer. Throws `invalidArgument` or `invalidPosition`.
+ * Appends the metadata fields that replication adds to an entry, such as `replicated_from`, with `position` as the source
+ * position. Throws `invalidArgument` or `invalidPosition`.
  * @internal
  */
-export function stampOf(options: RestampOptions): Uint8Array {
-  const { replicatedFrom, sourcePosition, schemaVersion, bucketHash, isSentAgain, chunkUuid } = options;
+export function writeStamp(stamp: WireWriter, options: RestampOptions, position: SourcePosition | string): void {
+  const { replicatedFrom, schemaVersion, bucketHash, isSentAgain, chunkUuid } = options;
   const property = options.usesMovedPosition ? MOVED_POSITION_PROPERTY : SOURCE_POSITION_PROPERTY;
   if (replicatedFrom !== templateName || property !== templateProperty) {
     if (typeof replicatedFrom !== 'string' || replicatedFrom === '') {
@@ -56,8 +55,7 @@ export function stampOf(options: RestampOptions): Uint8Array {
     templateName = replicatedFrom;
     templateProperty = property;
   }
-  const length = writePosition(digits, sourcePosition);
-  stamp.clear();
+  const length = writePosition(digits, position);
   stamp.raw(templates[length] ?? buildTemplate(replicatedFrom, length));
   stamp.copy(digits, 0, length);
   if (schemaVersion !== undefined) stamp.bytesField(Outer.schemaVersion, schemaVersion);
@@ -67,7 +65,6 @@ export function stampOf(options: RestampOptions): Uint8Array {
   }
   if (isSentAgain === true) stamp.bytesField(Outer.properties, SENT_AGAIN);
   if (chunkUuid !== undefined) stamp.text(Outer.uuid, chunkUuid);
-  return stamp.written();
 }
 
 /**

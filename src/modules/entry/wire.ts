@@ -3,6 +3,7 @@
  * than ten bytes, lengths beyond the end, field number 0, and groups.
  */
 import { IsthmusError, type IsthmusErrorCode } from '../errors.js';
+import { allocate, forbidTransfer } from './memory.js';
 
 export const VARINT = 0;
 export const FIXED64 = 1;
@@ -123,31 +124,6 @@ export function viewOf(bytes: Uint8Array, start: number, end: number): Uint8Arra
   return new Uint8Array(bytes.buffer, bytes.byteOffset + start, end - start);
 }
 
-/** Size in bytes of the shared pool from which small buffers are allocated. Separate allocations are ten times slower. */
-const SLAB_BYTES = 32 * 1024;
-let slab = new ArrayBuffer(SLAB_BYTES);
-let slabUsed = 0;
-
-/** Returns uninitialised memory. Small buffers share one `ArrayBuffer`. */
-export function allocate(length: number): Uint8Array {
-  if (length > SLAB_BYTES / 8) return new Uint8Array(length);
-  if (slabUsed + length > SLAB_BYTES) {
-    slab = new ArrayBuffer(SLAB_BYTES);
-    slabUsed = 0;
-  }
-  const memory = new Uint8Array(slab, slabUsed, length);
-  slabUsed += length;
-  return memory;
-}
-
-/** Copies bytes. Small copies share one `ArrayBuffer`, and large ones are not filled with zeros first. */
-export function copyOf(bytes: Uint8Array): Uint8Array {
-  if (bytes.length > SLAB_BYTES / 8) return new Uint8Array(bytes);
-  const copy = allocate(bytes.length);
-  copy.set(bytes);
-  return copy;
-}
-
 const encoder = new TextEncoder();
 const decoder = new TextDecoder('utf-8', { ignoreBOM: true });
 
@@ -212,51 +188,30 @@ export function copyBytes(target: Uint8Array, at: number, source: Uint8Array, st
   return at + end - start;
 }
 
-/** Up to this length in bytes, copying word by word is faster than a native copy. */
-const WORDS_UP_TO = 320;
-const WORD = 8;
-
-/** Copies many short ranges between two buffers without creating a view for each. */
-export class RunCopier {
-  private readonly from: DataView;
-  private readonly to: DataView;
-
-  constructor(
-    private readonly target: Uint8Array,
-    private readonly source: Uint8Array,
-  ) {
-    this.from = new DataView(source.buffer, source.byteOffset, source.byteLength);
-    this.to = new DataView(target.buffer, target.byteOffset, target.byteLength);
-  }
-
-  /** Copies `source[start..end)` into the target buffer at offset `at`, and returns the next write offset. */
-  copy(at: number, start: number, end: number): number {
-    const isCopied = end - start >= WORD && end - start <= WORDS_UP_TO && this.copyWords(at - start, start, end - WORD);
-    return isCopied ? at + end - start : copyBytes(this.target, at, this.source, start, end);
-  }
-
-  /** Copies the words from `first` to `last`, which may overlap the one before it. Returns false if a word cannot be copied. */
-  private copyWords(shift: number, first: number, last: number): boolean {
-    const { from, to } = this;
-    for (let read = first; ; read += WORD) {
-      if (read > last) read = last;
-      // Node 20 is slow with 64-bit integers. A float keeps the bits from which it was read, unless it is NaN.
-      const word = from.getFloat64(read, true);
-      if (Number.isNaN(word)) return false;
-      to.setFloat64(read + shift, word, true);
-      if (read === last) return true;
-    }
-  }
-}
-
+/** Writes the fields of a message. With `take`, it writes many results one after the other, without copying them again. */
 export class WireWriter {
-  private bytes = allocate(256);
+  private bytes: Uint8Array;
+  /** The buffer of `bytes`, once results may share it. */
+  private buffer: ArrayBuffer | undefined;
+  /** The offset of the present message. Earlier bytes belong to results. */
+  private start = 0;
   private length = 0;
+
+  /** With `leastBytes`, the writer has buffers of at least that size for its results. */
+  constructor(private readonly leastBytes = 0) {
+    this.bytes = leastBytes > 0 ? new Uint8Array(0) : allocate(256);
+  }
 
   private reserve(more: number): void {
     if (this.length + more <= this.bytes.length) return;
-    const grown = new Uint8Array(Math.max(this.bytes.length * 2, this.length + more));
-    grown.set(this.bytes.subarray(0, this.length));
+    const { size } = this;
+    const grown = new Uint8Array(Math.max(this.leastBytes, 2 * size, size + more));
+    if (this.leastBytes > 0 && forbidTransfer !== undefined) {
+      this.buffer = grown.buffer;
+      forbidTransfer(this.buffer);
+    }
+    this.length = copyBytes(grown, 0, this.bytes, this.start, this.length);
+    this.start = 0;
     this.bytes = grown;
   }
 
@@ -304,7 +259,9 @@ export class WireWriter {
   }
 
   raw(source: Uint8Array): void {
-    this.copy(source, 0, source.length);
+    this.reserve(source.length);
+    this.bytes.set(source, this.length);
+    this.length += source.length;
   }
 
   /** Appends `source[start..end)`, which must consist of complete, encoded protobuf fields. */
@@ -325,16 +282,26 @@ export class WireWriter {
 
   /** The number of bytes written so far. */
   get size(): number {
-    return this.length;
+    return this.length - this.start;
   }
 
-  /** Clears the writer, but keeps its buffer for reuse. */
-  clear(): void {
-    this.length = 0;
+  /** Begins a new message, and leaves `gap` bytes for the caller to fill in. */
+  clear(gap = 0): void {
+    this.length = this.start;
+    this.reserve(gap);
+    this.length += gap;
   }
 
   /** The bytes written so far, as a view that is valid only until the next write. */
   written(): Uint8Array {
-    return this.bytes.subarray(0, this.length);
+    return this.bytes.subarray(this.start, this.length);
+  }
+
+  /** The bytes written so far, which no later write changes. */
+  take(): Uint8Array {
+    if (this.buffer === undefined) return this.written().slice();
+    const taken = new Uint8Array(this.buffer, this.start, this.size);
+    this.start = this.length;
+    return taken;
   }
 }

@@ -1,5 +1,5 @@
 /** Finds the remote segment for a message. To do this fast, prepares tables once for each layout. */
-import { BatchMessage, type BatchTable, type Entry } from '../entry/index.js';
+import { type BatchTable, type Entry, Inner } from '../entry/index.js';
 import { IsthmusError, show } from '../errors.js';
 import { type Cell, isFixedPartition, isLegacy, type Segment } from '../layout/index.js';
 import {
@@ -71,7 +71,8 @@ export function messageKeyHash(table: BatchTable, index: number, { segmentHash }
   const hash = table.keyHash(index);
   if (segmentHash === undefined || hash < 0) return hash;
   const key = table.bytes.subarray(table.keyStart[index], table.keyEnd[index]);
-  return withSegmentHash(hash, hashedKey(key, segmentHash, new BatchMessage(table, index)), segmentHash);
+  const partitionKeyB64 = table.flag(index, Inner.partitionKeyB64);
+  return withSegmentHash(hash, hashedKey(key, segmentHash, { partitionKeyB64 }), segmentHash);
 }
 
 /** Precomputed lookup tables that map a message to its remote segment. Valid for one layout of the remote. */

@@ -16,19 +16,35 @@ import {
   type PartitionHash,
 } from '../ring/index.js';
 
-/** The hashes of the messages of a batch. */
-export interface HashedBatch {
+/** The hashes of messages, and room for their division. */
+export interface HashColumns {
   /** For each message, a hash of 32 bits whose high half chooses the segment; -1 without a key. */
   readonly keyHashes: Float64Array;
-  readonly bucketHashes: Uint16Array;
+  readonly bucketHashes: Int32Array;
+  /** The index of each message's group, or -1. */
+  readonly groupOf: Int32Array;
+  /** The indexes of the messages, group after group. */
+  readonly order: Int32Array;
+}
+
+/** The messages of a batch: the first `count` rows of the columns. */
+export interface HashedBatch {
+  readonly count: number;
+  readonly columns: HashColumns;
   /** The hash that chooses the partition of a classic topic; -1 without a key. Absent if the keys are not known. */
   partitionHash?(index: number, hash: PartitionHash): number;
 }
 
-/** Allocates the hashes of so many messages. */
-export function hashColumns(count: number): Pick<HashedBatch, 'keyHashes' | 'bucketHashes'> {
-  const memory = new ArrayBuffer(10 * count);
-  return { keyHashes: new Float64Array(memory, 0, count), bucketHashes: new Uint16Array(memory, 8 * count) };
+/** Allocates the columns for so many messages. */
+export function hashColumns(rows: number): HashColumns {
+  const memory = new ArrayBuffer(20 * rows);
+  const column = (i: number) => new Int32Array(memory, 4 * i * rows, rows);
+  return {
+    keyHashes: new Float64Array(memory, 0, rows),
+    bucketHashes: column(2),
+    groupOf: column(3),
+    order: column(4),
+  };
 }
 
 /** The messages of one part. `indexes` are their places in the batch, ascending. */
@@ -49,10 +65,9 @@ interface Group {
   readonly bucketHash: number;
   hasUnkeyed: boolean;
   size: number;
-  indexes: Int32Array;
+  /** The place in `order` after the last index that has been written. */
+  next: number;
 }
-
-const NO_MESSAGES = new Int32Array(0);
 
 /** Groups messages by remote segment and bucket, in their order. Leaves out those that are `done`, or whose index is not in `only`. */
 export function divide(
@@ -63,10 +78,8 @@ export function divide(
   only?: ReadonlySet<number>,
 ): Portion[] {
   checkRectangles(done);
-  const { keyHashes, bucketHashes } = batch;
-  const count = keyHashes.length;
-  const memory = new Int32Array(2 * count);
-  const groupOf = memory.subarray(0, count);
+  const { count, columns } = batch;
+  const { keyHashes, bucketHashes, groupOf } = columns;
   const { segments, firstCell, scratch: groupOfCell } = routes;
   const isFiltered = only !== undefined || done.length > 0;
   // Key_Shared subscriptions choose the consumer by the same 16 bits as buckets do, so keys with one bucket hash can share a part.
@@ -104,7 +117,7 @@ export function divide(
           bucketHash: own,
           hasUnkeyed: false,
           size: 0,
-          indexes: NO_MESSAGES,
+          next: 0,
         });
         if (groupOfKey === undefined) groupOfCell[cell] = number;
         else groupOfKey.set(key, number);
@@ -117,9 +130,15 @@ export function divide(
   } finally {
     for (const { cell } of groups) groupOfCell[cell] = 0;
   }
-  fillIndexes(groups, groupOf, memory.subarray(count));
+  fillIndexes(groups, batch);
   groups.sort((a, b) => a.cell - b.cell || a.bucketHash - b.bucketHash);
-  return groups.map((group) => portionOf(group.segment, rectangleOf(group, routes, source), group.indexes));
+  return groups.map((group) =>
+    portionOf(
+      group.segment,
+      rectangleOf(group, routes, source),
+      columns.order.subarray(group.next - group.size, group.next),
+    ),
+  );
 }
 
 /**
@@ -128,7 +147,7 @@ export function divide(
  */
 export function shrink(
   portion: Portion,
-  bucketHashes: Uint16Array,
+  bucketHashes: Int32Array,
   take: (portion: Portion) => string | undefined,
 ): void {
   const excess = take(portion);
@@ -149,16 +168,15 @@ function portionOf(segment: Segment, rectangle: Rectangle, indexes: Int32Array):
   return { segment, rectangle, part: rectangle.buckets.end, indexes };
 }
 
-/** `groupOf` has the index of each message's group, or -1. The indexes of all groups are written into `order`. */
-function fillIndexes(groups: readonly Group[], groupOf: Int32Array, order: Int32Array): void {
+function fillIndexes(groups: readonly Group[], { count, columns: { groupOf, order } }: HashedBatch): void {
   let total = 0;
   for (const group of groups) {
-    group.indexes = order.subarray(total, total + group.size);
+    group.next = total;
     total += group.size;
   }
-  for (let i = 0; i < groupOf.length; i++) {
-    const group = (groupOf[i] as number) < 0 ? undefined : groups[groupOf[i] as number];
-    if (group !== undefined) group.indexes[group.indexes.length - group.size--] = i;
+  for (let i = 0; i < count; i++) {
+    const number = groupOf[i] as number;
+    if (number >= 0) order[(groups[number] as Group).next++] = i;
   }
 }
 

@@ -1,14 +1,16 @@
 /** Writes the parts of a divided batch: smaller batches, into which the messages are copied unchanged. */
 import {
   type BatchTable,
+  beginHead,
   type Codecs,
   type CompressionType,
   compressionCode,
   compressPayload,
+  copyOf,
   type Entry,
   type EntryBuffers,
+  endEntry,
   fieldsToRemove,
-  frameEntry,
   Inner,
   isRemoved,
   keyValue,
@@ -17,11 +19,11 @@ import {
   type RestampOptions,
   readKeyValue,
   type SourcePosition,
-  stampOf,
   WireWriter,
+  writeStamp,
 } from '../entry/index.js';
 import { formatResidue, type Residue } from '../fit-checks/internal.js';
-import { Gatherer, kept } from './gather.js';
+import type { Scratch } from './scratch.js';
 
 /** Options for re-batching, which splits a batch into smaller batches (parts). */
 export interface PartOptions {
@@ -69,51 +71,48 @@ export function partitionProperty(residue: Residue): Uint8Array {
 }
 
 export class PartEncoder {
-  private readonly shared = new WireWriter();
-  /** The sequence ids of the original batch. A part uses them if its messages have no sequence ids. */
-  private readonly sourceSequence = new WireWriter();
-  private readonly writer = new WireWriter();
-  private readonly gatherer: Gatherer;
-  private partition: Uint8Array | undefined;
+  /** The metadata fields that all parts get. */
+  private readonly shared: Uint8Array;
   private readonly compression: CompressionType;
+  private partition: Uint8Array | undefined;
 
   constructor(
     private readonly entry: Entry,
     private readonly table: BatchTable,
-    private readonly bucketHashes: Uint16Array,
+    private readonly scratch: Scratch,
     private readonly options: PartOptions,
   ) {
     const { bytes, metadata } = entry;
-    this.gatherer = new Gatherer(table);
-    this.compression = metadata.compression;
     const remove = fieldsToRemove(metadata, options.stamp);
-    const reader = metadata.fields();
-    while (reader.next()) {
+    const shared = new WireWriter();
+    for (const reader = metadata.fields(); reader.next(); ) {
       const { field, tagStart, valueStart, valueEnd } = reader;
-      if (BATCH_FIELDS.has(field) || isRemoved(reader, bytes, remove)) continue;
+      if (BATCH_FIELDS.has(field) || isSequence(field) || isRemoved(reader, bytes, remove)) continue;
       const isOfCopy = field === Outer.properties && metadata.hasPosition;
       if (isOfCopy && readKeyValue(bytes, valueStart, valueEnd, 'malformedEntry')[0] === PARTITION_PROPERTY) continue;
-      const sequence = field === Outer.sequenceId || field === Outer.highestSequenceId;
-      (sequence ? this.sourceSequence : this.shared).copy(bytes, tagStart, valueEnd);
+      shared.copy(bytes, tagStart, valueEnd);
     }
+    this.shared = shared.written();
+    this.compression = metadata.compression;
+    scratch.load(table);
   }
 
   /** Writes the given messages, at least one, as one batch. `partition` is a result of `partitionProperty`. */
   encode(messages: Int32Array, position: SourcePosition, partition?: Uint8Array): EncodedPart {
     this.partition = partition;
-    const { compression } = this;
+    const { compression, scratch } = this;
     const { keepCodec = true, maxEntryBytes } = this.options;
-    const region = this.gatherer.gather(messages);
+    const region = scratch.gather(this.table, messages);
     if (compression === 'none' || !keepCodec) {
-      const plain = this.frame(messages, position, kept(region), undefined);
+      const plain = this.frame(messages, position, copyOf(region), undefined);
       if (compression === 'none' || plain.length <= maxEntryBytes) return plain;
     }
     const compressed = compressPayload(region, compression, this.options.codecs);
     // A codec may return its input.
-    const packed = this.frame(messages, position, kept(compressed), region.length);
+    const packed = this.frame(messages, position, scratch.kept(compressed), region.length);
     if (packed.length <= maxEntryBytes || compressed.length <= region.length) return packed;
     // Compression made the payload larger, and the batch exceeds the remote's size limit, so encode the batch uncompressed.
-    return this.frame(messages, position, kept(region), undefined);
+    return this.frame(messages, position, copyOf(region), undefined);
   }
 
   private frame(
@@ -122,7 +121,8 @@ export class PartEncoder {
     payload: Uint8Array,
     uncompressedSize: number | undefined,
   ): EncodedPart {
-    const { writer, entry, bucketHashes } = this;
+    const { bucketHashes } = this.scratch.hashes;
+    const { stamp, codecs } = this.options;
     let lowestHash = 0xffff;
     let highestHash = 0;
     for (let m = 0; m < messages.length; m++) {
@@ -130,10 +130,11 @@ export class PartEncoder {
       if (hash < lowestHash) lowestHash = hash;
       if (hash > highestHash) highestHash = hash;
     }
-    writer.clear();
-    writer.raw(this.shared.written());
-    this.writeSequence(messages);
-    this.writeKey(messages[0] as number);
+    const hasChecksum = this.entry.checksum !== undefined;
+    const writer = beginHead(hasChecksum);
+    writer.raw(this.shared);
+    this.writeSequence(writer, messages);
+    this.writeKey(writer, messages[0] as number);
     if (uncompressedSize !== undefined) {
       writer.uint32(Outer.compression, compressionCode(this.compression));
       writer.uint32(Outer.uncompressedSize, uncompressedSize);
@@ -142,13 +143,16 @@ export class PartEncoder {
     writer.uint32(Outer.stampMin, lowestHash);
     writer.uint32(Outer.stampMax, highestHash);
     if (this.partition !== undefined) writer.bytesField(Outer.properties, this.partition);
-    writer.raw(stampOf({ ...this.options.stamp, sourcePosition: position }));
-    const buffers = frameEntry(writer.written(), payload, entry.checksum !== undefined);
+    writeStamp(writer, stamp, position);
+    const buffers = endEntry(payload, hasChecksum, codecs);
     return { buffers, length: buffers.head.length + payload.length, lowestHash };
   }
 
-  /** Writes a part's sequence id: the highest among its messages, as in Pulsar. Ids are compared as signed 64-bit integers. */
-  private writeSequence(messages: Int32Array): void {
+  /**
+   * Writes a part's sequence id: the highest among its messages, as in Pulsar. Ids are compared as signed 64-bit integers. If the
+   * messages have none, the part gets those of the original batch.
+   */
+  private writeSequence(writer: WireWriter, messages: Int32Array): void {
     const { sequenceHigh, sequenceLow, hasSequenceId } = this.table;
     let high = 0;
     let low = 0;
@@ -164,19 +168,26 @@ export class PartEncoder {
         found = true;
       }
     }
-    if (!found) {
-      this.writer.raw(this.sourceSequence.written());
+    if (found) {
+      writer.uint64Halves(Outer.sequenceId, high, low);
+      writer.uint64Halves(Outer.highestSequenceId, high, low);
       return;
     }
-    this.writer.uint64Halves(Outer.sequenceId, high, low);
-    this.writer.uint64Halves(Outer.highestSequenceId, high, low);
+    const { bytes, metadata } = this.entry;
+    for (const reader = metadata.fields(); reader.next(); ) {
+      if (isSequence(reader.field)) writer.copy(bytes, reader.tagStart, reader.valueEnd);
+    }
   }
 
-  private writeKey(message: number): void {
+  private writeKey(writer: WireWriter, message: number): void {
     const reader = this.table.fields(message);
     while (reader.next()) {
       const outer = KEY_FIELDS.get(reader.field);
-      if (outer !== undefined) this.writer.retagged(outer, reader, this.table.bytes);
+      if (outer !== undefined) writer.retagged(outer, reader, this.table.bytes);
     }
   }
+}
+
+function isSequence(field: number): boolean {
+  return field === Outer.sequenceId || field === Outer.highestSequenceId;
 }

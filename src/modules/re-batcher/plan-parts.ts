@@ -54,7 +54,7 @@ export function planParts<Message extends MessageHashes>(
     throw new IsthmusError('invalidLayout', `${show(remote.cluster)} has partitions of a classic topic: ${rule}`);
   }
   const hashes = hashesOf(messages);
-  const { bucketHashes } = hashes;
+  const { bucketHashes } = hashes.columns;
   const portions = divide(hashes, sourceOfRange(sourceRange), routes, options.done);
   const parts: PlannedPart<Message>[] = [];
   for (const portion of portions) {
@@ -78,13 +78,15 @@ function hashesOf(messages: readonly MessageHashes[]): HashedBatch {
   if (!Array.isArray(messages)) {
     throw new IsthmusError('invalidArgument', `messages is ${show(messages)}: must be an array`);
   }
-  const { keyHashes, bucketHashes } = hashColumns(messages.length);
-  for (let i = 0; i < keyHashes.length; i++) {
+  const count = messages.length;
+  const columns = hashColumns(count);
+  const { keyHashes, bucketHashes } = columns;
+  for (let i = 0; i < count; i++) {
     const { segmentHash, bucketHash }: Partial<MessageHashes> = messages[i] ?? {};
     keyHashes[i] = segmentHash === undefined ? -1 : checkHash(segmentHash, i, 'segmentHash') * 0x10000;
     bucketHashes[i] = checkHash(bucketHash, i, 'bucketHash');
   }
-  return { keyHashes, bucketHashes };
+  return { count, columns };
 }
 
 function checkHash(hash: unknown, index: number, name: string): number {

@@ -15,13 +15,15 @@ import {
   messagePartitionHash,
   type RemoteLayout,
   type RemoteSegments,
+  type Routes,
   routesOf,
   type SourceSegment,
 } from '../fit-checks/internal.js';
 import { isLegacy, type Segment } from '../layout/index.js';
 import { hashBytes } from '../ring/index.js';
-import { divide, type HashedBatch, hashColumns, type Portion, shrink } from './division.js';
+import { divide, type HashColumns, type HashedBatch, type Portion, shrink } from './division.js';
 import { PartEncoder, type PartOptions, partitionProperty } from './part.js';
+import { type Scratch, withScratch } from './scratch.js';
 
 /** The options of `rebatch`: how parts are written, and which messages are left out. */
 export interface RebatchOptions extends PartOptions {
@@ -63,16 +65,27 @@ export function rebatch(
   remote: RemoteLayout | RemoteSegments,
   options: RebatchOptions,
 ): Part[] {
-  const { maxEntryBytes, done, only } = options;
+  const { maxEntryBytes } = options;
   if (!(Number.isSafeInteger(maxEntryBytes) && maxEntryBytes > 0)) {
     throw new IsthmusError('invalidArgument', `maxEntryBytes is ${show(maxEntryBytes)}: must be a positive integer`);
   }
   const routes = routesOf(remote);
-  const table = openBatch(entry, options.codecs, options.limits);
-  const hashes = hashesOf(table, source);
-  const { bucketHashes } = hashes;
+  return withScratch((scratch) => partsOf(entry, source, routes, options, scratch));
+}
+
+function partsOf(
+  entry: Entry,
+  source: SourceSegment,
+  routes: Routes,
+  options: RebatchOptions,
+  scratch: Scratch,
+): Part[] {
+  const { maxEntryBytes, done, only } = options;
+  const table = openBatch(entry, options.codecs, options.limits, scratch.columnsFor);
+  const hashes = hashesOf(table, source, scratch.hashes);
+  const { bucketHashes } = hashes.columns;
   const portions = divide(hashes, source, routes, done, only);
-  const encoder = new PartEncoder(entry, table, bucketHashes, options);
+  const encoder = new PartEncoder(entry, table, scratch, options);
   const { sourcePosition: whole } = options.stamp;
   const { ledgerId, entryId } = typeof whole === 'string' ? parseSourcePosition(whole) : whole;
   const parts: Part[] = [];
@@ -105,9 +118,9 @@ export function rebatch(
 const ALL_KEYS: Residue = { modulus: 1, remainder: 0 };
 
 /** Hashes the keys of a batch where they lie in its payload. */
-function hashesOf(table: BatchTable, source: SourceSegment): HashedBatch {
+function hashesOf(table: BatchTable, source: SourceSegment, columns: HashColumns): HashedBatch {
   const { count, bytes, keyStart, keyEnd, orderingKeyStart } = table;
-  const { keyHashes, bucketHashes } = hashColumns(count);
+  const { keyHashes, bucketHashes } = columns;
   const hasOwnHash = source.segmentHash !== undefined;
   for (let i = 0; i < count; i++) {
     const start = keyStart[i] as number;
@@ -122,5 +135,5 @@ function hashesOf(table: BatchTable, source: SourceSegment): HashedBatch {
       bucketHashes[i] = table.bucketHash(i, hash);
     }
   }
-  return { keyHashes, bucketHashes, partitionHash: (index, hash) => messagePartitionHash(table, index, hash) };
+  return { count, columns, partitionHash: (index, hash) => messagePartitionHash(table, index, hash) };
 }

@@ -23,7 +23,16 @@ import { type SegmentIdentity, segmentIdentity } from '../../modules/dedup-keys/
 import { hasReached, later, type SourcePosition } from '../../modules/entry/index.js';
 import { messageOf } from '../../modules/errors.js';
 import type { SourceSegment } from '../../modules/fit-checks/index.js';
-import { ABORTED, after, callHost, deferred, sharedAbortController, Timer, timeOfDay } from '../../platform/index.js';
+import {
+  ABORTED,
+  after,
+  callHost,
+  deferred,
+  sharedAbortController,
+  Timer,
+  timeOfDay,
+  withChecksum,
+} from '../../platform/index.js';
 import type { CursorRecord, Random, RemoteTopic, SchemaTranslator } from '../../ports/index.js';
 import { type SearchContext, SegmentSearches } from '../recovery/segment-searches.js';
 import { ConfirmedCursors } from '../recovery/sessions.js';
@@ -196,6 +205,7 @@ export class SegmentDriver {
       supports: remote.supports,
       options: {
         ...options,
+        codecs: withChecksum(options.codecs),
         permitBytes,
         restMs,
         translateSchemas: schemas !== undefined && options.translateSchemas !== false,

@@ -16,6 +16,7 @@ import {
   sharedAbortController,
   systemClock,
   systemRandom,
+  withChecksum,
 } from '../../platform/index.js';
 import type { ExchangeHandler, PeerChannel, SupervisedCluster } from '../../ports/index.js';
 import { DivisionThreads } from '../division/threads.js';
@@ -94,7 +95,7 @@ class RunningSupervisor implements Supervisor {
     this.rates = new Map(clusters.map(({ name }) => [name, new SharedLimit({}, clock)]));
     this.limitRates(options);
     for (const cluster of clusters) cluster.useMemory?.(memory);
-    let codecs: Promise<Codecs> | undefined = options.codecs && Promise.resolve(options.codecs);
+    let codecs: Promise<Codecs> | undefined = options.codecs && Promise.resolve(withChecksum(options.codecs));
     // A test with its own clock must not depend on the timing of threads.
     const usesThreads = options.codecs === undefined && clock === systemClock;
     const remoteNames = options.replicator?.remoteNames;

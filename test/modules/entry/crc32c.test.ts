@@ -1,4 +1,5 @@
 /** Checksums, compared with those of Pulsar. */
+import { crc32c as native } from '@node-rs/crc32';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
@@ -34,6 +35,8 @@ describe('CRC32C', () => {
         const cut = offset + first;
         const whole = crc32c(ONE_MIB, offset, cut + second);
         expect(crc32c(ONE_MIB, cut, cut + second, crc32c(ONE_MIB, offset, cut))).toBe(whole);
+        expect(crc32c(ONE_MIB, cut, cut + second, crc32c(ONE_MIB, offset, cut, 0, native), native)).toBe(whole);
+        expect(crc32c(ONE_MIB.subarray(offset), 0, first + second)).toBe(whole);
         expect(crc32c(Uint8Array.from(ONE_MIB.subarray(offset, cut + second)))).toBe(whole);
       }),
       { numRuns: 300 },

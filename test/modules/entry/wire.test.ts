@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { RunCopier, WireWriter } from '../../../src/modules/entry/index.js';
+import { WireWriter } from '../../../src/modules/entry/index.js';
 import { cases } from '../../support/cases.js';
 
 it('a text field has the bytes of UTF-8, whatever its length and its characters are', () => {
@@ -14,23 +14,5 @@ it('a text field has the bytes of UTF-8, whatever its length and its characters 
       expect(written.written()).toEqual(expected.written());
     }),
     { numRuns: cases(100) },
-  );
-});
-
-it('a copied range has the bytes of its source, also those that read as NaN, and no byte around it changes', () => {
-  // Signalling and quiet NaNs, infinity, -0 and a subnormal number, in little-endian order.
-  const floats = ['010000000000f07f', '010000000000f4ff', '050000000000f87f', '000000000000f07f', '0000000000000080'];
-  const float = fc.constantFrom(...floats, '0100000000000000').map((hex) => Buffer.from(hex, 'hex'));
-  const piece = fc.oneof(float, fc.uint8Array({ minLength: 8, maxLength: 8 }), fc.uint8Array({ maxLength: 200 }));
-  fc.assert(
-    fc.property(fc.array(piece), fc.nat(9), fc.nat(9), (pieces, start, at) => {
-      const range = Buffer.concat(pieces);
-      const between = (before: number, byte: number) =>
-        new Uint8Array(Buffer.concat([Buffer.alloc(before, byte), range, Buffer.alloc(9, byte)]));
-      const target = new Uint8Array(at + range.length + 9).fill(2);
-      expect(new RunCopier(target, between(start, 1)).copy(at, start, start + range.length)).toBe(at + range.length);
-      expect(target).toEqual(between(at, 2));
-    }),
-    { numRuns: cases(300) },
   );
 });

@@ -9,7 +9,7 @@
 
 import { encodeMessage, FIRST_POSITION, parseEntry } from '../../../modules/entry/index.js';
 import { messageOf } from '../../../modules/errors.js';
-import { RETRY, randomId, retry, Sequence } from '../../../platform/index.js';
+import { nativeCrc32c, RETRY, randomId, retry, Sequence } from '../../../platform/index.js';
 import type { Clock } from '../../../ports/index.js';
 import {
   type Closed,
@@ -230,7 +230,11 @@ class LogSession<Verdict> {
     const sequenceId = ++this.sequenceId;
     const outer = { producerName: this.writer, sequenceId, publishTimeMs: clock.now(), partitionKey: key };
     return new Promise((resolve, reject) => {
-      producer.send(sequenceId, 1, encodeMessage(formatValue(value), { outer, stamp: false }));
+      producer.send(
+        sequenceId,
+        1,
+        encodeMessage(formatValue(value), { outer, stamp: false, codecs: { crc32c: nativeCrc32c } }),
+      );
       this.pending.set(sequenceId, { resolve, reject, atMs: clock.now() });
     });
   }

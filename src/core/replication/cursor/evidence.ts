@@ -73,8 +73,7 @@ function payloadChecksum(bytes: Uint8Array, start: number, metadata: Entry['meta
   const end = bytes.length;
   const middle = Math.min(end, start + SAMPLE_BYTES);
   const sample = crc32c(bytes, Math.max(middle, end - SAMPLE_BYTES), end, crc32c(bytes, start, middle));
-  const sequence = Number(BigInt.asIntN(32, metadata.sequenceId));
-  return mix(mix(mix(sample, end - start), metadata.publishTimeMs | 0), sequence) >>> 0;
+  return mix(mix(mix(sample, end - start), metadata.publishTimeMs | 0), metadata.sequenceLow) >>> 0;
 }
 
 function mix(hash: number, value: number): number {

@@ -64,7 +64,7 @@ export function readCopy(
     const { ledgerId, entryId, part } = source;
     const { chunk, publishTimeMs, stamp } = entry.metadata;
     const fingerprint =
-      decoding && (part === undefined ? fingerprintOf(entry) : messageFingerprints(entry, decoding)[0]);
+      decoding && (part === undefined ? fingerprintOf(entry, decoding) : messageFingerprints(entry, decoding)[0]);
     const known = fingerprint === undefined ? {} : { fingerprint };
     const copy = { position: { ledgerId, entryId }, at: stored.position, publishTimeMs, ...known };
     if (chunk !== undefined) {
@@ -97,7 +97,7 @@ export function isCopyOf(copy: FoundCopy, { position, bytes }: StoredEntry, deco
 
 function hasContentOf({ publishTimeMs, fingerprint, rectangle }: FoundCopy, entry: Entry, decoding: Decoding): boolean {
   if (publishTimeMs !== entry.metadata.publishTimeMs || fingerprint === undefined) return false;
-  return (rectangle ? messageFingerprints(entry, decoding) : [fingerprintOf(entry)]).includes(fingerprint);
+  return (rectangle ? messageFingerprints(entry, decoding) : [fingerprintOf(entry, decoding)]).includes(fingerprint);
 }
 
 /** Filters the copies found in a sealed remote segment: drops the chunks of incomplete messages. */
@@ -224,7 +224,7 @@ export class KnownCopies {
     return this.copies.get(entryKey(position))?.filter(({ fingerprint, rectangle, ...copy }) => {
       if (copy.publishTimeMs !== publishTimeMs) return false;
       if (fingerprint === undefined || content === undefined) return true;
-      if (rectangle === undefined) return fingerprint === fingerprintOf(content.entry);
+      if (rectangle === undefined) return fingerprint === fingerprintOf(content.entry, content.decoding);
       messages ??= messageFingerprints(content.entry, content.decoding);
       return messages.includes(fingerprint);
     });

@@ -1,0 +1,8 @@
+/** Transfers the buffer of these bytes, as a host does that gives them to a thread. Node 20 copies a pool, and later versions refuse it. */
+export function tryTransfer({ buffer }: Uint8Array): void {
+  try {
+    structuredClone(buffer, { transfer: [buffer as ArrayBuffer] });
+  } catch (error) {
+    if ((error as Error).name !== 'DataCloneError') throw error;
+  }
+}
