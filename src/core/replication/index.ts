@@ -36,7 +36,7 @@ export * from './cursor/sharing.js';
 export * from './cursor/step-backs.js';
 export * from './lanes/failures.js';
 export { Fifo } from './lanes/fifo.js';
-export { type Plan, type PlanInput, type PlannedSend, planSends } from './planning/plan-sends.js';
+export { type Plan, type PlanInput, type PlannedSend, planSends, slowPathCost } from './planning/plan-sends.js';
 export type { PreparedPlans } from './planning/prepared-plans.js';
 export * from './rate-limit.js';
 export type { Decoding } from './recovery/fingerprint.js';

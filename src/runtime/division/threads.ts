@@ -1,13 +1,15 @@
 /** Divides batches on other threads, with the default codecs. A thread starts when all others are busy, and ends when it is unused. */
 import { availableParallelism } from 'node:os';
 import { pathToFileURL } from 'node:url';
-import type { Worker } from 'node:worker_threads';
-import type { Plan, PlanInput } from '../../core/replication/index.js';
+import { markAsUntransferable, type Worker } from 'node:worker_threads';
+import { type Plan, type PlanInput, slowPathCost } from '../../core/replication/index.js';
 import { resolveModule, startWorker } from '../../platform/index.js';
 import { type JobResult, jobOf } from './jobs.js';
 
 /** Less work than this is done sooner than it is handed over. */
 const LEAST_BYTES = 32 * 1024;
+/** Handing a batch over copies it twice. Without compression, that saves the main thread time only from about so many messages. */
+const LEAST_MESSAGES = 500;
 /** A job has about this size, so that the batches of one segment spread over the threads. */
 const JOB_BYTES = 1024 * 1024;
 /** The one thread that sends the parts cannot keep more busy. */
@@ -40,14 +42,20 @@ export class DivisionThreads {
     }
   }
 
-  /** Calls `onPlan` for the batches of one permit. Never rejects. Returns undefined if the caller should divide them itself. */
+  /**
+   * Calls `onPlan` for those batches of one permit for which a thread helps; the caller divides the others itself. Never rejects.
+   * Returns undefined if it takes none.
+   */
   plan(
-    inputs: readonly PlanInput[],
-    bytes: number,
+    batches: readonly PlanInput[],
+    permitBytes: number,
     onPlan: (input: PlanInput, plan: Plan) => void,
   ): Promise<unknown> | undefined {
     // A function cannot be sent to a thread.
-    if (this.isClosed || bytes < LEAST_BYTES || inputs[0]?.source.segmentHash !== undefined) return undefined;
+    if (this.isClosed || permitBytes < LEAST_BYTES || batches[0]?.source.segmentHash !== undefined) return undefined;
+    const inputs = batches.filter(isWorthHandingOver);
+    const bytes = inputs.reduce((sum, { entry, options }) => sum + slowPathCost(entry, options), 0);
+    if (bytes < LEAST_BYTES) return undefined;
     const size = Math.ceil(inputs.length / Math.ceil(bytes / JOB_BYTES));
     const jobs = Array.from({ length: Math.ceil(inputs.length / size) }, async (_, i) => {
       const own = inputs.slice(i * size, (i + 1) * size) as [PlanInput, ...PlanInput[]];
@@ -74,7 +82,9 @@ export class DivisionThreads {
     const worker = startWorker(this.file);
     const unused = setTimeout(() => thread.waiting.length === 0 && this.end(thread), UNUSED_MS);
     const thread: Thread = { worker, waiting: [], unused };
-    worker.on('message', ({ plans }: JobResult) => {
+    worker.on('message', ({ bytes, plans }: JobResult) => {
+      // All parts share this buffer, and the remote's port gets them.
+      markAsUntransferable(bytes.buffer);
       if (this.threads.has(thread)) unused.refresh();
       thread.waiting.shift()?.(plans);
     });
@@ -98,4 +108,8 @@ export class DivisionThreads {
     for (const resolve of thread.waiting.splice(0)) resolve([]);
     void thread.worker.terminate();
   }
+}
+
+function isWorthHandingOver({ entry: { metadata } }: PlanInput): boolean {
+  return metadata.compression !== 'none' || (metadata.numMessagesInBatch ?? 0) >= LEAST_MESSAGES;
 }
