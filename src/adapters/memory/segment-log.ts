@@ -6,7 +6,7 @@
 import { type Evidence, entryChecksum } from '../../core/replication/index.js';
 import { SegmentProgress } from '../../core/subscriptions/index.js';
 import { DedupWindow } from '../../modules/dedup-keys/index.js';
-import { type EntryBuffers, encodeMessage, joinBuffers, type SourcePosition } from '../../modules/entry/index.js';
+import { allocate, type EntryBuffers, encodeMessage, type SourcePosition } from '../../modules/entry/index.js';
 import { getOrCreate, Notifier } from '../../platform/index.js';
 import type { DeliveredEntry, StoredEntry } from '../../ports/index.js';
 
@@ -63,13 +63,17 @@ export class SegmentLog {
   }
 
   /** Stores an entry, and copies its bytes. Throws if a test has called `failNextWrite` before. */
-  append(buffers: EntryBuffers): SourcePosition {
+  append({ head, payload }: EntryBuffers): SourcePosition {
     if (this.nextWriteFails) {
       this.nextWriteFails = false;
       throw new Error(`segment ${this.ledgerId}: the write failed, as a test asked for`);
     }
     const position = { ledgerId: this.ledgerId, entryId: BigInt(this.end) };
-    this.entries.push({ position, bytes: joinBuffers(buffers) });
+    // An `ArrayBuffer` for each small entry would take a fifth of the time of a whole replicator.
+    const bytes = allocate(head.length + payload.length);
+    bytes.set(head);
+    bytes.set(payload, head.length);
+    this.entries.push({ position, bytes });
     this.changed.wake();
     return position;
   }

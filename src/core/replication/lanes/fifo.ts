@@ -23,8 +23,10 @@ export class Fifo<T> {
 
   shift(): T | undefined {
     if (this.leaving.length === 0) {
+      // The empty array is used again, because a queue that runs empty after each item would allocate one each time.
+      const empty = this.leaving;
       this.leaving = this.arrived.reverse();
-      this.arrived = [];
+      this.arrived = empty;
     }
     return this.leaving.pop();
   }

@@ -29,6 +29,7 @@ import { SchemaTrust } from './schema-trust.js';
 type Step = 'done' | SegmentWait;
 
 const FOR_RESULTS: SegmentWait = { for: 'results' };
+const UNTRANSLATED = { type: 'translated', version: undefined } as const;
 
 /** One permit covers at most this number of batches, among at most `span` entries. This limits the time of one step. */
 const PERMIT = { batches: 64, span: 256 };
@@ -200,13 +201,15 @@ export class Planner {
       const limit = plan.reason === 'tooLarge' ? this.state.limit.entryLimitName : undefined;
       return this.hold(record, plan.reason, limit === undefined ? plan.message : `${plan.message} (${limit})`);
     }
-    const lanes: Lane[] = [];
+    // An array that grows reserves room for 17 items, and most entries have one.
+    const lanes = new Array<Lane>(plan.sends.length);
+    let planned = 0;
     for (const { segmentId } of plan.sends) {
       const found = this.laneOf(segmentId, remote);
       // Opening a batch can reveal keys outside the source segment's hash range, which need additional lanes. The batch waits
       // until those lanes are ready.
       if ('for' in found) return found;
-      lanes.push(found);
+      lanes[planned++] = found;
     }
     const { range } = this.state.start.source;
     this.hasStrayKeys ||= lanes.some((lane) => !overlaps(lane.range, range));
@@ -383,9 +386,8 @@ export class Planner {
     | { readonly type: 'translated'; readonly version: Uint8Array | undefined }
     | { readonly type: 'incompatible'; readonly reason: string }
     | { readonly type: 'wait'; readonly wait: SegmentWait } {
-    const bytes = entry.metadata.schemaVersion;
-    if (bytes === undefined || this.state.options.translateSchemas !== true)
-      return { type: 'translated', version: undefined };
+    const bytes = this.state.options.translateSchemas === true ? entry.metadata.schemaVersion : undefined;
+    if (bytes === undefined) return UNTRANSLATED;
     const version = hex(bytes);
     let known = this.schemas.get(version);
     const isTranslated = known !== 'asked' && known?.type === 'translated';
@@ -417,6 +419,11 @@ function parsed(record: EntryRecord): Entry | undefined {
   }
 }
 
+const HEX = Array.from({ length: 256 }, (_, byte) => byte.toString(16).padStart(2, '0'));
+
+/** This runs for each entry with a schema. */
 function hex(bytes: Uint8Array): string {
-  return Array.from(bytes, (byte) => byte.toString(16).padStart(2, '0')).join('');
+  let text = '';
+  for (let i = 0; i < bytes.length; i++) text += HEX[bytes[i] as number];
+  return text;
 }
