@@ -12,6 +12,19 @@ export interface Candidate {
   run(iterations: number): number | undefined | Promise<number>;
 }
 
+/** Measures the CPU time of this process, with the threads of its garbage collector. `repeat` has the loop, so that it is compiled alone. */
+export function byCpuTime(name: string, repeat: (iterations: number) => void): Candidate {
+  return {
+    name,
+    run(iterations) {
+      const before = process.cpuUsage();
+      repeat(iterations);
+      const { user, system } = process.cpuUsage(before);
+      return ((user + system) * 1_000) / iterations;
+    },
+  };
+}
+
 export interface Timing {
   readonly name: string;
   readonly medianNs: number;

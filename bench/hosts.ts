@@ -8,6 +8,7 @@ import pg from 'pg';
 import { openDatabase } from '../examples/proxy/database.js';
 import { ShardedTable } from '../examples/proxy/table.js';
 import { findPostgres, NOT_INSTALLED, startPostgres } from '../scripts/postgres/server.js';
+import { uuidOf } from './entries.js';
 import { median, type Row, rowOf } from './harness.js';
 import type { Host, HostTopic } from './hosts/host.js';
 import { memoryLog } from './hosts/memory-log.js';
@@ -49,10 +50,10 @@ async function cpuNs(work: () => Promise<unknown>): Promise<number> {
 /** A host whose rounds take only milliseconds needs `repeats` times as many for a steady result. */
 async function copyRows(host: Host, batch: number, repeats = 1): Promise<Row[]> {
   const from = await host.createTopic(FROM);
-  const keys = Array.from({ length: 997 }, () => randomBytes(12));
+  const keys = Array.from({ length: 997 }, (_, i) => uuidOf(i));
   for (let first = 0; first < FROM * RECORDS; first += batch) {
     const records = Array.from({ length: batch }, (_, i) => {
-      return { key: keys[(first + i) % keys.length] as Buffer, value: randomBytes(100), timeMs: Date.now() };
+      return { key: keys[(first + i) % keys.length] as string, value: randomBytes(100), timeMs: Date.now() };
     });
     await from.append(Math.floor(first / RECORDS), records);
   }

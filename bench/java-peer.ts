@@ -3,7 +3,7 @@
  * from standard input. These benchmarks are skipped if Java 21 or Maven is missing.
  */
 import { type ChildProcessWithoutNullStreams, execFileSync, spawn } from 'node:child_process';
-import { existsSync } from 'node:fs';
+import { statSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
@@ -16,7 +16,10 @@ export async function startPeer(): Promise<JavaPeer | string> {
   const java = findJava();
   if (java === undefined) return `Java ${MIN_JAVA} or newer was not found (JAVA_HOME, the path, the usual folders)`;
   const target = join(folder, 'target');
-  if (!existsSync(join(target, 'classes', 'isthmus', 'bench', 'Peer.class'))) {
+  const changedMs = (...path: string[]) => statSync(join(...path), { throwIfNoEntry: false })?.mtimeMs ?? 0;
+  if (
+    changedMs(target, 'classes/isthmus/bench/Peer.class') < changedMs(folder, 'src/main/java/isthmus/bench/Peer.java')
+  ) {
     try {
       const env = { ...process.env, JAVA_HOME: java.home };
       execFileSync('mvn', ['-q', '-B', '-f', join(folder, 'pom.xml'), 'package'], { env, stdio: 'pipe' });

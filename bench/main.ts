@@ -8,6 +8,7 @@ import { configurationRows } from './configuration.js';
 import { convergenceRows } from './convergence.js';
 import { dedupRows } from './dedup.js';
 import { printRows, type Row } from './harness.js';
+import { hashRows } from './hash.js';
 import { hostRows } from './hosts.js';
 import { startPeer } from './java-peer.js';
 import { kafkaRows } from './kafka.js';
@@ -28,6 +29,7 @@ const only = process.argv[process.argv.indexOf('--only') + 1];
 const suites = {
   verbatim: verbatimRows,
   rebatch: rebatchRows,
+  hash: hashRows,
   layout: layoutRows,
   convergence: convergenceRows,
   dedup: dedupRows,

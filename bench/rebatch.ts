@@ -1,92 +1,89 @@
-/**
- * Measures, for each codec, how long it takes to open a batch of 1,000 messages of 128 bytes and to divide it into 8 smaller
- * batches.
- */
+/** Measures the CPU time to parse a batch, to verify its checksum and to divide it, for several shapes of batches and each codec. */
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { createLayout, defaultCodecs, hashKey } from 'isthmus';
-import { parseEntry, type RemoteLayout, readBatch, rebatch } from 'isthmus/core';
+import { type Codecs, createLayout, defaultCodecs } from 'isthmus';
+import { parseEntry, rebatch } from 'isthmus/re-batcher';
 import { batchEntry } from './entries.js';
-import { measure, type Row, rowOf } from './harness.js';
+import { byCpuTime, type Candidate, measure, type Row, rowOf } from './harness.js';
 import type { JavaPeer } from './java-peer.js';
 
-const CODECS = ['none', 'lz4', 'snappy', 'zstd', 'zlib'] as const;
-const BUCKETS = 8;
+interface Load {
+  readonly messages: number;
+  readonly bytes: number;
+  readonly parts: number;
+  readonly compression?: 'lz4' | 'snappy' | 'zstd' | 'zlib';
+  readonly variant?: 'UUIDs and properties' | 'checksums in JavaScript';
+}
 
-const layout = createLayout({ segments: 1, buckets: BUCKETS, nowMs: 0 });
-const remote: RemoteLayout = { cluster: 'b', epoch: 0, active: layout.active };
+const USUAL: Load = { messages: 1_000, bytes: 128, parts: 8 };
+/** The loads without a codec come first, because Java is slower once it has seen several codecs. */
+const LOADS: readonly Load[] = [
+  USUAL,
+  { messages: 1_000, bytes: 100, parts: 8, variant: 'UUIDs and properties' },
+  { messages: 10, bytes: 100, parts: 2 },
+  { messages: 100, bytes: 1_000, parts: 8 },
+  { messages: 10, bytes: 10_000, parts: 2 },
+  ...(['lz4', 'snappy', 'zstd', 'zlib'] as const).map((compression) => ({ ...USUAL, compression })),
+  { ...USUAL, variant: 'checksums in JavaScript' },
+];
+
 const source = { segmentId: 0, range: { start: 0, end: 0xffff }, legacy: false };
+const stamp = { replicatedFrom: 'a', sourcePosition: { ledgerId: 1007n, entryId: 6n } };
 
 export async function rebatchRows(peer: JavaPeer | undefined): Promise<Row[]> {
   const codecs = await defaultCodecs();
   const folder = mkdtempSync(join(tmpdir(), 'isthmus-bench-'));
+  const file = join(folder, 'batch.bin');
   const rows: Row[] = [];
   try {
-    for (const compression of CODECS) {
-      const bytes = batchEntry(1000, 128, compression, codecs);
-      const file = join(folder, `${compression}.bin`);
-      writeFileSync(file, bytes);
-      const entry = parseEntry(bytes);
-      const options = {
-        codecs,
-        stamp: { replicatedFrom: 'a', sourcePosition: { ledgerId: 1007n, entryId: 6n } },
-        maxEntryBytes: 5 * 1024 * 1024,
-      };
-      if (rebatch(entry, source, remote, options).length !== BUCKETS)
-        throw new Error('the batch does not have messages for all buckets');
-      const plain = readBatch(parseEntry(batchEntry(1000, 128, 'none', codecs)), {});
-      const keys = plain.map(({ partitionKeyBytes }) => partitionKeyBytes ?? new Uint8Array(0));
-      const region = parseEntry(batchEntry(1000, 128, 'none', codecs)).payload.slice();
-      const copy = new Uint8Array(region.length);
-      const codec = compression === 'none' ? undefined : codecs[compression];
-      const [own, floor, hashing, java] = await measure([
-        {
-          name: 'isthmus',
-          run(n) {
-            for (let i = 0; i < n; i++) rebatch(entry, source, remote, options);
-            return undefined;
-          },
-        },
-        {
-          name: 'floor',
-          run(n) {
-            for (let i = 0; i < n; i++) {
-              if (codec === undefined) copy.set(region);
-              else {
-                // Baseline for re-batching, with only the unavoidable work: decompress the batch once, and compress each part.
-                const opened = codec.decompress(entry.payload, region.length, region.length);
-                const piece = Math.ceil(opened.length / BUCKETS);
-                for (let at = 0; at < opened.length; at += piece) codec.compress(opened.subarray(at, at + piece));
-              }
-            }
-            return undefined;
-          },
-        },
-        {
-          name: 'hashing',
-          run(n) {
-            for (let i = 0; i < n; i++) for (const key of keys) hashKey(key);
-            return undefined;
-          },
-        },
-        ...(peer === undefined
-          ? []
-          : [{ name: 'java', run: (n: number) => peer.nsPerOp(`rebatch\t${file}\t${BUCKETS}\t${n}`) }]),
+    for (const load of LOADS) {
+      const { messages, bytes, parts, compression = 'none', variant } = load;
+      const batch = batchEntry(messages, bytes, compression, codecs, variant === 'UUIDs and properties');
+      writeFileSync(file, batch);
+      const [own, ...others] = await measure([
+        dividing(batch, parts, variant === 'checksums in JavaScript' ? {} : codecs),
+        leastWork(batch, load, codecs),
+        ...(peer
+          ? [{ name: 'Pulsar in Java', run: (n: number) => peer.nsPerOp(`rebatch\t${file}\t${parts}\t${n}`) }]
+          : []),
       ]);
-      if (own === undefined || floor === undefined || hashing === undefined) throw new Error('nothing was measured');
-      const name = `re-batch, ${compression}`;
-      rows.push(
-        codec === undefined
-          ? rowOf(name, '3 memcpy and the key hashes', own.medianNs, 3 * floor.medianNs + hashing.medianNs)
-          : rowOf(name, `${codec.provider} alone, ${BUCKETS} pieces`, own.medianNs, floor.medianNs),
-      );
-      if (java !== undefined) {
-        rows.push(rowOf(name, 'Pulsar in Java', own.medianNs, java.medianNs));
-      }
+      if (own === undefined) throw new Error('nothing was measured');
+      const name = `re-batch ${messages} x ${bytes} B, ${variant ?? compression}`;
+      rows.push(...others.map((other) => rowOf(name, other.name, own.medianNs, other.medianNs)));
     }
     return rows;
   } finally {
     rmSync(folder, { recursive: true });
   }
+}
+
+function dividing(batch: Uint8Array, parts: number, codecs: Codecs): Candidate {
+  const remote = { cluster: 'b', active: createLayout({ segments: 1, buckets: parts, nowMs: 0 }).active };
+  const options = { codecs, stamp, maxEntryBytes: 5 * 1024 * 1024 };
+  return byCpuTime('isthmus', (n) => {
+    for (let i = 0; i < n; i++) {
+      const { length } = rebatch(parseEntry(batch), source, remote, options);
+      if (length !== parts) throw new Error(`the batch has messages for ${length} of ${parts} buckets`);
+    }
+  });
+}
+
+/** The work that no re-batcher on Node can avoid: the codec, or else two checksums and a copy into new memory. */
+function leastWork(batch: Uint8Array, { compression, parts }: Load, codecs: Codecs): Candidate {
+  const { payload, metadata } = parseEntry(batch);
+  const codec = compression && codecs[compression];
+  const size = metadata.uncompressedSize ?? payload.length;
+  const piece = Math.ceil(size / parts);
+  return byCpuTime(codec ? `${codec.provider} alone` : 'two checksums and a copy', (n) => {
+    for (let i = 0; i < n; i++) {
+      if (codec === undefined) codecs.crc32c?.(payload, 0);
+      const opened = codec?.decompress(payload, size, size) ?? payload;
+      for (let at = 0; at < size; at += piece) {
+        const part = opened.subarray(at, at + piece);
+        if (codec === undefined) codecs.crc32c?.(new Uint8Array(part), 0);
+        else codec.compress(part);
+      }
+    }
+  });
 }

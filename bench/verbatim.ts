@@ -8,13 +8,13 @@ import { join } from 'node:path';
 import { createLayout } from 'isthmus';
 import { choosePath, parseEntry, type RemoteLayout, restamp } from 'isthmus/core';
 import { singleEntry } from './entries.js';
-import { measure, type Row, rowOf } from './harness.js';
+import { byCpuTime, measure, type Row, rowOf } from './harness.js';
 import type { JavaPeer } from './java-peer.js';
 import { protobufForward } from './protobuf-peer.js';
 
 const SIZES = [
-  { name: '1 KiB', bytes: 1024 },
-  { name: '64 KiB', bytes: 64 * 1024 },
+  { name: '100 B', bytes: 100 },
+  { name: '100 kB', bytes: 100_000 },
   { name: '1 MiB', bytes: 1024 * 1024 },
 ];
 
@@ -43,14 +43,10 @@ export async function verbatimRows(peer: JavaPeer | undefined): Promise<Row[]> {
       const file = join(folder, `${bytes}.bin`);
       writeFileSync(file, entry);
       const [isthmus, protobuf, java] = await measure([
-        { name: 'isthmus', run: (n) => forward(entry, n) },
-        {
-          name: 'protobuf-es',
-          run(n) {
-            for (let i = 0; i < n; i++) sink += protobufForward(entry, i);
-            return undefined;
-          },
-        },
+        byCpuTime('isthmus', (n) => forward(entry, n)),
+        byCpuTime('protobuf-es', (n) => {
+          for (let i = 0; i < n; i++) sink += protobufForward(entry, i);
+        }),
         ...(peer === undefined ? [] : [{ name: 'java', run: (n: number) => peer.nsPerOp(`restamp\t${file}\t${n}`) }]),
       ]);
       if (isthmus === undefined || protobuf === undefined) throw new Error('nothing was measured');
@@ -64,7 +60,7 @@ export async function verbatimRows(peer: JavaPeer | undefined): Promise<Row[]> {
       sizes.map((entry, i) => ({ name: SIZES[i]?.name ?? '', run: (n: number) => forward(entry, n) })),
     );
     if (small !== undefined && large !== undefined) {
-      rows.push(rowOf('verbatim, 1 MiB', 'verbatim, 1 KiB', large.medianNs, small.medianNs));
+      rows.push(rowOf('verbatim, 1 MiB', 'verbatim, 100 B', large.medianNs, small.medianNs));
     }
     return rows;
   } finally {

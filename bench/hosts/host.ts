@@ -1,7 +1,7 @@
 /** A host with fixed partitions and a record format of its own, as each way of copying sees it. */
 
 export interface HostRecord {
-  readonly key: Buffer;
+  readonly key: string;
   readonly value: Buffer;
   readonly timeMs: number;
   /** Each record that was read has this member, because adding it later is slow. Spans set it to the position. */

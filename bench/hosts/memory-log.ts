@@ -1,4 +1,4 @@
-/** A log in memory, whose batches are buffers with a checksum. It has no input or output, so it is the hardest comparison. */
+/** A log in memory, whose batches are buffers with a checksum. It has no input or output, so it is the hardest comparison. Keys are ASCII. */
 import { crc32 } from 'node:zlib';
 import type { Host, HostRecord } from './host.js';
 
@@ -33,7 +33,7 @@ function encode(records: readonly HostRecord[]): Buffer {
   let at = 4;
   for (const { key, value, timeMs } of records) {
     at = batch.writeDoubleBE(timeMs, batch.writeUInt32BE(value.length, batch.writeUInt16BE(key.length, at)));
-    batch.set(key, at);
+    batch.write(key, at, 'latin1');
     batch.set(value, at + key.length);
     at += key.length + value.length;
   }
@@ -48,7 +48,7 @@ function decode(batch: Buffer): HostRecord[] {
     const keyEnd = at + HEAD_BYTES + batch.readUInt16BE(at);
     const end = keyEnd + batch.readUInt32BE(at + 2);
     records.push({
-      key: batch.subarray(at + HEAD_BYTES, keyEnd),
+      key: batch.toString('latin1', at + HEAD_BYTES, keyEnd),
       value: batch.subarray(keyEnd, end),
       timeMs: batch.readDoubleBE(at + 6),
       offset: 0,

@@ -13,12 +13,12 @@ export function postgresTable(pool: pg.Pool): Host {
     async createTopic(partitions) {
       const table = `topic_${topics++}`;
       await pool.query(`
-        CREATE TABLE ${table} (part int, batch int, number int, key bytea, value bytea, time float8, PRIMARY KEY (part, batch, number));
+        CREATE TABLE ${table} (part int, batch int, number int, key text, value bytea, time float8, PRIMARY KEY (part, batch, number));
         CREATE TABLE ${table}_state (part int, name text, state text, PRIMARY KEY (part, name))`);
       // This process is the only writer, so it can number the batches.
       const next = Array<number>(partitions).fill(0);
       const insert = `INSERT INTO ${table} SELECT $1, $2, number, key, value, time
-        FROM unnest($3::bytea[], $4::bytea[], $5::float8[]) WITH ORDINALITY AS given (key, value, time, number)`;
+        FROM unnest($3::text[], $4::bytea[], $5::float8[]) WITH ORDINALITY AS given (key, value, time, number)`;
       const valuesOf = (partition: number, records: readonly HostRecord[]) => {
         const batch = next[partition] ?? 0;
         if (records.length > 0) next[partition] = batch + 1;

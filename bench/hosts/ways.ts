@@ -3,7 +3,6 @@
 import { once } from 'node:events';
 import { setTimeout as wait } from 'node:timers/promises';
 import {
-  byKeyBytes,
   type CopyStore,
   createExchangeHandler,
   createLayout,
@@ -157,7 +156,7 @@ function entrySource(topic: HostTopic, batches: number, theirPartitions: number)
   return {
     cluster: 'east',
     layouts: layoutsOf(topic),
-    segmentHash: byKeyBytes((key) => hashKey(key) % theirPartitions),
+    segmentHash: (key) => hashKey(key) % theirPartitions,
     lastPosition: async (partition) => at(partition, batches - 1),
     acknowledged: async (partition) => at(partition, acknowledged.get(partition)),
     acknowledge: async (partition, { entryId }) => void acknowledged.set(partition, Number(entryId)),
@@ -198,14 +197,14 @@ function copyStore(topic: HostTopic): CopyStore {
 
 function toEntry(records: readonly HostRecord[]): Uint8Array {
   const messages = records.map(({ key, value, timeMs }) => {
-    return { partitionKey: key.toString('base64'), partitionKeyB64: true, payload: value, eventTimeMs: timeMs };
+    return { partitionKey: key, payload: value, eventTimeMs: timeMs };
   });
   return joinBuffers(writeEntry(messages, { producerName: 'host', publishTimeMs: 1 }));
 }
 
 function toRecords(entry: Uint8Array): HostRecord[] {
   return readEntry(entry, {}).map(({ partitionKey = '', payload, eventTimeMs = 0 }) => ({
-    key: Buffer.from(partitionKey, 'base64'),
+    key: partitionKey,
     value: Buffer.from(payload.buffer, payload.byteOffset, payload.length),
     timeMs: eventTimeMs,
   }));

@@ -1,6 +1,6 @@
 /** Writes backlogs. Both replicators get the same entries. All messages have one size and one key, so that no batch is divided. */
 import { randomBytes } from 'node:crypto';
-import { defaultCodecs, writeEntry } from 'isthmus';
+import { writeEntry } from 'isthmus';
 import type { PulsarClient } from 'isthmus/adapters/pulsar';
 import { deferred } from '../../src/platform/index.js';
 
@@ -8,8 +8,6 @@ export const MESSAGE_BYTES = 1_024;
 
 /** Resolves when `entries` entries of `batch` messages each are stored. `topic` begins with `segment://` or `persistent://`. */
 export async function writeBacklog(client: PulsarClient, topic: string, entries: number, batch: number): Promise<void> {
-  // This also switches to native checksums, which are faster.
-  await defaultCodecs();
   const ended = deferred<'stored' | object>();
   let stored = 0;
   const opened = await client.openProducer(

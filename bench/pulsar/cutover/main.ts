@@ -1,7 +1,6 @@
 /** `npm run bench:cutover`. docs/internals/performance.md explains the options. */
 import { existsSync } from 'node:fs';
 import { parseArgs } from 'node:util';
-import { defaultCodecs } from 'isthmus';
 import { installProgram } from '../../../scripts/real-brokers/replicator.js';
 import { count } from '../options.js';
 import type { Closers } from '../testbed.js';
@@ -46,7 +45,5 @@ async function close(): Promise<void> {
 
 for (const signal of ['SIGINT', 'SIGTERM'] as const)
   process.on(signal, () => void close().finally(() => process.exit(130)));
-// This switches to native checksums.
-await defaultCodecs();
 const verification = values['verify-classic'] ? measureClassicVerify : values.verify ? measureVerify : undefined;
 await (verification?.(closers) ?? measureStops(options, closers)).finally(close);
