@@ -7,6 +7,7 @@ import type { SimulateOptions } from 'isthmus/simulator';
 import { ADAPTER_MUTANTS } from './adapter-mutants.js';
 import { AUDIT_MUTANTS } from './audit-mutants.js';
 import { BYSTANDER_MUTANTS } from './bystander-mutants.js';
+import { ENDING_MUTANTS } from './ending-mutants.js';
 import { FORWARDING_MUTANTS } from './forwarding-mutants.js';
 import { HEALTH_MUTANTS } from './health-mutants.js';
 import { SIMULATED_LOSS_MUTANTS, TESTED_LOSS_MUTANTS } from './loss-mutants.js';
@@ -863,6 +864,7 @@ export const ALL_MUTANTS = [
   ...TESTED_LOSS_MUTANTS,
   ...TESTED_RESTORE_MUTANTS,
   ...MENDED_MUTANTS,
+  ...ENDING_MUTANTS,
   ...FORWARDING_MUTANTS,
   ...BYSTANDER_MUTANTS,
   ...SWEEP_MUTANTS,
