@@ -158,11 +158,19 @@ export const STANDBY_MUTANTS: readonly TestedMutant[] = [
   },
   {
     what: 'standby world: a mirror follows a subscription that has returned',
+    file: 'classic/decide/sync/watched-subscription.ts',
+    from: 'role?.mirror !== undefined && !role.isOrphaned',
+    to: 'false',
+    test: written,
+    title: 'returns at the end',
+  },
+  {
+    what: 'stories: a mirror whose subscription has returned asks for no decision',
     file: 'core/subscriptions/standby-rule.ts',
     from: "one.hasNewOriginal && one.difference !== 'none'",
     to: 'false',
-    test: written,
-    title: 'that returns',
+    test: 'classic/sync/standby-balance.slow.test.ts',
+    title: 'until a resync',
   },
   {
     what: 'stories: a mirror on the cluster that the setting names gives messages up',
