@@ -31,8 +31,8 @@ const CHANGES = [
   {
     what: 'a copy that is deleted ahead of the comparison counts as missing',
     file: 'runtime/audit/round.ts',
-    from: '.get(id)?.copiesAfter',
-    to: '.get(id)?.resume',
+    from: '=> before.destination.get(id)?.copiesAfter',
+    to: '=> before.destination.get(id)?.resume',
   },
   {
     what: 'a late duplicate is not counted',

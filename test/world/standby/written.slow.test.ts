@@ -93,7 +93,9 @@ it('a mirror that has lost its original blocks no producer', async () => {
 });
 
 it('a subscription that returns at the end takes nothing from its mirror', async () => {
-  expect(await eventsOf({}, [25, 'deleteOriginal', 50])).toContain('original:returns without its backlog');
+  // Without the later traffic, the application would visit the standby before the next round.
+  const events = await eventsOf({}, [25, 'deleteOriginal', 50], [100, 'traffic', 1]);
+  expect(events).toContain('original:returns without its backlog');
 });
 
 it('a subscription that returns at once takes nothing from its mirror', async () => {
