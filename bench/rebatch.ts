@@ -6,7 +6,7 @@ import { type Codecs, createLayout, defaultCodecs } from 'isthmus';
 import { parseEntry, rebatch } from 'isthmus/re-batcher';
 import { batchEntry } from './entries.js';
 import { byCpuTime, type Candidate, measure, type Row, rowOf } from './harness.js';
-import type { JavaPeer } from './java-peer.js';
+import { type JavaPeer, startPeer } from './java-peer.js';
 
 interface Load {
   readonly messages: number;
@@ -17,7 +17,6 @@ interface Load {
 }
 
 const USUAL: Load = { messages: 1_000, bytes: 128, parts: 8 };
-/** The loads without a codec come first, because Java is slower once it has seen several codecs. */
 const LOADS: readonly Load[] = [
   USUAL,
   { messages: 1_000, bytes: 100, parts: 8, variant: 'UUIDs and properties' },
@@ -28,10 +27,13 @@ const LOADS: readonly Load[] = [
   { ...USUAL, variant: 'checksums in JavaScript' },
 ];
 
+/** After a pause, new memory costs page faults for a while. Long rounds keep their share small. */
+const ROUNDS = { rounds: 5, roundMs: 450 };
+
 const source = { segmentId: 0, range: { start: 0, end: 0xffff }, legacy: false };
 const stamp = { replicatedFrom: 'a', sourcePosition: { ledgerId: 1007n, entryId: 6n } };
 
-export async function rebatchRows(peer: JavaPeer | undefined): Promise<Row[]> {
+export async function rebatchRows(plainPeer: JavaPeer | undefined): Promise<Row[]> {
   const codecs = await defaultCodecs();
   const folder = mkdtempSync(join(tmpdir(), 'isthmus-bench-'));
   const file = join(folder, 'batch.bin');
@@ -41,13 +43,20 @@ export async function rebatchRows(peer: JavaPeer | undefined): Promise<Row[]> {
       const { messages, bytes, parts, compression = 'none', variant } = load;
       const batch = batchEntry(messages, bytes, compression, codecs, variant === 'UUIDs and properties');
       writeFileSync(file, batch);
-      const [own, ...others] = await measure([
-        dividing(batch, parts, variant === 'checksums in JavaScript' ? {} : codecs),
-        leastWork(batch, load, codecs),
-        ...(peer
-          ? [{ name: 'Pulsar in Java', run: (n: number) => peer.nsPerOp(`rebatch\t${file}\t${parts}\t${n}`) }]
-          : []),
-      ]);
+      // Java is slower once it has seen several codecs, so each gets a process of its own.
+      const peer = plainPeer && compression !== 'none' ? await startPeer() : plainPeer;
+      if (typeof peer === 'string') throw new Error(peer);
+      const [own, ...others] = await measure(
+        [
+          dividing(batch, parts, variant === 'checksums in JavaScript' ? {} : codecs),
+          leastWork(batch, load, codecs),
+          ...(peer
+            ? [{ name: 'Pulsar in Java', run: (n: number) => peer.nsPerOp(`rebatch\t${file}\t${parts}\t${n}`) }]
+            : []),
+        ],
+        ROUNDS,
+      );
+      if (peer !== plainPeer) await peer?.stop();
       if (own === undefined) throw new Error('nothing was measured');
       const name = `re-batch ${messages} x ${bytes} B, ${variant ?? compression}`;
       rows.push(...others.map((other) => rowOf(name, other.name, own.medianNs, other.medianNs)));
