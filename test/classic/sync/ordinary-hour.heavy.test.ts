@@ -11,9 +11,11 @@ const RESTART_AT = { isthmus: 900, east: 1_800, west: 2_700 };
 const RESTART_SECONDS = 90;
 
 function publishBatch({ partitions }: Site, second: number): void {
-  const messages = [0, 1, 2].map((i) => ({ key: 'k', payload: `batch ${second} ${i}` }));
+  const message = (i: number) => ({ key: 'k', payload: `batch ${second} ${i}` });
   const outer = { producerName: 'batches', sequenceId: second, publishedAtMs: Date.now() };
-  partitions[second % partitions.length]?.append(readEntry(writeEntry(outer, messages, true)));
+  partitions[second % partitions.length]?.append(
+    readEntry(writeEntry(outer, [message(0), message(1), message(2)], false)),
+  );
 }
 
 /** Acknowledges one message of each batch that is held back. */
