@@ -147,7 +147,7 @@ export const PROBLEM_KINDS = Object.freeze({
     { afterMs: 30_000, isCause: true },
   ),
   /**
-   * Pulsar's replicator of a classic topic has a backlog, and has sent nothing for about a minute.
+   * Pulsar's replicator of a classic topic has a backlog, and has sent nothing for about a minute. `check` reports one that cannot connect.
    * Do: The cause says whether it is connected, and names a full quota, a missing topic or an open transaction. Other errors are only
    * in the log of the source's broker. If it does not continue when the cause is removed, unload the topic on the source.
    */

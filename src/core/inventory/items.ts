@@ -42,7 +42,9 @@ export function acceptanceOf({ kind, name }: Pick<InventoryItem, 'kind' | 'name'
 
 export function isAccepted(item: Pick<InventoryItem, 'kind' | 'name'>, accept: MoveSettings['accept'] = []): boolean {
   const named = item.name === undefined ? [] : [`${item.kind}:${item.name}`, acceptanceOf(item)];
-  return accept.some((entry) => entry === item.kind || named.includes(entry));
+  // Each move into a replicated topic accepts `standby`, so that entry must not cover a standby that does not work.
+  const needsName = item.kind === 'standby' && item.name !== undefined;
+  return accept.some((entry) => (entry === item.kind && !needsName) || named.includes(entry));
 }
 
 /** The setting that accepts all these items. */

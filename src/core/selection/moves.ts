@@ -10,10 +10,10 @@ export const INVENTORY_KINDS: readonly InventoryKind[] = Object.freeze([
 ]);
 
 /** The entries that `accept` can have, as text. */
-export const ACCEPTANCES = `${INVENTORY_KINDS.join(', ')}, messageIds:NAME, acknowledgements:NAME, unknown:NAME`;
+export const ACCEPTANCES = `${INVENTORY_KINDS.join(', ')}, messageIds:NAME, acknowledgements:NAME, standby:NAME, unknown:NAME`;
 
 export function isAcceptance(entry: unknown): entry is NonNullable<MoveSettings['accept']>[number] {
-  const isNamed = typeof entry === 'string' && /^(messageIds|acknowledgements|unknown):\S/.test(entry);
+  const isNamed = typeof entry === 'string' && /^(messageIds|acknowledgements|standby|unknown):\S/.test(entry);
   return isNamed || INVENTORY_KINDS.some((kind) => kind === entry);
 }
 

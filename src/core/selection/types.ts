@@ -48,7 +48,7 @@ export interface MoveSettings {
    * items with that name, such as `messageIds:billing` for the consumers of one subscription.
    */
   readonly accept?:
-    | readonly (InventoryKind | `${'messageIds' | 'acknowledgements' | 'unknown'}:${string}`)[]
+    | readonly (InventoryKind | `${'messageIds' | 'acknowledgements' | 'standby' | 'unknown'}:${string}`)[]
     | undefined;
   /** If true, the destination gets the policies, rights and properties of the source. A missing tenant or namespace is created. */
   readonly copyAttributes?: boolean | undefined;

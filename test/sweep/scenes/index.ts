@@ -4,6 +4,7 @@ import { MOVE_SCENES } from './moves.js';
 import { REFUSED_CUTOVER_SCENES } from './refused-cutovers.js';
 import { REFUSED_MOVE_SCENES } from './refused-moves.js';
 import { SCALABLE_SCENES } from './scalable.js';
+import { STANDBY_SCENES } from './standbys.js';
 import { VERIFY_SCENES } from './verify.js';
 
 export const SCENES = [
@@ -14,4 +15,5 @@ export const SCENES = [
   ...MOVE_SCENES,
   ...REFUSED_MOVE_SCENES,
   ...REFUSED_CUTOVER_SCENES,
+  ...STANDBY_SCENES,
 ].flat();

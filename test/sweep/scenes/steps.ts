@@ -73,13 +73,13 @@ export function addSchema(stage: Stage, cluster: string, definition: string) {
 }
 
 export const producing =
-  (cluster: string, name: string): Step =>
+  (cluster: string, name: string, access = 0): Step =>
   (stage) => {
     const ignore = () => undefined;
     const events = { onReady: ignore, onWaiting: ignore, onReceipt: ignore, onSendError: ignore, onClosed: ignore };
     stage
       .topic(cluster)
-      .producers.add({ name, clientVersion: 'Pulsar-Java-v4.0.8', access: 0, epoch: undefined, ...events });
+      .producers.add({ name, clientVersion: 'Pulsar-Java-v4.0.8', access, epoch: undefined, ...events });
   };
 
 export const killedAt =

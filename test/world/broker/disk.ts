@@ -124,7 +124,7 @@ export interface Written {
 export interface Disk {
   nextLedgerId: number;
   readonly namespaces: Map<string, Policies>;
-  /** The policies that classic topics have themselves, by `tenant/namespace/name`. */
+  /** The policies that classic topics have themselves, by `tenant/namespace/name`. Global ones are under `globalKey`. */
   readonly topicPolicies: Map<string, Policies>;
   /** The admin roles of each tenant that was created. A tenant that has a namespace exists too. */
   readonly tenants: Map<string, readonly string[]>;
@@ -143,6 +143,8 @@ export interface Disk {
   /** For the judges: what a consumer that misses nothing has got from the topics that exist now. A broker has no such list. */
   history: Written[];
 }
+
+export const globalKey = (topic: string): string => `${topic} (global)`;
 
 export function emptyDisk(): Disk {
   const namespaces = new Map([['public/default', {}]]);

@@ -1,7 +1,7 @@
 /** The routes of what namespaces and classic topics have beside their messages: policies, properties, rights and schemas. */
 import { ADMIN } from './access.js';
 import type { Broker } from './broker.js';
-import { type Policies, partitionNames, partsOf } from './disk.js';
+import { globalKey, type Policies, partitionNames, partsOf } from './disk.js';
 import {
   type Call,
   DONE,
@@ -66,9 +66,32 @@ function describe({ disk, name: cluster }: Broker, namespace: string, policies: 
     properties: disk.properties.get(namespace) ?? {},
     auth_policies: {
       namespace_auth: disk.rights.get(namespace) ?? {},
-      destination_auth: Object.fromEntries(ofTopics.map(([name, roles]) => [`persistent://${name}`, roles])),
+      destination_auth: Object.fromEntries(
+        ofTopics.map(([name, roles]) => [`${disk.scalables.has(name) ? 'topic' : 'persistent'}://${name}`, roles]),
+      ),
     },
   };
+}
+
+const keyOf = ({ name, query }: Call) => (query.has('isGlobal') ? globalKey(name) : name);
+
+/** Brokers refuse a quota that is not below the retention. A global policy reaches the clusters of the namespace at once. */
+function store(call: Call, own: Policies): ReturnType<Handler> {
+  const { broker, name, query } = call;
+  const inherited = broker.disk.namespaces.get(partsOf(name).namespace) ?? {};
+  if (quotaReachesRetention({ ...inherited, ...own })) return failure(412, QUOTA_REFUSAL);
+  const peers = (query.has('isGlobal') && inherited.replication) || [];
+  for (const one of [broker, ...peers.flatMap((peer) => broker.peers.get(peer)?.broker ?? [])])
+    one.disk.topicPolicies.set(keyOf(call), own);
+  broker.checkReplication();
+  return DONE;
+}
+
+const QUOTA_REFUSAL = 'Backlog Quota exceeds configured retention quota for topic';
+
+function quotaReachesRetention({ backlogQuota, retention }: Policies): boolean {
+  const bytes = (retention?.retentionSizeInMB ?? 0) * 1024 ** 2;
+  return bytes > 0 && (backlogQuota?.limitSize ?? 0) >= bytes;
 }
 
 function ofTopicPolicies(handle: (call: Call, own: Policies) => ReturnType<Handler>, isScalable = false): Handler {
@@ -83,7 +106,7 @@ function ofTopicPolicies(handle: (call: Call, own: Policies) => ReturnType<Handl
       return failure(404, `Scalable topic not found: topic://${call.name}`);
     if (!isScalable && partitionNames(disk, call.name).length === 0)
       return failure(404, `Topic persistent://${call.name} not found`);
-    return handle(call, (!call.query.has('isGlobal') && disk.topicPolicies.get(call.name)) || {});
+    return handle(call, disk.topicPolicies.get(keyOf(call)) ?? {});
   };
 }
 
@@ -135,12 +158,15 @@ export const ATTRIBUTE_ROUTES: readonly Route[] = [
   ),
   route(
     `(?:PUT|POST|DELETE) persistent/TOPIC/${oneOf([...ON_TOPIC.keys(), 'replication'])}`,
-    ofTopicPolicies(({ broker, name, more: [path = ''], body, query }, own) => {
+    ofTopicPolicies((call, own) => {
+      const {
+        more: [path = ''],
+        body,
+        query,
+      } = call;
       const policy = nameOf(ON_TOPIC.get(path) ?? path, query);
       const { [policy]: _, ...others } = own;
-      broker.disk.topicPolicies.set(name, { ...others, ...(body !== undefined && { [policy]: body }) });
-      broker.checkReplication();
-      return DONE;
+      return store(call, { ...others, ...(body !== undefined && { [policy]: body }) });
     }),
   ),
   route(
@@ -149,10 +175,15 @@ export const ATTRIBUTE_ROUTES: readonly Route[] = [
   ),
   route(
     '(?:POST|DELETE) topic/TOPIC/(retention|messageTTL|delayedDelivery|maxMessageSize)',
-    ofTopicPolicies(({ broker, name, more: [policy = ''], body, query }, { [policy]: _, ...others }) => {
+    ofTopicPolicies((call, own) => {
+      const {
+        more: [policy = ''],
+        body,
+        query,
+      } = call;
+      const { [policy]: _, ...others } = own;
       const value = policy === 'messageTTL' ? query.has(policy) && Number(query.get(policy)) : (body ?? false);
-      broker.disk.topicPolicies.set(name, { ...others, ...(value !== false && { [policy]: value }) });
-      return DONE;
+      return store(call, { ...others, ...(value !== false && { [policy]: value }) });
     }, true),
   ),
   route(
@@ -167,7 +198,7 @@ export const ATTRIBUTE_ROUTES: readonly Route[] = [
     }),
   ),
   route(
-    `(?:POST|DELETE) ${OWNER}/permissions/*`,
+    `(?:POST|DELETE) ${OWNER.replace('persistent', 'persistent|scalable')}/permissions/*`,
     ofNamespace(({ broker, name, more: [role = ''], body }) => {
       broker.setRights(name, role, body as string[] | undefined);
       return DONE;

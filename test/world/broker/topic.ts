@@ -1,7 +1,7 @@
 /** A loaded topic: a classic one, or the one that stores a segment. An unload ends the object. */
 import { Allowance } from './allowance.js';
 import type { Broker } from './broker.js';
-import { type Entry, type Policies, partsOf, type StoredTopic } from './disk.js';
+import { type Entry, globalKey, type Policies, partsOf, type StoredTopic } from './disk.js';
 import type { Content } from './entries.js';
 import { Inflow } from './inflow.js';
 import { Ledgers } from './ledgers.js';
@@ -64,7 +64,8 @@ export class Topic {
   get policies(): Policies {
     const { namespaces, topicPolicies } = this.broker.disk;
     const [inherited = {}, own] = [namespaces.get(this.parts.namespace), topicPolicies.get(this.parts.topic)];
-    return own === undefined ? inherited : { ...inherited, ...own };
+    const global = topicPolicies.size > 0 ? topicPolicies.get(globalKey(this.parts.topic)) : undefined;
+    return (own ?? global) === undefined ? inherited : { ...inherited, ...global, ...own };
   }
 
   /** True if the quota refuses producers now. */

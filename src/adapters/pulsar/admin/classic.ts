@@ -8,7 +8,7 @@ import { CLIENT_VERSION } from '../protocol/index.js';
 import { COUNT, objectOf, reader, texts } from './answers.js';
 import { TOO_LARGE } from './exchange.js';
 import { byPartition, withOmitted } from './partitioned.js';
-import { namespacePath, persistentPath } from './paths.js';
+import { namespacePath, permissionPath, persistentPath } from './paths.js';
 import { partitionIn } from './statistics.js';
 import type { AdminCall, AdminResult, TopicSubscription } from './types.js';
 
@@ -231,9 +231,9 @@ export class ClassicAdmin {
   }
 
   /** Replaces the rights that a role has on the topic itself. Those that it has on the namespace stay. */
+  /** Also for a scalable topic. */
   setRights(topic: string, role: string, actions: readonly string[]): Reply<void> {
-    const path = `${persistentPath(topic)}/permissions/${encodeURIComponent(role)}`;
-    return this.requests.change({ method: 'POST', path, body: actions, as: 'layout' });
+    return this.requests.change({ method: 'POST', path: permissionPath(topic, role), body: actions, as: 'layout' });
   }
 
   partitionCount(topic: string): Reply<number> {

@@ -26,6 +26,7 @@ export { byPartition, withOmitted } from './partitioned.js';
 export {
   nameObstacle,
   namespacePath,
+  permissionPath,
   persistentPath,
   plainName,
   SYSTEM_TOPIC,
@@ -64,7 +65,9 @@ export {
   scalablePolicies,
   scalablePolicyPath,
   scalableValues,
+  scopesOf,
   type TopicPolicies,
   topicPolicies,
+  withScopes,
 } from './topic-policies.js';
 export type { AdminFailure, AdminOptions, AdminResult, TopicSubscription } from './types.js';

@@ -72,6 +72,12 @@ export function persistentPath(topic: string): string {
   return `persistent/${topicPath(topic.replace(/^persistent:\/\//, ''), topic)}`;
 }
 
+/** The path of the permissions that one role has on a topic. `topic` begins with `topic://` or `persistent://`. */
+export function permissionPath(topic: string, role: string): string {
+  const owner = topic.startsWith('topic://') ? `scalable/${scalablePath(plainName(topic))}` : persistentPath(topic);
+  return `${owner}/permissions/${encodeURIComponent(role)}`;
+}
+
 /** Returns `tenant/namespace/name`. */
 export function plainName(topic: string): string {
   return topic.replace(/^(topic|persistent):\/\//, '');

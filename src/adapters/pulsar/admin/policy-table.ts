@@ -8,6 +8,8 @@ export interface Policy {
   readonly name: string;
   /** `false` if a topic cannot have the policy. */
   readonly onTopic?: string | false;
+  /** True if a topic cannot have a global value. Brokers answer a request for one with the local value. */
+  readonly isLocal?: true;
   /** The member of the namespace's policies. Absent if a namespace cannot have the policy. */
   readonly key?: string;
   /** Some members have several policies by this name, or one for each cluster. */
@@ -76,11 +78,12 @@ export const POLICIES: readonly Policy[] = [
   },
   {
     ...{ name: 'schemaCompatibilityStrategy', key: 'schema_compatibility_strategy', unset: 'UNDEFINED' },
+    isLocal: true,
     ofBroker: ({ schemaCompatibilityStrategy: name }) => (name && name !== 'UNDEFINED' ? name : 'FULL'),
   },
   { name: 'schemaAutoUpdateCompatibilityStrategy', onTopic: false, key: 'schema_auto_update_compatibility_strategy' },
   { name: 'isAllowAutoUpdateSchema', onTopic: false, key: 'is_allow_auto_update_schema', unset: true },
-  { name: 'schemaValidationEnforced', key: 'schema_validation_enforced', unset: false },
+  { name: 'schemaValidationEnforced', key: 'schema_validation_enforced', unset: false, isLocal: true },
   { name: 'encryptionRequired', onTopic: false, key: 'encryption_required', unset: false },
   { name: 'delayedDelivery', key: 'delayed_delivery_policies' },
   { name: 'autoTopicCreation', onTopic: false, key: 'autoTopicCreationOverride' },
@@ -110,7 +113,7 @@ export const POLICIES: readonly Policy[] = [
   { name: 'entryFilters', key: 'entryFilters' },
   { name: 'resourceGroup', onTopic: false, key: 'resource_group_name' },
   { name: 'replication', key: 'replication_clusters' },
-  { name: 'shadowTopics' },
+  { name: 'shadowTopics', isLocal: true },
   { name: 'persistence', key: 'persistence' },
   { name: 'offloadPolicies', key: 'offload_policies' },
 ];
@@ -155,11 +158,18 @@ export function isEmpty(value: unknown): boolean {
 export type PolicyCall = Pick<AdminCall, 'method' | 'path' | 'body'>;
 
 /** Returns the request that sets a policy of the topic or namespace at `path`. Without a value, it removes the policy. */
-export function policyCall(policy: Policy, path: string, value: unknown): PolicyCall {
+export function policyCall(policy: Policy, path: string, value: unknown, isGlobal = false): PolicyCall {
+  const call = localCall(policy, path, value);
+  return isGlobal ? { ...call, path: `${call.path}${call.path.includes('?') ? '&' : '?'}isGlobal=true` } : call;
+}
+
+function localCall(policy: Policy, path: string, value: unknown): PolicyCall {
   const { name, part } = policy;
   const isTopic = !path.startsWith('namespaces/');
   const isQuota = part !== undefined && part !== 'cluster';
   const below = isQuota ? `backlogQuota?backlogQuotaType=${part}` : (isTopic && policy.onTopic) || name;
+  // Brokers have no request that removes this policy.
+  if (name === 'schemaValidationEnforced') return { method: 'POST', path: `${path}/${below}`, body: value ?? false };
   if (value === undefined) return { method: 'DELETE', path: `${path}/${below}` };
   const isInQuery = isTopic && (name === 'messageTTL' || name === 'subscriptionExpirationTime');
   const isPut = name.endsWith('CompatibilityStrategy') || (name === 'compactionThreshold' && !isTopic);

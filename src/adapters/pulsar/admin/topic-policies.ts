@@ -11,13 +11,31 @@ import type { AdminFailure, AdminResult } from './types.js';
 
 const AT_ONCE = 8;
 
-/** The values of the policies that are set, by `Policy.name`. */
+/** The values that apply, by `Policy.name`. A policy with a global value has one more key, which `scopesOf` reads. */
 export type TopicPolicies = ReadonlyMap<string, unknown>;
 
-/**
- * Brokers have no request for all policies of a topic, so each takes one. A policy can also have a global value, which Pulsar
- * replicates. That takes another request, and is read for the policies that brokers have a default for: they decide what is kept.
- */
+/** Pulsar replicates a global value to the clusters of the namespace. A local one overrides it. */
+export interface Scopes {
+  readonly local?: unknown;
+  readonly global?: unknown;
+}
+
+const scopesKey = (name: string) => `scopes of ${name}`;
+
+export function scopesOf(policies: TopicPolicies, name: string): Scopes {
+  return policies.has(scopesKey(name)) ? valuesOf(policies.get(scopesKey(name))) : { local: policies.get(name) };
+}
+
+/** Replaces both values of one policy. */
+export function withScopes(policies: TopicPolicies, name: string, { local, global }: Scopes): TopicPolicies {
+  const changed = new Map(policies);
+  for (const key of [name, scopesKey(name)]) changed.delete(key);
+  if ((local ?? global) !== undefined) changed.set(name, local ?? global);
+  if (global !== undefined) changed.set(scopesKey(name), { local, global });
+  return changed;
+}
+
+/** Brokers have no request for all policies of a topic, so each local and each global value takes one. */
 export async function topicPolicies(
   admin: PulsarAdmin,
   topic: string,
@@ -31,16 +49,17 @@ export async function topicPolicies(
       undefined,
       'layout',
     );
-  const found = new Map<string, unknown>();
+  let found: TopicPolicies = new Map();
   for (const policy of policies.filter(({ onTopic }) => onTopic !== false)) {
-    const queries = policy.ofBroker === undefined ? [''] : ['?isGlobal=true', ''];
-    for (const result of await Promise.all(queries.map((query) => read(policy, query)))) {
-      if (result.type === 'ok') {
-        if (result.value !== undefined) found.set(policy.name, result.value);
-      } else if (lacksTopicPolicies(result) || /^Topic .* not found/.test(result.reason)) {
-        return { type: 'ok', value: found };
-      } else if (!isUnserved(policy, result)) return result;
+    const queries = policy.isLocal ? [''] : ['', '?isGlobal=true'];
+    const results = await Promise.all(queries.map((query) => read(policy, query)));
+    for (const result of results) {
+      if (result.type === 'ok') continue;
+      if (lacksTopicPolicies(result) || /^Topic .* not found/.test(result.reason)) return { type: 'ok', value: found };
+      if (!isUnserved(policy, result)) return result;
     }
+    const [local, global] = results.map((result) => (result.type === 'ok' ? result.value : undefined));
+    found = withScopes(found, policy.name, { local, global });
   }
   return { type: 'ok', value: found };
 }

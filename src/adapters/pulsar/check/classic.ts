@@ -18,6 +18,7 @@ import { classicFindings, destinationsOf, isObserved, type Site, Sites } from '.
 import { namesMissingRight } from '../connection/index.js';
 import { each } from './each.js';
 import { notChecked, policiesHidden } from './not-checked.js';
+import { standbyFindings } from './standbys.js';
 import { type Checked, coverageOf, unknownSubscriptions } from './subscriptions.js';
 import type { ClusterSurvey } from './survey.js';
 
@@ -69,8 +70,23 @@ export async function checkClassicTopics(
     const listed = listedSubscriptions(given.subscriptions, selectable);
     // A pattern that selects no subscription yet still needs the topic to be replicated.
     const settings = listed.length > 0 || uses.length > 0 ? { ...given, subscriptions: listed } : given;
+    // `readTopic` has loaded only the topics that need it.
+    const directions = (isObserved(settings) && uses.length > 0 ? sites : []).flatMap((site) =>
+      sites.flatMap(({ cluster }) =>
+        destinationsOf(site)?.includes(cluster) ? [[site.cluster, cluster] as const] : [],
+      ),
+    );
+    const ofStandbys = await standbyFindings(clusters, {
+      topic,
+      isClassic: true,
+      directions,
+      names: listed,
+      active: given.active,
+    });
+    const isHidden = findings.some(({ code }) => code === 'notChecked');
     return [
       ...findings,
+      ...ofStandbys.filter(({ code, severity }) => !(isHidden && code === 'notChecked' && severity === 'advice')),
       ...classicFindings({ topic, settings, sites, configured, subscriptionPrefix, isNamed: entries.has(topic) }),
     ];
   });

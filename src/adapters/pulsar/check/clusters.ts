@@ -30,6 +30,7 @@ import { leftovers } from './leftovers.js';
 import { legacyFindings } from './legacy-history.js';
 import { checkNamespace, checkStatePolicies, creationRights, topicsOn } from './policies.js';
 import { scalingFindings } from './scaling.js';
+import { scalableStandbys } from './standbys.js';
 import { subscriptionFindings, undeclaredStandbys } from './subscriptions.js';
 import { type ClusterSurvey, survey } from './survey.js';
 
@@ -86,6 +87,7 @@ export async function checkClusters(
     await each(namespaces, (namespace) => checkNamespace(found, namespace)),
     await each(isEmpty ? [] : usable.values(), checkStatePolicies),
     scalable?.findings ?? [],
+    await scalableStandbys(found, scalable?.found),
     uncoveredFindings([...classic.uncovered, ...(scalable?.uncovered ?? [])]),
     isSelectionKnown || !followsPolicies(selection)
       ? await each(usable.values(), (one) => leftovers(one, selection))

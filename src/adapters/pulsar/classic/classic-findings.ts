@@ -147,19 +147,7 @@ function* policyNotes(
 
 function* timeToLiveNotes(site: Site, sources: readonly Site[]): Iterable<Note> {
   const seconds = site.rules?.messageTtlSeconds;
-  if (typeof seconds !== 'number' || seconds === 0) return;
-  const longer = sources.find((source) => {
-    const there = source.rules?.messageTtlSeconds;
-    return (
-      destinationsOf(source)?.includes(site.cluster) && typeof there === 'number' && (there === 0 || there > seconds)
-    );
-  });
-  if (longer !== undefined)
-    yield risk(
-      `messages expire after ${seconds} s, sooner than on ${longer.cluster}, so a failover can skip some`,
-      'give the clusters the same time to live',
-    );
-  if (sources.includes(site))
+  if (typeof seconds === 'number' && seconds > 0 && sources.includes(site))
     yield limits(`messages expire after ${seconds} s`, "Pulsar's replicator drops them if it stands still for longer");
 }
 

@@ -55,18 +55,15 @@ export interface Use {
 }
 
 const OWN_POLICIES = [
-  ...[
-    'messageTTL',
-    'subscriptionExpirationTime',
-    'autoSubscriptionCreation',
-    'subscriptionTypesEnabled',
-    'maxConsumersPerTopic',
-    'maxSubscriptionsPerTopic',
-    'entryFilters',
-  ].map(policyNamed),
-  // With a default of the broker, the global value of the policy is read too.
-  { ...policyNamed('replication'), ofBroker: () => undefined },
-];
+  'messageTTL',
+  'subscriptionExpirationTime',
+  'autoSubscriptionCreation',
+  'subscriptionTypesEnabled',
+  'maxConsumersPerTopic',
+  'maxSubscriptionsPerTopic',
+  'entryFilters',
+  'replication',
+].map(policyNamed);
 
 export class Sites {
   private readonly namespaces = new Map<string, Promise<readonly [Values | undefined, Values | undefined]>>();

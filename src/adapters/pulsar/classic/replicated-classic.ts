@@ -31,8 +31,7 @@ import { trafficOf } from './traffic.js';
 
 const NON_PERSISTENT = 'non-persistent://';
 const AT_ONCE = 8;
-/** With a default of the broker, the global value of the policy is read too. */
-const REPLICATION = { name: 'replication', ofBroker: () => undefined };
+const REPLICATION = { name: 'replication' };
 
 const bare = (topic: string) => topic.replace(NON_PERSISTENT, '');
 const pathOf = (topic: string) =>

@@ -28,7 +28,8 @@ export {
   MoveRecords,
   movedRetryTopics,
   movePorts,
-  standbyRefusals,
+  type StandbyGap,
+  standbyComparison,
   unfinishedRedirection,
 } from '../move/index.js';
 export { applicationSubscriptions } from '../subscriptions/index.js';

@@ -33,7 +33,7 @@ import { moveAdvice } from './advice.js';
 import { clientFacts } from './client-facts.js';
 import { tryToProduce } from './fence-producer.js';
 import { inspectMove } from './inspect.js';
-import { deduplicationFault, itemOf, Survey, takeInventory } from './inventory/index.js';
+import { deduplicationFault, itemOf, plannedGaps, Survey, takeInventory } from './inventory/index.js';
 import { MoveRecords } from './record.js';
 import { describeTopic, type FoundTopic, listTopics, partitionsOf } from './topics.js';
 
@@ -66,7 +66,7 @@ export async function checkMoves(
       const checked: Checked =
         settingsFor(selection, move.topic).directions.length > 0
           ? { findings: [{ ...fault, ...REPLICATED_SOURCE }] }
-          : await checkMove(move, selection, from, to).catch((error: unknown) => ({
+          : await checkMove(move, selection, from, to, clusters).catch((error: unknown) => ({
               findings: [{ ...fault, ...failureOf(messageOf(error)) }],
             }));
       findings.push(...placed('moveRefused', place, checked.findings));
@@ -95,6 +95,7 @@ async function checkMove(
   selection: Selection,
   from: PulsarConnection,
   to: PulsarConnection,
+  clusters: Clusters,
 ): Promise<Checked> {
   const { moves = new Map() } = selection;
   const { findings, plan } = await inspectMove(move, from, to);
@@ -114,8 +115,10 @@ async function checkMove(
     fenceRights(move, from, source),
     hasBegun ? [] : hiddenVersion(move, from),
   ]);
-  const inventory = takeInventory(facts).map(itemOf);
-  const dropping = (cutover?.stage ?? 'fencing') === 'fencing' ? deduplicationFault(facts) : undefined;
+  const isOpen = (cutover?.stage ?? 'fencing') === 'fencing';
+  const standbyGaps = isOpen ? await plannedGaps(facts, { ...ends, subscriptionPrefix }, clusters) : [];
+  const inventory = takeInventory({ ...facts, standbyGaps }).map(itemOf);
+  const dropping = isOpen ? deduplicationFault(facts) : undefined;
   const [count, unit] =
     'segments' in shape ? [shape.segments, 'segment'] : [Math.max(1, shape.partitions), 'partition'];
   return {

@@ -41,6 +41,8 @@ export interface MoveEnds {
   readonly selection?: (() => Selection) | undefined;
   readonly from: AuditedCluster;
   readonly to: AuditedCluster;
+  /** The clusters in which the standbys of the destination are looked for. */
+  readonly clusters?: ReadonlyMap<string, AuditedCluster> | undefined;
   readonly subscriptionPrefix: string;
   /** True if `stopKeeping` is certain to follow the stage `done`. The applications then need not wait until the keeper is deleted. */
   readonly stopsKeepingLater?: boolean;

@@ -3,7 +3,7 @@
 export { checkMoves } from './check.js';
 export { type MoveEnds, movePorts } from './cutover.js';
 export { groupMember, movedRetryTopics } from './group-member.js';
-export { standbyRefusals } from './inventory/index.js';
+export { type StandbyGap, standbyComparison } from './inventory/index.js';
 export { openMove } from './open.js';
 export { MoveRecords } from './record.js';
 export { unfinishedRedirection } from './redirection.js';

@@ -115,6 +115,7 @@ export function endsOf({ config, clusters }: Session, move: Moved): MoveEnds {
     selection: () => config,
     from: clusterNamed(move.from, clusters),
     to: clusterNamed(move.to, clusters),
+    clusters,
     subscriptionPrefix,
   };
 }

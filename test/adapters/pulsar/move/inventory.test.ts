@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { PulsarAdmin } from '../../../../src/adapters/pulsar/admin/index.js';
 import { POLICIES } from '../../../../src/adapters/pulsar/admin/policy-table.js';
-import { topicPolicies } from '../../../../src/adapters/pulsar/admin/topic-policies.js';
+import { scopesOf, topicPolicies, withScopes } from '../../../../src/adapters/pulsar/admin/topic-policies.js';
 import { type Facts, itemOf, Survey, takeInventory } from '../../../../src/adapters/pulsar/move/inventory/index.js';
 import { clientsIn, readAttributes } from '../../../../src/adapters/pulsar/move/inventory/read.js';
 import { retryTopicsOf } from '../../../../src/adapters/pulsar/move/inventory/retry-topics.js';
@@ -284,6 +284,139 @@ describe('with copyAttributes', () => {
     expect(inventory({ source }).filter(({ calls }) => calls !== undefined)).toEqual([]);
     expect(leftBehind({ source })).toEqual(expect.arrayContaining(['rights', 'properties', 'policies', 'retention!']));
   });
+});
+
+describe('a global policy of a topic', () => {
+  const global = (value: object = { global: 60 }): End => ({ policies: withScopes(new Map(), 'messageTTL', value) });
+  const TTL = 'persistent/t/n/x/messageTTL?messageTTL=';
+  const undoCalls = (given: Given) =>
+    inventory(given).flatMap(({ undoCalls = [] }) => undoCalls.map(({ path }) => path));
+
+  it.each<[string, End, End, string[]]>([
+    ['as a global one', global(), {}, [`${TTL}60&isGlobal=true`]],
+    [
+      'although the namespace has that value',
+      global(),
+      onNamespace({ message_ttl_in_seconds: 60 }),
+      [`${TTL}60&isGlobal=true`],
+    ],
+    ['beside a local one', global({ global: 60, local: 5 }), {}, [`${TTL}60&isGlobal=true`, `${TTL}5`]],
+    [
+      'over a local one of the destination',
+      global(),
+      onTopic({ messageTTL: 5 }),
+      [`${TTL}60&isGlobal=true`, `${TTL}60`],
+    ],
+    ['only once', global(), global(), []],
+  ])('is written %s', (_, source, destination, calls) => {
+    expect(callsOf({ source, destination, move: COPY }, 'cutover')).toEqual(calls);
+  });
+
+  it('needs no accept without copyAttributes, if the destination has its value on another level', () => {
+    expect(leftBehind({ source: global(), destination: onNamespace({ message_ttl_in_seconds: 60 }) })).toEqual([]);
+  });
+
+  it('is removed by an undo, unless Pulsar would remove it from the source too', () => {
+    const shared = { ...global(), ...onNamespace({ replication_clusters: ['a', 'b'] }) };
+    expect(undoCalls({ source: global(), destination: global(), move: COPY })).toEqual([
+      'persistent/t/n/x/messageTTL?isGlobal=true',
+    ]);
+    expect(undoCalls({ source: global(), destination: shared, move: COPY })).toEqual([]);
+  });
+
+  it('is read for each policy that can have one', async () => {
+    const answers = Object.fromEntries(
+      Object.entries(OLD.fullTopic).map(([path, value]) => [`${path}?isGlobal=true`, value]),
+    );
+    const read = await topicPolicies(await adminOf({ ...OLD.newTopic, ...answers }), 't/n/x', POLICIES);
+    const scopes = (name: string) => read.type === 'ok' && scopesOf(read.value, name);
+    expect(scopes('delayedDelivery')).toEqual({ global: OLD.fullTopic.delayedDelivery });
+    expect(scopes('maxUnackedMessagesPerConsumer')).toEqual({ global: OLD.fullTopic.maxUnackedMessagesOnConsumer });
+    expect(scopes('schemaCompatibilityStrategy')).toEqual({});
+  });
+});
+
+it('an undo switches schemaValidationEnforced off, because brokers cannot remove it', () => {
+  const both = onTopic({ schemaValidationEnforced: true });
+  const entries = inventory({ source: both, destination: both, move: COPY });
+  expect(entries.flatMap(({ undoCalls = [] }) => undoCalls)).toMatchObject([{ method: 'POST', body: false }]);
+});
+
+describe('a policy that the brokers check against another one', () => {
+  const GB = 2 ** 30;
+  const quota = (limitSize: number, limitTime = -1) => ({ limitSize, limitTime, policy: 'producer_request_hold' });
+  const retention = { retentionTimeInMinutes: 60, retentionSizeInMB: 1_024 };
+  const retaining = onNamespace({ retention_policies: retention });
+  const limited = (destination_storage: object, more = {}) =>
+    onNamespace({ backlog_quota_map: { destination_storage }, ...more });
+  const created = { properties: { 'isthmus.createdFrom': 'a:t/n' } };
+  const creating = { allowAutoTopicCreation: true, topicType: 'partitioned', defaultNumPartitions: 8 };
+
+  it.each<[string, End, End, string[]]>([
+    ['a quota that reaches the retention', limited(quota(GB)), retaining, ['backlogQuota']],
+    ['a quota below the retention', limited(quota(GB - 1)), retaining, []],
+    ['a quota by age', onTopic({ 'backlogQuota for age': quota(-1, 3_600) }), retaining, ['backlogQuota for age']],
+    [
+      'a quota whose retention is carried before it',
+      limited(quota(GB), { retention_policies: FOR_EVER }),
+      retaining,
+      [],
+    ],
+    [
+      'a local quota beside a global retention',
+      { ...limited(quota(GB)), policies: withScopes(new Map(), 'retention', { global: FOR_EVER }) },
+      retaining,
+      ['backlogQuota'],
+    ],
+    [
+      'a quota for a namespace',
+      limited(quota(GB)),
+      onNamespace({ ...created, retention_policies: retention }),
+      ['backlogQuota'],
+    ],
+    ['a retention below the quota', onTopic({ retention }), limited(quota(GB)), ['retention']],
+    [
+      'a retention below the default quota',
+      onTopic({ retention }),
+      { broker: { backlogQuotaDefaultLimitGB: '1' } },
+      ['retention'],
+    ],
+    [
+      'the retention of a namespace below the default quota',
+      retaining,
+      { namespace: 'missing', broker: { backlogQuotaDefaultLimitGB: '1' } },
+      [],
+    ],
+    [
+      'a size above that of the brokers',
+      onTopic({ maxMessageSize: 91 }),
+      { broker: { maxMessageSize: '90' } },
+      ['maxMessageSize'],
+    ],
+    ['the size of the brokers', onTopic({ maxMessageSize: 90 }), { broker: { maxMessageSize: '90' } }, []],
+    [
+      'more partitions than the brokers create',
+      onNamespace({ autoTopicCreationOverride: creating }),
+      { namespace: 'missing', broker: { maxNumPartitionsPerPartitionedTopic: '4' } },
+      ['autoTopicCreation'],
+    ],
+  ])('is foreseen for %s', (_, source, destination, names) => {
+    const refused = inventory({ source, destination, move: COPY }).filter(({ why }) => why?.includes('refuse it'));
+    expect(refused.map(({ what }) => /policy (.*) of the/.exec(what)?.[1])).toEqual(names);
+    expect(whyStopped(refused.map(itemOf)) !== undefined).toBe(names.length > 0);
+  });
+});
+
+it('a scalable destination gets permissions of its own, although a classic topic of its name has them', () => {
+  const rights = onNamespace({ auth_policies: { destination_auth: { 'persistent://t/n/x': { shop: ['consume'] } } } });
+  const given = { source: rights, destination: { ...rights, partitions: undefined }, move: COPY };
+  expect(callsOf(given, 'start')).toEqual(['scalable/t/n/x/permissions/shop']);
+});
+
+it('the fence is no exclusive producer of an application', () => {
+  const has = (producerName: string) =>
+    withStatistics({ publishers: [{ producerName, accessMode: 'ExclusiveWithFencing' }] }).hasExclusiveProducer;
+  expect([has('ledger'), has('isthmus.fence.1')]).toEqual([true, false]);
 });
 
 describe('the policies of a topic', () => {

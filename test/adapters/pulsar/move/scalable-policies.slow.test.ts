@@ -73,3 +73,16 @@ it.each([
     expect(ask()).toBe(hasRoom);
   }),
 );
+
+it('a move carries the permissions of a scalable topic, and its fence takes the right to produce until an undo', () =>
+  onMove(OPTIONS, async (move) => {
+    const [old, east] = [move.stage.broker('old'), move.stage.broker('east')];
+    const app = ['consume', 'produce'];
+    old.setRights(SOURCE, 'app', app);
+    move.settings.copyAttributes = true;
+    await move.start();
+    expect((await move.call(CUTOVER))[0]).toBe(0);
+    expect([old.disk.rights.get(SOURCE), east.disk.rights.get(DESTINATION)]).toEqual([{ app: ['consume'] }, { app }]);
+    expect((await move.call(`${CUTOVER} --undo`))[0]).toBe(0);
+    expect(old.disk.rights.get(SOURCE)).toEqual({ app });
+  }));

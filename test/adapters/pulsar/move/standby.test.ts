@@ -1,15 +1,16 @@
-/** What can keep applications from starting on a standby. The namespaces were recorded on Pulsar 4.0.8 and 5.0.1. */
+/** Whether a topic works on a standby. The namespaces were recorded on Pulsar 4.0.8 and 5.0.1. */
 import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
-import { compareSides } from '../../../../src/adapters/pulsar/move/inventory/standby.js';
+import { withScopes } from '../../../../src/adapters/pulsar/admin/index.js';
+import { type Active, compareStandby, type Unread } from '../../../../src/adapters/pulsar/move/inventory/standby.js';
 
 const recorded = (version: string) =>
   JSON.parse(readFileSync(new URL(`../../../fixtures/pulsar/policies/${version}.json`, import.meta.url), 'utf8'));
 const [OLD, NEW] = [recorded('4.0.8'), recorded('5.0.1')];
 
-type Side = Partial<Parameters<typeof compareSides>[0]>;
+type Side = Partial<Active & Unread>;
 
-function compared(active: Side, standby: Side) {
+function gapsOf(active: Side, standby: Side) {
   const common = {
     name: 't/n/x',
     partitions: 0,
@@ -19,17 +20,15 @@ function compared(active: Side, standby: Side) {
     properties: {},
     schemas: [],
   };
-  const {
-    refusals,
-    differences = [],
-    doubts,
-  } = compareSides(
-    { ...common, cluster: 'a', namespace: OLD.newNamespace, ...active },
+  return compareStandby(
+    { ...common, cluster: 'a', namespace: OLD.newNamespace, hasExclusiveProducer: false, replication: [], ...active },
     { ...common, cluster: 'b', namespace: NEW.newNamespace, ...standby },
     ['app'],
   );
-  return [...refusals, ...differences, ...doubts.map((doubt) => `? ${doubt}`)];
 }
+
+const compared = (active: Side, standby: Side) =>
+  gapsOf(active, standby).map(({ kind, what }) => (kind === 'doubt' || kind === 'hidden' ? `? ${what}` : what));
 
 const having = (policies: object): Side => ({ namespace: { ...OLD.newNamespace, ...policies } });
 const granting = (actions: readonly string[], more = {}) =>
@@ -44,10 +43,10 @@ it.each<[string, Side, Side, string[]]>([
   ['new namespaces of two versions', {}, {}, []],
   ['equal policies of each kind', { namespace: OLD.fullNamespace }, { namespace: NEW.fullNamespace }, []],
   [
-    'a standby without any limit',
+    'a standby without any limit, which keeps nothing either',
     { namespace: OLD.fullNamespace },
     { ...SHOP, policies: new Map([['schemaCompatibilityStrategy', 'BACKWARD']]) },
-    [],
+    ['retention on b', 'compactionThreshold on b is 0', 'deduplication on b is false, and on a true'],
   ],
   ['a missing permission', SHOP, granting(['consume']), ['the role shop may produce on a, and not on b']],
   [
@@ -137,8 +136,59 @@ it.each<[string, Side, Side, string[]]>([
     ['b lacks the latest schema'],
   ],
   ['a foreign schema', schemas('1'), schemas('3'), ['may be incompatible']],
+  ['a shorter time to live', {}, having({ message_ttl_in_seconds: 60 }), ['messageTTL on b is 60']],
+  ['a longer time to live', having({ message_ttl_in_seconds: 60 }), {}, []],
+  ['a standby that keeps more', {}, having({ compaction_threshold: 9, deduplicationEnabled: true }), []],
+  ['the compaction of a scalable topic', { ...having({ compaction_threshold: 9 }), partitions: undefined }, {}, []],
   ['hidden policies', SHOP, { namespace: 'unreadable' }, ['? the permissions and policies']],
   ['hidden defaults', { broker: { maxMessageSize: '9' } }, { broker: undefined }, ['? the defaults of the brokers']],
 ])('the comparison of a standby judges %s', (_, active, standby, expected) => {
   expect(compared(active, standby)).toEqual(expected.map((text) => expect.stringContaining(text)));
+});
+
+const BOTH = having({ replication_clusters: ['a', 'b'] });
+const CONNECTED = { connected: true, replicationBacklog: 7 };
+const IDLE = { connected: false, replicationBacklog: 0, replicatorHealth: { healthy: true, message: null } };
+const FAILED = { ...IDLE, replicatorHealth: { healthy: false, message: 'Partition count mismatch. See the log.' } };
+const sending = (...all: object[]): Side => ({ ...BOTH, replication: all.map((b) => ({ b })) });
+const EXCLUSIVE = { ...sending(CONNECTED), hasExclusiveProducer: true };
+const UNREAD = { unread: 'it is far' };
+
+it.each<[string, Side, Side, string[]]>([
+  ['a connected replicator with a backlog', sending(CONNECTED), BOTH, []],
+  ['a replicator that Pulsar 5.0 has disconnected for being idle', sending(IDLE), BOTH, []],
+  [
+    'a disconnected replicator with a backlog',
+    sending(CONNECTED, { ...IDLE, replicationBacklog: 1 }),
+    BOTH,
+    ['replicator'],
+  ],
+  ['a failed start without a backlog', sending(FAILED), BOTH, ['replicator']],
+  ['a partition without a replicator', { ...BOTH, replication: [{ b: CONNECTED }, {}] }, BOTH, ['replicator']],
+  ['fewer partitions, as the only cause', { ...sending(FAILED), partitions: 3 }, { partitions: 2 }, ['shape']],
+  ['the same partitions', { ...sending(CONNECTED), partitions: 3 }, { partitions: 3 }, []],
+  ['more partitions', { ...sending(CONNECTED), partitions: 2 }, { partitions: 3 }, ['shape']],
+  ['one partition instead of none', sending(CONNECTED), { partitions: 1 }, ['shape']],
+  ['a topic that the replicator will create', { ...BOTH, partitions: 3 }, { isMissing: true }, []],
+  ['a missing namespace', BOTH, { namespace: 'missing' }, ['shape']],
+  ['an exclusive producer with both directions', EXCLUSIVE, BOTH, ['exclusiveProducers', 'refusal']],
+  [
+    'an exclusive producer with one direction',
+    EXCLUSIVE,
+    { ...BOTH, policies: new Map([['replication', ['b']]]) },
+    ['refusal'],
+  ],
+  ['an exclusive producer with an unread standby', EXCLUSIVE, UNREAD, ['exclusiveProducers', 'refusal', 'hidden']],
+  ['an exclusive producer of a topic that Pulsar does not replicate', { hasExclusiveProducer: true }, {}, []],
+  ['a failed replicator to an unread standby', sending(FAILED), UNREAD, ['replicator', 'hidden']],
+  ['a standby that does not answer', sending(CONNECTED), { ...UNREAD, isSilent: true }, ['replicator']],
+])('the comparison of a standby finds the gaps of %s', (_, active, standby, kinds) => {
+  expect(gapsOf(active, standby).map(({ kind }) => kind)).toEqual(kinds);
+});
+
+it('an unread standby is told the policies that it needs, without the global ones', () => {
+  const retention = { retentionTimeInMinutes: -1, retentionSizeInMB: -1 };
+  const policies = withScopes(new Map([['retention', retention]]), 'compactionThreshold', { global: 9 });
+  const active = { ...having({ replication_clusters: ['a', 'b'], deduplicationEnabled: true }), policies };
+  expect(compared(active, UNREAD)).toEqual([expect.stringMatching(/It needs the retention and deduplication of a$/)]);
 });

@@ -57,17 +57,27 @@ describe('check of a classic topic', () => {
       expect(result.said).toContain('checked 1 of 1 topic');
     }));
 
-  it.each<[Policies, number, RegExp]>([
-    [{ subscriptionTypesEnabled: ['Shared'] }, 1, /on cluster b: exclusive subscriptions are disabled/],
-    [{ autoSubscriptionCreation: { allowAutoSubscriptionCreation: false } }, 1, /may not create subscriptions/],
-    [{ maxConsumersPerTopic: 2 }, 1, /maxConsumersPerTopic is 2, and isthmus needs 3/],
-    [{ maxConsumersPerTopic: 3 }, 0, /maxConsumersPerTopic is 3/],
+  it.each<[Policies, number, ...RegExp[]]>([
+    [
+      { subscriptionTypesEnabled: ['Shared'] },
+      1,
+      /Enabled is Shared on b/,
+      /on cluster b: exclusive subscriptions are disabled/,
+    ],
+    [
+      { autoSubscriptionCreation: { allowAutoSubscriptionCreation: false } },
+      1,
+      /Creation: false on b/,
+      /may not create subscriptions/,
+    ],
+    [{ maxConsumersPerTopic: 2 }, 1, /is 2 on b/, /maxConsumersPerTopic is 2, and isthmus needs 3/],
+    [{ maxConsumersPerTopic: 3 }, 0, /is 3 on b/, /maxConsumersPerTopic is 3, and isthmus/],
     [{ subscriptionExpirationTime: 5 }, 0, /unused subscriptions expire after 5 min/],
-    [{ messageTTL: 60 }, 0, /expire after 60 s, sooner than on a/],
-  ])('names the policy %j of the standby, and exits with %i', (policies, code, text) =>
+    [{ messageTTL: 60 }, 0, /messageTTL on b is 60, and on a 0, so b deletes messages/],
+  ])('names the policy %j of the standby, and exits with %i', (policies, code, ...texts) =>
     onStage({}, async (stage) => {
       stage.setPolicies('b', policies);
-      expect(await classic(stage, { ...FOLLOWED, audit: true })).toMatchObject(outcome(code, text));
+      expect(await classic(stage, { ...FOLLOWED, audit: true })).toMatchObject(outcome(code, ...texts));
     }),
   );
 

@@ -213,3 +213,56 @@ it('a scalable destination is created with the properties of the source, and its
   expect(await rest(to, 'GET', `scalable/${as}`)).toMatchObject({ properties: { owner: 'billing' } });
   expect(await onNamespace(destination, 'GET', 'retention')).toEqual(FOR_EVER);
 });
+
+it('a global policy stays global, and an undo takes it back with a policy that brokers cannot remove', async () => {
+  const [source, destination] = await ends();
+  await source.create('orders', 0, ['app']);
+  await source.admin('POST', 'orders', 'maxUnackedMessagesOnConsumer?isGlobal=true', 7);
+  await source.admin('POST', 'orders', 'schemaValidationEnforced', true);
+  const isthmus = await startMoves(source, destination, { orders: { copyAttributes: true } });
+  const paths = [
+    'maxUnackedMessagesOnConsumer',
+    'maxUnackedMessagesOnConsumer?isGlobal=true',
+    'schemaValidationEnforced',
+  ];
+  const values = () => Promise.all(paths.map((path) => destination.admin('GET', 'orders', path)));
+
+  await cutOverAll(isthmus);
+  expect(await values()).toEqual([undefined, 7, true]);
+  await expectCall(isthmus, 'cutover --all --undo', 0, 'lifted');
+  await expect.poll(values, WAIT).toEqual([undefined, undefined, false]);
+});
+
+it('the dry run foresees a quota that the brokers refuse, and passes once they take it', async () => {
+  const [source, destination] = await ends();
+  const quota = { limitSize: 2 ** 30, limitTime: -1, policy: 'producer_request_hold' };
+  const retain = (retentionSizeInMB: number) =>
+    onNamespace(destination, 'POST', 'retention', { retentionTimeInMinutes: -1, retentionSizeInMB });
+  await source.create('orders', 0, ['app']);
+  await onNamespace(source, 'DELETE', 'retention');
+  await source.admin('POST', 'orders', 'backlogQuota', quota);
+  await retain(1_024);
+  const isthmus = await startMoves(source, destination, { orders: { copyAttributes: true } });
+  await isthmus.until('all is copied', isCaughtUp);
+
+  await expect(destination.admin('POST', 'orders', 'backlogQuota', quota)).rejects.toThrow('412');
+  await expectCall(isthmus, 'cutover --all --dry-run', 1, 'refuse it');
+  await retain(1_025);
+  await cutOverAll(isthmus);
+  expect(await destination.admin('GET', 'orders', 'backlogQuotaMap')).toMatchObject({ destination_storage: quota });
+});
+
+it('a scalable topic keeps its own permissions in a move, and loses the right to produce on the source', async () => {
+  const [, place] = await ends();
+  const [topic, as] = [place.nameOf('old'), place.nameOf('new')];
+  await rest(to, 'PUT', `scalable/${topic}?numInitialSegments=1`, {});
+  await rest(to, 'POST', `scalable/${topic}/permissions/shop`, ['produce']);
+  const isthmus = await startMoves(place, place, { old: { as, copyAttributes: true } });
+  const rightsOn = (name: string) => rest(to, 'GET', `scalable/${name}/permissions`);
+
+  await cutOverAll(isthmus);
+  expect(await rightsOn(as)).toEqual({ shop: ['produce'] });
+  expect(await rightsOn(topic)).not.toEqual({ shop: ['produce'] });
+  await expectCall(isthmus, 'cutover --all --undo', 0, 'lifted');
+  expect(await rightsOn(topic)).toEqual({ shop: ['produce'] });
+});

@@ -17,6 +17,7 @@ import { expectCall } from '../move-stage.js';
 
 const OLD = 'shop/old';
 const NEW = 'shop/new';
+const STATES = ['shop/isthmus', 'shop/isthmus-second'];
 const WAIT_MS = 180_000;
 const folder = mkdtempSync(join(tmpdir(), 'isthmus-production-'));
 const judge = new Judge();
@@ -25,6 +26,8 @@ let east: Broker;
 let west: Broker;
 let north: Broker;
 let isthmus: ReplicatorProcess;
+/** The process that moves the same sources to the standby of their destination. */
+let second: ReplicatorProcess | undefined;
 
 const appOn = (cluster: Cluster, namespace: string, orders = 'orders') =>
   judge.application('python', { cluster, namespace, names: { orders }, role: 'app' });
@@ -91,41 +94,64 @@ function untilStandby(to: Cluster, wanted: object): Promise<unknown> {
   );
 }
 
-async function untilProtected(standby: Cluster): Promise<void> {
+async function untilSameBacklog(standby: Cluster): Promise<void> {
   const there = appOn(standby, app.place.namespace, app.place.names?.orders);
   const backlog = async () => {
     const statistics = await there.admin('GET', 'orders', 'partitioned-stats?getPreciseBacklog=true');
     return (statistics as { subscriptions: { billing?: { msgBacklog: number } } }).subscriptions.billing?.msgBacklog;
   };
+  await expect.poll(backlog, { timeout: WAIT_MS, interval: 1_000 }).toBe(sent.length - billed.length);
+}
+
+async function untilProtected(standby: Cluster): Promise<void> {
   // The markers of a replicated subscription count as backlog, and the new namespace has none.
-  if (app.place.namespace === NEW)
-    await expect.poll(backlog, { timeout: WAIT_MS, interval: 1_000 }).toBe(sent.length - billed.length);
+  if (app.place.namespace === NEW) await untilSameBacklog(standby);
   await untilStandby(standby, { state: 'mirror', misses: 0, repeats: 0, skips: 0 });
 }
 
 const untilNoProblem = () => until('no problem is left', ({ problems }) => problems?.length === 0);
 
-/** Moves topics by the manual, and deletes their sources. The destination of the orders has three partitions. */
-async function moveTo(next: typeof app, names: readonly string[]): Promise<void> {
+/**
+ * Moves topics by the manual, and deletes their sources. The destination of the orders has three partitions. With `standby`, a second
+ * process moves them there too, and is killed once.
+ */
+async function moveTo(next: typeof app, names: readonly string[], standby?: Cluster): Promise<void> {
   const topics = names.map((name) => app.nameOf(name));
-  const configure = (accept: readonly string[]) => {
-    const common = { from: 'east', to: next.place.cluster.name, copyAttributes: true, accept };
+  const movesTo = (to: Cluster, accept: readonly string[]) => {
+    const common = { from: 'east', to: to.name, copyAttributes: true, accept };
     const moves = names.map((name) => [
       app.nameOf(name),
       { ...common, as: next.nameOf(name), ...(name === 'orders' && { partitions: 3, hash: 'java' }) },
     ]);
-    isthmus.configure({ moves: Object.fromEntries(moves) });
+    return { moves: Object.fromEntries(moves) };
   };
+  const configure = (accept: readonly string[]) => isthmus.configure(movesTo(next.place.cluster, accept));
+  const untilCopied = (process: ReplicatorProcess, to: Cluster) =>
+    process.until(
+      `the moves to ${to.name} are up to date`,
+      ({ lags = [] }) =>
+        topics.every((topic) =>
+          lags.some(
+            (lag) => lag.topic === topic && lag.from === 'east' && lag.to === to.name && lag.state === 'upToDate',
+          ),
+        ),
+      WAIT_MS,
+    );
   const accepted = ['replicators', 'sequenceIds', 'publishOrder'];
   configure(accepted);
-  await until('the moves are up to date', ({ lags = [] }) =>
-    topics.every((topic) =>
-      lags.some(
-        (lag) =>
-          lag.topic === topic && lag.from === 'east' && lag.to === next.place.cluster.name && lag.state === 'upToDate',
-      ),
-    ),
-  );
+  await untilCopied(isthmus, next.place.cluster);
+  if (standby !== undefined) {
+    const clusters = Object.fromEntries([east, standby].map((one) => [one.name, accessTo(one)]));
+    second = await ReplicatorProcess.start({
+      clusters: [],
+      more: { clusters, stateNamespace: STATES[1], ...movesTo(standby, []) },
+    });
+    await untilCopied(second, standby);
+    await Promise.all([order(10), second.kill()]);
+    await order(10);
+    await second.restart();
+    await untilCopied(second, standby);
+  }
   await next.admin('PUT', 'orders', 'unload');
   await expectCall(isthmus, ['cutover', app.nameOf('orders'), '--dry-run'], 1, 'switch deduplication off');
   await next.admin('POST', 'orders', 'deduplicationEnabled', false);
@@ -139,6 +165,13 @@ async function moveTo(next: typeof app, names: readonly string[]): Promise<void>
   app = next;
   isthmus.configure({ moves: {} });
   protect();
+  if (standby !== undefined && second !== undefined) {
+    for (const topic of topics) await expectCall(second, ['verify', topic], 0, 'equal');
+    await untilStandby(standby, { state: 'mirror' });
+    second.configure({ moves: {} });
+    for (const topic of topics) await end(topic, second);
+    await second.stop();
+  }
   for (const topic of topics) await end(topic);
   for (const topic of topics)
     for (const cluster of [east, west]) await rest(cluster, 'POST', `persistent/${topic}/replication`, [cluster.name]);
@@ -152,8 +185,8 @@ async function moveTo(next: typeof app, names: readonly string[]): Promise<void>
 }
 
 /** The process needs a moment to apply its new file. */
-async function end(topic: string): Promise<void> {
-  const call = () => expectCall(isthmus, ['end', topic, '--yes'], 0, '');
+async function end(topic: string, process = isthmus): Promise<void> {
+  const call = () => expectCall(process, ['end', topic, '--yes'], 0, '');
   await expect.poll(call, { timeout: 60_000, interval: 2_000 }).toContain('removed');
 }
 
@@ -186,8 +219,10 @@ beforeAll(async () => {
   await createNamespace([east, west], OLD);
   await createNamespace([north, west], NEW);
   for (const cluster of brokers.all) {
-    await replicatedNamespace([cluster], 'shop/isthmus');
-    await rest(cluster, 'POST', 'namespaces/shop/isthmus/permissions/isthmus', ['produce', 'consume']);
+    for (const state of STATES) {
+      await replicatedNamespace([cluster], state);
+      await rest(cluster, 'POST', `namespaces/${state}/permissions/isthmus`, ['produce', 'consume']);
+    }
   }
   app = appOn(east, OLD);
   await app.create('orders', 2, ['billing']);
@@ -201,7 +236,7 @@ beforeAll(async () => {
   await app.admin('PUT', 'prices', 'compaction');
   const more = {
     clusters: Object.fromEntries(brokers.all.map((one) => [one.name, accessTo(one)])),
-    stateNamespace: 'shop/isthmus',
+    stateNamespace: STATES[0],
     defaults: { auditIntervalSeconds: 5 },
     classicTopics: { [app.nameOf('prices')]: { audit: true } },
   };
@@ -209,8 +244,8 @@ beforeAll(async () => {
 }, 600_000);
 
 afterAll(async () => {
-  if (hasFailed) console.log(isthmus.log);
-  await Promise.all([isthmus?.stop(), judge.close()]);
+  if (hasFailed) console.log(isthmus.log, second?.log);
+  await Promise.all([isthmus?.stop(), second?.stop(), judge.close()]);
   await brokers?.stop();
   rmSync(folder, { recursive: true });
 });
@@ -240,24 +275,28 @@ step('the protected topic is repartitioned, and the status counts its moved back
   await processMovedBacklog();
 });
 
-step('the namespace is migrated to a replicated cluster', async () => {
-  await moveTo(appOn(north, NEW), ['orders', 'prices']);
+step('the namespace is migrated to a replicated cluster, and a second move fills its standby', async () => {
+  await moveTo(appOn(north, NEW), ['orders', 'prices'], west);
   expect(await app.table('prices')).toEqual({ tea: '2', milk: '3' });
 });
 
-step('the migrated namespace is protected again when its moved backlog is processed', async () => {
-  await processMovedBacklog();
-  await untilNoProblem();
+step('the standby follows the acknowledgements of the moved backlog', async () => {
+  await order(20);
+  await bill(25);
+  await untilSameBacklog(west);
+  const drill = `switch ${NEW}/orders billing --from north --to west --dry-run`;
+  await expectCall(isthmus, drill, 0, 'miss 0 messages, repeat 0 messages and skip 0');
 });
 
 step(
-  'the application fails over when its cluster is killed',
+  'the application fails over with its moved backlog when its cluster is killed',
   async () => {
     await north.kill();
     await expectCall(isthmus, `switch ${NEW}/orders billing --lost north --to west`, 0, '');
     app = appOn(west, NEW);
+    expect(await app.table('prices')).toEqual({ tea: '2', milk: '3' });
     await order(30);
-    await bill(35);
+    await bill(sent.length - billed.length - 15);
   },
   () => [east, west],
 );
@@ -285,6 +324,7 @@ step('the application fails back, and has got each message once', async () => {
   const reports = await app.consume('orders', 'reports', { type: 'Shared', atLeast: sent.length - 100 });
   expect(reports.map(({ value }) => value).sort()).toEqual(sent.slice(100).sort());
   await untilProtected(west);
+  await untilNoProblem();
 });
 
 step('isthmus is removed, and keeps no later message', async () => {

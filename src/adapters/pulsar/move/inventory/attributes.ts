@@ -7,6 +7,7 @@ import {
   namespacePath,
   POLICIES,
   type PolicyCall,
+  permissionPath,
   persistentPath,
   scalablePolicyPath,
   type Values,
@@ -63,13 +64,18 @@ const listOf = (value: unknown): readonly string[] => (Array.isArray(value) ? va
 const union = (...lists: readonly (readonly string[])[]) => [...new Set(lists.flat())].sort();
 const lacks = (list: readonly string[], wanted: readonly string[]) => wanted.some((one) => !list.includes(one));
 
+function fullName({ name, partitions }: Attributes): string {
+  return `${partitions === undefined ? 'topic' : 'persistent'}://${name}`;
+}
+
 /** The actions by role. Older brokers store the rights on a partitioned topic for each partition too. */
-export function rightsOf({ name, namespace }: Attributes) {
+export function rightsOf(end: Attributes) {
+  const { namespace } = end;
   const { namespace_auth, destination_auth, subscription_auth_roles } = valuesOf(valuesOf(namespace).auth_policies);
   const byKey = (value: unknown) => new Map(Object.entries(valuesOf(value)).map(([key, list]) => [key, listOf(list)]));
   const onTopic = new Map<string, readonly string[]>();
   for (const [topic, roles] of Object.entries(valuesOf(destination_auth))) {
-    if (topic.replace(/^\w+:\/\//, '').replace(/-partition-\d+$/, '') !== name) continue;
+    if (topic.replace(/-partition-\d+$/, '') !== fullName(end)) continue;
     for (const [role, actions] of byKey(roles)) onTopic.set(role, union(onTopic.get(role) ?? [], actions));
   }
   return { onTopic, onNamespace: byKey(namespace_auth), onSubscriptions: byKey(subscription_auth_roles) };
@@ -86,12 +92,12 @@ export function* rightEntries(facts: Facts): Iterable<Entry> {
       const whatOn = (place: string) => `the permissions of ${role} on the ${place} (${actions.join(', ')})`;
       const isNarrowed = level === 'onNamespace' && !isShared && lacks(onNamespace, actions);
       const what = whatOn(level === 'onTopic' || isNarrowed ? 'topic' : 'namespace');
-      const path = `${isShared ? paths.namespace : paths.topic}/permissions/${encodeURIComponent(role)}`;
+      const path = isShared
+        ? `${paths.namespace}/permissions/${encodeURIComponent(role)}`
+        : permissionPath(fullName(destination), role);
       const call = { method: 'POST', path, body: union(isShared ? onNamespace : onTopic, actions) } as const;
       const isThere = !lacks(isShared ? onNamespace : union(onNamespace, onTopic), actions);
-      const isScalable = !isShared && destination.partitions === undefined;
-      const obstacle = isScalable ? 'a scalable topic has only the permissions of its namespace' : undefined;
-      const entry = copied(facts, { kind: 'rights', what }, isThere, call, obstacle);
+      const entry = copied(facts, { kind: 'rights', what }, isThere, call);
       if (!isNarrowed || entry.fate === 'carried') yield entry;
       if (!isNarrowed) continue;
       const remedy = facts.move.copyAttributes === true ? 'grant them on the namespace of the destination' : COPY;

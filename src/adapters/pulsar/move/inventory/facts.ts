@@ -42,8 +42,12 @@ export interface Clients {
   /** Those of applications. */
   readonly subscriptions: readonly SubscriptionFacts[];
   readonly accessModes: readonly string[];
+  /** A fence does not count. */
+  readonly hasExclusiveProducer: boolean;
   /** The clusters from which or to which Pulsar replicates the topic. */
   readonly replicators: readonly string[];
+  /** For each partition: the statistics of its replicators, by cluster. */
+  readonly replication: readonly Values[];
   readonly openTransactions: number;
   readonly isCompacted: boolean;
   /** The partitions that deduplicate. */
@@ -65,6 +69,8 @@ export interface Facts {
   readonly retryTopics: readonly RetryTopic[];
   /** The clusters to which isthmus replicates a scalable destination. */
   readonly standbys?: readonly string[];
+  /** Why the destination would not work with its standbys. */
+  readonly standbyGaps?: readonly StandbyGap[];
   /** The last sequence id of each producer, if the source deduplicates. */
   readonly sequenceIds: ReadonlyMap<string, bigint>;
   /** True if the move has begun without the compacted view of its source. */
@@ -75,13 +81,36 @@ export interface Facts {
   readonly refusals: ReadonlyMap<string, string>;
 }
 
+/** One value of a policy, and where it is set. */
+export interface Setting {
+  readonly policy: Policy;
+  readonly value: unknown;
+  readonly scope: 'namespace' | 'local' | 'global';
+}
+
+/** One reason why a topic does not work on its standby. The texts are the same for all topics with the same cause. */
+export interface StandbyGap {
+  /**
+   * - `shape`: the standby lacks the namespace, or has other partitions.
+   * - `replicator`: Pulsar's replicator cannot connect, or the standby does not answer.
+   * - `exclusiveProducers`: the standby's replicator locks a producer out of the active cluster.
+   * - `refusal`: the standby can refuse a client that the active cluster accepts.
+   * - `policy`: the standby keeps or delivers messages in another way.
+   * - `hidden`: the policies were not compared. `doubt`: something else was not compared.
+   */
+  readonly kind: 'shape' | 'replicator' | 'exclusiveProducers' | 'refusal' | 'policy' | 'hidden' | 'doubt';
+  readonly standby: string;
+  readonly what: string;
+  readonly remedy: string;
+}
+
 /** An item, and how it is carried. While it is carried, `canLose` says what it would mean to leave it behind. */
 export interface Entry extends InventoryItem {
   readonly calls?: readonly PolicyCall[];
   /** Take back what `calls` have done, if a cut-over is undone. */
   readonly undoCalls?: readonly PolicyCall[];
-  /** The policy of the topic that `calls` change. */
-  readonly policy?: Policy;
+  /** The policy that `calls` set. */
+  readonly sets?: Setting;
   readonly schemas?: readonly TopicSchema[];
   /** True if the calls change all topics of the destination's namespace. */
   readonly isShared?: boolean;

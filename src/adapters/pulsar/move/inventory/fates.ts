@@ -5,11 +5,11 @@ import { producerEntries, retryEntries, schemaEntries, subscriptionEntries } fro
 import type { Entry, Facts } from './facts.js';
 import { compactedEntries, orderEntries } from './log.js';
 import { policyEntries } from './policies.js';
-import { replicatorEntries, standbyEntries } from './replication.js';
+import { replicatorEntries, standbyEntries, standbyGapEntries } from './replication.js';
 
 const PARTS = [
   ...[compactedEntries, orderEntries, policyEntries, rightEntries, propertyEntries, schemaEntries, subscriptionEntries],
-  ...[retryEntries, replicatorEntries, standbyEntries, producerEntries, unknownEntries],
+  ...[retryEntries, replicatorEntries, standbyEntries, standbyGapEntries, producerEntries, unknownEntries],
 ];
 
 /** A pure function. Its entries are in the order in which they must be carried. */

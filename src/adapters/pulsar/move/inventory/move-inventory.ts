@@ -10,11 +10,13 @@ import { type Begun, MoveRecords, type TakenRight } from '../record.js';
 import { ownsNamespace, withoutInternal } from './attributes.js';
 import { APPLY_MS, carrySchemas, registerSchemas, send } from './carry.js';
 import { deduplicationFault } from './clients.js';
-import type { Entry, Facts } from './facts.js';
+import type { Entry, Facts, StandbyGap } from './facts.js';
 import { itemOf, takeInventory } from './fates.js';
 import { prepareNamespace } from './namespace.js';
 import { readProperties } from './read.js';
+import { standbysOfDestination } from './replication.js';
 import { alignSchemas } from './schema-numbers.js';
+import { plannedGaps } from './standby-plan.js';
 import { createSubscriptions } from './subscriptions.js';
 import { Survey } from './survey.js';
 import { InventoryWatch, WATCH_MS } from './watch.js';
@@ -27,6 +29,8 @@ export interface InventoryEnds {
   readonly selection?: (() => Selection) | undefined;
   readonly from: AuditedCluster;
   readonly to: AuditedCluster;
+  /** The clusters in which the standbys of the destination are looked for. */
+  readonly clusters?: ReadonlyMap<string, AuditedCluster> | undefined;
   readonly subscriptionPrefix: string;
 }
 
@@ -44,6 +48,7 @@ const SET_OR_REPEAT = 'Set that by hand, or repeat the cut-over';
 export class MoveInventory {
   private readonly records: MoveRecords;
   private known: Survey | undefined;
+  private standbyGaps: readonly StandbyGap[] | undefined;
 
   constructor(private readonly ends: InventoryEnds) {
     this.records = new MoveRecords(ends.to.state, this.storeOf(ends.move));
@@ -94,7 +99,7 @@ export class MoveInventory {
         const missing = notSet(facts, ({ due, calls }) => due === 'start' && calls !== undefined);
         if (missing !== undefined) throw new Error(`copyAttributes has not set ${missing}. ${SET_OR_REPEAT}`);
       }
-      facts = await this.withBegunRetryTopics(facts);
+      facts = await this.withStandbyGaps(await this.withBegunRetryTopics(facts), survey, record !== undefined);
     }
     const entries = takeInventory(withTakenRights(facts, record?.rights ?? []));
     return entries.filter(({ fate }) => fate === 'leftBehind').map(itemOf);
@@ -182,7 +187,7 @@ export class MoveInventory {
       await systemClock.sleep(delayMs, sharedAbortController().signal);
       facts = await survey.readBack(
         facts,
-        due.flatMap(({ policy }) => policy ?? []),
+        due.flatMap(({ sets, isShared }) => (sets && !isShared ? sets.policy : [])),
       );
       // Several moves change one namespace, so a first refusal can be a conflict between them.
       if (delayMs !== READ_BACK_MS[0] && due.every(({ what }) => reasons.get(what) !== undefined)) break;
@@ -207,6 +212,14 @@ export class MoveInventory {
       if (begun !== undefined && (cutover?.stage ?? 'fencing') === 'fencing') return false;
     }
     return true;
+  }
+
+  /** Once the applications are stopped, the last result holds. A short outage of a standby must not undo the cut-over then. */
+  private async withStandbyGaps(facts: Facts, survey: Survey, isFenced: boolean): Promise<Facts> {
+    if (standbysOfDestination(facts).length === 0) return facts;
+    if (this.standbyGaps === undefined || !(isFenced || (await this.records.group())?.phase === 'stopping'))
+      this.standbyGaps = await plannedGaps(facts, survey.of, this.ends.clusters);
+    return { ...facts, standbyGaps: this.standbyGaps };
   }
 
   private async withBegunRetryTopics(facts: Facts): Promise<Facts> {

@@ -4,13 +4,16 @@ import {
   POLICIES,
   type Policy,
   policyCall,
+  policyNamed,
   policyValue,
   SCALABLE_POLICIES,
+  scopesOf,
   subscriptionRate,
   valuesOf,
 } from '../../admin/index.js';
 import { contains, describeValue, ONLY_NAMESPACE, ownsNamespace, pathsOf } from './attributes.js';
-import { type Attributes, COPY, type Entry, type Facts, left } from './facts.js';
+import { withConflicts } from './conflicts.js';
+import { type Attributes, COPY, type Entry, type Facts, left, type Setting } from './facts.js';
 
 /** These policies are set before the first copy. Any other one could delete, refuse or slow down copies, and waits for the cut-over. */
 const FIRST = [
@@ -65,21 +68,31 @@ const DELETING: Readonly<Record<string, readonly [InventoryKind, Kept]>> = {
   inactiveTopicPolicies: ['expiry', (value) => [idleSeconds(value)]],
 };
 
+/** The policies that decide how long messages are kept. */
+export const KEEPING: readonly string[] = Object.keys(DELETING);
+
 /** The values of one policy at one end. */
 export function levelsOf(policy: Policy, { policies, namespace, broker = {} }: Attributes) {
   const reported = policy.key === undefined ? undefined : valuesOf(namespace)[policy.key];
-  const topic = policies === 'unreadable' ? undefined : policies.get(policy.name);
+  const { local, global } = policies === 'unreadable' ? {} : scopesOf(policies, policy.name);
+  const topic = local ?? global;
   const ofNamespace = policyValue(policy, reported, String(broker.clusterName));
   const inherited = ofNamespace ?? policy.ofBroker?.(broker);
-  return { topic, ofNamespace, inherited, applied: topic ?? inherited };
+  return { local, global, topic, ofNamespace, inherited, applied: topic ?? inherited };
+}
+
+export function listedIn(policy: 'replication' | 'shadowTopics', end: Attributes): readonly string[] {
+  return Object.values(valuesOf(levelsOf(policyNamed(policy), end).applied)).map(String);
 }
 
 export function* policyEntries(facts: Facts): Iterable<Entry> {
   const { source, destination } = facts;
   if ([source, destination].some((end) => end.namespace === 'unreadable' || end.policies === 'unreadable')) return;
-  for (const policy of policiesOf(source.subscriptions)) {
-    if (!REPLICATION.includes(policy.name)) yield* entriesOf(policy, facts);
-  }
+  const policies = policiesOf(source.subscriptions).filter(({ name }) => !REPLICATION.includes(name));
+  yield* withConflicts(
+    policies.flatMap((policy) => [...entriesOf(policy, facts)]),
+    facts,
+  );
 }
 
 /** All policies that a topic with these subscriptions can have. */
@@ -94,19 +107,42 @@ function* entriesOf(policy: Policy, facts: Facts): Iterable<Entry> {
   const owner = wanted.ofNamespace === undefined ? 'the brokers' : 'the namespace';
   const replaces = has.ofNamespace !== undefined && !contains(has.ofNamespace, inherited);
   const isMirrored = ownsNamespace(facts, replaces) && inherited !== undefined;
-  if (isMirrored) yield entryOf(policy, facts, { owner, value: inherited, has: has.inherited, level: 'namespace' });
-  if (wanted.topic !== undefined) {
+  if (isMirrored) yield entryOf(policy, facts, { owner, value: inherited, has: has.inherited, scope: 'namespace' });
+  if (wanted.global !== undefined && carriesGlobal(policy, facts)) {
+    yield entryOf(policy, facts, { owner: 'the topic', value: wanted.global, has: has.global, scope: 'global' });
+    // A local value of the destination would override the global one.
+    if ((wanted.local ?? has.local) !== undefined)
+      yield entryOf(policy, facts, { owner: 'the topic', value: wanted.topic, has: has.local, scope: 'local' });
+  } else if (wanted.topic !== undefined) {
     // The topic needs a value of its own if that of its namespace is about to change.
     const present = isMirrored ? has.topic : has.applied;
-    yield entryOf(policy, facts, { owner: 'the topic', value: wanted.topic, has: present, level: 'topic' });
+    yield entryOf(policy, facts, { owner: 'the topic', value: wanted.topic, has: present, scope: 'local' });
   } else if (inherited !== undefined && !isMirrored) {
-    const entry = entryOf(policy, facts, { owner, value: inherited, has: has.applied, level: 'topic' });
+    const entry = entryOf(policy, facts, { owner, value: inherited, has: has.applied, scope: 'local' });
     const isNarrowed = entry.fate === 'carried' && !contains(has.inherited, inherited);
     yield isNarrowed ? { ...entry, why: 'only to the moved topics, not to later ones' } : entry;
   } else {
     const extra = isMirrored ? has.topic : has.applied;
     if (extra !== undefined && !isSame(extra, wanted.applied)) yield* extraOf(policy, extra, wanted.applied);
   }
+}
+
+/** False if the destination shares its global policies with the source, because an undo would then remove those of the source. */
+function carriesGlobal(policy: Policy, facts: Facts): boolean {
+  const { move, source, destination } = facts;
+  const isShared =
+    move.as === move.topic && getsGlobalPolicies(String(source.broker?.clusterName ?? move.from), destination);
+  return (
+    move.copyAttributes === true &&
+    !isShared &&
+    (NOT_PORTABLE[policy.name] ?? topicObstacle(policy, facts)) === undefined
+  );
+}
+
+/** Global policies travel in a topic of the namespace, so the replication policy of a single topic does not count. */
+export function getsGlobalPolicies(cluster: string, { namespace }: Attributes): boolean {
+  const clusters = Object.values(valuesOf(valuesOf(namespace).replication_clusters));
+  return clusters.length > 1 && clusters.includes(cluster);
 }
 
 /** Brokers delete an idle topic that has no subscription, with its schemas and policies. Returns the policy that prevents that. */
@@ -128,26 +164,29 @@ interface Wanted {
   /** The value on the destination. */
   readonly has: unknown;
   /** Where the destination gets the value. */
-  readonly level: 'topic' | 'namespace';
+  readonly scope: Setting['scope'];
 }
 
-function entryOf(policy: Policy, facts: Facts, { owner, value, has, level }: Wanted): Entry {
+function entryOf(policy: Policy, facts: Facts, { owner, value, has, scope }: Wanted): Entry {
   const { name } = policy;
   const { move, destination } = facts;
   const kind = DELETING[name]?.[0] ?? 'policies';
-  const what = `the policy ${name} of ${owner} (${describeValue(value)})`;
+  const isGlobal = scope === 'global';
+  const level = scope === 'namespace' ? scope : 'topic';
+  const what = `the ${isGlobal ? 'global ' : ''}policy ${name} of ${owner} (${describeValue(value)})`;
   const path = pathsOf(destination)[level];
   // A namespace gets its last policies after all its moves. Until then, brokers could delete an idle topic that is cut over.
   const isLast = !FIRST.includes(name) && !keepsIdleTopics(name, value);
   if (HARMLESS[name] !== undefined) return { kind, what, fate: 'harmless', why: HARMLESS[name] };
   if (contains(has, value)) {
-    const isLifted = isLast && level === 'topic' && levelsOf(policy, destination).topic !== undefined;
-    return { kind, what, fate: 'carried', undoCalls: isLifted ? [policyCall(policy, path, undefined)] : [] };
+    const isLifted =
+      isLast && level === 'topic' && levelsOf(policy, destination)[isGlobal ? 'global' : 'local'] !== undefined;
+    return { kind, what, fate: 'carried', undoCalls: isLifted ? [policyCall(policy, path, undefined, isGlobal)] : [] };
   }
   const canLose = keepsLess(name, has, value);
   const obstacle = NOT_PORTABLE[name] ?? (level === 'topic' ? topicObstacle(policy, facts) : undefined);
   if (obstacle === undefined && move.copyAttributes === true) {
-    const calls = [policyCall(policy, path, value)];
+    const calls = [policyCall(policy, path, value, isGlobal)];
     const isShared = level === 'namespace';
     return {
       kind,
@@ -157,7 +196,7 @@ function entryOf(policy: Policy, facts: Facts, { owner, value, has, level }: Wan
       calls,
       isShared,
       canLose,
-      ...(!isShared && { policy }),
+      sets: { policy, value, scope },
     };
   }
   if (name === 'retention' && !canLose) return { kind, what, fate: 'harmless', why: 'the destination keeps more' };
@@ -194,7 +233,7 @@ function keepsIdleTopics(name: string, value: unknown): boolean {
   return name === 'inactiveTopicPolicies' && valuesOf(value).deleteWhileInactive === false;
 }
 
-function keepsLess(name: string, has: unknown, wanted: unknown): boolean {
+export function keepsLess(name: string, has: unknown, wanted: unknown): boolean {
   const kept = DELETING[name]?.[1];
   return kept?.(has).some((one, i) => one < (kept(wanted)[i] ?? 0)) ?? false;
 }

@@ -144,12 +144,16 @@ export function clientsIn(partitions: ReadonlyMap<number, Values>, prefix: strin
     }
   }
   const all = [...partitions.values()];
-  const modes = all.flatMap(({ publishers }) =>
-    listed(publishers).map(({ accessMode }) => String(accessMode ?? 'Shared')),
-  );
+  const producers = all.flatMap(({ publishers }) => listed(publishers));
+  const modes = producers.map(({ accessMode }) => String(accessMode ?? 'Shared'));
   return {
     subscriptions: [...subscriptions.values()].sort((a, b) => a.name.localeCompare(b.name)),
     accessModes: [...new Set(modes)],
+    hasExclusiveProducer: producers.some(
+      ({ accessMode, producerName }) =>
+        String(accessMode).includes('Exclusive') && !String(producerName).startsWith(`${prefix}.`),
+    ),
+    replication: all.map(({ replication }) => valuesOf(replication)),
     replicators: [...new Set(all.flatMap(({ replication }) => Object.keys(valuesOf(replication))))],
     openTransactions: Math.max(0, ...all.map(({ ongoingTxnCount }) => Number(ongoingTxnCount ?? 0))),
     isCompacted: all.some((one) => COMPACTION in valuesOf(one.subscriptions)),

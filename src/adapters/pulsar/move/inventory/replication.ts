@@ -1,11 +1,6 @@
 /** The fates of the replication at both ends of a move. */
-import { policyNamed, valuesOf } from '../../admin/index.js';
-import { type Attributes, type Entry, type Facts, left } from './facts.js';
-import { levelsOf } from './policies.js';
-
-export function listedIn(policy: 'replication' | 'shadowTopics', end: Attributes): readonly string[] {
-  return Object.values(valuesOf(levelsOf(policyNamed(policy), end).applied)).map(String);
-}
+import { type Entry, type Facts, left, type StandbyGap } from './facts.js';
+import { listedIn } from './policies.js';
 
 /** The clusters with which Pulsar replicates one end. `cluster` is its name in the configuration. */
 function peersOf(end: Facts['source'], cluster: string): readonly string[] {
@@ -37,9 +32,37 @@ export function* replicatorEntries({ move, source }: Facts): Iterable<Entry> {
   );
 }
 
+export function standbysOfDestination({ move, destination, standbys = [] }: Facts): readonly string[] {
+  return destination.partitions === undefined ? standbys : peersOf(destination, move.to);
+}
+
+/** The gaps that stop a cut-over, each with the name by which `accept` lifts that. */
+const STOPPING: Partial<Record<StandbyGap['kind'], string>> = {
+  shape: 'replicator',
+  replicator: 'replicator',
+  exclusiveProducers: 'exclusiveProducers',
+};
+
+export function* standbyGapEntries({ standbyGaps = [] }: Facts): Iterable<Entry> {
+  for (const { kind, standby, what, remedy } of standbyGaps) {
+    const name = STOPPING[kind];
+    const lost = {
+      shape: `the replication to ${standby}`,
+      replicator: `the replication to ${standby}`,
+      exclusiveProducers: 'the exclusive producers',
+      refusal: `the access of clients to ${standby}`,
+      policy: `the same policies on ${standby}`,
+      hidden: `what was not compared with ${standby}`,
+      doubt: `what was not compared with ${standby}`,
+    }[kind];
+    yield { ...left('standby', lost, what, remedy, name !== undefined), ...(name !== undefined && { name }) };
+  }
+}
+
 /** A backlog grows while the consumers are stopped, so these entries do not depend on its present size. */
-export function* standbyEntries({ move, source, destination, standbys = [] }: Facts): Iterable<Entry> {
-  const clusters = destination.partitions === undefined ? standbys : peersOf(destination, move.to);
+export function* standbyEntries(facts: Facts): Iterable<Entry> {
+  const { move, source } = facts;
+  const clusters = standbysOfDestination(facts);
   if (clusters.length > 0) {
     yield left(
       'standby',

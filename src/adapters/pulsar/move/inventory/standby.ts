@@ -1,212 +1,172 @@
-/** Compares the attributes of one topic on two clusters, to find why the standby could refuse clients that the active cluster accepts. */
-import { matches } from '../../../../core/selection/index.js';
+/** Says whether a topic works on a standby. `check`, the plan of a cut-over and the dry run of `switch` all use this comparison. */
 import { policyNamed, valuesOf } from '../../admin/index.js';
-import type { AuditedCluster } from '../../connection/index.js';
-import { newerSchemas, placesOf } from '../../topic/index.js';
-import { contains, describeValue, rightsOf, unknownMembers } from './attributes.js';
-import type { Attributes } from './facts.js';
-import { levelsOf } from './policies.js';
-import { readAttributes } from './read.js';
+import { describeValue } from './attributes.js';
+import type { Attributes, Clients, StandbyGap } from './facts.js';
+import { getsGlobalPolicies, KEEPING, keepsLess, levelsOf, listedIn } from './policies.js';
+import {
+  appliedOn,
+  clientDoubts,
+  clientRefusals,
+  forbids,
+  REFUSING,
+  type Side,
+  schemaRefusals,
+} from './standby-clients.js';
 
-/** Each text is the same for all topics with the same cause. */
-export interface StandbyRefusals {
-  readonly refusals: readonly string[];
-  /** How the standby treats the clients that it accepts, if that differs. */
-  readonly differences?: readonly string[];
-  /** What could not be compared. */
-  readonly doubts: readonly string[];
+export type Active = Side & Pick<Clients, 'hasExclusiveProducer' | 'replication'>;
+
+/** A standby whose attributes are not known. */
+export interface Unread {
+  readonly cluster: string;
+  readonly unread: string;
+  /** True if isthmus may read them, but has got no answer. */
+  readonly isSilent?: boolean;
 }
 
-type Side = Attributes & { readonly cluster: string };
+type Gap = Omit<StandbyGap, 'standby'>;
 
-interface Rule {
-  /** The setting of the brokers that applies without the policy. */
-  readonly setting?: string;
-  /** True if the standby's value refuses a client that the active cluster's value accepts. */
-  isStricter(standby: unknown, active: unknown): boolean;
+/** Syncing keeps the subscription of a standby from expiring, so that policy is no difference. */
+const NEEDED = [...KEEPING.filter((name) => name !== 'subscriptionExpirationTime'), 'deduplication'];
+
+export const COMPARED_POLICIES = [...NEEDED, ...REFUSING, 'delayedDelivery', 'replication'].map(policyNamed);
+
+/** A pure function. The gaps that keep all messages from the standby come first. */
+export function compareStandby(
+  active: Active,
+  standby: Side | Unread,
+  subscriptions: readonly string[],
+): readonly StandbyGap[] {
+  const shape = 'unread' in standby ? [] : [...shapeGaps(active, standby)];
+  const gaps = [
+    // A wrong shape explains a replicator that cannot connect.
+    ...(shape.length > 0 ? shape : replicatorGaps(active, standby.cluster)),
+    ...exclusiveGaps(active, standby),
+    ...('unread' in standby ? [unreadGap(active, standby)] : attributeGaps(active, standby, subscriptions)),
+  ];
+  return gaps.map((gap) => ({ ...gap, standby: standby.cluster }));
 }
 
-/** A broker writes a set in its settings as `[a, b]`. */
-const listOf = (value: unknown) =>
-  (Array.isArray(value)
-    ? value
-    : String(value ?? '')
-        .replace(/^\[(.*)\]$/s, '$1')
-        .split(',')
-  )
-    .map((one) => String(one).trim())
-    .filter(Boolean);
-const limitOf = (value: unknown) => (Number(value) > 0 ? Number(value) : Number.POSITIVE_INFINITY);
-/** Some policies have their flag as their first member. */
-const isFlag = (wanted: boolean, value: unknown) =>
-  String(typeof value === 'object' ? Object.values(valuesOf(value)).find((one) => typeof one === 'boolean') : value) ===
-  String(wanted);
-
-const lower: Rule['isStricter'] = (standby, active) => limitOf(standby) < limitOf(active);
-const demands: Rule['isStricter'] = (standby, active) => isFlag(true, standby) && !isFlag(true, active);
-const forbids: Rule['isStricter'] = (standby, active) => isFlag(false, standby) && !isFlag(false, active);
-const SUBSCRIPTION_TYPES = ['Exclusive', 'Shared', 'Failover', 'Key_Shared'];
-const typesOf = (value: unknown) => (listOf(value).length > 0 ? listOf(value) : SUBSCRIPTION_TYPES);
-
-const RULES: Readonly<Record<string, Rule>> = {
-  encryptionRequired: { setting: 'encryptionRequireOnProducer', isStricter: demands },
-  schemaValidationEnforced: { setting: 'isSchemaValidationEnforced', isStricter: demands },
-  isAllowAutoUpdateSchema: { isStricter: forbids },
-  schemaCompatibilityStrategy: {
-    isStricter: (standby, active) => standby !== active && standby !== 'ALWAYS_COMPATIBLE' && !implies(active, standby),
-  },
-  autoTopicCreation: { setting: 'allowAutoTopicCreation', isStricter: forbids },
-  autoSubscriptionCreation: { setting: 'allowAutoSubscriptionCreation', isStricter: forbids },
-  subscriptionAuthMode: { isStricter: (standby, active) => standby !== undefined && standby !== active },
-  subscriptionTypesEnabled: {
-    setting: 'subscriptionTypesEnabled',
-    isStricter: (standby, active) => typesOf(active).some((type) => !typesOf(standby).includes(type)),
-  },
-  ...Object.fromEntries(
-    ['ProducersPerTopic', 'ConsumersPerTopic', 'ConsumersPerSubscription', 'SubscriptionsPerTopic', 'MessageSize'].map(
-      (name) => [`max${name}`, { setting: `max${name}`, isStricter: lower }],
-    ),
-  ),
-};
-
-/** True if each schema that passes the strategy `a` passes `b` too. */
-function implies(a: unknown, b: unknown): boolean {
-  const [[kindA, reachA], [kindB, reachB]] = [String(a).split('_'), String(b).split('_')];
-  if (a === 'ALWAYS_INCOMPATIBLE' || kindB === 'ALWAYS') return a === 'ALWAYS_INCOMPATIBLE';
-  return (kindA === 'FULL' || kindA === kindB) && (reachB === undefined || reachA === reachB);
-}
-
-/** Changes nothing, and rejects if a cluster does not answer. `topic` is `tenant/namespace/name`. */
-export async function standbyRefusals(
-  clusters: Readonly<Record<'active' | 'standby', AuditedCluster>>,
-  {
-    topic,
-    isClassic,
-    names,
-  }: { readonly topic: string; readonly isClassic: boolean; readonly names: readonly string[] },
-): Promise<StandbyRefusals> {
-  const end = isClassic
-    ? { topic: `persistent://${topic}`, partitions: 0 }
-    : { topic: `topic://${topic}`, partitions: undefined };
-  const read = async (cluster: AuditedCluster): Promise<Side> => ({
-    ...(await readAttributes({ ...end, cluster }, [...Object.keys(RULES), 'delayedDelivery'].map(policyNamed))),
-    cluster: cluster.name,
-  });
-  const [active, standby] = await Promise.all([read(clusters.active), read(clusters.standby)]);
-  return compareSides(active, standby, names);
-}
-
-/** A pure function. */
-export function compareSides(active: Side, standby: Side, subscriptions: readonly string[]): StandbyRefusals {
-  if (standby.namespace === 'missing') return { refusals: [`${standby.cluster} lacks the namespace`], doubts: [] };
-  const hidden = [active, standby].filter((one) => one.namespace === 'unreadable' || one.policies === 'unreadable');
-  const schemas = [...schemaRefusals(active, standby)];
-  if (hidden.length > 0) {
-    const clusters = hidden.map(({ cluster }) => cluster).join(' and ');
-    return {
-      refusals: schemas,
-      doubts: [`the permissions and policies, which need a layoutToken of a tenant admin on ${clusters}`],
-    };
+function* shapeGaps(active: Side, standby: Side): Iterable<Gap> {
+  if (standby.namespace === 'missing') {
+    yield { kind: 'shape', what: `${standby.cluster} lacks the namespace`, remedy: 'create it there' };
+    return;
   }
-  const doubts = [...unknownPolicies(active, standby)];
-  if (active.broker === undefined || standby.broker === undefined)
-    doubts.push('the defaults of the brokers and the admins of the tenant, which only a super-user may read');
-  if (checksRoles(active) === false && checksRoles(standby) === true)
-    doubts.push(`their roles, because ${standby.cluster} checks permissions and ${active.cluster} does not`);
-  const roles = checksRoles(standby) === false ? [] : roleRefusals(active, standby, subscriptions);
-  const refusals = [...roles, ...policyRefusals(active, standby), ...transactionRefusals(active, standby), ...schemas];
-  const delayOn = appliedOn(active, standby, 'delayedDelivery', 'delayedDeliveryEnabled');
-  if (!forbids(delayOn(standby), delayOn(active))) return { refusals, doubts };
-  return {
-    refusals,
-    differences: [`delayed messages come at once, because only ${active.cluster} has delayed delivery`],
-    doubts,
+  if (active.partitions === undefined || standby.partitions === undefined || standby.isMissing) return;
+  if (active.partitions === standby.partitions) return;
+  yield {
+    kind: 'shape',
+    what: `the number of partitions is ${standby.partitions} on ${standby.cluster}, and ${active.partitions} on ${active.cluster}, so Pulsar's replicator fails`,
+    remedy: `give the topic the same partitions on ${standby.cluster}, and unload it on ${active.cluster}`,
   };
 }
 
-function* transactionRefusals(active: Side, standby: Side): Iterable<string> {
-  if (
-    active.broker?.transactionCoordinatorEnabled === 'true' &&
-    standby.broker?.transactionCoordinatorEnabled === 'false'
-  )
-    yield `transactions are enabled on ${active.cluster}, and not on ${standby.cluster}`;
+/** True if Pulsar's own replicator copies the topic from one side to a cluster. */
+function sendsTo(side: Side & Partial<Active>, cluster: string): boolean {
+  const isRunning = side.replication?.some((replicators) => cluster in replicators) ?? false;
+  return side.partitions !== undefined && (isRunning || listedIn('replication', side).includes(cluster));
 }
 
-function checksRoles({ broker }: Side): boolean | undefined {
-  return broker?.authorizationEnabled === undefined ? undefined : broker.authorizationEnabled === 'true';
-}
-
-const ACTIONS = ['consume', 'produce'];
-
-/** The permissions of each role on the topic. A tenant admin has all, as does a super-user. */
-function actionsOf(side: Side, superUsers: readonly string[] = []): ReadonlyMap<string, readonly string[]> {
-  const { onNamespace, onTopic } = rightsOf(side);
-  const admins = [...superUsers, ...listOf(valuesOf(side.tenant).adminRoles)].map((role) => [role, ACTIONS] as const);
-  const all = new Map<string, readonly string[]>();
-  for (const [role, actions] of [...onNamespace, ...onTopic, ...admins])
-    all.set(role, [...(all.get(role) ?? []), ...actions]);
-  return all;
-}
-
-function* roleRefusals(active: Side, standby: Side, subscriptions: readonly string[]): Iterable<string> {
-  const granted = [...actionsOf(standby)];
-  const hasWildcards = standby.broker?.authorizationAllowWildcardsMatching === 'true';
-  const admins = [...listOf(standby.broker?.superUserRoles), ...listOf(valuesOf(standby.tenant).adminRoles)];
-  const [limits, limitsThere] = [rightsOf(active).onSubscriptions, rightsOf(standby).onSubscriptions];
-  // A subscription without a list is open to each role that may consume.
-  const admits = (roles: readonly string[] = [], role: string) => roles.length === 0 || roles.includes(role);
-  const superUsers = checksRoles(active) && standby.broker !== undefined ? listOf(active.broker?.superUserRoles) : [];
-  const wanted = actionsOf(standby.tenant === 'unreadable' ? { ...active, tenant: 'unreadable' } : active, superUsers);
-  for (const [role, actions] of [...wanted].sort(([a], [b]) => a.localeCompare(b))) {
-    if (admins.includes(role)) continue;
-    const has = granted.flatMap(([name, some]) => (name === role || (hasWildcards && matches(name, role)) ? some : []));
-    const lacking = ACTIONS.filter((action) => actions.includes(action) && !has.includes(action));
-    const places = `on ${active.cluster}, and not on ${standby.cluster}`;
-    if (lacking.length > 0)
-      yield `the ${superUsers.includes(role) ? 'super-user' : 'role'} ${role} may ${lacking.join(' and ')} ${places}`;
-    for (const name of actions.includes('consume') && has.includes('consume') ? subscriptions : [])
-      if (admits(limits.get(name), role) && !admits(limitsThere.get(name), role))
-        yield `the role ${role} may use the subscription ${name} ${places}`;
+/**
+ * Brokers disconnect an idle replicator until it has a backlog, so only one with a backlog fails. Since Pulsar 5.0.2, they also
+ * report a failed start.
+ */
+export function replicatorFailure(active: Active, to: string): string | undefined {
+  for (const replicators of sendsTo(active, to) ? active.replication : []) {
+    if (!(to in replicators)) return 'is missing';
+    const { connected, replicationBacklog, replicatorHealth } = valuesOf(replicators[to]);
+    const { healthy, message } = valuesOf(replicatorHealth);
+    if (connected === true) continue;
+    if (healthy === false) return `cannot connect (${String(message).split('. ')[0]})`;
+    if (Number(replicationBacklog) > 0) return 'has a backlog, and is not connected';
   }
+  return undefined;
 }
 
-function appliedOn(active: Side, standby: Side, policy: string, setting: string): (side: Side) => unknown {
-  // A default that only one cluster shows would look like a difference.
-  const hasDefaults = active.broker !== undefined && standby.broker !== undefined;
-  return (side) =>
-    levelsOf(policyNamed(policy), hasDefaults ? side : { ...side, broker: undefined }).applied ??
-    (hasDefaults ? side.broker?.[setting] : undefined);
+function* replicatorGaps(active: Active, to: string): Iterable<Gap> {
+  const failure = replicatorFailure(active, to);
+  if (failure === undefined) return;
+  yield {
+    kind: 'replicator',
+    what: `Pulsar's replicator from ${active.cluster} to ${to} ${failure}`,
+    remedy: `give the topic the same partitions on ${to}, or remove the cause in the log of the broker on ${active.cluster}. Then unload the topic there`,
+  };
 }
 
-function* policyRefusals(active: Side, standby: Side): Iterable<string> {
-  for (const [name, { setting = '', isStricter }] of Object.entries(RULES)) {
-    const valueOn = appliedOn(active, standby, name, setting);
-    const textOn = (side: Side) => `${describeValue(valueOn(side) ?? 'not set')} on ${side.cluster}`;
-    if (isStricter(valueOn(standby), valueOn(active)))
-      yield `the policy ${name} is ${textOn(standby)}, and ${textOn(active)}`;
+/** A replicator is a producer too. One that is idle now connects later, so only the standby's policy shows that there is none. */
+function* exclusiveGaps(active: Active, standby: Side | Unread): Iterable<Gap> {
+  const { cluster } = standby;
+  if (!active.hasExclusiveProducer || !sendsTo(active, cluster)) return;
+  const isKnown = !('unread' in standby) && isReadable(standby);
+  if (!isKnown || sendsTo(standby, active.cluster)) {
+    const proof = isKnown ? '' : `. isthmus sees that only if it may read the policies of ${cluster}`;
+    yield {
+      kind: 'exclusiveProducers',
+      what: `an exclusive producer cannot open on ${active.cluster} while ${cluster} replicates the topic back`,
+      remedy: `replicate it in one direction: on ${cluster}, give the topic only ${cluster} as its replication cluster${proof}`,
+    };
   }
+  yield {
+    kind: 'refusal',
+    what: `an exclusive producer cannot open on ${cluster} while the replicator of ${active.cluster} is connected`,
+    remedy: 'end that replication in a failover',
+  };
 }
 
-/** A client registers its schema when it connects. That succeeds if the standby has it, or may add it after the same versions. */
-function* schemaRefusals(active: Side, standby: Side): Iterable<string> {
-  const isLacking = newerSchemas(active.schemas, standby.schemas).length > 0;
-  const applied = (name: string) => levelsOf(policyNamed(name), standby).applied;
-  const isFixed =
-    applied('isAllowAutoUpdateSchema') === false ||
-    (standby.schemas.length > 0 && applied('schemaCompatibilityStrategy') === 'ALWAYS_INCOMPATIBLE');
-  const isForeign = placesOf(standby.schemas.slice(-1), active.schemas).includes(-1);
-  if (isLacking && isFixed)
-    yield `${standby.cluster} lacks the latest schema of ${active.cluster}, and lets no client add it`;
-  else if (isForeign && applied('schemaCompatibilityStrategy') !== 'ALWAYS_COMPATIBLE')
-    yield `the latest schema on ${standby.cluster} is none of those on ${active.cluster}, and may be incompatible`;
+function isReadable({ namespace, policies }: Attributes): boolean {
+  return namespace !== 'unreadable' && policies !== 'unreadable';
 }
 
-function* unknownPolicies(active: Side, standby: Side): Iterable<string> {
-  const [wanted, has] = [unknownMembers(active), unknownMembers(standby)];
-  for (const key of new Set([...wanted.keys(), ...has.keys()])) {
-    const isSame = contains(has.get(key), wanted.get(key)) && contains(wanted.get(key), has.get(key));
-    // A newer broker has more policies, with their defaults. Only permissions count if the standby alone has them.
-    if (!isSame && (wanted.has(key) || key.startsWith('auth_policies.')))
-      yield `the policy ${key}, which differs, and which this version of isthmus does not know`;
+/** Names the policies that a new namespace would lack, unless Pulsar brings them there. */
+function unreadGap(active: Side, { cluster, unread, isSilent }: Unread): Gap {
+  if (isSilent)
+    return {
+      kind: 'replicator',
+      what: `${cluster} does not answer (${unread})`,
+      remedy: 'repeat the command when it answers',
+    };
+  const needed = ['retention', 'compactionThreshold', 'deduplication'].filter((name) => {
+    const { applied, global } = levelsOf(policyNamed(name), active);
+    const arrives = global !== undefined && getsGlobalPolicies(cluster, active);
+    return !arrives && (applied === true || keepsLess(name, policyNamed(name).ofBroker?.({}), applied));
+  });
+  const needs = needed.length > 0 ? `. It needs the ${needed.join(' and ')} of ${active.cluster}` : '';
+  return {
+    kind: 'hidden',
+    what: `the partitions and policies on ${cluster}, because ${unread}${needs}`,
+    remedy: `give the configuration access to ${cluster}, or compare them yourself`,
+  };
+}
+
+function* attributeGaps(active: Side, standby: Side, subscriptions: readonly string[]): Iterable<Gap> {
+  if (standby.namespace === 'missing') return;
+  const hidden = [active, standby].flatMap((side) => (isReadable(side) ? [] : side.cluster));
+  const refusals = hidden.length > 0 ? [] : clientRefusals(active, standby, subscriptions);
+  for (const what of [...refusals, ...schemaRefusals(active, standby)])
+    yield { kind: 'refusal', what, remedy: `change that on ${standby.cluster}, unless it is intended` };
+  if (hidden.length > 0) {
+    const what = `the permissions and policies, which need a layoutToken of a tenant admin on ${hidden.join(' and ')}`;
+    yield { kind: 'hidden', what, remedy: 'name that token' };
+    return;
   }
+  for (const what of policyDifferences(active, standby))
+    yield { kind: 'policy', what, remedy: `give the topic or its namespace the same policy on ${standby.cluster}` };
+  for (const what of clientDoubts(active, standby)) yield { kind: 'doubt', what, remedy: 'compare that yourself' };
+}
+
+function* policyDifferences(active: Side, standby: Side): Iterable<string> {
+  for (const name of NEEDED) {
+    const valueOn = appliedOn(active, standby, name);
+    const [wanted, has] = [valueOn(active), valueOn(standby)];
+    const text = (value: unknown) => describeValue(value ?? 'not set');
+    const values = `the policy ${name} on ${standby.cluster} is ${text(has)}, and on ${active.cluster} ${text(wanted)}`;
+    // Brokers compact no scalable topic.
+    if (name === 'compactionThreshold' && active.partitions === undefined) continue;
+    if (keepsLess(name, has, wanted))
+      yield `${values}, so ${standby.cluster} deletes messages that ${active.cluster} keeps`;
+    else if (name === 'deduplication' && wanted === true && has !== true)
+      yield `${values}, so ${standby.cluster} stores duplicates`;
+  }
+  const delayOn = appliedOn(active, standby, 'delayedDelivery', 'delayedDeliveryEnabled');
+  if (forbids(delayOn(standby), delayOn(active)))
+    yield `delayed messages come at once, because only ${active.cluster} has delayed delivery`;
 }

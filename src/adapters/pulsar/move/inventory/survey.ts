@@ -9,14 +9,13 @@ import {
 } from '../../../../core/selection/index.js';
 import { systemClock } from '../../../../platform/index.js';
 import type { Policy, PulsarAdmin } from '../../admin/index.js';
-import { TimedCache } from '../../admin/index.js';
+import { scopesOf, TimedCache, withScopes } from '../../admin/index.js';
 import { RequestError, storeOf } from '../../topic/index.js';
 import { listTopics } from '../topics.js';
 import type { Facts } from './facts.js';
 import { mayFill } from './namespace.js';
-import { policiesOf } from './policies.js';
+import { listedIn, policiesOf } from './policies.js';
 import { type End, readAttributes, readClients, readSequenceIds } from './read.js';
-import { listedIn } from './replication.js';
 import { retryTopicsOf } from './retry-topics.js';
 
 export interface Surveyed {
@@ -91,9 +90,11 @@ export class Survey {
   async readBack(facts: Facts, changed: readonly Policy[]): Promise<Facts> {
     const before = facts.destination.policies;
     const now = await readAttributes(this.of.destination, changed);
-    const unchanged =
-      before === 'unreadable' ? [] : [...before].filter(([name]) => changed.every((one) => one.name !== name));
-    const policies = now.policies === 'unreadable' ? now.policies : new Map([...unchanged, ...now.policies]);
+    const read = now.policies;
+    const policies =
+      read === 'unreadable' || before === 'unreadable'
+        ? read
+        : changed.reduce((all, { name }) => withScopes(all, name, scopesOf(read, name)), before);
     this.last = { ...facts, destination: { ...facts.destination, ...now, policies } };
     return this.last;
   }

@@ -1,0 +1,119 @@
+/** `check`, the plan of a cut-over and a drill say whether a topic works on its standby, on the simulated Pulsar. */
+import { expect, it } from 'vitest';
+import { onStage, pass, TOPIC } from '../../../classic/stage.js';
+import { globalKey } from '../../../world/broker/disk.js';
+import { routeBetween } from '../../../world/broker/replication.js';
+import { DESTINATION, type Move, onMove, SOURCE } from './three-clusters.js';
+
+const has = (text: string) => expect.stringContaining(text);
+const CUTOVER = `cutover ${SOURCE}`;
+const settings = { hasTopicPolicies: true };
+
+/** The destination is replicated in both directions, and the move has accepted that. */
+const onReplicated = (script: (move: Move) => Promise<void>) =>
+  onMove({ settings }, (move) => {
+    move.stage.replicate('east', 'west');
+    move.stage.replicate('west', 'east');
+    Object.assign(move.settings, { copyAttributes: true, accept: ['standby'] });
+    move.write('old', 3);
+    return script(move);
+  });
+
+async function said(move: Move, line: string) {
+  const [code, text] = await move.call(line);
+  return [code, text.replace(/\s+/g, ' ')];
+}
+
+/** Returns the function that ends the outage. */
+function cutReplicator({ stage }: Move): () => void {
+  const route = routeBetween(stage.network, 'east', 'west');
+  const unblock = route.block();
+  for (const cut of route.connections) cut(true);
+  return unblock;
+}
+
+it('a global policy reaches the standby, and the plan names the others without stopping', () =>
+  onReplicated(async (move) => {
+    const { topicPolicies } = move.stage.broker('old').disk;
+    const global = { compactionThreshold: 1_000_000, maxUnackedMessagesPerConsumer: 7 };
+    topicPolicies.set(globalKey(SOURCE), global).set(SOURCE, { deduplication: true });
+    move.settings.accept = ['standby', 'sequenceIds'];
+    const [, plan] = await said(move, 'check');
+    expect(plan).toContain('the policy deduplication on west is false, and on east true');
+    expect(plan).not.toContain('compactionThreshold on west');
+    await move.start();
+    expect(await said(move, CUTOVER)).toEqual([0, has('deduplication on west')]);
+    expect(move.stage.broker('west').disk.topicPolicies.get(globalKey(DESTINATION))).toEqual(global);
+  }));
+
+it('a standby with other partitions stops the cut-over until that is accepted by its name', () =>
+  onReplicated(async (move) => {
+    move.stage.replicate('west');
+    move.stage.broker('west').createClassic(DESTINATION, 2);
+    // Pulsar 5.0 starts no replicator to such a topic. That of the model would add the partitions.
+    cutReplicator(move);
+    move.settings.partitions = 3;
+    move.settings.hash = 'java';
+    move.settings.accept = ['standby', 'publishOrder'];
+    const cause = has('the number of partitions is 2 on west, and 3 on east');
+    expect(await said(move, 'check')).toEqual([0, cause]);
+    await move.start();
+    for (const option of ['--dry-run', '--force']) expect(await said(move, `${CUTOVER} ${option}`)).toEqual([1, cause]);
+    move.settings.accept = ['standby', 'publishOrder', 'standby:replicator'];
+    expect((await move.call(CUTOVER))[0]).toBe(0);
+  }));
+
+it('a replicator that cannot connect stops the cut-over, and one that connects a moment later does not', () =>
+  onReplicated(async (move) => {
+    await move.start();
+    const mend = cutReplicator(move);
+    move.write('old', 1);
+    await pass();
+    expect(await said(move, `${CUTOVER} --dry-run`)).toEqual([1, has('from east to west has a backlog')]);
+    setTimeout(mend, 1_500);
+    expect((await move.call(`${CUTOVER} --dry-run`))[0]).toBe(0);
+  }));
+
+it('a replicator that fails while the consumers stop does not undo the cut-over', () =>
+  onReplicated(async (move) => {
+    await move.start();
+    move.consume('old');
+    const cutover = move.call(CUTOVER);
+    await pass(60_000);
+    cutReplicator(move);
+    move.write('old', 1);
+    await pass();
+    move.disconnect('old');
+    expect((await cutover)[0]).toBe(0);
+  }));
+
+it('check and a drill name the same gaps of a standby', () =>
+  onStage({ retaining: ['a'] }, async (stage) => {
+    for (const cluster of ['a', 'b']) stage.topic(cluster).subscribe('billing', 'earliest');
+    stage.setPolicies('a', { compactionThreshold: 1_000_000, deduplication: true });
+    stage.block();
+    await stage.write('a', 1);
+    const config = { classicTopics: { [TOPIC]: { subscriptions: ['billing'], active: 'a' } } };
+    const check = await stage.call('check', config);
+    const drill = await stage.call(`switch ${TOPIC} --from a --to b --dry-run`, config);
+    for (const gap of [
+      'replicator from a to b has a backlog',
+      'retention on b',
+      'compactionThreshold on b',
+      'deduplication on b',
+    ])
+      expect([check.said.join(), drill.said.join()]).toEqual([has(gap), has(gap)]);
+    expect(check.code).toBe(1);
+  }));
+
+it('check names a policy that the standby of a scalable topic lacks', () =>
+  onMove({ to: 'scalable' }, async (move) => {
+    for (const cluster of ['east', 'west']) {
+      move.stage.broker(cluster).controller.create(DESTINATION, 1);
+      move.subscribe(cluster);
+    }
+    move.stage.broker('west').disk.namespaces.set('geo/shop', {});
+    move.config = {};
+    move.protect();
+    expect(await said(move, 'check')).toEqual([0, has('the policy retention on west')]);
+  }));
