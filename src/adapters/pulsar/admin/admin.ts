@@ -249,7 +249,8 @@ export class PulsarAdmin {
     return this.atPath(topic, (path) => this.read(`scalable/${path}${suffix}`, parse, signal, as));
   }
 
-  private async changeTopic(method: Method, topic: string, suffix: string, change?: Change): AdminReply<void> {
+  /** @internal Changes what is at `suffix` below a scalable topic. */
+  async changeTopic(method: Method, topic: string, suffix: string, change?: Change): AdminReply<void> {
     return this.atPath(topic, (path) => this.done(method, `scalable/${path}${suffix}`, change));
   }
 

@@ -8,7 +8,7 @@ import type {
 } from '../../../core/subscriptions/index.js';
 import { checkInteger, IsthmusError, isRecord } from '../../../modules/errors.js';
 import type { TopicSubscription } from '../admin/index.js';
-import { isClassic, topicPath } from '../admin/index.js';
+import { isClassic } from '../admin/index.js';
 import { CLIENT_VERSION, type PulsarClient } from '../protocol/index.js';
 import { askConsumer, boundAt } from '../reading/index.js';
 import { noteStatistics } from './names.js';
@@ -83,8 +83,8 @@ export async function segmentStatistics(
   { admin, cluster, topic, subscription }: PulsarSubscriptionOptions,
   segmentId: number,
 ) {
-  const path = `scalable/${topicPath(topic.replace(/^topic:\/\//, ''))}/segments/${segmentId}/stats`;
-  const statistics = await admin.read(path, (value) => parseSegment(value, subscription));
+  const path = `/segments/${segmentId}/stats`;
+  const statistics = await admin.readTopic(topic, path, (value) => parseSegment(value, subscription));
   if (statistics.type !== 'ok') throw new Error(`${cluster}, segment ${segmentId}: ${statistics.reason}`);
   return statistics.value;
 }

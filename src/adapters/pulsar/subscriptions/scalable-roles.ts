@@ -5,7 +5,7 @@
 import { namespaceOf } from '../../../core/selection/index.js';
 import { allEnded } from '../../../platform/index.js';
 import type { SubscriptionRoles } from '../../../ports/private/index.js';
-import { type NamespaceLimits, type PulsarAdmin, plainName, topicPath } from '../admin/index.js';
+import { type NamespaceLimits, type PulsarAdmin, plainName } from '../admin/index.js';
 import { CLIENT_VERSION, isTaken, reasonOf } from '../protocol/index.js';
 import { askConsumer } from '../reading/index.js';
 import type { StateTopic } from '../state/index.js';
@@ -29,8 +29,8 @@ export function scalableRoles(
     load: async (subscription) => (await state.loadRoles(topic)).get(subscription),
     write: (subscription, roles) => state.writeRoles(topic, subscription, roles),
     async rewind(subscription) {
-      const path = `scalable/${topicPath(topic)}/subscriptions/${encodeURIComponent(subscription)}/seek?timestamp=0`;
-      const answer = await options.admin.done('POST', path, { as: 'data' });
+      const path = `/subscriptions/${encodeURIComponent(subscription)}/seek?timestamp=0`;
+      const answer = await options.admin.changeTopic('POST', topic, path, { as: 'data' });
       if (answer.type !== 'ok') throw new Error(`${options.cluster} has not rewound ${subscription}: ${answer.reason}`);
     },
     provenance: async () => ({ isProcessed: false, isRewound: false }),

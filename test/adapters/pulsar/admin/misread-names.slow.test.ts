@@ -62,6 +62,26 @@ it('5.0.1 replicates such a name. After an upgrade of the brokers, end frees tha
     expect([left(), factsAbout(stage, OTHER)]).toEqual([[], before]);
   }));
 
+it('on 5.0.1, a resync rewinds the topic a+b, and not the one with its encoded name', () =>
+  onStage({ senders: [] }, async (stage) => {
+    const topics = [`${NAMESPACE}/a+b`, `${NAMESPACE}/a%2Bb`];
+    const subscriptions = topics.map((topic) => {
+      create(stage, topic);
+      for (const { controller, disk } of Object.values(stage.brokers))
+        controller.subscribe(topic, disk.scalables.get(topic) ?? expect.unreachable(), 'app', 'STREAM');
+      const [segment] = stage.broker('b').controller.segmentsOf(topic);
+      segment?.append(stage.entry());
+      segment?.subscriptions.get('app')?.clear();
+      return segment?.subscriptions.get('app');
+    });
+    const config = { topics: { [`${NAMESPACE}/a+b`]: { subscriptions: ['app'] } } };
+    const preparing = stage.program('one', { topics: {} });
+    await pass(15_000);
+    await preparing.stop();
+    expect(await isthmus(stage, `resync ${topics[0]} app --from a --to b --yes`, config)).toMatch(/^0: .*is rewound/s);
+    expect(subscriptions.map((one) => one?.backlog)).toEqual([1, 0]);
+  }));
+
 it('a classic topic with such a name is moved, also beside the scalable topic with the decoded name', () =>
   onStage(DECODING, async (stage) => {
     create(stage, OTHER);
