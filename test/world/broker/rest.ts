@@ -32,6 +32,8 @@ export function answerRest(broker: Broker, request: HttpRequest, answer: (answer
     const name = isPlain ? given : decodeURIComponent(given);
     const action = / persistent\/.*\/subscription\//.test(line) ? 'consume' : undefined;
     if (name.includes('/') && !mayUse(broker, role, name, action)) return answer(failure(401, 'Unauthorized'));
+    const [tooLarge] = body?.match(/(?<="entryId":)\d+/g)?.filter((id) => BigInt(id) >= 2n ** 63n) ?? [];
+    if (tooLarge !== undefined) return answer(failure(400, `Numeric value (${tooLarge}) out of range of long`));
     const call = { broker, role, name, more: more.map(decodeURIComponent), query: url.searchParams, answer };
     const result = handle({ ...call, body: body === undefined ? undefined : JSON.parse(body) });
     return result && answer(result);

@@ -4,7 +4,7 @@ import type { Stored, Usage } from '../../../classic/decide/index.js';
 import type { ClassicPartition, FollowedTopic } from '../../../classic/ports/index.js';
 import { hasQuota, lacksPosition } from '../../../core/comparison/index.js';
 import { isSelectable, namespaceOf } from '../../../core/selection/index.js';
-import type { SourcePosition } from '../../../modules/entry/index.js';
+import { LAST_ID, type SourcePosition } from '../../../modules/entry/index.js';
 import { getOrCreate, systemClock } from '../../../platform/index.js';
 import {
   byPartition,
@@ -207,7 +207,10 @@ export class PulsarFollowedTopic implements FollowedTopic {
 }
 
 function startAfter(after: SourcePosition | undefined): object {
-  return { ...EARLIEST, ...(after && { ledgerId: Number(after.ledgerId), entryId: Number(after.entryId) + 1 }) };
+  if (after === undefined) return EARLIEST;
+  const [ledgerId, entryId] =
+    after.entryId === LAST_ID ? [after.ledgerId + 1n, 0n] : [after.ledgerId, after.entryId + 1n];
+  return { ...EARLIEST, ledgerId: Number(ledgerId), entryId: Number(entryId) };
 }
 
 function pathOf(topic: string, subscription: string): string {
