@@ -29,8 +29,6 @@ function clusterOf(client: PulsarClient, onSegment?: { readonly msgBacklog: numb
   const backlogs = () => new Map(onSegment === undefined ? [] : [[0, onSegment.msgBacklog]]);
   const admin: Partial<PulsarAdmin> = {
     scalableLayout: async () => ({ type: 'ok', value: LAYOUT }),
-    layout: PulsarAdmin.prototype.layout,
-    readTopic: PulsarAdmin.prototype.readTopic,
     subscriptions: async () => ({
       type: 'ok',
       value: new Map([['app', { type, backlogs: backlogs(), consumers: 0, uncovered: [], unavailable: [] }]]),
@@ -44,7 +42,7 @@ function clusterOf(client: PulsarClient, onSegment?: { readonly msgBacklog: numb
     cluster: 'a',
     topic: TOPIC,
     client,
-    admin: admin as PulsarAdmin,
+    admin: Object.setPrototypeOf(admin, PulsarAdmin.prototype),
     state: {} as StateTopic,
   });
 }
