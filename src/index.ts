@@ -62,10 +62,13 @@ export {
   parseCursor,
   parseLayout,
   pruneSegment,
+  readEntry,
   type Segment,
   type SegmentHash,
   type SourcePosition,
   thresholdPolicy,
+  writeEntries,
+  writeEntry,
 } from './core/index.js';
 export type { InventoryItem } from './core/inventory/index.js';
 export { type Evidence, entryChecksum, type LastCopy, type StepBack } from './core/replication/index.js';
@@ -84,15 +87,7 @@ export type {
   TopicSettings,
 } from './core/selection/index.js';
 export { byKeyBytes } from './modules/ring/index.js';
-export {
-  defaultCodecs,
-  type MetricCallback,
-  type MetricMeter,
-  readEntry,
-  systemClock,
-  writeEntries,
-  writeEntry,
-} from './platform/index.js';
+export { defaultCodecs, type MetricCallback, type MetricMeter, systemClock } from './platform/index.js';
 export type {
   Acknowledgement,
   AtomicSegmentHost,

@@ -139,6 +139,8 @@ export {
   /** @deprecated Import it from `isthmus/core`. @hidden */
   encodeBatch,
   /** @deprecated Import it from `isthmus/core`. @hidden */
+  encodeMessage,
+  /** @deprecated Import it from `isthmus/core`. @hidden */
   equalShapes,
   /** @deprecated Import it from `isthmus/core`. @hidden */
   equalWidthSplits,
@@ -364,6 +366,8 @@ export {
   type TopicShape,
   /** @deprecated An internal helper. @hidden */
   type Unreachable,
+  /** @deprecated Import it from `isthmus/core`. @hidden */
+  verifyChecksum,
 } from '../core/index.js';
 export {
   /** @deprecated Import it from `isthmus/https-sender`. @hidden */
@@ -495,7 +499,6 @@ export {
 } from '../https-sender/machine/index.js';
 export type { BudgetReport } from './budget-report.js';
 export { CredentialKeys, type CredentialKeysOptions, drawSalt, Guard, isStrongSecret, Secret } from './credentials.js';
-export { encodeMessage, verifyChecksum } from './entries.js';
 export { policyFromConfig } from './policy.js';
 
 /** @deprecated Import it from `isthmus/https-sender`. @hidden */

@@ -6,7 +6,6 @@ export * from './clock.js';
 export * from './codecs.js';
 export * from './concurrency.js';
 export * from './copy-writes.js';
-export * from './entries.js';
 export * from './events.js';
 export * from './get-or-create.js';
 export * from './host-call.js';

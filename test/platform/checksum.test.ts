@@ -48,12 +48,9 @@ it.each<[string, () => unknown]>([
   ['rebatch with one of them', () => divide({ zstd: defaults.zstd as core.Codec })],
   ['rebatch with only their checksum', () => divide({ crc32c: defaults.crc32c as () => number })],
   ['verifyChecksum with them', () => core.verifyChecksum(entry, defaults)],
-  ['writeEntry of isthmus/core with them', () => core.writeEntry(messages, { ...options, codecs: defaults })],
-  ['writeEntry of isthmus', () => isthmus.writeEntry(messages, options)],
-  ['writeEntries of isthmus', () => isthmus.writeEntries(layoutOf(2), messages, options)],
-  ['readEntry of isthmus', () => isthmus.readEntry(bytes, {})],
-  ['encodeMessage of isthmus', () => isthmus.encodeMessage(bytes, { outer: { ...options, sequenceId: 0n } })],
-  ['verifyChecksum of isthmus', () => isthmus.verifyChecksum(entry)],
+  ['writeEntry with them', () => isthmus.writeEntry(messages, { ...options, codecs: defaults })],
+  ['writeEntries with them', () => isthmus.writeEntries(layoutOf(2), messages, { ...options, codecs: defaults })],
+  ['readEntry with them', () => isthmus.readEntry(bytes, defaults)],
   ['a replicator without codecs', () => replicate({})],
 ])('%s uses the native checksum', async (_, call) => {
   const native = watchNative();

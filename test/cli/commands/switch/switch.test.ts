@@ -77,6 +77,7 @@ class MemoryCluster {
       persistentTopics: async () => ({ type: 'ok', value: [STATE] }),
       scalableLayout: async () => ({ type: 'ok', value: LAYOUT }),
       layout: PulsarAdmin.prototype.layout,
+      readTopic: (_, suffix, parse) => (admin as PulsarAdmin).read(suffix, parse),
       read: async (path, parse) => {
         if (path.includes('transactions')) return { type: 'refused', reason: 'transactionCoordinatorEnabled is false' };
         const msgBacklog = this.left[Number(/segments\/(\d+)/.exec(path)?.[1])];
