@@ -38,12 +38,19 @@ export function* unfinishedWork(world: World, statuses: readonly SupervisorStatu
   for (const { code, cause, place } of problems) {
     if (ADVICE.includes(code) || (code === 'fenceBroken' && mayHavePassedFence(world, place.topic))) continue;
     if (code === 'failoverAtRisk' && place.from === undefined && hasNoStandby(world, place.topic)) continue;
+    if (code === 'standbyKeepsMessages' && hasLostMessages(world, place)) continue;
     // The problem of many sleeping topics has no place, and names the cluster in its cause.
     const parts = [place.cluster ?? /cannot be checked: (\w+):/.exec(cause)?.[1], place.from, place.to, place.process];
     if (STANDING.includes(code) || parts.some((part) => part !== undefined && world.broken.has(part))) continue;
     yield { rule: 'progress: problem stays', text: `${code} at ${Object.values(place).join(' ')}: ${cause}` };
   }
   if (world.broken.size === 0) yield* unequalLayouts(world);
+}
+
+/** The standby then has the only copies, until an operator consumes or clears them. */
+function hasLostMessages(world: World, { topic = '', from = '', to = '' }): boolean {
+  const causes = world.record.causesOf({ topic, from, to });
+  return causes.some(({ kind, cluster }) => cluster === from && (kind === 'restore' || kind === 'recreation'));
 }
 
 /** Such a segment takes no writes. If work is unfinished, it is the first suspect. */

@@ -1,6 +1,6 @@
 /** Whether others than this process have moved the cursor of one subscription in one partition. It is kept only in memory. */
 import { type PositionRanges, unionOf, withoutRanges } from '../../../core/subscriptions/index.js';
-import { type ClassicSide, entriesIn, keepsLedgers } from './twins.js';
+import { allOf, type ClassicSide, entriesIn, keepsLedgers } from './twins.js';
 
 export interface CursorReading extends ClassicSide {
   /** A broker begins a new ledger when it loads a topic. */
@@ -39,8 +39,9 @@ export class CursorHistory {
     // After a restore, the same positions can name other entries.
     if (!keepsLedgers(this.last, now)) return true;
     const fresh = withoutRanges(now.acknowledged, this.known);
-    // A position also moves over the gap between two ledgers, but entries may have come and gone there.
+    // A position also moves over the gap between two ledgers, but entries may have come and gone after the last reading.
     const hasDeleted = now.ledgers[0]?.ledgerId !== (this.last.ledgers[0]?.ledgerId ?? -1n);
-    return hasDeleted ? fresh.length > 0 : entriesIn(now, fresh) > 0;
+    if (!hasDeleted) return entriesIn(now, fresh) > 0;
+    return entriesIn(this.last, fresh) > 0 || withoutRanges(fresh, allOf(this.last)).length > 0;
   }
 }
