@@ -311,6 +311,12 @@ export class Comparison {
     return ledger?.hasCopy.subarray(ledger.indexOf(first.entryId), ledger.indexOf(last.entryId)).includes(1) ?? true;
   }
 
+  /** The position that follows the last entry with a copy in a source ledger. @internal */
+  afterLastCopy(ledgerId: bigint): SourcePosition | undefined {
+    const ledger = this.ledgers.get(ledgerId);
+    return ledger?.positionAt(ledger.hasCopy.lastIndexOf(1) + 1);
+  }
+
   /** The place before a source entry, and before all chunks of the messages that are incomplete there. @internal */
   placeBeforeMessages(segmentId: number, position: SourcePosition): SourcePosition | undefined {
     const later = this.chunked.filter(

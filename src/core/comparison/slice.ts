@@ -18,7 +18,7 @@ interface SourceSpan extends ComparedSpan {
 
 export interface FinishedSlice {
   readonly spans: readonly SourceSpan[];
-  /** A copy after these places of the destination is a duplicate. Undefined if some entries were not replicated yet. */
+  /** A copy after these places of the destination is a duplicate. Undefined if first copies can still arrive. */
   readonly seen: Places | undefined;
 }
 
@@ -33,6 +33,8 @@ export class Slice {
   constructor(
     private readonly comparison: Comparison,
     private readonly earlier: readonly FinishedSlice[],
+    /** Where the destination ended before the ends of the source were taken. */
+    private readonly endsBefore: Places,
   ) {
     for (const { spans, seen } of earlier) {
       for (const span of spans) {
@@ -89,16 +91,19 @@ export class Slice {
     return this.held.has(segmentId);
   }
 
-  /**
-   * Returns where the next slice reads the destination, and what it has to know. The destination was read up to `seen`, and had
-   * the ends `endsBefore` before those of the source were taken.
-   */
-  finish(seen: Places, endsBefore: Places, isReplicated: boolean): { resume: Places; slices: FinishedSlice[] } {
+  /** Returns where the next slice reads the destination, and what it has to know. The destination was read up to `seen`. */
+  finish(seen: Places, isReplicated: boolean): { resume: Places; slices: FinishedSlice[] } {
     const resumeOf = (id: number) => (this.held.has(id) ? this.held : seen).get(id);
     const resume = new Map(
-      Array.from(endsBefore, ([id, end]) => [id, this.isLast ? end : earliest(end, resumeOf(id))]),
+      Array.from(this.endsBefore, ([id, end]) => [id, this.isLast ? end : earliest(end, resumeOf(id))]),
     );
-    const all = [...this.earlier, { spans: [...this.spans.values()], seen: isReplicated ? seen : undefined }];
+    const spans = [...this.spans.values()];
+    // A time to live or a skip can move a cursor past entries whose copies are on their way.
+    const awaited = [
+      ...this.earlier.flatMap((slice) => (slice.seen === undefined ? slice.spans : [])),
+      ...(isReplicated ? spans.flatMap((span) => this.withoutCopies(span) ?? []) : spans),
+    ];
+    const all = [...this.earlier.filter((slice) => slice.seen !== undefined), { spans, seen }];
     const isPassed = (slice: FinishedSlice) =>
       slice.seen !== undefined && [...slice.seen].every(([id, place]) => hasReached(resume.get(id), place));
     // The oldest slices become one when none of their first copies is read again.
@@ -109,18 +114,30 @@ export class Slice {
         joined.set(ledgerId, { ...span, first: joined.get(ledgerId)?.first ?? span.first });
       }
     }
-    return { resume, slices: [{ spans: [...joined.values()], seen: new Map() }, ...all] };
+    // The awaited spans lie within the others, and the first span with an entry decides.
+    const slices = [{ spans: awaited, seen: undefined }, { spans: [...joined.values()], seen: new Map() }, ...all];
+    return { resume, slices };
+  }
+
+  /** The end of a span, after its last entry with a copy. */
+  private withoutCopies(span: SourceSpan): SourceSpan | undefined {
+    const first = this.comparison.afterLastCopy(span.first.ledgerId) ?? span.first;
+    return hasReached(span.last, first) ? { ...span, first } : undefined;
   }
 
   private addEarlier(segment: Segment, copy: Copy, sourceId: number, seen: Places | undefined): void {
-    const { comparison, held } = this;
+    const { comparison } = this;
     const { entry, isSentAgain, at } = copy;
     const { chunk, numMessagesInBatch = 1 } = entry.metadata;
     // All chunks of a message are sent again if a segment is sealed between them.
     if (seen === undefined || isSentAgain || chunk !== undefined) return;
     if (entry.publishedAtMs < (comparison.options.sinceMs ?? 0) || comparison.isForgotten(copy)) return;
     if (hasReached(seen.get(segment.segmentId), at)) comparison.checkEarlierCopy(segment, copy, sourceId);
-    // The next slice reads the entries after a held place again, and counts them.
-    else if (!held.has(segment.segmentId)) comparison.counts.extra += numMessagesInBatch;
+    else if (!this.isReadAgain(segment, at)) comparison.counts.extra += numMessagesInBatch;
+  }
+
+  /** True if the next slice reads this entry of the destination too, and so counts it. */
+  private isReadAgain({ segmentId }: Segment, at: SourcePosition): boolean {
+    return this.held.has(segmentId) || (!this.isLast && !hasReached(this.endsBefore.get(segmentId), at));
   }
 }

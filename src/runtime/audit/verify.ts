@@ -198,7 +198,7 @@ async function compareSlice(
   const stepBackMs = lastStepBackMs(compare.cursors);
   checkStepBack(start, compare.cursors);
   if (before !== undefined) comparison.retention.continueAfter(before.compare.comparison.retention);
-  const slice = new Slice(comparison, start?.slices ?? []);
+  const slice = new Slice(comparison, start?.slices ?? [], ends);
   const source = await compare.readSource((id) => start?.marks.source.get(id), sliceEntries, slice);
   const endMs = clock.now() + patienceMs;
   const isReplicated = await compare.awaitReplication((stalledMs) => clock.now() < endMs && stalledMs < maxStallMs);
@@ -228,7 +228,7 @@ async function compareSlice(
   repair?.end();
   for (const copy of comparison.moved) onEvent({ type: 'outOfOrder', copy });
   const summary = sumOf(start?.counts ?? {}, summaryOf(comparison));
-  const { resume, slices } = slice.finish(seen, ends, isReplicated);
+  const { resume, slices } = slice.finish(seen, isReplicated);
   return {
     ...{ compare, summary, doubt, isLast: slice.isLast, repaired: (before?.repaired ?? 0) + (repair?.sent ?? 0) },
     bookmark: {

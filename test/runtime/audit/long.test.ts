@@ -84,6 +84,24 @@ describe('a comparison in slices', () => {
     expect(found).toMatchObject({ missing: 0, repaired: 0, notCompared: [{ reason: 'deleted', messages: 3 }] });
   });
 
+  it.each([0, 8])(
+    'counts copies that arrive after their slice as no duplicates, if %i came in time',
+    async (inTime) => {
+      const stage = await copied(30);
+      const copies = stage.copies();
+      for (const copy of copies.slice(inTime)) stage.remove(copy);
+      const { cursors } = stage.ports();
+      // Each slice loads the cursors twice. The last copy that came in time is stored again.
+      let loads = 0;
+      const load = () => {
+        if (++loads === 3) for (const copy of copies.slice(Math.max(0, inTime - 1))) stage.double(copy);
+        return cursors.load();
+      };
+      const found = await stage.verify({ cursors: { load } }, { sliceEntries: 10 });
+      expect(found).toMatchObject({ missing: 10 - inTime, extra: Math.min(1, inTime), outOfOrder: 0 });
+    },
+  );
+
   it('reads the destination about once', async () => {
     const stage = await copied(200, [2, 2]);
     const destination = counted(stage.ports().destination);
