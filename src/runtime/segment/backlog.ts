@@ -66,6 +66,7 @@ export class BacklogWatch {
   entries: number | undefined;
   /** True if the segment is fully replicated, and the source does not keep any of its entries for this replicator. */
   isAcknowledged = false;
+  private isAbandoned = false;
   /** The sequence number of the latest backlog query, used to discard stale answers. */
   private query = 0;
   private answeredQuery = 0;
@@ -154,12 +155,18 @@ export class BacklogWatch {
     this.entries = undefined;
   }
 
+  /** Drops each acknowledgement that is not sent yet. After a restore or in a new topic, its position would mean other entries. */
+  abandon(): void {
+    this.isAbandoned = true;
+  }
+
   async acknowledge(position: SourcePosition): Promise<void> {
     const { segment } = this;
     this.unacknowledged = position;
     try {
-      if (this.source.history === undefined) await this.source.acknowledge(segment.segmentId, position);
-      else await this.source.acknowledge(segment.segmentId, position, await segment.checkSource());
+      const evidence = this.source.history === undefined ? ([] as const) : ([await segment.checkSource()] as const);
+      if (this.isAbandoned) return;
+      await this.source.acknowledge(segment.segmentId, position, ...evidence);
       segment.onAcknowledged();
       if (this.unacknowledged === position) this.unacknowledged = undefined;
     } catch (error) {

@@ -311,6 +311,7 @@ export class SegmentDriver {
 
   /** Ends immediately, without waiting for the results of sends and without storing the cursor. */
   abandon(): void {
+    this.backlog.abandon();
     this.finish('stopped');
   }
 

@@ -68,6 +68,44 @@ it.each(['a', 'b'])('a running replicator stops if the topic is created again on
   await replicator.stop();
 });
 
+it.each([
+  ['created again', 2_000],
+  ['restored', 500],
+])('an acknowledgement that waits for its check is dropped when the source is %s', async (_, createdAtMs) => {
+  const remote = new MemoryTopic({ cluster: 'b', layout: createLayout({ segments: 1, buckets: 1, nowMs: 1 }) });
+  const topic = sourceOf(1_000, 3);
+  const cursors = topic.cursors('b');
+  const checking = deferred<void>();
+  const replaced = deferred<void>();
+  let isFirstRun = true;
+  const source = {
+    ...topic.source('b'),
+    async *layouts() {
+      if (!isFirstRun) return;
+      isFirstRun = false;
+      try {
+        yield topic.layout;
+        await checking.promise;
+        yield createLayout({ segments: 1, buckets: 1, nowMs: createdAtMs });
+      } finally {
+        replaced.resolve();
+      }
+    },
+    async holds() {
+      if ((await cursors.load()).get(0)?.settled === undefined) return true;
+      checking.resolve();
+      await replaced.promise;
+      return true;
+    },
+  };
+  const replicator = createReplicator({ source, remote: remote.remote('a'), cursors }, { codecs, cursorDelayMs: 0 });
+  replicator.start();
+  await replaced.promise;
+  await new Promise(setImmediate);
+  await replicator.stop();
+  expect(topic.backlog(0, 'b')).toBe(3);
+});
+
 describe.each(['window', 'readBack'] as const)('a rebuilt source, with %s dedup', (dedup) => {
   it.each([
     ['shorter than before', 'lost', 300],
