@@ -14,6 +14,7 @@ import {
   namespacePath,
   persistentPath,
   scalablePath,
+  scalableTopicIn,
   segmentSuffix,
   topicPath,
   twinFilter,
@@ -37,7 +38,10 @@ export class PulsarAdmin {
   /** @internal */
   readonly classic = new ClassicAdmin({
     read: (path, parse) => this.read(path, parse),
-    change: ({ method, path, ...change }) => this.done(method, path, change),
+    change: ({ method, path, ...change }) => {
+      const named = scalableTopicIn(path);
+      return named ? this.changeTopic(method, named.topic, named.suffix, change) : this.done(method, path, change);
+    },
   });
 
   /** Throws `invalidArgument` for invalid options. */

@@ -230,8 +230,7 @@ export class ClassicAdmin {
     return this.requests.change({ method: 'POST', path, as: 'layout' });
   }
 
-  /** Replaces the rights that a role has on the topic itself. Those that it has on the namespace stay. */
-  /** Also for a scalable topic. */
+  /** Replaces the rights that a role has on a classic or scalable topic. Those that it has on the namespace stay. */
   setRights(topic: string, role: string, actions: readonly string[]): Reply<void> {
     return this.requests.change({ method: 'POST', path: permissionPath(topic, role), body: actions, as: 'layout' });
   }

@@ -74,8 +74,14 @@ export function persistentPath(topic: string): string {
 
 /** The path of the permissions that one role has on a topic. `topic` begins with `topic://` or `persistent://`. */
 export function permissionPath(topic: string, role: string): string {
-  const owner = topic.startsWith('topic://') ? `scalable/${scalablePath(plainName(topic))}` : persistentPath(topic);
+  const owner = topic.startsWith('topic://') ? `scalable/${topicPath(plainName(topic))}` : persistentPath(topic);
   return `${owner}/permissions/${encodeURIComponent(role)}`;
+}
+
+/** Takes the path of a planned request apart, because the spelling of a scalable topic depends on the version of the brokers. */
+export function scalableTopicIn(path: string): { readonly topic: string; readonly suffix: string } | undefined {
+  const [, topic, suffix = ''] = /^scalable\/([^/]+\/[^/]+\/[^/]+)(\/.*)$/.exec(path) ?? [];
+  return topic === undefined ? undefined : { topic: decodeURIComponent(topic), suffix };
 }
 
 /** Returns `tenant/namespace/name`. */

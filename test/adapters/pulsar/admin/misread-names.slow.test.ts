@@ -62,6 +62,16 @@ it('5.0.1 replicates such a name. After an upgrade of the brokers, end frees tha
     expect([left(), factsAbout(stage, OTHER)]).toEqual([[], before]);
   }));
 
+it.each([false, true])('permissions go to the named topic alone, with decodesNames %s', (decodesNames) =>
+  onStage({ senders: [], settings: { decodesNames } }, async (stage) => {
+    for (const topic of [TOPIC, OTHER]) create(stage, topic);
+    const admin = new PulsarAdmin({ urls: [addressesOf('a').adminUrl] });
+    await admin.classic.setRights(`topic://${TOPIC}`, 'app', ['consume']);
+    const { rights } = stage.broker('a').disk;
+    expect([...rights.keys()].filter((name) => name.includes(`${NAMESPACE}/`))).toEqual([TOPIC]);
+  }),
+);
+
 it('on 5.0.1, a resync rewinds the topic a+b, and not the one with its encoded name', () =>
   onStage({ senders: [] }, async (stage) => {
     const topics = [`${NAMESPACE}/a+b`, `${NAMESPACE}/a%2Bb`];

@@ -140,3 +140,13 @@ it.each([
   const evidence = { position: { ledgerId, entryId: 3n }, checksum: 1 };
   expect(await entryOn(cluster, 0, evidence, end, signal)).toBe(retains ? 'gone' : 'deleted');
 });
+
+it('a subscription does not count as absent while a segment is not reported', async () => {
+  const other = { type: 'STREAM', backlogs: new Map(), consumers: 0, uncovered: [], unavailable: [3] };
+  const admin = { subscriptions: async () => ({ type: 'ok', value: new Map([['other', other]]) }) };
+  const cluster = pulsarSubscriptions({ cluster: 'a', topic: TOPIC, admin } as never);
+  await expect(cluster.consumers('app')).rejects.toMatchObject({
+    name: 'Error',
+    message: 'a does not report segment 3, which may have app',
+  });
+});
