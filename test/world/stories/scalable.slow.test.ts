@@ -178,6 +178,24 @@ story('a subscription that was deleted and returns takes nothing from the mirror
   expect([west.backlog(), stage.problems()]).toEqual([0, []]);
 });
 
+// The roles are read every 10 s, so that reading cannot see both absences.
+for (const seconds of [0, 5]) {
+  story(`an absence of 3 s, ${seconds} s after the consumers left, takes nothing from the mirror`, async (stage) => {
+    const { east, west } = stage;
+    await stage.start(NAMED);
+    await east.send(1);
+    await east.consume(1);
+    await east.consume(0, () => east.send(5));
+    await wait(seconds);
+    east.unsubscribe();
+    await wait(3);
+    east.subscribeAtEnd();
+    await east.send(2);
+    await east.consume(2);
+    expect([west.backlog(), stage.problems()]).toMatchObject([7, [{ remedy: expect.stringMatching(/^first save/) }]]);
+  });
+}
+
 for (const [flag, isOutage, state, backlog] of [
   [' --yes', true, 'mirror', 0],
   ['', true, 'stopped', 4],

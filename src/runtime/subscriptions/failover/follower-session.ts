@@ -7,7 +7,7 @@ import {
   type StandbyPosition,
   StandbyTracker,
 } from '../../../core/subscriptions/index.js';
-import { messageOf } from '../../../modules/errors.js';
+import { IsthmusError, messageOf } from '../../../modules/errors.js';
 import type { Layout } from '../../../modules/layout/index.js';
 import { withSignals } from '../../../platform/index.js';
 import type { Clock, FailoverRecord, FailoverStore, SubscriptionCluster } from '../../../ports/index.js';
@@ -208,7 +208,11 @@ export class FollowerSession {
     const atMs = Math.floor(clock.timeOfDay?.() ?? clock.now());
     followed.observedAtMs = undefined;
     const counted = this.counter.tallies;
-    const observed = await this.from.observe(followed.name);
+    const observed = await this.from.observe(followed.name).catch(async (error: unknown) => {
+      // A deleted subscription may return before the next regular look, and only its absence shows that it is a new one.
+      if (error instanceof IsthmusError && followed.watch.allows.failover) await followed.watch.applyRule();
+      throw error;
+    });
     // Consumers may acknowledge and leave between two regular looks.
     if (followed.watch.awaitsConsumers) await followed.watch.applyRule();
     followed.hasBacklog = [...observed.values()].some(({ backlog }) => backlog > 0);
