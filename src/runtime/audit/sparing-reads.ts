@@ -81,6 +81,9 @@ export class SparingReads implements Reads {
       }
     }
     await walk.readTo(through);
+    // A range can end with markers, which no reader gets. The message before them is the witness then.
+    const { unread } = walk;
+    if (unread !== undefined) await readers.source.read(segment, positionBefore(unread), unread, () => false);
   }
 
   /** Without a compared message, only late duplicates are looked for. The newest entries can wait until their copies show them. */
@@ -137,6 +140,7 @@ export class SparingReads implements Reads {
       if (isChecked && !isAfter(position, walk.at)) return true;
       if (!isChecked || walk.at === 'end' || !isNextInLedger(walk.at, position)) return check(position, publishTimeMs);
       walk.at = position;
+      walk.unread = position;
       walk.goesOn = visit({ position, bytes: stored.bytes }, true);
       return walk.goesOn;
     });
@@ -146,6 +150,8 @@ export class SparingReads implements Reads {
 /** Moves through one partition, by reading it or by skipping. */
 class Walk {
   goesOn = true;
+  /** The position of the last message, if only its copy was read. */
+  unread: SourcePosition | undefined;
   private last: StoredEntry | undefined;
 
   constructor(
@@ -155,6 +161,7 @@ class Walk {
 
   take(entry: StoredEntry, goesOn: boolean): boolean {
     this.last = entry;
+    this.unread = undefined;
     this.goesOn = goesOn;
     return goesOn;
   }

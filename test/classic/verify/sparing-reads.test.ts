@@ -173,6 +173,18 @@ it('a forgotten original does not hide the copy that has got its position after 
     ],
   ]));
 
+it('a restore that takes the last message before a marker is noticed', () =>
+  expectSameFindings([
+    [
+      ['replicate', 'a', 2],
+      ['mark', 'a', 1],
+    ],
+    [
+      ['restore', 'a', 2],
+      ['replicate', 'a', 1],
+    ],
+  ]));
+
 it('more gaps than get a reader of their own are all found', () =>
   expectSameFindings([Array.from({ length: 60 }, (_, i) => [i % 2 === 0 ? 'replicate' : 'lose', 'a', 2] as const)]));
 
