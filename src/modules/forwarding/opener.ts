@@ -37,6 +37,8 @@ export class Opener<Item, Whole extends Iterable<Item>> {
   #wasKnown = false;
   /** True once a record of the source may be in another partition than that of its number. It is never reset. */
   #isByKey = false;
+  /** True if this run has begun the source in all partitions. A window that is missing later was lost, and shows no verbatim past. */
+  #hasBegunByKey = false;
   /** The stop that the last attempt has found. */
   #doubt: string | undefined;
 
@@ -70,7 +72,7 @@ export class Opener<Item, Whole extends Iterable<Item>> {
       return undefined;
     }
 
-    const opening = openingOf(origin, route, answers);
+    const opening = openingOf(this.#hasBegunByKey ? { source: origin.source } : origin, route, answers);
     const mayOpen = isNew && (!this.#wasKnown || (topic !== undefined && log.saveCursor === undefined));
     const start = this.#openedAt ?? this.source.start;
     switch (opening.type) {
@@ -90,6 +92,7 @@ export class Opener<Item, Whole extends Iterable<Item>> {
       }
       case 'unknown': {
         if (!mayOpen) return { type: 'unknownSource', segmentId: opening.segmentId };
+        this.#hasBegunByKey ||= neighbour === undefined;
         if (this.#openedAt !== undefined || log.firstPosition === undefined) return this.#open(route, start);
         const first = await this.run.insist('firstPosition', () => log.firstPosition?.());
         const before = checkPosition('firstPosition', first, 0) - 1n;

@@ -245,3 +245,23 @@ describe('after partitions are added to the source', () => {
     expect(store.data.rows.filter((row) => row.segmentId !== hashOf(row) % 3)).toEqual([]);
   });
 });
+
+it('forwardTopic takes a restore between the openings of two partitions for no change of their number', async () => {
+  const { topic, start, pass, store, faults, reports, log } = stageOf(3, 2);
+  const restore = store.backUp();
+  const write = store.write.bind(store);
+  let isRestored = false;
+  vi.spyOn(store, 'write').mockImplementation((segmentId, offers, sources) => {
+    if (segmentId === 1 && offers[0]?.isFirst && !isRestored) {
+      isRestored = true;
+      restore();
+    }
+    return write(segmentId, offers, sources);
+  });
+  topic.produce(100, log(1));
+  start(() => [shardOf(log(1))]);
+  await pass(15_000);
+  expect(isRestored).toBe(true);
+  expect(reports.map(({ code }) => code)).not.toContain('repartitioned');
+  expect(faults()).toEqual(EXACT);
+});
