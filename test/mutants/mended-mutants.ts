@@ -554,4 +554,20 @@ export const MENDED_MUTANTS: readonly TestedMutant[] = [
     test: 'world/stories/scalable.slow.test.ts',
     title: 'an absence of 3 s',
   },
+  {
+    what: 'mended: the audit has no witness for the messages before a last marker',
+    file: 'runtime/audit/sparing-reads.ts',
+    from: 'walk.unread = position;',
+    to: '',
+    test: 'classic/verify/sparing-reads.test.ts',
+    title: 'before a marker',
+  },
+  {
+    what: 'mended: a restore during the opening looks like added partitions',
+    file: 'modules/forwarding/opener.ts',
+    from: '||= neighbour === undefined',
+    to: '= false',
+    test: 'modules/forwarding/log-changes.test.ts',
+    title: 'between the openings',
+  },
 ];

@@ -822,6 +822,14 @@ export const TESTED_MUTANTS: readonly TestedMutant[] = [
     test: 'runtime/topic-creator.test.ts',
   },
   {
+    what: 'two senders to a store of this process do not take turns',
+    file: 'runtime/direct-remote.ts',
+    from: 'RECEIVERS.set(copies, receiver);',
+    to: '',
+    test: 'runtime/direct-remote.test.ts',
+    title: 'two clusters that write',
+  },
+  {
     what: 'the lag stays 0 while the source has entries that it does not deliver',
     file: 'runtime/segment/backlog.ts',
     from: 'Math.max(waitedMs, Math.min(',
