@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { beforeAll, expect, it, onTestFinished } from 'vitest';
 import type { Cluster } from '../../../../scripts/real-brokers/brokers.js';
-import { installedIn } from '../../../../scripts/real-brokers/replicator.js';
+import { installedIn, ReplicatorProcess } from '../../../../scripts/real-brokers/replicator.js';
 import { rest } from '../../../../scripts/real-brokers/rest.js';
 import { programOf } from '../../../../scripts/releases.js';
 import { startHaproxy } from '../../../support/haproxy.js';
@@ -23,8 +23,11 @@ const UNDER_WAY = 10;
 
 beforeAll(buildGoApplication, 900_000);
 
-/** Creates topics, of which every third has two partitions, and starts their moves. `ahead` gets the higher ledger ids. */
-async function open(count: number, ahead: Cluster, move: object = {}) {
+/**
+ * Creates topics, of which every third has two partitions, and starts their moves. `ahead` gets the higher ledger ids. With
+ * `oldProgram`, that release begins the moves, because it could not read the records of this one.
+ */
+async function open(count: number, ahead: Cluster, move: object = {}, oldProgram?: string) {
   const namespace = `public/running-${randomUUID().slice(0, 8)}`;
   const source = judge.application('java', { cluster: way.from, namespace });
   const destination = judge.application('java', { cluster: way.to, namespace });
@@ -36,12 +39,21 @@ async function open(count: number, ahead: Cluster, move: object = {}) {
       : rest(way.from, 'PUT', `persistent/${topic}`));
   // Other tests take ledger ids too, so the topics that need the lower ones get theirs first.
   if (ahead === way.to) await raiseLedgerIds(ahead);
+  const untilCopying = (program: ReplicatorProcess) =>
+    program.until(
+      'all moves run',
+      (now) => now.topics.filter((one) => one.move?.stage === 'copying').length === count,
+      LONG.timeout,
+    );
+  if (oldProgram !== undefined) {
+    const old = await ReplicatorProcess.start({
+      ...settingsOf(source, destination, { '*': move }),
+      program: oldProgram,
+    });
+    await untilCopying(old).finally(() => old.stop());
+  }
   const isthmus = await startMoves(source, destination, { '*': move });
-  await isthmus.until(
-    'all moves run',
-    (now) => now.topics.filter((one) => one.move?.stage === 'copying').length === count,
-    LONG.timeout,
-  );
+  await untilCopying(isthmus);
   if (ahead === way.from) {
     await raiseLedgerIds(ahead);
     await Promise.all(topics.map((topic) => rest(ahead, 'PUT', `persistent/${topic}/unload`)));
@@ -265,7 +277,7 @@ it.each([
   'after a redirection of version 0.3.0 was killed %s, this version %s the cut-over without a loss',
   async (killed, ending) => {
     const program = await programOf('8bb6baa4');
-    const { source, destination, topics, isthmus, address } = await open(1, way.to);
+    const { source, destination, topics, isthmus, address } = await open(1, way.to, {}, program);
     const subscriptions = ['Cumulative', 'Shared'];
     const application = await RunningApplication.start('java', way.from.serviceUrl, topics, subscriptions);
     await untilReceived(application, 20);
@@ -276,6 +288,7 @@ it.each([
     const old = spawn(process.execPath, [program, ...command, '--config', isthmus.file]);
     onTestFinished(() => void old.kill('SIGKILL'));
     const ended = once(old, 'close');
+    for (const stream of [old.stdout, old.stderr]) stream.on('data', (text) => console.log(`0.3.0: ${text}`));
     if (killed === 'at the fence')
       old.stderr.on('data', (text) => String(text).includes('comparing the last messages') && old.kill('SIGKILL'));
     else {

@@ -123,7 +123,8 @@ it('a cut-over and its --terminate work for each state of a source', async () =>
       const sends = await byName(STATES, (topic) => outcomeOf(source.send(topic, TEN, { timeoutMs: 5_000 })));
       expect(Object.entries(sends).filter(([, outcome]) => outcome !== 'TopicTerminatedException')).toEqual([]);
     },
-    after: (app) => byName(STATES, (topic, [atLeast]) => app.consume(topic, 'app', { atLeast })),
+    // When Pulsar 4.0 loads several topics at once, the recovery of their transactions can hang until its timeout of 30 s.
+    after: (app) => byName(STATES, (topic, [atLeast]) => app.consume(topic, 'app', { atLeast, patienceMs: 45_000 })),
   });
 
   for (const [topic, [left]] of Object.entries(STATES)) expect(seen[topic], topic).toHaveLength(left);
