@@ -3,7 +3,7 @@ import type { SourceWindow, TopicDestination, TopicShard } from 'isthmus/forward
 import { admitSpans, forwardTopic, hashKey } from 'isthmus/forwarding';
 
 type Row = { key: string; offset: number };
-const format = { hashOf: (row: Row) => hashKey(row.key), positionOf: (row: Row) => row.offset };
+const format = { hashOf: (row: Row) => hashKey(row.key) >>> 16, positionOf: (row: Row) => row.offset };
 
 let data = { keys: [] as string[], windows: new Map<string, SourceWindow>() };
 const destination: TopicDestination<Row> = {

@@ -1,19 +1,30 @@
 import { DedupWindow, parseSourcePosition, producerKey } from 'isthmus/dedup-keys';
 
-const key = producerKey('east', { segmentId: 5, createdAtMs: 1_000 });
-const window = new DedupWindow();
+// The producer key names the source: segment 5 of the cluster east.
+const producer = producerKey('east', { segmentId: 5, createdAtMs: 1_000 });
 
-// Each send names the send before it. `7:2:32767` is the part of entry 7:2 with the bucket hashes up to 32767.
-for (const { at, after } of [
-  { at: '7:1' },
-  { at: '7:1' },
-  { at: '7:2:32767', after: '7:1' },
-  { at: '7:2', after: '7:1' },
-  { at: '7:4', after: '7:3' },
-]) {
-  const previous = after === undefined ? undefined : parseSourcePosition(after);
-  const answer = window.offer(key, { position: parseSourcePosition(at), previous });
-  if (answer.type === 'accept') answer.commit();
-  console.log(`${at} ${answer.type}`);
+// This object stands for your database. It has the entries and the window of one destination segment.
+let database = { entries: [] as string[], snapshot: new DedupWindow().snapshot() };
+
+/** One transaction. It keeps nothing in memory, so a restarted process does exactly the same. */
+function store(position: string, outcome: 'commit' | 'rollback'): string {
+  // 1. Restore the window from the database.
+  const window = DedupWindow.restore(database.snapshot);
+
+  // 2. Offer the entry.
+  const answer = window.offer(producer, { position: parseSourcePosition(position) });
+  if (answer.type !== 'accept') return answer.type;
+
+  // 3. Advance the window. This changes only the object, and must come before `snapshot()`.
+  answer.commit();
+
+  // 4. Store the entry and the new snapshot: both, or neither.
+  if (outcome === 'rollback') return 'rolled back';
+  database = { entries: [...database.entries, position], snapshot: window.snapshot() };
+  return 'stored';
 }
-console.log(JSON.stringify(window.snapshot()));
+
+console.log(`first attempt: ${store('7:1', 'rollback')}`);
+console.log(`second attempt: ${store('7:1', 'commit')}`);
+console.log(`third attempt: ${store('7:1', 'commit')}`);
+console.log(JSON.stringify(database));

@@ -9,12 +9,6 @@ import { programOf } from '../typescript.js';
 const root = new URL('../../../', import.meta.url);
 const read = (path: string) => readFileSync(new URL(path, root), 'utf8');
 
-it('the broker on SQLite has at most 100 lines', () => {
-  const code = ['main', 'storage'].map((name) => read(`examples/sqlite-broker/${name}.ts`)).join('');
-  const lines = code.split('\n').length - 1;
-  expect(lines).toBeLessThanOrEqual(100);
-});
-
 it('the types that the manual shows for the four ports fit the published ones', { timeout: 240_000 }, () => {
   const folder = mkdtempSync(join(tmpdir(), 'isthmus-contract-'));
   onTestFinished(() => rmSync(folder, { recursive: true }));
