@@ -15,6 +15,7 @@ export const RELEASES = [
   'dca5fb83',
   '1a2edbd7',
   'e47c31fa',
+  'c2004bd6',
 ] as const;
 export type Release = (typeof RELEASES)[number];
 export const LAST_RELEASE = RELEASES.at(-1) as Exclude<Release, '7aaa885'>;
@@ -29,6 +30,7 @@ export const VERSIONS: Readonly<Record<Release, string>> = {
   dca5fb83: '0.5.0',
   '1a2edbd7': '0.6.0',
   e47c31fa: '0.7.0',
+  c2004bd6: '0.8.0',
 };
 
 const ROOT = fileURLToPath(new URL('..', import.meta.url));

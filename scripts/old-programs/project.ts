@@ -15,6 +15,7 @@ const PACKAGES = [
   '@nats-io/kv',
   '@nats-io/transport-node',
   '@opentelemetry/api',
+  '@platformatic/kafka',
   '@redis/client',
   'fast-check',
   'lmdb',
@@ -34,6 +35,7 @@ const LEFT_OUT: Readonly<Record<Release, readonly string[]>> = {
   dca5fb83: ['pulsar-demo', 'playground'],
   '1a2edbd7': ['pulsar-demo', 'playground'],
   e47c31fa: ['pulsar-demo', 'playground'],
+  c2004bd6: ['pulsar-demo', 'playground'],
 };
 
 /** Writes the README and the examples of a release into a folder of `project`, and returns that folder. */

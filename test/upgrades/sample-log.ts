@@ -9,7 +9,7 @@ export type Layout = Awaited<ReturnType<Forwarding.Destination<number>['layout']
 export const FIRST = 2n ** 70n;
 
 /** A record is its index in the log. Those with an even index belong to segment 0, both by range and by partition. */
-const FORMAT = {
+export const FORMAT = {
   hashOf: (index: number) => (index % 2 === 0 ? 2 : 40_001),
   positionOf: (index: number) => FIRST + BigInt(index),
 };

@@ -1,49 +1,83 @@
-/** Today's forwarding of logs with the windows and the code of 0.7.0. */
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { buildSync } from 'esbuild';
+/** Today's forwarding of logs and topics with the windows and the code of the releases. */
+import { readFileSync } from 'node:fs';
 import * as today from 'isthmus/forwarding';
-import { type Forwarding, testForwarding } from 'isthmus/testing';
-import { afterAll, describe, expect, it } from 'vitest';
-import { checkOut } from '../../scripts/releases.js';
-import { copyLog, FIRST, type Layout, type Spans } from './sample-log.js';
+import { testForwarding } from 'isthmus/testing';
+import { describe, expect, it } from 'vitest';
+import { forwardingOf, WITH_LOGS, WITH_TOPICS } from './released-forwarding.js';
+import { copyLog, FIRST, type Layout } from './sample-log.js';
+import { copyShards } from './sample-shards.js';
 
-const folder = mkdtempSync(join(tmpdir(), 'isthmus-spans-'));
-afterAll(() => rmSync(folder, { recursive: true }));
-await checkOut('e47c31fa', folder, 'src/core', 'src/forwarding');
-const outfile = join(folder, 'forwarding.mjs');
-buildSync({ entryPoints: [join(folder, 'src/forwarding/index.ts')], outfile, bundle: true, format: 'esm' });
-const old: Spans & Forwarding = await import(outfile);
+interface StoredLog {
+  readonly name: string;
+  readonly layout: Layout;
+  readonly windows: readonly today.SourceWindow[];
+}
 
-const stores: { name: string; layout: Layout; windows: today.SourceWindow[] }[] = JSON.parse(
-  readFileSync('test/fixtures/releases/e47c31fa/spans.json', 'utf8'),
-);
-const MIXES: readonly { sender: Spans; receiver: Spans }[] = [
-  { sender: today, receiver: today },
-  { sender: today, receiver: old },
-  { sender: old, receiver: today },
-];
+interface StoredTopic {
+  readonly name: string;
+  /** The shard of which only one segment has got the last read. */
+  readonly unfinished: 'parent' | 'child';
+  readonly layout: Layout;
+  readonly windows: readonly Record<string, today.SourceWindow>[];
+  readonly stored: readonly number[];
+}
 
-it.each(stores)('a read that 0.7.0 has stored in part is completed in $name, by any mix of versions', async (store) => {
-  for (const cursor of [FIRST + 1n, -1, { startAfter: -1 }]) {
-    for (const mix of MIXES) {
-      const copy = { ...store, windows: [...store.windows], cursor };
-      expect(await copyLog({ ...copy, ...mix, count: 6 })).toEqual({ type: 'ended', stored: [3, 4, 5] });
-      // After a rollback, the release goes on with the same windows.
-      expect(await copyLog({ ...copy, sender: old, receiver: old, count: 8 })).toEqual({
-        type: 'ended',
-        stored: [6, 7],
-      });
+const byKey = (records: readonly number[]) => [0, 1].map((key) => records.filter((index) => index % 2 === key));
+const firstRecords = (count: number) => byKey([...Array(count).keys()]);
+
+describe.each(WITH_LOGS)('the forwarding of release %s', async (release) => {
+  const old = await forwardingOf(release);
+  const sample = (file: string) => JSON.parse(readFileSync(`test/fixtures/releases/${release}/${file}`, 'utf8'));
+  const logs: StoredLog[] = sample('spans.json');
+  const topics: StoredTopic[] = WITH_TOPICS.includes(release) ? sample('shards.json') : [];
+  const mixes = [
+    { sender: today, receiver: today },
+    { sender: today, receiver: old },
+    { sender: old, receiver: today },
+  ];
+  const rolledBack = { sender: old, receiver: old };
+
+  it.each(logs)('a read that is stored in part is completed in $name, by any mix of versions', async (store) => {
+    for (const cursor of [FIRST + 1n, -1, { startAfter: -1 }]) {
+      for (const mix of mixes) {
+        const copy = { ...store, windows: [...store.windows], cursor };
+        expect(await copyLog({ ...copy, ...mix, count: 6 })).toEqual({ type: 'ended', stored: [3, 4, 5] });
+        expect(await copyLog({ ...copy, ...rolledBack, count: 8 })).toEqual({ type: 'ended', stored: [6, 7] });
+      }
     }
-  }
-});
+  });
 
-it('a merge of the windows of 0.7.0 keeps what each parent has stored', async () => {
-  const range = { start: 0, end: 0xffff };
-  const windows = today.inheritWindows(stores[0]?.windows ?? [], range);
-  const copy = { sender: today, receiver: today, layout: [{ segmentId: 0, range }], windows, cursor: -1, count: 6 };
-  expect(await copyLog(copy)).toEqual({ type: 'ended', stored: [3, 4, 5] });
-});
+  it('a merge of its windows keeps what each parent has stored', async () => {
+    const range = { start: 0, end: 0xffff };
+    const windows = today.inheritWindows(logs[0]?.windows ?? [], range);
+    const copy = { sender: today, receiver: today, layout: [{ segmentId: 0, range }], windows, cursor: -1, count: 6 };
+    expect(await copyLog(copy)).toEqual({ type: 'ended', stored: [3, 4, 5] });
+  });
 
-describe('the forwarding of 0.7.0 keeps the laws of today', () => testForwarding(old, it));
+  it.each(topics)(
+    'a $unfinished that is stored in part is completed in $name, by any mix of versions',
+    async (store) => {
+      for (const mix of mixes) {
+        const copy = structuredClone(store);
+        const upgrade = await copyShards({ ...copy, ...mix, count: 10 });
+        expect(byKey([...store.stored, ...upgrade.stored])).toEqual(firstRecords(10));
+        const rollback = await copyShards({ ...copy, ...rolledBack, count: 12 });
+        expect(byKey(rollback.stored)).toEqual([[10], [11]]);
+        expect([...upgrade.reports, ...rollback.reports]).toEqual([]);
+      }
+    },
+  );
+
+  it.each(topics)(
+    'in $name with an unfinished $unfinished, a child goes on only if its parent has ended',
+    async (store) => {
+      for (const mix of mixes) {
+        const { stored } = await copyShards({ ...structuredClone(store), ...mix, count: 10, onlyChild: true });
+        // The odd records belong to the segment that has missed the last read.
+        expect(byKey(stored)[1]).toEqual(store.unfinished === 'parent' ? [] : [7, 9]);
+      }
+    },
+  );
+
+  describe('it keeps the laws of today', () => testForwarding(old, it));
+});
