@@ -7,6 +7,7 @@ import { type AddressInfo, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { delimiter, dirname, join } from 'node:path';
 import { promisify } from 'node:util';
+import pg from 'pg';
 
 export const NOT_INSTALLED =
   'there is no PostgreSQL server: run `apt-get install postgresql`, or put `initdb` on the PATH';
@@ -14,11 +15,13 @@ const DEBIAN = '/usr/lib/postgresql';
 
 export interface PostgresServer {
   readonly url: string;
+  /** Creates an empty database, and returns its URL. */
+  createDatabase(name: string): Promise<string>;
   /** Ends all processes of the server without a checkpoint, and starts it again. It then recovers from its log. */
   crashAndRestart(): Promise<void>;
   /** Takes a base backup. The returned function crashes the server, and starts it from that backup, as a failover to a replica that lags. */
   backUp(): Promise<() => Promise<void>>;
-  /** Starts PgBouncer in transaction mode before the server. `stop` ends it too. */
+  /** Starts PgBouncer in transaction mode before all databases of the server. `stop` ends it too. */
   startPooler(): Promise<{ readonly url: string; log(): string }>;
   /** Ends the server, and deletes its data. */
   stop(): Promise<void>;
@@ -65,9 +68,15 @@ export async function startPostgres(settings: Readonly<Record<string, string>> =
   };
   process.once('exit', quit);
   await start();
-  const urlOf = (at: number) => `postgres://isthmus:${password}@127.0.0.1:${at}/postgres`;
+  const urlOf = (at: number, database = 'postgres') => `postgres://isthmus:${password}@127.0.0.1:${at}/${database}`;
   return {
     url: urlOf(port),
+    createDatabase: async (name) => {
+      const client = new pg.Client(urlOf(port));
+      await client.connect();
+      await client.query(`CREATE DATABASE ${pg.escapeIdentifier(name)}`).finally(() => client.end());
+      return urlOf(port, name);
+    },
     backUp: async () => {
       const backup = `backup-${++backups}`;
       const call = [`--dbname=${urlOf(port)}`, `--pgdata=${backup}`, '--checkpoint=fast', '--no-sync'];
@@ -106,7 +115,7 @@ export async function startPostgres(settings: Readonly<Record<string, string>> =
 }
 
 const poolerSettings = (serverPort: number, port: number) => `[databases]
-postgres = host=127.0.0.1 port=${serverPort}
+* = host=127.0.0.1 port=${serverPort}
 [pgbouncer]
 listen_addr = 127.0.0.1
 listen_port = ${port}

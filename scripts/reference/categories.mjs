@@ -16,7 +16,7 @@ export const MAIN = {
   'isthmus/adapters/http': words('createHttpCluster createHttpExchangeHandler nodeListener'),
   'isthmus/adapters/lmdb': words('lmdbStorage'),
   'isthmus/adapters/memory': words('memoryStorage MemoryTopic'),
-  'isthmus/adapters/postgres': words('openPostgresStorage'),
+  'isthmus/adapters/postgres': words('openPostgresDestination openPostgresStorage'),
   'isthmus/adapters/pulsar': words('pulsarCluster PulsarClusterOptions oauth2Token'),
   'isthmus/testing': words('testJoinLattice testFitChecks testReBatcher testDedupKeys testMergeRule testBrokerStorage'),
   'isthmus/simulator': words('simulate describeFailure'),

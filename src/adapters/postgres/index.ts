@@ -1,8 +1,12 @@
 /**
- * PostgreSQL as the storage of `openBroker`. Any number of stateless processes can share one database. Needs the package `pg`.
+ * PostgreSQL as the destination of `forwardTopic`, or as the storage of `openBroker`.
+ * Any number of stateless processes can share one database. Needs the package `pg`.
  *
  * @packageDocumentation
  */
+export { binaryArray } from './binary-array.js';
+export { openPostgresDestination } from './destination/open.js';
+export type { PostgresDestinationOptions, PostgresPool, PostgresSource, StoredShard } from './destination/options.js';
 export {
   openPostgresStorage,
   type PostgresPoolOptions,

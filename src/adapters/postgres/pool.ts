@@ -1,5 +1,6 @@
 /** Where connections come from: a pool that the storage opens for a URL, or the pool of the host. */
 import type pg from 'pg';
+import { IsthmusError } from '../../modules/errors.js';
 import { orAborted, systemClock, withTimeLimit } from '../../platform/index.js';
 
 /** A connection that is taken from a pool. */
@@ -24,6 +25,13 @@ interface OwnPoolOptions {
   readonly max: number;
   readonly timeoutMs: number;
   readonly onError: (error: unknown) => void;
+}
+
+export async function loadDriver(): Promise<typeof pg> {
+  const { default: driver } = await import('pg').catch((cause: unknown) => {
+    throw new IsthmusError('invalidOperation', 'the package pg cannot be loaded: run `npm install pg`', { cause });
+  });
+  return driver;
 }
 
 export function ownPool(driver: typeof pg, { url, password, max, timeoutMs, onError }: OwnPoolOptions): Pool {
@@ -66,7 +74,7 @@ export function hostPool(driver: typeof pg, pool: pg.Pool, timeoutMs: number): P
   };
 }
 
-function connectWithin(pool: pg.Pool, timeoutMs: number): Promise<pg.PoolClient> {
+export function connectWithin(pool: pg.Pool, timeoutMs: number): Promise<pg.PoolClient> {
   const connecting = pool.connect();
   return withTimeLimit(systemClock, timeoutMs, (signal) =>
     orAborted(connecting, signal).catch((error: unknown) => {

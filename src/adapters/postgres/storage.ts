@@ -5,8 +5,8 @@ import { callHost } from '../../platform/index.js';
 import type { BrokerStorage, StorageChange } from '../../ports/index.js';
 import { Connections } from './connections.js';
 import { Notifications } from './notifications.js';
-import { hostPool, ownPool, type Session } from './pool.js';
-import { Statements } from './statements.js';
+import { hostPool, loadDriver, ownPool, type Session } from './pool.js';
+import { checkSchema, Statements } from './statements.js';
 
 /** The options of `openPostgresStorage`. */
 export interface PostgresStorageOptions {
@@ -62,19 +62,14 @@ export async function openPostgresStorage(
   const { schema = 'isthmus', listen } = options;
   const onError = (error: unknown) => callHost('onError', () => options.onError?.(error));
   const server = checkedServer(options);
-  if (typeof schema !== 'string' || !/^[a-z_][a-z0-9_]{0,62}$/.test(schema)) {
-    const rule = 'must be 1..63 lower-case letters, digits and underscores, and not start with a digit';
-    throw new IsthmusError('invalidArgument', `schema is ${show(schema)}: ${rule}`);
-  }
+  checkSchema(schema);
   if (listen !== undefined && typeof listen !== 'boolean') {
     throw new IsthmusError('invalidArgument', `listen is ${show(listen)}: must be true or false`);
   }
   const poolSize = 'pool' in server ? server.pool.options.max : undefined;
   const max = checkInteger('maxConnections', options.maxConnections ?? Math.min(10, poolSize ?? 10), 1, poolSize);
   const timeoutMs = checkInteger('timeoutMs', options.timeoutMs ?? 30_000, 3, 2 ** 31 - 1);
-  const { default: pg } = await import('pg').catch((cause: unknown) => {
-    throw new IsthmusError('invalidOperation', 'the package pg cannot be loaded: run `npm install pg`', { cause });
-  });
+  const pg = await loadDriver();
   const pool =
     'pool' in server ? hostPool(pg, server.pool, timeoutMs) : ownPool(pg, { ...server, max, timeoutMs, onError });
   const connections = new Connections(pool, max, timeoutMs);

@@ -1,0 +1,61 @@
+/** What an error of a transaction says about its cause. */
+import { IsthmusError, isError, messageOf } from '../../../modules/errors.js';
+
+/** An error that the server has sent. `code` is its SQLSTATE. */
+export type ServerError = Error & { readonly code: string; readonly constraint?: string | undefined };
+
+/** The client has given up waiting, and has closed the connection. */
+export class Timeout extends Error {}
+
+/** The name of the cursor that guards a transaction against the host's own COMMIT and ROLLBACK. */
+export const GUARD = 'isthmus_transaction';
+
+const LOCK_TIMEOUT = '55P03';
+const STATEMENT_TIMEOUT = '57014';
+const FAILED_TRANSACTION = '25P02';
+const SEQUENCE_EXHAUSTED = '2200H';
+const CHECK_VIOLATION = '23514';
+
+/** Query builders wrap the error of the driver, so this follows `cause`. */
+export function serverErrorOf(error: unknown, depth = 8): ServerError | undefined {
+  if (!isError(error) || depth === 0) return undefined;
+  return 'severity' in error && 'code' in error ? (error as ServerError) : serverErrorOf(error.cause, depth - 1);
+}
+
+export function isLockTimeout(error: unknown): boolean {
+  return serverErrorOf(error)?.code === LOCK_TIMEOUT;
+}
+
+export function isTimeout(error: unknown): boolean {
+  return error instanceof Timeout || isLockTimeout(error) || serverErrorOf(error)?.code === STATEMENT_TIMEOUT;
+}
+
+/** True for invalid data, a violated constraint, and a value that is too large. */
+export function isRejection({ code, constraint }: ServerError): boolean {
+  const isPartitionMissing = code === CHECK_VIOLATION && constraint === undefined;
+  // These two faults of a table refuse good records.
+  if (code === SEQUENCE_EXHAUSTED || isPartitionMissing) return false;
+  return /^(22|23|54)/.test(code);
+}
+
+/** Also true for an error of the host's code, for an upsert that meets a key twice (21), and for an exception of a trigger (P0). */
+export function mayDependOnRecords(error: unknown): boolean {
+  const server = serverErrorOf(error);
+  return server === undefined ? !(error instanceof Timeout) : /^(21|22|23|54|P0)/.test(server.code);
+}
+
+/** Replaces an error that only follows from a broken rule of `write` with one that names the rule. */
+export function explained(cause: unknown): unknown {
+  const server = serverErrorOf(cause);
+  const broken = (rule: string): Error =>
+    new IsthmusError('invalidOperation', `write and onRejected ${rule}`, { cause });
+  if (server?.code === FAILED_TRANSACTION)
+    return broken('must not swallow the error of a query, because that error has aborted the transaction');
+  return server?.message.includes(GUARD) ? broken('must not commit or roll back the transaction') : cause;
+}
+
+/** If all addresses of a host refuse a connection, Node's error has no message of its own. */
+export function textOf(error: unknown): string {
+  if (error instanceof AggregateError && error.message === '') return error.errors.map(messageOf).join(', ');
+  return messageOf(serverErrorOf(error) ?? error);
+}

@@ -1,0 +1,34 @@
+import { binaryArray, openPostgresDestination } from 'isthmus/adapters/postgres';
+import { expect, it } from 'vitest';
+
+const pool = { totalCount: 0, connect: () => expect.unreachable() };
+const valid = { name: 'orders', source: { positionOf: Number }, write: async () => undefined };
+const refusal = (message: string): unknown =>
+  expect.objectContaining({ code: 'invalidArgument', message: expect.stringContaining(message) });
+
+it.each<[string, unknown, object]>([
+  ['the number of pools is 0', [], {}],
+  ['pool 0 must be a Pool', 'a URL', {}],
+  ['pool 1 has the database of an earlier pool', [pool, pool], {}],
+  ['with several pools, hashOf or source.hashOf is undefined', [pool, { ...pool }], {}],
+  ['name is ""', pool, { name: '' }],
+  ['source.positionOf is undefined', pool, { source: undefined }],
+  ['write is "insert"', pool, { write: 'insert' }],
+  ['onRejected is true', pool, { onRejected: true }],
+  ['schema is "a.b"', pool, { schema: 'a.b' }],
+  ['timeoutMs is 30', pool, { timeoutMs: 30 }],
+])('openPostgresDestination rejects before it connects: %s', async (message, pools, options) => {
+  await expect(openPostgresDestination(pools as never, { ...valid, ...options })).rejects.toEqual(refusal(message));
+});
+
+it.each<[string, string, unknown]>([
+  ['type is "jsonb"', 'jsonb', []],
+  ['values is "abc"', 'text', 'abc'],
+  ['a value is 7', 'text', [7]],
+  ['must be a string, a Uint8Array or null', 'bytea', [Uint16Array.of(256)]],
+  ['a value of int4 is 2147483648', 'int4', [2 ** 31]],
+  ['a value of int8 is 1.5', 'int8', [1.5]],
+  ['a bigint of 64 bits', 'int8', [2n ** 63n]],
+])('binaryArray throws: %s', (message, type, values) => {
+  expect(() => binaryArray(type as never, values as never)).toThrow(refusal(message) as Error);
+});
