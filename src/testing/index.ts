@@ -13,8 +13,9 @@ export { arbCursorRecord } from './cursor-values.js';
 export { type CutoverPortsSetup, testCutoverPorts } from './cutover-suite.js';
 export { arbDedupSnapshot, arbHashRange, arbOffer, arbStamp } from './dedup-values.js';
 export { arbEntry } from './entries.js';
+export type { SourceLogSetup } from './forwarding/log-setup.js';
 export { testSourceLog } from './forwarding/log-suite.js';
-export { type SpanStoreSetup, testSpanStore } from './forwarding/span-suite.js';
+export { type SpanStoreSetup, type TopicStoreSetup, testSpanStore } from './forwarding/span-suite.js';
 export { testForwardingStore } from './forwarding/store-suite.js';
 export type { ForwardingStoreSetup } from './forwarding/trial.js';
 export { testDedupKeys } from './laws/dedup-keys.js';
@@ -42,6 +43,7 @@ export { type LoadSourceFactory, type LoadSourceSetup, testLoadSource } from './
 export {
   type LockedSubscriptionFactory,
   type LockedSubscriptionSetup,
+  type MinimalLockedSubscriptionSetup,
   testLockedSubscription,
 } from './locked-subscription-suite.js';
 export {

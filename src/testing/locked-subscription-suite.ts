@@ -30,13 +30,16 @@ export interface LockedSubscriptionSetup extends SuiteSetup {
 /** Creates a fresh topic for one test. */
 export type LockedSubscriptionFactory = () => Promise<LockedSubscriptionSetup> | LockedSubscriptionSetup;
 
-/** @inline */
-type Setup = Omit<WithOptionalSplit<LockedSubscriptionSetup>, 'segmentIds'> & {
+/** The setup of `testLockedSubscription` for any host: it may have only one segment, and no `split`. */
+export type MinimalLockedSubscriptionSetup = Omit<WithOptionalSplit<LockedSubscriptionSetup>, 'segmentIds'> & {
   readonly segmentIds: readonly [number, number?];
 };
 
 /** Registers the tests of `LockedSubscription`. */
-export function testLockedSubscription(setup: () => Promise<Setup> | Setup, test: RegisterTest): void {
+export function testLockedSubscription(
+  setup: () => Promise<MinimalLockedSubscriptionSetup> | MinimalLockedSubscriptionSetup,
+  test: RegisterTest,
+): void {
   const it = testsOf('LockedSubscription', setup, test);
 
   it('a subscription is locked from the first call on a handle until that handle is closed, and other handles are refused', async ({
@@ -168,14 +171,18 @@ async function readAll(
   return found;
 }
 
-async function remaining({ lock }: Setup) {
+async function remaining({ lock }: MinimalLockedSubscriptionSetup) {
   const locked = await lock();
   const found = await readAll(locked);
   await locked.close();
   return found;
 }
 
-async function acknowledge({ lock }: Setup, segmentId: number, acknowledgement: Acknowledgement) {
+async function acknowledge(
+  { lock }: MinimalLockedSubscriptionSetup,
+  segmentId: number,
+  acknowledgement: Acknowledgement,
+) {
   const locked = await lock();
   await locked.ends();
   try {

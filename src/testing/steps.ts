@@ -11,6 +11,11 @@ export interface StepSetup {
   readonly intercept?: (step: () => Promise<void> | undefined) => void;
 }
 
+/** The hooks that report steps. Those of `interceptCommit` are the commits that have taken effect. */
+interface StepHooks extends StepSetup {
+  readonly interceptCommit?: StepSetup['intercept'] | undefined;
+}
+
 const MAX_STEPS = 200;
 /**
  * How long a delayed statement waits for the rival, in milliseconds: `factor` times as long as the rival needs alone. A rival that
@@ -22,15 +27,36 @@ const RIVAL = { factor: 3, leastMs: 100, mostMs: 3_000 };
 export type Failing = <Result>(call: () => Promise<Result>) => Promise<{ readonly result: Result } | undefined>;
 
 /** Returns a test that runs once for each statement of a call, and then once more without a failure. */
-export function failEachStep<Made extends StepSetup>(
+export function failEachStep<Made extends StepHooks>(
+  test: (made: Made, failing: Failing) => Promise<void>,
+  hook: keyof StepHooks = 'intercept',
+): Work<Made> {
+  return eachStep((made, interrupted) => test(made, failingWith(interrupted)), { hook });
+}
+
+/**
+ * Returns a test for a call that may have thousands of statements. It first runs without a failure, to count them. Then the
+ * statement in the middle fails, and each of the last two.
+ */
+export function failLateSteps<Made extends StepSetup>(
   test: (made: Made, failing: Failing) => Promise<void>,
 ): Work<Made> {
-  const fail = () => {
+  let left: number[] = [];
+  return async (made, round): Promise<'again' | undefined> => {
+    const index = round === 0 ? undefined : left.shift();
+    const steps = await interruptAt(index, needed(made.intercept, 'intercept'), (interrupted) =>
+      test(made, failingWith(interrupted)),
+    );
+    if (round === 0) left = [...new Set([Math.floor(steps / 2), steps - 2, steps - 1])].filter((step) => step >= 0);
+    return left.length > 0 ? 'again' : undefined;
+  };
+}
+
+function failingWith(interrupted: Interrupted): Failing {
+  const fail = (): never => {
     throw new Error('the suite has made this statement fail');
   };
-  return eachStep((made, interrupted) =>
-    test(made, (call) => interrupted(call, fail).then((result) => ({ result }), noResult)),
-  );
+  return (call) => interrupted(call, fail).then((result) => ({ result }), noResult);
 }
 
 /** Runs a call, and starts the rival in the middle of it. Returns both results. */
@@ -72,7 +98,7 @@ export function raceEachStep<Made extends StepSetup>(
         isOver = true;
         return [first, await start()];
       }),
-    ifUnseen,
+    { ifUnseen },
   );
   return async (made, round): Promise<'again' | undefined> => {
     if (round === 0) {
@@ -92,27 +118,37 @@ export function raceEachStep<Made extends StepSetup>(
 type Interrupted = <Result>(call: () => Promise<Result>, interrupt: () => Promise<void>) => Promise<Result>;
 
 /** In round n, `interrupted` interrupts statement n. The rounds end with the first call that has fewer statements. */
-function eachStep<Made extends StepSetup>(
+function eachStep<Made extends StepHooks>(
   test: (made: Made, interrupted: Interrupted) => Promise<void>,
-  ifUnseen?: string,
+  { hook = 'intercept', ifUnseen }: { readonly hook?: keyof StepHooks; readonly ifUnseen?: string | undefined },
 ): Work<Made> {
   return async (made, round): Promise<'again' | undefined> => {
     check(round < MAX_STEPS, `one call has sent more than ${MAX_STEPS} statements`);
-    let onStep: (() => Promise<void> | undefined) | undefined;
-    needed(made.intercept, 'intercept')(() => onStep?.());
-    let steps = 0;
-    await test(made, async (call, interrupt) => {
-      onStep = () => (steps++ === round ? interrupt() : undefined);
-      try {
-        return await call();
-      } finally {
-        onStep = undefined;
-      }
-    });
+    const steps = await interruptAt(round, needed(made[hook], hook), (interrupted) => test(made, interrupted));
     if (steps === 0 && ifUnseen !== undefined) skip(ifUnseen);
-    check(steps > 0, 'the hook `intercept` does not report the statements of a call');
+    check(steps > 0, `the hook \`${hook}\` does not report the statements of a call`);
     return steps > round ? 'again' : undefined;
   };
+}
+
+/** Runs a test whose call is interrupted at the statement with this index. Returns the number of statements that were reported. */
+async function interruptAt(
+  index: number | undefined,
+  intercept: NonNullable<StepSetup['intercept']>,
+  test: (interrupted: Interrupted) => Promise<void>,
+): Promise<number> {
+  let onStep: (() => Promise<void> | undefined) | undefined;
+  intercept(() => onStep?.());
+  let steps = 0;
+  await test(async (call, interrupt) => {
+    onStep = () => (steps++ === index ? interrupt() : undefined);
+    try {
+      return await call();
+    } finally {
+      onStep = undefined;
+    }
+  });
+  return steps;
 }
 
 const noResult = (): undefined => undefined;

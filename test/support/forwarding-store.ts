@@ -40,6 +40,11 @@ export type StoreFault =
   | 'inherits 100 windows'
   | 'inherits no time'
   | 'writes 100 records at a time'
+  | 'commits every 500 records'
+  | 'commits every 10,000 records'
+  | 'repeats its writes after a failed commit'
+  | 'inherits again when it finishes a split'
+  | 'inherits again if another process has finished its split'
   | 'drops sourceRange'
   | 'drops partitions'
   | 'takes a span for a numbered batch'
@@ -50,6 +55,11 @@ export type StoreFault =
   | 'loses the positions of records'
   | 'answers idle checks from memory'
   | 'cuts a window at 4,000 characters';
+
+const CHUNKS: Partial<Record<StoreFault, number>> = {
+  'commits every 500 records': 500,
+  'commits every 10,000 records': 10_000,
+};
 
 type Offer = BatchOffer<Order> | SpanOffer<Order>;
 type Admit<Given, Answer> = (
@@ -71,6 +81,10 @@ export class OrderStore implements Destination<Order>, SpanDestination<Order> {
   readonly shards: StoredShard[] = [];
   /** Runs before each statement, and after the commit. */
   step: () => Promise<void> | undefined = () => undefined;
+  /** Runs after each commit. */
+  committed: () => void = () => undefined;
+  /** Finishes the last split, if that takes several transactions. */
+  private finishSplit: () => void = () => undefined;
   private readonly confirmed = new Set<string>();
   private lock: Promise<unknown> = Promise.resolve();
 
@@ -157,11 +171,18 @@ export class OrderStore implements Destination<Order>, SpanDestination<Order> {
       const chosen = fault === 'stores the whole offer' ? offer.records : records;
       shard.batches.push(fault === 'reverses a batch' ? chosen.toReversed() : chosen);
     }
-    if (fault === 'has no transaction') await step();
+    const chunk = (fault && CHUNKS[fault]) ?? Infinity;
+    if (fault === 'has no transaction' || offer.records.length > chunk) await step();
     const skips = fault === 'writes no window' || (fault === 'writes the window only with records' && !records);
     const floors = window.floors.slice(0, fault === 'cuts a window at 4,000 characters' ? 4_000 : undefined);
     if (!skips) shard.windows.set(name, { ...window, floors });
     if (fault === 'keeps 128 sources' && shard.windows.size > 128) shard.windows.clear();
+    try {
+      this.committed();
+    } catch (error) {
+      if (fault !== 'repeats its writes after a failed commit') throw error;
+      shard.batches.push(records ?? []);
+    }
     await step();
     return answer;
   }
@@ -187,12 +208,21 @@ export class OrderStore implements Destination<Order>, SpanDestination<Order> {
     const { fault, shards } = this;
     if (fault === 'splits without the lock') return this.change(boundaries);
     const early = shards.map(({ windows }) => [...windows.values()]);
+    const inherit = () => {
+      for (const { range, windows } of shards.slice(early.length))
+        for (const window of inheritWindows(early.flat(), range)) windows.set(window.source, window);
+    };
     if (fault === 'opens a child without its windows') {
       this.change(boundaries, () => []);
       await this.step();
-      for (const { range, windows } of shards.slice(early.length))
-        for (const window of inheritWindows(early.flat(), range)) windows.set(window.source, window);
-      return;
+      return inherit();
+    }
+    if (fault === 'inherits again when it finishes a split') this.finishSplit = inherit;
+    if (fault === 'inherits again if another process has finished its split') {
+      this.finishSplit = () => this.change(boundaries);
+      await this.step();
+      const isFinished = shards.length > early.length;
+      return this.locked(isFinished ? inherit : this.finishSplit);
     }
     await this.step();
     const isEarly = fault === 'reads the windows before the seal';
@@ -244,8 +274,13 @@ export class OrderStore implements Destination<Order>, SpanDestination<Order> {
       intercept: (step) => {
         this.step = step;
       },
+      interceptCommit: (committed) => {
+        this.committed = committed;
+      },
+      maxRecords: Infinity,
       ...(typeof this.cut !== 'number' && {
         split,
+        finishSplit: () => this.finishSplit(),
         merge: async (_, upperId) => this.changeInSteps(starts().filter((start) => start !== rangeOf(upperId).start)),
         prune: async (segmentId) => this.shards[segmentId]?.windows.clear(),
       }),

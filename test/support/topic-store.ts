@@ -59,6 +59,7 @@ function destinationOf(store: OrderStore, step: OrderStore['step'], fault?: Topi
       shard.windows.set(window.source, window);
       remembered.set(`${segmentId} ${window.source}`, window);
     }
+    store.committed();
     await step();
     return answers.map((answer) => {
       if (answer === 'unknownSource') return answer;

@@ -1,15 +1,18 @@
 /** The laws of forwarding and the suite for its store pass for right code, and fail for each broken duty. */
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import * as forwarding from 'isthmus/forwarding';
 import {
   type Forwarding,
   type RegisterTest,
+  type TopicStoreSetup,
   testForwarding,
   testForwardingStore,
   testSpanStore,
 } from 'isthmus/testing';
 import { describe, expect, it } from 'vitest';
-import { OrderStore, type StoreFault } from '../support/forwarding-store.js';
+import { type Order, OrderStore, type StoreFault } from '../support/forwarding-store.js';
 import { type TopicFault, topicSetup } from '../support/topic-store.js';
+import { verdictOf } from '../support/verdict.js';
 
 /** Runs the one test whose title has this text. */
 function run(suite: (test: RegisterTest) => void, title: string): Promise<void> {
@@ -52,6 +55,12 @@ const OF_BOTH: Case[] = [
   ['inherits 100 windows', 'many sources, with their times', /not inherited/],
   ['inherits no time', 'many sources, with their times', /seenAtMs/],
   ['writes 100 records at a time', 'a large batch', /one transaction/],
+  ['reverses a batch', 'a large batch', /^the records of one offer are not stored in their order/],
+  ['commits every 500 records', 'an offer of 1,000', /^a large offer is committed in chunks/],
+  ['commits every 10,000 records', 'an offer of `maxRecords`', /^a large offer is committed in chunks/],
+  ['repeats its writes after a failed commit', 'its commit is lost', /^a commit whose response is lost/],
+  ['inherits again when it finishes a split', 'finished again', /^a split that is finished twice/],
+  ['inherits again if another process has finished its split', 'a slow split', /^a split that is finished twice/],
   ['drops partitions', 'number of partitions', /does not reach/],
 ];
 
@@ -123,6 +132,47 @@ it.each<[string, StoreFault | undefined, TopicFault | undefined]>([
     return { ...rest, destination: { ...destination, storeSpan }, reopen: undefined };
   };
   return expect(run((test) => testSpanStore(setup, test), 'at the same time')).rejects.toThrow(/without a lock/);
+});
+
+/** Runs one test on a correct store that awaits `before` at the start of each call. */
+function runWith(title: string, before: (records: number, store: OrderStore) => unknown, maxRecords?: number) {
+  const setup = (): TopicStoreSetup<Order> => {
+    const store = new OrderStore([0x8000]);
+    const { destination, ...rest } = topicSetup(store);
+    const storeSpans: typeof destination.storeSpans = async (segmentId, offers, sources) => {
+      await before(offers.flatMap(({ records }) => records).length, store);
+      return destination.storeSpans(segmentId, offers, sources);
+    };
+    return { ...rest, maxRecords, destination: { ...destination, storeSpans } };
+  };
+  return verdictOf((test) => testSpanStore(setup, (name, work) => name.includes(title) && test(name, work)));
+}
+
+it('a store passes if the later of two overlapping calls comes first', async () => {
+  let calls = 0;
+  expect(await runWith('calls for all segments overlap', () => calls++ < 2 && nextTurn())).toBe('accepted');
+  expect(calls).toBeGreaterThanOrEqual(4);
+});
+
+it('a store with one statement for each record passes the test of a large offer', async () => {
+  let statements = 0;
+  const insertEach = async (records: number, store: OrderStore) => {
+    for (let i = 0; i < records; i++, statements++) await store.step();
+  };
+  expect(await runWith('an offer of 1,000', insertEach)).toBe('accepted');
+  expect(statements).toBeGreaterThan(1_000);
+});
+
+it('a store may refuse a large offer, unless its maxRecords allows the offer', async () => {
+  const limit = (records: number) => records > 600 && Promise.reject(new Error('too large'));
+  expect(await runWith('an offer of 1,000', limit)).toBe('accepted');
+  expect(await runWith('an offer of 1,000', limit, 1_000)).toBe('too large');
+});
+
+it.each([0, 1.5, Number.NaN])('maxRecords of %d is refused with the value and the rule', async (maxRecords) => {
+  expect(await runWith('an offer of `maxRecords`', () => undefined, maxRecords)).toBe(
+    `maxRecords is ${maxRecords}: must be a positive integer or Infinity`,
+  );
 });
 
 const { admitOffer, admitSpan, createForwarder, forwardLog, inheritWindows } = forwarding;

@@ -1,204 +1,38 @@
 /** The suite for the reader of a log passes for right readers, and fails for each broken duty. */
-import { setTimeout as sleep } from 'node:timers/promises';
-import type { TopicShard } from 'isthmus/forwarding';
 import { testSourceLog } from 'isthmus/testing';
 import { describe, expect, it } from 'vitest';
+import { FAULTS, logSetup, RIGHT_VARIANTS, type Variant } from '../support/source-log.js';
+import { verdictOf } from '../support/verdict.js';
 
-interface Entry {
-  readonly position: bigint;
-  /** Undefined for an entry that the reader leaves out. */
-  readonly id: number | undefined;
-}
-
-type Variant = 'waits for records' | 'has epochs in its positions' | 'is a SourceLog' | keyof typeof FAULTS;
-
-/** For each fault: a part of the title of the test that finds it, and of the error. */
-const FAULTS = {
-  'repeats the record at the position': ['read once and in order', /has the position 99 after 99/],
-  'passes the rest of the log after a page': ['read once and in order', /not read whole/],
-  'decodes its records only once': ['read once and in order', /iterated only once/],
-  'reuses its records': ['read once and in order', /records of a read change/],
-  'gives no bytes': ['read once and in order', /as their bytes/],
-  'only seeks forward': ['an earlier or a later position', /a position of its own/],
-  'seeks only if the position has changed': ['was discarded', /discarded read are lost/],
-  'ends when it is idle': ['at the end of an open log', /says `ended`/],
-  'passes the next position when it is idle': ['at the end of an open log', /an empty read passes/],
-  'waits without a limit': ['at the end of an open log', /has not returned/],
-  'numbers the records in each process': ['another process', /two readers|differs between processes/],
-  'shares its position with other shards': ['two shards', /disturb each other|has the position/],
-  'gives no upTo': ['skipped entries', /does not give `upTo`/],
-  'jumps to the earliest record': ['says `trimmed`', /without `trimmed`/],
-  'takes a log that was emptied for idle': ['says `trimmed`', /without `trimmed`/],
-  'needs the record at the position': ['says `trimmed`', /trimmed exactly up to/],
-  'takes lastPosition from the entries that are left': ['says `trimmed`', /lastPosition is -1/],
-  'gives the position after the first': ['begins at `firstPosition`', /not that of the earliest/],
-  'keeps its firstPosition': ['begins at `firstPosition`', /says `trimmed`/],
-  'gives the next position as the last': ['`lastPosition` is the last', /seems stalled/],
-  'keeps its lastPosition': ['`lastPosition` is the last', /although a read has reached/],
-  'leaves skipped entries out of lastPosition': ['skipped entries', /although a read has reached/],
-  'seeks to the end for lastPosition': ['`lastPosition` is the last', /moves the reader/],
-  'never ends': ['says `ended` after', /does not say `ended`/],
-  'ends with the first page': ['says `ended` after', /before its last record/],
-  'ends only with a record': ['says `ended` after', /does not say `ended`/],
-  'looks at the seal last': ['races with the last append', /looks at the seal after/],
-  'takes a failure for the end': ['a failed read', /taken for an answer/],
-  'compares only the ends': ['has lost its end', /no read says `wentBack`/],
-  'ignores maxBytes': ['`maxBytes`', /although maxBytes allows/],
-  'never exceeds maxBytes': ['`maxBytes`', /larger than maxBytes/],
-  'passes the records that it has cut': ['`maxBytes`', /larger than maxBytes/],
-} as const;
-
-const BYTES = 10;
-const PAGE = 100;
-
-class Log {
-  entries: Entry[] = [];
-  next = 0n;
-  trimmedTo = -1n;
-  isSealed = false;
-  /** The positions that a restore has taken back. */
-  lost = { after: -1n, upTo: -1n };
-
-  readonly append = (ids: readonly (number | undefined)[]) => {
-    for (const id of ids) this.entries.push({ id, position: this.next++ });
-  };
-}
-
-/** What the readers of one process share. */
-interface Client {
-  step: () => Promise<void> | undefined;
-  position: bigint;
-}
-
-function readerOf(log: Log, client: Client, variant?: Variant): TopicShard<Entry, Iterable<Entry>> {
-  const is = (one: Variant) => variant === one;
-  const own = is('shares its position with other shards') ? client : { position: -1n };
-  const pool = Array.from({ length: PAGE }, () => ({}));
-  let asked: bigint | undefined;
-  let first: bigint | undefined;
-  let last: bigint | undefined;
-
-  async function read(after: bigint, maxBytes: number): ReturnType<TopicShard<Entry, Iterable<Entry>>['read']> {
-    const staysPut =
-      (is('only seeks forward') && after < own.position) ||
-      (is('seeks only if the position has changed') && after === asked);
-    if (!staysPut) own.position = after;
-    asked = after;
-    await client.step();
-    const wasSealed = log.isSealed;
-    const isIdle = () => !log.isSealed && own.position === log.next - 1n;
-    if (is('waits for records') && isIdle()) await sleep(20);
-    if (is('waits without a limit') && isIdle()) await new Promise(() => undefined);
-    await client.step();
-
-    const from = own.position;
-    const isTrimmed =
-      from < log.trimmedTo || (is('needs the record at the position') && from >= 0n && from === log.trimmedTo);
-    const hidesTrim =
-      is('jumps to the earliest record') || (is('takes a log that was emptied for idle') && log.entries.length === 0);
-    if (isTrimmed && !hidesTrim) return 'trimmed';
-    const wentBack = is('compares only the ends') ? from >= log.next : from > log.lost.after && from <= log.lost.upTo;
-    if (wentBack) return { records: [], bytes: 0, wentBack };
-
-    const rest = log.entries.filter(
-      ({ position }) => position + BigInt(is('repeats the record at the position')) > from,
-    );
-    const fitting = Math.max(is('never exceeds maxBytes') ? 0 : 1, Math.floor(maxBytes / BYTES));
-    const page = rest.slice(0, Math.min(PAGE, is('ignores maxBytes') ? PAGE : fitting));
-    own.position = page.at(-1)?.position ?? from;
-    await client.step();
-
-    let records = page.filter(({ id }) => id !== undefined);
-    let upTo = page.at(-1)?.position;
-    if (is('reuses its records')) records = records.map((one, i) => Object.assign(pool[i] as Entry, one));
-    if (is('seeks to the end for lastPosition')) upTo = own.position;
-    if (is('gives no upTo')) upTo = undefined;
-    if (is('passes the rest of the log after a page')) upTo = rest.at(-1)?.position;
-    if (is('passes the records that it has cut')) upTo = rest.slice(0, PAGE).at(-1)?.position;
-    if (is('passes the next position when it is idle')) upTo ??= from + 1n;
-    const isAtEnd = page.length === rest.length || is('ends with the first page');
-    const mayEnd = !is('never ends') && !(is('ends only with a record') && page.length === 0);
-    const isSealed = is('looks at the seal last') ? log.isSealed : wasSealed;
-    return {
-      records: is('decodes its records only once') ? records.values() : records,
-      bytes: is('gives no bytes') ? 0 : BYTES * records.length,
-      upTo,
-      ended: (isSealed && isAtEnd && mayEnd) || (is('ends when it is idle') && page.length === 0),
-    };
-  }
-
-  const shard = {
-    source: 'a',
-    cursor: { startAfter: -1 },
-    read,
-    async firstPosition() {
-      if (!is('keeps its firstPosition') || first === undefined) first = log.trimmedTo + 1n;
-      return first + BigInt(is('gives the position after the first'));
-    },
-    async lastPosition() {
-      if (!is('keeps its lastPosition') || last === undefined) last = log.next - 1n;
-      if (is('seeks to the end for lastPosition')) own.position = last;
-      if (is('takes lastPosition from the entries that are left')) return log.entries.at(-1)?.position ?? -1;
-      if (is('leaves skipped entries out of lastPosition'))
-        return log.entries.findLast(({ id }) => id !== undefined)?.position ?? -1;
-      return last + BigInt(is('gives the next position as the last'));
-    },
-  };
-  if (is('is a SourceLog')) return { ...shard, read: (after) => read(after, Infinity), saveCursor: () => undefined };
-  if (!is('takes a failure for the end')) return shard;
-  return { ...shard, read: (...given) => read(...given).catch(() => ({ records: [], bytes: 0, ended: true })) };
-}
-
-async function setupOf(variant?: Variant) {
-  const [log, other] = [new Log(), new Log()];
-  const newClient = (): Client => ({ step: () => undefined, position: -1n });
-  const client = newClient();
-  const renumbered = () => {
-    const copy = new Log();
-    const entries = () => log.entries.map((one) => ({ ...one, position: one.position + 1n }));
-    return Object.defineProperty(copy, 'entries', { get: entries });
-  };
-  return {
-    log: readerOf(log, client, variant),
-    positionOf: ({ position }: Entry) => position,
-    idOf: ({ id }: Entry) => id ?? -1,
-    append: log.append,
-    appendSkipped: (count: number) => log.append(Array.from({ length: count }, () => undefined)),
-    trim(upTo: bigint) {
-      log.entries = log.entries.filter(({ position }) => position > upTo);
-      log.trimmedTo = upTo;
-    },
-    seal() {
-      log.isSealed = true;
-    },
-    backUp() {
-      const [entries, next] = [[...log.entries], log.next];
-      return () => {
-        if (variant === 'has epochs in its positions') Object.assign(log, { entries, next: next + (1n << 64n) });
-        else Object.assign(log, { entries, next, lost: { after: next - 1n, upTo: log.next - 1n } });
-      };
-    },
-    reopen: () =>
-      readerOf(variant === 'numbers the records in each process' ? renumbered() : log, newClient(), variant),
-    sibling: { log: readerOf(other, client, variant), append: other.append },
-    intercept(step: Client['step']) {
-      client.step = step;
-    },
-    patienceMs: variant !== undefined && variant in FAULTS ? 50 : 2_000,
-  };
-}
-
-describe.concurrent.each([undefined, 'waits for records', 'has epochs in its positions', 'is a SourceLog'] as const)(
-  'a right reader (%s)',
-  (variant) => testSourceLog(() => setupOf(variant), it),
+describe.concurrent.each([undefined, ...RIGHT_VARIANTS])('a right reader (%s)', (variant) =>
+  testSourceLog(() => logSetup(variant), it),
 );
 
 it.concurrent.each(Object.entries(FAULTS))('a reader that %s fails the suite', (fault, [title, rule]) => {
   const tests: (() => Promise<void>)[] = [];
   testSourceLog(
-    () => setupOf(fault as Variant),
+    () => logSetup(fault as Variant),
     (name, test) => void (name.includes(title) && tests.push(test)),
   );
   expect(tests).toHaveLength(1);
   return expect(tests[0]?.()).rejects.toThrow(rule);
+});
+
+it.concurrent.each<[Variant, RegExp]>([
+  ['asks for upTo after the fetch', /^`upTo` passes the record at/],
+  ['never exceeds maxBytes', /^a record that is larger than maxBytes is not read/],
+  ['skips the rest of a batch', /^a read after a position within a batch/],
+])('the first failure of a reader that %s names that rule', async (fault, rule) => {
+  expect(await verdictOf((test) => testSourceLog(() => logSetup(fault), test))).toMatch(rule);
+});
+
+it('without lastPosition, another process finds the records to delete ahead of a paused reader', async () => {
+  const setup = async () => {
+    const { log, ...hooks } = await logSetup('checks for deleted records only when it seeks');
+    return { ...hooks, log: { source: log.source, cursor: log.cursor, read: log.read } };
+  };
+  const verdict = verdictOf((test) =>
+    testSourceLog(setup, (name, work) => name.includes('paused') && test(name, work)),
+  );
+  expect(await verdict).toMatch(/^a running reader passes deleted records/);
 });

@@ -1,11 +1,14 @@
 /** The tests that a store must pass both for numbered batches and for spans. */
+import { messageOf } from '../../modules/errors.js';
 import { failEachStep, raceEachStep } from '../steps.js';
 import { check, checkEqual, needed, pause } from '../suite/index.js';
-import { RECORDS, type Sharded, type TrialTests } from './trial.js';
+import { repeatedWriteTests } from './repeated-write-tests.js';
+import { MANY_RECORDS, RECORDS, type Sharded, type TrialTests } from './trial.js';
 
-/** More sources and records than a small cache or one page of a query has. */
+/** More sources than a small cache or one page of a query has. */
 export const MANY_SOURCES = 300;
-const MANY_RECORDS = 1_000;
+
+const UNLOCKED = 'a window is read without a lock, or from a snapshot that is older than the lock';
 
 export function commonTests<Item, To extends Sharded<Item>, Offer>(
   it: TrialTests<Item, To, Offer>,
@@ -38,10 +41,15 @@ export function commonTests<Item, To extends Sharded<Item>, Offer>(
     const long = 'é'.repeat(255);
     const odd = ['a', 'A', 'a ', "a'%", '__proto__', '😀', `${long}1`, `${long}2`];
     const sources = [...odd, ...Array.from({ length: MANY_SOURCES }, (_, i) => `client-${i}`)];
-    for (const source of [...sources, ...sources]) await trial.push(0, source, 1);
+    const rule = 'a source is forgotten, or taken for another';
+    try {
+      for (const source of [...sources, ...sources]) await trial.push(0, source, 1);
+    } catch (cause) {
+      throw new Error(`${rule}, or its name is refused: ${messageOf(cause)}`, { cause });
+    }
     await trial.expect(
       sources.map((source) => [0, source, 1]),
-      'a source is forgotten, or taken for another',
+      rule,
     );
   });
 
@@ -59,7 +67,7 @@ export function commonTests<Item, To extends Sharded<Item>, Offer>(
       await Promise.allSettled([destination, other, destination].map((to) => trial.push(position, 'a', RECORDS, to)));
       await trial.push(position);
     }
-    await trial.expect([0, 1], 'a window is read without a lock');
+    await trial.expect([0, 1], UNLOCKED);
   });
 
   it('a sealed or deleted segment answers sealed, and stores nothing', async ({ trial, ...hooks }) => {
@@ -164,7 +172,7 @@ export function commonTests<Item, To extends Sharded<Item>, Offer>(
         const store = (to: To) => () => trial.store(offer, to).catch(() => undefined);
         await racing(store(destination), store(other));
         await trial.push(position);
-        await trial.expect(position > 0 ? [0, 1] : [0], 'a window is read without a lock');
+        await trial.expect(position > 0 ? [0, 1] : [0], UNLOCKED);
       }),
     );
   }
@@ -209,4 +217,6 @@ export function commonTests<Item, To extends Sharded<Item>, Offer>(
       }, `\`intercept\` does not see the statements of \`${name}\`, so no race has run`),
     );
   }
+
+  repeatedWriteTests(it, admit);
 }

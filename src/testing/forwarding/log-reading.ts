@@ -25,13 +25,18 @@ export class Reading<Item> {
   readonly reads: { readonly records: Iterable<Item>; readonly count: number; readonly bytes: number }[] = [];
   /** Why no read follows. */
   stop: 'ended' | 'trimmed' | 'wentBack' | undefined;
+  private readonly start: bigint;
+  /** The positions that an `upTo` has passed without a record. */
+  private readonly passed: { readonly after: bigint; readonly upTo: bigint }[] = [];
 
   constructor(
     private readonly format: Format<Item>,
     private readonly log: Log<Item>,
     public position = -1n,
     private readonly maxBytes = MAX_BYTES,
-  ) {}
+  ) {
+    this.start = position;
+  }
 
   /** Makes one read. Returns the failure of the reader, if it has one. */
   async next(): Promise<{ readonly cause: unknown } | undefined> {
@@ -50,13 +55,17 @@ export class Reading<Item> {
     check(hasSize, `a read of ${records.length} records gives ${show(bytes)} as their bytes`);
     for (const record of records) {
       const position = checkedPosition('positionOf', format.positionOf(record));
-      check(position > this.position, `a read after ${after} has the position ${position} after ${this.position}`);
+      check(
+        position > this.position,
+        `positions must rise, but a read after ${after} has the position ${position} after ${this.position}`,
+      );
       this.position = position;
       this.positions.push(position);
       this.ids.push(format.idOf(record));
     }
     const end = checkedPosition('upTo', upTo ?? this.position);
     check(end >= this.position, `upTo is ${end}, although the read has reached ${this.position}`);
+    if (end > this.position) this.passed.push({ after: this.position, upTo: end });
     this.position = end;
     this.reads.push({ records: Array.isArray(read.records) ? records : read.records, count: records.length, bytes });
     if (ended) this.stop = 'ended';
@@ -76,7 +85,10 @@ export class Reading<Item> {
       const waitedMs = performance.now() - sinceMs;
       const isStuck = waitedMs > patienceMs * (attempts >= ATTEMPTS ? 1 : 2 * READ_PATIENCE);
       const reason = failure === undefined ? '' : `, and fail with: ${messageOf(failure.cause)}`;
-      check(!isStuck || (await isDone()), `${rule}; the reads stay at ${this.position}${reason}`);
+      if (isStuck && !(await isDone())) {
+        const cause = failure === undefined ? await this.causeOfMiss(this.ids.length) : undefined;
+        throw new Error(`${cause ?? rule}; the reads stay at ${this.position}${reason}`);
+      }
       if (attempts > 1) await pause(10);
     }
   }
@@ -90,17 +102,49 @@ export class Reading<Item> {
   async expect(ids: readonly number[], rule: string): Promise<this> {
     await this.reach(ids, rule);
     check(this.stop === undefined, `${rule}; the read after ${this.position} says \`${this.stop}\``);
-    this.compare(ids, rule);
+    await this.compare(ids, rule);
     return this;
   }
 
-  compare(ids: readonly number[], rule: string): void {
-    checkEqual(runsOf(this.ids), runsOf(ids), `${rule}; the ids of the records`);
+  /** Throws unless this pass has exactly these records, and the log then ends. */
+  async expectEnd(ids: readonly number[], rule: string): Promise<this> {
+    await this.until(() => false, 'a sealed log does not say `ended`');
+    checkEqual(this.stop, 'ended', 'a sealed log does not say `ended`');
+    await this.compare(ids, rule);
+    return this;
+  }
+
+  /** Throws if this pass skips a record. A reader may return deleted records from its memory, before or instead of `trimmed`. */
+  async expectUnlessTrimmed(ids: readonly number[], rule: string): Promise<void> {
+    await this.reach(ids, rule);
+    if (this.stop === 'trimmed') await this.compare(ids.slice(0, this.ids.length), rule);
+    else await this.expect(ids, rule);
+  }
+
+  async compare(ids: readonly number[], rule: string): Promise<void> {
+    const index = ids.findIndex((id, i) => id !== this.ids[i]);
+    const cause = index < 0 ? undefined : await this.causeOfMiss(index);
+    checkEqual(runsOf(this.ids), runsOf(ids), `${cause ?? rule}; the ids of the records`);
   }
 
   /** The position of the record with this id. */
   at(id: number): bigint {
     return this.positions[this.ids.indexOf(id)] as bigint;
+  }
+
+  /**
+   * A wrong `upTo` or a wrong use of `maxBytes` also fails the tests of other rules. This reads the record again that the pass has
+   * missed at `index`, and returns the broken rule if the record shows it.
+   */
+  private async causeOfMiss(index: number): Promise<string | undefined> {
+    const probe = new Reading(this.format, this.log, this.positions[index - 1] ?? this.start);
+    await Promise.allSettled([probe.next()]);
+    const [missed] = probe.positions;
+    if (missed === undefined) return undefined;
+    if (this.passed.some(({ after, upTo }) => after < missed && missed <= upTo))
+      return `\`upTo\` passes the record at ${missed}, which no read has returned`;
+    const isStarved = this.maxBytes < MAX_BYTES && missed > this.position && this.reads.at(-1)?.count === 0;
+    return isStarved ? 'a record that is larger than maxBytes is not read: return at least one record' : undefined;
   }
 
   private async call() {

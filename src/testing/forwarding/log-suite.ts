@@ -1,15 +1,10 @@
 /** The acceptance suite for the reader of a log. */
-import type { TopicShard } from '../../modules/forwarding/index.js';
-import { failEachStep, raceEachStep, type StepSetup } from '../steps.js';
-import { check, checkEqual, needed, type RegisterTest, type SuiteSetup, skip, testsOf } from '../suite/index.js';
-import { checkedPosition, type Log, Reading } from './log-reading.js';
+import { failEachStep, raceEachStep } from '../steps.js';
+import { check, checkEqual, needed, type RegisterTest, skip } from '../suite/index.js';
+import { lossTests } from './log-loss-tests.js';
+import { checkedPosition, type Log, type Reading } from './log-reading.js';
+import { BEYOND_A_PAGE, FIRST, idsFrom, logTestsOf, NEXT, type SourceLogSetup } from './log-setup.js';
 
-const idsFrom = (first: number, count: number) => Array.from({ length: count }, (_, i) => first + i);
-
-/** More records than one page of a query has, the ones that follow them, and more skipped entries than a large page has. */
-const FIRST = idsFrom(0, 250);
-const NEXT = idsFrom(250, 10);
-const SKIPPED = 1_100;
 const END = 'the end of a sealed log';
 
 /**
@@ -29,49 +24,8 @@ const END = 'the end of a sealed log';
  * }, it);
  * ```
  */
-export function testSourceLog<Item>(
-  setup: () => Promise<
-    SuiteSetup &
-      StepSetup & {
-        /** A `SourceLog` fits too. */
-        readonly log: TopicShard<Item, Iterable<Item>>;
-        /** The same function as that of your destination. */
-        readonly positionOf: (record: Item) => number | bigint;
-        /** Reads the id from a record that `append` has made. */
-        readonly idOf: (record: Item) => number;
-        /** Appends one record for each id, in this order, and all of about the same size. They may form one batch. */
-        readonly append: (ids: readonly number[]) => unknown;
-        /** Appends so many entries that the reader leaves out, such as aborted records or copies. */
-        readonly appendSkipped?: ((count: number) => unknown) | undefined;
-        /** Deletes the entries up to and including this position, and no later one. */
-        readonly trim?: ((upTo: bigint) => unknown) | undefined;
-        /** Ends the log, as a split does. */
-        readonly seal?: (() => unknown) | undefined;
-        /** Copies the log. The returned function puts the copy back, so that the log loses its end but keeps its `source`. */
-        readonly backUp?: (() => Promise<() => unknown> | (() => unknown)) | undefined;
-        /** Opens the same log as another process would. */
-        readonly reopen?:
-          | (() => Promise<TopicShard<Item, Iterable<Item>>> | TopicShard<Item, Iterable<Item>>)
-          | undefined;
-        /** Another empty shard, which shares its client with `log`. */
-        readonly sibling?:
-          | { readonly log: TopicShard<Item, Iterable<Item>>; readonly append: (ids: readonly number[]) => unknown }
-          | undefined;
-      }
-  >,
-  test: RegisterTest,
-): void {
-  const withReading = async () => {
-    const made = await setup();
-    const from = (after: bigint, log = made.log, maxBytes?: number) => new Reading(made, log, after, maxBytes);
-    /** Appends the first records, and reads them. */
-    const fill = async () => {
-      for (const ids of [FIRST.slice(0, 120), FIRST.slice(120)]) await made.append(ids);
-      return from(-1n).expect(FIRST, 'the log is not read whole and in order');
-    };
-    return { ...made, from, fill };
-  };
-  const it = testsOf('source log', withReading, test);
+export function testSourceLog<Item>(setup: () => Promise<SourceLogSetup<Item>>, test: RegisterTest): void {
+  const it = logTestsOf(setup, test);
 
   it('records are read once and in order, and do not change afterwards', async ({ fill, append, idOf }) => {
     const reading = await fill();
@@ -84,8 +38,10 @@ export function testSourceLog<Item>(
 
   it('a read can name an earlier or a later position, also within a batch', async ({ fill, from }) => {
     const all = await fill();
-    for (const id of [130, 7, 248, 119]) {
-      const rest = await from(all.at(id)).expect(FIRST.slice(id + 1), 'the reader follows a position of its own');
+    await from(all.at(119)).expect(FIRST.slice(120), 'the reader follows a position of its own');
+    const rule = 'a read after a position within a batch does not begin with the next record of that batch';
+    for (const id of [130, 7, 248]) {
+      const rest = await from(all.at(id)).expect(FIRST.slice(id + 1), rule);
       checkEqual(rest.at(249), all.at(249), 'the position of a record changes');
     }
     await from(-1n).expect(FIRST, 'the reader does not return to the start');
@@ -139,7 +95,7 @@ export function testSourceLog<Item>(
   it('`upTo` passes skipped entries, in the middle and at the end', async ({ log, from, append, ...made }) => {
     const appendSkipped = needed(made.appendSkipped, 'appendSkipped', 'skipped entries');
     await append(FIRST);
-    await appendSkipped(SKIPPED);
+    await appendSkipped(BEYOND_A_PAGE);
     await append(NEXT);
     await appendSkipped(3);
     const rule = 'a read that leaves entries out does not give `upTo`';
@@ -154,13 +110,8 @@ export function testSourceLog<Item>(
   it('a read says `trimmed` if it would miss a deleted record, and only then', async ({ fill, from, ...made }) => {
     const trim = needed(made.trim, 'trim');
     const all = await fill();
-    const checkTrimmed = async (after: bigint, ids: readonly number[]) => {
-      const rule = 'a read passes deleted records without `trimmed`';
-      const reading = from(after);
-      await reading.reach(ids, rule);
-      // A reader may still have the deleted records in memory.
-      if (reading.stop !== 'trimmed') await reading.expect(ids, rule);
-    };
+    const checkTrimmed = (after: bigint, ids: readonly number[]): Promise<void> =>
+      from(after).expectUnlessTrimmed(ids, 'a read passes deleted records without `trimmed`');
     const rule = 'a log that is trimmed exactly up to the position cannot be read';
     await trim(all.at(149));
     await checkTrimmed(-1n, FIRST);
@@ -209,22 +160,17 @@ export function testSourceLog<Item>(
     check(last >= reading.at(259), 'lastPosition follows the reader, and not the log');
     const rule = 'a question for an end of the log moves the reader';
     await from(again.position).expect(reading.ids.slice(8 + again.ids.length), rule);
-    again.compare(idsFrom(8, again.ids.length), rule);
+    await again.compare(idsFrom(8, again.ids.length), rule);
   });
 
   it('a sealed log says `ended` after its last record, each time', async ({ log, fill, from, ...made }) => {
     const seal = needed(made.seal, 'seal', END);
     const all = await fill();
     await seal();
-    const readToEnd = async (reading: Reading<Item>, ids: readonly number[]) => {
-      await reading.until(() => false, 'a sealed log does not say `ended`');
-      checkEqual(reading.stop, 'ended', 'a sealed log does not say `ended`');
-      reading.compare(ids, 'a log says `ended` before its last record');
-      return reading;
-    };
-    const { position } = await readToEnd(from(-1n), FIRST);
-    await readToEnd(from(all.at(244), log, 1), FIRST.slice(245));
-    await checkLast(await readToEnd(from(position, await made.reopen?.()), []), log);
+    const rule = 'a log says `ended` before its last record';
+    const { position } = await from(-1n).expectEnd(FIRST, rule);
+    await from(all.at(244), log, 1).expectEnd(FIRST.slice(245), rule);
+    await checkLast(await from(position, await made.reopen?.()).expectEnd([], rule), log);
   });
 
   it(
@@ -238,8 +184,7 @@ export function testSourceLog<Item>(
         await seal();
       };
       await racing(() => reading.next(), finish);
-      await reading.until(() => false, 'a sealed log does not say `ended`');
-      reading.compare([0, 1], 'the reader looks at the seal after it has read the records');
+      await reading.expectEnd([0, 1], 'the reader looks at the seal after it has read the records');
     }),
   );
 
@@ -285,6 +230,8 @@ export function testSourceLog<Item>(
     if (log.saveCursor !== undefined && log.read.length < 2) skip('the `read` of a SourceLog has no maxBytes');
     throw new Error(`a read has ${most} records, although maxBytes allows about ${ids.length / 8}`);
   });
+
+  lossTests(it);
 }
 
 /** Throws unless `lastPosition` is where the reads end. Call it when `reading` has all records. `other` has not read any. */

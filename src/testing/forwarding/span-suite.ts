@@ -7,14 +7,20 @@ import { insist, type SpanTests, spanTrialsOf } from './span-trial.js';
 import { topicTests } from './topic-tests.js';
 import type { ForwardingStoreSetup } from './trial.js';
 
-/** The setup of `testSpanStore`. The position of each record that `recordOf` makes must be its id. */
+/** The setup of `testSpanStore` for a store with `storeSpan`. The position of each record that `recordOf` makes must be its id. */
 export interface SpanStoreSetup<Item> extends Omit<ForwardingStoreSetup<Item>, 'destination' | 'reopen'> {
-  /** `testSpanStore` also takes a `TopicDestination`, here and from `reopen`. */
   readonly destination: SpanDestination<Item>;
   /** Opens the same data as another process would, without `intercept`. */
   readonly reopen?: (() => Promise<SpanDestination<Item>> | SpanDestination<Item>) | undefined;
   /** Copies all records and windows. The returned function puts the copy back, without a word to `destination`. */
   readonly backUp?: (() => Promise<() => unknown> | (() => unknown)) | undefined;
+}
+
+/** The setup of `testSpanStore` for a store with `storeSpans`. The position of each record that `recordOf` makes must be its id. */
+export interface TopicStoreSetup<Item> extends Omit<SpanStoreSetup<Item>, 'destination' | 'reopen'> {
+  readonly destination: TopicDestination<Item>;
+  /** Opens the same data as another process would, without `intercept`. */
+  readonly reopen?: (() => Promise<TopicDestination<Item>> | TopicDestination<Item>) | undefined;
 }
 
 /** A window has one floor for each merged segment whose position differs. So many make it about 7 kB long. */
@@ -36,16 +42,8 @@ export function testSpanStore<Item>(
   setup: () =>
     | Promise<SpanStoreSetup<Item>>
     | SpanStoreSetup<Item>
-    | Promise<
-        Omit<SpanStoreSetup<Item>, 'destination' | 'reopen'> & {
-          readonly destination: TopicDestination<Item>;
-          readonly reopen?: (() => Promise<TopicDestination<Item>> | TopicDestination<Item>) | undefined;
-        }
-      >
-    | (Omit<SpanStoreSetup<Item>, 'destination' | 'reopen'> & {
-        readonly destination: TopicDestination<Item>;
-        readonly reopen?: (() => Promise<TopicDestination<Item>> | TopicDestination<Item>) | undefined;
-      }),
+    | Promise<TopicStoreSetup<Item>>
+    | TopicStoreSetup<Item>,
   test: RegisterTest,
 ): void {
   const { it, itOfTopic } = spanTrialsOf<Item>(setup, test);

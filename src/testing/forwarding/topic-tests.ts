@@ -65,7 +65,7 @@ function sharingTests<Item>(it: SpanTests<Item, TopicStore<Item>>): void {
         checkEqual(outcome.value, calls[i]?.map(stored), 'a call gets the answers of another');
     }
     for (const source of ['a', 'b', 'c']) await trial.push(0, source);
-    await trial.expect([0, [0, 'b'], [0, 'c']], 'calls that overlap do not see the windows of each other');
+    await trial.expectInAnyOrder([0, [0, 'b'], [0, 'c']], 'calls that overlap do not see the windows of each other');
   });
 
   it('a transaction with an invalid offer stores nothing', async ({ trial, destination }) => {

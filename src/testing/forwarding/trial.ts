@@ -3,19 +3,43 @@ import type { Destination } from '../../modules/forwarding/index.js';
 import { type Target, type Targets, targetsOf } from '../../modules/forwarding/internal.js';
 import { contains } from '../../modules/ring/index.js';
 import type { StepSetup } from '../steps.js';
-import { check, checkEqual, needed, type RegisterTest, type SuiteSetup, testsOf, type Work } from '../suite/index.js';
+import {
+  check,
+  checkEqual,
+  needed,
+  type RegisterTest,
+  type SuiteSetup,
+  sameValue,
+  testsOf,
+  type Work,
+} from '../suite/index.js';
 
 /** An empty store with two or more segments or partitions, if it can have them, and the hooks of the suite. */
 export interface ForwardingStoreSetup<Item> extends SuiteSetup, StepSetup {
   readonly destination: Destination<Item>;
   /** Makes a record of your format, with this key, from which `idsIn` can read the id. For spans, the id is also its position. */
   readonly recordOf: (key: string, id: number) => Item;
-  /** The ids of the records in one segment, also a sealed one, in their stored order. There are at most 1,000. */
+  /** The ids of the records in one segment, also a sealed one, in their stored order. There are at most 1,000, or `maxRecords`. */
   readonly idsIn: (segmentId: number) => Promise<readonly number[]>;
+  /**
+   * How many records one write may have, and `idsIn` can return. The test of large writes uses at most 12,000, so give `Infinity` if
+   * you can. The other tests write up to 1,000.
+   */
+  readonly maxRecords?: number | undefined;
+  /**
+   * Makes the database client of `destination` call `committed` after each commit has taken effect. If `committed` throws, the commit
+   * must fail as it does when the connection breaks before the response. Call it below any code that retries.
+   */
+  readonly interceptCommit?: ((committed: () => void) => void) | undefined;
   /** Opens the same data as another process would, without `intercept`. */
   readonly reopen?: (() => Promise<Destination<Item>> | Destination<Item>) | undefined;
   /** Replaces a segment by two. It must be able to run during a `store` of `destination`, and report its statements to `intercept`. */
   readonly split?: ((segmentId: number) => Promise<void>) | undefined;
+  /**
+   * Finishes the split of this segment as another process would, without `intercept`. It runs during and after `split`, and must do
+   * nothing if the segment is not sealed yet. If your split is one transaction, give a function that does nothing.
+   */
+  readonly finishSplit?: ((segmentId: number) => unknown) | undefined;
   /** Replaces two adjacent segments by one, in the same way. */
   readonly merge?: ((lowerId: number, upperId: number) => Promise<void>) | undefined;
   /** Deletes a sealed segment with its windows. */
@@ -36,6 +60,8 @@ export interface SetupOf<Item, To> extends Omit<ForwardingStoreSetup<Item>, 'des
 const KEYS = 48;
 /** A batch has each key twice, so that the order within a batch shows. */
 export const RECORDS = 2 * KEYS;
+/** The most records that each setup must take in one segment. */
+export const MANY_RECORDS = 1_000;
 /** A store may resolve a conflict by failing, so a push is tried as often as a forwarder tries it. */
 export const ATTEMPTS = 3;
 
@@ -142,6 +168,12 @@ export class Trial<Item, To extends Sharded<Item>, Offer> {
     return this.divide(this.batchOf(position, source, count), await this.targets(to), to);
   }
 
+  /** Defines the first batch of the source `a`, with one key for all records. Returns the offer that has them. */
+  async offerOfOneKey(count: number): Promise<Offer> {
+    const offers = this.divide(this.batchOf(0, 'a', count, KEYS), await this.targets());
+    return offers.find(({ records }) => records.length > 0) ?? offers[0];
+  }
+
   divide(batch: Batch<Item>, targets: Targets, to: To = this.setup.destination) {
     const offers = this.protocol.offersOf(batch, targets, (record) => to.hashOf(record));
     return offers.sort((a, b) => a.range.start - b.range.start) as [Offer & Offered<Item>, ...typeof offers];
@@ -160,6 +192,20 @@ export class Trial<Item, To extends Sharded<Item>, Offer> {
 
   /** Throws unless the segments have exactly these batches, each record in its segment and in the order of its key. */
   async expect(batches: readonly Pushed[], rule: string): Promise<void> {
+    this.compare(await this.storedIds(), batches, rule);
+  }
+
+  /** Like `expect`, for batches of different sources that were stored by overlapping calls. Any of those calls may come first. */
+  async expectInAnyOrder(batches: readonly Pushed[], rule: string): Promise<void> {
+    const found = await this.storedIds();
+    this.compare(
+      found.toSorted((a, b) => this.batchIndexOf(a) - this.batchIndexOf(b)),
+      batches,
+      rule,
+    );
+  }
+
+  private async storedIds(): Promise<number[]> {
     const { partitions } = await this.targets();
     const { destination, idsIn, recordOf } = this.setup;
     const found: number[] = [];
@@ -171,21 +217,46 @@ export class Trial<Item, To extends Sharded<Item>, Offer> {
         found.push(id);
       }
     }
+    return found;
+  }
+
+  private compare(found: readonly number[], batches: readonly Pushed[], rule: string): void {
     const sent = batches.flatMap((one) => (typeof one === 'number' ? this.batchOf(one) : this.batchOf(...one)).ids);
     checkEqual(found.length, sent.length, `${rule}; the number of stored records`);
     const byKey = (ids: readonly number[]) => ids.toSorted((a, b) => (a % KEYS) - (b % KEYS));
-    checkEqual(byKey(found), byKey(sent), `${rule}; the stored records of each key`);
+    const actual = byKey(found);
+    const expected = byKey(sent);
+    const index = expected.findIndex((id, i) => id !== actual[i]);
+    if (index < 0) return;
+    const isPermuted = sameValue(found.toSorted(), sent.toSorted());
+    const isInOneBatch = this.batchIndexOf(actual[index] as number) === this.batchIndexOf(expected[index] as number);
+    const broken = isPermuted && isInOneBatch ? 'the records of one offer are not stored in their order' : rule;
+    const excerpt = (ids: readonly number[]): number[] => ids.slice(index, index + 5);
+    checkEqual(
+      excerpt(actual),
+      excerpt(expected),
+      `${broken}; the stored records of each key, from the first difference`,
+    );
   }
 
-  /** Ids rise in the order in which batches are first named. */
-  batchOf(position: number, source = 'a', count = RECORDS): Batch<Item> & { readonly ids: readonly number[] } {
+  private batchIndexOf(id: number): number {
+    return this.batches.findIndex(({ upTo }) => id <= upTo);
+  }
+
+  /** Ids rise in the order in which batches are first named. Within a batch, they rise by `stride`. */
+  batchOf(
+    position: number,
+    source = 'a',
+    count = RECORDS,
+    stride = 1,
+  ): Batch<Item> & { readonly ids: readonly number[] } {
     const own = this.batches.filter((batch) => batch.source === source);
     const known = own.find((batch) => batch.position === position);
     if (known !== undefined) return known;
     const first = KEYS * Math.ceil(((this.batches.at(-1)?.upTo ?? -1) + 1) / KEYS);
-    const ids = Array.from({ length: count }, (_, i) => first + i);
+    const ids = Array.from({ length: count }, (_, i) => first + i * stride);
     const records = ids.map((id) => this.setup.recordOf(keyOf(id), id));
-    const batch = { source, position, after: own.at(-1)?.upTo ?? -1, upTo: first + count - 1, ids, records };
+    const batch = { source, position, after: own.at(-1)?.upTo ?? -1, upTo: first + (count - 1) * stride, ids, records };
     this.batches.push(batch);
     return batch;
   }

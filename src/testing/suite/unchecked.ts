@@ -6,6 +6,7 @@ const DUTIES: Readonly<Record<string, string>> = {
   backUp: 'restores',
   failNextWrite: 'failed writes',
   intercept: 'failures and races within a call',
+  interceptCommit: 'commits whose response is lost',
   merge: 'merges, and what the new segment inherits',
   otherRemote: 'separate progress for each destination',
   prune: 'deleted segments',
