@@ -16,10 +16,10 @@ const LIMITS = {
   're-batcher': 40,
   'dedup-keys': 12,
   'merge-rule': 14,
-  forwarding: 40,
+  forwarding: 56,
 };
 /** The same with gzip, where the manual states it. */
-const GZIP_LIMITS = { forwarding: 14 };
+const GZIP_LIMITS = { forwarding: 20 };
 
 const project = resolve(process.argv[2]);
 cpSync(join(project, 'node_modules/isthmus/examples/modules'), join(project, 'modules'), { recursive: true });

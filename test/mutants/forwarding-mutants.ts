@@ -4,7 +4,7 @@ import type { TestedMutant } from './mutants.js';
 export const FORWARDING_MUTANTS: readonly TestedMutant[] = [
   {
     what: 'forwarding: a segment takes a span after a gap',
-    file: 'modules/forwarding/admit-span.ts',
+    file: 'modules/forwarding/storing/admit-span.ts',
     from: 'if (has < after || isQuestion)',
     to: 'if (isQuestion)',
     test: 'modules/forwarding/interleavings.slow.test.ts',
@@ -12,7 +12,7 @@ export const FORWARDING_MUTANTS: readonly TestedMutant[] = [
   },
   {
     what: 'forwarding: a partition is copied verbatim to another number of partitions',
-    file: 'modules/forwarding/divide.ts',
+    file: 'modules/forwarding/placing/divide.ts',
     from: ' && sourcePartitions === partitions',
     to: '',
     test: 'modules/forwarding/forwarding.test.ts',
@@ -20,7 +20,7 @@ export const FORWARDING_MUTANTS: readonly TestedMutant[] = [
   },
   {
     what: 'forwarding: each batch reads the layout for itself',
-    file: 'modules/forwarding/targets.ts',
+    file: 'modules/forwarding/placing/targets.ts',
     from: 'pending ??=',
     to: 'pending =',
     test: 'modules/forwarding/forwarding.test.ts',
@@ -28,7 +28,7 @@ export const FORWARDING_MUTANTS: readonly TestedMutant[] = [
   },
   {
     what: 'forwarding: an idle segment is never checked',
-    file: 'modules/forwarding/copier.ts',
+    file: 'modules/forwarding/sending/copier.ts',
     from: 'run.every(this.shared.checkEveryMs, () => this.#check());',
     to: '',
     test: 'modules/forwarding/forward-log.test.ts',
@@ -36,7 +36,7 @@ export const FORWARDING_MUTANTS: readonly TestedMutant[] = [
   },
   {
     what: 'forwarding: a new pipeline begins a forgotten source anew',
-    file: 'modules/forwarding/opener.ts',
+    file: 'modules/forwarding/starting/opener.ts',
     from: '!this.#wasKnown ||',
     to: 'true ||',
     test: 'modules/forwarding/forward-log.test.ts',
@@ -44,7 +44,7 @@ export const FORWARDING_MUTANTS: readonly TestedMutant[] = [
   },
   {
     what: 'forwarding: a log ends without a last check',
-    file: 'modules/forwarding/copier.ts',
+    file: 'modules/forwarding/sending/copier.ts',
     from: 'this.#checkSegments(pipeline);\n    await flush();',
     to: '',
     test: 'modules/forwarding/forward-log.test.ts',
@@ -52,7 +52,7 @@ export const FORWARDING_MUTANTS: readonly TestedMutant[] = [
   },
   {
     what: 'forwarding: reading ignores its limit',
-    file: 'modules/forwarding/budget.ts',
+    file: 'modules/forwarding/flow/budget.ts',
     from: 'if (this.#used >= this.limit) break;',
     to: '',
     test: 'modules/forwarding/forward-log.test.ts',
@@ -60,7 +60,7 @@ export const FORWARDING_MUTANTS: readonly TestedMutant[] = [
   },
   {
     what: 'forwarding: a lane keeps its depth after a gap',
-    file: 'modules/forwarding/lane.ts',
+    file: 'modules/forwarding/sending/lane.ts',
     from: 'this.#sinceGap = 0;',
     to: '',
     test: 'modules/forwarding/forward-log.test.ts',
@@ -68,7 +68,7 @@ export const FORWARDING_MUTANTS: readonly TestedMutant[] = [
   },
   {
     what: 'forwarding: a child opens before its parents have ended',
-    file: 'modules/forwarding/admit-span.ts',
+    file: 'modules/forwarding/storing/admit-span.ts',
     from: '!haveEnded(offer, unknown, windows)',
     to: 'false',
     test: 'modules/forwarding/forward-topic.test.ts',
@@ -76,7 +76,7 @@ export const FORWARDING_MUTANTS: readonly TestedMutant[] = [
   },
   {
     what: 'forwarding: a merge joins an ended floor with an open one',
-    file: 'modules/forwarding/window.ts',
+    file: 'modules/forwarding/storing/window.ts',
     from: 'last.hasEnded !== floor.hasEnded',
     to: 'false',
     test: 'modules/forwarding/admit-spans.test.ts',
@@ -84,7 +84,7 @@ export const FORWARDING_MUTANTS: readonly TestedMutant[] = [
   },
   {
     what: 'forwarding: a question writes its window',
-    file: 'modules/forwarding/admit-spans.ts',
+    file: 'modules/forwarding/storing/admit-spans.ts',
     from: 'window.floors !== before?.floors',
     to: 'true',
     test: 'modules/forwarding/admit-spans.test.ts',
@@ -92,7 +92,7 @@ export const FORWARDING_MUTANTS: readonly TestedMutant[] = [
   },
   {
     what: 'forwarding: a new call reads during the read of an aborted one',
-    file: 'modules/forwarding/reader.ts',
+    file: 'modules/forwarding/sending/reader.ts',
     from: 'earlier?.run.isOver',
     to: 'false',
     test: 'modules/forwarding/log-changes.test.ts',
@@ -100,7 +100,7 @@ export const FORWARDING_MUTANTS: readonly TestedMutant[] = [
   },
   {
     what: 'forwarding: a call resolves during its read',
-    file: 'modules/forwarding/reader.ts',
+    file: 'modules/forwarding/sending/reader.ts',
     from: 'await this.#done;',
     to: '',
     test: 'modules/forwarding/log-changes.test.ts',
@@ -116,7 +116,7 @@ export const FORWARDING_MUTANTS: readonly TestedMutant[] = [
   },
   {
     what: 'forwarding: any start is taken after partitions were added',
-    file: 'modules/forwarding/opener.ts',
+    file: 'modules/forwarding/starting/opener.ts',
     from: 'mayOpen && start === startAfter',
     to: 'mayOpen',
     test: 'modules/forwarding/log-changes.test.ts',
@@ -124,7 +124,7 @@ export const FORWARDING_MUTANTS: readonly TestedMutant[] = [
   },
   {
     what: 'forwarding: old partitions are not brought to one position',
-    file: 'modules/forwarding/opening.ts',
+    file: 'modules/forwarding/starting/opening.ts',
     from: 'hasGrown &&',
     to: 'false &&',
     test: 'modules/forwarding/log-changes.test.ts',
@@ -132,7 +132,7 @@ export const FORWARDING_MUTANTS: readonly TestedMutant[] = [
   },
   {
     what: 'forwarding: a source that was placed by key passes verbatim',
-    file: 'modules/forwarding/opener.ts',
+    file: 'modules/forwarding/starting/opener.ts',
     from: "answers.pop() !== 'unknownSource'",
     to: 'answers.pop() === undefined',
     test: 'modules/forwarding/log-changes.test.ts',
@@ -140,7 +140,7 @@ export const FORWARDING_MUTANTS: readonly TestedMutant[] = [
   },
   {
     what: 'forwarding: a topic trusts the number of partitions of its source',
-    file: 'modules/forwarding/copier.ts',
+    file: 'modules/forwarding/sending/copier.ts',
     from: 'return isMisplaced(route, read?.records, format);',
     to: 'return false;',
     test: 'modules/forwarding/log-changes.test.ts',
@@ -148,7 +148,7 @@ export const FORWARDING_MUTANTS: readonly TestedMutant[] = [
   },
   {
     what: 'forwarding: a failed source shares the next transaction',
-    file: 'modules/forwarding/transactions.ts',
+    file: 'modules/forwarding/flow/transactions.ts',
     from: 'queue.suspects.has(source)',
     to: 'false',
     test: 'modules/forwarding/topic-cost.test.ts',
@@ -156,7 +156,7 @@ export const FORWARDING_MUTANTS: readonly TestedMutant[] = [
   },
   {
     what: 'forwarding: a failed shard keeps its reads',
-    file: 'modules/forwarding/copier.ts',
+    file: 'modules/forwarding/sending/copier.ts',
     from: 'isSealed || shared.topic === undefined',
     to: 'true',
     test: 'modules/forwarding/topic-cost.test.ts',
@@ -164,7 +164,7 @@ export const FORWARDING_MUTANTS: readonly TestedMutant[] = [
   },
   {
     what: 'forwarding: a small shard waits for its turn',
-    file: 'modules/forwarding/budget.ts',
+    file: 'modules/forwarding/flow/budget.ts',
     from: 'isSmall &&',
     to: 'false &&',
     test: 'modules/forwarding/topic-cost.test.ts',
@@ -172,7 +172,7 @@ export const FORWARDING_MUTANTS: readonly TestedMutant[] = [
   },
   {
     what: 'forwarding: a restore moves the start of a shard',
-    file: 'modules/forwarding/opener.ts',
+    file: 'modules/forwarding/starting/opener.ts',
     from: 'this.#openedAt = start;',
     to: '',
     test: 'modules/forwarding/forward-topic.test.ts',
@@ -180,7 +180,7 @@ export const FORWARDING_MUTANTS: readonly TestedMutant[] = [
   },
   {
     what: 'forwarding: one late offer ends verbatim forwarding for long',
-    file: 'modules/forwarding/lane.ts',
+    file: 'modules/forwarding/sending/lane.ts',
     from: 'recurs ? JOINING.again : JOINING.first',
     to: 'JOINING.again',
     test: 'modules/forwarding/log-changes.test.ts',

@@ -564,7 +564,7 @@ export const MENDED_MUTANTS: readonly TestedMutant[] = [
   },
   {
     what: 'mended: a restore during the opening looks like added partitions',
-    file: 'modules/forwarding/opener.ts',
+    file: 'modules/forwarding/starting/opener.ts',
     from: '||= neighbour === undefined',
     to: '= false',
     test: 'modules/forwarding/log-changes.test.ts',

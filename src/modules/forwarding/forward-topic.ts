@@ -1,15 +1,16 @@
 /** The sending side for a topic: starts and stops a copier for each listed shard. */
+
 import { checkInteger } from '../errors.js';
-import { checkFunctions, refuse } from './batch.js';
-import { Budget } from './budget.js';
-import { Copier } from './copier.js';
-import { LayoutWatch } from './layout-watch.js';
-import type { ForwardingReport } from './report.js';
-import { checkHost, Run, TICK_MS } from './run.js';
-import type { Shared } from './shared.js';
-import { checkedSource, type Source } from './source.js';
-import type { ShardStatus, TopicDestination, TopicShard } from './topic.js';
-import { Transactions } from './transactions.js';
+import { checkFunctions, refuse } from './contract/checks.js';
+import type { ForwardTopicOptions } from './contract/options.js';
+import type { ListShards, TopicDestination, TopicShard } from './contract/topic.js';
+import { Budget } from './flow/budget.js';
+import { Transactions } from './flow/transactions.js';
+import { LayoutWatch } from './running/layout-watch.js';
+import { checkHost, Run, TICK_MS } from './running/run.js';
+import type { Shared } from './running/shared.js';
+import { checkedSource, type Source } from './running/source.js';
+import { Copier } from './sending/copier.js';
 
 /** The most shards of one list. Each keeps a lane for each segment that it reaches. */
 const MAX_SHARDS = 20_000;
@@ -33,27 +34,9 @@ const LIST_EVERY_MS = 1_000;
  * ```
  */
 export async function forwardTopic<Item, Whole extends Iterable<Item> = readonly Item[]>(
-  shards: () => readonly TopicShard<Item, Whole>[] | Promise<readonly TopicShard<Item, Whole>[]>,
+  shards: ListShards<Item, Whole>,
   destination: TopicDestination<Item, Whole>,
-  options: {
-    /** Resolves after so many milliseconds, like `setTimeout` of `node:timers/promises`. It is the only clock of the loop. */
-    readonly wait: (ms: number) => Promise<unknown>;
-    /** Gets failures that are retried, restores that are healed, and the reason why a shard stops. If it throws, the loop rejects. */
-    readonly onError: (report: ForwardingReport) => void;
-    /** Gets the status of each listed shard, once a second. If it throws, the loop rejects. */
-    readonly onStatus?: ((shards: readonly ShardStatus[]) => void) | undefined;
-    /** An `AbortSignal`. The loop then starts no more calls, and resolves when its reads under way have ended. */
-    readonly signal?: { readonly aborted: boolean } | undefined;
-    /**
-     * The limit for the unconfirmed reads of all shards. Each shard may always use its equal share, so the sum can reach twice the
-     * limit, and more if reads exceed their `maxBytes`. Default 16 MiB.
-     */
-    readonly maxBytesInFlight?: number | undefined;
-    /** One transaction has offers of about so many bytes, or one larger offer. Default 1 MiB. */
-    readonly maxJoinedBytes?: number | undefined;
-    /** How often each segment is asked for the windows of idle shards, which finds a restore. Default 10,000. */
-    readonly checkEveryMs?: number | undefined;
-  },
+  options: ForwardTopicOptions,
 ): Promise<void> {
   if (typeof shards !== 'function') refuse('shards', shards, 'must be a function');
   checkFunctions('destination', destination, 'hashOf', 'positionOf', 'layout', 'storeSpans');

@@ -10,33 +10,40 @@
  *
  * @packageDocumentation
  */
-export { IsthmusError } from '../errors.js';
+export { IsthmusError, type IsthmusErrorCode } from '../errors.js';
 export { type HashRange, hashKey } from '../ring/index.js';
-export {
-  type Admission,
-  admitOffer,
-} from './admit.js';
-export { admitSpan } from './admit-span.js';
-export { admitSpans } from './admit-spans.js';
+export type { BatchAnswer, BatchOffer, SourceBatch } from './contract/batch.js';
 export type {
-  BatchOffer,
-  SourceBatch,
-} from './batch.js';
-export { forwardLog } from './forward-log.js';
-export { forwardTopic } from './forward-topic.js';
-export {
-  createForwarder,
-  type Destination,
-  type Forwarded,
-} from './forwarder.js';
+  DestinationLayout,
+  DestinationSegment,
+  HashOf,
+  PositionOf,
+  RecordFormat,
+  SegmentedStore,
+} from './contract/destination.js';
 export type {
+  ForwardLogResult,
+  LogCursor,
+  LogDescription,
+  LogRead,
   SourceLog,
   SpanDestination,
-} from './log.js';
-export type { ForwardingReport } from './report.js';
-export type { SpanOffer } from './span.js';
-export type { ShardStatus, TopicDestination, TopicShard } from './topic.js';
-export {
-  inheritWindows,
-  type SourceWindow,
-} from './window.js';
+} from './contract/log.js';
+export type {
+  ForwardingOptions,
+  ForwardingReportListener,
+  ForwardLogOptions,
+  ForwardTopicOptions,
+  ShardStatusListener,
+  Wait,
+} from './contract/options.js';
+export type { ForwardingReport } from './contract/report.js';
+export type { SpanAnswer, SpanOffer } from './contract/span.js';
+export type { ListShards, ParentShard, ShardStatus, TopicDestination, TopicShard } from './contract/topic.js';
+export { forwardLog } from './forward-log.js';
+export { forwardTopic } from './forward-topic.js';
+export { type Admission, type AdmitOfferOptions, admitOffer } from './numbered/admit-offer.js';
+export { createForwarder, type Destination, type Forwarded, type Forwarder } from './numbered/forwarder.js';
+export { type AdmitSpanOptions, admitSpan, type SpanAdmission } from './storing/admit-span.js';
+export { type AdmittedBatch, admitSpans, type SpansAdmission } from './storing/admit-spans.js';
+export { inheritWindows, type SourceWindow } from './storing/window.js';

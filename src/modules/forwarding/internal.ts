@@ -1,3 +1,4 @@
 /** For the suites, which send single offers. */
-export { divide, offersOf } from './divide.js';
-export { type Target, type Targets, targetsOf } from './targets.js';
+export { offersOf } from './numbered/offers.js';
+export { divide } from './placing/divide.js';
+export { type Target, type Targets, targetsOf } from './placing/targets.js';

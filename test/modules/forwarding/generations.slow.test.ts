@@ -4,11 +4,11 @@
  */
 import { admitSpans, inheritWindows, type SourceWindow, type SpanOffer } from 'isthmus/forwarding';
 import { expect, it } from 'vitest';
-import { openingOf } from '../../../src/modules/forwarding/opening.js';
-import { Pipeline } from '../../../src/modules/forwarding/pipeline.js';
-import { openerOf, routeOf } from '../../../src/modules/forwarding/route.js';
-import type { SpanAnswer } from '../../../src/modules/forwarding/span.js';
-import { targetsOf } from '../../../src/modules/forwarding/targets.js';
+import type { SpanAnswer } from '../../../src/modules/forwarding/contract/span.js';
+import { openerOf, routeOf } from '../../../src/modules/forwarding/placing/route.js';
+import { targetsOf } from '../../../src/modules/forwarding/placing/targets.js';
+import { Pipeline } from '../../../src/modules/forwarding/sending/pipeline.js';
+import { openingOf } from '../../../src/modules/forwarding/starting/opening.js';
 
 /** A record is its position. Even ones have a key in the lower half, and odd ones in the upper. */
 const HOST = { hashOf: (id: number) => (id % 2) * 0x8000, positionOf: (id: number) => id, nowMs: 0 };

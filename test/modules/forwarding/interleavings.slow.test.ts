@@ -4,10 +4,10 @@
  */
 import { admitSpan, type HashRange, inheritWindows, type SourceWindow } from 'isthmus/forwarding';
 import { expect, it } from 'vitest';
-import type { Lane, Span } from '../../../src/modules/forwarding/lane.js';
-import { Pipeline } from '../../../src/modules/forwarding/pipeline.js';
-import { openerOf, routeOf } from '../../../src/modules/forwarding/route.js';
-import { type Target, targetsOf } from '../../../src/modules/forwarding/targets.js';
+import { openerOf, routeOf } from '../../../src/modules/forwarding/placing/route.js';
+import { type Target, targetsOf } from '../../../src/modules/forwarding/placing/targets.js';
+import type { Lane, Span } from '../../../src/modules/forwarding/sending/lane.js';
+import { Pipeline } from '../../../src/modules/forwarding/sending/pipeline.js';
 
 /** A record is its position. Even ones have a key in the lower half, and odd ones in the upper. */
 const RECORDS = [0, 1, 2, 3];

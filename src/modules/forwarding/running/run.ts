@@ -1,0 +1,183 @@
+/**
+ * The time, the calls and the end of a loop, or of one shard in it. After the end, no wait resolves, so each task stops where it is.
+ * Time passes in short ticks, because a long timer would keep the host's process alive after the end.
+ */
+
+import { backoffMs, withJitter } from '../../backoff.js';
+import { messageOf, show } from '../../errors.js';
+import { hashKey } from '../../ring/index.js';
+import { checkFunctions, refuse } from '../contract/checks.js';
+import type { ForwardingOptions } from '../contract/options.js';
+import type { Facts, ForwardingReport } from '../contract/report.js';
+
+export const TICK_MS = 100;
+/** A call without an answer is reported after this time, and again after each such time. Only the host can cancel it. */
+export const OVERDUE_MS = 60_000;
+const BACKOFF = { initialMs: TICK_MS, maxMs: 5_000 };
+
+export type Outcome<Value> = { readonly value: Value } | { readonly cause: unknown };
+
+export function checkHost(options: ForwardingOptions): void {
+  checkFunctions('options', options, 'wait', 'onError');
+  const { signal } = options;
+  if (signal !== undefined && typeof signal?.aborted !== 'boolean') refuse('signal', signal, 'must be an AbortSignal');
+}
+
+export class Run {
+  /** Resolves at the end of this run, and rejects if a task of the whole loop has thrown. */
+  readonly done: Promise<void>;
+  /** The run of the whole loop. It alone has the time, the sleepers and the calls. */
+  readonly #root: Run;
+  readonly #sleepers = new Set<{ readonly run: Run; readonly untilMs: number; readonly wake: () => void }>();
+  readonly #calls = new Set<{
+    readonly run: Run;
+    readonly name: string;
+    readonly facts: Facts | undefined;
+    readonly sinceMs: number;
+  }>();
+  #nowMs = 0;
+  #hasEnded = false;
+  #stopped: ForwardingReport | undefined;
+  #settle: (failure?: Promise<never>) => void = () => undefined;
+
+  constructor(
+    readonly host: ForwardingOptions,
+    private readonly source?: string,
+    root?: Run,
+  ) {
+    this.#root = root ?? this;
+    this.done = new Promise((resolve) => {
+      this.#settle = resolve;
+    });
+  }
+
+  get nowMs(): number {
+    return this.#root.#nowMs;
+  }
+
+  get isOver(): boolean {
+    return this.#hasEnded || this.#root.#hasEnded || this.host.signal?.aborted === true;
+  }
+
+  /** The report of the stop that has ended this run. */
+  get stopped(): ForwardingReport | undefined {
+    return this.#stopped;
+  }
+
+  /** Starts a task. If it throws, the run of a shard stops, and that of a whole loop rejects. */
+  start(task: () => Promise<unknown>): void {
+    task().catch((error: unknown) => this.#fail(error));
+  }
+
+  end(): void {
+    this.#hasEnded = true;
+    this.#settle();
+  }
+
+  stop(code: ForwardingReport['code'], problem: string, facts: Facts): void {
+    this.#stopped = this.report(code, problem, facts);
+    this.end();
+  }
+
+  report(code: ForwardingReport['code'], problem: string, facts: Facts = {}): ForwardingReport {
+    const { source } = this;
+    const name = source === undefined ? 'a topic' : show(source);
+    const text = `forwarding ${name}: ${problem}${'cause' in facts ? `: ${messageOf(facts.cause)}` : ''}`;
+    const report = Object.assign(new Error(text, facts), { code, source }, facts);
+    try {
+      if (!this.isOver) this.host.onError(report);
+    } catch (error) {
+      this.#root.#fail(error);
+    }
+    return report;
+  }
+
+  /** Calls the host, and returns a failure as a value. */
+  call<Value>(name: string, work: () => Value | Promise<Value>, facts?: Facts): Promise<Outcome<Value>> {
+    return new Promise((resolve) => {
+      if (this.isOver) return;
+      const calls = this.#root.#calls;
+      const call = { run: this, name, facts, sinceMs: this.nowMs };
+      const done = (outcome: Outcome<Value>) => {
+        calls.delete(call);
+        if (!this.isOver) resolve(outcome);
+      };
+      calls.add(call);
+      try {
+        Promise.resolve(work()).then(
+          (value) => done({ value }),
+          (cause: unknown) => done({ cause }),
+        );
+      } catch (cause) {
+        done({ cause });
+      }
+    });
+  }
+
+  /** Calls the host until it succeeds. */
+  async insist<Value>(name: string, work: () => Value | Promise<Value>, facts?: Facts): Promise<Value> {
+    for (let failures = 1; ; failures++) {
+      const outcome = await this.call(name, work, facts);
+      if ('value' in outcome) return outcome.value;
+      this.report('callFailed', `${name} has failed`, { ...facts, ...outcome });
+      await this.backOff(failures);
+    }
+  }
+
+  /** The jitter is a hash, because this code has no random source. It differs between sources, and between attempts. */
+  backOff(failures: number): Promise<void> {
+    const random = hashKey(`${this.source} ${this.nowMs}`) / 2 ** 32;
+    return this.sleep(withJitter(backoffMs(BACKOFF, failures - 1), random));
+  }
+
+  sleep(ms: number): Promise<void> {
+    return new Promise((wake) => this.#root.#sleepers.add({ run: this, untilMs: this.nowMs + ms, wake }));
+  }
+
+  /** Repeats some work. All shards of a topic do it in the same tick, so that they share their transactions. */
+  every(ms: number, work: () => Promise<void>): void {
+    this.start(async () => {
+      for (;;) await this.sleep(ms - (this.nowMs % ms)).then(work);
+    });
+  }
+
+  /** Lets time pass until the end. Call it once, on the run of the whole loop. */
+  keepTime(): void {
+    const { wait } = this.host;
+    this.start(async () => {
+      while (!this.isOver) {
+        this.#tick();
+        const waiting = wait(TICK_MS);
+        if (typeof waiting?.then !== 'function') refuse('the result of options.wait', waiting, 'must be a promise');
+        await waiting;
+        this.#nowMs += TICK_MS;
+      }
+      this.end();
+    });
+  }
+
+  #tick(): void {
+    for (const sleeper of this.#sleepers) {
+      if (sleeper.untilMs > this.#nowMs) continue;
+      this.#sleepers.delete(sleeper);
+      if (!sleeper.run.isOver) sleeper.wake();
+    }
+    // Each run reports only its oldest call.
+    const seen = new Set<Run>();
+    for (const { run, name, facts, sinceMs } of this.#calls) {
+      const waitedMs = this.#nowMs - sinceMs;
+      if (waitedMs < OVERDUE_MS) break;
+      if (!seen.has(run) && waitedMs % OVERDUE_MS === 0)
+        run.report('callOverdue', `${name} has not answered for ${waitedMs / 1000} s`, facts);
+      seen.add(run);
+    }
+  }
+
+  #fail(error: unknown): void {
+    // A `wait` of the host may reject when its signal aborts.
+    if (this.isOver) return this.end();
+    if (this !== this.#root) return this.stop('invalid', 'the shard is stopped', { cause: error });
+    this.#settle(Promise.reject(error));
+    this.end();
+  }
+}

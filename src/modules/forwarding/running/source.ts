@@ -1,0 +1,30 @@
+/** A log or a shard, as the host has described it, with its values checked and copied. */
+import type { Origin } from '../contract/batch.js';
+import { checkFunctions, originOf, refuse } from '../contract/checks.js';
+import { checkPosition } from '../contract/span.js';
+import type { TopicShard } from '../contract/topic.js';
+
+export interface Source<Item, Whole extends Iterable<Item>> {
+  readonly log: TopicShard<Item, Whole>;
+  readonly read: TopicShard<Item, Whole>['read'];
+  readonly origin: Origin;
+  readonly parents: readonly Origin[];
+  /** The saved cursor, or the `startAfter` of a new source. */
+  readonly start: bigint;
+  readonly isNew: boolean;
+}
+
+export function checkedSource<Item, Whole extends Iterable<Item>>(
+  { log, read }: Pick<Source<Item, Whole>, 'log' | 'read'>,
+  parents: TopicShard<Item, Whole>['parents'] = [],
+): Source<Item, Whole> {
+  checkFunctions('log', log, 'read');
+  for (const name of ['saveCursor', 'firstPosition', 'lastPosition'] as const)
+    if (log[name] !== undefined) checkFunctions('log', log, name);
+  const { cursor } = log;
+  const isNew = typeof cursor === 'object' && cursor !== null;
+  if (cursor === undefined || cursor === null) refuse('cursor', cursor, 'a new source needs { startAfter: -1 }');
+  const start = isNew ? checkPosition('startAfter', cursor.startAfter) : checkPosition('cursor', cursor);
+  if (!Array.isArray(parents)) refuse('parents', parents, 'must be a list');
+  return { log, read, origin: originOf(log), parents: parents.map(originOf), start, isNew };
+}
