@@ -67,7 +67,8 @@ it('every page is at most two clicks from the README', () => {
 it('the pages name only metrics that the program has', () => {
   const metrics = new Set(read('docs/reference/metrics.md').match(/(?<=^\| `)\w+/gm));
   const named = PAGES.flatMap((page) => read(page).match(/\b(?:isthmus|pulsar)_[a-z_]*[a-z]\b/g) ?? []);
-  expect(named.filter((name) => !metrics.has(name))).toEqual([]);
+  // The table of the PostgreSQL destination is no metric.
+  expect(named.filter((name) => !metrics.has(name) && name !== 'isthmus_windows')).toEqual([]);
 });
 
 it('the pages for users and the comments of the source, which are published, have no ids of design decisions', () => {
