@@ -21,6 +21,8 @@ export interface PostgresServer {
   crashAndRestart(): Promise<void>;
   /** Takes a base backup. The returned function crashes the server, and starts it from that backup, as a failover to a replica that lags. */
   backUp(): Promise<() => Promise<void>>;
+  /** Dumps one database. The returned function puts the dump back with `pg_restore --clean`, while the server runs. */
+  dump(database: string): Promise<() => Promise<unknown>>;
   /** Starts PgBouncer in transaction mode before all databases of the server. `stop` ends it too. */
   startPooler(): Promise<{ readonly url: string; log(): string }>;
   /** Ends the server, and deletes its data. */
@@ -69,6 +71,8 @@ export async function startPostgres(settings: Readonly<Record<string, string>> =
   process.once('exit', quit);
   await start();
   const urlOf = (at: number, database = 'postgres') => `postgres://isthmus:${password}@127.0.0.1:${at}/${database}`;
+  const runTool = (name: string, call: readonly string[]) =>
+    promisify(execFile)(join(dirname(realpathSync(join(programs, 'initdb'))), name), call, how);
   return {
     url: urlOf(port),
     createDatabase: async (name) => {
@@ -80,12 +84,18 @@ export async function startPostgres(settings: Readonly<Record<string, string>> =
     backUp: async () => {
       const backup = `backup-${++backups}`;
       const call = [`--dbname=${urlOf(port)}`, `--pgdata=${backup}`, '--checkpoint=fast', '--no-sync'];
-      await promisify(execFile)(join(dirname(realpathSync(join(programs, 'initdb'))), 'pg_basebackup'), call, how);
+      await runTool('pg_basebackup', call);
       return async () => {
         await end();
         data = backup;
         await start();
       };
+    },
+    dump: async (database) => {
+      const file = `dump-${++backups}`;
+      const target = `--dbname=${urlOf(port, database)}`;
+      await runTool('pg_dump', [target, '--format=custom', `--file=${file}`]);
+      return () => runTool('pg_restore', [target, '--clean', file]);
     },
     startPooler: async () => {
       const own = await freePort();
