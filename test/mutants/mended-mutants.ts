@@ -570,4 +570,20 @@ export const MENDED_MUTANTS: readonly TestedMutant[] = [
     test: 'modules/forwarding/log-changes.test.ts',
     title: 'between the openings',
   },
+  {
+    what: 'mended: a replicator reports its own fence after a restore',
+    file: 'runtime/segment/driver.ts',
+    from: 'if (this.context.ownFences.has(session)) this.abandon();',
+    to: '',
+    test: 'runtime/step-backs/back-in-time.test.ts',
+    title: 'its own fence',
+  },
+  {
+    what: 'mended: the status lacks the fence of a takeover during a step back',
+    file: 'runtime/replicator/topic-replicator.ts',
+    from: 'driver.leaveTo(result.session);',
+    to: 'driver.abandon();',
+    test: 'runtime/step-backs/back-in-time.test.ts',
+    title: 'a takeover during the step back',
+  },
 ];

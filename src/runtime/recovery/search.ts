@@ -47,7 +47,13 @@ export type ReadBackResult =
       /** The end of the source segment. No copy in the searched range belongs to a later entry of that segment. */
       readonly lastPosition: SourcePosition | undefined;
     }
-  | { readonly failure: LaneStop };
+  | FailedSearch;
+
+interface FailedSearch {
+  readonly failure: LaneStop;
+  /** The later session that has taken over the source segment, if that is the failure. */
+  readonly session?: number;
+}
 
 /** Searches one remote segment. Rejects if a cluster is unreachable. */
 export async function readBackSegment(ports: ReadBackPorts, request: ReadBackRequest): Promise<ReadBackResult> {
@@ -131,7 +137,7 @@ async function beginning(
   { remote, cursors, sourceSegmentId, session }: ReadBackPorts,
   segmentId: number,
   checkpoint: SourcePosition | undefined,
-): Promise<{ readonly after: SourcePosition | undefined } | { readonly failure: LaneStop }> {
+): Promise<{ readonly after: SourcePosition | undefined } | FailedSearch> {
   if (remote.pin === undefined || checkpoint === undefined) return { after: checkpoint };
   const pinned = await remote.pin.position(segmentId);
   if (pinned === undefined || comparePositions(pinned, checkpoint) <= 0) return { after: checkpoint };
@@ -142,6 +148,6 @@ async function beginning(
   return { failure: { type: 'pinLost', reason: `the pin of segment ${segmentId} has passed the checkpoint` } };
 }
 
-function superseded(session: number): { readonly failure: LaneStop } {
-  return { failure: { type: 'superseded', reason: `session ${session} has taken over the segment` } };
+function superseded(session: number): FailedSearch {
+  return { failure: { type: 'superseded', reason: `session ${session} has taken over the segment` }, session };
 }

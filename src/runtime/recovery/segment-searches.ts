@@ -54,6 +54,8 @@ export interface SearchOwner {
   readonly ending: AbortSignal;
   readonly checker: StepBackChecker;
   dispatch(event: SegmentEvent): void;
+  /** Is called before a search returns that a later session has the segment. */
+  onFenced(session: number): void;
 }
 
 type Known = Pick<Extract<WatermarkResult, { type: 'known' }>, 'watermark' | 'floors'>;
@@ -216,10 +218,12 @@ export class SegmentSearches {
     const laterSession = () => this.context.laterSession(sourceSegmentId, session);
     const { settled } = this.owner.machine.report();
     const onRead = (entry: StoredEntry) => this.owner.checker.evidence.readBack(segmentId, entry);
-    return readBackSegment(
+    const result = await readBackSegment(
       { source, remote, cursors, decoding: this.context.options, sourceSegmentId, session, laterSession },
       { ...request, segment, settled, signal: this.owner.ending, onRead },
     );
+    if ('failure' in result && result.session !== undefined) this.owner.onFenced(result.session);
+    return result;
   }
 
   /** Asks a sealed remote segment what it has. */

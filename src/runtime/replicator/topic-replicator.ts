@@ -63,6 +63,8 @@ export class TopicReplicator implements Run {
   private readonly waiting = new Map<number, Segment>();
   /** The latest known cursors, by source segment. */
   private readonly records = new Map<number, CursorRecord>();
+  /** See `SegmentContext.ownFences`. */
+  private readonly ownFences = new Set<number>();
   private sourceLayout: Layout | undefined;
   private remoteLayout: RemoteTopicLayout | undefined;
   private readonly tasks: Tasks;
@@ -145,6 +147,7 @@ export class TopicReplicator implements Run {
       counters: this.shared.counters,
       chunkTurns: new Map(),
       trace: options.trace,
+      ownFences: this.ownFences,
       happened: () => this.pacing.wake(),
       laterSession: (...question) => laterSessionOf(cursors, ...question),
       remoteLayout: () => this.remoteLayout,
@@ -219,15 +222,18 @@ export class TopicReplicator implements Run {
       if (stepBack && isNew(segmentId, record)) this.shared.emit({ type: 'wentBack', segmentId, ...stepBack });
       records.set(segmentId, next);
       this.records.set(segmentId, next);
+      this.ownFences.add(next.session);
     }
     const isStale =
       this.ports.remote.supports.dedup === 'readBack' && rewinds.get(finderId)?.stepBack?.side === 'remote';
+    if (isStale) for (const session of sessions.values()) this.ownFences.add(session + 1);
     const dropStale = () => this.retry('the cursors', signal, () => dropCheckpoints(this.ownership.cursors, sessions));
     // The new records remove the evidence of the step back, so no stale checkpoint may outlast them in a crash.
     if (isStale) await dropStale();
     const result = await this.retry('the cursors', signal, () => this.ownership.cursors.write(records));
     // Without claims, a restart would take the topic back from the successor, and fence that one's own step back.
     if (result.type === 'fenced' && this.source.claims === undefined && this.isForeign(result.session)) {
+      for (const driver of this.segments.values()) driver.leaveTo(result.session);
       const message = `session ${result.session} has written the cursor`;
       return this.context.notice(finderId, { type: 'stoppedBy', reason: 'fenced', message });
     }
@@ -240,7 +246,7 @@ export class TopicReplicator implements Run {
   }
 
   private isForeign(session: number): boolean {
-    return [...this.records.values()].every((record) => record.session < session);
+    return !this.ownFences.has(session) && [...this.records.values()].every((record) => record.session < session);
   }
 
   pause(segmentId?: number): void {

@@ -60,6 +60,8 @@ export interface SegmentContext extends SearchContext, PermitContext, Omit<Check
   readonly random: Random;
   /** Receives a text trace of each segment's state machine, line by line. Tests can replay the trace. */
   readonly trace: ((segmentId: number, line: string) => void) | undefined;
+  /** The sessions with which this run fences its own segments after a restore. A new run follows them. */
+  readonly ownFences: ReadonlySet<number>;
   happened(): void;
   /** Ends all segments at once, and begins a new run of the replicator. */
   restart(): void;
@@ -223,6 +225,7 @@ export class SegmentDriver {
       ending: this.ending.signal,
       checker: this.checker,
       dispatch: (event) => this.dispatch(event),
+      onFenced: (session) => this.endAtOwnFence(session),
     });
     const { trace } = context;
     if (trace !== undefined) {
@@ -306,7 +309,24 @@ export class SegmentDriver {
    * since lost its claim, because it can still write the cursor.
    */
   claimedBy(session: number): void {
-    if (session > this.record.session) this.dispatch({ type: 'writeFenced', session });
+    if (session > this.record.session) this.fencedBy(session);
+  }
+
+  private fencedBy(session: number): void {
+    this.endAtOwnFence(session);
+    this.dispatch({ type: 'writeFenced', session });
+  }
+
+  /** No other process is involved in a fence of this run, so the segment ends before its state machine can report one. */
+  private endAtOwnFence(session: number): void {
+    if (this.context.ownFences.has(session)) this.abandon();
+  }
+
+  /** Ends immediately, and lets the status show that another process has the segment. This also works after `abandon`. */
+  leaveTo(session: number): void {
+    if (this.machine.isAtRest) return;
+    this.abandon();
+    this.machine.tell({ type: 'writeFenced', session }, this.context.clock.now());
   }
 
   /** Ends immediately, without waiting for the results of sends and without storing the cursor. */
@@ -519,7 +539,7 @@ export class SegmentDriver {
       const record = this.context.source.notes === undefined ? given : await this.checker.noted(given, isShared);
       if (this.ending.signal.aborted) return;
       const session = await this.cursors.write(record, isShared);
-      if (session !== undefined) return this.dispatch({ type: 'writeFenced', session });
+      if (session !== undefined) return this.fencedBy(session);
       this.failing.delete('write');
       this.latestRecord = isShared ? { ...record, checkpoints: this.latestRecord.checkpoints } : record;
       this.context.written(segmentId, this.latestRecord);

@@ -235,9 +235,7 @@ function isAlarm(event: ReplicatorEvent, hasRestored: boolean): boolean {
   if (event.type === 'failed') return !event.willRetry;
   // After a restore, the report of a loss can include deleted entries that the destination has. The judge finds a real loss.
   if (['wentBack', 'lostAtSource', 'possiblyLostAtSource'].includes(event.type)) return !hasRestored;
-  // After a restore, a replicator can fence its own segments, and then starts again. If it does not, its backlog stays.
-  if (event.type === 'stoppedBy') return !hasRestored || event.reason !== 'fenced';
-  return event.type === 'held' || event.type === 'keyOutsideRange';
+  return event.type === 'stoppedBy' || event.type === 'held' || event.type === 'keyOutsideRange';
 }
 
 function detailOf(event: ReplicatorEvent): string {

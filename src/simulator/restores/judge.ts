@@ -42,6 +42,8 @@ export class RestoreJudge {
   private consumed: ReadonlyMap<number, readonly StoredEntry[]> = new Map();
   /** The messages whose copies a restore of the remote has removed. */
   private readonly takenBack = new Set<number>();
+  /** By session number: the name of the process that was the first to write it. */
+  private readonly sessions = new Map<number, string>();
   private hasPruned = false;
   private restoredAtMs: number | undefined;
   private remoteBackupMs = 0;
@@ -133,10 +135,31 @@ export class RestoreJudge {
     for (let number = first?.next ?? 0; number < (later.at(-1)?.next ?? 0); number++) this.repeatable.add(number);
   }
 
-  heard(event: ReplicatorEvent): void {
+  /** Returns the cursor store for a process, and notes the sessions that the process writes there. */
+  cursorsOf(process: string): CursorStore {
+    const { cursors } = this.world;
+    return {
+      ...cursors,
+      write: (changes) => {
+        for (const record of changes.values())
+          if (record !== undefined && !this.sessions.has(record.session)) this.sessions.set(record.session, process);
+        return cursors.write(changes);
+      },
+    };
+  }
+
+  /** True if the message of a stop names a session of another process. */
+  private namesOther(process: string, message: string): boolean {
+    const writer = this.sessions.get(Number(/^session (\d+) /.exec(message)?.[1]));
+    return writer !== undefined && writer !== process;
+  }
+
+  heard(process: string, event: ReplicatorEvent): void {
     const { world } = this;
     if (event.type === 'failed' && !event.willRetry) world.broken(`error: ${messageOf(event.error)}`);
     if (event.type === 'stoppedBy' && event.reason !== 'fenced') world.broken(`progress: ${event.message}`);
+    if (event.type === 'stoppedBy' && event.reason === 'fenced' && !this.namesOther(process, event.message))
+      world.broken(`reports: a fence that no other process has set: ${event.message}`);
     if (event.type === 'lostAtSource' && !this.isRemoteRestored) world.broken('reports: a loss that did not happen');
     if (event.type === 'lostAtSource') {
       const isMeant = ({ segmentId, position }: (typeof this.deleted)[number]) =>

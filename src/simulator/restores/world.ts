@@ -107,7 +107,7 @@ export class RestoreWorld implements ProcessHost {
         {
           source: { ...delayedSource(process, a.source('b')), ...(processes > 1 && { claim }) },
           remote: delayedRemote(process, b.remote('a', { dedup, failStop })),
-          cursors: delayedCursors(process, this.cursors),
+          cursors: delayedCursors(process, this.judge.cursorsOf(process.name)),
           clock: process.clock,
           random: { next: this.random },
         },
@@ -125,7 +125,7 @@ export class RestoreWorld implements ProcessHost {
       this.trace(
         () => `${process.name}: ${event.type} ${event.segmentId} ${'error' in event ? messageOf(event.error) : ''}`,
       );
-      this.judge.heard(event);
+      this.judge.heard(process.name, event);
       // The first write of a process that has just died can arrive late, and fence a sole successor. An operator restarts that one.
       const isTakenOver = event.type === 'stoppedBy' && event.reason === 'fenced' && this.schedule.processes === 1;
       if (!isTakenOver || this.nowMs() - this.crashedAtMs > LATE_WRITE_MS) continue;

@@ -22,6 +22,7 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 import { judgeHealth, lagWithLosses } from '../../../src/core/health/index.js';
 import { orAborted } from '../../../src/platform/index.js';
 import { acceptLosses } from '../../../src/runtime/index.js';
+import { OwnedCursors } from '../../../src/runtime/recovery/sessions.js';
 import { Process, type ProcessHost } from '../../../src/simulator/process.js';
 import { Timeline } from '../../../src/simulator/timeline.js';
 import { encodeEntry } from '../../support/stage-entries.js';
@@ -539,3 +540,73 @@ it('a replaced process that finds a step back does not take the topic back from 
   await pass(60_000);
   expect([events, copies()]).toEqual([['wentBack', 'stoppedBy'], numbers(0, 70)]);
 });
+
+/** The ids of the segments that the status shows as fenced. */
+function fencedIn(replicator: Replicator): number[] {
+  return replicator
+    .status()
+    .segments.filter(({ waitingFor }) => waitingFor.for === 'operator' && waitingFor.reason === 'fenced')
+    .map(({ segmentId }) => segmentId);
+}
+
+describe.each(['window', 'readBack'] as const)(
+  'with dedup by %s, a restore takes copies of one of two segments',
+  (dedup) => {
+    const [LOW, HIGH] = [0, 1].map((half) =>
+      numbers(0, 20)
+        .map(String)
+        .find((key) => hashKey(key) >>> 31 === half),
+    );
+
+    /** Restores the remote, and writes to both segments. `onStepBack` runs before the replicator stores its new cursors. */
+    async function restoredUnderTraffic(onStepBack?: (cursors: CursorStore) => Promise<unknown>) {
+      const { a, b, cursors, clock, write, pass, copies } = world(dedup, 'c');
+      for (const topic of [a, b]) topic.change((layout) => splitSegment(layout, 0, { nowMs: clock.now() }));
+      const store: CursorStore = {
+        ...cursors,
+        async write(changes) {
+          if ([...changes.values()].some((record) => record?.stepBack)) await onStepBack?.(cursors);
+          return cursors.write(changes);
+        },
+      };
+      const ports = { source: a.source('b'), remote: b.remote('a', { dedup }), cursors: store, clock };
+      const replicator = createReplicator(ports, { codecs, cursorDelayMs: 50 });
+      onTestFinished(() => void replicator.stop());
+      const events: string[] = [];
+      void (async () => {
+        for await (const event of replicator) events.push(event.type === 'stoppedBy' ? event.reason : event.type);
+      })();
+      replicator.start();
+      write(0, 1, LOW);
+      write(100, 1, HIGH);
+      await pass(3_000);
+      const restore = b.backUp();
+      write(1, 1, LOW);
+      await pass(3_000);
+      restore();
+      const shown = new Set<number>();
+      for (const n of numbers(1, 60)) {
+        write(1 + n, 1, LOW);
+        write(100 + n, 1, HIGH);
+        await pass(50);
+        for (const segmentId of fencedIn(replicator)) shown.add(segmentId);
+      }
+      await pass(3_000);
+      return { replicator, events, shown, copies };
+    }
+
+    it('the replicator shows its own fence neither as an event nor in its status', async () => {
+      const { events, shown, copies } = await restoredUnderTraffic();
+      expect(events).toContain('wentBack');
+      expect([events.includes('fenced'), shown]).toEqual([false, new Set()]);
+      expect([copies(1), copies(2)]).toEqual([numbers(0, 62), numbers(100, 61)]);
+    });
+
+    it('a takeover during the step back is reported, and the status shows it for both segments', async () => {
+      const { replicator, events } = await restoredUnderTraffic((cursors) =>
+        new OwnedCursors(cursors).own({ next: () => 0.5 }),
+      );
+      expect([events.includes('fenced'), fencedIn(replicator)]).toEqual([true, [1, 2]]);
+    });
+  },
+);
