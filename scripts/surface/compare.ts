@@ -7,6 +7,9 @@ import ts from 'typescript';
 /** Whether a program receives a value from isthmus, supplies it to isthmus, or only names its type. */
 type Role = 'received' | 'supplied' | 'named';
 
+/** The roles in which a type of the release has been compared with one of today. */
+type Seen = Map<ts.Type, Map<ts.Type, Set<Role>>>;
+
 const ROLE_OF_ARGUMENTS = { received: 'supplied', supplied: 'received', named: 'named' } as const;
 
 /** Types that programs supply only after they have received them from isthmus. They may get new required members. */
@@ -20,7 +23,7 @@ export class Comparison {
     private readonly checker: ts.TypeChecker,
     /** The record of the release. Types from other files belong to Node or to packages. */
     private readonly record: ts.SourceFile,
-    private readonly seen = new Map<ts.Type, Map<ts.Type, Set<Role>>>(),
+    private readonly seen: Seen = new Map(),
   ) {}
 
   /** Compares everything that the record exports with the exports of today's entry point. */
@@ -200,7 +203,7 @@ export class Comparison {
     // A constructor without a declaration is what remains of an internal one.
     for (const old of olds.filter(({ declaration }) => declaration !== undefined)) {
       const trials = nows.map((now) => {
-        const seen = nows.length === 1 ? this.seen : new Map(this.seen);
+        const seen = nows.length === 1 ? this.seen : copyOf(this.seen);
         const trial = new Comparison(this.checker, this.record, seen);
         trial.signatures(old, now, role, place);
         return trial.findings;
@@ -216,6 +219,8 @@ export class Comparison {
     // The type of a parameter with a default value lacks `undefined`, which its declaration has.
     const present = (type: ts.Type) => (type.isUnion() ? type.getNonNullableType() : type);
     if (role !== 'supplied' && requiredOf(now) > requiredOf(old)) this.findings.add(`${place} needs more arguments`);
+    if (mayBeCallback(old) && now.parameters.length > old.parameters.length)
+      this.findings.add(`${place} has a new parameter, which breaks its use as a callback: keep the old overload`);
     for (const [i, parameter] of old.parameters.entries()) {
       const [current, at] = [now.parameters[i], `${place} argument ${i + 1}`];
       const other = ROLE_OF_ARGUMENTS[role];
@@ -225,6 +230,23 @@ export class Comparison {
     }
     this.types(old.getReturnType(), now.getReturnType(), role, `${place} result`);
   }
+}
+
+/** The trial of one overload must not keep the next trial from finding the same difference. */
+function copyOf(seen: Seen): Seen {
+  const copy: Seen = new Map();
+  for (const [old, pairs] of seen) copy.set(old, new Map(Array.from(pairs, ([now, roles]) => [now, new Set(roles)])));
+  return copy;
+}
+
+/**
+ * True for a function that needs no object, and that programs can pass on, as in `entries.map(f)` or `shapes.reduce(f)`. Such callers
+ * add an index, which a new parameter would take. With three parameters, a function already gets that index.
+ */
+function mayBeCallback({ declaration, parameters }: ts.Signature): boolean {
+  if (declaration === undefined || parameters.length > 2) return false;
+  const isStatic = (ts.getCombinedModifierFlags(declaration) & ts.ModifierFlags.Static) !== 0;
+  return isStatic || ts.isFunctionDeclaration(declaration) || ts.isVariableDeclaration(declaration.parent);
 }
 
 function isObject(type: ts.Type): boolean {

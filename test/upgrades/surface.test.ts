@@ -12,8 +12,12 @@ export interface Handle { readonly size: number; events(): readonly Event[]; }
 export declare function start(port: Port, options?: Options): Handle;
 export interface Maker<Made> { make(): Made | Promise<Made>; }
 export declare function use<Made>(maker: Maker<Made>): void;
-export declare class Window { constructor(size: number); offer(id: number): boolean; }
+export declare class Window { constructor(size: number); offer(id: number): boolean; static of(text: string): Window; }
+export declare function check(name: string): boolean;
+export declare const join: (a: string, b: string) => string;
 `;
+
+const NO_CALLBACK = 'has a new parameter, which breaks its use as a callback: keep the old overload';
 
 /** Each case replaces one piece of text in the released declarations. */
 const CASES: readonly (readonly [change: string, from: string, to: string, findings: readonly string[]])[] = [
@@ -61,6 +65,20 @@ const CASES: readonly (readonly [change: string, from: string, to: string, findi
     'Made | Promise',
     'Promise',
     ['Maker.make() result can no longer be Made'],
+  ],
+  ['a new parameter of a function', '(name: string', '(name: string, options?: Options', [`check() ${NO_CALLBACK}`]],
+  ['a new parameter that takes the index', 'b: string', 'b: string, limit?: number', [`join() ${NO_CALLBACK}`]],
+  [
+    'a new parameter of a static method',
+    'text: string',
+    'text: string, place?: string',
+    [`Window.of() ${NO_CALLBACK}`],
+  ],
+  [
+    'a new parameter in a new overload',
+    'export declare const join',
+    'export declare function check(name: string, options?: Options): boolean; export declare const join',
+    [],
   ],
   ['a new export', 'export interface Port', 'export declare const MORE: 1; export interface Port', []],
   ['a new optional method of a port', 'Port {', 'Port { close?(): void;', []],

@@ -35,9 +35,13 @@ export function isExchangeErrorCode(value: unknown): value is ExchangeErrorCode 
 /**
  * Validates the layout state that a peer has sent as JSON. Throws `invalidShape` or `invalidState`. A cold mark between segments
  * that are not siblings is dropped without an error, because the peer's version of isthmus may define siblings differently.
- * `where` names the state in error messages.
  */
-export function parsePeerState(value: unknown, where = 'state'): PeerState {
+export function parsePeerState(value: unknown): PeerState;
+/** Validates the layout state that a peer has sent as JSON. `where` names the state in error messages. */
+export function parsePeerState(value: unknown, where?: string): PeerState;
+export function parsePeerState(value: unknown, whereOrIndex?: string | number): PeerState {
+  // As a callback of `map`, the function gets an index.
+  const where = typeof whereOrIndex === 'string' ? whereOrIndex : 'state';
   const members = readRecord(value, where);
   const count = (name: string) => readInteger(members[name], `${where}.${name}`);
   const protocolVersion = count('protocolVersion');

@@ -96,7 +96,11 @@ export function parseEntry(bytes: Uint8Array): Entry {
   return new Entry(bytes, header, checksum, metadataStart, metadataEnd, brokerStart, brokerEnd, metadata);
 }
 
+/** Returns whether the stored checksum is correct. This reads the whole entry. */
+export function verifyChecksum(entry: Entry): 'ok' | 'absent' | 'mismatch';
 /** Returns whether the stored checksum is correct. This reads the whole entry, with the `crc32c` of `codecs` if there is one. */
+export function verifyChecksum(entry: Entry, codecs?: Codecs): 'ok' | 'absent' | 'mismatch';
+// As a callback of `map`, the function gets an index in place of `codecs`. `crc32cOf` finds no checksum in a number.
 export function verifyChecksum(entry: Entry, codecs?: Codecs): 'ok' | 'absent' | 'mismatch' {
   if (entry.checksum === undefined) return 'absent';
   const { bytes, metadataStart } = entry;

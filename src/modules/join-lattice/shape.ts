@@ -59,14 +59,19 @@ export function boundariesOf(shape: Shape): number[] {
 
 /**
  * Validates a shape from external input, and returns a copy without unknown fields. Throws `invalidShape`, naming the invalid
- * field. The argument `place` is a prefix for the error message.
+ * field.
  *
  * @example
  * ```ts
  * const westShape = parseShape(JSON.parse(json));
  * ```
  */
-export function parseShape(value: unknown, place = ''): Shape {
+export function parseShape(value: unknown): Shape;
+/** Validates a shape from external input. `place` is a prefix for the error message. */
+export function parseShape(value: unknown, place?: string): Shape;
+export function parseShape(value: unknown, placeOrIndex?: string | number): Shape {
+  // As a callback of `map`, the function gets an index.
+  const place = typeof placeOrIndex === 'string' ? placeOrIndex : '';
   const given = isRecord(value) ? value.cells : undefined;
   if (!Array.isArray(given)) {
     throw new IsthmusError('invalidShape', `${place}shape is ${show(value)}: must have an array of cells`);
