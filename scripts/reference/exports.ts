@@ -47,7 +47,7 @@ export function loadExports(fileOf: (module: string) => string): Exports {
   };
 }
 
-function declared(checker: ts.TypeChecker, symbol: ts.Symbol): ts.Symbol {
+export function declared(checker: ts.TypeChecker, symbol: ts.Symbol): ts.Symbol {
   return symbol.flags & ts.SymbolFlags.Alias ? checker.getAliasedSymbol(symbol) : symbol;
 }
 
@@ -69,12 +69,12 @@ export function withTheirTypes(checker: ts.TypeChecker, symbols: readonly ts.Sym
   return found;
 }
 
-function isUnpublished(node: ts.Node): boolean {
+export function isUnpublished(node: ts.Node): boolean {
   if (ts.isBlock(node) || ts.getJSDocTags(node).some(({ tagName }) => tagName.text === 'internal')) return true;
   return ts.isClassElement(node) && (ts.getCombinedModifierFlags(node) & ts.ModifierFlags.Private) !== 0;
 }
 
-function typeNameIn(node: ts.Node): ts.Node | undefined {
+export function typeNameIn(node: ts.Node): ts.Node | undefined {
   if (ts.isTypeReferenceNode(node)) return node.typeName;
   if (ts.isExpressionWithTypeArguments(node)) return node.expression;
   return ts.isTypeQueryNode(node) ? node.exprName : undefined;

@@ -30,6 +30,12 @@ export type IsthmusErrorCode =
   /** A source position does not consist of two or three non-negative decimal numbers. */
   | 'invalidPosition';
 
+/** The options of the constructor of `IsthmusError`. */
+export interface IsthmusErrorOptions {
+  /** The error that has led to this one. */
+  cause?: unknown;
+}
+
 /** Thrown for invalid input. `code` names the kind of rule that was broken, `message` the value and the rule. */
 export class IsthmusError extends Error {
   override readonly name = 'IsthmusError';
@@ -37,7 +43,7 @@ export class IsthmusError extends Error {
   constructor(
     readonly code: IsthmusErrorCode,
     message: string,
-    options?: { cause?: unknown },
+    options?: IsthmusErrorOptions,
   ) {
     super(message, options);
   }

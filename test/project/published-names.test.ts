@@ -1,11 +1,15 @@
 /** A published name can never be removed. So each must be explained, and a new one must be worth a place in the manual. */
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished } from 'vitest';
 import { loadExports, type PublishedName, withTheirTypes } from '../../scripts/reference/exports.js';
+import { unnamedTypes } from '../../scripts/reference/unnamed-types.js';
 import { readRecords } from '../../scripts/surface/records.js';
 import { DOCS, read, root } from './manual.js';
 
-const { checker, shown } = loadExports((module) => join(root, 'src', `${module}.ts`));
+const published = loadExports((module) => join(root, 'src', `${module}.ts`));
+const { checker, shown } = published;
 const textOf = ({ entryPoint, name }: PublishedName) => `${name} of ${entryPoint}`;
 
 /** This release was the last that published names without a page. They stay, so the rule cannot apply to them. */
@@ -40,4 +44,51 @@ it('a new function that no page mentions is reported, with the types that only i
   const known = unmentioned(PAGES);
   const reported = unmentioned(without).filter((name) => !known.includes(name));
   expect(reported.sort()).toEqual(['JoinLattice of isthmus/testing', 'testJoinLattice of isthmus/testing']);
+});
+
+const HASHING = ['hashKey', 'segmentHash', 'bucketHash'];
+
+describe.each([
+  ['isthmus/join-lattice', []],
+  ['isthmus/fit-checks', HASHING],
+  ['isthmus/re-batcher', HASHING],
+  ['isthmus/dedup-keys', HASHING],
+  ['isthmus/merge-rule', []],
+])('%s', (entryPoint, hashing) => {
+  it('each option, result and callback has a type that users can import by name', () => {
+    expect(unnamedTypes(published, entryPoint)).toEqual([]);
+  });
+
+  it('the entry point exports its error, and the functions that compute its hashes from a key', () => {
+    const names = shown.filter((one) => one.entryPoint === entryPoint).map(({ name }) => name);
+    expect(names).toEqual(expect.arrayContaining(['IsthmusError', ...hashing]));
+  });
+});
+
+it('each way to publish a type without an importable name is reported', () => {
+  const folder = mkdtempSync(join(tmpdir(), 'isthmus-names-'));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const file = join(folder, 'index.ts');
+  writeFileSync(
+    file,
+    `interface Hidden { id: number }
+    export interface Options { hidden: Hidden; onEnd: () => void }
+    export interface Port { read(): Promise<{ id: number }> }
+    export type Read = ReturnType<Port['read']>;
+    export declare function picked(options: Pick<Options, 'onEnd'>): Hidden;
+    export declare function named<Item>(options: Options): Promise<Item[]>;`,
+  );
+  expect(
+    unnamedTypes(
+      loadExports(() => file),
+      'isthmus',
+    ).sort(),
+  ).toEqual([
+    'Options has Hidden, which no entry point exports',
+    'Options has a callback without a name',
+    'Port has a type without a name',
+    'Read has a type that is spelled with ReturnType',
+    'picked has Hidden, which the entry point does not export',
+    'picked has a type that is spelled with Pick',
+  ]);
 });

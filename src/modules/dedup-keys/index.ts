@@ -15,14 +15,18 @@ export {
   parseSourcePosition,
   type SourcePosition,
 } from '../entry/index.js';
+export { IsthmusError, type IsthmusErrorCode, type IsthmusErrorOptions } from '../errors.js';
+export { bucketHash, type HashRange, hashKey, segmentHash } from '../ring/index.js';
 export type { DedupFloor } from './floors.js';
 export {
   producerKey,
   type SegmentIdentity,
 } from './producer-key.js';
 export {
+  type Acceptance,
   type DedupSnapshot,
   DedupWindow,
   type Offer,
   type OfferAnswer,
+  type ParentWindow,
 } from './window.js';

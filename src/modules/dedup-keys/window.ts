@@ -58,7 +58,10 @@ export type OfferAnswer =
 /** The dedup verdict that an entry is new and must be stored. The dedup state is updated only when `commit` is called. */
 export interface Acceptance {
   readonly type: 'accept';
-  /** Call this once the entry is stored. Without this call, the entry counts as not stored and can be sent again. */
+  /**
+   * Counts the entry as stored, in this window object only. Call it before you take the `snapshot()` that you store with the entry.
+   * If that write fails, discard the window, because it would drop the retry as a duplicate.
+   */
   commit(): void;
 }
 
@@ -80,6 +83,13 @@ export interface DedupSnapshot {
   readonly floors?: Readonly<Record<string, unknown>>;
 }
 
+/** A sealed segment from which a new one inherits its dedup state. */
+export interface ParentWindow {
+  readonly window: DedupWindow;
+  /** The hash range of the sealed segment. */
+  readonly range: HashRange;
+}
+
 interface ProducerState {
   /** Undefined if the producer has only floors. */
   readonly watermark: SourcePosition | undefined;
@@ -95,15 +105,20 @@ const DUPLICATE: OfferAnswer = { type: 'duplicate' };
 const GAP: OfferAnswer = { type: 'gap' };
 
 /**
- * The dedup state of one remote segment: the last stored source position of each producer key. Store `snapshot()` in one
- * transaction with the entries.
+ * The dedup state of one remote segment: the last stored source position of each producer key.
+ *
+ * In each transaction: `restore` the stored snapshot, `offer` the entry, `commit` the answer, and write the entry together with the
+ * new `snapshot()`. A snapshot from before `commit` lacks the entry, so a retry after a restart would be stored twice. A window that
+ * outlives a rollback has the entry, so the retry would be lost.
  *
  * @example
  * ```ts
- * const answer = dedup.offer(producerKey('east', segment), { position, previous });
- * if (answer.type === 'accept') {
- *   await storeEntry();
+ * async function inTransaction(stored: DedupSnapshot | undefined, writeEntryWith: (next: DedupSnapshot) => Promise<void>) {
+ *   const window = stored === undefined ? new DedupWindow() : DedupWindow.restore(stored);
+ *   const answer = window.offer(producerKey('east', segment), { position, previous });
+ *   if (answer.type !== 'accept') return;
  *   answer.commit();
+ *   await writeEntryWith(window.snapshot());
  * }
  * ```
  */
@@ -111,8 +126,8 @@ export class DedupWindow {
   private readonly producers = new Map<string, ProducerState>();
 
   /**
-   * Checks an incoming entry for duplicates and gaps, without changing the dedup state. If the result is `accept`, store the
-   * entry and call the result's `commit` before checking the same producer's next entry. Throws `invalidPosition` or
+   * Checks an incoming entry for duplicates and gaps, without changing the dedup state. If the result is `accept`, call its
+   * `commit` before you take a snapshot, or offer the same producer's next entry. Throws `invalidPosition` or
    * `invalidArgument` for a value outside its range.
    */
   offer(
@@ -193,7 +208,7 @@ export class DedupWindow {
     return this.producers.delete(producer);
   }
 
-  /** Returns the dedup state as plain JSON, for all producers or only for the given one. */
+  /** Returns the dedup state as plain JSON, for all producers or only for the given one. It has only committed offers. */
   snapshot(producer?: string): DedupSnapshot {
     if (producer === undefined) return snapshotOf(this.producers);
     const state = this.producers.get(producer);
@@ -253,7 +268,7 @@ export class DedupWindow {
    * the hash range of its source segment, are considered. What a parent has stored after that watermark becomes a floor.
    * Throws `invalidArgument` for a range outside 0..0xFFFF.
    */
-  static inherit(parents: readonly { readonly window: DedupWindow; readonly range: HashRange }[]): DedupWindow {
+  static inherit(parents: readonly ParentWindow[]): DedupWindow {
     for (const { range } of parents) checkRange(range, 'the range of a parent', 'invalidArgument');
     const child = new DedupWindow();
     const producers = new Set(parents.flatMap(({ window }) => [...window.producers.keys()]));

@@ -33,7 +33,7 @@ export interface Codecs {
    * Computes the CRC32C of `bytes`, continuing from the unsigned CRC `previous` of the bytes before them. Without it, large entries
    * are checked in JavaScript, which takes six times as long as native code. The codecs of `defaultCodecs()` bring their own.
    */
-  readonly crc32c?: (bytes: Uint8Array, previous: number) => number;
+  readonly crc32c?: Crc32c;
 }
 
 /** The checksum that a host has injected, if any. Throws `invalidArgument` unless it is a function. */

@@ -9,14 +9,26 @@
  *
  * @packageDocumentation
  */
-export { type Entry, parseEntry, type RestampOptions, restamp, type Stamp } from '../entry/index.js';
-export type { HashRange } from '../ring/index.js';
+export {
+  type Codecs,
+  type Crc32c,
+  type Entry,
+  type EntryBuffers,
+  parseEntry,
+  type RestampOptions,
+  restamp,
+  type Stamp,
+} from '../entry/index.js';
+export { IsthmusError, type IsthmusErrorCode, type IsthmusErrorOptions } from '../errors.js';
+export { bucketHash, type HashRange, hashKey, segmentHash } from '../ring/index.js';
 export {
   checkFit,
   type Fit,
 } from './fit.js';
 export {
   choosePath,
+  type InspectedPath,
+  type InspectOptions,
   inspectBatch,
   type Path,
   type PathOptions,

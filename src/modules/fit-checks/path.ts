@@ -100,6 +100,17 @@ export function choosePath(
 
 const HELD: Path = { kind: 'hold', reason: 'encryptedBatch' };
 
+/** The options of `inspectBatch`. */
+export interface InspectOptions {
+  /** The codecs that decompress the batch. `{}` is enough for an uncompressed one. */
+  readonly codecs: Codecs;
+  /** The limits for the size of the opened batch. */
+  readonly limits?: DecodeLimits | undefined;
+}
+
+/** The paths that a batch can take after `inspectBatch` has opened it. */
+export type InspectedPath = Extract<Path, { kind: 'verbatim' | 'rebatch' }>;
+
 /**
  * Opens a batch for which `choosePath` has returned `inspect`. A batch with keys must be re-batched; one without keys goes to a
  * single remote segment. Rate-limit these calls, because decompression is expensive. Throws the same errors as `readBatch`.
@@ -115,8 +126,8 @@ export function inspectBatch(
   entry: Entry,
   source: SourceSegment,
   remote: RemoteLayout | RemoteSegments,
-  options: { readonly codecs: Codecs; readonly limits?: DecodeLimits | undefined },
-): Extract<Path, { kind: 'verbatim' | 'rebatch' }> {
+  options: InspectOptions,
+): InspectedPath {
   const table = openBatch(entry, options.codecs, options.limits);
   for (let i = 0; i < table.count; i++) {
     if (!table.isUnkeyed(i)) return { kind: 'rebatch', reason: 'segmentFit' };

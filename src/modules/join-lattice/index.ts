@@ -9,7 +9,8 @@
  *
  * @packageDocumentation
  */
-export type { Cell } from '../layout/index.js';
+export { IsthmusError, type IsthmusErrorCode, type IsthmusErrorOptions } from '../errors.js';
+export type { Cell, Layout } from '../layout/index.js';
 export type { HashRange } from '../ring/index.js';
 export {
   equalShapes,

@@ -10,7 +10,8 @@
  * @packageDocumentation
  */
 
+export { IsthmusError, type IsthmusErrorCode, type IsthmusErrorOptions } from '../errors.js';
 export type { Shape } from '../join-lattice/index.js';
-export { type NextShape, type NextShapeInput, nextShape } from './next-shape.js';
+export { type NextShape, type NextShapeInput, nextShape, type PeerShape } from './next-shape.js';
 export { type ColdMarks, NO_MARKS } from './peer-state.js';
 export { siblingBoundaries } from './split-tree.js';

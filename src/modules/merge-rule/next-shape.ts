@@ -16,11 +16,24 @@ import {
   unionBoundaries,
 } from '../ring/index.js';
 import { both, checkMarks, MarkSweep, without } from './marks.js';
-import { type BucketMarks, type ColdMarks, NO_MARKS, type PeerState } from './peer-state.js';
+import { type BucketMarks, type ColdMarks, NO_MARKS } from './peer-state.js';
 import { siblingBoundaries } from './split-tree.js';
 
 /** The most buckets that a Pulsar broker accepts in one segment. */
 export const DEFAULT_BUCKET_LIMIT = 1024;
+
+/** What the merge rule needs from the last report of a peer. A `PeerState` has all of it. */
+export interface PeerShape {
+  readonly cluster: string;
+  /** The peer's segment and bucket boundaries. */
+  readonly shape: Shape;
+  /** The initial segment boundaries of the topic, if the peer knows them. */
+  readonly base?: readonly number[];
+  /** The boundaries that the peer no longer needs. Without them, it needs all. */
+  readonly coldMarks?: ColdMarks;
+  /** True if the peer can only make buckets of equal width. */
+  readonly equalWidth?: boolean;
+}
 
 /** What the merge rule knows: the boundaries and cold marks of this cluster and of its peers, and the limits. */
 export interface NextShapeInput {
@@ -31,7 +44,7 @@ export interface NextShapeInput {
   /** The segment boundaries with which the topic was created, if known. They are never removed. */
   readonly base?: readonly number[] | undefined;
   /** The layout and cold marks that each peer last reported. Peers that have not reported yet are omitted. */
-  readonly peers: readonly Pick<PeerState, 'cluster' | 'shape' | 'base' | 'coldMarks' | 'equalWidth'>[];
+  readonly peers: readonly PeerShape[];
   /** Peer clusters that have not reported their layouts yet. No boundary is removed until this list is empty. */
   readonly unheard: readonly string[];
   /** A peer's boundaries are adopted only if the resulting layout has at most this many segments. */
@@ -80,7 +93,7 @@ export function nextShape(input: NextShapeInput): NextShape {
   );
   // First exclude each peer whose own layout exceeds the size limits. Combining such layouts could exhaust memory.
   const possible = peers.filter((peer) => !isBeyondLimits(peer, input));
-  let taken: readonly Peer[] = possible;
+  let taken: readonly PeerShape[] = possible;
   let shape = fold(input, peers, taken, base);
   if (!fits(shape, input)) {
     taken = [];
@@ -98,8 +111,6 @@ export function nextShape(input: NextShapeInput): NextShape {
   const removed = without(boundariesOf(input.local), boundariesOf(shape));
   return { shape, base, removed, leftOut };
 }
-
-type Peer = NextShapeInput['peers'][number];
 
 function checkInput({
   local,
@@ -127,7 +138,10 @@ function checkCluster(place: string, shape: Shape, base: readonly number[] | und
 }
 
 /** True if the boundaries that this peer needs would, on their own, grow the local layout past its segment or bucket limit. */
-function isBeyondLimits(peer: Peer, { local, foldLimit, bucketLimit = DEFAULT_BUCKET_LIMIT }: NextShapeInput): boolean {
+function isBeyondLimits(
+  peer: PeerShape,
+  { local, foldLimit, bucketLimit = DEFAULT_BUCKET_LIMIT }: NextShapeInput,
+): boolean {
   if (demandedBoundaries(peer).length >= Math.max(foldLimit, local.cells.length)) return true;
   const longest = local.cells.reduce((most, { entryBucketSplits }) => Math.max(most, entryBucketSplits.length), 0);
   const sweep = new DemandSweep(peer);
@@ -138,7 +152,12 @@ function isBeyondLimits(peer: Peer, { local, foldLimit, bucketLimit = DEFAULT_BU
 }
 
 /** Computes a candidate for the next shape: adds the boundaries that the peers in `taken` need, and removes unneeded ones. */
-function fold(input: NextShapeInput, peers: readonly Peer[], taken: readonly Peer[], base: readonly number[]): Shape {
+function fold(
+  input: NextShapeInput,
+  peers: readonly PeerShape[],
+  taken: readonly PeerShape[],
+  base: readonly number[],
+): Shape {
   const { local, unheard } = input;
   const localMarks = unheard.length === 0 ? input.localMarks : NO_MARKS;
   const boundaries = taken.reduce(
@@ -155,7 +174,7 @@ function fold(input: NextShapeInput, peers: readonly Peer[], taken: readonly Pee
 }
 
 /** The segment boundaries that a peer has and does not mark as no longer needed. */
-export function demandedBoundaries({ shape, coldMarks }: Peer): readonly number[] {
+export function demandedBoundaries({ shape, coldMarks }: PeerShape): readonly number[] {
   return without(boundariesOf(shape), coldMarks?.segments ?? []);
 }
 
@@ -164,8 +183,8 @@ function joinBuckets(
   local: Shape,
   localMarks: ColdMarks,
   boundaries: readonly number[],
-  peers: readonly Peer[],
-  taken: readonly Peer[],
+  peers: readonly PeerShape[],
+  taken: readonly PeerShape[],
 ): Cell[] {
   const ownCold = new MarkSweep(localMarks.buckets);
   const demands = peers.map((peer) => ({ sweep: new DemandSweep(peer), isTaken: taken.includes(peer) }));
@@ -192,7 +211,7 @@ class DemandSweep {
   private at = 0;
   private readonly cold: MarkSweep | undefined;
 
-  constructor(private readonly peer: Peer) {
+  constructor(private readonly peer: PeerShape) {
     const marks = peer.coldMarks?.buckets ?? [];
     this.cold = marks.length === 0 ? undefined : new MarkSweep(marks);
   }
@@ -213,7 +232,7 @@ class DemandSweep {
 }
 
 /** Returns those of the given segment boundaries that no peer needs. */
-function unneededBy(peers: readonly Peer[], boundaries: readonly number[]): readonly number[] {
+function unneededBy(peers: readonly PeerShape[], boundaries: readonly number[]): readonly number[] {
   return peers.reduce((left, peer) => (left.length === 0 ? left : without(left, demandedBoundaries(peer))), boundaries);
 }
 

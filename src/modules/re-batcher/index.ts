@@ -9,17 +9,20 @@
  *
  * @packageDocumentation
  */
-export { type Entry, joinBuffers, parseEntry } from '../entry/index.js';
+export { type Codecs, type Crc32c, type Entry, type EntryBuffers, joinBuffers, parseEntry } from '../entry/index.js';
+export { IsthmusError, type IsthmusErrorCode, type IsthmusErrorOptions } from '../errors.js';
 export type {
   Rectangle,
   RemoteLayout,
   RemoteSegments,
   SourceSegment,
 } from '../fit-checks/internal.js';
-export type { HashRange } from '../ring/index.js';
+export { bucketHash, type HashRange, hashKey, segmentHash } from '../ring/index.js';
 export {
+  type IsTooLarge,
   type MessageHashes,
   type PlannedPart,
+  type PlanPartsOptions,
   planParts,
 } from './plan-parts.js';
 export {

@@ -26,6 +26,17 @@ export interface PlannedPart<Message> {
   readonly messages: readonly Message[];
 }
 
+/** Returns true if these messages are too large for one part. */
+export type IsTooLarge<Message> = (messages: readonly Message[]) => boolean;
+
+/** The options of `planParts`. */
+export interface PlanPartsOptions<Message> {
+  /** The messages that the remote has already stored. They are left out. */
+  readonly done?: readonly Rectangle[] | undefined;
+  /** True if the remote cannot store these messages as one part. The part is then halved by bucket hash. Default: no limit. */
+  readonly isTooLarge?: IsTooLarge<Message> | undefined;
+}
+
 /**
  * Divides a batch of any format into parts, in the order of the remote segments and buckets. `sourceRange` is the range of the
  * segment that stores the batch. Throws `invalidArgument` or `invalidLayout`, and `tooLarge` if the messages of one bucket hash
@@ -41,12 +52,7 @@ export function planParts<Message extends MessageHashes>(
   messages: readonly Message[],
   sourceRange: HashRange,
   remote: RemoteSegments,
-  options: {
-    /** The messages that the remote has already stored. They are left out. */
-    readonly done?: readonly Rectangle[] | undefined;
-    /** True if the remote cannot store these messages as one part. The part is then halved by bucket hash. Default: no limit. */
-    readonly isTooLarge?: ((messages: readonly Message[]) => boolean) | undefined;
-  } = {},
+  options: PlanPartsOptions<Message> = {},
 ): PlannedPart<Message>[] {
   const routes = routesOf(remote);
   if (routes.classic) {
