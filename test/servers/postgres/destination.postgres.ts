@@ -129,6 +129,26 @@ describe('a transaction', () => {
     await expect(offer(destination, ordersOf(1))).rejects.toThrow('was first used as "pool 1 of 3"');
   });
 
+  it('continues after rows of the first format', async () => {
+    await open(stage.url, { name: 'another' });
+    await stage.sql(`insert into isthmus_windows values
+      ('orders', '', 1, 'pool 0 of 1', 0), ('orders', 'shard', 1, '[2,[0,0,"2",1]]', 1798945200000)`);
+    await offer(await open(stage.url), ordersOf(5));
+    expect(await stage.sql('select id::int from orders order by n')).toEqual([3, 4]);
+  });
+
+  it('begins again if a restore deletes the window that it has read', async () => {
+    const destination = await open(stage.url);
+    await offer(destination, ordersOf(3));
+    await stage.sql('begin; delete from isthmus_windows; delete from orders; update totals set total = 0');
+    const storing = offer(destination, ordersOf(5));
+    await expect.poll(() => stage.sql('select 1 from pg_locks where not granted')).toEqual([1]);
+    await stage.sql('commit');
+    await storing;
+    expect(await stage.figures()).toEqual(exactly(5));
+    await expect(open(stage.urls)).rejects.toThrow('was first used as "pool 0 of 1"');
+  });
+
   it('is durable although the default is not, on a pool of one connection with its own parsers', async () => {
     const pool = poolOf(stage.url, { max: 1, types: { getTypeParser: () => () => 'parsed' } });
     const destination = await openPostgresDestination(pool, {
@@ -148,6 +168,16 @@ describe('a transaction', () => {
     ['swallows an error', afterInsert((client) => client.query('select 1 / 0').catch(() => 0)), 'must not swallow'],
     ['commits', afterInsert((client) => client.query('commit')), 'must not commit or roll back'],
     ['rolls back', afterInsert((client) => client.query('rollback')), 'must not commit or roll back'],
+    [
+      'rolls back and goes on',
+      (client, records) => client.query('rollback').then(() => OPTIONS.write(client, records)),
+      'must not commit or roll back',
+    ],
+    [
+      'goes on after its commit has failed',
+      (client, records) => client.query('commit').catch(() => OPTIONS.write(client, records)),
+      'must not commit or roll back',
+    ],
     ['releases its client', afterInsert(async (client) => client.release()), 'must not release'],
     ['does not await its query', async (client, records) => void OPTIONS.write(client, records), 'must await'],
     [

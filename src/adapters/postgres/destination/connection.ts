@@ -1,9 +1,9 @@
 /** A connection that is borrowed from the host's pool. Each use has a timeout, because the pool may have none. */
 import type pg from 'pg';
-import { IsthmusError } from '../../../modules/errors.js';
 import { after, systemClock } from '../../../platform/index.js';
 import { connectWithin } from '../pool.js';
 import { Timeout, textOf } from './failures.js';
+import { withGuardedClient } from './guarded-client.js';
 
 /** The server's timeout comes first by so much, because it names the cause and keeps the connection. */
 const GRACE_MS = 1_000;
@@ -38,36 +38,9 @@ export class Connection {
     return [results].flat().at(-1)?.rows ?? [];
   }
 
-  /**
-   * Calls a function of the host with a client that works only during the call. If one branch of a `Promise.all` fails, the other
-   * branches go on. Their queries would otherwise run after the rollback, and commit without a window.
-   */
-  async lend(name: string, work: (client: pg.PoolClient) => unknown): Promise<void> {
-    const broken = (rule: string): Error => new IsthmusError('invalidOperation', `${name} ${rule}`);
-    let isOver = false;
-    let running = 0;
-    const onSettled = (): number => running--;
-    const query = (...given: unknown[]): unknown => {
-      if (isOver) return Promise.reject(broken('has ended, so its client takes no more queries'));
-      const result = Reflect.apply(this.client.query, this.client, given);
-      if (typeof result?.then === 'function') {
-        running++;
-        result.then(onSettled, onSettled);
-      }
-      return result;
-    };
-    const release = (): never => {
-      throw broken('must not release its client');
-    };
-    const lent = new Proxy(this.client, {
-      get: (client, key) => (key === 'query' ? query : key === 'release' ? release : Reflect.get(client, key)),
-    });
-    try {
-      await this.#limited(name, async () => work(lent));
-    } finally {
-      isOver = true;
-    }
-    if (running > 0) throw broken('must await each of its queries');
+  /** Calls `write` or `onRejected` inside the open transaction. */
+  lend(name: string, work: (client: pg.PoolClient) => unknown): Promise<void> {
+    return this.#limited(name, () => withGuardedClient(this.client, name, work));
   }
 
   /** Returns false if the rollback has failed. The connection is then closed. */

@@ -38,20 +38,26 @@ export function isRejection({ code, constraint }: ServerError): boolean {
   return /^(22|23|54)/.test(code);
 }
 
-/** Also true for an error of the host's code, for an upsert that meets a key twice (21), and for an exception of a trigger (P0). */
+/**
+ * True for a rejection, an error of the host's code, a statement with too many parameters (08P01), an upsert that meets a key twice (21),
+ * and an exception of a trigger (P0).
+ */
 export function mayDependOnRecords(error: unknown): boolean {
   const server = serverErrorOf(error);
-  return server === undefined ? !(error instanceof Timeout) : /^(21|22|23|54|P0)/.test(server.code);
+  return server === undefined ? !(error instanceof Timeout) : /^(08P01|21|22|23|54|P0)/.test(server.code);
+}
+
+export function isOfGuard(error: unknown): boolean {
+  return serverErrorOf(error)?.message.includes(GUARD) === true;
 }
 
 /** Replaces an error that only follows from a broken rule of `write` with one that names the rule. */
 export function explained(cause: unknown): unknown {
-  const server = serverErrorOf(cause);
   const broken = (rule: string): Error =>
     new IsthmusError('invalidOperation', `write and onRejected ${rule}`, { cause });
-  if (server?.code === FAILED_TRANSACTION)
+  if (serverErrorOf(cause)?.code === FAILED_TRANSACTION)
     return broken('must not swallow the error of a query, because that error has aborted the transaction');
-  return server?.message.includes(GUARD) ? broken('must not commit or roll back the transaction') : cause;
+  return isOfGuard(cause) ? broken('must not commit or roll back the transaction') : cause;
 }
 
 /** If all addresses of a host refuse a connection, Node's error has no message of its own. */

@@ -23,7 +23,8 @@ export async function writeInParts<Item>(
     await connection.query(KEEP);
   } catch (error) {
     if (!mayDependOnRecords(error)) throw error;
-    await connection.query(UNDO);
+    // If the savepoint is gone, the first error says why.
+    await connection.query(UNDO).catch(() => Promise.reject(error));
     if (records.length === 1) return reject(connection, settings, shard, records[0] as Item, error);
     const half = records.length >> 1;
     await writeInParts(connection, settings, shard, records.slice(0, half));

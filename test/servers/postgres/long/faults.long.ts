@@ -128,6 +128,16 @@ it('thousands of rejected records in one transaction are set aside', async () =>
   expect(await stage.figures()).toEqual(exactly(2_000, 4_000));
 });
 
+it('a list is divided if its statement has more parameters than the protocol allows', async () => {
+  const write: Options['write'] = (client, records) =>
+    client.query(
+      `insert into orders (id) values ${records.map((_, i) => `($${i + 1})`)}`,
+      records.map(({ id }) => id),
+    );
+  await offer(await open(stage.url, { write }), ordersOf(70_000));
+  expect(await stage.figures()).toMatchObject({ rows: 70_000, outOfOrder: 0, rejected: 0 });
+});
+
 it('two processes stay exact through ended connections, a crash, and pg_restore of one of three databases', async () => {
   const all = ordersOf(60_000);
   const orders: Order[] = [];
