@@ -187,6 +187,13 @@ module.exports = {
       to: { path: '^src/adapters/', pathNot: '^src/adapters/$1/' },
     },
     {
+      name: 'kafka-decisions',
+      comment: 'The decisions of the Kafka adapter need neither its client nor Node.',
+      severity: 'error',
+      from: { path: '^src/adapters/kafka/decide/' },
+      to: { pathNot: '^src/(modules/|adapters/kafka/(decide/|types\\.ts$))' },
+    },
+    {
       name: 'classic-on-pulsar',
       comment: 'Of the adapters, only these folders know the classic topics.',
       severity: 'error',

@@ -54,6 +54,7 @@ const ON_BROKERS: Options = {
   hookTimeout: 300_000,
 };
 
+const ON_POSTGRES: Options = { maxWorkers: 2, testTimeout: 300_000, hookTimeout: 120_000 };
 const ON_KAFKA: Options = { maxWorkers: 1, testTimeout: 600_000, hookTimeout: 300_000 };
 
 const PROJECTS: Readonly<Record<string, Options>> = {
@@ -66,14 +67,10 @@ const PROJECTS: Readonly<Record<string, Options>> = {
   slow: { ...IN_PROCESS, include: SLOW, exclude: [HEAVY, COMPILED], maxWorkers: 3 },
   heavy: { ...IN_PROCESS, include: [HEAVY], exclude: [MOCKED] },
   mocked: { ...IN_PROCESS, include: [MOCKED], isolate: true },
-  postgres: {
-    include: ['test/servers/postgres/**/*.postgres.ts'],
-    maxWorkers: 2,
-    testTimeout: 300_000,
-    hookTimeout: 120_000,
-  },
+  postgres: { ...ON_POSTGRES, include: ['test/servers/postgres/**/*.postgres.ts'] },
+  destination: { ...ON_POSTGRES, include: ['test/servers/postgres/long/*.long.ts'] },
   kafka: { ...ON_KAFKA, include: ['test/servers/kafka/gate/*.kafka.ts'] },
-  elections: { ...ON_KAFKA, include: ['test/servers/kafka/long/*.kafka.ts'] },
+  kafkaLong: { ...ON_KAFKA, include: ['test/servers/kafka/long/*.kafka.ts'] },
   brokers: { ...ON_BROKERS, include: ['test/servers/pulsar/gate/*.pulsar.test.ts'], maxWorkers: 2 },
   // These tests wait more than they work; but brokers and clients share the machine with them.
   pulsar: { ...ON_BROKERS, include: ['test/servers/pulsar/long/*.pulsar.test.ts'], maxWorkers: 3 },

@@ -23,7 +23,8 @@ jobs:
           - deployments
           - production
           - adapter
-          - elections
+          - kafka
+          - destination
           - faults
           - heavy
           - seeds

@@ -1,71 +1,77 @@
-/** Copies a Kafka topic to a sharded PostgreSQL table. It can be killed at any time, and several can run at once. */
-import { setTimeout as wait } from 'node:timers/promises';
+/**
+ * Copies orders from a Kafka topic into one or more PostgreSQL databases, and keeps a total for each customer.
+ * The key of a record is the customer, and its value is JSON such as {"id": 7, "cents": 1250}.
+ */
 import { parseArgs } from 'node:util';
-import { forwardTopic, type ShardStatus } from 'isthmus/forwarding';
-import { offsetOf, openTopic } from './reader.js';
-import { openStore } from './store.js';
-import { connect, createTables, reshape, transactionsOf } from './table.js';
+import { type KafkaPartitionStatus, type KafkaRecord, openKafkaTopic } from 'isthmus/adapters/kafka';
+import { binaryArray, openPostgresDestination } from 'isthmus/adapters/postgres';
+import pg from 'pg';
 
-const USAGE = `main.ts --postgres URL --brokers HOST:PORT,... --topic NAME [--segments 4] [--group NAME] [--set-aside] [--accept-loss]
-main.ts --postgres URL --split SEGMENT`;
-/** Both clients wrap their errors, so the innermost message is added. */
-function textOf(error: Error, outer = error.message): string {
-  const inner = error instanceof AggregateError ? error.errors[0] : error.cause;
-  if (inner instanceof Error) return textOf(inner, outer);
-  return outer.includes(error.message) ? outer : `${outer} (${error.message})`;
-}
-process.on('uncaughtException', (error) => {
-  console.error(textOf(error));
-  process.exit(1);
-});
-const [text, flag] = [
-  { type: 'string', default: '' },
-  { type: 'boolean', default: false },
-] as const;
-const places = { postgres: text, brokers: text, topic: text, group: text, split: text };
-const { values: given } = parseArgs({
-  options: { ...places, segments: { ...text, default: '4' }, 'set-aside': flag, 'accept-loss': flag },
-});
-if (!given.postgres || !(given.split || (given.brokers && given.topic))) throw new Error(USAGE);
-
-const transact = transactionsOf(connect(given.postgres));
-if (given.split) {
-  if (!/^\d+$/.test(given.split)) throw new Error(`--split ${given.split}: must be an id in the table segments`);
-  await transact((query) => reshape(query, [Number(given.split)], 2));
-  process.exit();
-}
-await transact((query) => createTables(query, Number(given.segments)));
-
-let shown = { line: '', atMs: 0 };
-function showLag(shards: readonly ShardStatus[]): void {
-  const lags = shards.map(({ confirmed, last }) =>
-    Math.max(0, Number(offsetOf(last ?? -1n) - offsetOf(confirmed ?? -1n))),
-  );
-  const count = (wanted: ShardStatus['state']) => shards.filter(({ state }) => state === wanted).length;
-  const isKnown = shards.length > 0 && shards.every(({ last }) => last !== undefined);
-  const lag = isKnown ? lags.reduce((sum, one) => sum + one, 0) : 'unknown';
-  const line = `${shards.length} partitions: ${count('starting')} starting, ${count('stopped')} stopped, lag ${lag}`;
-  if (line === shown.line && Date.now() < shown.atMs + 60_000) return;
-  shown = { line, atMs: Date.now() };
-  console.log(line);
-}
-
-const stop = new AbortController();
-for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => stop.abort());
-const topic = openTopic(given.brokers.split(','), given.topic, {
-  group: given.group,
-  acceptsLoss: given['accept-loss'],
-});
-await forwardTopic(topic.shards, openStore(transact, { setsAside: given['set-aside'] }), {
-  wait,
-  signal: stop.signal,
-  maxBytesInFlight: 8 << 20,
-  onStatus: showLag,
-  onError(report) {
-    const { code, after = -1n, upTo = -1n } = report;
-    // After an election, the last position has a new epoch, although no record may have come.
-    if (code !== 'stalled' || offsetOf(upTo) > offsetOf(after)) console.error(`${code}: ${textOf(report)}`);
+const { values: flags } = parseArgs({
+  options: {
+    brokers: { type: 'string' },
+    topic: { type: 'string' },
+    postgres: { type: 'string', multiple: true },
+    group: { type: 'string' },
+    'accept-loss': { type: 'boolean' },
   },
 });
-await topic.close();
-process.exit();
+if (!flags.brokers || !flags.topic || !flags.postgres) {
+  console.error('usage: main.ts --brokers HOST:PORT,... --topic NAME --postgres URL... [--group NAME] [--accept-loss]');
+  process.exit(2);
+}
+
+// 1. Open the topic. `client` also takes `tls` and `sasl`.
+const topic = await openKafkaTopic({
+  topic: flags.topic,
+  client: { bootstrapBrokers: flags.brokers.split(',') },
+  group: flags.group,
+  acceptLoss: flags['accept-loss'],
+  onError: ({ code, message }) => console.error(`${code}: ${message}`),
+});
+
+// 2. Write records with your own SQL. Its effects commit once for each record, so it can add to a total.
+// Totals are locked in the order of their customers, so that two processes do not deadlock.
+const INSERT = `
+  with added as (
+    insert into orders
+    select id, customer, cents, to_timestamp(time_ms / 1000.0)
+    from unnest($1::text[], $2::text[], $3::int8[]) as records(customer, value, time_ms),
+      json_to_record(value::json) as fields(id int8, cents int8)
+    returning customer, cents
+  )
+  insert into totals select customer, sum(cents) from added group by customer order by customer
+  on conflict (customer) do update set cents = totals.cents + excluded.cents`;
+
+async function write(client: pg.PoolClient, records: readonly KafkaRecord[]): Promise<void> {
+  const customers = records.map(({ key }) => key);
+  const values = records.map(({ value }) => value);
+  const times = records.map(({ timestampMs }) => timestampMs);
+  // Each column is one binary parameter. `pg` would send a list of buffers as hexadecimal text, which is slow.
+  await client.query(INSERT, [binaryArray('text', customers), binaryArray('text', values), binaryArray('int8', times)]);
+}
+
+// A record that PostgreSQL rejects, such as broken JSON, comes here. Without this function, it blocks its partition.
+async function onRejected(client: pg.PoolClient, record: KafkaRecord, error: Error): Promise<void> {
+  const row = [record.topicId, record.partition, record.offset, record.key, record.value, error.message];
+  await client.query('insert into rejected values ($1, $2, $3, $4, $5, $6)', row);
+}
+
+// 3. Open the databases. The hash of the key chooses among them, so all orders of a customer are in one database.
+const timeouts = { connectionTimeoutMillis: 10_000, idleTimeoutMillis: 60_000 };
+const pools = flags.postgres.map((connectionString) => new pg.Pool({ connectionString, ...timeouts }));
+const tables = await openPostgresDestination(pools, { name: flags.topic, source: topic, write, onRejected });
+
+let lastLine = '';
+function showLag(partitions: readonly KafkaPartitionStatus[]): void {
+  const line = `lag by partition: ${partitions.map(({ partition, lag }) => `${partition}=${lag ?? '?'}`).join(' ')}`;
+  if (line !== lastLine && partitions.length > 0) console.log(line);
+  lastLine = line;
+}
+
+// 4. Copy until a signal comes. A kill is just as safe.
+const stop = new AbortController();
+process.once('SIGINT', () => stop.abort());
+process.once('SIGTERM', () => stop.abort());
+await topic.forwardTo(tables, { signal: stop.signal, onStatus: showLag });
+await Promise.all(pools.map((pool) => pool.end()));

@@ -55,11 +55,17 @@ const TABLE = {
   deployments: onBrokers('deployments', 16, 'ZooKeeper, proxies, rolling restarts, TLS and rights'),
   production: onBrokers('production', 12, "all jobs in one story, with Pulsar's features switched on"),
   adapter: onBrokers('adapter', 6, 'each port of the Pulsar adapter'),
-  elections: {
-    about: 'the Kafka example on three brokers, through clean and unclean elections',
-    minutes: 4,
+  kafka: {
+    about: 'from Kafka to PostgreSQL: elections, hung brokers, long locks, lost hosts, stops, TLS and SASL',
+    minutes: 12,
     tools: ['kafka', 'postgres'],
-    steps: [project('elections')],
+    steps: [project('kafkaLong')],
+  },
+  destination: {
+    about: 'the PostgreSQL destination under slow faults',
+    minutes: 5,
+    tools: ['postgres'],
+    steps: [project('destination')],
   },
   faults: {
     about: 'random faults on real clusters, for replication, restores and moves',

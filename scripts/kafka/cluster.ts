@@ -12,6 +12,9 @@ import { freePorts } from '../real-brokers/ports.js';
 import { kafkaTools } from './tools.js';
 
 export interface Broker {
+  readonly address: string;
+  /** SIGSTOP hangs the broker with its connections open, and SIGCONT lets it go on. */
+  signal(signal: 'SIGSTOP' | 'SIGCONT'): void;
   start(): Promise<void>;
   stop(signal: 'SIGTERM' | 'SIGKILL'): Promise<void>;
 }
@@ -20,6 +23,9 @@ export interface Kafka {
   /** The address of broker 1, which is also the controller. */
   readonly address: string;
   readonly node: string;
+  /** The data of broker 1. */
+  readonly dataFolder: string;
+  readonly first: Broker;
   addBroker(id: number): Promise<Broker>;
   /** Runs a command of Client.java. */
   call(command: string, topic: string, options?: Readonly<Record<string, string | number | boolean>>): Promise<string>;
@@ -49,7 +55,7 @@ export async function until(what: string | (() => string), isTrue: () => Promise
 }
 
 const SETTINGS = `controller.listener.names=CONTROLLER
-listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT
+listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,SASL_SSL:SASL_SSL
 auto.create.topics.enable=false
 offsets.topic.replication.factor=1
 offsets.topic.num.partitions=1
@@ -61,7 +67,13 @@ broker.session.timeout.ms=20000
 log.cleaner.dedupe.buffer.size=8000000
 log.index.size.max.bytes=100000`;
 
-export async function startKafka(): Promise<Kafka> {
+/** What broker 1 has beside its plain listener. */
+export interface Extras {
+  readonly listeners: readonly string[];
+  readonly settings: readonly string[];
+}
+
+export async function startKafka(extras: Extras = { listeners: [], settings: [] }): Promise<Kafka> {
   const { java, classPath, node } = await kafkaTools();
   const jvm = ['-XX:TieredStopAtLevel=1', '-XX:+UseSerialGC', '-Xmx1g', '-cp', classPath];
   const folder = mkdtempSync(join(tmpdir(), 'isthmus-kafka-'));
@@ -74,15 +86,16 @@ export async function startKafka(): Promise<Kafka> {
   async function addBroker(id: number): Promise<Broker> {
     const port = id === 1 ? ports.first : (await freePorts('port')).port;
     const [file, log] = [join(folder, `${id}.properties`), join(folder, `${id}.log`)];
+    const listeners = [`PLAINTEXT://127.0.0.1:${port}`, ...(id === 1 ? extras.listeners : [])].join();
     const lines = [
       `node.id=${id}`,
       `process.roles=broker${id === 1 ? ',controller' : ''}`,
       `controller.quorum.voters=1@127.0.0.1:${ports.controller}`,
-      `listeners=PLAINTEXT://127.0.0.1:${port}${id === 1 ? `,CONTROLLER://127.0.0.1:${ports.controller}` : ''}`,
-      `advertised.listeners=PLAINTEXT://127.0.0.1:${port}`,
+      `listeners=${listeners}${id === 1 ? `,CONTROLLER://127.0.0.1:${ports.controller}` : ''}`,
+      `advertised.listeners=${listeners}`,
       `log.dirs=${join(folder, `${id}`)}`,
     ];
-    writeFileSync(file, [...lines, SETTINGS].join('\n'));
+    writeFileSync(file, [...lines, SETTINGS, ...extras.settings].join('\n'));
     await promisify(execFile)(java, [...jvm, 'kafka.tools.StorageTool', 'format', '-t', clusterId, '-c', file]);
     let server: ChildProcess;
     const start = async () => {
@@ -96,17 +109,24 @@ export async function startKafka(): Promise<Kafka> {
       });
     };
     await start();
-    return { start, stop: (signal) => end(server, signal) };
+    return {
+      address: `127.0.0.1:${port}`,
+      signal: (signal) => void server.kill(signal),
+      start,
+      stop: (signal) => end(server, signal),
+    };
   }
 
-  await addBroker(1);
-  const address = `127.0.0.1:${ports.first}`;
+  const first = await addBroker(1);
+  const { address } = first;
   const client = own(spawn(java, [...jvm, 'Client', address], { stdio: ['pipe', 'pipe', 'ignore'] }));
   started.push(client);
   const answers = createInterface(client.stdout)[Symbol.asyncIterator]();
   return {
     address,
     node,
+    dataFolder: join(folder, '1'),
+    first,
     addBroker,
     async call(command, topic, options = {}) {
       const line = [command, topic, ...Object.entries(options).map((pair) => pair.join('='))].join(' ');

@@ -1,5 +1,5 @@
 <?xml version="1.0" encoding="UTF-8"?>
-<!-- The broker and the Java client of the tests on Kafka. tools.ts copies their jars into a folder. -->
+<!-- The broker and the Java client of the tests on Kafka, and the benchmark's JDBC driver. tools.ts copies their jars into a folder. -->
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
   <groupId>isthmus</groupId>
@@ -16,6 +16,11 @@
       <groupId>org.slf4j</groupId>
       <artifactId>slf4j-simple</artifactId>
       <version>1.7.36</version>
+    </dependency>
+    <dependency>
+      <groupId>org.postgresql</groupId>
+      <artifactId>postgresql</artifactId>
+      <version>42.7.7</version>
     </dependency>
   </dependencies>
 </project>

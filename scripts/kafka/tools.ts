@@ -1,13 +1,15 @@
-/** Fetches and builds what the runs on Kafka need: its jars, the Java client, and a Node that the example's Kafka client supports. */
+/** Fetches and builds what the runs on Kafka need: its jars, the Java client, and a Node that the adapter's client supports. */
 import { execFileSync } from 'node:child_process';
 import { existsSync, mkdirSync, statSync } from 'node:fs';
-import { delimiter, dirname, join } from 'node:path';
+import { basename, delimiter, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { supportsClient } from '../../src/adapters/kafka/wire/client.js';
 import { jarsOf } from '../real-brokers/java.js';
 import { findJava, MIN_JAVA } from '../real-brokers/java-home.js';
 
-const pathOf = (relative: string) => fileURLToPath(new URL(`../../${relative}`, import.meta.url));
+export const pathOf = (relative: string) => fileURLToPath(new URL(`../../${relative}`, import.meta.url));
 const CACHE = pathOf('node_modules/.cache/isthmus-kafka');
+const CLASSES = join(CACHE, 'classes');
 const NODE = '22.24.0';
 
 export interface KafkaTools {
@@ -22,16 +24,22 @@ export async function kafkaTools(): Promise<KafkaTools> {
   const java = join(home, 'bin', 'java');
   // This path also holds in the bundle of the benchmarks.
   const jars = join(await jarsOf({ java }, '../../scripts/kafka', 'kafka'), '*');
-  const [source, compiled] = [pathOf('scripts/kafka/Client.java'), join(CACHE, 'classes', 'Client.class')];
-  if (!existsSync(compiled) || statSync(compiled).mtimeMs < statSync(source).mtimeMs)
-    execFileSync(`${java}c`, ['-proc:none', '--release', `${MIN_JAVA}`, '-cp', jars, '-d', dirname(compiled), source]);
-  return { java, classPath: [dirname(compiled), jars].join(delimiter), node: newNode() };
+  const tools = { java, classPath: [CLASSES, jars].join(delimiter), node: newNode() };
+  compile(tools, 'scripts/kafka/Client.java');
+  return tools;
+}
+
+/** Puts a class of this repository on the class path. */
+export function compile({ java, classPath }: KafkaTools, file: string): void {
+  const source = pathOf(file);
+  const compiled = join(CLASSES, `${basename(file, '.java')}.class`);
+  if (existsSync(compiled) && statSync(compiled).mtimeMs >= statSync(source).mtimeMs) return;
+  execFileSync(`${java}c`, ['-proc:none', '--release', `${MIN_JAVA}`, '-cp', classPath, '-d', CLASSES, source]);
 }
 
 /** Returns this Node if it is new enough. Otherwise installs one apart, so that no script finds it on its path. */
 function newNode(): string {
-  const [major = 0, minor = 0] = process.versions.node.split('.').map(Number);
-  if (major > 24 || (major === 24 && minor >= 6) || (major === 22 && minor >= 22)) return process.execPath;
+  if (supportsClient(process.versions.node)) return process.execPath;
   const { platform, arch } = process;
   const name = `${platform === 'darwin' && arch === 'arm64' ? 'node-bin' : 'node'}-${platform}-${arch}`;
   const folder = join(CACHE, `node-${NODE}`);
@@ -45,10 +53,10 @@ function newNode(): string {
 }
 
 /** Bundles a program of this repository, which then starts without a compiler. Returns its path. */
-export async function bundle(file: string): Promise<string> {
+export async function bundle(file: string, alias: Record<string, string> = {}): Promise<string> {
   const { build } = await import('esbuild');
   const outfile = join(CACHE, 'programs', file.replace(/\.ts$/, '.mjs'));
   const external = ['pg', '@platformatic/kafka'];
-  await build({ entryPoints: [pathOf(file)], outfile, bundle: true, format: 'esm', platform: 'node', external });
+  await build({ entryPoints: [pathOf(file)], outfile, bundle: true, format: 'esm', platform: 'node', external, alias });
   return outfile;
 }

@@ -14,6 +14,7 @@ export const MAIN = {
   'isthmus/core': words('createLayout writeEntry readEntry hashKey SegmentReplicator'),
   'isthmus/adapters/storage': words('openBroker Broker BrokerTopic Producer Consumer'),
   'isthmus/adapters/http': words('createHttpCluster createHttpExchangeHandler nodeListener'),
+  'isthmus/adapters/kafka': words('openKafkaTopic KafkaTopic KafkaRecord'),
   'isthmus/adapters/lmdb': words('lmdbStorage'),
   'isthmus/adapters/memory': words('memoryStorage MemoryTopic'),
   'isthmus/adapters/postgres': words('openPostgresDestination openPostgresStorage'),

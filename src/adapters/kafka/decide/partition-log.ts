@@ -1,0 +1,30 @@
+/** The facts that Kafka gives about one partition. */
+import type { Fetched } from './committed.js';
+import type { PartitionRequest } from './fetch-session.js';
+import type { PartitionId } from './positions.js';
+
+export type LogPlace = Pick<PartitionRequest, 'fetchOffset' | 'lastFetchedEpoch' | 'partitionMaxBytes'>;
+
+/**
+ * It is undefined if no record has come. `outOfRange` means an offset outside the log, or an epoch that the log has not reached. With
+ * `divergesAt`, the leader lacks the end of `lastFetchedEpoch`, and the records of later epochs begin at that offset.
+ */
+export type LogResponse = (Fetched & { readonly divergesAt: bigint | undefined }) | 'outOfRange' | undefined;
+
+export interface LogEnd {
+  /** The epoch of the leader. The last record can have an earlier one. */
+  readonly epoch: number;
+  /** The first offset that cannot be read yet. */
+  readonly offset: bigint;
+}
+
+export interface PartitionLog {
+  readonly id: PartitionId;
+  fetch(place: LogPlace): Promise<LogResponse>;
+  startOffset(): Promise<bigint>;
+  end(): Promise<LogEnd>;
+  /** The first readable offset with this time or a later one, if there is one. */
+  offsetAt(timeMs: number): Promise<bigint | undefined>;
+  /** The offset at which the first epoch after this one begins. It is never before the start of the log. */
+  endOfEpoch(epoch: number): Promise<bigint>;
+}

@@ -1,0 +1,62 @@
+/** A partition as a shard of `forwardTopic`. */
+import type { TopicShard } from '../../../modules/forwarding/index.js';
+import type { KafkaRecord } from '../types.js';
+import type { BatchCodecs } from './batches.js';
+import { committedIn, fetchSizeFor, type Sizes } from './committed.js';
+import type { PartitionLog } from './partition-log.js';
+import { epochOf, offsetOf, positionAt } from './positions.js';
+import type { Start } from './start.js';
+
+type Read = ReturnType<TopicShard<KafkaRecord>['read']>;
+
+const NOTHING = { records: [], bytes: 0 } as const;
+const WENT_BACK = { ...NOTHING, wentBack: true } as const;
+const ANY_EPOCH = -1;
+
+export interface ShardOptions {
+  readonly codecs: BatchCodecs;
+  readonly acceptLoss: boolean;
+  /** Gets each loss that is accepted. */
+  readonly onSkipped: (firstOffset: bigint, lastOffset: bigint) => void;
+}
+
+export function shardOf(log: PartitionLog, start: Start, options: ShardOptions): TopicShard<KafkaRecord> {
+  let lastSizes: Sizes | undefined;
+
+  async function read(after: bigint, maxBytes: number, offset: bigint, lastFetchedEpoch: number): Read {
+    const partitionMaxBytes = fetchSizeFor(maxBytes, lastSizes);
+    const response = await log.fetch({ fetchOffset: offset, lastFetchedEpoch, partitionMaxBytes });
+    if (response === undefined) return NOTHING;
+    if (response === 'outOfRange') return outOfRange(after, offset);
+    const { divergesAt } = response;
+    // After an unclean election, the new records begin at an offset that was already read.
+    if (divergesAt !== undefined) return divergesAt > offset ? WENT_BACK : read(after, maxBytes, divergesAt, ANY_EPOCH);
+
+    const committed = committedIn(response, { ...log.id, after, offset, maxBytes }, options.codecs);
+    if (committed === 'wentBack') return WENT_BACK;
+    const { records, upTo, sizes } = committed;
+    if (sizes.bytes > 0) lastSizes = sizes;
+    return { records, upTo, bytes: sizes.bytes };
+  }
+
+  async function outOfRange(after: bigint, offset: bigint): Read {
+    const startOffset = await log.startOffset();
+    if (offset >= startOffset) return WENT_BACK;
+    if (!options.acceptLoss) return 'trimmed';
+    options.onSkipped(offset, startOffset - 1n);
+    const upTo = positionAt(epochOf(after), startOffset - 1n);
+    return upTo > after ? { ...NOTHING, upTo } : NOTHING;
+  }
+
+  return {
+    source: start.source,
+    cursor: { startAfter: start.after === 'earliest' ? -1 : start.after },
+    read: (after, maxBytes) => read(after, maxBytes, offsetOf(after) + 1n, epochOf(after)),
+    // The lowest and the highest possible epoch stand in for those of the first and the last record.
+    ...(start.after === 'earliest' && { firstPosition: async () => positionAt(0, await log.startOffset()) }),
+    async lastPosition() {
+      const { epoch, offset } = await log.end();
+      return positionAt(epoch, offset - 1n);
+    },
+  };
+}

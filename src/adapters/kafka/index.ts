@@ -1,0 +1,18 @@
+/**
+ * A Kafka topic as the source of `forwardTopic`. Needs the package `@platformatic/kafka`, Node 22.22 or 24.6, and Kafka 3.1.
+ *
+ * @packageDocumentation
+ */
+export { openKafkaTopic } from './topic.js';
+export type {
+  KafkaClientOptions,
+  KafkaForwardOptions,
+  KafkaHeader,
+  KafkaPartitionStatus,
+  KafkaRecord,
+  KafkaReport,
+  KafkaSaslOptions,
+  KafkaStart,
+  KafkaTopic,
+  KafkaTopicOptions,
+} from './types.js';

@@ -1,0 +1,95 @@
+/** The partitions of this process, with their shards and their status. */
+import type { ShardStatus, TopicShard } from '../../modules/forwarding/index.js';
+import { orAborted, systemClock, withTimeLimit } from '../../platform/index.js';
+import type { BatchCodecs } from './decide/batches.js';
+import type { Settings } from './decide/options.js';
+import { skippedText, statusOf } from './decide/reports.js';
+import { shardOf } from './decide/shard.js';
+import { startOf } from './decide/start.js';
+import type { Reporter } from './reporter.js';
+import type { KafkaPartitionStatus, KafkaRecord } from './types.js';
+import type { Leaders } from './wire/leaders.js';
+import { RemoteLog } from './wire/remote-log.js';
+
+/** A list waits so long for the starts of new partitions. A partition whose leader hangs is in a later list. */
+const START_WAIT_MS = 1_000;
+
+interface Partition {
+  readonly log: RemoteLog;
+  /** It is `wanted` before the search for its start, and after a failed search. */
+  shard: TopicShard<KafkaRecord> | 'wanted' | 'searching';
+}
+
+export class Partitions {
+  readonly #firstTopicId: string;
+  #topicId: string;
+  #own = new Map<number, Partition>();
+
+  constructor(
+    private readonly settings: Settings,
+    private readonly leaders: Leaders,
+    private readonly codecs: BatchCodecs,
+    private readonly reporter: Reporter,
+    private readonly closed: AbortSignal,
+  ) {
+    this.#firstTopicId = leaders.layout.topicId;
+    this.#topicId = leaders.layout.topicId;
+  }
+
+  /** Keeps these partitions, and returns the shards of those whose start is known. */
+  async list(assigned: readonly number[] | 'all'): Promise<TopicShard<KafkaRecord>[]> {
+    const { topicId, leaders } = this.leaders.layout;
+    if (topicId !== this.#topicId) this.#followRecreated(topicId);
+    const numbers =
+      assigned === 'all' ? [...leaders.keys()] : assigned.filter((partition) => partition < leaders.length);
+    const create = (partition: number): Partition => ({
+      log: new RemoteLog({ topicId, partition }, this.leaders, this.closed),
+      shard: 'wanted',
+    });
+    this.#own = new Map(numbers.map((partition) => [partition, this.#own.get(partition) ?? create(partition)]));
+
+    const own = [...this.#own.values()];
+    const searches = own.filter(({ shard }) => shard === 'wanted').map((partition) => this.#start(partition));
+    if (searches.length > 0)
+      await withTimeLimit(systemClock, START_WAIT_MS, (signal) => orAborted(Promise.all(searches), signal)).catch(
+        () => undefined,
+      );
+    return own.map(({ shard }) => shard).filter((shard) => typeof shard !== 'string');
+  }
+
+  statusOf(shards: readonly ShardStatus[]): KafkaPartitionStatus[] {
+    const bySource = new Map(shards.map((status) => [status.source, status]));
+    return Array.from(this.#own.values(), ({ log, shard }) => {
+      const status = typeof shard === 'string' ? undefined : bySource.get(shard.source);
+      return statusOf(this.settings.topic, log.id.partition, status, log.isReadable);
+    });
+  }
+
+  async #start(own: Partition): Promise<void> {
+    const { settings, codecs, reporter } = this;
+    const { topicId, partition } = own.log.id;
+    const onSkipped = (firstOffset: bigint, lastOffset: bigint): void => {
+      const facts = { code: 'skipped', partition, firstOffset, lastOffset } as const;
+      reporter.report(skippedText(facts), facts);
+    };
+    own.shard = 'searching';
+    try {
+      // The offsets of a deleted topic mean nothing in its successor.
+      const start = await startOf(
+        own.log,
+        topicId === this.#firstTopicId ? settings : { ...settings, fromOffsets: new Map() },
+      );
+      own.shard = shardOf(own.log, start, { codecs, acceptLoss: settings.acceptLoss, onSkipped });
+    } catch (error) {
+      own.shard = 'wanted';
+      reporter.failure(error, partition);
+    }
+  }
+
+  #followRecreated(topicId: string): void {
+    const problem = `it was recreated with the id ${topicId}. Unread records of ${this.#topicId} are lost`;
+    this.reporter.report(problem, { code: 'recreated' });
+    this.#topicId = topicId;
+    this.#own.clear();
+  }
+}

@@ -1,0 +1,39 @@
+/** Gives reports to the user's `onError`. */
+import { messageOf } from '../../modules/errors.js';
+import { type Facts, Repetitions, reportOf } from './decide/reports.js';
+import type { KafkaReport } from './types.js';
+
+export class Reporter {
+  readonly #repetitions = new Repetitions();
+  #thrown: { readonly error: unknown } | undefined;
+
+  /** If `onError` throws, the reporter closes the topic, because a background task has no caller that could get the error. */
+  constructor(
+    private readonly topic: string,
+    private readonly onError: (report: KafkaReport) => void,
+    private readonly closing: AbortController,
+  ) {}
+
+  pass(report: KafkaReport | undefined): void {
+    if (report === undefined || this.closing.signal.aborted) return;
+    try {
+      if (this.#repetitions.admit(report, performance.now())) this.onError(report);
+    } catch (error) {
+      this.#thrown = { error };
+      this.closing.abort();
+    }
+  }
+
+  report(problem: string, facts: Facts): void {
+    this.pass(reportOf(this.topic, problem, facts));
+  }
+
+  failure(cause: unknown, partition?: number): void {
+    this.report(`retrying after a failure: ${messageOf(cause)}`, { code: 'callFailed', partition, cause });
+  }
+
+  /** Throws the error of `onError`, if it has thrown. */
+  rethrow(): void {
+    if (this.#thrown !== undefined) throw this.#thrown.error;
+  }
+}

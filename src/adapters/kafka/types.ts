@@ -1,0 +1,131 @@
+/** The published types. They name no type of the Kafka client, so they compile without that package. */
+import type { ConnectionOptions } from 'node:tls';
+import type { ForwardingReport, ShardStatus, TopicDestination, TopicShard } from '../../modules/forwarding/index.js';
+
+/** A committed record. Its buffers share their memory with other records, so copy the bytes that you keep or change. */
+export interface KafkaRecord {
+  readonly key: Buffer | null;
+  /** Null for a tombstone. */
+  readonly value: Buffer | null;
+  readonly headers: readonly KafkaHeader[];
+  /** The time of the producer, or of the broker if the topic has `LogAppendTime`. */
+  readonly timestampMs: number;
+  /** A UUID. A recreated topic has a new id. */
+  readonly topicId: string;
+  readonly partition: number;
+  readonly offset: bigint;
+  /** The leader epoch times 2^64, plus the offset. Unlike an offset, it is not reused after an unclean election. */
+  readonly position: bigint;
+}
+
+/** A header of a record. Several headers can have the same key. */
+export interface KafkaHeader {
+  readonly key: string;
+  readonly value: Buffer | null;
+}
+
+/** The connection options of `@platformatic/kafka`. Those that are not listed here are passed on too. */
+export interface KafkaClientOptions {
+  /** Such as `['kafka-1:9092']`. */
+  readonly bootstrapBrokers: readonly (string | { readonly host: string; readonly port: number })[];
+  /** Default `isthmus`. */
+  readonly clientId?: string | undefined;
+  /** `{}` turns TLS on, with Node's certificate authorities. */
+  readonly tls?: ConnectionOptions | undefined;
+  readonly tlsServerName?: string | boolean | undefined;
+  readonly sasl?: KafkaSaslOptions | undefined;
+  /** In milliseconds. Default 5,000. */
+  readonly connectTimeout?: number | undefined;
+  /** In milliseconds. Default 30,000. */
+  readonly requestTimeout?: number | undefined;
+}
+
+/** The SASL options of `@platformatic/kafka`. A function is called for each authentication. */
+export interface KafkaSaslOptions {
+  readonly mechanism: 'PLAIN' | 'SCRAM-SHA-256' | 'SCRAM-SHA-512' | 'OAUTHBEARER' | 'GSSAPI';
+  readonly username?: string | (() => string | Promise<string>) | undefined;
+  readonly password?: string | (() => string | Promise<string>) | undefined;
+  readonly token?: string | (() => string | Promise<string>) | undefined;
+}
+
+/**
+ * The earliest record, the first record at or after a past time, or the first offset to copy by the number of the partition. A
+ * partition without an offset begins at its earliest record.
+ */
+export type KafkaStart = 'earliest' | Date | { readonly [partition: number]: number | bigint };
+
+/** The options of `openKafkaTopic`. */
+export interface KafkaTopicOptions {
+  readonly topic: string;
+  readonly client: KafkaClientOptions;
+  /** Gets failures that are retried, losses, and the reason why a partition stops. A failure is reported at most once a minute. */
+  readonly onError: (report: KafkaReport) => void;
+  /**
+   * Processes with this name divide the partitions, so they must have the same destination. Kafka knows them as the consumer group
+   * `GROUP.TOPIC`. Without it, this process reads all partitions.
+   */
+  readonly group?: string | undefined;
+  /** Where a partition begins if the destination does not know it yet. Keep it the same in each process and run. Default `earliest`. */
+  readonly from?: KafkaStart | undefined;
+  /** If true, a partition reports `skipped` and goes on where it would stop as `trimmed`. */
+  readonly acceptLoss?: boolean | undefined;
+  /**
+   * Copies partitions from these offsets, as if the destination did not know them. A key is `TOPIC_ID/PARTITION`, as in the report of
+   * the stop. Never remove or change an entry, except after another stop: the offset becomes part of the name of the source.
+   */
+  readonly restartAt?: Readonly<Record<string, number | bigint>> | undefined;
+}
+
+/** An `Error` that says in partitions and offsets what has happened. */
+export interface KafkaReport extends Error {
+  /** `recreated` means that the topic has a new id. Unread records of the old topic are lost. */
+  readonly code: ForwardingReport['code'] | 'skipped' | 'recreated';
+  /** It is undefined for a report about the whole topic. */
+  readonly partition?: number | undefined;
+  /** The first and the last offset that the report is about, if they are known. */
+  readonly firstOffset?: bigint | undefined;
+  readonly lastOffset?: bigint | undefined;
+}
+
+/** How far one partition of this process is. A number that is not known is undefined. */
+export interface KafkaPartitionStatus {
+  readonly partition: number;
+  readonly state: ShardStatus['state'];
+  /** The destination has all records before this offset. */
+  readonly nextOffset: bigint | undefined;
+  /** The number of offsets from `nextOffset` to the end of the committed records. */
+  readonly lag: number | undefined;
+  /** Why the partition is stopped. */
+  readonly stop: KafkaReport | undefined;
+}
+
+/** The options of `KafkaTopic.forwardTo`. The three numbers are those of `forwardTopic`. */
+export interface KafkaForwardOptions {
+  readonly signal?: AbortSignal | undefined;
+  /** Gets the status of each partition of this process, once a second. */
+  readonly onStatus?: ((partitions: readonly KafkaPartitionStatus[]) => void) | undefined;
+  /** Default 8 MiB. */
+  readonly maxBytesInFlight?: number | undefined;
+  readonly maxJoinedBytes?: number | undefined;
+  readonly checkEveryMs?: number | undefined;
+}
+
+/** An open topic, for one destination. It is also the `source` of `openPostgresDestination`. */
+export interface KafkaTopic {
+  /**
+   * Runs `forwardTopic` on `shards` until the signal aborts or `close` is called, and closes the topic. It turns reports and status
+   * into offsets, and commits the confirmed offsets of a group. It rejects if `onError` or `onStatus` throws.
+   */
+  forwardTo(destination: TopicDestination<KafkaRecord>, options?: KafkaForwardOptions): Promise<void>;
+  /** The partitions of this process, if you call `forwardTopic` yourself. The first call joins the group. */
+  readonly shards: () => Promise<readonly TopicShard<KafkaRecord>[]>;
+  readonly positionOf: (record: KafkaRecord) => bigint;
+  /** A hash of the key, from 0 to 65535. Records without a key get a hash of their partition, so they keep their order. */
+  readonly hashOf: (record: KafkaRecord) => number;
+  /** Such as `partition 3, offset 4999`. */
+  readonly describe: (record: KafkaRecord) => string;
+  /** Takes all sources that the destination knows at the start. It reports a topic that was recreated while no process ran. */
+  readonly onStored: (stored: readonly { readonly source: string; readonly position: bigint }[]) => Promise<void>;
+  /** Ends the reads, leaves the group, and closes the connections. It waits for brokers for at most a second. */
+  close(): Promise<void>;
+}

@@ -1,0 +1,46 @@
+/**
+ * Loads `@platformatic/kafka`. The adapter uses its connections, authentication, requests and codecs, but not its `Consumer`: that
+ * class gets no metadata while one partition has no leader, and waits for a hung bootstrap broker.
+ */
+import { IsthmusError, isError, messageOf } from '../../../modules/errors.js';
+import { nativeCrc32c } from '../../../platform/index.js';
+import type { BatchCodecs } from '../decide/batches.js';
+
+export type Client = typeof import('@platformatic/kafka');
+
+export function supportsClient(nodeVersion: string): boolean {
+  const [major = 0, minor = 0] = nodeVersion.split('.').map(Number);
+  return major > 24 || (major === 24 && minor >= 6) || (major === 22 && minor >= 22);
+}
+
+export async function loadClient(nodeVersion: string): Promise<Client> {
+  if (!supportsClient(nodeVersion))
+    throw new IsthmusError(
+      'invalidOperation',
+      `Node is ${nodeVersion}: the Kafka client needs Node 22.22, or 24.6 or later`,
+    );
+  try {
+    return await import('@platformatic/kafka');
+  } catch (cause) {
+    const message = 'the package @platformatic/kafka cannot be loaded: run `npm install @platformatic/kafka`';
+    throw new IsthmusError('invalidOperation', message, { cause });
+  }
+}
+
+export function codecsOf(client: Client): BatchCodecs {
+  return {
+    crc32c: (bytes) => nativeCrc32c(bytes, 0),
+    decompress(codec, bytes) {
+      const algorithm = client.compressionsAlgorithmsByBitmask[codec];
+      if (algorithm === undefined) throw new Error(`a batch has the unknown codec ${codec}`);
+      return algorithm.decompressSync(bytes);
+    },
+  };
+}
+
+/** The client wraps its errors, and the innermost says what has happened. */
+export function reasonOf(error: unknown): string {
+  if (!isError(error)) return messageOf(error);
+  const inner: unknown = 'errors' in error && Array.isArray(error.errors) ? error.errors[0] : error.cause;
+  return isError(inner) ? reasonOf(inner) : error.message;
+}

@@ -1,0 +1,35 @@
+/** The error codes of Kafka's protocol on which the adapter acts. */
+import type { Client } from './client.js';
+
+export const CODES = {
+  none: 0,
+  offsetOutOfRange: 1,
+  unknownTopic: 3,
+  coordinatorLoading: 14,
+  coordinatorNotAvailable: 15,
+  notCoordinator: 16,
+  illegalGeneration: 22,
+  unknownMember: 25,
+  rebalanceInProgress: 27,
+  topicNotAuthorized: 29,
+  groupNotAuthorized: 30,
+  memberIdRequired: 79,
+  unknownTopicId: 100,
+} as const;
+
+const MEANINGS: Readonly<Record<number, string>> = {
+  [CODES.unknownTopic]: 'the topic does not exist',
+  [CODES.unknownTopicId]: 'the topic does not exist',
+  [CODES.topicNotAuthorized]: 'the user needs the privilege READ on the topic',
+  [CODES.groupNotAuthorized]: 'the user needs the privilege READ on the group',
+};
+
+/** A broker has responded with an error code. */
+export class Refusal extends Error {
+  constructor(
+    client: Client,
+    readonly errorCode: number,
+  ) {
+    super(MEANINGS[errorCode] ?? `Kafka has responded with ${client.protocolErrorsCodesById[errorCode] ?? errorCode}`);
+  }
+}

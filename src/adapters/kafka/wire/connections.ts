@@ -1,0 +1,38 @@
+/** One connection to each broker. A broker serves the requests of a connection in order, so long requests need their own set. */
+import type { Connection, ConnectionOptions, ConnectionPool } from '@platformatic/kafka';
+import { type Address, nameOf } from '../decide/layout.js';
+import type { KafkaClientOptions } from '../types.js';
+import { type Client, reasonOf } from './client.js';
+
+export type Request<Response> = (connection: Connection) => Promise<Response>;
+
+export class Connections {
+  readonly #pool: ConnectionPool;
+
+  constructor(
+    readonly client: Client,
+    options: KafkaClientOptions,
+  ) {
+    this.#pool = new client.ConnectionPool(options.clientId ?? 'isthmus', options as ConnectionOptions);
+  }
+
+  /** Returns the response, also if it has error codes, because an error of one partition says nothing about the others. */
+  async send<Response>(address: Address, request: Request<Response>): Promise<Response> {
+    try {
+      return await request(await this.#pool.get(address));
+    } catch (error) {
+      if (error instanceof this.client.ResponseError) return error.response as Response;
+      // The client's error is no `cause`, because it can hold the bytes of an authentication.
+      throw new Error(`broker ${nameOf(address)}: ${reasonOf(error)}`);
+    }
+  }
+
+  /** Fails the requests under way, and all later requests. */
+  async close(): Promise<void> {
+    const sockets = Array.from(this.#pool, ([, connection]) => connection.socket);
+    const closing = this.#pool.close();
+    // The pool would wait until each socket has connected and sent its bytes.
+    for (const socket of sockets) socket?.destroy();
+    await closing;
+  }
+}

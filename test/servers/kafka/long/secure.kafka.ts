@@ -1,0 +1,102 @@
+/** The Kafka adapter on a listener with TLS, SASL and access control. The Java client uses the plain listener, as a superuser. */
+import { execFileSync } from 'node:child_process';
+import { randomUUID } from 'node:crypto';
+import { once } from 'node:events';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { dirname, join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { KafkaClientOptions } from 'isthmus/adapters/kafka';
+import { afterAll, beforeAll, expect, it } from 'vitest';
+import { type Servers, startServers } from '../../../../scripts/kafka/servers.js';
+import { EXACT } from '../../../../scripts/kafka/stage.js';
+import { kafkaTools } from '../../../../scripts/kafka/tools.js';
+import { freePorts } from '../../../../scripts/real-brokers/ports.js';
+import { CopyStage, reportsOf, statusOf } from '../copy-stage.js';
+
+const folder = mkdtempSync(join(tmpdir(), 'isthmus-keys-'));
+const user = 'copier';
+const password = randomUUID();
+const sasl = { mechanism: 'SCRAM-SHA-512', username: user, password } as const;
+let servers: Servers;
+let client: KafkaClientOptions;
+
+beforeAll(async () => {
+  const { java } = await kafkaTools();
+  const store = join(folder, 'broker.p12');
+  const keytool = (words: string) =>
+    execFileSync(join(dirname(java), 'keytool'), [...words.split(' '), '-keystore', store, '-storepass', 'broker'], {
+      encoding: 'utf8',
+      stdio: 'pipe',
+    });
+  keytool('-genkeypair -keyalg EC -dname CN=broker -ext san=ip:127.0.0.1');
+  const address = `127.0.0.1:${(await freePorts('port')).port}`;
+  client = { bootstrapBrokers: [address], tls: { ca: keytool('-exportcert -rfc') }, sasl };
+  const settings = [
+    `ssl.keystore.location=${store}`,
+    'ssl.keystore.password=broker',
+    'sasl.enabled.mechanisms=SCRAM-SHA-512',
+    'listener.name.sasl_ssl.scram-sha-512.sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required;',
+    'connections.max.reauth.ms=8000',
+    'authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer',
+    'super.users=User:ANONYMOUS',
+    'auto.create.topics.enable=true',
+  ];
+  servers = await startServers({}, { listeners: [`SASL_SSL://${address}`], settings });
+  await servers.kafka.call('user', 'none', { user, password });
+  await servers.kafka.call('allow', 'missing', { user, to: 'ALL' });
+  await servers.kafka.call('create', 'hidden', { partitions: 1 });
+});
+afterAll(async () => {
+  await servers?.stop();
+  rmSync(folder, { recursive: true });
+});
+
+it('a user with READ on the topic and the group copies it over TLS, and authenticates again when the broker demands it', async () => {
+  const stage = await CopyStage.open(servers, 'secure', { partitions: 4 });
+  await stage.call('allow', { user, to: 'READ' });
+  await stage.call('allow', { user, to: 'READ', group: 'shop.secure' });
+  const copier = stage.copy({ client, group: 'shop' });
+  await stage.copies(4, copier);
+  await stage.send(2_000, { rate: 100 });
+  expect(await stage.verdict()).toEqual(EXACT);
+  expect(reportsOf(copier)).toEqual([]);
+});
+
+it.each([
+  [
+    'a wrong password',
+    'hidden',
+    { sasl: { ...sasl, password: `${password}!` } },
+    /broker [\d.:]+: SASL Authentication failed/,
+  ],
+  ['no credentials', 'hidden', { sasl: undefined }, /client.sasl/],
+  ['an unknown certificate', 'hidden', { tls: {} }, /self-signed certificate/],
+  ['no TLS', 'hidden', { tls: undefined, sasl: undefined }, /requires TLS/],
+  ['a missing topic', 'missing', {}, /the topic does not exist/],
+  ['no privilege', 'hidden', {}, /the user needs the privilege READ on the topic/],
+])('with %s, the opening fails with one error that has no secret', async (name, topic, changes, reason) => {
+  const stage = await CopyStage.open(servers, name.replace(/ /g, '_').toLowerCase());
+  const { child, lines } = stage.copy({ topic, client: { ...client, ...changes } });
+  expect(await once(child, 'close')).toEqual([1, null]);
+  expect(lines.filter((line) => line.startsWith(`Error: topic ${topic} cannot be opened`))).toEqual([
+    expect.stringMatching(reason),
+  ]);
+  expect(lines.join()).not.toContain(password);
+});
+
+it('a missing READ on the group and on the topic is reported once each, and the copy begins when both are granted', async () => {
+  const stage = await CopyStage.open(servers, 'described', { partitions: 20 });
+  await stage.call('allow', { user, to: 'DESCRIBE' });
+  await stage.send(1_000);
+  const copier = stage.copy({ client, group: 'shop' });
+  const afterRetries = (pattern: RegExp) => stage.prints(copier, pattern).then(() => sleep(4_000));
+  await afterRetries(/group shop.described: the user needs the privilege READ on the group$/);
+  await stage.call('allow', { user, to: 'READ', group: 'shop.described' });
+  await afterRetries(/the user needs the privilege READ on the topic$/);
+  expect(statusOf(copier).match(/lag undefined/g)).toHaveLength(20);
+  await stage.call('allow', { user, to: 'READ' });
+  expect(await stage.verdict()).toEqual(EXACT);
+  expect(reportsOf(copier)).toHaveLength(2);
+  expect(copier.lines.join()).not.toContain(password);
+});

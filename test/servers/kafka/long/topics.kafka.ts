@@ -1,0 +1,211 @@
+/** The Kafka adapter on one broker: the forms of records, groups, stops, and logs that lose their end. */
+import { cpSync, mkdirSync, readdirSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { testSourceLog } from 'isthmus/testing';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { end } from '../../../../scripts/kafka/cluster.js';
+import { type Servers, startServers } from '../../../../scripts/kafka/servers.js';
+import { EXACT } from '../../../../scripts/kafka/stage.js';
+import { bundle, pathOf } from '../../../../scripts/kafka/tools.js';
+import { checkOut } from '../../../../scripts/releases.js';
+import { CopyStage, reportsOf } from '../copy-stage.js';
+import { logSetup } from '../log-setup.js';
+
+let servers: Servers;
+beforeAll(async () => {
+  servers = await startServers({}, { listeners: [], settings: ['log.cleaner.backoff.ms=500'] });
+});
+afterAll(() => servers?.stop());
+
+/** The form in which the command `consume` prints records. */
+const AS_CONSUMED = `select concat_ws(',', kafka_offset, time_ms, coalesce(encode(key, 'hex'), 'null'),
+  coalesce(encode(value, 'hex'), 'null')) || headers as line from records order by id`;
+
+async function compareWithJava(stage: CopyStage): Promise<number> {
+  const consumed = (await stage.call('consume')).split(' ');
+  await stage.prints(stage.copy(), /copying at \d+ lag 0/);
+  expect((await stage.query(AS_CONSUMED)).map(({ line }) => line)).toEqual(consumed);
+  return consumed.length;
+}
+
+describe('records', () => {
+  it.each(['CreateTime', 'LogAppendTime'])(
+    "equal those of Kafka's consumer, in each codec and with %s",
+    async (type) => {
+      const settings = { 'message.timestamp.type': type, 'max.message.bytes': 16_000_000, 'retention.ms': -1 };
+      const stage = await CopyStage.open(servers, type.toLowerCase(), { partitions: 1, ...settings });
+      for (const codec of ['none', 'gzip', 'snappy', 'lz4', 'zstd'] as const) {
+        await stage.send(500, { format: 'varied', codec });
+        await stage.send(1, { codec, keys: 0, bytes: codec === 'none' ? 9_000_000 : 2_000_000 });
+        for (const transaction of ['abort', 'commit'] as const) await stage.send(100, { codec, transaction });
+      }
+      expect(await compareWithJava(stage)).toBe(3_005);
+    },
+  );
+
+  it("equal those of Kafka's consumer after compaction", async () => {
+    const settings = { 'cleanup.policy': 'compact', 'segment.ms': 1, 'min.cleanable.dirty.ratio': 0 };
+    const stage = await CopyStage.open(servers, 'compacted', { partitions: 1, ...settings });
+    for (const transaction of ['commit', 'abort', 'commit'] as const)
+      await stage.send(300, { transaction, codec: 'lz4' });
+    await stage.send(500, { keys: 40 });
+    await stage.call('consume');
+    await stage.send(1);
+    await stage.until('the compaction', async () => (await stage.call('consume')).split(' ').length === 98);
+    expect(await compareWithJava(stage)).toBe(98);
+  });
+});
+
+it('a group divides the partitions, then added ones, and takes over those of a hung and of a killed member', async () => {
+  const stage = await CopyStage.open(servers, 'members', { partitions: 6 });
+  const [first, second] = [stage.copy({ group: 'shop' }), stage.copy({ group: 'shop' })];
+  await stage.copies(3, first, second);
+  await stage.call('grow', { partitions: 8 });
+  await stage.send(2_000);
+  await stage.copies(4, first, second);
+  expect(await stage.call('members', { group: 'shop.members' })).toBe('[4, 4]');
+
+  first.child.kill('SIGSTOP');
+  await stage.send(2_000);
+  await stage.copies(8, second);
+  first.child.kill('SIGCONT');
+  await stage.copies(4, first, second);
+  await Promise.all([stage.send(2_000, { rate: 1_000 }), end(second.child)]);
+  expect(await stage.verdict()).toEqual(EXACT);
+  await stage.until('the commits', async () => (await stage.call('committed', { group: 'shop.members' })) === '6000');
+});
+
+it('a recreated topic is reported once and copied whole, under a running process and during an outage', async () => {
+  const stage = await CopyStage.open(servers, 'recreated', { partitions: 2 });
+  const recreate = async (partitions: number) => {
+    await stage.call('delete');
+    await stage.call('create', { partitions });
+    await stage.send(300);
+  };
+  await stage.send(500, { partition: 0 });
+  stage.forgo(0, 50);
+  const running = stage.copy({ group: 'shop', from: { 0: 50 } });
+  expect(await stage.verdict()).toEqual(EXACT);
+  await recreate(1);
+  expect(await stage.verdict()).toEqual(EXACT);
+  await end(running.child);
+  expect(reportsOf(running).filter((line) => !line.startsWith('callFailed'))).toEqual([
+    expect.stringMatching(/^recreated: /),
+  ]);
+
+  await stage.send(500);
+  stage.forgo(800, 1_300);
+  await recreate(3);
+  await stage.prints(stage.copy(), /^recreated: .* are lost, from offset 300 of partition 0$/);
+  expect(await stage.verdict()).toEqual(EXACT);
+  await stage.query('create unique index on records (topic_id, kafka_partition, kafka_offset)');
+
+  // Neither a later start nor another topic with this destination is a recreation.
+  await servers.kafka.call('create', 'neighbour', { partitions: 3 });
+  const later = stage.copy();
+  const neighbour = stage.copy({ topic: 'neighbour' });
+  await stage.copies(3, later, neighbour);
+  expect(reportsOf(later)).toEqual([]);
+  const [present] = await stage.query('select topic_id from records order by id desc limit 1');
+  expect(reportsOf(neighbour).filter((line) => line.includes(present?.topic_id))).toEqual([]);
+});
+
+it('the lag of a partition that has stopped as trimmed keeps growing', async () => {
+  const stage = await CopyStage.open(servers, 'trimmed', { partitions: 1 });
+  await stage.send(1_000);
+  stage.copy();
+  expect(await stage.verdict()).toEqual(EXACT);
+  await stage.kill();
+  await stage.send(2_000);
+  await stage.call('expire', { before: 1_500 });
+  const copier = stage.copy();
+  await stage.prints(copier, /0 stopped at 1000 lag 2000/);
+  await stage.send(1_000);
+  await stage.prints(copier, /0 stopped at 1000 lag 3000/);
+  expect(await stage.count()).toBe(1_000);
+});
+
+it('a start outside the log stores nothing, and can be corrected', async () => {
+  const stage = await CopyStage.open(servers, 'outside', { partitions: 1 });
+  await stage.send(100);
+  await stage.call('expire', { before: 40 });
+  await stage.prints(stage.copy({ from: { 0: 39 } }), /^trimmed: .*needs offset 39,/);
+  await stage.prints(stage.copy({ from: { 0: 101 } }), /^ahead: .*after offset 100,/);
+  await stage.prints(stage.copy({ from: { 1: 0 } }), /a key of from is 1: topic outside has the partitions 0 to 0/);
+  expect(await stage.count()).toBe(0);
+  await stage.prints(stage.copy(), /^skipped: .*offsets 0 to 39 are skipped/);
+  stage.forgo(0, 40);
+  expect(await stage.verdict()).toEqual(EXACT);
+});
+
+it('the adapter continues from the windows of the example of 0.8.0, also while that example runs', async () => {
+  const folder = 'node_modules/.cache/isthmus-kafka/0.8.0';
+  rmSync(pathOf(folder), { recursive: true, force: true });
+  await checkOut('c2004bd6', pathOf(folder), 'examples/kafka', 'src/modules');
+  const example = await bundle(`${folder}/examples/kafka/main.ts`, {
+    'isthmus/forwarding': pathOf(`${folder}/src/modules/forwarding/index.ts`),
+  });
+  const stage = await CopyStage.open(servers, 'released', { partitions: 3 });
+  await stage.shard();
+  const { node, address } = servers.kafka;
+  const old = stage.start(node, [example, '--postgres', stage.url, '--brokers', address, '--topic', stage.topic]);
+  await stage.send(1_000, { transaction: 'commit' });
+  expect(await stage.verdict()).toEqual(EXACT);
+
+  const copier = stage.copy({ isSharded: true });
+  await stage.copies(3, copier);
+  await stage.send(2_000, { rate: 1_000 });
+  await end(old.child);
+  await stage.send(1_000);
+  expect(await stage.verdict()).toEqual(EXACT);
+  expect(reportsOf(copier)).toEqual([]);
+});
+
+async function whileStopped(work: () => void): Promise<void> {
+  await servers.kafka.first.stop('SIGTERM');
+  work();
+  await servers.kafka.first.start();
+}
+
+function replace(folder: string, backup: string): void {
+  rmSync(folder, { recursive: true });
+  cpSync(backup, folder, { recursive: true });
+}
+
+describe('with a partition whose disk is restored', () => {
+  testSourceLog(async () => {
+    const setup = await logSetup(servers.kafka);
+    const folder = join(servers.kafka.dataFolder, `${setup.topic}-0`);
+    const backUp = () => {
+      const backup = `${servers.kafka.dataFolder}-${setup.topic}`;
+      mkdirSync(backup);
+      // The broker rebuilds the indexes.
+      for (const name of readdirSync(folder))
+        if (!name.endsWith('index')) cpSync(join(folder, name), join(backup, name));
+      return () => whileStopped(() => replace(folder, backup));
+    };
+    return { ...setup, backUp };
+  }, it);
+});
+
+it('a restore of the whole cluster stops a partition as ahead, and the option in its report copies the new records once', async () => {
+  const { dataFolder } = servers.kafka;
+  const stage = await CopyStage.open(servers, 'ahead', { partitions: 1 });
+  await stage.send(300);
+  await whileStopped(() => cpSync(dataFolder, `${dataFolder}-backup`, { recursive: true }));
+  await stage.send(700);
+  stage.copy();
+  expect(await stage.verdict()).toEqual(EXACT);
+  await stage.kill();
+  await whileStopped(() => replace(dataFolder, `${dataFolder}-backup`));
+  // With another codec, the Java client takes a new producer, which remembers no lost record.
+  await stage.send(100, { codec: 'gzip' });
+
+  const stopped = stage.copy();
+  await stage.prints(stopped, /^ahead: topic ahead, partition 0: .*after offset 999,/);
+  await stage.prints(stopped, /0 stopped at \w+ lag undefined/);
+  const advice = /restartAt: (.*)/.exec(reportsOf(stopped).join('\n'))?.[1] ?? '';
+  const restartAt = JSON.parse(advice.replace('FIRST_NEW_OFFSET', '300'));
+  for (const _ of [1, 2]) await stage.prints(stage.copy({ restartAt }), /0 copying at 400 lag 0/);
+  expect(await stage.verdict()).toEqual(EXACT);
+});
