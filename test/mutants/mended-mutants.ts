@@ -586,4 +586,12 @@ export const MENDED_MUTANTS: readonly TestedMutant[] = [
     test: 'runtime/step-backs/back-in-time.test.ts',
     title: 'a takeover during the step back',
   },
+  {
+    what: 'mended: each send of a replicator keeps the earlier ones alive, as the offers of forwardTopic did',
+    file: 'runtime/segment/producers.ts',
+    from: 'open.unanswered++;',
+    to: 'open.sends = [send, open.unanswered++ > 0 && open.sends];',
+    test: 'runtime/replicator/collected-entries.slow.test.ts',
+    title: 'no verbatim entry',
+  },
 ];
