@@ -5,7 +5,7 @@
  * @packageDocumentation
  */
 export { BrokenInvariant } from './broken-invariant.js';
-export { type HostSetup, testHost } from './host/index.js';
+export { type HostSetup, type OpenHost, testHost } from './host/index.js';
 export { type SimulateOptions, type SimulationReport, simulate } from './simulate.js';
 export { describeFailure, type SimulationFailure } from './simulation-failure.js';
 export type { SimulatedMove, SimulationHappening, SimulationSchedule, SimulationSettings } from './worlds/schedule.js';

@@ -52,11 +52,14 @@ export function testClock(setup: ClockFactory, test: RegisterTest): void {
 
   it('aborting one sleep does not end another', async ({ clock, pass, eventually }) => {
     const stop = new AbortController();
+    const begunMs = clock.now();
     const ended = rejects(clock.sleep(SHORT_MS, stop.signal));
     const other = watched(clock.sleep(SHORT_MS, new AbortController().signal));
     stop.abort();
     await ended;
-    check(!other.isSettled(), 'a sleep ends with the signal of another sleep');
+    // If the abort takes long, the other sleep may be over first.
+    const isOver = clock.now() - begunMs >= SHORT_MS - 1;
+    check(isOver || !other.isSettled(), 'a sleep ends with the signal of another sleep');
     await pass?.(SHORT_MS);
     await eventually(other.isSettled, 'a sleep never ends after another one was aborted');
     await other.promise;

@@ -4,6 +4,7 @@
  */
 import { type DedupSnapshot, DedupWindow, inheritedWindow } from '../modules/dedup-keys/internal.js';
 import { joinBuffers } from '../modules/entry/index.js';
+import type { Layout } from '../modules/layout/index.js';
 import type { CopyStore } from '../ports/index.js';
 import { bodiesOf, type RemoteTopicSetup, sendOf } from './remote-lane.js';
 import { failEachStep, type Racing, raceEachStep, type StepSetup } from './steps.js';
@@ -33,8 +34,8 @@ export interface CopyStoreSetup
 /** Creates a fresh topic for one test. */
 export type CopyStoreFactory = () => Promise<CopyStoreSetup> | CopyStoreSetup;
 
-const entryOf = (position: string) => joinBuffers(sendOf(position).buffers);
-const windowUpTo = (position: string): DedupSnapshot => ({ producers: { suite: position } });
+export const entryOf = (position: string): Uint8Array => joinBuffers(sendOf(position).buffers);
+export const windowUpTo = (position: string): DedupSnapshot => ({ producers: { suite: position } });
 
 /** Has each member of a snapshot, and a producer that has only floors. */
 const FULL_WINDOW: DedupSnapshot = {
@@ -177,16 +178,7 @@ export function testCopyStore(
     const { copies } = made;
     const [split, merge] = [needed(made.split, 'split'), needed(made.merge, 'merge')];
     const segmentId = await activeSegment(copies);
-    await split(segmentId);
-    const [left, right] = (await layoutOf(copies)).active;
-    check(left !== undefined && right !== undefined, 'the layout does not show a split');
-    // Each parent is ahead for one producer, so the window of either parent alone is wrong.
-    const windows = new Map([
-      [left.segmentId, { producers: { suite: '7:5', other: '7:1' } }],
-      [right.segmentId, { producers: { suite: '7:2', other: '7:6' } }],
-    ]);
-    for (const [parentId, window] of windows) await copies.store(parentId, [entryOf('7:5')], window);
-    await merge(left.segmentId, right.segmentId);
+    const windows = await mergeUnequalParents(copies, segmentId, { split, merge });
     await made.prune?.(segmentId);
     await checkInherited(made, windows, 'a merge');
   });
@@ -216,6 +208,41 @@ export function testCopyStore(
   );
 }
 
+/** Splits the first segment, stores different windows in its halves, and merges them. Returns those windows by segment id. */
+export async function mergeUnequalParents(
+  copies: CopyStore,
+  segmentId: number,
+  { split, merge }: Required<Pick<CopyStoreSetup, 'split' | 'merge'>>,
+): Promise<ReadonlyMap<number, DedupSnapshot>> {
+  await split(segmentId);
+  const [left, right] = (await layoutOf(copies)).active;
+  check(left !== undefined && right !== undefined, 'the layout does not show a split');
+  // Each parent is ahead for one producer, so the window of either parent alone is wrong.
+  const windows = new Map([
+    [left.segmentId, { producers: { suite: '7:5', other: '7:1' } }],
+    [right.segmentId, { producers: { suite: '7:2', other: '7:6' } }],
+  ]);
+  for (const [parentId, window] of windows) await copies.store(parentId, [entryOf('7:5')], window);
+  await merge(left.segmentId, right.segmentId);
+  return windows;
+}
+
+/** Throws unless each segment that has replaced these parents has the window that `inheritedWindow` gives it. */
+export async function checkInheritedWindows(
+  copies: CopyStore,
+  layout: Layout,
+  parents: ReadonlyMap<number, DedupSnapshot>,
+  rule: string,
+): Promise<void> {
+  // A child may be sealed already, because a host that performs operations changes its buckets in a second step.
+  const children = [...layout.segments.values()].filter(({ parentIds }) => parentIds.some((id) => parents.has(id)));
+  check(children.length > 0, `the layout does not show a ${parents.size > 1 ? 'merge' : 'split'}`);
+  for (const { segmentId, parentIds } of children) {
+    const expected = inheritedWindow(parentIds, layout, (id) => DedupWindow.restore(parents.get(id))).snapshot();
+    checkEqual((await copies.segment(segmentId))?.window, expected, rule);
+  }
+}
+
 /** Checks the windows of the segments that have replaced these parents, before and after the parents are pruned. */
 async function checkInherited(
   made: WithOptionalSplit<CopyStoreSetup>,
@@ -223,16 +250,9 @@ async function checkInherited(
   change: string,
 ): Promise<void> {
   const layout = await layoutOf(made.copies);
-  const children = layout.active.filter(({ parentIds }) => parentIds.some((id) => parents.has(id)));
-  check(children.length > 0, `the layout does not show ${change}`);
   const checkChildren = async (when: string) => {
-    for (const store of [made.copies, await made.reopen()]) {
-      for (const { segmentId, parentIds } of children) {
-        const expected = inheritedWindow(parentIds, layout, (id) => DedupWindow.restore(parents.get(id))).snapshot();
-        const rule = `a new segment lacks the dedup state that \`inheritedWindow\` gives it ${when}`;
-        checkEqual((await store.segment(segmentId))?.window, expected, rule);
-      }
-    }
+    const rule = `a new segment lacks the dedup state that \`inheritedWindow\` gives it ${when}`;
+    for (const store of [made.copies, await made.reopen()]) await checkInheritedWindows(store, layout, parents, rule);
   };
   await checkChildren(`after ${change}`);
   for (const parentId of parents.keys()) await needed(made.prune, 'prune')(parentId);

@@ -234,7 +234,7 @@ export function testSegmentHost(setup: LayoutHostFactory, test: RegisterTest): v
 
 type AtomicHost = Extract<LayoutHost, { segments: { supports: { atomicLayoutChange: true } } }>;
 
-function isAtomic(host: LayoutHost): host is AtomicHost {
+export function isAtomic(host: LayoutHost): host is AtomicHost {
   return host.segments.supports.atomicLayoutChange;
 }
 

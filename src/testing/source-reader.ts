@@ -44,6 +44,7 @@ export interface EntrySourceSetup extends SuiteSetup, StepSetup {
 /** Timeout in milliseconds for a read whose entries are already available. */
 export const A_WHILE = 40;
 export const PLENTY: ReadLimits = { maxEntries: 1_000, maxBytes: 1_000_000 };
+export const ENDS_EARLY = 'a read says `ended` before the last entry of a sealed segment';
 
 /** The context of a test: the setup, a reader, and one or two active segments. */
 export interface SourceTest extends WithOptionalSplit<EntrySourceSetup> {

@@ -11,6 +11,7 @@ import {
   checkAcknowledged,
   checkOrder,
   checkSame,
+  ENDS_EARLY,
   type EntrySourceSetup,
   evidenceOf,
   isSame,
@@ -129,6 +130,7 @@ export function testEntrySource(
     check(entries.length === 0 && ended, 'a read that waited until the seal does not report the end of the segment');
     for (const maxEntries of [1, 100]) {
       const again = await reader.toEnd(segmentId, { ...PLENTY, maxEntries });
+      check(again.length >= all.length, ENDS_EARLY);
       checkSame(again, all, 'a sealed segment does not return the same entries as before');
     }
     const emptyId = secondSegment(otherId);

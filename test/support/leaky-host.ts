@@ -34,6 +34,8 @@ export type Omission =
   | 'keeps pruned segments'
   | 'starts new segments with an empty window'
   | 'computes the inherited windows before the seal'
+  | 'inherits only from the first parent'
+  | 'inherits only from the last parent'
   | 'delivers children before parents'
   | 'has no `holds`'
   | 'has no `deletedUpTo`'
@@ -151,7 +153,9 @@ export function leakyHost({ omits, partitions, latencyMs, onCommit }: Options = 
         const windowOf = (id: number) => DedupWindow.restore(early.get(id) ?? segment(id).window);
         for (const { segmentId, parentIds } of layout.segments.values()) {
           if (disk.segments.has(segmentId)) continue;
-          const parents = omits === 'starts new segments with an empty window' ? [] : parentIds;
+          let parents = omits === 'starts new segments with an empty window' ? [] : parentIds;
+          if (omits === 'inherits only from the first parent') parents = parentIds.slice(0, 1);
+          if (omits === 'inherits only from the last parent') parents = parentIds.slice(-1);
           disk.segments.set(segmentId, fresh(inheritedWindow(parents, layout, windowOf).snapshot()));
         }
         for (const id of disk.segments.keys())

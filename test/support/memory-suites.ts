@@ -1,8 +1,9 @@
 /** Creates topics in memory for the acceptance suites of replication. */
 import { createLayout } from 'isthmus';
 import { type MemoryRemoteOptions, MemoryTopic } from 'isthmus/adapters/memory';
-import { encodeMessage, parseEntry } from 'isthmus/core';
+import { encodeMessage, parseEntry, splitSegment } from 'isthmus/core';
 import {
+  type AuditedTopicSetup,
   type CopyStoreSetup,
   type CursorStoreSetup,
   type EntrySourceSetup,
@@ -62,6 +63,16 @@ export function heldSubscriptionSetup(topic = newTopic()): LockedSubscriptionSet
       topic.append(segmentId, { head: bytes, payload: new Uint8Array() });
     },
     split: layoutChanges(topic.layoutHost()).split,
+  };
+}
+
+export function auditedInMemory(): AuditedTopicSetup {
+  const topic = new MemoryTopic({ cluster: 'a', layout: createLayout({ segments: 2, nowMs: 1 }) });
+  return {
+    topic: topic.audited(),
+    append: ({ segmentId }, entries) => void entries.map((entry) => topic.append(segmentId, entry)),
+    split: (segmentId) => topic.change((layout) => splitSegment(layout, segmentId, { nowMs: 2 })),
+    trim: (segmentId, upTo) => void topic.trim(segmentId, upTo),
   };
 }
 

@@ -27,4 +27,12 @@ export const OMISSIONS: readonly (readonly [duty: number, Omission, seed: number
 
 type Parts = Parameters<typeof testHost>;
 
-export const verdictOn = (setup: Parts[0], options?: Parts[2]) => verdictOf((test) => testHost(setup, test, options));
+const isOfHistories = (title: string): boolean => title.includes('through all faults');
+
+/** The verdict of the random histories alone. */
+export const verdictOn = (setup: Parts[0], options?: Parts[2]): Promise<string> =>
+  verdictOf((test) => testHost(setup, (title, work) => isOfHistories(title) && test(title, work), options));
+
+/** The verdict of the tests that run before the histories. */
+export const verdictOnSeals = (setup: Parts[0]): Promise<string> =>
+  verdictOf((test) => testHost(setup, (title, work) => isOfHistories(title) || test(title, work)));

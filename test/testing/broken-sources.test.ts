@@ -288,7 +288,7 @@ it.each<[string, (source: EntrySource, setup: EntrySourceSetup) => Partial<Entry
         },
       };
     },
-    /a sealed segment does not return the same entries as before/,
+    /^a read says `ended` before the last entry/,
   ],
   [
     'that never reports the end of an empty segment',

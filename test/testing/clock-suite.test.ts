@@ -75,3 +75,13 @@ it.each<[string, () => number, RegExp]>([
 ])('the Random suite rejects a random source %s', async (_, next, rule) => {
   expect(await verdictOf((test) => testRandom(() => ({ next }), test))).toMatch(rule);
 });
+
+it('a clock passes although an abort takes longer than another sleep', async () => {
+  const sleep: typeof systemClock.sleep = (ms, signal) =>
+    systemClock.sleep(ms, signal).catch(async (error: unknown) => {
+      await systemClock.sleep(60, new AbortController().signal);
+      throw error;
+    });
+  const clock = { now: () => systemClock.now(), sleep };
+  expect(await verdictOf((test) => testClock(() => ({ clock }), test))).toBe('accepted');
+});

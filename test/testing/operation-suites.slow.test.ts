@@ -9,23 +9,13 @@ import {
 } from 'isthmus';
 import { MemoryTopic, memoryStorage } from 'isthmus/adapters/memory';
 import type { BrokerTopic } from 'isthmus/adapters/storage';
-import { splitSegment } from 'isthmus/core';
 import { type AuditedTopicSetup, testAuditedTopic, testCutoverPorts, testSupervisedCluster } from 'isthmus/testing';
 import { describe, expect, it } from 'vitest';
 import { type ClusterMistake, furtherMembers, supervisedBroker } from '../support/full-cluster.js';
+import { auditedInMemory } from '../support/memory-suites.js';
 import { type CutoverMistake, moveBetweenBrokers } from '../support/move-between-brokers.js';
 import { brokerOn, drain } from '../support/storage.js';
 import { verdictOf } from '../support/verdict.js';
-
-function auditedInMemory(): AuditedTopicSetup {
-  const topic = new MemoryTopic({ cluster: 'a', layout: createLayout({ segments: 2, nowMs: 1 }) });
-  return {
-    topic: topic.audited(),
-    append: ({ segmentId }, entries) => void entries.map((entry) => topic.append(segmentId, entry)),
-    split: (segmentId) => topic.change((layout) => splitSegment(layout, segmentId, { nowMs: 2 })),
-    trim: (segmentId, upTo) => void topic.trim(segmentId, upTo),
-  };
-}
 
 async function auditedOnStorage(): Promise<AuditedTopicSetup> {
   const topic = await (await brokerOn(memoryStorage())).createTopic('orders', { segments: 2 });

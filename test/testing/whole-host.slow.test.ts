@@ -4,7 +4,7 @@ import { MemoryTopic } from 'isthmus/adapters/memory';
 import { type HostSetup, testHost } from 'isthmus/simulator';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { leakyHost } from '../support/leaky-host.js';
-import { OMISSIONS, verdictOn } from '../support/omissions.js';
+import { OMISSIONS, verdictOn, verdictOnSeals } from '../support/omissions.js';
 import { planningHost } from '../support/planning-host.js';
 
 function warnings() {
@@ -79,6 +79,7 @@ it('a host that performs splits and merges itself passes', async () => {
     return { open };
   };
   expect(await verdictOn(setup, { seeds: 2 })).toBe('accepted');
+  expect(await verdictOnSeals(setup)).toBe('accepted');
 });
 
 it('a port that keeps failing is named in the failure, and each topic is closed and torn down', async () => {

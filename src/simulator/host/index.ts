@@ -1,6 +1,6 @@
 /** One property for a whole host: two of its topics replicate to each other through random histories. */
 import fc from 'fast-check';
-import { IsthmusError, messageOf, show } from '../../modules/errors.js';
+import { IsthmusError, messageOf } from '../../modules/errors.js';
 import { defaultCodecs } from '../../platform/index.js';
 import type { RegisterTest } from '../../testing/index.js';
 import { lackOfHook, printUnchecked } from '../../testing/suite/index.js';
@@ -8,10 +8,11 @@ import { BrokenInvariant } from '../broken-invariant.js';
 import { seedsOf } from '../seeds.js';
 import { leaveOutSteps } from '../shrink.js';
 import { arbHistory, describeHistory, type History, USUAL_MS } from './history.js';
-import type { HostFactory, HostSetup } from './setup.js';
+import { sealTests } from './seal-tests.js';
+import { checkedSetup, type HostFactory, type HostSetup, type OpenHost } from './setup.js';
 import { HostWorld } from './world.js';
 
-export type { HostSetup };
+export type { HostSetup, OpenHost };
 
 const DEFAULT_SEEDS = 30;
 /** Shrinking ends after this time, so that the failure is reported before the runner's time limit. */
@@ -20,7 +21,7 @@ const SHRINK_MS = 45_000;
 const DUTIES: Readonly<Record<string, string>> = {
   layoutHost: 'splits, merges and equal layouts',
   trim: 'retention',
-  intercept: 'crashes within a call',
+  intercept: 'crashes and races within a call',
 };
 
 interface Failure {
@@ -29,12 +30,13 @@ interface Failure {
 }
 
 /**
- * Registers one test of your four ports together. Two topics of your host replicate to each other through random writes, splits,
+ * Registers the tests of your four ports together. Two topics of your host replicate to each other through random writes, splits,
  * merges, crashes and lost answers. Each consumer must get each message once and in the order of its key, and the layouts must
- * become equal. A failure is shrunk to a few steps.
+ * become equal. A failure is shrunk to a few steps. Before those histories, short tests race writes with a seal, restart a sealed
+ * topic, and merge two segments.
  *
  * `setup` creates a topic on the named cluster, with that many segments or partitions. `seeds` is the number of histories, by
- * default 30, or a list of their seeds. Give the test a time limit of two minutes. Throws `invalidArgument` for invalid seeds.
+ * default 30, or a list of their seeds. Give each test a time limit of two minutes. Throws `invalidArgument` for invalid seeds.
  *
  * @example
  * ```ts
@@ -48,6 +50,7 @@ export function testHost(
 ): void {
   const seeds = seedsOf({ seeds: options.seeds ?? DEFAULT_SEEDS });
   if (seeds.length === 0) throw new IsthmusError('invalidArgument', 'seeds is []: must list at least one seed');
+  sealTests(setup, test);
   test('Host: through all faults, each message arrives once and in order, and the layouts become equal', async () => {
     const lacking = new Set<string>();
     for (const seed of seeds) {
@@ -74,9 +77,7 @@ async function failureOf(
 ): Promise<Failure | undefined> {
   const made: HostSetup[] = [];
   const topicOn = async (cluster: keyof History['segments']) => {
-    const one = await setup(cluster, history.segments[cluster]);
-    if (typeof one?.open !== 'function')
-      throw new IsthmusError('invalidArgument', `the setup has returned ${show(one)}: must have a method \`open\``);
+    const one = checkedSetup(await setup(cluster, history.segments[cluster]));
     made.push(one);
     return one;
   };

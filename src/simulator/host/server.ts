@@ -32,6 +32,7 @@ export class HostServer {
   private opened: OpenHost | undefined;
   private life = sharedAbortController();
   private statementsUntilCrash = Number.POSITIVE_INFINITY;
+  private step: (() => Promise<void> | undefined) | undefined;
   /** For each waiting read: lets virtual time wait for it, if it has entries to return. */
   private readonly reads = new Set<() => void>();
 
@@ -42,8 +43,17 @@ export class HostServer {
   ) {
     setup.intercept?.(() => {
       if (this.statementsUntilCrash-- <= 0) throw new Outage(`${name} has crashed`);
-      return undefined;
+      return this.step?.();
     });
+  }
+
+  get callLimitMs(): number {
+    return Math.max(CALL_MS, this.setup.patienceMs ?? 0);
+  }
+
+  /** Lets each statement wait for `step`. The hook of the setup is called only once, before the topic is opened. */
+  intercept(step: () => Promise<void> | undefined): void {
+    this.step = step;
   }
 
   get host(): OpenHost {
@@ -160,7 +170,7 @@ export class HostServer {
   }
 
   private async inTime<T>(name: string, work: () => Promise<T>): Promise<T> {
-    const limitMs = Math.max(CALL_MS, this.setup.patienceMs ?? 0);
+    const limitMs = this.callLimitMs;
     const late = () =>
       new BrokenInvariant(`progress: \`${name}\` on ${this.name} does not return within ${limitMs} ms`);
     let timer: NodeJS.Timeout | undefined;
