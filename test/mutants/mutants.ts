@@ -16,6 +16,7 @@ import { MOVE_MUTANTS, TESTED_MOVE_MUTANTS } from './move-mutants.js';
 import { POSITION_MUTANTS } from './position-mutants.js';
 import { RESTORE_MUTANTS, TESTED_RESTORE_MUTANTS } from './restore-mutants.js';
 import { STANDBY_MUTANTS } from './standby-mutants.js';
+import { SUITE_MUTANTS } from './suite-mutants.js';
 import { SIMULATED_SUPERVISOR_MUTANTS, TESTED_SUPERVISOR_MUTANTS } from './supervisor-mutants.js';
 import { SWEEP_MUTANTS } from './sweep-mutants.js';
 import { SWITCHING_MUTANTS } from './switching-mutants.js';
@@ -874,6 +875,7 @@ export const ALL_MUTANTS = [
   ...MENDED_MUTANTS,
   ...ENDING_MUTANTS,
   ...FORWARDING_MUTANTS,
+  ...SUITE_MUTANTS,
   ...BYSTANDER_MUTANTS,
   ...SWEEP_MUTANTS,
   {
