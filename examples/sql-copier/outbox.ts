@@ -1,0 +1,74 @@
+/** The source: an outbox table whose positions rise in the order of the commits, and its reader. */
+import type { TopicShard } from 'isthmus/forwarding';
+import type { Database, Query } from './database.js';
+
+export interface Item {
+  readonly position: bigint;
+  readonly key: string;
+  readonly value: string;
+}
+
+/** `pg` returns a bigint as text. */
+type OutboxRow = { position: string; key: string; value: string };
+type HeadRow = { id: string; last_position: string; deleted_up_to: string };
+
+export const OUTBOX_SCHEMA = `
+  CREATE TABLE outbox (position bigint PRIMARY KEY, key text NOT NULL, value text NOT NULL);
+  CREATE TABLE outbox_head (id uuid NOT NULL, last_position bigint NOT NULL, deleted_up_to bigint NOT NULL);
+  INSERT INTO outbox_head VALUES (gen_random_uuid(), -1, -1)`;
+
+/** Call this at the end of your application's transaction, because other appends wait until that transaction ends. */
+export async function append(query: Query, key: string, value: string): Promise<void> {
+  // The update locks the counter until the commit, so no later position can become visible before this position.
+  await query(
+    `WITH head AS (UPDATE outbox_head SET last_position = last_position + 1 RETURNING last_position)
+     INSERT INTO outbox SELECT last_position, $1, $2 FROM head`,
+    [key, value],
+  );
+}
+
+/** Deletes old records, and remembers how far, so that the reader can report a loss. */
+export async function trim(query: Query, upTo: bigint): Promise<void> {
+  await query('UPDATE outbox_head SET deleted_up_to = greatest(deleted_up_to, least($1, last_position))', [upTo]);
+  await query('DELETE FROM outbox WHERE position <= $1', [upTo]);
+}
+
+export async function openOutbox(database: Database): Promise<TopicShard<Item>> {
+  const { id } = await database.transaction(readHead);
+  return {
+    // An outbox that is created again reuses its positions. Its new id makes it a new source.
+    source: `outbox/${id}`,
+    cursor: { startAfter: -1 },
+
+    read: (after, maxBytes) =>
+      database.transaction(async (query) => {
+        const sql = 'SELECT * FROM outbox WHERE position > $1 ORDER BY position LIMIT 500';
+        const rows = await query<OutboxRow>(sql, [after]);
+
+        // Check after the read, because records can be deleted at any moment before it.
+        const head = await readHead(query);
+        if (head.id !== id || BigInt(head.deleted_up_to) > after) return 'trimmed';
+
+        // Stop at `maxBytes`, but return at least one record.
+        const records: Item[] = [];
+        let bytes = 0;
+        for (const { position, key, value } of rows) {
+          records.push({ position: BigInt(position), key, value });
+          bytes += Buffer.byteLength(position + key + value);
+          if (bytes >= maxBytes) break;
+        }
+        return { records, bytes };
+      }),
+
+    async lastPosition() {
+      const head = await database.transaction(readHead);
+      return BigInt(head.last_position);
+    },
+  };
+}
+
+async function readHead(query: Query): Promise<HeadRow> {
+  const [head] = await query<HeadRow>('SELECT * FROM outbox_head');
+  if (head === undefined) throw new Error('the table outbox_head must have one row, but is empty');
+  return head;
+}
