@@ -1,5 +1,5 @@
 /** Reads real flight records from a file in the npm package vega-datasets. */
-import { open } from 'node:fs/promises';
+import { type FileHandle, open } from 'node:fs/promises';
 import { fileURLToPath } from 'node:url';
 import { type AsyncBuffer, parquetReadObjects } from 'hyparquet';
 import { compressors } from 'hyparquet-compressors';
@@ -23,7 +23,7 @@ export async function readFlights(count: number): Promise<FlightRecord[]> {
   }
 }
 
-async function asyncBuffer(file: Awaited<ReturnType<typeof open>>): Promise<AsyncBuffer> {
+async function asyncBuffer(file: FileHandle): Promise<AsyncBuffer> {
   const { size } = await file.stat();
   return {
     byteLength: size,

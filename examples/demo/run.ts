@@ -209,17 +209,19 @@ async function write(from: number, to: number): Promise<void> {
 
 /** Waits until the layout controller of a cluster has loaded the layout. */
 async function controllerOf({ name }: Cluster): Promise<LayoutController> {
-  for (; ; await sleep(5)) {
+  while (true) {
     const controller = supervisor.topic(TOPIC)?.controller(name);
     if (controller?.status() !== undefined) return controller;
+    await sleep(5);
   }
 }
 
 /** Waits until these clusters have the same segments and buckets. */
 async function meet(some: readonly Cluster[]): Promise<void> {
-  for (; ; await sleep(5)) {
+  while (true) {
     const [one, ...others] = await Promise.all(some.map(async ({ topic }) => shapeOf(await topic.loadLayout())));
     if (others.every((other) => one && equalShapes(one, other))) return;
+    await sleep(5);
   }
 }
 

@@ -1,63 +1,73 @@
+/** Connects two clusters without a supervisor. Each gets a replicator and a layout controller. */
 import {
   createExchangeHandler,
   createLayout,
   createLayoutController,
   createReplicator,
   defaultCodecs,
-  type PeerChannel,
-  type RemoteTopic,
+  type LayoutController,
+  type Replicator,
   writeEntries,
 } from 'isthmus';
 import { MemoryPeers, MemoryTopic } from 'isthmus/adapters/memory';
 
-/** Connects a topic to a remote. Replace `MemoryTopic` by your own class with the same adapters, such as `layoutHost`. */
-async function connect(topic: MemoryTopic, remote: RemoteTopic, channel: PeerChannel, term: number) {
-  const caps = { maxSegments: 64, maxEntryBucketsPerSegment: 64 };
-  const controller = createLayoutController(
-    { host: topic.layoutHost(), channel },
-    { topic: 'orders', cluster: topic.cluster, members: [remote.cluster], term, caps },
-  );
-  const replicator = createReplicator(
-    { source: topic.source(remote.cluster), remote, cursors: topic.cursors(remote.cluster) },
-    { codecs: await defaultCodecs() },
-  );
-  void (async () => {
-    for await (const event of controller) if (event.type === 'failed') console.error(event.error);
-  })();
-  void (async () => {
-    for await (const event of replicator) if (event.type !== 'drained') console.error(event);
-  })();
-  await controller.start();
-  replicator.start();
-  const stop = () => Promise.all([replicator.stop(), controller.stop()]);
-  return { controller, replicator, stop };
-}
+// 1. Two topics with different layouts. Replace `MemoryTopic` by a class of your own with the same ports.
+const east = new MemoryTopic({ cluster: 'east', layout: createLayout({ segments: 1, nowMs: Date.now() }) });
+const west = new MemoryTopic({ cluster: 'west', layout: createLayout({ segments: 4, nowMs: Date.now() }) });
 
-const topicOn = (cluster: string, segments: number) =>
-  new MemoryTopic({ cluster, layout: createLayout({ segments, nowMs: Date.now() }) });
-const [east, west] = [topicOn('east', 1), topicOn('west', 4)];
+// 2. The controllers exchange their layouts. `MemoryPeers` stands for the network between them.
 const peers = new MemoryPeers();
-const connections: Awaited<ReturnType<typeof connect>>[] = [];
-for (const [topic, other] of [[east, west] as const, [west, east] as const]) {
-  const connection = await connect(topic, other.remote(topic.cluster), peers.channel(topic.cluster), 1);
-  peers.connect(
-    topic.cluster,
-    createExchangeHandler(() => connection.controller),
-  );
-  connections.push(connection);
-}
+const eastController = await startController(east, 'west');
+const westController = await startController(west, 'east');
 
-const message = { partitionKey: 'anna', payload: new TextEncoder().encode('hello') };
+// 3. Each direction has its own replicator.
+const toWest = await startReplicator(east, west);
+const toEast = await startReplicator(west, east);
+
+// 4. Write a message on west, and wait for its copy.
+const message = { partitionKey: 'anna', payload: Buffer.from('hello') };
 const entries = writeEntries(west.layout, [message], { producerName: 'app', publishTimeMs: Date.now() });
 for (const { segmentId, buffers } of entries) west.append(segmentId, buffers);
+await toEast.untilReplicated();
 
-// Split a segment on one cluster. The layout controllers then apply the same split on the other clusters.
-const [, onWest] = connections;
-onWest?.controller.operate({ type: 'split', segmentId: 0 });
-
-await onWest?.replicator.untilReplicated();
-for await (const { active } of east.layoutHost().store.watch(new AbortController().signal)) {
-  if (active.length === 5) break;
+// 5. Wait until the controllers have given east the four segments of west.
+for await (const { active } of east.layoutHost().store.watch(AbortSignal.timeout(120_000))) {
+  if (active.length === 4) break;
 }
 console.log(`east has ${east.layout.active.length} segments, as west`);
-for (const { stop } of connections) await stop();
+
+await Promise.all([toWest.stop(), toEast.stop(), eastController.stop(), westController.stop()]);
+
+async function startController(topic: MemoryTopic, peer: string): Promise<LayoutController> {
+  const controller = createLayoutController(
+    { host: topic.layoutHost(), channel: peers.channel(topic.cluster) },
+    {
+      topic: 'orders',
+      cluster: topic.cluster,
+      members: [peer],
+      term: 1, // a real host stores the term, and raises it for each new controller
+      caps: { maxSegments: 64, maxEntryBucketsPerSegment: 64 },
+    },
+  );
+  printEvents(controller, (event) => event.type === 'failed').catch(console.error);
+  await controller.start();
+
+  const handler = createExchangeHandler(() => controller);
+  peers.connect(topic.cluster, handler);
+  return controller;
+}
+
+async function startReplicator(from: MemoryTopic, to: MemoryTopic): Promise<Replicator> {
+  const ports = { source: from.source(to.cluster), remote: to.remote(from.cluster), cursors: from.cursors(to.cluster) };
+  const replicator = createReplicator(ports, { codecs: await defaultCodecs() });
+  printEvents(replicator, (event) => event.type !== 'drained').catch(console.error);
+  replicator.start();
+  return replicator;
+}
+
+/** The events end when their replicator or controller stops. */
+async function printEvents<Event>(events: AsyncIterable<Event>, isWanted: (event: Event) => boolean): Promise<void> {
+  for await (const event of events) {
+    if (isWanted(event)) console.error(event);
+  }
+}

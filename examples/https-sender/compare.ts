@@ -21,7 +21,8 @@ export function compare(lines: readonly string[], stored: readonly SentMessage[]
     keys.set(line, Buffer.from(key).toString());
   }
   const last = new Map<string, number>();
-  let [lost, overtaken] = [0, 0];
+  let lost = 0;
+  let overtaken = 0;
   for (const line of lines) {
     const at = places.get(line);
     const key = keys.get(line) ?? '';

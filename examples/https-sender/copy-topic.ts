@@ -11,18 +11,20 @@ const { serviceUrl, adminUrl, topic, folder, remote, maxUnsent } = JSON.parse(
   readFileSync(process.argv[2] ?? '', 'utf8'),
 );
 
+// 1. The source is a subscription of the Pulsar topic.
 const client = createPulsarClient({ serviceUrls: [serviceUrl] });
 const layouts = new PulsarLayouts({ client, topic });
 const requests = topicRequests(new PulsarAdmin({ urls: [adminUrl] }), topic);
 const source = pulsarSource({ client, cluster: 'pulsar', topic, subscription: 'isthmus.narad', requests, layouts });
 
+// 2. The destination is the folder of the sender, which delivers from there.
 const sender = createHttpsSender({ folder, remote });
 const ports = sender.replicatorPorts({ source: topic, maxUnsent });
 const replicator = createReplicator({ source, ...ports }, { codecs: await defaultCodecs() });
 for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => replicator.stop());
 replicator.start();
 
-// The events end when the replicator has stopped.
+// 3. Print the events. They end when the replicator has stopped.
 for await (const event of replicator) if (event.type !== 'drained') console.error(event);
 const { failure } = replicator.status();
 if (failure !== undefined) console.error(failure);

@@ -8,7 +8,8 @@ import { MOST_DUPLICATES, runStory } from './story.js';
 const { values } = parseArgs({
   options: { records: { type: 'string', default: '60000' }, kills: { type: 'string', default: '2' } },
 });
-const [records, kills] = [Number(values.records), Number(values.kills)];
+const records = Number(values.records);
+const kills = Number(values.kills);
 const folder = mkdtempSync(join(tmpdir(), 'isthmus-https-sender-'));
 process.on('exit', () => rmSync(folder, { recursive: true, force: true }));
 for (const signal of ['SIGINT', 'SIGTERM'] as const) process.on(signal, () => process.exit(1));

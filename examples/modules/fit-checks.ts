@@ -1,5 +1,6 @@
 import { checkFit, type RemoteSegments } from 'isthmus/fit-checks';
 
+// The destination has two segments. Segment 2 has two buckets, which meet at the bucket hash 0x8000.
 const west: RemoteSegments = {
   cluster: 'west',
   active: [
@@ -7,13 +8,15 @@ const west: RemoteSegments = {
     { segmentId: 2, range: { start: 0x8000, end: 0xffff }, entryBucketSplits: [0x8000] },
   ],
 };
+
+// The lowest and the highest bucket hash in the batch.
 const stamp = { min: 0x7000, max: 0x9000 };
 
-// The same batch, in three different source segments.
-for (const sourceRange of [
-  { start: 0, end: 0x3fff },
-  { start: 0x4000, end: 0xbfff },
-  { start: 0xc000, end: 0xffff },
-]) {
-  console.log(JSON.stringify(checkFit(sourceRange, west, stamp)));
-}
+// This source segment lies within segment 1, which has one bucket.
+console.log(JSON.stringify(checkFit({ start: 0, end: 0x3fff }, west, stamp)));
+
+// This source segment overlaps both segments.
+console.log(JSON.stringify(checkFit({ start: 0x4000, end: 0xbfff }, west, stamp)));
+
+// This source segment lies within segment 2, but the stamp reaches into both buckets.
+console.log(JSON.stringify(checkFit({ start: 0xc000, end: 0xffff }, west, stamp)));

@@ -1,33 +1,41 @@
-import { admitOffer, createForwarder, hashKey, inheritWindows, type SourceWindow } from 'isthmus/forwarding';
+import { admitOffer, createForwarder, hashKey, type SourceWindow } from 'isthmus/forwarding';
 
-const hashOf = (name: string) => hashKey(name) >>> 16;
-const shardOf = (segmentId: number, start: number, end: number, parents: SourceWindow[] = []) => {
-  const windows = new Map(inheritWindows(parents, { start, end }).map((window) => [window.source, window]));
-  return { segmentId, range: { start, end }, windows };
-};
-let shards = [shardOf(0, 0, 0x7fff), shardOf(1, 0x8000, 0xffff)];
+// A record is just a name here, and the name is its key.
+const hashOf = (name: string): number => hashKey(name) >>> 16;
+
+// The destination has two segments. Each keeps one window for each client.
+const segments = [
+  { segmentId: 0, range: { start: 0, end: 0x7fff }, windows: new Map<string, SourceWindow>() },
+  { segmentId: 1, range: { start: 0x8000, end: 0xffff }, windows: new Map<string, SourceWindow>() },
+];
+const unreachable = new Set<number>();
 
 const forward = createForwarder<string>({
   hashOf,
-  layout: async () => shards,
+  layout: async () => segments,
+
+  // In a real store, this function is one transaction.
   async store(offer) {
-    const shard = shards.find(({ segmentId }) => segmentId === offer.segmentId);
-    if (shard === undefined) return 'sealed';
-    if (shard.segmentId === 1) throw new Error('no connection');
-    const { records, window, answer } = admitOffer(offer, shard.windows.get(offer.source), {
-      hashOf,
-      nowMs: Date.now(),
-    });
-    if (records !== undefined) console.log(`shard ${shard.segmentId} stores ${records.join(', ')}`);
-    shard.windows.set(offer.source, window);
+    if (unreachable.has(offer.segmentId)) throw new Error('no connection');
+    const segment = segments[offer.segmentId];
+    if (segment === undefined) return 'sealed';
+
+    // `admitOffer` returns records only if they are new. Store them together with the window.
+    const stored = segment.windows.get(offer.source);
+    const { records, window, answer } = admitOffer(offer, stored, { hashOf, nowMs: Date.now() });
+    if (records !== undefined) console.log(`segment ${offer.segmentId} stores ${records.join(', ')}`);
+    segment.windows.set(offer.source, window);
     return answer;
   },
 });
 
+// 1. The client till-7 sends its batch number 0, while segment 1 is down.
 const batch = { source: 'till-7', position: 0, records: ['anna', 'ben', 'carla', 'dan'] };
-console.log((await forward(batch)).type);
+unreachable.add(1);
+const first = await forward(batch);
+console.log(first.type);
 
-// The two shards are merged and deleted. Then the client repeats its batch.
-const windowsOfParents = shards.flatMap(({ windows }) => [...windows.values()]);
-shards = [shardOf(2, 0, 0xffff, windowsOfParents)];
-console.log((await forward(batch)).type);
+// 2. The client retries the whole batch. Segment 0 recognises it, and stores nothing.
+unreachable.clear();
+const second = await forward(batch);
+console.log(second.type);

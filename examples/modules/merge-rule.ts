@@ -1,15 +1,26 @@
-import { NO_MARKS, nextShape, type Shape } from 'isthmus/merge-rule';
+import { type ColdMarks, NO_MARKS, nextShape, type Shape } from 'isthmus/merge-rule';
 
+// Both clusters have two segments, which meet at 0x8000.
 const shape: Shape = {
   cells: [
     { range: { start: 0, end: 0x7fff }, entryBucketSplits: [] },
     { range: { start: 0x8000, end: 0xffff }, entryBucketSplits: [] },
   ],
 };
-const cold = { segments: [0x8000], buckets: [] };
 
-for (const coldMarks of [NO_MARKS, cold]) {
-  const peers = [{ cluster: 'west', shape, coldMarks }];
-  const { removed } = nextShape({ local: shape, localMarks: cold, peers, unheard: [], foldLimit: 64 });
-  console.log(`${coldMarks === cold ? 'cold on both clusters' : 'cold only here'}: removes [${removed}]`);
+// This cluster has little traffic, and no longer needs the boundary.
+const cold: ColdMarks = { segments: [0x8000], buckets: [] };
+
+function removedBoundaries(marksOfWest: ColdMarks): readonly number[] {
+  const next = nextShape({
+    local: shape,
+    localMarks: cold,
+    peers: [{ cluster: 'west', shape, coldMarks: marksOfWest }],
+    unheard: [], // the clusters that have not reported their shapes yet
+    foldLimit: 64, // the most segments that this cluster accepts
+  });
+  return next.removed;
 }
+
+console.log(`cold only here: removes [${removedBoundaries(NO_MARKS)}]`);
+console.log(`cold on both clusters: removes [${removedBoundaries(cold)}]`);

@@ -1,5 +1,6 @@
-import { planParts, type RemoteSegments } from 'isthmus/re-batcher';
+import { bucketHash, hashKey, planParts, type RemoteSegments, segmentHash } from 'isthmus/re-batcher';
 
+// The destination has two segments. Segment 1 has two buckets, which meet at the bucket hash 0x8000.
 const west: RemoteSegments = {
   cluster: 'west',
   active: [
@@ -7,14 +8,23 @@ const west: RemoteSegments = {
     { segmentId: 2, range: { start: 0x8000, end: 0xffff }, entryBucketSplits: [] },
   ],
 };
-// A message is any object with the two hashes of its key.
+
+// The batch comes from a source segment that has all keys.
+const sourceRange = { start: 0, end: 0xffff };
 const batch = [
-  { segmentHash: 0x1000, bucketHash: 0x2000, text: 'anna-1' },
-  { segmentHash: 0x3000, bucketHash: 0xe000, text: 'emil-1' },
-  { segmentHash: 0x9000, bucketHash: 0x4000, text: 'jan-1' },
-  { segmentHash: 0x1000, bucketHash: 0x2000, text: 'anna-2' },
+  { key: 'anna', text: 'anna-1' },
+  { key: 'emil', text: 'emil-1' },
+  { key: 'jan', text: 'jan-1' },
+  { key: 'anna', text: 'anna-2' },
 ];
 
-for (const { segmentId, part, messages } of planParts(batch, { start: 0, end: 0xffff }, west)) {
-  console.log(`segment ${segmentId} gets part ${part}: ${messages.map(({ text }) => text).join(' ')}`);
+// For the re-batcher, a message is any object with the two hashes of its key.
+const hashed = batch.map(({ key, text }) => {
+  const hash = hashKey(key);
+  return { segmentHash: segmentHash(hash), bucketHash: bucketHash(hash), text };
+});
+
+for (const { segmentId, part, messages } of planParts(hashed, sourceRange, west)) {
+  const texts = messages.map(({ text }) => text);
+  console.log(`segment ${segmentId} gets part ${part}: ${texts.join(' ')}`);
 }

@@ -24,13 +24,20 @@ export function copyStore(stream: Stream): CopyStore {
   const update: CopyStore['update'] = async (segmentId, decide) => {
     if (segmentId !== 0) return 'sealed';
     for (;;) {
+      // 1. Read the window, and let the library decide which entries are new.
       const { value, replace } = await completedRecord(stream);
       const { entries, window } = decide(value.window);
       // An intent cannot be taken back, so an entry that cannot be converted must fail before the commit.
       for (const entry of entries) toMessage(entry);
+
+      // 2. Commit the window with the intent. If another process has come first, decide again.
       const copies = entries.map((entry) => ({ id: randomUUID(), base64: Buffer.from(entry).toString('base64') }));
-      if (await replace({ window, intent: { after: (await stream.bounds()).last, copies } })) break;
+      const { last } = await stream.bounds();
+      const isCommitted = await replace({ window, intent: { after: last, copies } });
+      if (isCommitted) break;
     }
+
+    // 3. Publish the entries of the intent.
     await completedRecord(stream);
     return 'stored';
   };

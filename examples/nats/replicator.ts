@@ -6,8 +6,14 @@ import { superviseStreams } from './supervisor.js';
 const [name, east, west] = process.argv.slice(2);
 if (!name || !east || !west) throw new Error('usage: replicator.ts STREAM EAST_HOST:PORT WEST_HOST:PORT');
 
-const open = async (cluster: string, servers: string) =>
-  openStream(await connect({ servers, maxReconnectAttempts: -1 }), cluster, name);
-const supervisor = superviseStreams(await open('east', east), await open('west', west));
+// The client reconnects for ever, so the program outlasts an outage of either server.
+const toEast = await connect({ servers: east, maxReconnectAttempts: -1 });
+const toWest = await connect({ servers: west, maxReconnectAttempts: -1 });
+const eastStream = await openStream(toEast, 'east', name);
+const westStream = await openStream(toWest, 'west', name);
+
+const supervisor = superviseStreams(eastStream, westStream);
 supervisor.start();
-for await (const event of supervisor) if (event.type === 'problem') console.error(event.change, event.problem);
+for await (const event of supervisor) {
+  if (event.type === 'problem') console.error(event.change, event.problem);
+}

@@ -32,12 +32,12 @@ export function entrySource(stream: Stream, to: string): EntrySource {
       const { deleted, last } = await stream.bounds();
       if (last < Math.max(seq, seqOf(emptyUpTo))) return false;
       // A backup can bring messages back into a range that the replicator has passed as empty.
-      if (
-        emptyUpTo &&
-        !(await stream.pages(Math.max(seq, deleted, await acknowledged()), seqOf(emptyUpTo)).next()).done
-      )
-        return false;
-      const { value: [message] = [] } = await stream.pages(Math.max(deleted, seq - 1), seq).next();
+      if (emptyUpTo !== undefined) {
+        const emptyAfter = Math.max(seq, deleted, await acknowledged());
+        const returned = await firstPage(stream, emptyAfter, seqOf(emptyUpTo));
+        if (returned.length > 0) return false;
+      }
+      const [message] = await firstPage(stream, Math.max(deleted, seq - 1), seq);
       return message === undefined || checksum === undefined || checksum === entryChecksum(toEntry(message).bytes);
     },
     async backlog() {
@@ -47,21 +47,33 @@ export function entrySource(stream: Stream, to: string): EntrySource {
     },
     async read(segmentId, after, { maxEntries, maxBytes, signal, reportsGaps }) {
       if (segmentId !== 0) throw new Error(`there is no segment ${segmentId}: a stream has only segment 0`);
-      for (let seq = seqOf(after); ; ) {
+      let seq = seqOf(after);
+      while (true) {
+        // Read one page of the messages that the stream still has.
         const { deleted, last } = await stream.bounds();
         const start = Math.max(seq, deleted);
         const end = Math.min(last, start + Math.min(PAGE, maxEntries));
-        const { value: page = [] } = await stream.pages(start, end).next();
+        const page = await firstPage(stream, start, end);
+
+        // Sequence numbers that are missing before the page belong to deleted messages.
         const gapEnd = page[0] === undefined ? end : page[0].seq - 1;
         if (reportsGaps && gapEnd > seq) {
           return { entries: [], ended: false, gap: { upTo: positionOf(gapEnd), held: 'entries' } };
         }
         if (page.length > 0) return { entries: firstEntries(page, maxBytes), ended: false };
+
+        // The stream has nothing new, so poll.
         seq = Math.max(seq, end);
         await sleep(POLL_MS, undefined, { signal });
       }
     },
   };
+}
+
+/** The first messages in a range of sequence numbers. The list is empty if the range has none. */
+async function firstPage(stream: Stream, after: number, through: number): Promise<StoredMsg[]> {
+  const first = await stream.pages(after, through).next();
+  return first.value ?? [];
 }
 
 /** Ends at the limit, or before a deleted message, so that the next read reports it. */
@@ -95,8 +107,9 @@ export function cursorStore(stream: Stream, to: string): CursorStore {
           if (cursor === undefined) cursors.delete(id);
           else cursors.set(id, cursor);
         }
-        if (await replace(Array.from(cursors, ([id, cursor]) => [id, formatCursor(cursor)])))
-          return { type: 'written' };
+        // `replace` fails if another process has written since the read. The loop then reads again.
+        const isWritten = await replace(Array.from(cursors, ([id, cursor]) => [id, formatCursor(cursor)]));
+        if (isWritten) return { type: 'written' };
       }
     },
   };

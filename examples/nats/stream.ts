@@ -10,15 +10,28 @@ import {
 } from '@nats-io/jetstream';
 import { Kvm } from '@nats-io/kv';
 import type { NatsConnection } from '@nats-io/transport-node';
-import { createLayout } from 'isthmus';
+import { createLayout, type Layout } from 'isthmus';
 import { toMessage } from './messages.js';
 
 export const PAGE = 100;
 
-export type Stream = Awaited<ReturnType<typeof openStream>>;
+export interface Stream {
+  readonly cluster: string;
+  readonly name: string;
+  readonly layout: Layout;
+  layouts(signal: AbortSignal): AsyncIterable<Layout>;
+  /** The stream has no message up to the sequence number `deleted`, and none after `last`. */
+  bounds(): Promise<{ deleted: number; last: number }>;
+  /** Yields the messages of a range of sequence numbers, without the deleted ones. No page is empty. */
+  pages(after: number, through: number): AsyncGenerator<StoredMsg[], undefined>;
+  /** The server drops the message if it has stored the same id within the stream's `duplicate_window`. */
+  publish(entry: Uint8Array, id: string): Promise<void>;
+  /** Reads a JSON record. `replace` stores nothing, and returns false, if the record has changed since. */
+  record<Value>(key: string, initial: Value): Promise<{ value: Value; replace(value: Value): Promise<boolean> }>;
+}
 
 /** Opens an existing stream with the subjects `NAME.>`. */
-export async function openStream(connection: NatsConnection, cluster: string, name: string) {
+export async function openStream(connection: NatsConnection, cluster: string, name: string): Promise<Stream> {
   const manager = await jetstreamManager(connection);
   // A direct read could come from a replica that lags.
   const bucket = await new Kvm(connection).create('isthmus', { allow_direct: false });
@@ -39,7 +52,6 @@ export async function openStream(connection: NatsConnection, cluster: string, na
       if (!signal.aborted) await once(signal, 'abort');
     },
 
-    /** The stream has no message up to the sequence number `deleted`, and none after `last`. */
     async bounds() {
       const { created, state } = await manager.streams.info(name);
       if (created !== opened.created && (await creationTime(manager, name, created)) !== createdMs) {
@@ -48,7 +60,6 @@ export async function openStream(connection: NatsConnection, cluster: string, na
       return { deleted: Math.max(0, state.first_seq - 1), last: state.last_seq };
     },
 
-    /** Yields the messages of a range of sequence numbers, without the deleted ones. No page is empty. */
     async *pages(after: number, through: number): AsyncGenerator<StoredMsg[], undefined> {
       for (let first = after + 1; first <= through; first += PAGE) {
         const numbers = Array.from({ length: Math.min(PAGE, through - first + 1) }, (_, i) => first + i);
@@ -58,22 +69,23 @@ export async function openStream(connection: NatsConnection, cluster: string, na
       }
     },
 
-    /** The server drops the message if it has stored the same id within the stream's `duplicate_window`. */
     async publish(entry: Uint8Array, id: string) {
       const { key, data, header } = toMessage(entry);
       await manager.jetstream().publish(`${name}.${key}`, data, { headers: header, msgID: id });
     },
 
-    /** Reads a JSON record. `replace` stores nothing, and returns false, if the record has changed since. */
     async record<Value>(key: string, initial: Value) {
       const path = `${name}.${createdMs}.${key}`;
       const found = await bucket.get(path);
-      const replace = (value: Value) =>
-        bucket.put(path, JSON.stringify(value), { previousSeq: found?.revision ?? 0 }).then(
-          () => true,
-          (error: unknown) =>
-            hasCode(error, JetStreamApiCodes.StreamWrongLastSequence) ? false : Promise.reject(error),
-        );
+      async function replace(value: Value): Promise<boolean> {
+        try {
+          await bucket.put(path, JSON.stringify(value), { previousSeq: found?.revision ?? 0 });
+          return true;
+        } catch (error) {
+          if (hasCode(error, JetStreamApiCodes.StreamWrongLastSequence)) return false;
+          throw error;
+        }
+      }
       return { value: found === null ? initial : found.json<Value>(), replace };
     },
   };

@@ -87,7 +87,9 @@ async function sqlite(file: string): Promise<Driver> {
   let last = Promise.resolve();
   return {
     begin: 'BEGIN IMMEDIATE',
-    close: async () => void db.close(),
+    close: async () => {
+      db.close();
+    },
     async connect() {
       let release = () => {};
       const before = last;

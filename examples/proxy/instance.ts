@@ -34,7 +34,7 @@ async function push([source, number]: readonly [string, string], request: Incomi
   const result = await forward({ source, position: Number(number), records });
   if (result.type === 'interrupted') throw result.cause;
   if (result.type === 'stored') return [200, 'stored'];
-  return [409, `${source} has already sent a batch after ${number}; a client that counts anew needs a new name`];
+  return [409, `${source} has already sent a batch after ${number}; a client whose numbers restart needs a new name`];
 }
 
 function recordsOf(body: Buffer): Item[] | undefined {

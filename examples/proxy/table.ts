@@ -1,4 +1,4 @@
-/** A table of records in shards, as the destination of `isthmus/forwarding`. All state of the proxy is here. */
+/** A table of records in shards, which are the segments of a destination of `isthmus/forwarding`. All state of the proxy is here. */
 import {
   admitOffer,
   type BatchOffer,
@@ -48,12 +48,16 @@ export class ShardedTable implements Destination<Item> {
   store(offer: BatchOffer<Item>) {
     return this.database.transaction(async (query) => {
       const { segmentId: id, source } = offer;
-      // This locks the shard against other writers and against a seal.
+      // 1. Lock the shard against other writers and against a seal.
       const lock = 'UPDATE proxy_shards SET length = length WHERE id = $1 AND sealed = 0 RETURNING length';
       const [shard] = await query<{ length: number }>(lock, id);
       if (shard === undefined) return 'sealed';
+
+      // 2. Read the client's window, and let `admitOffer` decide whether the batch is new.
       const [known] = await query<SourceWindow>(`${WINDOWS} WHERE shard = $1 AND source = $2`, id, source);
       const { records = [], window, answer } = admitOffer(offer, known, { hashOf: this.hashOf, nowMs: Date.now() });
+
+      // 3. Store the new records together with the window.
       await insert(
         query,
         'proxy_records',
@@ -143,11 +147,15 @@ export class ShardedTable implements Destination<Item> {
       const shard = active.find((one) => one.segmentId === segmentId);
       if (shard === undefined) throw new Conflict(`there is no active shard ${segmentId}`);
       const { parents, ranges } = plan(shard, active);
+
+      // Seal each parent before reading its windows, because a write could otherwise still change them.
       let windows: SourceWindow[] = [];
       for (const parent of parents) {
         await query('UPDATE proxy_shards SET sealed = 1 WHERE id = $1', parent.segmentId);
         windows = windows.concat(await query<SourceWindow>(`${WINDOWS} WHERE shard = $1`, parent.segmentId));
       }
+
+      // Each child inherits from all parents.
       for (const [i, range] of ranges.entries()) {
         await insert(query, 'proxy_shards', [[firstId + i, range.start, range.end, 0, 0]]);
         await putWindows(query, firstId + i, inheritWindows(windows, range));

@@ -9,7 +9,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { PulsarAdmin } from 'isthmus/adapters/pulsar';
 import { type Cluster, openClusters, openOldCluster } from '../../scripts/real-brokers/brokers.js';
 import { javaTools } from '../../scripts/real-brokers/java.js';
-import { JavaClients } from '../../scripts/real-brokers/java-client.js';
+import { JavaClients, type JavaCluster } from '../../scripts/real-brokers/java-client.js';
 import { installProgram, isCaughtUp, isConverged, ReplicatorProcess } from '../../scripts/real-brokers/replicator.js';
 import { CHECK, expectOk, subscribeCheck } from '../../scripts/real-brokers/rest.js';
 import type { StatusDocument } from '../../src/cli/status/index.js';
@@ -89,7 +89,7 @@ async function onClusters([a, b]: readonly Cluster[], java: JavaClients): Promis
 async function replicate(
   replicator: ReplicatorProcess,
   java: JavaClients,
-  clusters: readonly Parameters<JavaClients['open']>[0][],
+  clusters: readonly Cluster[],
   [adminA, adminB]: readonly [PulsarAdmin, PulsarAdmin],
 ): Promise<number> {
   const sides = await Promise.all(clusters.map((cluster) => java.open(cluster)));
@@ -144,7 +144,7 @@ async function untilAcknowledged(admin: PulsarAdmin, subscription: string): Prom
 
 async function compare(
   java: JavaClients,
-  sides: readonly Awaited<ReturnType<JavaClients['open']>>[],
+  sides: readonly JavaCluster[],
   topic: string,
   totals: Totals,
 ): Promise<number> {

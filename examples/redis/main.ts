@@ -51,16 +51,19 @@ async function show(event: string, shards: number): Promise<void> {
   console.log(`${event}: both have ${shards} shards and ${sent.length} messages, each once and in order`);
 }
 
+// 1. Each log needs other boundaries. Both get all three.
 await produce(east, west);
 await east.call(['SADD', 'needed', 0x4000, 0x8000]);
 await west.call(['SADD', 'needed', 0x8000, 0xc000]);
 await show('east and west split differently', 4);
 
+// 2. New replicators continue from the windows.
 await produce(east, west);
 for (const replicator of replicators) replicator.kill('SIGKILL');
 replicators = [start(east, west), start(west, east)];
 await show('both replicators are killed', 4);
 
+// 3. A replica that lags is promoted. Its windows lag too, so the missing messages are copied again.
 await west.call(['WAIT', 1, 0]);
 await replica.call(['REPLICAOF', 'NO', 'ONE']);
 await produce(east);
@@ -72,6 +75,7 @@ await replica.call(['CONFIG', 'SET', 'port', west.port]);
 west = { ...replica, port: west.port };
 await show('west fails over to that replica', 4);
 
+// 4. The boundaries that neither log needs are removed.
 await east.call(['SREM', 'needed', 0x4000, 0x8000]);
 await west.call(['SREM', 'needed', 0xc000]);
 await produce(east, west);

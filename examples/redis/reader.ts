@@ -15,6 +15,7 @@ export async function shardsOf(log: StreamLog): Promise<TopicShard<Message>[]> {
       const read = { records: [] as Message[], bytes: 0 };
       // Copies do not travel back, but `upTo` passes them.
       for (const message of messages.filter(({ isCopy }) => !isCopy)) {
+        // A read that is cut short must give neither `upTo` nor `ended`, because messages remain.
         if (read.bytes >= maxBytes) return read;
         read.records.push(message);
         read.bytes += message.key.length + message.value.length;

@@ -7,9 +7,16 @@ import { connect } from './server.js';
 import { StreamLog } from './stream-log.js';
 
 process.on('disconnect', () => process.exit());
-const onError = (error: Error) => console.log(error.message);
+const onError = (error: Error): void => console.log(error.message);
 const from = new StreamLog(await connect(Number(process.argv[2]), true));
 const to = new StreamLog(await connect(Number(process.argv[3]), true));
 
-void forwardTopic(() => shardsOf(from), to, { wait, onError });
-for (; ; await wait(200)) await converge(from, to).catch(onError);
+// One loop copies the messages. The other gives both logs the same ranges, so that reads pass verbatim.
+await Promise.all([forwardTopic(() => shardsOf(from), to, { wait, onError }), keepConverging()]);
+
+async function keepConverging(): Promise<never> {
+  while (true) {
+    await converge(from, to).catch(onError);
+    await wait(200);
+  }
+}

@@ -68,18 +68,24 @@ export class StreamLog implements TopicDestination<Message> {
    */
   async storeSpans(segmentId: number, offers: readonly SpanOffer<Message>[], sources: readonly string[]) {
     for (;;) {
+      // 1. Decide on the windows that the earlier calls should leave.
       const guess = this.expected.get(segmentId) ?? new Map<string, SourceWindow>();
       const known = sources.flatMap((source) => guess.get(source) ?? []);
       const host = { hashOf: this.hashOf, positionOf: this.positionOf, nowMs: Date.now() };
       const { batches, windows, answers } = admitSpans(offers, known, host);
+
+      // 2. Let the next call build on this decision.
       const before = textOf(sources, guess);
       for (const window of windows) guess.set(window.source, window);
       this.expected.set(segmentId, guess);
+
+      // 3. The script writes only if the stored windows are the expected windows.
       const changed = windows.map(({ source }) => source);
       const result = await this.append(segmentId, batches, before, textOf(changed, guess));
       if (result === 'done') return answers;
       if (result === 'sealed') return result;
-      // All calls that built on a wrong guess come back. The first one corrects it.
+
+      // 4. The guess was wrong, so retry. All calls that built on it fail, and the first of them corrects it.
       if (this.expected.get(segmentId) === guess)
         this.expected.set(segmentId, new Map(result.map(windowOf).map((window) => [window.source, window])));
     }
@@ -89,16 +95,15 @@ export class StreamLog implements TopicDestination<Message> {
   async produce(messages: readonly Pick<Message, 'key' | 'value'>[]): Promise<void> {
     for (const { segmentId, range } of await this.layout()) {
       const own = messages.filter((one) => range.start <= this.hashOf(one) && this.hashOf(one) <= range.end);
-      if (own.length > 0 && (await this.append(segmentId, [{ source: '', records: own }])) === 'sealed')
-        await this.produce(own);
+      if (own.length === 0) continue;
+      const result = await this.append(segmentId, [{ source: '', records: own }]);
+      if (result === 'sealed') await this.produce(own);
     }
   }
 
   async read(segmentId: number, after: bigint, count: number) {
     const entries = await this.call<Entry[]>(['XRANGE', `stream:${segmentId}`, idOf(after + 1n), '+', 'COUNT', count]);
-    const messages = entries.flatMap(([id, [, key = '', , value = '', , from]]): Message[] =>
-      id === END ? [] : [{ key, value, position: numberOf(id), isCopy: from !== '' }],
-    );
+    const messages = entries.filter(([id]) => id !== END).map(messageOf);
     const upTo = lastOf(entries) ?? after;
     return { messages, upTo, ended: upTo === numberOf(END) };
   }
@@ -160,11 +165,43 @@ export class StreamLog implements TopicDestination<Message> {
   }
 }
 
-const windowOf = (text: string): SourceWindow => JSON.parse(text);
-const textOf = (sources: readonly string[], windows: ReadonlyMap<string, SourceWindow>) =>
-  JSON.stringify(Object.fromEntries(sources.map((source) => [source, JSON.stringify(windows.get(source)) ?? ''])));
-const lastOf = (entries: readonly Entry[]) => entries.slice(-1).map(([id]) => numberOf(id))[0];
-const numberOf = (id: string) => id.split('-').reduce((high, low) => (high << 64n) + BigInt(low), 0n);
-const idOf = (position: bigint) => `${position >> 64n}-${BigInt.asUintN(64, position)}`;
-const isSame = (a: HashRange, b: HashRange) => a.start === b.start && a.end === b.end;
-const overlap = (a: HashRange, b: HashRange) => a.start <= b.end && b.start <= a.end;
+function windowOf(text: string): SourceWindow {
+  return JSON.parse(text);
+}
+
+/** The windows of these sources, as `APPEND` takes them. An empty text stands for a missing window. */
+function textOf(sources: readonly string[], windows: ReadonlyMap<string, SourceWindow>): string {
+  const pairs = sources.map((source) => {
+    const window = windows.get(source);
+    return [source, window === undefined ? '' : JSON.stringify(window)];
+  });
+  return JSON.stringify(Object.fromEntries(pairs));
+}
+
+/** The fields of an entry are names and values in turn, in the order in which `APPEND` writes them. */
+function messageOf([id, fields]: Entry): Message {
+  return { key: fields[1] ?? '', value: fields[3] ?? '', isCopy: fields[5] !== '', position: numberOf(id) };
+}
+
+function lastOf(entries: readonly Entry[]): bigint | undefined {
+  const last = entries.at(-1);
+  return last === undefined ? undefined : numberOf(last[0]);
+}
+
+/** A stream id is `MILLISECONDS-SEQUENCE`, each of 64 bits. */
+function numberOf(id: string): bigint {
+  const [milliseconds = '0', sequence = '0'] = id.split('-');
+  return (BigInt(milliseconds) << 64n) + BigInt(sequence);
+}
+
+function idOf(position: bigint): string {
+  return `${position >> 64n}-${BigInt.asUintN(64, position)}`;
+}
+
+function isSame(a: HashRange, b: HashRange): boolean {
+  return a.start === b.start && a.end === b.end;
+}
+
+function overlap(a: HashRange, b: HashRange): boolean {
+  return a.start <= b.end && b.start <= a.end;
+}

@@ -2,7 +2,7 @@
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { joinBuffers, writeEntry } from 'isthmus';
+import { type CursorStore, type EntrySource, joinBuffers, writeEntry } from 'isthmus';
 import { testHost } from 'isthmus/simulator';
 import {
   layoutChanges,
@@ -72,13 +72,15 @@ describe('the small host', { timeout: 120_000 }, () => {
     const append = async (segmentId: number, count: number) => {
       for (let i = 0; i < count; i++) await topic.append(segmentId, entry);
     };
-    const [reopen, otherRemote] = [() => topic.source('east'), () => topic.source('north')];
+    const reopen = (): EntrySource => topic.source('east');
+    const otherRemote = (): EntrySource => topic.source('north');
     return { ...hooks, source: topic.source('east'), append, reopen, otherRemote };
   }, it);
 
   testCursorStore(async () => {
     const { topic, hooks, intercept } = await openTopic();
-    const [reopen, otherRemote] = [() => topic.cursors('east'), () => topic.cursors('north')];
+    const reopen = (): CursorStore => topic.cursors('east');
+    const otherRemote = (): CursorStore => topic.cursors('north');
     return { ...hooks, intercept, store: topic.cursors('east'), reopen, otherRemote };
   }, it);
 

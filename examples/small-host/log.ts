@@ -78,7 +78,8 @@ export class Log {
   append(segmentId: number, entries: readonly Uint8Array[], window?: DedupSnapshot): Promise<'stored' | 'sealed'> {
     const texts = entries.map((bytes) => Buffer.from(bytes).toString('base64'));
     return this.transaction(async (write) => {
-      if (this.segments.get(segmentId)?.sealed !== false) return 'sealed';
+      const segment = this.segments.get(segmentId);
+      if (segment === undefined || segment.sealed) return 'sealed';
       await write({ type: 'append', segmentId, entries: texts, window });
       return 'stored';
     });
@@ -100,10 +101,14 @@ export class Log {
     await once(this.events, 'change', { signal });
   }
 
+  /** Yields the layout now, and after each change. */
   async *layouts(signal: AbortSignal): AsyncGenerator<Layout> {
-    for (let seen: Layout | undefined; !signal.aborted; ) {
-      if (seen === this.layout) await this.changed(signal).catch(() => undefined);
-      else {
+    let seen: Layout | undefined;
+    while (!signal.aborted) {
+      if (seen === this.layout) {
+        // An abort rejects the wait, and then ends the loop.
+        await this.changed(signal).catch(() => undefined);
+      } else {
         seen = this.layout;
         yield seen;
       }
@@ -120,7 +125,9 @@ export class Log {
         this.applyLayout(parseLayout(change.layout));
         break;
       case 'seal':
-        for (const [segmentId, segment] of this.segments) segment.sealed ||= change.segmentIds.includes(segmentId);
+        for (const [segmentId, segment] of this.segments) {
+          if (change.segmentIds.includes(segmentId)) segment.sealed = true;
+        }
         break;
       case 'append': {
         const segment = this.segment(change.segmentId);
@@ -147,7 +154,7 @@ export class Log {
 
   /** Creates the new segments with the windows of their parents (duty 6), and deletes those that are gone (duty 5). */
   private applyLayout(layout: Layout): void {
-    const windowOf = (parentId: number) => DedupWindow.restore(this.segment(parentId).window);
+    const windowOf = (parentId: number): DedupWindow => DedupWindow.restore(this.segment(parentId).window);
     for (const { segmentId, parentIds, state } of [...layout.segments.values()].sort(byId)) {
       if (this.segments.has(segmentId)) continue;
       const window = inheritedWindow(parentIds, layout, windowOf).snapshot();
@@ -158,4 +165,4 @@ export class Log {
   }
 }
 
-const byId = (a: { segmentId: number }, b: { segmentId: number }) => a.segmentId - b.segmentId;
+const byId = (a: { segmentId: number }, b: { segmentId: number }): number => a.segmentId - b.segmentId;

@@ -14,7 +14,15 @@ import {
 import { comparePositions } from 'isthmus/dedup-keys';
 import type { Log } from './log.js';
 
-export function portsOf(cluster: string, log: Log) {
+export interface Ports {
+  /** Each destination has its own subscription, and its own cursors. */
+  source(to: string): EntrySource;
+  cursors(to: string): CursorStore;
+  layoutHost(): LayoutHost;
+  readonly copies: CopyStore;
+}
+
+export function portsOf(cluster: string, log: Log): Ports {
   return {
     source: (to: string) => entrySource(cluster, log, `isthmus.${to}`),
     cursors: (to: string) => cursorStore(log, to),
@@ -23,16 +31,30 @@ export function portsOf(cluster: string, log: Log) {
   };
 }
 
+/** With the segment id as its ledger id, a position is unique in the topic. */
+function positionOf(segmentId: number, index: number): SourcePosition {
+  return { ledgerId: BigInt(segmentId), entryId: BigInt(index) };
+}
+
+/** The position at which the first `count` entries end. */
+function lastOf(segmentId: number, count: number): SourcePosition | undefined {
+  return count === 0 ? undefined : positionOf(segmentId, count - 1);
+}
+
 function entrySource(cluster: string, log: Log, subscription: string): EntrySource {
-  const positionOf = (segmentId: number, index: number) => ({ ledgerId: BigInt(segmentId), entryId: BigInt(index) });
-  const lastOf = (segmentId: number, count: number) => (count === 0 ? undefined : positionOf(segmentId, count - 1));
-  const acknowledged = (segmentId: number) => log.segment(segmentId).acknowledged.get(subscription) ?? 0;
+  /** The number of acknowledged entries. */
+  function acknowledged(segmentId: number): number {
+    return log.segment(segmentId).acknowledged.get(subscription) ?? 0;
+  }
+
   /** The number of entries up to a position, which can lie before or after the segment. */
-  const countUpTo = (segmentId: number, position: SourcePosition | undefined) => {
+  function countUpTo(segmentId: number, position: SourcePosition | undefined): number {
     const { length } = log.segment(segmentId).entries;
     if (position === undefined || comparePositions(position, positionOf(segmentId, 0)) < 0) return 0;
-    return comparePositions(position, positionOf(segmentId, length)) < 0 ? Number(position.entryId) + 1 : length;
-  };
+    if (comparePositions(position, positionOf(segmentId, length)) >= 0) return length;
+    return Number(position.entryId) + 1;
+  }
+
   return {
     cluster,
     layouts: (signal) => log.layouts(signal),
@@ -40,9 +62,12 @@ function entrySource(cluster: string, log: Log, subscription: string): EntrySour
     acknowledged: async (segmentId) => lastOf(segmentId, acknowledged(segmentId)),
     backlog: async (segmentId) => log.segment(segmentId).entries.length - acknowledged(segmentId),
     async read(segmentId, after, { maxEntries, maxBytes, signal }) {
-      for (signal.throwIfAborted(); ; await log.changed(signal)) {
+      signal.throwIfAborted();
+      while (true) {
         const { entries: all, sealed } = log.segment(segmentId);
         const start = countUpTo(segmentId, after);
+
+        // Stay within both limits, but return at least one entry.
         const entries: StoredEntry[] = [];
         let size = 0;
         for (const bytes of all.slice(start, start + maxEntries)) {
@@ -50,7 +75,11 @@ function entrySource(cluster: string, log: Log, subscription: string): EntrySour
           if (size > maxBytes && entries.length > 0) break;
           entries.push({ position: positionOf(segmentId, start + entries.length), bytes });
         }
-        if (entries.length > 0 || sealed) return { entries, ended: sealed && start + entries.length === all.length };
+        const ended = sealed && start + entries.length === all.length;
+        if (entries.length > 0 || ended) return { entries, ended };
+
+        // The segment is open, and has nothing new. Wait for the next write.
+        await log.changed(signal);
       }
     },
     acknowledge: (segmentId, position) =>

@@ -1,33 +1,16 @@
 /** Two clusters on SQLite, connected over HTTP. They replicate 10,000 messages, and a segment is split halfway. */
-import { createServer } from 'node:http';
-import { createSupervisor } from 'isthmus';
-import { createHttpCluster, createHttpExchangeHandler, nodeListener } from 'isthmus/adapters/http';
-import { openBroker } from 'isthmus/adapters/storage';
+import { startCluster } from './cluster.js';
 import { sqliteStorage } from './storage.js';
 
-/** Starts one cluster. In production, use a file, HTTPS and random tokens. */
-async function start(cluster: string, port: number, peer: string, peerPort: number) {
-  const broker = await openBroker(sqliteStorage(':memory:'), { cluster, remotes: [peer] });
-  const topic = await broker.createTopic('orders');
-  const other = createHttpCluster({ name: peer, url: `http://127.0.0.1:${peerPort}`, token: `token-of-${cluster}` });
-  const supervisor = createSupervisor({ clusters: [broker, other] }, { topics: { orders: {} } });
-  const handler = createHttpExchangeHandler({
-    cluster,
-    credentials: { [peer]: `token-of-${peer}` },
-    handler: supervisor.exchangeHandler(cluster),
-    copies: (name) => (name === topic.name ? topic.copyStore() : undefined),
-  });
-  const server = createServer(nodeListener(handler)).listen(port, '127.0.0.1');
-  supervisor.start();
-  return { topic, stop: () => supervisor.stop().then(() => server.close().closeAllConnections()) };
-}
-
-const [eastPort = 7001, westPort = 7002] = process.argv.slice(2).map(Number);
+// 1. Start both clusters. To keep their data, pass the name of a file instead of `:memory:`.
+const eastAddress = { name: 'east', port: Number(process.argv[2] ?? 7001) };
+const westAddress = { name: 'west', port: Number(process.argv[3] ?? 7002) };
 const [east, west] = await Promise.all([
-  start('east', eastPort, 'west', westPort),
-  start('west', westPort, 'east', eastPort),
+  startCluster(sqliteStorage(':memory:'), eastAddress, westAddress),
+  startCluster(sqliteStorage(':memory:'), westAddress, eastAddress),
 ]);
 
+// 2. Write batches of 100 messages on east.
 const producer = east.topic.producer('app');
 for (let first = 0; first < 10_000; first += 100) {
   const ids = Array.from({ length: 100 }, (_, i) => first + i);
@@ -35,6 +18,7 @@ for (let first = 0; first < 10_000; first += 100) {
   if (first === 5_000) await east.topic.split(0);
 }
 
+// 3. Read their copies on west.
 const consumer = await west.topic.subscribe('reader');
 let arrived = 0;
 while (arrived < 10_000) {

@@ -3,23 +3,31 @@ import Database from 'better-sqlite3';
 import type { BrokerStorage, LogEntry } from 'isthmus';
 
 export function sqliteStorage(file: string, db = new Database(file)): BrokerStorage {
+  // With `synchronous = FULL`, a commit survives a power failure.
   db.exec(`PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL;
     CREATE TABLE IF NOT EXISTS records (key TEXT PRIMARY KEY, value TEXT);
     CREATE TABLE IF NOT EXISTS logs (log TEXT, "index" INTEGER, bytes BLOB, PRIMARY KEY (log, "index"))`);
+
+  // The records: texts by key.
   const select = db.prepare<[string], string>('SELECT value FROM records WHERE key = ?').pluck();
   const put = db.prepare('INSERT OR REPLACE INTO records VALUES (?, ?)');
   const remove = db.prepare('DELETE FROM records WHERE key = ?');
+
+  // The logs: numbered binary entries.
   const append = db.prepare('INSERT INTO logs VALUES (?, ?, ?)');
   const trim = db.prepare('DELETE FROM logs WHERE log = ? AND "index" < ?');
   const read = db.prepare<[string, number, number], LogEntry>(
     'SELECT "index", bytes FROM logs WHERE log = ? AND "index" >= ? ORDER BY "index" LIMIT ?',
   );
+
   return {
     get: async (keys) => keys.map((key) => select.get(key)),
     read: async (log, from, { maxEntries }) => read.all(log, from, maxEntries),
     update: async (keys, decide) => {
       const transaction = db.transaction(() => {
-        const { puts, deletes, appends, trims } = decide(keys.map((key) => select.get(key)));
+        // Read the records, let the broker decide, and write its whole change.
+        const values = keys.map((key) => select.get(key));
+        const { puts, deletes, appends, trims } = decide(values);
         for (const { key, value } of puts) put.run(key, value);
         for (const key of deletes) remove.run(key);
         for (const { log, index, bytes } of appends) append.run(log, index, bytes);

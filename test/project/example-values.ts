@@ -56,4 +56,3 @@ export declare function hashesOf(key: string): MessageHashes;
 export declare function myStorage(file: string): isthmus.BrokerStorage;
 export declare function newFile(): string;
 export declare function newTopic(): MemoryTopic;
-export declare function storeEntry(): Promise<void>;

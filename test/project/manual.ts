@@ -28,8 +28,7 @@ export const NOTES: readonly string[] = [
   ...pagesIn('scripts/chaos'),
   'api/README.md',
   'bench/pulsar/README.md',
-  'examples/nats/README.md',
-  'examples/proxy/README.md',
+  ...pagesIn('examples'),
   'test/field-reports.md',
 ];
 
@@ -49,6 +48,8 @@ export interface Block {
   readonly text: string;
   /** True if the comment `<!-- compile only: REASON -->` precedes the block. */
   readonly isCompileOnly: boolean;
+  /** The file that the comment `<!-- excerpt: PATH -->` before the block names. */
+  readonly excerptOf: string | undefined;
   /** The block that follows after the words "It prints:". */
   readonly output: string | undefined;
 }
@@ -63,6 +64,7 @@ export function blocksOf(page: string, language: string): Block[] {
       place: `${page}:${source.slice(0, index).split('\n').length}`,
       text: (groups?.text ?? '').replace(new RegExp(`^${groups?.indent}`, 'gm'), ''),
       isCompileOnly: /<!-- compile only: [^\n]+ -->\s*(?:<!-- file: .+ -->\s*)?$/.test(source.slice(0, index)),
+      excerptOf: /<!-- excerpt: (\S+) -->\s*$/.exec(source.slice(0, index))?.[1],
       output: /^\s*It prints:\s*```\w*\n(.*?)```/s.exec(source.slice(index + whole.length))?.[1],
     }));
 }

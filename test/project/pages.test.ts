@@ -64,6 +64,20 @@ it('every page is at most two clicks from the README', () => {
   expect(DOCS.filter((page) => !linked.includes(page))).toEqual([]);
 });
 
+it('each excerpt in the manual is a part of its file', () => {
+  const unindented = (text: string): string => text.replace(/^ +/gm, '').trim();
+  const blocks = PAGES.flatMap((page) => [...blocksOf(page, 'ts'), ...blocksOf(page, 'sql')]);
+  expect.hasAssertions();
+  for (const { place, text, excerptOf } of blocks) {
+    if (excerptOf !== undefined) expect(unindented(read(excerptOf)), place).toContain(unindented(text));
+  }
+});
+
+it('the index of the examples names each of their folders', () => {
+  const folders = readdirSync(join(root, 'examples')).filter((name) => name !== 'README.md');
+  expect(folders.filter((name) => !read('examples/README.md').includes(`\`${name}`))).toEqual([]);
+});
+
 it('the pages name only metrics that the program has', () => {
   const metrics = new Set(read('docs/reference/metrics.md').match(/(?<=^\| `)\w+/gm));
   const named = PAGES.flatMap((page) => read(page).match(/\b(?:isthmus|pulsar)_[a-z_]*[a-z]\b/g) ?? []);

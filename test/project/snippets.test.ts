@@ -17,10 +17,13 @@ const TIMEOUT_MS = 240_000;
 /** A URL, a value from the environment, or the default address of a database client can lead to a server that this test has not started. */
 const OUTSIDE = /\b(?!topic:|persistent:)[a-z+]+:\/\/(?!127\.0\.0\.1:\$\{)|process\.(?:env|argv)|from 'pg'/;
 
-const snippets = PAGES.flatMap((page) => blocksOf(page, 'ts')).map((block) => ({
-  ...block,
-  name: block.place.replace(/\W/g, '-'),
-}));
+// An excerpt is no module. Its file is compiled and run with the examples.
+const snippets = PAGES.flatMap((page) => blocksOf(page, 'ts'))
+  .filter(({ excerptOf }) => excerptOf === undefined)
+  .map((block) => ({
+    ...block,
+    name: block.place.replace(/\W/g, '-'),
+  }));
 const runnable = snippets.filter(({ isCompileOnly }) => !isCompileOnly);
 
 let folder: string;

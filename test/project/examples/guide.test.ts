@@ -35,6 +35,13 @@ it('the example on fixed partitions puts a copy into the partition of its key', 
   expect(log.mock.calls).toEqual([['copies in the partition of the key: 1']]);
 });
 
+it('the example without a supervisor makes two layouts equal', async () => {
+  const log = vi.spyOn(console, 'log').mockImplementation(() => undefined);
+  onTestFinished(() => log.mockRestore());
+  await import('../../../examples/guide/loop.js');
+  expect(log.mock.calls).toEqual([['east has 4 segments, as west']]);
+});
+
 it('the journal of the small host drops a line without its end, and takes writes after it', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'isthmus-journal-'));
   onTestFinished(() => rmSync(folder, { recursive: true }));

@@ -55,6 +55,7 @@ describe('the reader of a shard', () =>
       positionOf: log.positionOf,
       idOf: ({ value }) => Number(value),
       append: (values) => append(0, values),
+      beginAppend: (values) => () => append(0, values),
       appendSkipped: (count) => append(0, Array.from({ length: count }), 'a peer'),
       seal: () => other.reshape(rangesOf([0x4000, 0x8000])),
       reopen: () => shardOf(other, 0),
@@ -87,6 +88,7 @@ describe('a log on streams', () =>
         const { start } = await rangeOf(upperId);
         await log.reshape(rangesOf((await boundariesOf(other)).filter((at) => at !== start)));
       },
+      finishSplit: () => other.shards(),
       prune: (id) => call(['DEL', `stream:${id}`, `windows:${id}`]),
       forget: (name) => forget(({ source }) => source === name),
       forgetBefore: (timeMs) => forget(({ seenAtMs }) => seenAtMs < timeMs),
