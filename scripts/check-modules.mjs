@@ -12,8 +12,8 @@ import { build } from 'vite';
 /** The most kilobytes of each minified bundle. A module that exceeds them has probably pulled in code that it does not use. */
 const LIMITS = {
   'join-lattice': 6,
-  'fit-checks': 36,
-  're-batcher': 40,
+  'fit-checks': 38,
+  're-batcher': 42,
   'dedup-keys': 12,
   'merge-rule': 14,
   forwarding: 56,

@@ -564,9 +564,9 @@ export const MENDED_MUTANTS: readonly TestedMutant[] = [
   },
   {
     what: 'mended: a restore during the opening looks like added partitions',
-    file: 'modules/forwarding/starting/opener.ts',
-    from: '||= neighbour === undefined',
-    to: '= false',
+    file: 'modules/forwarding/placing/route.ts',
+    from: '...(isByKey && { isByKey }),',
+    to: '',
     test: 'modules/forwarding/log-changes.test.ts',
     title: 'between the openings',
   },

@@ -6,12 +6,15 @@ import type { DestinationLayout } from './contract/destination.js';
 import type { ForwardLogResult, SourceLog, SpanDestination } from './contract/log.js';
 import type { ForwardLogOptions } from './contract/options.js';
 import { Budget } from './flow/budget.js';
+import type { Reads } from './flow/reader.js';
+import { factsOf } from './running/answers.js';
 import { LayoutWatch } from './running/layout-watch.js';
+import { LOG_RULES } from './running/rules.js';
 import { checkHost, Run, TICK_MS } from './running/run.js';
-import { factsOf } from './running/shared.js';
-import { checkedSource } from './running/source.js';
+import type { Shared } from './running/shared.js';
+import { checkedSource, startAfterOf } from './running/source.js';
 import { Copier } from './sending/copier.js';
-import type { Reads } from './sending/reader.js';
+import { firstMemory } from './starting/start.js';
 
 /**
  * Copies a log to a destination until it ends or the signal aborts: each record once, and in the order of its key. It keeps many
@@ -39,9 +42,12 @@ export async function forwardLog<Item, Whole extends Iterable<Item> = readonly I
   const run = new Run(options, log.source);
   const common = destinations.get(destination) ?? { reads: new Map() };
   destinations.set(destination, common);
-  const copier: Copier<Item, Whole> = new Copier(run, source, {
+  // The reader of a single log gets no `maxBytes`, so it reads whenever one byte is free.
+  const budget = new Budget(checkInteger('maxBytesInFlight', options.maxBytesInFlight ?? 4 * 2 ** 20, 1), 1);
+  const shared: Shared<Item, Whole> = {
+    rules: LOG_RULES,
     format: destination,
-    budget: new Budget(run, checkInteger('maxBytesInFlight', options.maxBytesInFlight ?? 4 * 2 ** 20, 1)),
+    budget,
     maxJoinedBytes: checkInteger('maxJoinedBytes', options.maxJoinedBytes ?? 2 ** 19),
     checkEveryMs: checkInteger('checkEveryMs', options.checkEveryMs ?? 10_000, TICK_MS),
     layout: new LayoutWatch(
@@ -51,11 +57,15 @@ export async function forwardLog<Item, Whole extends Iterable<Item> = readonly I
     ),
     reads: common.reads,
     store: (offer) => run.call('storeSpan', () => destination.storeSpan(offer), factsOf(offer)),
-  });
+    onEnded: () => run.end(),
+    describeWaitForParents: () => undefined,
+  };
+  const copier = new Copier(run, source, shared, firstMemory(startAfterOf(source)));
   const copying = copier.copy();
+  run.every(shared.checkEveryMs, () => budget.assertSums());
   run.keepTime();
-  await copying;
-  return copier.result ?? { type: 'aborted' };
+  // A single log has no parent that it could lose.
+  return (await copying) as ForwardLogResult;
 }
 
 /** What all calls of `forwardLog` for one destination share. */

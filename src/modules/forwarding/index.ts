@@ -10,7 +10,7 @@
  *
  * @packageDocumentation
  */
-export { IsthmusError, type IsthmusErrorCode } from '../errors.js';
+export { IsthmusError, type IsthmusErrorCode, type IsthmusErrorOptions } from '../errors.js';
 export { type HashRange, hashKey } from '../ring/index.js';
 export type { BatchAnswer, BatchOffer, SourceBatch } from './contract/batch.js';
 export type {

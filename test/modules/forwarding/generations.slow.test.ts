@@ -8,7 +8,7 @@ import type { SpanAnswer } from '../../../src/modules/forwarding/contract/span.j
 import { openerOf, routeOf } from '../../../src/modules/forwarding/placing/route.js';
 import { targetsOf } from '../../../src/modules/forwarding/placing/targets.js';
 import { Pipeline } from '../../../src/modules/forwarding/sending/pipeline.js';
-import { openingOf } from '../../../src/modules/forwarding/starting/opening.js';
+import { decideStart, firstMemory } from '../../../src/modules/forwarding/starting/start.js';
 
 /** A record is its position. Even ones have a key in the lower half, and odd ones in the upper. */
 const HOST = { hashOf: (id: number) => (id % 2) * 0x8000, positionOf: (id: number) => id, nowMs: 0 };
@@ -63,9 +63,9 @@ function explore(sent: (offer: Offer) => Offer): number {
     const openers = (kind: 'isQuestion' | 'isFirst') =>
       route.segments.map((target) => openerOf<number, number[]>(route, target, kind, -1n, parents));
     const answers = openers('isQuestion').map((offer) => store(data, offer).answer ?? expect.unreachable());
-    const opening = openingOf({ source }, route, answers);
-    if (opening.type !== 'known') return opening.type === 'waiting' ? [] : openers('isFirst');
-    const pipeline = new Pipeline<number, number[]>(route, opening.positions, true);
+    const { step } = decideStart(firstMemory(-1n), { origin: { source }, savesCursors: false, route, answers });
+    if (step.type !== 'copy') return step.type === 'wait' ? [] : openers('isFirst');
+    const pipeline = new Pipeline<number, number[]>(route, step.positions, true);
     pipeline.add({ records: records.filter((id) => id > pipeline.readTo), bytes: 1, ended }, HOST);
     pipeline.check();
     return pipeline.lanes.map((lane) => pipeline.offerOf(lane, lane.take(0, false) ?? expect.unreachable()));

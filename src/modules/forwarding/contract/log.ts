@@ -40,7 +40,7 @@ export interface LogDescription {
   lastPosition?(): Promise<number | bigint>;
   /**
    * The position of the earliest record that the log still has, or of its next one if it is empty. With it, a new source begins at
-   * that record, unless `startAfter` is later.
+   * that record, unless `startAfter` is later, and reports the span before it as `skipped`.
    */
   firstPosition?(): Promise<number | bigint>;
 }

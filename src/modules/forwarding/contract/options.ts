@@ -46,6 +46,9 @@ export interface ForwardTopicOptions extends ForwardingOptions {
    * twice the limit, and more if reads exceed their `maxBytes`. Default 16 MiB.
    */
   readonly maxBytesInFlight?: number | undefined;
-  /** One transaction has offers of about so many bytes, or one larger offer. Default 1 MiB. */
+  /**
+   * The limit for the records of one transaction, and for the `maxBytes` of a read. Only a read that exceeds it makes a larger
+   * transaction. With 0, offers are never joined, and only `maxBytesInFlight` limits a read. Default 1 MiB.
+   */
   readonly maxJoinedBytes?: number | undefined;
 }

@@ -10,11 +10,13 @@ export interface ForwardingReport extends Error {
     | 'sealed'
     /** A segment has lost the span, which is read again. */
     | 'restored'
-    /** The log is behind, or waits for a parent that is not listed, and has not moved for a minute. */
+    /** The log has not moved for a minute, although it is behind, cannot start, or waits for a parent that does not move here. */
     | 'stalled'
     /** A read that passes verbatim between partitions has a record whose key belongs to another partition. */
     | 'misplaced'
-    /** A segment needs the records after `after`, and the log no longer has them all. */
+    /** The source starts without the span or the `parent`, which its log no longer has. Except at a first start, that is a loss. */
+    | 'skipped'
+    /** A segment needs the records after `after`, or the rest of a deleted `parent`, and the source no longer has them all. */
     | 'trimmed'
     /** A segment has no window of the source. */
     | 'unknownSource'
@@ -31,7 +33,9 @@ export interface ForwardingReport extends Error {
   readonly after?: bigint | undefined;
   /** The report is about the records up to this position. */
   readonly upTo?: bigint | undefined;
+  /** The report is about the records of this deleted parent of `source`. */
+  readonly parent?: string | undefined;
 }
 
 /** The members of a report that its text and its source do not give. */
-export type Facts = Pick<ForwardingReport, 'segmentId' | 'after' | 'upTo' | 'cause'>;
+export type Facts = Pick<ForwardingReport, 'segmentId' | 'after' | 'upTo' | 'parent' | 'cause'>;

@@ -27,6 +27,8 @@ export interface SpanOffer<Item, Whole extends Iterable<Item> = readonly Item[]>
   readonly parents?: readonly { readonly source: string; readonly range: HashRange }[] | undefined;
   /** If true, the log ends at `upTo`, and the window keeps that. */
   readonly ended?: boolean | undefined;
+  /** If true, the source divides its records among all partitions by their keys, and the window keeps that. */
+  readonly isByKey?: boolean | undefined;
   /** It can be empty. Such an offer must be stored like any other. */
   readonly records: Whole | readonly Item[];
 }
@@ -42,8 +44,15 @@ export type SpanAnswer =
        */
       readonly lacks?: 'parents' | 'partitions';
       readonly partitions?: number | undefined;
+      /** In the answer to a question: an offer with `isByKey` has reached this window. */
+      readonly isByKey?: boolean | undefined;
     }
   | 'unknownSource';
+
+/** Does not decode an object of the host, which counts as having records. */
+export function hasRecords({ records }: SpanOffer<unknown, Iterable<unknown>>): boolean {
+  return !Array.isArray(records) || records.length > 0;
+}
 
 export function isPositionText(text: unknown): text is string {
   return typeof text === 'string' && /^(-1|0|[1-9]\d*)$/.test(text);

@@ -11,6 +11,12 @@ export interface ParentShard {
   readonly source: string;
   /** The `sourceRange` with which the parent is or was listed. */
   readonly sourceRange?: HashRange | undefined;
+  /**
+   * True if the source has deleted the parent. The child then starts if the parent has ended in the destination. If the parent has no
+   * window at all, the child starts and reports `skipped`. Otherwise records are lost, and the child stops as `trimmed`. To accept that
+   * loss, remove the parent from `parents`.
+   */
+  readonly isDeleted?: boolean | undefined;
 }
 
 /**
@@ -18,10 +24,7 @@ export interface ParentShard {
  * object has another range, number of partitions or parents.
  */
 export interface TopicShard<Item, Whole extends Iterable<Item> = readonly Item[]> extends LogDescription {
-  /**
-   * The shards whose records come before those of this one, each with the `sourceRange` with which it is listed. Another process may
-   * copy them. Leave out a parent that the source has deleted before it was copied.
-   */
+  /** The shards whose records come before those of this one. Another process may copy them. */
   readonly parents?: readonly ParentShard[] | undefined;
   /** As in `SourceLog`. The read should have about `maxBytes` at most, but at least one record if there is one. */
   read(after: bigint, maxBytes: number): Promise<LogRead<Item, Whole> | 'trimmed'>;
@@ -57,9 +60,15 @@ export interface ShardStatus {
   readonly source: string;
   /** A shard is `starting` while it asks the segments what they have, and `waiting` until its parents have ended there. */
   readonly state: 'starting' | 'waiting' | 'copying' | 'ended' | 'stopped';
-  /** The destination has all records up to here. To release the log, use `saveCursor`, because a restart can begin earlier. */
+  /**
+   * The destination has all records up to here, as of its last answers. It is undefined while a segment has no window, and can fall when
+   * the shard starts again. To release the log, use `saveCursor` instead.
+   */
   readonly confirmed: bigint | undefined;
-  /** The end of the log, from `lastPosition` at the last check and from the reads since. */
+  /**
+   * The end of the log, from `lastPosition` at the last check and from the reads since. Until the shard has ended, it is undefined if
+   * `lastPosition` is missing or keeps failing. It is also undefined after the stop `ahead`. The lag is then unknown.
+   */
   readonly last: bigint | undefined;
   /** For how long `confirmed` has not moved. */
   readonly stillMs: number;

@@ -2,7 +2,6 @@
 
 import { contains, overlaps } from '../../ring/index.js';
 import type { Origin } from '../contract/batch.js';
-import { checkRecords } from '../contract/checks.js';
 import type { HashOf } from '../contract/destination.js';
 import type { SpanOffer } from '../contract/span.js';
 import { reachOf } from './divide.js';
@@ -38,18 +37,24 @@ export function isMisplaced<Item>(
   records: Iterable<Item>,
   format: { readonly hashOf: HashOf<Item> },
 ): boolean {
-  checkRecords(records);
   const reach = reachOf(origin, targets);
   return Array.from(records).some(
     (one) => !contains(reach, placeOf(format.hashOf(one), targets.partitions, reach.start)),
   );
 }
 
+/** True if the source reaches the same segments in this layout. */
+export function fitsLayout(route: Route, targets: Targets): boolean {
+  const { segments } = routeOf(route.origin, targets);
+  return targets.partitions === route.targets.partitions && JSON.stringify(segments) === JSON.stringify(route.segments);
+}
+
 export function offerOf<Item, Whole extends Iterable<Item>>(
-  { origin, targets }: Route,
+  { origin, targets, segments }: Route,
   { segmentId, range }: Target,
   span: { readonly after: bigint; readonly upTo: bigint; readonly records: Whole | readonly Item[] },
 ): SpanOffer<Item, Whole> {
+  const isByKey = segments.length > 1 && segments.length === targets.partitions;
   return {
     source: origin.source,
     segmentId,
@@ -59,6 +64,7 @@ export function offerOf<Item, Whole extends Iterable<Item>>(
     upTo: `${span.upTo}`,
     isFirst: false,
     records: span.records,
+    ...(isByKey && { isByKey }),
   };
 }
 

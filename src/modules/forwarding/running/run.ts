@@ -135,7 +135,7 @@ export class Run {
   }
 
   /** Repeats some work. All shards of a topic do it in the same tick, so that they share their transactions. */
-  every(ms: number, work: () => Promise<void>): void {
+  every(ms: number, work: () => Promise<void> | void): void {
     this.start(async () => {
       for (;;) await this.sleep(ms - (this.nowMs % ms)).then(work);
     });
@@ -162,14 +162,16 @@ export class Run {
       this.#sleepers.delete(sleeper);
       if (!sleeper.run.isOver) sleeper.wake();
     }
-    // Each run reports only its oldest call.
-    const seen = new Set<Run>();
+    // Each run reports only its oldest call of one name for one segment.
+    const seen = new Set<string>();
     for (const { run, name, facts, sinceMs } of this.#calls) {
       const waitedMs = this.#nowMs - sinceMs;
       if (waitedMs < OVERDUE_MS) break;
-      if (!seen.has(run) && waitedMs % OVERDUE_MS === 0)
+      const kind = `${name} ${facts?.segmentId} ${run.source}`;
+      if (run.isOver || seen.has(kind)) continue;
+      seen.add(kind);
+      if (waitedMs % OVERDUE_MS === 0)
         run.report('callOverdue', `${name} has not answered for ${waitedMs / 1000} s`, facts);
-      seen.add(run);
     }
   }
 

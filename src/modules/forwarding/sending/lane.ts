@@ -14,14 +14,13 @@ export interface Read {
 interface Part<Records> {
   readonly read: Read;
   readonly records: Records;
-  /** Its share of the bytes of the read, estimated from the number of records. */
-  readonly bytes: number;
 }
 
 export interface Span<Records> {
   readonly after: bigint;
   readonly upTo: bigint;
   readonly records: Records;
+  /** The full size of its reads. One part can have nearly all bytes of a read, however few its records are. */
   readonly bytes: number;
   /** The position that the segment had confirmed when the span was sent. */
   readonly confirmed: bigint;
@@ -47,7 +46,7 @@ const SMALL_OFFERS = 4;
 
 export class Lane<Item, Whole extends Iterable<Item>> {
   #state: State = 'sending';
-  /** The segment has all its records up to here. It falls only in `goBack`. */
+  /** The segment has all its records up to here. It never falls. */
   #confirmed: bigint;
   /** The parts that are not confirmed, in the order of their reads. */
   readonly #parts: Part<Whole | readonly Item[]>[] = [];
@@ -58,7 +57,7 @@ export class Lane<Item, Whole extends Iterable<Item>> {
   /** The limit of `inFlight`: 1 to `FULL_DEPTH`. It falls at a gap, and rises with each confirmation. */
   #depth = FULL_DEPTH;
   /** How many attempts in a row have failed. While it is not 0, the lane sends one part at a time. */
-  #failures = 0;
+  #failures: number;
   /** The number of confirmations since the last gap. Parts are joined while it is below `joinFor`. */
   #sinceGap = Number.POSITIVE_INFINITY;
   #joinFor = 0;
@@ -66,7 +65,9 @@ export class Lane<Item, Whole extends Iterable<Item>> {
   constructor(
     readonly target: Target,
     confirmed: bigint,
+    failures: number,
   ) {
+    this.#failures = failures;
     this.#confirmed = confirmed;
   }
 
@@ -85,6 +86,11 @@ export class Lane<Item, Whole extends Iterable<Item>> {
   /** The first read of which the segment has not confirmed its part. */
   get oldest(): Read | undefined {
     return this.#parts[0]?.read;
+  }
+
+  /** False if the lane has only empty spans. */
+  get holdsReads(): boolean {
+    return this.#parts.some(({ read }) => read.bytes > 0);
   }
 
   add(part: Part<Whole | readonly Item[]>): void {
@@ -116,7 +122,7 @@ export class Lane<Item, Whole extends Iterable<Item>> {
     const joined: Item[] = [];
     let bytes = 0;
     for (const part of parts.slice(start, end)) {
-      bytes += part.bytes;
+      bytes += part.read.bytes;
       if (end > start + 1) for (const record of part.records) joined.push(record);
     }
     this.#sent = end;
@@ -149,11 +155,6 @@ export class Lane<Item, Whole extends Iterable<Item>> {
       reads.push(read);
     }
     return reads;
-  }
-
-  /** Takes the news that the segment has lost all after `has`. The lane no longer has those parts, so its pipeline must end. */
-  goBack(has: bigint): void {
-    this.#confirmed = has;
   }
 
   /** Takes a failed offer. Returns true if that begins a pause; offers that fail together count once. */

@@ -3,17 +3,22 @@
  * those positions on. It never goes back: after a restore or a change of the layout, the segments are asked again for a new one.
  */
 
-import { checkInteger } from '../../errors.js';
-import { checkRecords } from '../contract/checks.js';
 import type { RecordFormat } from '../contract/destination.js';
 import type { LogRead } from '../contract/log.js';
 import { checkPosition, checkRising, earlier, later, type SpanOffer } from '../contract/span.js';
 import { divide } from '../placing/divide.js';
 import { offerOf, type Route } from '../placing/route.js';
+import type { SegmentPosition } from '../status/progress.js';
 import { Lane, type Read, type Span } from './lane.js';
 
 /** A read counts as at least so many bytes, so that the limit also bounds the number of tiny ones. */
 const LEAST_BYTES = 1024;
+
+/** The segment whose failures have ended a pipeline. Its back-off goes on in the next one. */
+export interface FailingSegment {
+  readonly segmentId: number;
+  readonly failures: number;
+}
 
 export class Pipeline<Item, Whole extends Iterable<Item>> {
   readonly lanes: readonly Lane<Item, Whole>[];
@@ -25,18 +30,18 @@ export class Pipeline<Item, Whole extends Iterable<Item>> {
   #hasEnded = false;
   /** The index in the layout of the first lane. */
   readonly #offset: number;
-  #turn = 0;
 
-  /**
-   * `positions` has what each segment of the route has. A single log costs a transaction for each offer, so it advances idle segments
-   * in turn. The offers of a topic say instead where the log has ended, and its idle segments advance only in `check`.
-   */
+  /** `positions` has what each segment of the route has. With `marksEnd`, the last offers say that the log has ended. */
   constructor(
     readonly route: Route,
     positions: readonly bigint[],
-    private readonly isOfTopic: boolean,
+    private readonly marksEnd: boolean,
+    failing?: FailingSegment,
   ) {
-    this.lanes = route.segments.map((target, i) => new Lane(target, positions[i] as bigint));
+    this.lanes = route.segments.map((target, i) => {
+      const failures = target.segmentId === failing?.segmentId ? failing.failures : 0;
+      return new Lane(target, positions[i] as bigint, failures);
+    });
     this.#offset = route.targets.segments.findIndex(({ segmentId }) => segmentId === route.segments[0]?.segmentId);
     this.#readTo = this.cursor;
   }
@@ -57,7 +62,8 @@ export class Pipeline<Item, Whole extends Iterable<Item>> {
 
   /** The position up to which all records are stored. It is after the cursor while a segment that gets no records lags. */
   get stored(): bigint {
-    return this.lanes.reduce((least, { oldest }) => earlier(least, oldest?.after ?? least), this.#readTo);
+    const [oldest] = this.#reads.keys();
+    return oldest?.after ?? this.#readTo;
   }
 
   /** The highest position that a segment has confirmed. */
@@ -65,20 +71,30 @@ export class Pipeline<Item, Whole extends Iterable<Item>> {
     return this.lanes.map(({ confirmed }) => confirmed).reduce(later);
   }
 
-  /** Gives each idle lane an empty span up to the last read. */
-  check(): void {
-    for (const lane of this.lanes) {
+  get segments(): SegmentPosition[] {
+    return this.lanes.map(({ target, confirmed }) => ({ ...target, position: confirmed }));
+  }
+
+  /** Gives each of these lanes that is idle an empty span up to the last read, and returns those lanes. */
+  check(lanes: readonly Lane<Item, Whole>[] = this.lanes): Lane<Item, Whole>[] {
+    const idle = lanes.filter(({ oldest }) => oldest === undefined);
+    for (const lane of idle) {
       const upTo = later(lane.confirmed, this.#readTo);
-      if (lane.oldest === undefined) lane.add({ read: { after: upTo, upTo, bytes: 0 }, records: [], bytes: 0 });
+      lane.add({ read: { after: upTo, upTo, bytes: 0 }, records: [] });
     }
+    return idle;
+  }
+
+  /** Like `check`, for the lanes that hold the cursor back. */
+  advanceIdleLanes(): Lane<Item, Whole>[] {
+    return this.check(this.lanes.filter(({ confirmed }) => confirmed < this.#readTo));
   }
 
   /** Takes the read after `readTo`, and returns the lanes that have got a part of it. Throws for an invalid read. */
   add(given: LogRead<Item, Whole>, format: RecordFormat<Item>): Lane<Item, Whole>[] {
     const { lanes, route } = this;
     const after = this.#readTo;
-    checkRecords(given?.records);
-    const bytes = Math.max(LEAST_BYTES, checkInteger('bytes of a read', given.bytes));
+    const bytes = Math.max(LEAST_BYTES, given.bytes);
     const isWhole = lanes.length === 1 && !Array.isArray(given.records);
     const list = isWhole && given.upTo !== undefined ? [] : [...given.records];
     const last = checkRising(list, after, (record) => format.positionOf(record));
@@ -89,19 +105,12 @@ export class Pipeline<Item, Whole extends Iterable<Item>> {
     const parts = divide(route.origin, isWhole ? given.records : list, route.targets, (one: Item) =>
       format.hashOf(one),
     );
-    if (!this.isOfTopic) {
-      // An idle segment would hold back the cursor. So each read also goes to one segment in turn, if need be empty.
-      this.#turn = (this.#turn + 1) % lanes.length;
-      const inTurn = this.#offset + this.#turn;
-      if (!parts.some(([index]) => index === inTurn)) parts.push([inTurn, []]);
-    }
     const read = { after, upTo, bytes };
     const loaded: Lane<Item, Whole>[] = [];
     for (const [index, records] of parts) {
       const lane = lanes[index - this.#offset] as Lane<Item, Whole>;
       if (lane.confirmed >= upTo) continue;
-      const share = Array.isArray(records) ? records.length / (list.length || 1) : 1;
-      lane.add({ read, records, bytes: bytes * share });
+      lane.add({ read, records });
       loaded.push(lane);
     }
     if (loaded.length > 0) {
@@ -114,7 +123,7 @@ export class Pipeline<Item, Whole extends Iterable<Item>> {
 
   offerOf({ target }: Lane<Item, Whole>, span: Span<Whole | readonly Item[]>): SpanOffer<Item, Whole> {
     const offer = offerOf<Item, Whole>(this.route, target, span);
-    return this.isOfTopic && this.#hasEnded && span.upTo >= this.#readTo ? { ...offer, ended: true } : offer;
+    return this.marksEnd && this.#hasEnded && span.upTo >= this.#readTo ? { ...offer, ended: true } : offer;
   }
 
   /** Takes what a segment has after an offer. Returns false if the segment has lost something, which ends this pipeline. */
@@ -124,7 +133,6 @@ export class Pipeline<Item, Whole extends Iterable<Item>> {
       if (lanes > 1) this.#reads.set(read, lanes - 1);
       else if (this.#reads.delete(read)) this.#heldBytes -= read.bytes;
     }
-    if (has < span.confirmed) lane.goBack(has);
     return has >= span.confirmed;
   }
 }

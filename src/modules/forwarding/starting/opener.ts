@@ -1,164 +1,196 @@
 /**
- * Asks the segments what they have of a source, and opens the windows that are missing. A question writes nothing, so a start that
- * is refused can be corrected.
+ * Gathers the facts for `decideStart`, and opens the windows that are missing. A question writes nothing, so a start that is refused
+ * can be corrected.
  */
 
-import type { LogRead } from '../contract/log.js';
-import { checkPosition, earlier, later, type SpanAnswer } from '../contract/span.js';
+import { show } from '../../errors.js';
+import type { Origin } from '../contract/batch.js';
+import { later, type SpanAnswer, type SpanOffer } from '../contract/span.js';
 import { neighbourOf, openerOf, type Route, routeOf } from '../placing/route.js';
 import { type Target, targetsOf } from '../placing/targets.js';
-import type { Run } from '../running/run.js';
-import { answerOf, type Changes, reportFailure, type Shared } from '../running/shared.js';
-import type { Source } from '../running/source.js';
-import type { Reader } from '../sending/reader.js';
-import { openingOf } from './opening.js';
-import type { Stop } from './stops.js';
+import { answerOf, confirmedBy, hasWindow, lacksParents, positionsOf, reportFailure } from '../running/answers.js';
+import { TICK_MS } from '../running/run.js';
+import type { Shard } from '../running/shard.js';
+import { findAhead } from './ahead.js';
+import {
+  type DeletedParent,
+  decideStart,
+  type StartDecision,
+  type StartFacts,
+  type StartMemory,
+  type StartStep,
+} from './start.js';
 
-export interface Opened<Item, Whole extends Iterable<Item>> {
+/** The segments to which a shard can send, and what each of them has. */
+export interface Opened {
   readonly type: 'opened';
   readonly route: Route;
   readonly positions: readonly bigint[];
   /** True if the route has the old number of partitions. It serves only until they all have the highest of the positions. */
-  readonly isLevelling?: boolean;
-  /** The read after the lowest position, if it is already made. */
-  readonly read?: LogRead<Item, Whole> | undefined;
+  readonly isLevelling: boolean;
 }
 
-/** With undefined, the caller asks again at once, and with `failed` after a pause. */
-type Attempt<Item, Whole extends Iterable<Item>> =
-  | Opened<Item, Whole>
-  | Stop
-  | { readonly type: 'waiting' }
-  | { readonly type: 'failed' }
-  | undefined;
+type Attempt = Opened | Extract<StartStep, { readonly type: 'wait' | 'askAgain' | 'stop' }>;
+
+const ASK_AGAIN = { type: 'askAgain' } as const;
 
 export class Opener<Item, Whole extends Iterable<Item>> {
-  /** Where this run has opened windows. A restore to a time before that must not move the start. */
-  #openedAt: bigint | undefined;
-  #wasKnown = false;
-  /** True once a record of the source may be in another partition than that of its number. It is never reset. */
-  #isByKey = false;
-  /** True if this run has begun the source in all partitions. A window that is missing later was lost, and shows no verbatim past. */
-  #hasBegunByKey = false;
-  /** The stop that the last attempt has found. */
-  #doubt: string | undefined;
+  #memory: StartMemory;
 
   constructor(
-    private readonly run: Run,
-    private readonly source: Source<Item, Whole>,
-    private readonly shared: Shared<Item, Whole>,
-    private readonly reader: Reader<Item, Whole>,
-    private readonly changes: Changes,
-  ) {}
-
-  placeByKey(): void {
-    this.#isByKey = true;
+    private readonly shard: Shard<Item, Whole>,
+    memory: StartMemory,
+  ) {
+    this.#memory = memory;
   }
 
-  async attempt(cursor: bigint): Promise<Attempt<Item, Whole>> {
-    const { layout, topic } = this.shared;
-    const { origin, isNew, log } = this.source;
-    const { targets } = layout;
-    if (targets === undefined) {
-      layout.refresh();
-      return this.changes.until(() => layout.targets !== undefined).then(() => undefined);
-    }
-    const route = routeOf(origin, targets, this.#isByKey);
-    const neighbour = neighbourOf(route);
-    const answers = await this.#ask(route, route.segments.concat(neighbour ?? []), 'isQuestion', cursor);
-    if (answers === undefined) return undefined;
-    // A source that was ever placed by key has a window in each partition, and its old records do not follow its present number.
-    if (neighbour !== undefined && (answers.pop() !== 'unknownSource' || answers.some(hasOtherCount))) {
-      this.placeByKey();
-      return undefined;
-    }
+  get memory(): StartMemory {
+    return this.#memory;
+  }
 
-    const opening = openingOf(this.#hasBegunByKey ? { source: origin.source } : origin, route, answers);
-    const mayOpen = isNew && (!this.#wasKnown || (topic !== undefined && log.saveCursor === undefined));
-    const start = this.#openedAt ?? this.source.start;
-    switch (opening.type) {
-      case 'known':
-        return this.#known(route, opening.positions);
-      case 'waiting':
-        return opening;
-      case 'uneven': {
-        const { positions } = opening;
-        const old = routeOf(origin, targetsOf({ partitions: positions.length }), true);
-        return { type: 'opened', route: old, positions, isLevelling: true };
-      }
-      case 'repartitioned': {
-        const { segmentId, lowest: startAfter } = opening;
-        if (mayOpen && start === startAfter) return this.#open(route, start);
-        return this.#ifRepeated({ type: 'unknownSource', segmentId, cause: 'repartitioned', startAfter }, startAfter);
-      }
-      case 'unknown': {
-        if (!mayOpen) return { type: 'unknownSource', segmentId: opening.segmentId };
-        this.#hasBegunByKey ||= neighbour === undefined;
-        if (this.#openedAt !== undefined || log.firstPosition === undefined) return this.#open(route, start);
-        const first = await this.run.insist('firstPosition', () => log.firstPosition?.());
-        const before = checkPosition('firstPosition', first, 0) - 1n;
-        return this.#open(route, later(start, earlier(before, opening.lowest ?? before)));
-      }
+  /** Takes the news that a record's key belongs to another partition than that of the shard's number. */
+  placeByKey(): void {
+    this.#memory = { ...this.#memory, isByKey: true };
+  }
+
+  /** Takes the news that the read after this position has said `trimmed`. */
+  suspectTrim(after: bigint): void {
+    this.#memory = { ...this.#memory, doubt: { type: 'trimmed', after } };
+  }
+
+  async attempt(): Promise<Attempt> {
+    const { shared, source, changes } = this.shard;
+    const { layout } = shared;
+    if (layout.targets === undefined) {
+      layout.refresh();
+      await changes.until(() => layout.targets !== undefined);
+      return ASK_AGAIN;
     }
+    const facts = await this.#gatherFacts(routeOf(source.origin, layout.targets, this.#memory.isByKey));
+    return facts === undefined ? ASK_AGAIN : this.#decide(facts);
+  }
+
+  async #decide(facts: StartFacts): Promise<Attempt> {
+    const decision = decideStart(this.#memory, facts);
+    const { step } = decision;
+    if (step.type === 'open') return this.#open(facts, decision, step.after);
+    this.#accept(decision);
+    if (step.type !== 'copy' && step.type !== 'level') return step;
+
+    const { positions } = step;
+    const isLevelling = step.type === 'level';
+    const route = isLevelling ? routeOf(facts.origin, targetsOf({ partitions: positions.length }), true) : facts.route;
+    const stop = await findAhead(this.shard, positions.reduce(later));
+    return stop === undefined ? { type: 'opened', route, positions, isLevelling } : { type: 'stop', stop };
+  }
+
+  #accept({ memory, skipped }: StartDecision): void {
+    this.#memory = memory;
+    if (skipped === undefined) return;
+    const problem = `it starts after ${skipped.upTo} instead of ${skipped.after}, because the log has no earlier record`;
+    this.shard.run.report('skipped', problem, skipped);
+  }
+
+  /** Returns undefined if the layout changes meanwhile. */
+  async #gatherFacts(route: Route): Promise<StartFacts | undefined> {
+    const { source, reader, progress } = this.shard;
+    const parents = source.parents.filter(({ isDeleted }) => !isDeleted);
+    const answers = await this.#ask(route, parents, route.segments.concat(neighbourOf(route) ?? []));
+    if (answers === undefined) return undefined;
+    const [neighbour] = answers.splice(route.segments.length);
+    progress.takeWindows(answers.map(confirmedBy));
+    const facts = {
+      origin: source.origin,
+      savesCursors: source.log.saveCursor !== undefined,
+      route,
+      answers,
+      neighbour,
+    };
+    if (answers.every(hasWindow)) return facts;
+
+    const deletedParents = await this.#findDeletedParents(route);
+    if (deletedParents === undefined) return undefined;
+    const firstPosition = this.#memory.start?.mayRise ? await reader.firstPosition() : undefined;
+    return { ...facts, deletedParents, firstPosition };
+  }
+
+  /** Uses only questions that the stores of earlier releases answer too. Returns undefined if the layout changes meanwhile. */
+  async #findDeletedParents(route: Route): Promise<DeletedParent[] | undefined> {
+    const found: DeletedParent[] = [];
+    for (const parent of this.shard.source.parents.filter(({ isDeleted }) => isDeleted)) {
+      const ofChild = await this.#ask(route, [parent]);
+      if (ofChild === undefined) return undefined;
+      if (!ofChild.some(lacksParents)) continue;
+      const ofParent = await this.#ask(routeOf(parent, route.targets), []);
+      if (ofParent === undefined) return undefined;
+      found.push({ source: parent.source, hasWindow: positionsOf(ofParent).length > 0 });
+    }
+    return found;
   }
 
   /** Opens the missing windows, after the log has shown that it has this position and the records after it. */
-  async #open(route: Route, start: bigint): Promise<Attempt<Item, Whole>> {
-    const { reader } = this;
-    if (start > ((await reader.lastPosition()) ?? start)) return { type: 'ahead', has: start };
-    reader.ask();
-    await this.changes.until(() => reader.mayRead);
-    const read = await reader.read(start);
-    if (read === 'trimmed') return this.#ifRepeated({ type: 'trimmed', after: start }, start);
-    if (read?.wentBack) return { type: 'ahead', has: start };
-    this.#openedAt = start;
-    const answers = await this.#ask(route, route.segments, 'isFirst', start);
-    const opening = answers && openingOf(this.source.origin, route, answers);
-    if (opening?.type === 'unknown') return { type: 'unknownSource', segmentId: opening.segmentId };
-    if (opening?.type !== 'known') return { type: 'failed' };
-    const opened = this.#known(route, opening.positions);
-    return opening.positions.reduce(earlier) === start ? { ...opened, read } : opened;
+  async #open(facts: StartFacts, decision: StartDecision, after: bigint): Promise<Attempt> {
+    const { run, source } = this.shard;
+    const refusal = await this.#tryRead(after);
+    if (refusal !== undefined) return refusal;
+    this.#accept(decision);
+    const { route, deletedParents = [] } = facts;
+    for (const { source: parent } of deletedParents)
+      run.report('skipped', `it starts without the parent ${show(parent)}, which the source has deleted`, { parent });
+
+    const parents = source.parents.filter(
+      (parent) => !deletedParents.some((deleted) => deleted.source === parent.source),
+    );
+    const offers = route.segments.map((target) => openerOf<Item, Whole>(route, target, 'isFirst', after, parents));
+    const answers = await this.#offerAll(route, offers);
+    if (answers?.every(hasWindow)) return this.#decide({ ...facts, answers });
+    // Only a store that drops `isFirst` still does not know the source.
+    const unknown = offers.find((_, i) => answers?.[i] === 'unknownSource');
+    if (unknown !== undefined) return { type: 'stop', stop: { type: 'unknownSource', segmentId: unknown.segmentId } };
+    await run.sleep(TICK_MS);
+    return ASK_AGAIN;
   }
 
-  #known(route: Route, positions: readonly bigint[]): Opened<Item, Whole> {
-    this.#wasKnown = true;
-    this.#doubt = undefined;
-    return { type: 'opened', route, positions };
+  /** Returns undefined if the log can be read after this position. The reader then keeps that read for the sender. */
+  async #tryRead(after: bigint): Promise<Attempt | undefined> {
+    const stop = await findAhead(this.shard, after);
+    if (stop !== undefined) return { type: 'stop', stop };
+    const read = await this.shard.reader.peek(after);
+    if (read !== 'trimmed') return read?.wentBack ? { type: 'stop', stop: { type: 'ahead', has: after } } : undefined;
+    this.suspectTrim(after);
+    return ASK_AGAIN;
   }
 
-  /** The segments answer at different times, while another process may be opening them. So a stop counts only if it is found twice. */
-  #ifRepeated(stop: Stop, position: bigint): Stop | undefined {
-    const before = this.#doubt;
-    this.#doubt = `${stop.type} ${position}`;
-    return this.#doubt === before ? stop : undefined;
-  }
-
-  /** Repeats an empty offer until each segment has answered. Returns undefined if the layout changes before. */
-  async #ask(
+  #ask(
     route: Route,
-    segments: readonly Target[],
-    kind: 'isQuestion' | 'isFirst',
-    at: bigint,
+    parents: readonly Origin[],
+    segments: readonly Target[] = route.segments,
   ): Promise<SpanAnswer[] | undefined> {
-    const { run, shared, changes } = this;
-    const answers: (SpanAnswer | undefined)[] = segments.map(() => undefined);
-    for (let failures = 1; shared.layout.targets === route.targets; failures++) {
-      const askOne = async (target: Target, i: number) => {
+    const at = this.shard.progress.cursor ?? this.shard.source.start;
+    return this.#offerAll(
+      route,
+      segments.map((target) => openerOf<Item, Whole>(route, target, 'isQuestion', at, parents)),
+    );
+  }
+
+  /** Retries each offer until it has an answer. Returns undefined if the layout changes before. */
+  async #offerAll(route: Route, offers: readonly SpanOffer<Item, Whole>[]): Promise<SpanAnswer[] | undefined> {
+    const { run, shared, changes, reader } = this.shard;
+    const hasChanged = (): boolean => shared.layout.targets !== route.targets;
+    const answers: (SpanAnswer | undefined)[] = offers.map(() => undefined);
+    for (let attempts = 1; !hasChanged(); attempts++) {
+      const offerOne = async (offer: SpanOffer<Item, Whole>, i: number): Promise<void> => {
         if (answers[i] !== undefined) return;
-        const offer = openerOf<Item, Whole>(route, target, kind, at, this.source.parents);
         const outcome = await shared.store(offer, 0, run);
         answers[i] = answerOf(outcome);
-        if (answers[i] === undefined) reportFailure(run, offer, outcome, failures);
+        if (answers[i] === undefined) reportFailure(run, offer, outcome, attempts);
       };
-      await Promise.all(segments.map(askOne));
+      await Promise.all(offers.map(offerOne));
       if (answers.every((answer) => answer !== undefined)) return answers;
       shared.layout.refresh();
-      // The first read of a shard must not use up the budget of the others during an outage.
-      if (shared.topic !== undefined && kind === 'isFirst') break;
-      await Promise.race([run.backOff(failures), changes.until(() => shared.layout.targets !== route.targets)]);
+      if (attempts >= shared.rules.attemptsBeforeRereading) reader.release();
+      await Promise.race([run.backOff(attempts), changes.until(hasChanged)]);
     }
     return undefined;
   }
 }
-
-const hasOtherCount = (answer: SpanAnswer) => answer !== 'unknownSource' && answer.lacks === 'partitions';

@@ -96,13 +96,17 @@ export function admitWith<Item, Whole extends Iterable<Item>>(
     for (const part of without(floor, [range])) others.push({ ...floor, ...part });
   }
   const has = lowestOf(own);
-  if (has < after || isQuestion) return result({ has: `${has}` }, joined([...others, ...own]));
+  if (has < after || isQuestion) {
+    const isByKey = isQuestion && own.some((floor) => floor.isByKey);
+    return result({ has: `${has}`, ...(isByKey && { isByKey }) }, joined([...others, ...own]));
+  }
 
   const answer = { has: `${later(has, upTo)}` };
   const hasEnded = offer.ended === true;
   const raise = (floor: Floor) =>
     floor.position < upTo || (hasEnded && floor.position === upTo) ? { ...floor, position: upTo, hasEnded } : floor;
-  const raised = joined([...others, ...own.map(raise)]);
+  const marked = offer.isByKey === true ? own.map((floor) => ({ ...floor, isByKey: true })) : own;
+  const raised = joined([...others, ...marked.map(raise)]);
   if (has >= upTo) return result(answer, raised);
   if (own.every(({ position }) => position === after)) return result(answer, raised, offer.records);
   const records = Array.from<Item>(offer.records);

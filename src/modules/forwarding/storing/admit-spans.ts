@@ -77,10 +77,17 @@ export function admitSpans<Item, Whole extends Iterable<Item> = readonly Item[]>
 
 /** True if the window is exactly what this empty offer would leave. Most offers of a wide topic are such, and this spares the parsing. */
 function isIdle<Item>(
-  { range, partitions, upTo, ended }: SpanOffer<Item, Iterable<Item>>,
+  { range, partitions, upTo, ended, isByKey, isQuestion }: SpanOffer<Item, Iterable<Item>>,
   window: SourceWindow,
 ): boolean {
-  if (!isPositionText(upTo) || !isRange(range)) return false;
-  const floor = { start: range.start, end: range.end, position: BigInt(upTo), partitions, hasEnded: ended === true };
+  if (isQuestion || !isPositionText(upTo) || !isRange(range)) return false;
+  const floor = {
+    start: range.start,
+    end: range.end,
+    position: BigInt(upTo),
+    partitions,
+    hasEnded: ended === true,
+    isByKey,
+  };
   return window.floors === formatFloors([floor]);
 }

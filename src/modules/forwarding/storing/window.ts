@@ -26,6 +26,8 @@ export interface Floor extends HashRange {
   readonly partitions?: number | undefined;
   /** True if the log ends at `position`. */
   readonly hasEnded?: boolean;
+  /** True if the source has a window in each partition. A window that is missing in another partition was then lost. */
+  readonly isByKey?: boolean | undefined;
 }
 
 /** The formats. A window has the first that can express it, so that earlier releases can share most windows. */
@@ -34,6 +36,8 @@ const SPANS = 2;
 const ENDS = 3;
 /** In the third format, this follows the position of a floor whose log has ended. */
 const ENDED = ' ended';
+/** This follows the number of partitions of a floor that `isByKey`. Earlier releases ignore it, so it needs no new format. */
+const BY_KEY = 1;
 
 export const isOfSpan = ({ position }: Floor): boolean => typeof position === 'bigint';
 
@@ -41,8 +45,11 @@ export function formatFloors(floors: readonly Floor[]): string {
   const version = floors.some(({ hasEnded }) => hasEnded) ? ENDS : floors.every(isOfSpan) ? SPANS : NUMBERED;
   const quote = version === NUMBERED ? '' : '"';
   let text = `[${version}`;
-  for (const { start, end, position, partitions, hasEnded } of floors)
-    text += `,[${start},${end},${quote}${position}${hasEnded ? ENDED : ''}${quote}${partitions ? `,${partitions}` : ''}]`;
+  for (const { start, end, position, partitions, hasEnded, isByKey } of floors) {
+    text += `,[${start},${end},${quote}${position}${hasEnded ? ENDED : ''}${quote}`;
+    if (partitions) text += isByKey ? `,${partitions},${BY_KEY}` : `,${partitions}`;
+    text += ']';
+  }
   return `${text}]`;
 }
 
@@ -67,13 +74,20 @@ export function floorsOf(window: SourceWindow): Floor[] {
   checkInteger('seenAtMs of a window', window.seenAtMs, 0, undefined, 'invalidState');
   return json.slice(1).map((item: unknown) => {
     if (!Array.isArray(item)) throw malformed();
-    const [start, end, text, partitions] = item as [number, number, number | string, number?];
+    const [start, end, text, partitions, mark] = item as [number, number, number | string, number?, unknown?];
     const hasEnded = hasEnds && `${text}`.endsWith(ENDED);
     const position = hasEnded ? `${text}`.slice(0, -ENDED.length) : text;
     const isPosition = hasSpans ? isPositionText(position) : Number.isSafeInteger(position) && Number(position) >= 0;
     const isCount = partitions === undefined || (Number.isSafeInteger(partitions) && partitions > end);
     if (!isRange({ start, end }) || !isPosition || !isCount) throw malformed();
-    return { start, end, position: hasSpans ? BigInt(position) : Number(position), partitions, hasEnded };
+    return {
+      start,
+      end,
+      position: hasSpans ? BigInt(position) : Number(position),
+      partitions,
+      hasEnded,
+      isByKey: mark === BY_KEY,
+    };
   });
 }
 

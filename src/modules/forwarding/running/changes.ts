@@ -1,0 +1,24 @@
+/** Lets the one task that drives a source wait for a condition. */
+
+export class Changes {
+  #test: (() => void) | undefined;
+
+  /** Tests the condition again. */
+  readonly notify = (): void => this.#test?.();
+
+  /** Lets go of the waiting task, which then never continues. */
+  abandon(): void {
+    this.#test = undefined;
+  }
+
+  until(holds: () => boolean): Promise<void> {
+    return new Promise((resolve) => {
+      this.#test = () => {
+        if (!holds()) return;
+        this.#test = undefined;
+        resolve();
+      };
+      this.#test();
+    });
+  }
+}

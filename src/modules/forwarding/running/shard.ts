@@ -1,0 +1,17 @@
+/** What the parts that start, send and watch one source have in common. A single log counts as a shard without parents. */
+
+import type { Reader } from '../flow/reader.js';
+import type { Progress } from '../status/progress.js';
+import type { Changes } from './changes.js';
+import type { Run } from './run.js';
+import type { Shared } from './shared.js';
+import type { Source } from './source.js';
+
+export interface Shard<Item, Whole extends Iterable<Item>> {
+  readonly run: Run;
+  readonly source: Source<Item, Whole>;
+  readonly shared: Shared<Item, Whole>;
+  readonly reader: Reader<Item, Whole>;
+  readonly progress: Progress;
+  readonly changes: Changes;
+}

@@ -1,0 +1,164 @@
+/** Makes the calls of one pipeline: reads the log, offers its spans, and retries failed writes. */
+
+import type { LogRead } from '../contract/log.js';
+import type { SpanOffer } from '../contract/span.js';
+import { isMisplaced, neighbourOf } from '../placing/route.js';
+import { answerOf, isSeal, reportFailure, type Stored } from '../running/answers.js';
+import { TICK_MS } from '../running/run.js';
+import type { Shard } from '../running/shard.js';
+import type { Loss } from '../status/progress.js';
+import type { Lane, Span } from './lane.js';
+import type { FailingSegment, Pipeline } from './pipeline.js';
+
+/** Why the log has no more for a pipeline. */
+export type ReadEnd = 'ended' | 'trimmed' | 'wentBack' | 'misplaced' | 'levelled';
+
+/** Why a pipeline sends no more. */
+export type Drop =
+  /** Its work is done, or the layout has changed. */
+  | { readonly type: 'replaced' }
+  | { readonly type: 'restored'; readonly loss: Loss }
+  /** The segment keeps failing, or has no window. The next question says why a window is missing. */
+  | ({ readonly type: 'failed' | 'forgotten' } & FailingSegment);
+
+export class Sender<Item, Whole extends Iterable<Item>> {
+  #drop: Drop | undefined;
+  #isSampleDue = false;
+
+  constructor(
+    private readonly shard: Shard<Item, Whole>,
+    readonly pipeline: Pipeline<Item, Whole>,
+    private readonly onDrop: (drop: Drop) => void,
+  ) {}
+
+  get isDropped(): boolean {
+    return this.#drop !== undefined;
+  }
+
+  /** Only the first reason counts. */
+  drop(drop: Drop): void {
+    if (this.isDropped) return;
+    this.#drop = drop;
+    this.onDrop(drop);
+    this.shard.changes.notify();
+  }
+
+  /** Reads and sends until the log has no more, or up to `levelAt`. Returns undefined if the pipeline is dropped before. */
+  async readAll(levelAt: bigint | undefined): Promise<ReadEnd | undefined> {
+    const { run } = this.shard;
+    while (!this.isDropped) {
+      const after = this.pipeline.readTo;
+      const { nowMs } = run;
+      if (levelAt !== undefined && after >= levelAt) return 'levelled';
+      const end = await this.#readOnce(after);
+      if (end !== undefined) return end === 'ended' && levelAt !== undefined ? 'levelled' : end;
+      // A read that has waited for records can be repeated at once.
+      if (this.pipeline.readTo === after && run.nowMs === nowMs && !this.isDropped) await run.sleep(TICK_MS);
+    }
+    return undefined;
+  }
+
+  /** Lets each segment confirm the last read, unless the pipeline is dropped before. */
+  async finish(): Promise<void> {
+    await this.#flush();
+    this.checkSegments();
+    await this.#flush();
+  }
+
+  /** Drops the pipeline, and waits for the offers in flight, which still hold their reads. Returns the segment that keeps failing. */
+  async close(): Promise<FailingSegment | undefined> {
+    this.drop({ type: 'replaced' });
+    await this.shard.changes.until(() => this.pipeline.lanes.every(({ inFlight }) => inFlight === 0));
+    return this.#drop?.type === 'failed' || this.#drop?.type === 'forgotten' ? this.#drop : undefined;
+  }
+
+  /** Sends an empty offer to each idle segment, which finds a restore. */
+  checkSegments(): void {
+    this.#isSampleDue = true;
+    for (const lane of this.pipeline.check()) this.#send(lane);
+  }
+
+  /** Sends an empty offer to each segment that has got nothing of the last read. */
+  advanceIdleSegments(): void {
+    for (const lane of this.pipeline.advanceIdleLanes()) this.#send(lane);
+  }
+
+  async #readOnce(after: bigint): Promise<ReadEnd | undefined> {
+    const { reader, shared } = this.shard;
+    const { pipeline } = this;
+    const read = await reader.peek(after, () => this.isDropped);
+    if (read === undefined || read === 'trimmed') return read;
+    if (read.wentBack) return 'wentBack';
+    if (neighbourOf(pipeline.route) !== undefined) {
+      // The source may have got more partitions than it says.
+      if (shared.rules.ifMisplaced === 'report') await this.#sample(read, after);
+      else if (isMisplaced(pipeline.route, read.records, shared.format)) return 'misplaced';
+    }
+    if (this.isDropped) return undefined;
+    for (const lane of pipeline.add(read, shared.format)) this.#send(lane);
+    reader.handOver(pipeline.heldBytes);
+    return read.ended ? 'ended' : undefined;
+  }
+
+  async #sample(read: LogRead<Item, Whole>, after: bigint): Promise<void> {
+    const { run, shared } = this.shard;
+    if (!this.#isSampleDue || read.bytes === 0) return;
+    this.#isSampleDue = false;
+    const found = await run.call('hashOf', () => isMisplaced(this.pipeline.route, read.records, shared.format));
+    if ('value' in found && found.value)
+      run.report('misplaced', 'a key belongs to another partition: check sourcePartitions and hashOf', { after });
+  }
+
+  async #flush(): Promise<void> {
+    for (const lane of this.pipeline.lanes)
+      await this.shard.changes.until(() => this.isDropped || lane.oldest === undefined);
+  }
+
+  #send(lane: Lane<Item, Whole>): void {
+    const { run, shared } = this.shard;
+    while (!this.isDropped) {
+      const span = lane.take(shared.maxJoinedBytes, this.pipeline.lanes.length > 1);
+      if (span === undefined) return;
+      run.start(() => this.#offer(lane, span));
+    }
+  }
+
+  async #offer(lane: Lane<Item, Whole>, span: Span<Whole | readonly Item[]>): Promise<void> {
+    const { run, shared, reader, changes } = this.shard;
+    const offer = this.pipeline.offerOf(lane, span);
+    const { segmentId } = offer;
+    const outcome = await shared.store(offer, span.bytes, run);
+    const answer = answerOf(outcome);
+    if (answer === undefined) this.#takeFailure(lane, offer, outcome);
+    else if (answer === 'unknownSource') {
+      lane.fail();
+      this.drop({ type: 'forgotten', segmentId, failures: lane.failures });
+    } else {
+      const has = BigInt(answer.has);
+      const isIntact = this.pipeline.answer(lane, span, has);
+      if (!isIntact) this.drop({ type: 'restored', loss: { segmentId, after: has, upTo: span.confirmed } });
+      reader.hold(this.pipeline.heldBytes);
+    }
+    this.#send(lane);
+    changes.notify();
+  }
+
+  #takeFailure(lane: Lane<Item, Whole>, offer: SpanOffer<Item, Whole>, outcome: Stored): void {
+    const { run, shared } = this.shard;
+    if (!lane.fail()) return;
+    const { failures } = lane;
+    reportFailure(run, offer, outcome, failures);
+    shared.layout.refresh();
+    // A new pipeline needs the answer of each segment. So a shard that has no records for the failing one keeps its pipeline.
+    const givesUp = failures >= shared.rules.attemptsBeforeRereading && lane.holdsReads && !isSeal(outcome);
+    if (givesUp) this.drop({ type: 'failed', segmentId: offer.segmentId, failures });
+    else if (!this.isDropped) run.start(() => this.#retry(lane));
+  }
+
+  /** The other lanes go on meanwhile, also while the layout cannot be read. */
+  async #retry(lane: Lane<Item, Whole>): Promise<void> {
+    await this.shard.run.backOff(lane.failures);
+    lane.resume();
+    this.#send(lane);
+  }
+}
