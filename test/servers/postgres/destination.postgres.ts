@@ -178,6 +178,11 @@ describe('a transaction', () => {
       (client, records) => client.query('commit').catch(() => OPTIONS.write(client, records)),
       'must not commit or roll back',
     ],
+    [
+      'hides why its commit has failed',
+      (client) => client.query('commit').catch(() => Promise.reject(new Error('failed'))),
+      'must not commit or roll back',
+    ],
     ['releases its client', afterInsert(async (client) => client.release()), 'must not release'],
     ['does not await its query', async (client, records) => void OPTIONS.write(client, records), 'must await'],
     [

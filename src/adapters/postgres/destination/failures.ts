@@ -9,6 +9,7 @@ export class Timeout extends Error {}
 
 /** The name of the cursor that guards a transaction against the host's own COMMIT and ROLLBACK. */
 export const GUARD = 'isthmus_transaction';
+export const KEEP_TRANSACTION = 'must not commit or roll back the transaction';
 
 const LOCK_TIMEOUT = '55P03';
 const STATEMENT_TIMEOUT = '57014';
@@ -57,7 +58,7 @@ export function explained(cause: unknown): unknown {
     new IsthmusError('invalidOperation', `write and onRejected ${rule}`, { cause });
   if (serverErrorOf(cause)?.code === FAILED_TRANSACTION)
     return broken('must not swallow the error of a query, because that error has aborted the transaction');
-  return isOfGuard(cause) ? broken('must not commit or roll back the transaction') : cause;
+  return isOfGuard(cause) ? broken(KEEP_TRANSACTION) : cause;
 }
 
 /** If all addresses of a host refuse a connection, Node's error has no message of its own. */

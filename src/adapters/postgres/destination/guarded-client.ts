@@ -1,7 +1,7 @@
 /** Keeps the host's queries inside the transaction. A query outside would commit without a window, and again with each retry. */
 import type pg from 'pg';
 import { IsthmusError } from '../../../modules/errors.js';
-import { isOfGuard } from './failures.js';
+import { isOfGuard, KEEP_TRANSACTION } from './failures.js';
 
 const NO_TRANSACTION = 'I';
 
@@ -19,14 +19,14 @@ export async function withGuardedClient(
   // `pg` rejects a query before it learns the new status of the transaction.
   let hasTriedCommit = false;
   let running = 0;
+  const hasEndedTransaction = (): boolean => hasTriedCommit || client.getTransactionStatus?.() === NO_TRANSACTION;
   const onFailure = (error: unknown): void => {
     running--;
     hasTriedCommit ||= isOfGuard(error);
   };
   const query = (...given: unknown[]): unknown => {
     if (isOver) return Promise.reject(broken('has ended, so its client takes no more queries'));
-    if (hasTriedCommit || client.getTransactionStatus?.() === NO_TRANSACTION)
-      return Promise.reject(broken('must not commit or roll back the transaction'));
+    if (hasEndedTransaction()) return Promise.reject(broken(KEEP_TRANSACTION));
     const result = Reflect.apply(client.query, client, given);
     if (typeof result?.then === 'function') {
       running++;
@@ -40,6 +40,9 @@ export async function withGuardedClient(
   const replaced = new Map<PropertyKey, unknown>(Object.entries({ query, release }));
   try {
     await work(new Proxy(client, { get: (_, key) => replaced.get(key) ?? Reflect.get(client, key) }));
+  } catch (error) {
+    // A query builder would report only that its own rollback has failed.
+    throw hasEndedTransaction() ? broken(KEEP_TRANSACTION) : error;
   } finally {
     isOver = true;
   }

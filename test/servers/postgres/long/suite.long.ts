@@ -1,6 +1,6 @@
 /** The PostgreSQL destination under the published suite. It has fixed partitions, so the hooks for splits and merges do not apply. */
 import { openPostgresDestination } from 'isthmus/adapters/postgres';
-import { testSpanStore } from 'isthmus/testing';
+import { type TopicStoreSetup, testSpanStore } from 'isthmus/testing';
 import pg from 'pg';
 import { beforeAll, describe, it } from 'vitest';
 import { changed, OPTIONS, type Order, Stage } from '../destination-stage.js';
@@ -13,7 +13,7 @@ describe.each(['directly', 'through PgBouncer'])('the destination on three datab
     port = new URL(route === 'directly' ? stage.url : (await stage.server.startPooler()).url).port;
   });
 
-  testSpanStore<Order>(async () => {
+  testSpanStore(async (): Promise<TopicStoreSetup<Order>> => {
     await stage.reset();
     // The key would hide a duplicate from the suite.
     await stage.inAll('alter table orders drop constraint orders_pkey');
@@ -36,17 +36,17 @@ describe.each(['directly', 'through PgBouncer'])('the destination on three datab
     return {
       destination: await openPostgresDestination(intercepted, OPTIONS),
       reopen: () => openPostgresDestination(plain, OPTIONS),
-      intercept: (given: typeof step) => {
+      intercept: (given) => {
         step = given;
       },
-      interceptCommit: (given: typeof committed) => {
+      interceptCommit: (given) => {
         committed = given;
       },
       maxRecords: Number.POSITIVE_INFINITY,
-      recordOf: (key: string, id: number) => ({ key, id }),
-      idsIn: (database: number) => stage.sql<number>('select id::float8 from orders order by n', database),
-      forget: (source: string) => stage.inAll(`delete from isthmus_windows where source = ${pg.escapeLiteral(source)}`),
-      forgetBefore: (timeMs: number) => stage.inAll(`delete from isthmus_windows where seen_at_ms < ${timeMs}`),
+      recordOf: (key, id) => ({ key, id }),
+      idsIn: (database) => stage.sql<number>('select id::float8 from orders order by n', database),
+      forget: (source) => stage.inAll(`delete from isthmus_windows where source = ${pg.escapeLiteral(source)}`),
+      forgetBefore: (timeMs) => stage.inAll(`delete from isthmus_windows where seen_at_ms < ${timeMs}`),
       async backUp() {
         await stage.inAll('create table old_orders as table orders; create table old_windows as table isthmus_windows');
         return () =>
