@@ -20,6 +20,7 @@ const PACKAGES = [
   'fast-check',
   'lmdb',
   'tsx',
+  'vitest',
   'hyparquet',
   'hyparquet-compressors',
   'vega-datasets',
