@@ -10,6 +10,7 @@ import { BYSTANDER_MUTANTS } from './bystander-mutants.js';
 import { ENDING_MUTANTS } from './ending-mutants.js';
 import { FORWARDING_MUTANTS } from './forwarding-mutants.js';
 import { HEALTH_MUTANTS } from './health-mutants.js';
+import { KAFKA_MUTANTS } from './kafka-mutants.js';
 import { SIMULATED_LOSS_MUTANTS, TESTED_LOSS_MUTANTS } from './loss-mutants.js';
 import { MENDED_MUTANTS } from './mended-mutants.js';
 import { MOVE_MUTANTS, TESTED_MOVE_MUTANTS } from './move-mutants.js';
@@ -876,6 +877,7 @@ export const ALL_MUTANTS = [
   ...ENDING_MUTANTS,
   ...FORWARDING_MUTANTS,
   ...SUITE_MUTANTS,
+  ...KAFKA_MUTANTS,
   ...BYSTANDER_MUTANTS,
   ...SWEEP_MUTANTS,
   {

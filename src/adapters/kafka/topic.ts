@@ -89,9 +89,8 @@ function topicOf(client: Client, settings: Settings, kafka: Connected): KafkaTop
     for (const formerId of formerTopicIds(stored, topicId)) {
       // Several topics can share a destination.
       if (!(await cluster.isDeleted(formerId))) continue;
-      reporter.report(`it was recreated with the id ${topicId}. ${unreadText(stored, formerId)}${start}`, {
-        code: 'recreated',
-      });
+      const problem = `its id ${topicId} is new to the destination, which has records of a deleted topic`;
+      reporter.report(`${problem}. ${unreadText(stored, formerId)}${start}`, { code: 'recreated' });
     }
     reporter.rethrow();
   }

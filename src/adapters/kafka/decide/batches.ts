@@ -38,22 +38,30 @@ export interface Batch {
   readonly kind: 'plain' | 'transactional' | 'marker';
 }
 
-/** Yields the whole batches. A broker cuts the last batch at the size limit of the fetch. Throws at a damaged batch. */
+/** Yields the whole batches. A broker cuts the last batch at the size limit of the fetch. Throws if the first batch is damaged. */
 export function* batchesIn(log: Buffer, codecs: BatchCodecs): Generator<Batch> {
   for (let start = 0; start + AT.epoch <= log.length; ) {
     const end = start + AT.epoch + log.readUInt32BE(start + AT.length);
     if (end > log.length) return;
-    yield batchOf(log.subarray(start, end), codecs);
+    const bytes = log.subarray(start, end);
+    const fault = faultOf(bytes, codecs);
+    // The batches before a damaged batch are stored first. The next read then begins with it.
+    if (fault !== undefined && start > 0) return;
+    if (fault !== undefined) throw new Error(`the batch at offset ${bytes.readBigInt64BE(0)} ${fault}`);
+    yield batchOf(bytes);
     start = end;
   }
 }
 
-function batchOf(bytes: Buffer, codecs: BatchCodecs): Batch {
+function faultOf(bytes: Buffer, codecs: BatchCodecs): string | undefined {
+  if (bytes[AT.format] !== 2) return `has format ${bytes[AT.format]}: only format 2 can be read`;
+  const isIntact =
+    bytes.length >= AT.records && codecs.crc32c(bytes.subarray(AT.attributes)) === bytes.readUInt32BE(AT.checksum);
+  return isIntact ? undefined : 'is damaged: its checksum is wrong';
+}
+
+function batchOf(bytes: Buffer): Batch {
   const firstOffset = bytes.readBigInt64BE(0);
-  if (bytes[AT.format] !== 2)
-    throw new Error(`the batch at offset ${firstOffset} has format ${bytes[AT.format]}: only format 2 can be read`);
-  if (bytes.length < AT.records || codecs.crc32c(bytes.subarray(AT.attributes)) !== bytes.readUInt32BE(AT.checksum))
-    throw new Error(`the batch at offset ${firstOffset} is damaged: its checksum is wrong`);
   return {
     bytes,
     epoch: bytes.readInt32BE(AT.epoch),

@@ -6,7 +6,7 @@ import type { Fetch, PartitionResponse } from './fetch.js';
 
 /** A new read waits for the fetch under way. So fetches are short while records come, and grow while the partitions are idle. */
 const WAIT_MS = { least: 10, most: 500 };
-/** All reads end so often, also during a hung fetch, because the loop cannot cancel a read. */
+/** Idle reads end so often, because the loop cannot cancel a read. Only a response ends them, so a hung broker never looks idle. */
 const RELEASE_EVERY_MS = 5_000;
 
 interface Read {
@@ -33,19 +33,21 @@ export class Poller {
 
   async #poll(): Promise<void> {
     this.#isPolling = true;
-    const timer = setInterval(() => this.#endReads((read) => read.resolve(undefined)), RELEASE_EVERY_MS);
+    let releasedAtMs = performance.now();
     let waitMs = WAIT_MS.least;
     // The turn lets the partitions of the last response ask again, so they stay in the session.
     for (await nextTurn(); this.#reads.size > 0; await nextTurn()) {
       try {
         const hasNews = await this.#fetchOnce(waitMs);
         waitMs = hasNews ? WAIT_MS.least : Math.min(2 * waitMs, WAIT_MS.most);
+        if (performance.now() - releasedAtMs < RELEASE_EVERY_MS) continue;
+        releasedAtMs = performance.now();
+        this.#endReads((read) => read.resolve(undefined));
       } catch (error) {
         this.#session = NO_SESSION;
         this.#endReads((read) => read.reject(error));
       }
     }
-    clearInterval(timer);
     this.#isPolling = false;
   }
 

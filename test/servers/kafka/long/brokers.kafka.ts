@@ -21,7 +21,7 @@ const hasLeader = (stage: Stage, broker: number, inSync: number) =>
   stage.until(`broker ${broker} to lead`, async () => (await stage.call('leader')) === `${broker} ${inSync}`);
 
 it('a hung first broker stops neither a running process nor a new one, and does not block their exit', async () => {
-  const stage = await CopyStage.open(servers, 'hung', { replicas: '2,3/3/1' });
+  const stage = await CopyStage.open(servers, 'hung', { replicas: '2,3/3,1/1,3' });
   const late = await CopyStage.open(servers, 'hung_late', stage);
   // No request to the hung broker times out during this test.
   const client = { bootstrapBrokers: [two.address, three.address], requestTimeout: 3_600_000 };
@@ -39,6 +39,21 @@ it('a hung first broker stops neither a running process nor a new one, and does 
   expect([await stage.verdict(), await late.verdict()]).toEqual([EXACT, EXACT]);
   for (const { child } of [running, started]) await end(child, 'SIGTERM');
   expect([running.child.exitCode, started.child.exitCode]).toEqual([0, 0]);
+});
+
+it('a hung broker that still leads is reported, and its partition has no lag of 0', async () => {
+  const stage = await CopyStage.open(servers, 'silent', { replicas: '3/1' });
+  const copier = stage.copy({ client: { bootstrapBrokers: [servers.kafka.address], requestTimeout: 3_000 } });
+  await stage.copies(2, copier);
+  three.signal('SIGSTOP');
+  onTestFinished(() => three.signal('SIGCONT'));
+  await stage.prints(copier, new RegExp(`^callFailed: .*partition 0: .*broker ${three.address}: Request timed out`));
+  await stage.until('an unknown lag', () =>
+    /0 copying at 0 lag undefined, 1 copying at 0 lag 0/.test(statusOf(copier)),
+  );
+  three.signal('SIGCONT');
+  await stage.send(300);
+  expect(await stage.verdict()).toEqual(EXACT);
 });
 
 it('a process that starts while a partition has no leader copies the others, and that partition later', async () => {

@@ -68,7 +68,7 @@ it.each([
     'a wrong password',
     'hidden',
     { sasl: { ...sasl, password: `${password}!` } },
-    /broker [\d.:]+: SASL Authentication failed/,
+    /broker [\d.:]+: SASL authentication failed/,
   ],
   ['no credentials', 'hidden', { sasl: undefined }, /client.sasl/],
   ['an unknown certificate', 'hidden', { tls: {} }, /self-signed certificate/],

@@ -100,7 +100,7 @@ it('a recreated topic is reported once and copied whole, under a running process
   expect(await stage.verdict()).toEqual(EXACT);
   await stage.query('create unique index on records (topic_id, kafka_partition, kafka_offset)');
 
-  // Neither a later start nor another topic with this destination is a recreation.
+  // A later start reports nothing. Another topic with this destination does not take the present topic for deleted.
   await servers.kafka.call('create', 'neighbour', { partitions: 3 });
   const later = stage.copy();
   const neighbour = stage.copy({ topic: 'neighbour' });

@@ -1,0 +1,55 @@
+import { type KafkaTopicOptions, openKafkaTopic } from 'isthmus/adapters/kafka';
+import { expect, it } from 'vitest';
+import { settingsOf } from '../../../src/adapters/kafka/decide/options.js';
+import { loadClient, supportsClient } from '../../../src/adapters/kafka/wire/client.js';
+import { SOURCE } from './sample.js';
+
+const VALID = {
+  topic: 'orders',
+  client: { bootstrapBrokers: ['one:9092', '[::1]:9092', { host: 'three', port: 9092 }] },
+  onError: () => undefined,
+};
+const NOW_MS = 1_000;
+
+it.each<[object, string | RegExp]>([
+  [{ topic: 'a b' }, 'topic is "a b": must have 1 to 249'],
+  [{ groupId: 'shop' }, 'an option is "groupId": must be one of'],
+  [{ client: undefined }, 'client.bootstrapBrokers must be a list'],
+  [{ client: { bootstrapBrokers: ['one:9092,two:9092'] } }, 'client.bootstrapBrokers must be a list'],
+  [{ client: { bootstrapBrokers: ['one:99999'] } }, 'client.bootstrapBrokers must be a list'],
+  [{ client: { bootstrapBrokers: ['me:secret@one:9092'] } }, /^client.bootstrapBrokers (?!.*secret)/],
+  [{ onError: undefined }, 'onError is undefined: must be a function'],
+  [{ group: '' }, 'group is "": must have 1 to 249 characters'],
+  [{ from: 'latest' }, 'For "latest", give a fixed Date'],
+  [{ from: 4_900 }, 'from is 4900: must be'],
+  [{ from: new Map([[0, 5]]) }, 'offsets such as { 0: 4900 }'],
+  [{ from: new Date(NOW_MS + 1) }, 'between 1970 and now'],
+  [{ from: new Date('soon') }, 'must be a valid time'],
+  [{ from: { first: 5 } }, 'a key of from is "first"'],
+  [{ from: { 0: -1 } }, 'from[0] is -1: must be an offset'],
+  [{ from: { 0: 2n ** 65n } }, 'must be an offset'],
+  [{ acceptLoss: 'false' }, 'acceptLoss is "false": must be true or false'],
+  [{ restartAt: { 3: 5 } }, 'must be TOPIC_ID/PARTITION'],
+  [{ restartAt: { [SOURCE]: '5' } }, 'must be an offset'],
+])('the options %o are refused', (changes, message) => {
+  expect(() => settingsOf({ ...VALID, ...changes }, NOW_MS)).toThrow(message);
+});
+
+it('openKafkaTopic checks its options before it loads the client', async () => {
+  await expect(openKafkaTopic({} as KafkaTopicOptions)).rejects.toMatchObject({ code: 'invalidArgument' });
+});
+
+it('each topic gets a consumer group of its own', () => {
+  expect(settingsOf({ ...VALID, group: 'shop' }, NOW_MS).groupId).toBe('shop.orders');
+});
+
+it('a Node that the client does not support is refused, with the versions that it does', async () => {
+  expect(['20.20.2', '22.21.1', '22.22.0', '23.11.0', '24.5.0', '24.6.0', '26.0.0'].filter(supportsClient)).toEqual([
+    '22.22.0',
+    '24.6.0',
+    '26.0.0',
+  ]);
+  await expect(loadClient('20.20.2')).rejects.toThrow(
+    'Node is 20.20.2: the Kafka client needs Node 22.22, or 24.6 or later',
+  );
+});

@@ -1,0 +1,81 @@
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { describe, expect, it } from 'vitest';
+import { assign } from '../../../src/adapters/kafka/decide/assignment.js';
+import { changesOf, NO_SESSION, sessionAfter } from '../../../src/adapters/kafka/decide/fetch-session.js';
+import { newerOf } from '../../../src/adapters/kafka/decide/layout.js';
+import { firstResponse } from '../../../src/adapters/kafka/wire/first-response.js';
+import { Poller } from '../../../src/adapters/kafka/wire/poller.js';
+
+const at = (partition: number, fetchOffset: bigint) => ({
+  partition,
+  fetchOffset,
+  currentLeaderEpoch: 0,
+  lastFetchedEpoch: 0,
+  partitionMaxBytes: 100,
+});
+const requestsOf = (...all: ReturnType<typeof at>[]) => new Map(all.map((one) => [one.partition, one]));
+
+it('a fetch names only the partitions that have changed, unless the broker keeps no session', () => {
+  const before = requestsOf(at(0, 5n), at(1, 5n), at(2, 5n));
+  const now = requestsOf(at(0, 5n), at(1, 6n), at(3, 0n));
+  expect(changesOf(sessionAfter(NO_SESSION, before, 77), now)).toEqual({
+    changed: [at(1, 6n), at(3, 0n)],
+    forgotten: [2],
+  });
+  expect(changesOf(sessionAfter(NO_SESSION, before, 0), now)).toEqual({ changed: [...now.values()], forgotten: [] });
+});
+
+describe('the reads of one broker', () => {
+  /** The broker responds with the offset that was asked for, and knows a session for only one fetch. */
+  const newPoller = () =>
+    new Poller(async (session, requests) => {
+      await nextTurn();
+      if (session.id !== 0) return { errorCode: 70, sessionId: 0, partitions: [] };
+      const rest = { errorCode: 0, aborted: [], divergesAt: undefined };
+      const partitions = Array.from(requests.values(), ({ partition, fetchOffset }) => ({
+        ...rest,
+        partition,
+        log: Buffer.from(`${fetchOffset}`),
+      }));
+      return { errorCode: 0, sessionId: 1, partitions };
+    });
+
+  it('go on when the broker evicts their session', async () => {
+    const poller = newPoller();
+    for (const offset of [1n, 2n]) expect(`${(await poller.read(at(0, offset)))?.log}`).toBe(`${offset}`);
+  });
+
+  it('never get the response to a fetch of another offset', async () => {
+    const poller = newPoller();
+    const replaced = poller.read(at(0, 900n));
+    await nextTurn();
+    expect(`${(await poller.read(at(0, 100n)))?.log}`).toBe('100');
+    expect(await replaced).toBeUndefined();
+  });
+});
+
+it('a request for any broker passes a hung and a failing broker, and rejects only if all fail', async () => {
+  const failing = (text: string) => () => Promise.reject(new Error(text));
+  const asked: string[] = [];
+  const healthy = (name: string) => async () => asked.push(name);
+  void firstResponse([() => new Promise(() => undefined), failing('refused'), healthy('third'), healthy('fourth')]);
+  await expect.poll(() => asked).toEqual(['third']);
+  await expect(firstResponse([failing('first'), failing('second')])).rejects.toThrow('first');
+});
+
+it('old metadata neither brings back a former leader nor removes a partition, but a new topic id replaces all', () => {
+  const layout = (topicId: string, ...epochs: number[]) => ({
+    topicId,
+    leaders: epochs.map((epoch) => ({ epoch, address: { host: 'broker', port: epoch } })),
+  });
+  expect(newerOf(layout('a', 4, 4, 0), layout('a', 3, 5))).toEqual(layout('a', 4, 5, 0));
+  expect(newerOf(layout('a', 4, 4), layout('b', 0))).toEqual(layout('b', 0));
+});
+
+it('a group assigns each partition that any member has seen to exactly one member', () => {
+  const assigned = assign([
+    { memberId: 'b', partitions: 2 },
+    { memberId: 'a', partitions: 5 },
+  ]);
+  expect(Object.fromEntries(assigned)).toEqual({ a: [0, 2, 4], b: [1, 3] });
+});
