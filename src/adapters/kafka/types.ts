@@ -79,9 +79,11 @@ export interface KafkaTopicOptions {
 /** An `Error` that says in partitions and offsets what has happened. */
 export interface KafkaReport extends Error {
   /** `recreated` means that the topic has a new id. Unread records of the old topic are lost. */
-  readonly code: ForwardingReport['code'] | 'skipped' | 'recreated';
+  readonly code: ForwardingReport['code'] | 'recreated';
   /** It is undefined for a report about the whole topic. */
   readonly partition?: number | undefined;
+  /** The segment of the destination. For PostgreSQL, it is the index of the pool. */
+  readonly segmentId?: number | undefined;
   /** The first and the last offset that the report is about, if they are known. */
   readonly firstOffset?: bigint | undefined;
   readonly lastOffset?: bigint | undefined;

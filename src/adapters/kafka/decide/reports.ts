@@ -4,11 +4,12 @@ import type { ForwardingReport, ShardStatus } from '../../../modules/forwarding/
 import type { KafkaPartitionStatus, KafkaReport } from '../types.js';
 import { offsetOf, parseSource, sourceOf } from './positions.js';
 
-export type Facts = Pick<KafkaReport, 'code' | 'partition' | 'firstOffset' | 'lastOffset' | 'cause'>;
+export type Facts = Pick<KafkaReport, 'code' | 'partition' | 'segmentId' | 'firstOffset' | 'lastOffset' | 'cause'>;
 
 export function reportOf(topic: string, problem: string, facts: Facts): KafkaReport {
-  const place = facts.partition === undefined ? '' : `, partition ${facts.partition}`;
-  return Object.assign(new Error(`topic ${topic}${place}: ${problem}`), facts);
+  const partition = facts.partition === undefined ? '' : `, partition ${facts.partition}`;
+  const segment = facts.segmentId === undefined ? '' : `, to segment ${facts.segmentId}`;
+  return Object.assign(new Error(`topic ${topic}${partition}${segment}: ${problem}`), facts);
 }
 
 export function skippedText({ firstOffset, lastOffset }: Facts): string {
@@ -17,14 +18,14 @@ export function skippedText({ firstOffset, lastOffset }: Facts): string {
 
 /** Returns undefined for a report that does not hold in offsets. */
 export function inOffsets(topic: string, report: ForwardingReport): KafkaReport | undefined {
-  const { code, after, upTo, cause } = report;
+  const { code, segmentId, after, upTo, cause } = report;
   const id = parseSource(report.source ?? '');
   const firstOffset = after === undefined ? undefined : offsetOf(after) + 1n;
   const lastOffset = upTo === undefined ? undefined : offsetOf(upTo);
   // After an election, the last position has a new epoch, although no record may have come.
   if (code === 'stalled' && firstOffset !== undefined && lastOffset !== undefined && lastOffset < firstOffset)
     return undefined;
-  const facts = { code, partition: id?.partition, firstOffset, lastOffset, ...(cause !== undefined && { cause }) };
+  const facts = { code, partition: id?.partition, segmentId, firstOffset, lastOffset, cause };
   const problem = problemOf(facts, id && sourceOf(id)) ?? report.message.replace(/^forwarding .*?: /, '');
   return reportOf(topic, problem, facts);
 }
