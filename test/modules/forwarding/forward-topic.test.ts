@@ -155,6 +155,7 @@ describe('forwardTopic', () => {
     [/log.read is undefined/, () => [undefined]],
     [/a new source needs/, (shard) => [{ ...shard, cursor: undefined }]],
     [/source is undefined: must be a text/, (shard) => [{ ...shard, parents: ['s1'] }]],
+    [/isDeleted of a parent is "no"/, (shard) => [{ ...shard, parents: [{ source: 'p', isDeleted: 'no' }] }]],
     [/options.onStatus is 1/, (shard) => [shard], { onStatus: 1 }],
     [/maxBytesInFlight is 0/, (shard) => [shard], { maxBytesInFlight: 0 }],
   ])('rejects with %s before it calls the store', async (message, listOf, options) => {

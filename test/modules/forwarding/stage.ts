@@ -22,7 +22,8 @@ export interface Row {
   readonly position: number;
 }
 
-const HASHES = Array.from({ length: 97 }, (_, key) => hashKey(`k${key}`) >>> 16);
+export const KEYS = Array.from({ length: 97 }, (_, key) => key);
+const HASHES = KEYS.map((key) => hashKey(`k${key}`) >>> 16);
 export const hashOf = ({ key }: Pick<Row, 'key'>) => HASHES[key] as number;
 export const evenCuts = (count: number) => Array.from({ length: count - 1 }, (_, i) => (0x10000 / count) * (i + 1));
 
@@ -88,15 +89,24 @@ export class Store {
     });
   }
 
-  /** Returns a function that restores the present state. */
-  backUp(): () => void {
+  /** Returns a function that restores the present state of the store, or of one segment if it exists both now and then. */
+  backUp(): (segmentId?: number) => void {
     const copyOf = ({ rows, segments }: Store['data']) => ({
       rows: [...rows],
       segments: segments.map((one) => ({ ...one, windows: new Map(one.windows) })),
     });
     const backup = copyOf(this.data);
-    return () => {
-      this.data = copyOf(backup);
+    return (segmentId) => {
+      const old = copyOf(backup);
+      const isChosen = (one: { segmentId: number }) => one.segmentId === segmentId;
+      const segment = old.segments.find(isChosen);
+      if (segmentId === undefined) this.data = old;
+      else if (segment !== undefined && this.data.segments.some(isChosen)) {
+        this.data = {
+          rows: [...this.data.rows.filter((row) => !isChosen(row)), ...old.rows.filter(isChosen)],
+          segments: this.data.segments.map((one) => (isChosen(one) ? segment : one)),
+        };
+      }
     };
   }
 
@@ -143,12 +153,21 @@ export class Topic {
 
   /** Appends each row to the shard of its key, or to this one. */
   produce(count: number, to?: Log): void {
-    for (const end = this.count + count; this.count < end; this.count++) {
-      const key = this.count % HASHES.length;
-      const place = this.logs[0]?.sourcePartitions ? hashOf({ key }) % this.logs.length : hashOf({ key });
-      const log = to ?? this.logs.findLast(({ sourceRange: { start, end } }) => start <= place && place <= end);
-      log?.rows.push({ key, id: this.count, position: log.rows.length });
+    this.produceKeys(count, KEYS, to);
+  }
+
+  /** Like `produce`, with only these keys. Without keys, it appends nothing. */
+  produceKeys(count: number, keys: readonly number[], to?: Log): void {
+    for (const end = this.count + count; this.count < end && keys.length > 0; this.count++) {
+      const key = keys[this.count % keys.length] as number;
+      const { rows } = to ?? this.logOf(key);
+      rows.push({ key, id: this.count, position: rows.length });
     }
+  }
+
+  logOf(key: number): Log {
+    const place = this.logs[0]?.sourcePartitions ? hashOf({ key }) % this.logs.length : hashOf({ key });
+    return this.logs.findLast(({ sourceRange: { start, end } }) => start <= place && place <= end) as Log;
   }
 
   private add(sourceRange: HashRange, parents: Log[]): void {

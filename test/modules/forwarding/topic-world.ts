@@ -2,13 +2,11 @@
  * A random history of a topic and its store: two senders, crashes, splits and merges on both sides, restores, and offers that fail, are
  * late, or lose their answer. The judge looks before each restore and at the end, and accepts no excuse.
  */
-import { forwardTopic, type SpanOffer, type TopicDestination } from 'isthmus/forwarding';
+import { type ForwardingReport, forwardTopic, type SpanOffer, type TopicDestination } from 'isthmus/forwarding';
 import { seededRandom } from 'isthmus/testing';
 import { EXACT, faultsOf, type Log, type Row, shardOf, stageOf } from './stage.js';
 
 const BOUNDARIES = [0x4000, 0x5555, 0x8000, 0xc000];
-/** The codes that a healthy host can cause. `stalled` needs a minute without progress, which many failures in a row can cause. */
-const HARMLESS = ['callFailed', 'restored', 'stalled', 'sealed'];
 
 /** Returns what has gone wrong. `sent` is what the transport makes of an offer. */
 export async function runWorld(seed: number, sent = (offer: SpanOffer<Row>) => offer) {
@@ -17,11 +15,29 @@ export async function runWorld(seed: number, sent = (offer: SpanOffer<Row>) => o
   const cuts = () => BOUNDARIES.filter(() => random() < 0.4);
   const hasRanges = random() < 0.8;
   const stage = stageOf(hasRanges ? cuts() : 1 + below(4), random() < 0.7 ? cuts() : 1 + below(4));
-  const { time, topic, store, pass, onError } = stage;
+  const { time, topic, store, pass } = stage;
   const backups = [store.backUp()];
   const counts = { restores: 0, crashes: 0 };
   const problems: string[] = [];
   let failureRate = 0.15 * random();
+
+  /** The shards of which a restore has changed a window. */
+  const restored = new Set<string | undefined>();
+  function restore() {
+    const windowsOf = ({ source }: Log) => store.data.segments.map(({ windows }) => windows.get(source)?.floors).join();
+    const before = topic.logs.map(windowsOf);
+    const segmentId = store.partitions
+      ? below(store.partitions)
+      : store.data.segments[below(store.data.segments.length)]?.segmentId;
+    backups[below(backups.length)]?.(random() < 0.4 ? segmentId : undefined);
+    for (const [i, log] of topic.logs.entries()) if (windowsOf(log) !== before[i]) restored.add(log.source);
+  }
+
+  /** No trouble here lasts for a minute, so nothing can cause `stalled`. */
+  function onError({ code, source, message, cause }: ForwardingReport) {
+    const isPlanted = code === 'callFailed' && (cause as Error).message === 'no answer';
+    if (!isPlanted && !(code === 'restored' && restored.has(source))) problems.push(message);
+  }
 
   const destination: TopicDestination<Row> = {
     hashOf: store.hashOf,
@@ -75,7 +91,7 @@ export async function runWorld(seed: number, sent = (offer: SpanOffer<Row>) => o
     else if (choice === 2) backups.push(store.backUp());
     else if (choice === 3) {
       judge(false);
-      backups[below(backups.length)]?.();
+      restore();
       counts.restores++;
     } else if (choice === 4) {
       const self = below(2);
@@ -90,6 +106,5 @@ export async function runWorld(seed: number, sent = (offer: SpanOffer<Row>) => o
   await pass(5_000);
   judge(true);
   for (const signal of senders) signal.aborted = true;
-  problems.push(...stage.reports.filter(({ code }) => !HARMLESS.includes(code)).map(({ message }) => message));
   return { problems, ...counts };
 }

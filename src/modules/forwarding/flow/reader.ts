@@ -31,6 +31,10 @@ export class Reader<Item, Whole extends Iterable<Item>> {
     this.#share = budget.join(changes.notify);
   }
 
+  get exceedsMaxBytes(): boolean {
+    return this.#share.lastRead?.wasTooLarge === true;
+  }
+
   get waitsForMemory(): boolean {
     return this.#share.isAsking;
   }

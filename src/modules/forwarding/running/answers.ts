@@ -5,7 +5,7 @@ import type { Facts } from '../contract/report.js';
 import { isPositionText, type SpanAnswer, type SpanOffer } from '../contract/span.js';
 import type { Outcome, Run } from './run.js';
 
-/** The outcome of one offer. `failed` is a failure that is already reported. */
+/** The outcome of one offer. `failed` is a failure of the whole segment or of an earlier offer, and is already reported. */
 export type Stored = Outcome<SpanAnswer | 'sealed'> | 'failed';
 
 /** A seal is normal while a split is under way. It is reported from this attempt on, which is after about three seconds. */
@@ -36,10 +36,6 @@ export function reportFailure(
     run.report('callFailed', `storeSpan has failed in ${segment}`, { ...factsOf(offer), ...outcome });
   else if (failures >= SEALED_ATTEMPTS)
     run.report('sealed', `${segment} is sealed, and no layout replaces it`, factsOf(offer));
-}
-
-export function isSeal(outcome: Stored): boolean {
-  return outcome !== 'failed' && 'value' in outcome && outcome.value === 'sealed';
 }
 
 /** Returns the position of the segment's window, or undefined if the segment has no window that fits the layout. */

@@ -9,7 +9,7 @@ export interface Rules {
    */
   readonly ifMisplaced: 'report' | 'stop';
   /**
-   * After so many failed writes in a row, the source gives up its reads, and later reads them again. That frees memory for other
+   * After so many rejected writes in a row, the source gives up its reads, and later reads them again. That frees memory for other
    * shards, and lets the reader leave out a record that the store rejects.
    */
   readonly attemptsBeforeRereading: number;

@@ -58,6 +58,8 @@ export class Lane<Item, Whole extends Iterable<Item>> {
   #depth = FULL_DEPTH;
   /** How many attempts in a row have failed. While it is not 0, the lane sends one part at a time. */
   #failures: number;
+  /** How many of those failures count toward giving up the reads. */
+  #rejections = 0;
   /** The number of confirmations since the last gap. Parts are joined while it is below `joinFor`. */
   #sinceGap = Number.POSITIVE_INFINITY;
   #joinFor = 0;
@@ -81,6 +83,10 @@ export class Lane<Item, Whole extends Iterable<Item>> {
 
   get failures(): number {
     return this.#failures;
+  }
+
+  get rejections(): number {
+    return this.#rejections;
   }
 
   /** The first read of which the segment has not confirmed its part. */
@@ -145,6 +151,7 @@ export class Lane<Item, Whole extends Iterable<Item>> {
       return [];
     }
     this.#failures = 0;
+    this.#rejections = 0;
     const growth = ++this.#sinceGap < this.#joinFor ? JOINING.growth / this.#depth : 1;
     this.#depth = Math.min(FULL_DEPTH, this.#depth + growth);
     this.#confirmed = later(this.#confirmed, upTo);
@@ -164,6 +171,10 @@ export class Lane<Item, Whole extends Iterable<Item>> {
     this.#state = 'paused';
     this.#failures++;
     return true;
+  }
+
+  countRejection(): void {
+    this.#rejections++;
   }
 
   resume(): void {

@@ -3,7 +3,7 @@
 import type { LogRead } from '../contract/log.js';
 import type { SpanOffer } from '../contract/span.js';
 import { isMisplaced, neighbourOf } from '../placing/route.js';
-import { answerOf, isSeal, reportFailure, type Stored } from '../running/answers.js';
+import { answerOf, reportFailure, type Stored } from '../running/answers.js';
 import { TICK_MS } from '../running/run.js';
 import type { Shard } from '../running/shard.js';
 import type { Loss } from '../status/progress.js';
@@ -149,10 +149,19 @@ export class Sender<Item, Whole extends Iterable<Item>> {
     const { failures } = lane;
     reportFailure(run, offer, outcome, failures);
     shared.layout.refresh();
-    // A new pipeline needs the answer of each segment. So a shard that has no records for the failing one keeps its pipeline.
-    const givesUp = failures >= shared.rules.attemptsBeforeRereading && lane.holdsReads && !isSeal(outcome);
-    if (givesUp) this.drop({ type: 'failed', segmentId: offer.segmentId, failures });
+    if (this.#mayRereadingHelp(lane, outcome)) lane.countRejection();
+    if (lane.rejections >= shared.rules.attemptsBeforeRereading)
+      this.drop({ type: 'failed', segmentId: offer.segmentId, failures });
     else if (!this.isDropped) run.start(() => this.#retry(lane));
+  }
+
+  /**
+   * A new pipeline costs reads, and needs an answer from each segment. So a shard keeps its reads through the outage of a whole segment,
+   * unless they are so large that other shards may wait for their memory.
+   */
+  #mayRereadingHelp(lane: Lane<Item, Whole>, outcome: Stored): boolean {
+    if (!lane.holdsReads) return false;
+    return outcome === 'failed' ? this.shard.reader.exceedsMaxBytes : 'cause' in outcome;
   }
 
   /** The other lanes go on meanwhile, also while the layout cannot be read. */

@@ -1,0 +1,150 @@
+/** The five promises of flow control, each against a service with a limit. */
+import { forwardLog, type SpanOffer } from 'isthmus/forwarding';
+import { expect, it, vi } from 'vitest';
+import { EXACT, evenCuts, hashOf, KEYS, type Log, type Row, shardOf, stageOf } from './stage.js';
+
+const LOW_KEYS = KEYS.filter((key) => hashOf({ key }) < 0x8000);
+const rowsOf = (offers: readonly SpanOffer<Row>[]) => offers.flatMap(({ records }) => records);
+
+/** A shard whose reads respect `maxBytes`. */
+function carefulShard(log: Log, sizeOf = (_: Row): number => 1_000) {
+  return shardOf(log, {
+    async read(after, maxBytes) {
+      const records: Row[] = [];
+      let bytes = 0;
+      for (const row of log.rows.slice(Number(after) + 1)) {
+        if (bytes > 0 && bytes + sizeOf(row) > maxBytes) break;
+        records.push(row);
+        bytes += sizeOf(row);
+      }
+      return { records, bytes };
+    },
+  });
+}
+
+it('no write exceeds maxJoinedBytes, although all large records go to one segment', async () => {
+  const { topic, start, pass, store, faults } = stageOf(3, evenCuts(4));
+  const sizeOf = (row: Row) => (hashOf(row) < 0x4000 ? 5_000 : 10);
+  const storeSpans = vi.spyOn(store, 'storeSpans');
+  topic.produce(1_000);
+  start(() => topic.logs.map((log) => carefulShard(log, sizeOf)), { maxJoinedBytes: 50_000 });
+  await pass(2_000);
+  const sizes = storeSpans.mock.calls.map(([, offers]) => rowsOf(offers).reduce((sum, row) => sum + sizeOf(row), 0));
+  expect(Math.max(...sizes)).toBeLessThanOrEqual(50_000);
+  expect(faults()).toEqual(EXACT);
+});
+
+it('reads that a source holds back for 30 s are granted no more than twice the limit together', async () => {
+  const { topic, start, pass, time } = stageOf(50, 1);
+  let granted = 0;
+  const read = async (after: bigint, bytes: number) => {
+    const isPaused = time.nowMs >= 1_000;
+    if (isPaused) granted += bytes;
+    await time.wait(isPaused ? 30_000 : 100);
+    return { records: [{ key: 0, id: 0, position: Number(after) + 1 }], bytes };
+  };
+  start(() => topic.logs.map((log) => shardOf(log, { read, lastPosition: async () => 999 })), {
+    maxBytesInFlight: 1e6,
+  });
+  await pass(30_000);
+  expect(granted).toBeGreaterThanOrEqual(1e6);
+  expect(granted).toBeLessThanOrEqual(2e6);
+});
+
+it.each([
+  ['hangs', () => new Promise<never>(() => undefined)],
+  ['is down', () => Promise.reject(new Error('down'))],
+  ['stays sealed', async () => 'sealed' as const],
+])('a segment that %s delays no shard that has no records for it', async (_, answer) => {
+  const { topic, start, pass, store, log } = stageOf(3, [0x8000]);
+  const shards = () => [carefulShard(log(0)), carefulShard(log(1)), shardOf(log(2))];
+  const sender = start(shards, { maxBytesInFlight: 60_000, maxJoinedBytes: 8_000 });
+  await pass(1_000);
+  vi.spyOn(store, 'storeSpans').mockImplementation(async (...given) =>
+    given[0] === 1 ? answer() : store.write(...given),
+  );
+  topic.produce(500, log(0));
+  for (let second = 0; second < 20; second++) {
+    for (const index of [1, 2]) topic.produceKeys(30, LOW_KEYS, log(index));
+    await pass(1_000);
+  }
+  await pass(500);
+  expect(sender.status.slice(1)).toMatchObject([{ confirmed: 599n }, { confirmed: 599n }]);
+});
+
+it('a full disk gets at most twice the calls of a store that is down', async () => {
+  async function callsOf(fails: (offers: readonly SpanOffer<Row>[]) => boolean) {
+    const { topic, start, pass, store, faults } = stageOf(40, 1);
+    start();
+    await pass(1_000);
+    const storeSpans = vi.spyOn(store, 'storeSpans');
+    storeSpans.mockImplementation(async (...given) => (fails(given[1]) ? expect.unreachable() : store.write(...given)));
+    topic.produce(200);
+    await pass(40_000);
+    const calls = storeSpans.mock.calls.length;
+    storeSpans.mockRestore();
+    await pass(11_000);
+    expect(faults()).toEqual(EXACT);
+    return calls;
+  }
+  expect(await callsOf((offers) => rowsOf(offers).length > 0)).toBeLessThanOrEqual(2 * (await callsOf(() => true)));
+});
+
+it('many shards with rejected records delay no other shard, and one goes on when its reader corrects the record', async () => {
+  const { topic, start, pass, store, log } = stageOf(6, 1);
+  vi.spyOn(store, 'storeSpans').mockImplementation(async (...given) =>
+    rowsOf(given[1]).some(({ id }) => id < 4) ? expect.unreachable() : store.write(...given),
+  );
+  for (const index of [0, 1, 2, 3]) topic.produce(1, log(index));
+  const sender = start();
+  await pass(30_000);
+  topic.produce(5, log(5));
+  await pass(200);
+  expect(store.data.rows).toHaveLength(5);
+  log(2).rows[0] = { key: 0, id: 99, position: 0 };
+  await pass(120_000);
+  expect(sender.status[2]).toMatchObject({ confirmed: 0n });
+});
+
+it('an occasional failure repeats the write, and no read', async () => {
+  const { topic, start, pass, store, log, faults } = stageOf(1, evenCuts(16));
+  let calls = 0;
+  vi.spyOn(store, 'storeSpans').mockImplementation(async (...given) =>
+    ++calls % 20 === 0 ? expect.unreachable() : store.write(...given),
+  );
+  topic.produce(500);
+  log(0).isSealed = true;
+  const read = vi.fn(shardOf(log(0)).read);
+  start(() => [shardOf(log(0), { read })], { maxBytesInFlight: 50_000 });
+  await pass(10_000);
+  expect([read.mock.calls.length, faults()]).toEqual([50, EXACT]);
+});
+
+it.each(['forwardTopic', 'forwardLog'])(
+  'an idle segment does not hold the cursor of %s back beyond one save',
+  async (loop) => {
+    const { topic, start, pass, store, log, time, onError } = stageOf(1, evenCuts(64));
+    const saveCursor = vi.fn();
+    const shard = { ...shardOf(log(0)), saveCursor };
+    if (loop === 'forwardTopic') start(() => [shard]);
+    else void forwardLog<Row>({ ...shard, read: (after) => shard.read(after, 1) }, store, { wait: time.wait, onError });
+    await pass(500);
+    topic.produceKeys(30, [0]);
+    await pass(700);
+    expect(saveCursor.mock.lastCall).toEqual([29n]);
+  },
+);
+
+it('a stop soon after a write leads to no trimmed when the stored records expire', async () => {
+  const { topic, start, pass, log, reports, faults } = stageOf(1, evenCuts(4));
+  const first = start();
+  await pass(1_000);
+  topic.produceKeys(30, [0]);
+  await pass(400);
+  first.signal.aborted = true;
+  log(0).first = 30;
+  topic.produce(30);
+  start();
+  await pass(1_000);
+  expect([reports, faults()]).toEqual([[], EXACT]);
+});
