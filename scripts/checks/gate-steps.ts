@@ -13,15 +13,23 @@ export const TESTS = {
   brokers: project('brokers', { limitMinutes: 30 }),
 } as const;
 
-/** The longest come first. */
-const SCRIPTS = ['packages', 'old-programs', 'demo', 'types:src', 'demo:nats', 'surface', 'layers', 'portable'];
+/** These need no tool, so they fill the core that would wait for the downloads. In both lists, the longest come first. */
+const EARLY_SCRIPTS = ['types:src', 'surface', 'lint', 'portable'];
+const LATE_SCRIPTS = ['packages', 'old-programs', 'demo', 'demo:nats', 'layers'];
 
 export async function runGate(steps: Steps): Promise<void> {
   await steps.runInPairs([
     [{ name: 'npm test', command: 'npm test', hasTests: true }],
-    [provide('pulsar', 'kafka', 'postgres', 'nats', 'redis'), build(steps.scratch), script('lint')],
+    [provide('pulsar', 'kafka', 'postgres', 'nats', 'redis')],
+    [build(steps.scratch)],
+    ...EARLY_SCRIPTS.map((name) => [script(name)]),
   ]);
-  await steps.runInPairs([[TESTS.slow], [TESTS.postgres], [TESTS.kafka], ...SCRIPTS.map((name) => [script(name)])]);
+  await steps.runInPairs([
+    [TESTS.slow],
+    [TESTS.postgres],
+    [TESTS.kafka],
+    ...LATE_SCRIPTS.map((name) => [script(name)]),
+  ]);
   // Brokers miss their timeouts if other work runs beside them.
   await steps.run(TESTS.brokers);
 }

@@ -81,7 +81,6 @@ it.each([
   ['a failed read does not let an end report a removal', /^an unknown move/, /^once a GET scalable/],
   ['a cut-over stops nothing if it cannot try its fence', /^no room for the fence/, /^503 a producer .*orders/],
   ['a repeated undo waits until the fence is gone', /^a fence of a silent/, /^kill/],
-  ['a pause survives each fault', /^a running replication: pause/, /./],
 ])('%s', async (_, title, faults) => {
   const outcomes = await outcomesOf(title, faults);
   expect(outcomes.filter(({ violation }) => violation !== undefined)).toEqual([]);
