@@ -108,6 +108,23 @@ describe('a transaction', () => {
     expect(rows).toEqual([]);
   });
 
+  it('that loses a race gives write only the records that the winner has not stored', async () => {
+    const write = vi.fn(OPTIONS.write);
+    const loser = await open(stage.url, { write });
+    let losing: Promise<unknown> | undefined;
+    const winner = await open(stage.url, {
+      write: async (client, records) => {
+        await OPTIONS.write(client, records);
+        losing = offer(loser, ordersOf(5));
+        await expect.poll(() => stage.sql('select 1 from pg_locks where not granted')).toEqual([1]);
+      },
+    });
+    await offer(winner, ordersOf(3));
+    await losing;
+    expect(write.mock.calls.map(([, records]) => records.map(({ id }) => id))).toEqual([[3, 4]]);
+    expect(await stage.figures()).toEqual(exactly(5));
+  });
+
   it('is not repeated after the response to its commit is lost', async () => {
     const { relay, destination } = await openThroughRelay(stage.url);
     void relay.loseCommitResponse();

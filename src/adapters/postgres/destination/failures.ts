@@ -1,4 +1,4 @@
-/** What an error of a transaction says about its cause. */
+/** Classifies the errors of a transaction. */
 import { IsthmusError, isError, messageOf } from '../../../modules/errors.js';
 
 /** An error that the server has sent. `code` is its SQLSTATE. */

@@ -1,4 +1,4 @@
-/** What a host gives to `openPostgresDestination`, and the checks that need no server. */
+/** The arguments of `openPostgresDestination`, and the checks that need no server. */
 import type pg from 'pg';
 import { checkInteger, IsthmusError, show } from '../../../modules/errors.js';
 import { checkSchema } from '../statements.js';
@@ -18,7 +18,7 @@ export interface StoredShard {
   readonly position: bigint;
 }
 
-/** What a PostgreSQL destination must know about its source. The result of `openKafkaTopic` has these functions. */
+/** The functions that a PostgreSQL destination needs from its source. The result of `openKafkaTopic` has them. */
 export interface PostgresSource<Item> {
   /** The position of a record in its shard. */
   positionOf(record: Item): number | bigint;

@@ -8,7 +8,7 @@ import { type StoredShard, sameDatabase } from './options.js';
 import { changesOf, type Place, type Row, windowsOf } from './rows.js';
 import type { Statements } from './statements.js';
 
-/** No database commits until all have passed, so a list of pools that is refused leaves nothing behind. */
+/** No database commits until all have passed, so a list of pools that is refused changes nothing. */
 export async function prepare(pools: readonly pg.Pool[], sql: Statements, timeoutMs: number): Promise<StoredShard[]> {
   const connections: Connection[] = [];
   const lowest = new Map<string, bigint>();
