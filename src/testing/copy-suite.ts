@@ -6,6 +6,7 @@ import { type DedupSnapshot, DedupWindow, inheritedWindow } from '../modules/ded
 import { joinBuffers } from '../modules/entry/index.js';
 import type { Layout } from '../modules/layout/index.js';
 import type { CopyStore } from '../ports/index.js';
+import { withRetry } from './conflicts.js';
 import { bodiesOf, type RemoteTopicSetup, sendOf } from './remote-lane.js';
 import { failEachStep, type Racing, raceEachStep, type StepSetup } from './steps.js';
 import {
@@ -199,7 +200,7 @@ export function testCopyStore(
         updateOf(store)(segmentId, ({ producers }) => {
           return { entries: producers.suite === undefined ? [entryOf('7:1')] : [], window: windowUpTo('7:1') };
         });
-      await racing(
+      await withRetry(racing)(
         async () => storeOnce(copies),
         () => storeOnce(other),
       );
@@ -271,7 +272,10 @@ async function checkRaceWithSplit(
     await split(segmentId);
     return bodiesOf(await stored(segmentId));
   };
-  const [result, atSeal] = await racing(() => write(segmentId, [entryOf('7:1')], windowUpTo('7:1')), splitAndRead);
+  const [result, atSeal] = await withRetry(racing)(
+    () => write(segmentId, [entryOf('7:1')], windowUpTo('7:1')),
+    splitAndRead,
+  );
   checkEqual(bodiesOf(await stored(segmentId)), atSeal, 'a sealed segment has taken an entry');
   checkEqual(result, atSeal === '' ? 'sealed' : 'stored', 'a write that races a split has the wrong result');
   const { childIds = [] } = (await layoutOf(copies)).segments.get(segmentId) ?? {};

@@ -4,6 +4,7 @@
  */
 import { formatSourcePosition, parseSourcePosition } from '../modules/entry/index.js';
 import type { CursorRecord, CursorStore, CursorWrite } from '../ports/index.js';
+import { allWithRetry, withRetry } from './conflicts.js';
 import { failEachStep, raceEachStep, type StepSetup } from './steps.js';
 import {
   check,
@@ -150,9 +151,9 @@ export function testCursorStore(setup: CursorStoreFactory, test: RegisterTest): 
       const process = processes[i % 2] as CursorStore;
       // Write with session numbers 4, 7, 2, 5, 8, 3, 6, 1, so that the highest session writes neither first nor last.
       const session = ((i * 3 + 3) % 8) + 1;
-      return write(process, { 1: record(session, `7:${session}`), 2: record(session, `7:${session}`) });
+      return () => write(process, { 1: record(session, `7:${session}`), 2: record(session, `7:${session}`) });
     });
-    await Promise.all(writes);
+    await allWithRetry(writes);
     const loaded = await store.load();
     const sessions = [1, 2].map((segmentId) => loaded.get(segmentId)?.session);
     checkEqual(sessions[0], sessions[1], 'two concurrent writes are both stored in part');
@@ -188,7 +189,7 @@ export function testCursorStore(setup: CursorStoreFactory, test: RegisterTest): 
     'an older session cannot overwrite a newer one that writes between two of its statements',
     raceEachStep(async ({ store, reopen }, racing) => {
       const other = await reopen();
-      await racing(
+      await withRetry(racing)(
         () => write(store, { 1: record(1) }),
         () => write(other, { 1: record(2) }),
       );

@@ -16,6 +16,7 @@ import {
 } from '../modules/layout/index.js';
 import { covers, equalRanges, equalWidthSplits } from '../modules/ring/index.js';
 import type { LayoutHost } from '../ports/index.js';
+import { allWithRetry, withRetry } from './conflicts.js';
 import { failEachStep, raceEachStep, type StepSetup } from './steps.js';
 import {
   check,
@@ -83,7 +84,7 @@ export function testLayoutStore(setup: LayoutHostFactory, test: RegisterTest): v
     const stale = await store.commit(before.epoch + 1, next);
     check(stale.type === 'conflict', `a commit on an epoch that is not stored returns ${stale.type}`);
     checkSame(before, await store.load(), 'a refused commit has changed the layout');
-    const results = await Promise.all([1, 2, 3, 4].map(() => store.commit(before.epoch, next)));
+    const results = await allWithRetry([1, 2, 3, 4].map(() => () => store.commit(before.epoch, next)));
     const winners = results.filter(({ type }) => type === 'committed').length;
     check(winners === 1, `${winners} of four commits on one epoch have succeeded`);
     checkSame(next, await store.load(), 'the loaded layout differs from the committed one');
@@ -146,7 +147,7 @@ export function testLayoutStore(setup: LayoutHostFactory, test: RegisterTest): v
       if (!isAtomic(host) || !isAtomic(other)) return skip(NOT_ATOMIC);
       const before = await host.store.load();
       const [own, rival] = [split(before), split(before, 1)];
-      const results = await racing(
+      const results = await withRetry(racing)(
         () => host.store.commit(before.epoch, own),
         () => other.store.commit(before.epoch, rival),
       );

@@ -94,6 +94,8 @@ export function testEntrySource(
       const limited = await reader.upTo(6, segmentId, { ...PLENTY, maxEntries });
       checkSame(limited, all, 'reads with a limit on entries do not return all entries');
     }
+    const rule = 'a read waits if its first entry is larger than maxBytes: return at least one entry';
+    await reader.read(segmentId, undefined, { ...PLENTY, maxBytes: 1 }, rule);
     for (const maxBytes of [1, Math.ceil(bytes / 2)]) {
       const limited = await reader.upTo(6, segmentId, { ...PLENTY, maxBytes });
       checkSame(limited, all, 'reads with a limit on bytes do not return all entries');

@@ -90,4 +90,11 @@ export const SUITE_MUTANTS: readonly TestedMutant[] = [
     test: 'testing/broken-seals.test.ts',
     title: 'inherits only',
   },
+  {
+    what: 'suites: a call that loses a conflict is not retried',
+    file: 'testing/conflicts.ts',
+    from: 'return call;',
+    to: "throw new Error('conflict');",
+    test: 'testing/conflicts.slow.test.ts',
+  },
 ];
