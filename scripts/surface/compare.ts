@@ -16,6 +16,9 @@ const ROLE_OF_ARGUMENTS = { received: 'supplied', supplied: 'received', named: '
 const MADE_BY_ISTHMUS =
   /^(.*(Status|Report|Counters|State)|Replicator|Supervisor|Broker(Topic)?|LayoutController|TopicCreator|RemoteSender|Entry|Lmdb(Store|Topic)|PulsarClient|TopicRequests|(Pausable)?Members|ResolvedControllerOptions)$/;
 
+/** Printing a type is slow, and each release is compared with the same types of today. */
+const TEXTS = new WeakMap<ts.Type, string>();
+
 export class Comparison {
   readonly findings = new Set<string>();
 
@@ -109,7 +112,7 @@ export class Comparison {
     const { checker } = this;
     const [olds, nows] = [old.isUnion() ? old.types : [old], now.isUnion() ? now.types : [now]];
     const kindOf = (type: ts.Type) =>
-      isObject(type) ? 'an object' : checker.typeToString(checker.getBaseTypeOfLiteralType(type));
+      isObject(type) ? 'an object' : this.textOf(checker.getBaseTypeOfLiteralType(type));
     for (const one of olds) {
       // The type parameters of two declarations are never assignable to each other.
       if (one.isTypeParameter() && nows.some((other) => other.isTypeParameter())) continue;
@@ -128,7 +131,7 @@ export class Comparison {
   /** The literal members that distinguish an alternative from the others, such as `{type: "sent"}`. */
   private tagOf(type: ts.Type): string {
     const tags = isObject(type) ? this.tagsOf(type) : [];
-    return tags.map(([name, value]) => `{${name}: ${this.checker.typeToString(value)}}`).join('');
+    return tags.map(([name, value]) => `{${name}: ${this.textOf(value)}}`).join('');
   }
 
   private tagsOf(type: ts.Type): readonly (readonly [string, ts.Type])[] {
@@ -140,22 +143,40 @@ export class Comparison {
   /** The candidate with the same tags that shares most members with `old`. */
   private closest(old: ts.Type, candidates: readonly ts.Type[]): ts.Type | undefined {
     const { checker } = this;
+    const tags = this.tagsOf(old);
     const hasTags = (candidate: ts.Type) =>
-      this.tagsOf(old).every(([name, value]) => {
+      tags.every(([name, value]) => {
         const member = candidate.getProperty(name);
         return member !== undefined && checker.isTypeAssignableTo(value, checker.getTypeOfSymbol(member));
       });
+    const tagged = candidates.filter(hasTags);
+    if (tagged.length < 2) return tagged[0];
+    const distances = tagged.map((candidate) => this.distance(old, candidate));
+    return tagged[distances.indexOf(Math.min(...distances))];
+  }
+
+  private distance(old: ts.Type, now: ts.Type): number {
+    // Two promises or lists have the same members, so their contents decide.
+    const [before, after] = [old, now].map((type) => (type as ts.TypeReference).typeArguments?.[0]);
+    if (before && after && this.isBuiltIn(old) && old.symbol === now.symbol) return this.distance(before, after);
     const missing = (from: ts.Type, to: ts.Type) => from.getProperties().filter(({ name }) => !to.getProperty(name));
-    const textOf = (member: ts.Symbol | undefined) => member && checker.typeToString(checker.getTypeOfSymbol(member));
-    const changed = (candidate: ts.Type) =>
-      old.getProperties().filter((one) => textOf(one) !== textOf(candidate.getProperty(one.name)));
-    const distance = (candidate: ts.Type) =>
-      1000 * missing(old, candidate).length +
-      10 * changed(candidate).length +
-      100 * Math.abs(old.getCallSignatures().length - candidate.getCallSignatures().length) +
-      missing(candidate, old).length;
-    if (candidates.length === 1) return candidates.find(hasTags);
-    return candidates.filter(hasTags).sort((a, b) => distance(a) - distance(b))[0];
+    const textOf = (member: ts.Symbol) => this.textOf(this.checker.getTypeOfSymbol(member));
+    const changed = old.getProperties().filter((one) => {
+      const current = now.getProperty(one.name);
+      return current === undefined || textOf(one) !== textOf(current);
+    });
+    return (
+      1000 * missing(old, now).length +
+      10 * changed.length +
+      100 * Math.abs(old.getCallSignatures().length - now.getCallSignatures().length) +
+      missing(now, old).length
+    );
+  }
+
+  private textOf(type: ts.Type): string {
+    const text = TEXTS.get(type) ?? this.checker.typeToString(type);
+    TEXTS.set(type, text);
+    return text;
   }
 
   /** Compares a type of Node or of a package, such as a list, a map or a promise. */

@@ -13,6 +13,7 @@ export declare function start(port: Port, options?: Options): Handle;
 export interface Maker<Made> { make(): Made | Promise<Made>; }
 export declare function use<Made>(maker: Maker<Made>): void;
 export declare class Window { constructor(size: number); offer(id: number): boolean; static of(text: string): Window; }
+export declare function open(setup: Promise<{ url: string }> | Promise<{ path: string }>): void;
 export declare function check(name: string): boolean;
 export declare const join: (a: string, b: string) => string;
 `;
@@ -79,6 +80,18 @@ const CASES: readonly (readonly [change: string, from: string, to: string, findi
     'export declare const join',
     'export declare function check(name: string, options?: Options): boolean; export declare const join',
     [],
+  ],
+  [
+    'a name for the content of one of two promises',
+    '{ path: string }>): void;',
+    'File>): void; interface File { path: string }',
+    [],
+  ],
+  [
+    'one of two promises that is gone',
+    'Promise<{ url: string }> | ',
+    '',
+    ['open() argument 1<>.path is new and required', 'open() argument 1<>.url is gone'],
   ],
   ['a new export', 'export interface Port', 'export declare const MORE: 1; export interface Port', []],
   ['a new optional method of a port', 'Port {', 'Port { close?(): void;', []],
