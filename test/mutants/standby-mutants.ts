@@ -1,7 +1,7 @@
 /** Mutants that the judges of the worlds with Pulsar's own replicator must find, and those for the stories of the rule. */
 import type { TestedMutant } from './mutants.js';
 
-const test = 'world/standby/standby.slow.test.ts';
+const test = 'world/standby/standby.heavy.test.ts';
 const written = 'world/standby/written.slow.test.ts';
 
 export const STANDBY_MUTANTS: readonly TestedMutant[] = [

@@ -3,7 +3,8 @@ import { expect, it } from 'vitest';
 import { KNOWN_FAULTS, knownFault } from './known-faults.js';
 import { describeFailure, drawPlan, runWorld, search } from './search.js';
 
-it.each([1, 2, 3, 4, 5, 6])('no judge objects to the world of seed %i', async (seed) => {
+// These worlds are short. worlds.heavy.test.ts has all fixed seeds.
+it.each([1, 3, 4])('no judge objects to the world of seed %i', async (seed) => {
   const failures = [];
   for await (const { failure } of search(seed, 1)) failures.push(failure && describeFailure(failure));
   expect(failures).toEqual([undefined]);

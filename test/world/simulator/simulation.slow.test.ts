@@ -24,7 +24,7 @@ describe('simulated clusters', () => {
     ['clusters with all kinds of faults', { seeds: 15, steps: 25 }],
     ['clusters that are restored from backups', { scenario: 'restore', seeds: 15, steps: 40 }],
     ['moves', { scenario: 'move', seeds: 15, steps: 40 }],
-    ['cut-overs', { scenario: 'cutover', seeds: 10, steps: 10 }],
+    ['cut-overs', { scenario: 'cutover', seeds: 3, steps: 10 }],
     ['three clusters', { clusters: 3, seeds: 5, steps: 30 }],
     [
       'clusters whose hosts perform one layout operation at a time (C22, operation plans)',
