@@ -90,6 +90,21 @@ it('a full disk gets at most twice the calls of a store that is down', async () 
   expect(await callsOf((offers) => rowsOf(offers).length > 0)).toBeLessThanOrEqual(2 * (await callsOf(() => true)));
 });
 
+it('a shard that reads again keeps its back-off for each segment with a full disk', async () => {
+  const { topic, start, pass, store } = stageOf(1, 4);
+  const storeSpans = vi.spyOn(store, 'storeSpans');
+  storeSpans.mockImplementation(async (...given) =>
+    rowsOf(given[1]).length > 0 ? expect.unreachable() : store.write(...given),
+  );
+  topic.produce(100);
+  start();
+  await pass(20_000);
+  storeSpans.mockClear();
+  await pass(50_000);
+  // The pauses last for 2.5 s or more, and an attempt is a write and a probe.
+  expect(storeSpans.mock.calls.length).toBeLessThanOrEqual(4 * 20 * 2);
+});
+
 it('many shards with rejected records delay no other shard, and one goes on when its reader corrects the record', async () => {
   const { topic, start, pass, store, log } = stageOf(6, 1);
   vi.spyOn(store, 'storeSpans').mockImplementation(async (...given) =>

@@ -92,6 +92,14 @@ it('a child reports nothing while its grandparent moves', async () => {
   expect(reports).toEqual([]);
 });
 
+it('a child whose first read hangs no longer counts as waiting for its parents', async () => {
+  const { topic, start, pass, log } = stageOf([], []);
+  topic.change([0x8000]);
+  const sender = start(() => [shardOf(log(0)), shardOf(log(1), { read: never })]);
+  await pass(2_000);
+  expect(sender.states()).toEqual(['ended', 'starting']);
+});
+
 it('each hung segment is reported, and so is the shard that cannot start', async () => {
   const { start, pass, store, reports } = stageOf(1, 2);
   vi.spyOn(store, 'storeSpans').mockImplementation(never);

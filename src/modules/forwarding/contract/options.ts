@@ -48,7 +48,8 @@ export interface ForwardTopicOptions extends ForwardingOptions {
   readonly maxBytesInFlight?: number | undefined;
   /**
    * The limit for the records of one transaction, and for the `maxBytes` of a read. Only a read that exceeds it makes a larger
-   * transaction. With 0, offers are never joined, and only `maxBytesInFlight` limits a read. Default 1 MiB.
+   * transaction. A read that is divided among segments counts in full for each, so raise the limit for a distant store with many
+   * segments. With 0, offers are never joined, and only `maxBytesInFlight` limits a read. Default 1 MiB.
    */
   readonly maxJoinedBytes?: number | undefined;
 }

@@ -170,7 +170,11 @@ export class SegmentQueue<Item, Whole extends Iterable<Item>> {
       this.#fail([], (sender) => sender === first.sender);
       return !this.#suspects.isRefusing;
     }
-    for (const group of this.#suspects.isRefusing ? this.#sampleAndRest(calls) : halvesOf(calls)) {
+    for (const candidates of this.#suspects.isRefusing ? this.#sampleAndRest(calls) : halvesOf(calls)) {
+      // The failure of an earlier group may have been traced to one of these shards.
+      const group = candidates.filter(({ sender }) => !this.#suspects.has(sender));
+      for (const { sender, settle } of candidates) if (this.#suspects.has(sender)) settle('failed');
+      if (group.length === 0) continue;
       const again = await this.#store(group, false);
       if (again !== undefined && !(await this.#confine(group, again))) return false;
     }

@@ -14,7 +14,7 @@ import type { StartMemory } from '../starting/start.js';
 import { describeStop, type Stop } from '../starting/stops.js';
 import { type Loss, Progress } from '../status/progress.js';
 import { CursorSaver } from './cursor-saver.js';
-import { type FailingSegment, Pipeline } from './pipeline.js';
+import { Pipeline, type SegmentFailures } from './pipeline.js';
 import { type Drop, type ReadEnd, Sender } from './sender.js';
 
 type State<Item, Whole extends Iterable<Item>> =
@@ -38,13 +38,15 @@ export class Copier<Item, Whole extends Iterable<Item>> {
   #state: State<Item, Whole> = { name: 'starting' };
   /** It is no part of the state `waiting`, because a parent can end while the question is still under way. */
   #mayAskAgain = false;
+  /** The failures of the last pipeline. */
+  #failures: SegmentFailures | undefined;
 
   constructor(run: Run, source: Source<Item, Whole>, shared: Shared<Item, Whole>, memory: StartMemory) {
     const changes = new Changes();
     const reader = new Reader(run, source, shared.budget, shared.reads, changes);
     const progress = new Progress(run, source.isNew ? undefined : source.start);
     this.shard = { run, source, shared, reader, progress, changes };
-    this.#opener = new Opener(this.shard, memory);
+    this.#opener = new Opener(this.shard, memory, () => this.#enter({ name: 'starting' }));
     this.#cursors = new CursorSaver(this.shard, () => this.#sender);
   }
 
@@ -133,14 +135,13 @@ export class Copier<Item, Whole extends Iterable<Item>> {
 
   async #forward(): Promise<void> {
     const { run, reader, changes } = this.shard;
-    let failing: FailingSegment | undefined;
     while (!run.isOver) {
       this.#mayAskAgain = false;
       const attempt = await this.#opener.attempt();
       if (attempt.type === 'stop') return this.#stop(attempt.stop);
-      if (attempt.type === 'opened') failing = await this.#runPipeline(attempt, failing);
+      const failures = attempt.type === 'opened' ? await this.#runPipeline(attempt) : 0;
       reader.release();
-      if (attempt.type === 'opened' && failing !== undefined) await run.backOff(failing.failures);
+      if (failures > 0) await run.backOff(failures);
       if (attempt.type === 'wait') {
         this.#enter({ name: 'waiting' });
         await changes.until(() => this.#mayAskAgain);
@@ -148,13 +149,10 @@ export class Copier<Item, Whole extends Iterable<Item>> {
     }
   }
 
-  /** Takes the segment that has made the last pipeline fail, and returns the segment that has made this one fail. */
-  async #runPipeline(
-    { route, positions, isLevelling }: Opened,
-    failing: FailingSegment | undefined,
-  ): Promise<FailingSegment | undefined> {
+  /** Returns how many failures in a row have ended the pipeline. */
+  async #runPipeline({ route, positions, isLevelling }: Opened): Promise<number> {
     const { shared, progress } = this.shard;
-    const pipeline = new Pipeline<Item, Whole>(route, positions, shared.rules.marksEnd, failing);
+    const pipeline = new Pipeline<Item, Whole>(route, positions, shared.rules.marksEnd, this.#failures);
     const loss = progress.findLoss(pipeline.segments);
     if (loss !== undefined) this.#reportLoss('a segment', loss);
     const sender = new Sender(this.shard, pipeline, (drop) => this.#takeDrop(pipeline, drop));
@@ -191,6 +189,7 @@ export class Copier<Item, Whole extends Iterable<Item>> {
   #takeDrop(pipeline: Pipeline<Item, Whole>, drop: Drop): void {
     const { progress } = this.shard;
     this.#enter({ name: 'starting' });
+    this.#failures = pipeline.failures;
     progress.endPipeline(pipeline.segments);
     if (drop.type === 'restored') this.#reportLoss(`segment ${drop.loss.segmentId}`, drop.loss);
     if (drop.type === 'forgotten') progress.takeWindow(undefined);

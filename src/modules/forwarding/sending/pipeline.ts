@@ -14,11 +14,8 @@ import { Lane, type Read, type Span } from './lane.js';
 /** A read counts as at least so many bytes, so that the limit also bounds the number of tiny ones. */
 const LEAST_BYTES = 1024;
 
-/** The segment whose failures have ended a pipeline. Its back-off goes on in the next one. */
-export interface FailingSegment {
-  readonly segmentId: number;
-  readonly failures: number;
-}
+/** How many attempts in a row have failed, by segment. The back-off goes on from one pipeline to the next. */
+export type SegmentFailures = ReadonlyMap<number, number>;
 
 export class Pipeline<Item, Whole extends Iterable<Item>> {
   readonly lanes: readonly Lane<Item, Whole>[];
@@ -36,12 +33,11 @@ export class Pipeline<Item, Whole extends Iterable<Item>> {
     readonly route: Route,
     positions: readonly bigint[],
     private readonly marksEnd: boolean,
-    failing?: FailingSegment,
+    failures?: SegmentFailures,
   ) {
-    this.lanes = route.segments.map((target, i) => {
-      const failures = target.segmentId === failing?.segmentId ? failing.failures : 0;
-      return new Lane(target, positions[i] as bigint, failures);
-    });
+    this.lanes = route.segments.map(
+      (target, i) => new Lane(target, positions[i] as bigint, failures?.get(target.segmentId) ?? 0),
+    );
     this.#offset = route.targets.segments.findIndex(({ segmentId }) => segmentId === route.segments[0]?.segmentId);
     this.#readTo = this.cursor;
   }
@@ -69,6 +65,10 @@ export class Pipeline<Item, Whole extends Iterable<Item>> {
   /** The highest position that a segment has confirmed. */
   get highest(): bigint {
     return this.lanes.map(({ confirmed }) => confirmed).reduce(later);
+  }
+
+  get failures(): SegmentFailures {
+    return new Map(this.lanes.map(({ target, failures }) => [target.segmentId, failures]));
   }
 
   get segments(): SegmentPosition[] {

@@ -8,7 +8,7 @@ import { TICK_MS } from '../running/run.js';
 import type { Shard } from '../running/shard.js';
 import type { Loss } from '../status/progress.js';
 import type { Lane, Span } from './lane.js';
-import type { FailingSegment, Pipeline } from './pipeline.js';
+import type { Pipeline } from './pipeline.js';
 
 /** Why the log has no more for a pipeline. */
 export type ReadEnd = 'ended' | 'trimmed' | 'wentBack' | 'misplaced' | 'levelled';
@@ -19,7 +19,7 @@ export type Drop =
   | { readonly type: 'replaced' }
   | { readonly type: 'restored'; readonly loss: Loss }
   /** The segment keeps failing, or has no window. The next question says why a window is missing. */
-  | ({ readonly type: 'failed' | 'forgotten' } & FailingSegment);
+  | { readonly type: 'failed' | 'forgotten'; readonly failures: number };
 
 export class Sender<Item, Whole extends Iterable<Item>> {
   #drop: Drop | undefined;
@@ -65,11 +65,11 @@ export class Sender<Item, Whole extends Iterable<Item>> {
     await this.#flush();
   }
 
-  /** Drops the pipeline, and waits for the offers in flight, which still hold their reads. Returns the segment that keeps failing. */
-  async close(): Promise<FailingSegment | undefined> {
+  /** Drops the pipeline, and waits for the offers in flight, which still hold their reads. Returns how many failures in a row have ended it. */
+  async close(): Promise<number> {
     this.drop({ type: 'replaced' });
     await this.shard.changes.until(() => this.pipeline.lanes.every(({ inFlight }) => inFlight === 0));
-    return this.#drop?.type === 'failed' || this.#drop?.type === 'forgotten' ? this.#drop : undefined;
+    return this.#drop?.type === 'failed' || this.#drop?.type === 'forgotten' ? this.#drop.failures : 0;
   }
 
   /** Sends an empty offer to each idle segment, which finds a restore. */
@@ -132,7 +132,7 @@ export class Sender<Item, Whole extends Iterable<Item>> {
     if (answer === undefined) this.#takeFailure(lane, offer, outcome);
     else if (answer === 'unknownSource') {
       lane.fail();
-      this.drop({ type: 'forgotten', segmentId, failures: lane.failures });
+      this.drop({ type: 'forgotten', failures: lane.failures });
     } else {
       const has = BigInt(answer.has);
       const isIntact = this.pipeline.answer(lane, span, has);
@@ -150,8 +150,7 @@ export class Sender<Item, Whole extends Iterable<Item>> {
     reportFailure(run, offer, outcome, failures);
     shared.layout.refresh();
     if (this.#mayRereadingHelp(lane, outcome)) lane.countRejection();
-    if (lane.rejections >= shared.rules.attemptsBeforeRereading)
-      this.drop({ type: 'failed', segmentId: offer.segmentId, failures });
+    if (lane.rejections >= shared.rules.attemptsBeforeRereading) this.drop({ type: 'failed', failures });
     else if (!this.isDropped) run.start(() => this.#retry(lane));
   }
 

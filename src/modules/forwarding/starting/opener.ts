@@ -40,6 +40,8 @@ export class Opener<Item, Whole extends Iterable<Item>> {
   constructor(
     private readonly shard: Shard<Item, Whole>,
     memory: StartMemory,
+    /** Is called when no parent keeps the windows from opening. */
+    private readonly onOpening: () => void,
   ) {
     this.#memory = memory;
   }
@@ -131,6 +133,7 @@ export class Opener<Item, Whole extends Iterable<Item>> {
   /** Opens the missing windows, after the log has shown that it has this position and the records after it. */
   async #open(facts: StartFacts, decision: StartDecision, after: bigint): Promise<Attempt> {
     const { run, source } = this.shard;
+    this.onOpening();
     const refusal = await this.#tryRead(after);
     if (refusal !== undefined) return refusal;
     this.#accept(decision);

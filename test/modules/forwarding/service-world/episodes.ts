@@ -56,7 +56,7 @@ export const EPISODES: Readonly<Record<string, Episode>> = {
     const calls: number[] = [];
     services.storeTrouble = (segmentId, offers) => {
       calls.push(segmentId);
-      if (offers.some(({ after, upTo }) => after !== upTo)) refuse('the disk is full');
+      if (offers.some(({ after, upTo, isQuestion }) => !isQuestion && after !== upTo)) refuse('the disk is full');
     };
     await produceFor(services, 10, 30);
     calls.length = 0;
