@@ -45,8 +45,8 @@ export const KAFKA_MUTANTS: readonly TestedMutant[] = [
   {
     what: 'kafka: a report has a position for an offset',
     file: 'adapters/kafka/decide/reports.ts',
-    from: 'offsetOf(upTo)',
-    to: 'upTo',
+    from: ': offsetOf(upTo)',
+    to: ': upTo',
     test: 'adapters/kafka/reports.test.ts',
     title: 'and no position',
   },

@@ -28,6 +28,7 @@ it.each([
 
 it('an election without new records is no stall', () => {
   expect(inOffsets('orders', reportOf('stalled', { upTo: positionAt(3, 3_999n) }))).toBeUndefined();
+  expect(inOffsets('orders', reportOf('stalled', { upTo: after }))?.code).toBe('stalled');
 });
 
 it.each([

@@ -22,12 +22,15 @@ export function inOffsets(topic: string, report: ForwardingReport): KafkaReport 
   const id = parseSource(report.source ?? '');
   const firstOffset = after === undefined ? undefined : offsetOf(after) + 1n;
   const lastOffset = upTo === undefined ? undefined : offsetOf(upTo);
-  // After an election, the last position has a new epoch, although no record may have come.
-  if (code === 'stalled' && firstOffset !== undefined && lastOffset !== undefined && lastOffset < firstOffset)
-    return undefined;
+  if (code === 'stalled' && isOnlyElection(report)) return undefined;
   const facts = { code, partition: id?.partition, segmentId, firstOffset, lastOffset, cause };
   const problem = problemOf(facts, id && sourceOf(id)) ?? report.message.replace(/^forwarding .*?: /, '');
   return reportOf(topic, problem, facts);
+}
+
+/** After an election, the last position has a new epoch, although no record may have come. */
+function isOnlyElection({ after, upTo }: ForwardingReport): boolean {
+  return after !== undefined && upTo !== undefined && upTo > after && offsetOf(upTo) <= offsetOf(after);
 }
 
 /** Returns undefined if the loop's own text has no position. */
