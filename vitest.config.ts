@@ -105,7 +105,8 @@ const OF_MUTATION: Options = {
 /** The files that take longest. Those that start brokers of their own are spread out, because together they overload two cores. */
 const LONG = [
   'sweep simulator/simulation worlds scalable-standby standby/standby switching stories',
-  'deployments limits takeovers losses moves scenarios switch messages recreated outages policies mesh older-releases',
+  'gate/verify deployments limits takeovers losses moves gate/upgrades gate/back-in-time gate/move-replicated gate/repair',
+  'scenarios switch messages recreated outages policies mesh older-releases',
 ].flatMap((names) => names.split(' '));
 
 export default defineConfig({
