@@ -139,8 +139,8 @@ async function runFleet(fleet: Fleet, hasTopics: (version: Version) => boolean, 
     await time.run(time.wait(pick([100, 400, 1_200])));
     if (!fleet.hasPartitions && random() < 0.4) store.cutAt(pick([0x2000, 0x8000, 0xb000]), pick(fleet.stores));
   }
-  do await time.run(time.wait(1_000));
-  while (cursor !== BigInt(written.length - 1) && time.nowMs < 60_000);
+  const isConfirmed = () => cursor === BigInt(written.length - 1);
+  while (!isConfirmed() && time.nowMs < 60_000) await time.run(time.wait(1_000));
   for (const controller of running) controller.abort();
   await time.run(Promise.all(ends));
   return { written, stored: store.records, alarms };

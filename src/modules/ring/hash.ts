@@ -104,12 +104,28 @@ export function keyBytes(key: string): Uint8Array {
   return encoder.encode(key.replace(LONE_SURROGATE, '?'));
 }
 
-/** The hash that selects the segment of a message: the high 16 bits of the key's hash. */
+/**
+ * The hash that selects the segment of a message: the high 16 bits of the key's hash.
+ *
+ * @example
+ * ```ts
+ * const hash = segmentHash(hashKey('anna'));
+ * const isInSegment = segment.range.start <= hash && hash <= segment.range.end;
+ * ```
+ */
 export function segmentHash(hash: number): number {
   return hash >>> 16;
 }
 
-/** The hash that selects the bucket of a message, `hashB`: the low 16 bits of the key's hash (PIP-486). */
+/**
+ * The hash that selects the bucket of a message, `hashB`: the low 16 bits of the key's hash (PIP-486).
+ *
+ * @example
+ * ```ts
+ * const hash = hashKey('anna');
+ * const hashes = { segmentHash: segmentHash(hash), bucketHash: bucketHash(hash) };
+ * ```
+ */
 export function bucketHash(hash: number): number {
   return hash & 0xffff;
 }

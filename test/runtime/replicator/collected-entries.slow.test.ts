@@ -104,7 +104,7 @@ describe.each(Object.entries(DESTINATIONS))('while the queue of %s never empties
         remote: watchedRemote(destination, sends, () => timesIdle++),
         cursors: east.cursors('west'),
       },
-      { maxSpanEntries: IN_FLIGHT, maxReadEntries: 2, stopTimeoutMs: 1 },
+      { codecs: {}, maxSpanEntries: IN_FLIGHT, maxReadEntries: 2, stopTimeoutMs: 1 },
     );
     onTestFinished(() => replicator.stop());
     replicator.start();
