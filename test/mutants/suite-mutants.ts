@@ -24,7 +24,7 @@ export const SUITE_MUTANTS: readonly TestedMutant[] = [
     from: 'trim(await endOf(made, ids))',
     to: 'trim(reading.position)',
     test: 'testing/broken-readers.test.ts',
-    title: 'only when it seeks',
+    title: 'only when it seeks fails',
   },
   {
     what: 'suites: a log fits into one page',
@@ -48,7 +48,7 @@ export const SUITE_MUTANTS: readonly TestedMutant[] = [
     from: 'if (missed === undefined) return',
     to: 'return',
     test: 'testing/broken-readers.test.ts',
-    title: 'the first failure',
+    title: 'the first failure of a reader that asks',
   },
   {
     what: 'suites: a large offer fits into one chunk',
@@ -56,7 +56,7 @@ export const SUITE_MUTANTS: readonly TestedMutant[] = [
     from: 'offerOfOneKey(count)',
     to: 'offerOfOneKey(96)',
     test: 'testing/broken-forwarding.test.ts',
-    title: 'commits every',
+    title: 'of spans that commits every 500',
   },
   {
     what: 'suites: no commit loses its response',
@@ -64,7 +64,7 @@ export const SUITE_MUTANTS: readonly TestedMutant[] = [
     from: "'interceptCommit'",
     to: "'intercept'",
     test: 'testing/broken-forwarding.test.ts',
-    title: 'repeats its writes',
+    title: 'of spans that repeats its writes',
   },
   {
     what: 'suites: a split is finished only once',
@@ -72,7 +72,7 @@ export const SUITE_MUTANTS: readonly TestedMutant[] = [
     from: 'await finishSplit(segmentId);',
     to: '',
     test: 'testing/broken-forwarding.test.ts',
-    title: 'inherits again',
+    title: 'of spans that inherits again when',
   },
   {
     what: 'suites: a write never overlaps a seal',
@@ -80,7 +80,7 @@ export const SUITE_MUTANTS: readonly TestedMutant[] = [
     from: 'Promise.all([call(), rival()])',
     to: 'call().then(async (first) => [first, await rival()])',
     test: 'testing/broken-seals.test.ts',
-    title: 'before the lock',
+    title: 'whose append checks the seal',
   },
   {
     what: 'suites: the window of a merged segment is not checked',
@@ -88,7 +88,7 @@ export const SUITE_MUTANTS: readonly TestedMutant[] = [
     from: 'await checkInheritedWindows(',
     to: 'void (',
     test: 'testing/broken-seals.test.ts',
-    title: 'inherits only',
+    title: 'inherits only from the first',
   },
   {
     what: 'suites: a call that loses a conflict is not retried',
