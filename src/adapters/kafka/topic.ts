@@ -26,6 +26,14 @@ const MAX_BYTES_IN_FLIGHT = 8 * 2 ** 20;
 /**
  * Opens a Kafka topic for forwarding. It rejects if no broker responds, the credentials are wrong, or the user cannot see the topic.
  * All later failures are reported and retried.
+ *
+ * @example
+ * ```ts
+ * async function copy(bootstrapBrokers: string[], destination: TopicDestination<KafkaRecord>, signal: AbortSignal) {
+ *   const orders = await openKafkaTopic({ topic: 'orders', client: { bootstrapBrokers }, onError: console.error });
+ *   await orders.forwardTo(destination, { signal });
+ * }
+ * ```
  */
 export async function openKafkaTopic(options: KafkaTopicOptions): Promise<KafkaTopic> {
   const settings = settingsOf(options, Date.now());
