@@ -15,13 +15,21 @@ groups:
       - alert: IsthmusMessagesLost
         expr: >-
           max by (code, namespace, topic, cluster, remote_cluster)
-          (isthmus_problem{code="messagesLost"})
+          (isthmus_problem{code=~"messagesLost|messagesGivenUp"})
         labels: { severity: critical }
         annotations: &problem
           summary: >-
             {{ $labels.code }}:{{ with or $labels.topic $labels.namespace }} {{ . }}{{ end }} {{ $labels.cluster }}
             {{- with $labels.remote_cluster }} -> {{ . }}{{ end }}
           runbook: docs/reference/problems.md#{{ $labels.code | toLower }}
+
+      # A quota can fill within minutes, so this alert does not wait.
+      - alert: IsthmusStandbyNearQuota
+        expr: >-
+          max by (code, namespace, topic, cluster, remote_cluster)
+          (isthmus_problem{code="standbyNearQuota"})
+        labels: { severity: critical }
+        annotations: *problem
 
       - alert: IsthmusNotReplicated
         expr: >-
@@ -85,7 +93,7 @@ groups:
         expr: >-
           max by (code, namespace, topic, cluster, remote_cluster)
           (isthmus_problem{severity="critical",
-          code!~"messagesLost|topicMissing|entryHeld|segmentStopped|segmentFailed",
+          code!~"messagesLost|messagesGivenUp|standbyNearQuota|topicMissing|entryHeld|segmentStopped|segmentFailed",
           code!~"clusterUnreachable|clusterUnusable|namespaceUnreadable|topicUnusable",
           code!~"directionBlocked|sourceUnreadable|destinationUnwritable|stalled|replicatorStalled|replicatorMissing"})
         for: 5m

@@ -70,6 +70,7 @@ class ClassicJob implements Job {
     yield* this.differences;
     yield* this.auditing.conditions;
     yield* this.watches.conditions();
+    yield* this.following.mirrorConditions();
   }
 
   refresh(): void {
@@ -93,7 +94,8 @@ class ClassicJob implements Job {
       await this.auditing.follow(selection(), portsOf(ready));
       this.auditing.guard(selection(), portsOf(ready));
       if (this.isOutdated) continue;
-      const isUsed = Boolean(selection().classicTopics?.size) || this.differences.length > 0 || this.auditing.isBusy;
+      // The state topics can name mirrors also if the settings have no classic topic.
+      const isUsed = portsOf(this.context.clusters).size > 1;
       const pause = isUsed ? this.changes.changedWithin(clock, pauseMs, stopping) : this.changes.changed(stopping);
       await pause.catch(() => undefined);
     }
@@ -117,6 +119,8 @@ class ClassicJob implements Job {
     const clusters = portsOf(ready);
     if (!entries?.size || ![...clusters.keys()].some(leads)) {
       this.differences = [];
+      this.following.follow(selection());
+      this.following.recordMirrors([]);
       return 0;
     }
     const survey = await surveyClassic(entries, clusters, leads);
@@ -124,7 +128,8 @@ class ClassicJob implements Job {
     const used = await this.watches.findUsed(entries, survey);
     this.following.follow(selection(), used);
     this.watches.follow(selection(), used);
-    await this.watches.findEmpty(clusters);
+    this.following.recordMirrors([...survey.topics].filter((topic) => (survey.holders.get(topic)?.length ?? 0) > 1));
+    await this.watches.findEmpty(clusters, survey);
     const mayCreateFrom = (source: string) =>
       !stopping.aborted && selection().classicTopics === entries && leads(source);
     const failures = await createMissing(survey, clusters, mayCreateFrom, emit);

@@ -53,8 +53,8 @@ export interface Batch {
   /** False if the user has named exactly one job. There is no summary then. */
   readonly isPattern: boolean;
   readonly atOnce: number;
-  /** The name of the fact that counts the destroyed data. If it is absent, the user is not asked. */
-  readonly destroys?: string | undefined;
+  /** The name of each fact that counts the destroyed data. If it is absent, the user is not asked. */
+  readonly destroys?: string | readonly string[] | undefined;
   /** For some counts among the facts, what the summary says about their sum. */
   readonly totals?: Readonly<Record<string, (sum: number) => string>> | undefined;
   /** Reasons why jobs may be missing. Any of them makes the command fail. */
@@ -96,7 +96,7 @@ export async function runJobs(batch: Batch, { call, print, terminal }: Invocatio
   let shown: readonly Result[] | undefined;
   if (destroys !== undefined && !isDryRun && !call.yes && terminal.confirm !== undefined) {
     shown = await runAll(batch, { log: () => undefined, error: print.error }, { isDryRun: true, confirm });
-    if (factsOf(shown, destroys).some((count) => count !== 0)) {
+    if (destroysAny(shown, [destroys].flat())) {
       printEnd(batch, shown, true, { log: print.error, error: print.error }, true);
       if (!(await terminal.confirm('This cannot be undone. Continue?'))) {
         print.error('nothing was changed');
@@ -188,6 +188,10 @@ function summaryOf(batch: Batch, results: readonly Result[], isDryRun: boolean):
   });
   const summary = [`${plural(results.length, batch.unit)}: ${outcomes.join(', ')}`, ...totals].join('; ');
   return `${isDryRun ? 'dry run of ' : ''}${summary}`;
+}
+
+function destroysAny(results: readonly Result[], names: readonly string[]): boolean {
+  return names.some((name) => factsOf(results, name).some((count) => count !== 0));
 }
 
 function factsOf(results: readonly Result[], name: string): readonly unknown[] {

@@ -72,6 +72,8 @@ export interface CutoverPorts {
   objection?(): string | undefined;
   /** Returns why the hand-over to the destination would fail now, and the way out. @internal */
   whyUnready?(): Promise<string | undefined>;
+  /** Returns why the destination does not work, so that the way back has to stay open, and the remedy. @internal */
+  whyNotTerminate?(signal: AbortSignal): Promise<string | undefined>;
   /** Returns why the source would refuse a fence now, and the way out; undefined if nothing is known against it. */
   whyUnfenceable?(): Promise<string | undefined>;
   /** Returns why a producer can send to the source now; undefined if the fence holds. */

@@ -9,6 +9,7 @@ import { AUDIT_MUTANTS } from './audit-mutants.js';
 import { BYSTANDER_MUTANTS } from './bystander-mutants.js';
 import { ENDING_MUTANTS } from './ending-mutants.js';
 import { FORWARDING_MUTANTS } from './forwarding-mutants.js';
+import { GUARD_MUTANTS } from './guard-mutants.js';
 import { HEALTH_MUTANTS } from './health-mutants.js';
 import { KAFKA_MUTANTS } from './kafka-mutants.js';
 import { SIMULATED_LOSS_MUTANTS, TESTED_LOSS_MUTANTS } from './loss-mutants.js';
@@ -879,6 +880,7 @@ export const ALL_MUTANTS = [
   ...SUITE_MUTANTS,
   ...KAFKA_MUTANTS,
   ...BYSTANDER_MUTANTS,
+  ...GUARD_MUTANTS,
   ...SWEEP_MUTANTS,
   {
     what: 'cut-over: a subscription that is created meanwhile is left behind',

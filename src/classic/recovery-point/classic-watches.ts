@@ -123,9 +123,11 @@ export class ClassicWatches {
   }
 
   /** Finds the entries that select no topic. The search of this process covers only the clusters that it leads. */
-  async findEmpty(clusters: ReadonlyMap<string, ReplicatedTopics>): Promise<void> {
+  async findEmpty(clusters: ReadonlyMap<string, ReplicatedTopics>, { awaiting }: ClassicSurvey): Promise<void> {
     const without = (topics: readonly string[]) => (name: string) => !topics.some((topic) => matches(name, topic));
-    const names = [...this.entries].flatMap(([name, settings]) => (isWatched(settings) ? name : []));
+    const names = [...this.entries].flatMap(([name, settings]) =>
+      isWatched(settings) && !awaiting.has(name) ? name : [],
+    );
     const unseen = names.filter(without([...this.watches.keys(), ...this.leftAlone.keys()]));
     const { topics, failures } = await classicNames(
       clusters,

@@ -23,6 +23,7 @@ import {
   lossesOf,
   NO_LOSSES,
   openOn,
+  passedOn,
 } from '../decide/index.js';
 import { type Partitions, sideOf } from '../sync/index.js';
 import { BacklogHeads } from './backlog-heads.js';
@@ -31,12 +32,25 @@ import type { WatchOptions } from './site.js';
 
 /** The least time between two searches, and the longest while the standby lacks no more entries than at the last one. */
 const SEARCH_MS = { least: 55_000, most: 600_000 };
+/** For this time, a search that has found a harmless deficit also holds for a greater one. The next search has ended by then. */
+const USUAL_MS = 2 * SEARCH_MS.least;
 
 interface Search {
   readonly dropped: Dropped;
   readonly deficit: number;
   readonly isSkipping: boolean;
+  /** The acknowledged entries within the backlog of the standby. */
+  readonly passed: number;
   readonly atMs: number;
+}
+
+/**
+ * Markers leave only the backlog of the mirror, so they add to the deficit with each message. True if a search has found nothing but such
+ * a deficit, and the mirror has acknowledged at least half as many entries as it has grown by since. The cursors are not read together.
+ */
+function growsByMarkers({ dropped, deficit, passed }: Search, now: BacklogPair): boolean {
+  const newlyPassed = entriesIn(now.standby, passedOn(now.standby)) - passed;
+  return deficit > 0 && dropped.entries.length === 0 && deficitOf(now) - deficit <= 2 * newlyPassed;
 }
 
 export class SubscriptionWatch {
@@ -47,7 +61,7 @@ export class SubscriptionWatch {
   private isSkipping = false;
   /** Both by partition. */
   private readonly searches = new Map<number, Search>();
-  private due = new Map<number, { readonly deficit: number; readonly sent: PositionRanges }>();
+  private due = new Map<number, Pick<Search, 'deficit' | 'passed'> & Pick<BacklogPair, 'sent'>>();
 
   constructor(
     private readonly name: string,
@@ -91,7 +105,8 @@ export class SubscriptionWatch {
       }
     }
     this.losses = losses;
-    this.effect = effectOf(waiting, losses, timeOfDay(this.options.clock));
+    // A subscription that is missing now can return with a backlog before the next reading.
+    this.effect = waiting.length === 0 ? {} : effectOf(waiting, losses, timeOfDay(this.options.clock));
   }
 
   async search(): Promise<void> {
@@ -100,14 +115,14 @@ export class SubscriptionWatch {
     // In this order, neither a copy on its way nor an acknowledgement that is synced meanwhile looks like a loss.
     const standby = await to.fetch();
     const after = await from.fetch();
-    for (const [id, { deficit, sent }] of due) {
+    for (const [id, { deficit, passed, sent }] of due) {
       const pair = {
         source: sideOf(from.cluster, name, after.partitions.get(id)),
         standby: sideOf(to.cluster, name, standby.partitions.get(id)),
         sent,
       };
       const dropped = await from.read(id, findDropped(pair), to);
-      if (dropped !== undefined) this.searches.set(id, { dropped, deficit, isSkipping, atMs: after.atMs });
+      if (dropped !== undefined) this.searches.set(id, { dropped, deficit, passed, isSkipping, atMs: after.atMs });
     }
   }
 
@@ -146,9 +161,10 @@ export class SubscriptionWatch {
     this.hasMoved ||= isMoved === true;
     if (deficit <= 0 && !isSkipping && !isUnreplicated && !hasLosses && !isMoved)
       return isMoved === false ? NO_LOSSES : undefined;
+    const search = { deficit, passed: entriesIn(pair.standby, passedOn(pair.standby)), sent: passed ?? pair.sent };
     // A rewind of the standby has outdated the search.
     if (hasLosses && last?.isSkipping && !isSkipping) {
-      this.due.set(id, { deficit, sent: passed ?? pair.sent });
+      this.due.set(id, search);
       return undefined;
     }
     // A backlog whose beginning lacks nothing would only be read again.
@@ -159,8 +175,9 @@ export class SubscriptionWatch {
       isWorse ||
       isUnreplicated ||
       (last.dropped.entries.length > 0 && (deficit !== last.deficit || isSkipping !== last.isSkipping));
-    if (ageMs >= (isChanged ? SEARCH_MS.least : SEARCH_MS.most))
-      this.due.set(id, { deficit, sent: passed ?? pair.sent });
-    return (isWorse && !hasLosses ? undefined : losses) ?? (isMoved ? estimatedLosses(deficit) : undefined);
+    if (ageMs >= (isChanged ? SEARCH_MS.least : SEARCH_MS.most)) this.due.set(id, search);
+    const isUsual = last !== undefined && !isSkipping && !isMoved && !isUnreplicated && growsByMarkers(last, pair);
+    const isOutdated = isWorse && !(isUsual && ageMs < USUAL_MS);
+    return (isOutdated && !hasLosses ? undefined : losses) ?? (isMoved ? estimatedLosses(deficit) : undefined);
   }
 }

@@ -1,10 +1,12 @@
-/** Runs a follower for each topic of `classicTopics` that has `subscriptions`. The leader of the active cluster follows. */
+/** Runs a follower for each topic of `classicTopics` that has `subscriptions`, and for each other topic with a mirror. The leader of the active cluster follows. */
 
 import type { Condition } from '../../core/health/index.js';
 import { classicSettingsFor, coverOf, type Selection } from '../../core/selection/index.js';
 import { ConcurrencyLimit, getOrCreate } from '../../platform/index.js';
+import { NO_EVICTIONS } from '../decide/index.js';
 import type { Context } from '../topics/index.js';
 import { ClassicFollower } from './follower.js';
+import { MirrorRecords } from './mirror-records.js';
 import { Roster } from './roster.js';
 
 const PARTITIONS_AT_ONCE = 128;
@@ -15,11 +17,14 @@ export class ClassicFollowing {
   /** By topic: the setting `active`. */
   private readonly settings = new Map<string, string | undefined>();
   private readonly turns = new Map<string, ConcurrencyLimit>();
+  private readonly records: MirrorRecords;
 
   constructor(
     private readonly context: Context,
     private readonly leads: (cluster: string) => boolean,
-  ) {}
+  ) {
+    this.records = new MirrorRecords(context.clusters, leads);
+  }
 
   of(topic: string): ClassicFollower | undefined {
     return this.followers.get(topic);
@@ -29,7 +34,7 @@ export class ClassicFollowing {
   listedOn(topic: string): readonly string[] {
     const roles = this.of(topic)?.roles;
     const names = this.rosters.get(topic)?.names ?? [];
-    return names.filter((name) => roles?.views.some((view) => !roles.isLeftOut(view, name)));
+    return names.filter((name) => roles?.isSelected(name) && roles.views.some((view) => !roles.isLeftOut(view, name)));
   }
 
   /** The subscriptions that it neither selects nor excludes. */
@@ -38,7 +43,7 @@ export class ClassicFollowing {
     const { names = [], unlisted = [] } = this.rosters.get(topic) ?? {};
     if (!roles?.views.every(({ hasTopic }) => hasTopic !== undefined)) return unlisted;
     const isOfStandby = (name: string) =>
-      roles.views.some((view) => view.of(name).exists && roles.isLeftOut(view, name));
+      roles.isSelected(name) && roles.views.some((view) => view.of(name).exists && roles.isLeftOut(view, name));
     return [...unlisted, ...names.filter(isOfStandby)];
   }
 
@@ -66,20 +71,38 @@ export class ClassicFollowing {
     }
   }
 
+  /** The problems of mirrors that do not depend on the settings. */
+  *mirrorConditions(): Iterable<Condition> {
+    yield* this.records.conditions();
+    for (const follower of this.followers.values()) yield* follower.unselectedConditions();
+  }
+
+  /** See `MirrorRecords.update`. */
+  recordMirrors(replicated: readonly string[]): void {
+    this.records.update(this.followers, replicated);
+  }
+
   /** Adds the topics that were found. A follower remembers consumers, so it outlives a failure of the search, and a change of `active`. */
   follow({ classicTopics = new Map() }: Pick<Selection, 'classicTopics'>, found: Iterable<string> = []): void {
     const { clock, random, clusters, stopping, emit } = this.context;
     const turns = (...pair: string[]) =>
       getOrCreate(this.turns, `${pair}`, () => new ConcurrencyLimit(PARTITIONS_AT_ONCE));
-    for (const topic of new Set([...this.followers.keys(), ...found])) {
+    const recorded = this.records.topics();
+    const isLeading = [...clusters.keys()].some(this.leads);
+    for (const topic of new Set([...this.followers.keys(), ...found, ...(isLeading ? recorded : [])])) {
       const { subscriptions = [], active } = stopping.aborted ? {} : (classicSettingsFor(classicTopics, topic) ?? {});
       const running = this.followers.get(topic);
       this.settings.set(topic, active);
-      if (running?.isGone === false && this.rosters.get(topic)?.isFor(subscriptions)) continue;
+      const mayHaveMirrors =
+        recorded.has(topic) ||
+        (running !== undefined && [...clusters.keys()].some((name) => running.hasMirrorsOn(name) !== false));
+      const isNeeded =
+        !stopping.aborted && ((subscriptions.length > 0 && !running?.isGone) || (mayHaveMirrors && isLeading));
+      if (isNeeded && this.rosters.get(topic)?.isFor(subscriptions)) continue;
       running?.stop();
       this.followers.delete(topic);
       this.rosters.delete(topic);
-      if (subscriptions.length === 0 || running?.isGone) {
+      if (!isNeeded) {
         this.settings.delete(topic);
         continue;
       }
@@ -106,6 +129,10 @@ export class ClassicFollowing {
       };
       const backlogsOf = async (cluster: string, prefix: string) =>
         (await clusters.get(cluster)?.classicTopics?.auditBacklogs(topic, prefix)) ?? [];
+      const evictionsOn = async (cluster: string) =>
+        (await clusters.get(cluster)?.classicTopics?.evictions(topic)) ?? NO_EVICTIONS;
+      const countGivenUp = async (subscription: string, from: string, to: string, entries: number) =>
+        clusters.get(to)?.mirrors?.addGivenUp({ topic, subscription, from, entries });
       const { leads } = this;
       const roster = new Roster(subscriptions);
       this.rosters.set(topic, roster);
@@ -115,6 +142,7 @@ export class ClassicFollowing {
           topic,
           topics,
           subscriptions: roster.names,
+          unselected: roster.unselected,
           roster,
           earlierLines: running?.lines().filter((one) => coverOf(subscriptions, one.subscription) === 'listed') ?? [],
           isByPattern: (name) => !subscriptions.includes(name),
@@ -126,6 +154,8 @@ export class ClassicFollowing {
           onGivenUp,
           onDeleted,
           backlogsOf,
+          evictionsOn,
+          countGivenUp,
           clock,
           random,
         }),

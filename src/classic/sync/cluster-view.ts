@@ -99,6 +99,14 @@ export class ClusterView {
     return getOrCreate(this.watched, name, () => new WatchedSubscription(this.cluster));
   }
 
+  /** True if a subscription had an unacknowledged entry at the last reading. */
+  hasBacklog(name: string): boolean {
+    return [...(this.partitions?.values() ?? [])].some(
+      ({ acknowledged, ledgers }) =>
+        acknowledged.has(name) && openRuns(acknowledged.get(name) ?? [], ledgers).length > 0,
+    );
+  }
+
   sendsTo({ cluster }: ClusterView): boolean {
     for (const { replicated } of this.partitions?.values() ?? []) if (replicated.has(cluster)) return true;
     return false;
@@ -126,7 +134,7 @@ export class ClusterView {
     this.requests.applied = request;
     this.last.statisticsAtMs = atMs;
     this.hasTopic = all !== undefined;
-    this.options.roster?.note(this.topic, all?.keys() ?? []);
+    this.options.roster?.note(this.topic, all ?? new Map());
     for (const name of this.options.subscriptions) this.of(name).noteStatistics(all?.get(name), atMs);
     this.options.onChange?.(this);
   }

@@ -2,10 +2,11 @@
  * Syncs the acknowledgements of one classic topic that Pulsar's own replicator copies: every few seconds, from the active cluster of
  * each subscription to the others. Each cluster is polled separately, so that a lost one does not delay the others.
  */
+import { type Condition, unselectedMirror } from '../../core/health/index.js';
 import { allEnded, type ConcurrencyLimit, sharedAbortController, sleepOrAbort } from '../../platform/index.js';
 import type { Random } from '../../ports/index.js';
 import type { FollowedSubscription } from '../../runtime/subscriptions/index.js';
-import { CALM_EVERY, Pace, ROUND_MS } from '../decide/index.js';
+import { CALM_EVERY, hasMirrorRole, Pace, ROUND_MS } from '../decide/index.js';
 import type { FollowedTopic } from '../ports/index.js';
 import { ClusterView, type ViewOptions } from './cluster-view.js';
 import { StandbyDirection } from './direction.js';
@@ -75,10 +76,45 @@ export class ClassicFollower {
 
   lines(): readonly FollowedSubscription[] {
     const { clock, earlierLines } = this.options;
-    const own = this.directions.flatMap((one) => one.lines.all());
+    const own = this.directions
+      .flatMap((one) => one.lines.all())
+      .filter((one) => this.roles.isSelected(one.subscription));
     if (clock.now() - this.createdAtMs >= START_MS) return own;
     const lacking = earlierLines.filter(({ subscription }) => own.every((one) => one.subscription !== subscription));
     return [...own, ...lacking.map((line) => ({ ...line, failure: line.failure ?? FIRST_ROUND }))];
+  }
+
+  /** Undefined while the cluster, or one of its partitions, does not answer. */
+  hasMirrorsOn(cluster: string): boolean | undefined {
+    const view = this.roles.views.find((one) => one.cluster === cluster);
+    if (view === undefined) return false;
+    if (this.options.subscriptions.some((name) => hasMirrorRole(view.of(name).statistics))) return true;
+    return view.partitions === undefined || (view.failure ?? view.omission) !== undefined ? undefined : false;
+  }
+
+  /** The problems of the mirrors that the settings do not select. */
+  *unselectedConditions(): Iterable<Condition> {
+    const { topic, leads, unselected = [] } = this.options;
+    for (const subscription of unselected) {
+      const lines = this.directions
+        .flatMap((one) => one.lines.all())
+        .filter((one) => one.subscription === subscription);
+      for (const view of this.roles.views) {
+        const { role, statistics } = view.of(subscription);
+        if (role === undefined || !hasMirrorRole(statistics)) continue;
+        const place = { topic, from: role.active, to: view.cluster, subscription };
+        const isMirror = role.mirror !== undefined;
+        const condition = unselectedMirror(place, isMirror && role.isCreated === true);
+        // Consumers have used a stopped standby, so its backlog need not grow.
+        if (isMirror && leads(view.cluster)) yield condition;
+        if (lines.some(({ to, isNearQuota }) => to === view.cluster && isNearQuota))
+          yield {
+            ...condition,
+            code: 'standbyNearQuota',
+            cause: `the backlog on ${view.cluster} is near a quota: ${condition.cause}`,
+          };
+      }
+    }
   }
 
   private pause(ms: number): Promise<unknown> {
@@ -111,7 +147,11 @@ export class ClassicFollower {
         subscriptions.some((name) => {
           const { hasConsumers, role } = one.of(name);
           return (
-            hasConsumers && role?.stop === undefined && roles.activeOf(one, name) !== one && !roles.isLeftOut(one, name)
+            hasConsumers &&
+            roles.isSelected(name) &&
+            role?.stop === undefined &&
+            roles.activeOf(one, name) !== one &&
+            !roles.isLeftOut(one, name)
           );
         }),
       );
@@ -163,7 +203,7 @@ export class ClassicFollower {
     for (; !this.stopping.signal.aborted; await this.pause(ROUND_MS)) {
       const names =
         leads(view.cluster) && view.failure === undefined
-          ? subscriptions.filter((name) => isIdleStandby(name) || isDeserted(name))
+          ? subscriptions.filter((name) => this.roles.isSelected(name) && (isIdleStandby(name) || isDeserted(name)))
           : [];
       if (names.length > 0) await touch(names).catch(ignore);
     }

@@ -73,6 +73,7 @@ export async function searchStart(
   name: string,
   id: number,
   { sources, earlier, oldClusters }: Snapshot,
+  find = startOfMirror,
 ): Promise<SourcePosition | undefined> {
   const lagging = new Map<string, SourcePosition | undefined>();
   for (const [origin, partitions] of earlier) {
@@ -81,7 +82,7 @@ export async function searchStart(
     if (partitions === undefined || (passed && openRuns(passed, ledgers).length > 0))
       lagging.set(origin, prefixOf(passed ?? []));
   }
-  const search = startOfMirror(
+  const search = find(
     { ...sideOf(from.cluster, name, sources.get(id)), oldClusters },
     { ...sideOf(to.cluster, name, earlier.get(to.cluster)?.get(id)), oldClusters },
     lagging,

@@ -15,6 +15,7 @@ import type { Clock } from '../../ports/index.js';
 import {
   type Activation,
   activationOf,
+  hasMirrorRole,
   isSynced,
   isWorthSearching,
   nextActivation,
@@ -27,6 +28,8 @@ import { storeRoles } from './mirrors.js';
 
 export interface RolesOptions {
   readonly subscriptions: readonly string[];
+  /** Those of the `subscriptions` that are only watched, because they have a mirror and the settings do not select them. */
+  readonly unselected?: ReadonlySet<string>;
   /** True for a subscription that the settings do not list by its name. */
   readonly isByPattern: (name: string) => boolean;
   /** The present value of the setting `active`. */
@@ -41,7 +44,7 @@ export interface RolesOptions {
 /** The latest activation that this process has seen stored, and since when it has known its active cluster. */
 type Known = Activation & { readonly sinceMs: number };
 
-/** `isLeftOut`: the name matches a pattern, but the active cluster lacks the subscription, and it was never synced. */
+/** `isLeftOut`: the name matches a pattern, but the active cluster lacks the subscription, and it was never synced. Or it is not selected, and has no mirror. */
 type Decision = RoleDecision & { readonly isLeftOut?: true };
 
 type Difference = ClusterFacts['difference'];
@@ -79,6 +82,10 @@ export class Roles {
   /** Undefined for the active cluster, and for one that shares the topic with no other. */
   verdictOf(view: ClusterView, name: string): StandbyVerdict | undefined {
     return this.decisions.get(keyOf(view, name))?.standbys.get(view.cluster);
+  }
+
+  isSelected(name: string): boolean {
+    return !this.options.unselected?.has(name);
   }
 
   isLeftOut(view: ClusterView, name: string): boolean {
@@ -160,6 +167,8 @@ export class Roles {
     const { cluster } = view;
     const one = view.of(name);
     const stored = this.stored(view, name);
+    // Without the setting, no subscription becomes a mirror, and a role that `end` has removed does not return.
+    if (!this.isSelected(name) && one.role?.mirror === undefined) return [];
     if (stored?.active === cluster) {
       // A cluster that has always been active is written to only if another one has consumers. That one could lose its role.
       const { role } = one;
@@ -213,8 +222,9 @@ export class Roles {
     const given = { stored, setting: named?.cluster, isByPattern: this.options.isByPattern(name) };
     const clusters = group.map((one) => this.factsOf(one, name, group, given));
     const isSelected = !given.isByPattern || (named ? [named] : group).some((one) => one.of(name).exists);
+    const isEnded = !this.isSelected(name) && !group.some((one) => hasMirrorRole(one.of(name).statistics));
     let decision: Decision;
-    if (!isSelected && !group.some((one) => isSynced(one.of(name).role)))
+    if (isEnded || (!isSelected && !group.some((one) => isSynced(one.of(name).role))))
       decision = { active: undefined, standbys: new Map(), isLeftOut: true };
     // A cluster that is alone may later be linked with the one that has the consumers, so it stores nothing.
     else if (group.length === 1)

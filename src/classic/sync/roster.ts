@@ -1,5 +1,6 @@
 /** Resolves the setting `subscriptions` of one classic topic, from the statistics that its follower reads anyway. */
-import { listedSubscriptions, unlistedSubscriptions } from '../../core/selection/index.js';
+import { coverOf, listedSubscriptions, unlistedSubscriptions } from '../../core/selection/index.js';
+import { type ClassicSubscription, hasMirrorRole } from '../decide/index.js';
 import type { ClassicPartition, FollowedTopic } from '../ports/index.js';
 
 /** The usual names of readers. Such a cursor is not worth a request. */
@@ -7,12 +8,14 @@ const READER = /[rR]eader-[0-9a-f]{10}$/;
 
 export class Roster {
   /**
-   * The names that match on any cluster. `Roles` leaves out those that a pattern finds only on a standby.
+   * The names that match on any cluster, and those of all mirrors. `Roles` leaves out those that a pattern finds only on a standby.
    *
    * The follower shares this list, so it takes up a new subscription without forgetting the consumers of the others. The list only
    * grows. A cluster adds a name when it first shows it, so a cluster without facts about a name has lacked it at its last reading.
    */
   readonly names: string[];
+  /** Those of the `names` that the setting does not select. They are watched, but not synced. */
+  readonly unselected = new Set<string>();
   /** By cluster. One that does not answer keeps its last list. */
   private readonly found = new Map<string, readonly string[]>();
   /** By cluster: the cursors of the last reading. */
@@ -31,11 +34,15 @@ export class Roster {
   }
 
   /** `durable` must come from the statistics. The list of cursors also has readers. */
-  note(topic: FollowedTopic, durable: Iterable<string>): void {
-    const found = [...durable].filter((name) => topic.isSelectable?.(name) !== false);
+  note(topic: FollowedTopic, durable: ReadonlyMap<string, ClassicSubscription>): void {
+    const found = [...durable.keys()].filter((name) => topic.isSelectable?.(name) !== false);
     this.found.set(topic.cluster, found);
     const known = new Set(this.names);
-    this.names.push(...listedSubscriptions(this.entries, found).filter((name) => !known.has(name)));
+    const mirrors = [...durable].flatMap(([name, one]) =>
+      hasMirrorRole(one) && coverOf(this.entries, name) !== 'listed' ? name : [],
+    );
+    for (const name of mirrors) this.unselected.add(name);
+    this.names.push(...[...listedSubscriptions(this.entries, found), ...mirrors].filter((name) => !known.has(name)));
   }
 
   /** True once for a cursor that may be a new subscription. The statistics of a calm topic are read only about once a minute. */

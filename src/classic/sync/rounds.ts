@@ -5,11 +5,12 @@ import { type Planned, type StandbyDirection, sumOf } from './direction.js';
 import { createMissing } from './mirrors.js';
 import { Orphans, type OrphansOptions } from './orphans.js';
 import { QuotaRelief, type ReliefOptions } from './quota-relief.js';
+import { type QuotaOptions, QuotaWatch } from './quota-watch.js';
 import { reasonOf } from './reasons.js';
 import type { Roles } from './roles.js';
-import { LATE_MS, type Line, type LinesOptions, StandbyLines } from './standby-lines.js';
+import { LATE_MS, type LinesOptions, StandbyLines } from './standby-lines.js';
 
-export interface RoundsOptions extends ReliefOptions, LinesOptions, OrphansOptions {
+export interface RoundsOptions extends ReliefOptions, QuotaOptions, LinesOptions, OrphansOptions {
   readonly subscriptions: readonly string[];
   /** Called when a subscription begins to follow in a direction. */
   readonly onBegun: (subscription: string, from: string, to: string) => void;
@@ -27,7 +28,7 @@ export class Rounds {
   private due = 0;
   /** The work and the states at the last round. */
   private states = '';
-  private readonly relief: QuotaRelief;
+  private readonly quotas: QuotaWatch;
   private readonly orphans: Orphans;
   /** By subscription: when the last round has ended that acknowledged something. */
   private readonly flowedAtMs = new Map<string, number>();
@@ -44,7 +45,7 @@ export class Rounds {
   ) {
     this.orphans = new Orphans(direction, roles, options);
     this.lines = new StandbyLines(direction, roles, this.orphans, options);
-    this.relief = new QuotaRelief(direction, roles, options);
+    this.quotas = new QuotaWatch(direction.to.cluster, new QuotaRelief(direction, roles, options), options);
   }
 
   /** A round that is due while another one runs begins after it. */
@@ -64,25 +65,25 @@ export class Rounds {
     }
   }
 
-  /**
-   * Looks at the quotas of the standbys whose backlog stands still, for whatever reason. A quota can fill between two calm rounds, so call
-   * this more often.
-   */
+  /** Looks at the quota of each standby with a backlog. A quota can fill between two calm rounds, so call this more often. */
   async watchQuotas(): Promise<void> {
-    const { lines, relief, moving, direction } = this;
+    const { lines, quotas, direction } = this;
     if (this.isWatchingQuotas) return;
     this.isWatchingQuotas = true;
-    const isHeld = ({ state, repeats }: Line) =>
-      state === 'mirror' ? repeats !== undefined && direction.from.failure === undefined : state !== undefined;
-    const isStill = (name: string) => {
-      const line = lines.of(name);
-      return line !== undefined && isHeld(line) && !(line.state === 'mirror' && moving.has(name));
-    };
-    for (const name of this.options.subscriptions.filter(isStill)) {
-      const quota = await relief.look(name);
-      if (quota !== undefined && isStill(name)) lines.note(name, { quota });
+    for (const name of this.options.subscriptions) {
+      if (lines.of(name)?.state === undefined) continue;
+      const isStill = this.isStill(name);
+      const quota = isStill || direction.to.hasBacklog(name) ? await quotas.look(name, isStill) : { threat: undefined };
+      if (quota !== undefined && lines.of(name) !== undefined) lines.note(name, { quota });
     }
     this.isWatchingQuotas = false;
+  }
+
+  /** True if the rounds do not move the beginning of a standby's backlog, for whatever reason. */
+  private isStill(name: string): boolean {
+    const { state, repeats } = this.lines.of(name) ?? {};
+    if (state !== 'mirror' || !this.roles.isSelected(name)) return true;
+    return repeats !== undefined && this.direction.from.failure === undefined && !this.moving.has(name);
   }
 
   private async run(names: readonly string[], atMs: number): Promise<void> {
@@ -191,10 +192,7 @@ export class Rounds {
     lines.note(name, { atMs, repeats, failure, isSkipping: plans.some(({ skips }) => skips) });
     lines.noteSurplus(name, sumOf(plans, 'surplus') + direction.orphanedEntries(name));
     if (plans.length < to.of(name).statistics.size || plans.some(({ isStill }) => isStill)) this.moving.delete(name);
-    else {
-      this.moving.add(name);
-      lines.note(name, { quota: undefined });
-    }
+    else this.moving.add(name);
   }
 
   private async followDeletions(): Promise<void> {
@@ -202,7 +200,7 @@ export class Rounds {
     for (const name of this.options.subscriptions) {
       const line = lines.of(name);
       const onFailure = (error: unknown) => lines.note(name, { failure: messageOf(error), advice: undefined });
-      if (line === undefined || line.state === 'stopped') orphans.forget(name);
+      if (line === undefined || line.state === 'stopped' || !this.roles.isSelected(name)) orphans.forget(name);
       else await orphans.follow(name).catch(onFailure);
     }
   }

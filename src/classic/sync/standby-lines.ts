@@ -6,7 +6,7 @@ import type { FollowedSubscription } from '../../runtime/subscriptions/index.js'
 import type { StandbyDirection } from './direction.js';
 import { areLinked } from './groups.js';
 import type { Orphans } from './orphans.js';
-import type { QuotaState } from './quota-relief.js';
+import type { QuotaState } from './quota-watch.js';
 import { quotaReason } from './reasons.js';
 import type { Roles } from './roles.js';
 
@@ -25,7 +25,7 @@ export const FIRST_ROUND = 'the first round has not ended yet';
 export interface Line
   extends Partial<Omit<FollowedSubscription, 'subscription' | 'from' | 'to' | 'ageMs' | 'isNearQuota'>> {
   readonly atMs: number;
-  /** Absent while the backlog moves. */
+  /** Absent before the first look. */
   readonly quota?: QuotaState | undefined;
 }
 
@@ -62,11 +62,13 @@ export class StandbyLines {
       const late = ageMs > LATE_MS ? `${to.cluster} has not caught up for more than ${LATE_MS / 1_000} s` : undefined;
       const isMirror = rest.state === 'mirror';
       const surplus = isMirror ? this.surplusOf(subscription, quota) : rest.surplus;
-      // The quota of a mirror without a surplus is filled by messages that consumers need.
-      const isNearQuota = isMirror && surplus === undefined ? undefined : quota?.isNearQuota;
-      const full = isMirror && quota?.isNearQuota && !isNearQuota ? quotaReason(place) : undefined;
+      // An eviction from a mirror without a surplus takes only messages that the active cluster has too.
+      const isMild = quota?.threat === 'evicts' && isMirror && surplus === undefined;
+      const isNearQuota = (quota?.threat !== undefined && !isMild) || undefined;
+      const full = isMild ? quotaReason(place) : undefined;
+      const backlog = to.failure === undefined && to.of(subscription).exists ? to.of(subscription).backlog : undefined;
       const isBeingCreated = isMirror && failure === FIRST_ROUND && !to.of(subscription).exists;
-      const standby = isBeingCreated ? { state: 'waiting' as const } : { ...rest, surplus, isNearQuota };
+      const standby = isBeingCreated ? { state: 'waiting' as const } : { ...rest, surplus, isNearQuota, backlog };
       const line = { subscription, ...place, repeats, ageMs, ...standby };
       const unread = rest.state === 'stopped' ? undefined : (from.failure ?? from.omission);
       return this.isWanted(subscription)
@@ -106,6 +108,7 @@ export class StandbyLines {
     if (!isMirror) this.surpluses.delete(name);
     const surplus = (!isMirror && verdict.reason === 'orphaned' && this.direction.orphanedEntries(name)) || undefined;
     this.note(name, isMirror ? { state, advice, surplus } : { state, advice, surplus, repeats: undefined });
+    if (isMirror && !this.roles.isSelected(name)) return undefined;
     if (isMirror) return this.unless(name, failure ?? this.obstacleOf(name), verdict.isGuess ? 'keep' : 'acknowledge');
     // Its growing backlog would hide what the consumers of a stopped standby have taken, so that is searched for.
     this.note(name, { failure: state === 'stopped' ? held : (failure ?? held), isSkipping: state === 'stopped' });
@@ -120,7 +123,7 @@ export class StandbyLines {
   /** Near a quota, a new surplus of a mirror is shown at once. */
   private surplusOf(name: string, quota: QuotaState | undefined): number | undefined {
     const { messages = 0, isLasting = false } = this.surpluses.get(name) ?? {};
-    return messages > 0 && (isLasting || quota?.isNearQuota) ? messages : undefined;
+    return messages > 0 && (isLasting || quota?.threat !== undefined) ? messages : undefined;
   }
 
   private unless(name: string, failure: string | undefined, work: Work): Work | undefined {

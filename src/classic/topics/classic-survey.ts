@@ -29,6 +29,8 @@ export interface ClassicSurvey {
   readonly retryTopics: Set<string>;
   /** By namespace: how many clusters have listed it. */
   readonly answers: Map<string, number>;
+  /** The entries `tenant/namespace/*` whose namespace exists and has no topic yet. They cannot have a typing mistake. */
+  readonly awaiting: Set<string>;
   readonly findings: PlacedFinding[];
   readonly creations: { readonly place: DirectionPlace; readonly creation: Creation; readonly what: string }[];
 }
@@ -51,6 +53,7 @@ export async function surveyClassic(
     holders: new Map(),
     retryTopics: new Set(),
     answers: new Map(),
+    awaiting: new Set(),
     findings: [],
     creations: [],
   };
@@ -70,6 +73,9 @@ export async function surveyClassic(
       shapes.set(name, await cluster.shapes(namespace, selects));
     await Promise.all(Array.from(clusters, ([name, cluster]) => read(name, cluster).catch(failed(name))));
     survey.answers.set(namespace, shapes.size);
+    const sizes = [...shapes.values()].flatMap((found) => found?.size ?? []);
+    if (sizes.length > 0 && sizes.every((size) => size === 0) && entries.has(`${namespace}/*`))
+      survey.awaiting.add(`${namespace}/*`);
     for (const [from, source] of clusters) {
       for (const [topic, local] of shapes.get(from) ?? []) {
         if (local.type === 'scalable') continue;
@@ -161,7 +167,7 @@ export async function checkClassic(
   clusters: ReadonlyMap<string, ClassicTopics>,
   configured = clusters.size,
 ) {
-  const { answers, topics, findings, creations } = await surveyClassic(entries, clusters, () => true);
+  const { answers, awaiting, topics, findings, creations } = await surveyClassic(entries, clusters, () => true);
   // A cluster that does not answer may have the topics.
   const listed = [...entries.keys()].filter((entry) => answers.get(namespaceOf(entry)) === configured);
   const counts = listed.map((pattern) => ({
@@ -171,7 +177,7 @@ export async function checkClassic(
   const advice: PlacedFinding[] = [
     ...creations.map(({ place, what }) => classicFinding(place, what, 'the program creates what is missing')),
     ...counts
-      .filter((count) => count.topics === 0)
+      .filter((count) => count.topics === 0 && !awaiting.has(count.pattern))
       .map(({ pattern: topic }) => ({
         ...classicFinding(
           { topic },

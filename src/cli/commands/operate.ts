@@ -18,7 +18,7 @@ import { clusterNamed, namedAmong, namesPattern, otherTopics } from '../targets.
 import { acceptLoss } from './accept-loss/accept-loss.js';
 import { classicLossJobs } from './accept-loss/accept-loss-classic.js';
 import { cutover } from './cutover/cutover.js';
-import { end } from './end/end.js';
+import { END_COUNTS, end } from './end/end.js';
 import { classicEndJobs } from './end/end-classic.js';
 import { stateRemains } from './end/remains.js';
 import { merge } from './merge/merge.js';
@@ -56,7 +56,7 @@ function actionOf({ call: { command, start } }: Invocation): Action {
     case 'reset':
       return { run: reset, ...(start === 'latest' ? DROPPED : {}) };
     case 'end':
-      return { run: end, ...DROPPED };
+      return { run: end, ...END_COUNTS };
     default:
       // A comparison reads whole topics, so several at once would only compete.
       return { run: verify, atOnce: 1, failureCode: 3 };

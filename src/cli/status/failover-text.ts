@@ -60,9 +60,10 @@ function effectText({ misses, recoveryPointMs, repeats, skips, isEstimate }: Eff
 }
 
 export function* subscriptionLines(line: SubscriptionLine, suggest: Suggest): Iterable<string> {
-  const { subscription, from, to, failure, state, advice } = line;
+  const { subscription, from, to, failure, state, advice, backlog } = line;
   yield `  subscription ${subscription} (active: ${from}): a failover to ${to} ${effectText(line)}`;
-  if (state !== undefined) yield `    standby ${to}: ${state}`;
+  const kept = backlog ? `, with a backlog of ${plural(backlog, 'entry', 'entries')}` : '';
+  if (state !== undefined) yield `    standby ${to}: ${state}${kept}`;
   if (failure !== undefined) yield `    not up to date: ${failure}`;
   if (advice !== undefined) yield `    ${remedyText(advice, suggest)}`;
 }

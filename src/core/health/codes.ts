@@ -41,6 +41,15 @@ export const PROBLEM_KINDS = Object.freeze({
     'remove the limit that deletes the backlog, and look for the missing messages. Then accept the loss',
   ),
   /**
+   * A mirror that isthmus has created was about to fill a quota that blocks producers. It has given up entries that consumers on the
+   * active cluster will not get, which may have been the only copies. The problem lasts until an operator accepts it.
+   * Do: Raise the quota on the standby, and save what the mirror still has. If the standby has a retention, a reader there can get
+   * the other messages; otherwise applications have to send them again. Then run `isthmus accept-loss TOPIC`.
+   */
+  messagesGivenUp: critical(
+    'they may have been the only copies. Raise the quota on the standby, and look for the messages in its retention. Then accept the loss',
+  ),
+  /**
    * The continuous audit has found messages that are missing, duplicated, changed or out of order on the destination.
    * Do: Run `isthmus verify TOPIC` for the details, and then with `--repair` to send the missing ones. For a topic that
    * Pulsar replicates itself, the source keeps them until then, or until `isthmus accept-loss TOPIC` gives them up.
@@ -148,6 +157,7 @@ export const PROBLEM_KINDS = Object.freeze({
   ),
   /**
    * Pulsar's replicator of a classic topic has a backlog, and has sent nothing for about a minute. `check` reports one that cannot connect.
+   * The destination of a move is watched too, until its source is terminated.
    * Do: The cause says whether it is connected, and names a full quota, a missing topic or an open transaction. Other errors are only
    * in the log of the source's broker. If it does not continue when the cause is removed, unload the topic on the source.
    */
@@ -254,7 +264,7 @@ export const PROBLEM_KINDS = Object.freeze({
    * Do: Add the named direction, unless you want it that way.
    */
   directionMissing: warning('add the direction to the configuration'),
-  /** A pattern selects no topic, or is written as a regular expression. Under `classicTopics`, only replicated topics count. */
+  /** A pattern selects no topic, or is written as a regular expression. Under `classicTopics`, only replicated topics count, and a whole namespace may be empty. */
   patternEmpty: warning('correct the pattern: * stands for any text without a slash'),
   /**
    * A setting has no effect. `defaults` is for the scalable topics under `topics`: classic topics take only the interval and the rate of
@@ -310,6 +320,13 @@ export const PROBLEM_KINDS = Object.freeze({
    */
   subscriptionNotCovered: warning('list the subscription under subscriptions, or exclude it there'),
   /**
+   * Only `check` reports it. Pulsar replicates a namespace that no entry covers, and another namespace of its tenant has `subscriptions`
+   * under `classicTopics`. Or the namespaces of that tenant cannot be listed.
+   */
+  namespaceNotCovered: warning(
+    'give the namespace an entry under classicTopics; `subscriptions: []` says that it needs no failover',
+  ),
+  /**
    * Processes that share a state namespace have different `defaults`, `topics`, `moves` or `classicTopics`. What is replicated, synced
    * and audited then depends on which of them leads. Only the status has this problem; the metrics and the log do not.
    */
@@ -336,11 +353,17 @@ export const PROBLEM_KINDS = Object.freeze({
    */
   layoutUnknown: warning('check that both clusters answer, and that each has a leader', EFFECT),
   /**
-   * A standby gets no acknowledgements or has `standbyKeepsMessages`, and its backlog is near 80 % of a quota. A full quota stops
+   * The backlog of a standby is near 80 % of a quota. On a classic topic, half of a quota that blocks producers is enough, if the
+   * growth would fill it within ten minutes. On a scalable topic, only a standby that gets no acknowledgements counts. A full quota stops
    * the replication to that cluster, and can then block the producers of the active cluster.
    * Do: Follow the remedy in the status, or raise the quota on the standby.
    */
   standbyNearQuota: critical('make the standby a mirror again, or raise its backlog quota'),
+  /**
+   * A classic topic has a mirror that the configuration does not select. It gets no acknowledgements, so its backlog grows.
+   * Do: List it under `subscriptions` again, or run `isthmus end TOPIC`. If isthmus has not created it, unsubscribe it on the standby.
+   */
+  mirrorNotSelected: warning('list it under subscriptions again, or remove the mirror'),
   /**
    * For a minute, a mirror has kept messages that consumers on the active cluster will not get. They may be the only copies.
    */

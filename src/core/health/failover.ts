@@ -45,6 +45,10 @@ export function* failoverConditions({ topic, isClassic = false, subscriptions }:
     if (state === 'mirror' && kept) {
       const code = isNearQuota ? 'standbyNearQuota' : 'standbyKeepsMessages';
       yield { code, place, cause: nearQuota + kept, remedy: surplusRemedy(place) };
+    } else if (state === 'mirror' && isNearQuota) {
+      const cause = `${nearQuota}if the mirror fills it, Pulsar's replicator from ${from} stops`;
+      const remedy = `let the consumers on ${from} catch up, or raise the backlog quota on ${to}`;
+      yield { code: 'standbyNearQuota', place, cause, remedy };
     }
     if (state !== 'mirror' && failure !== undefined) {
       const code = isNearQuota ? 'standbyNearQuota' : state === 'stopped' ? 'syncingStopped' : 'failoverAtRisk';

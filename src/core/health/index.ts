@@ -18,6 +18,7 @@ export * from './idle-settings.js';
 export * from './lag.js';
 export * from './last-known.js';
 export { hasUnstoredProblem, lagWithLosses, lossText, stepBackText } from './loss-conditions.js';
+export * from './mirrors.js';
 export { topicsOf } from './namespaces.js';
 export * from './outages.js';
 export * from './problems.js';

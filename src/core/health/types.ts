@@ -148,7 +148,9 @@ export interface StandbyStatus {
   readonly advice?: { readonly remedy: string; readonly command?: readonly string[] } | undefined;
   /** About how many messages the standby keeps that consumers on the active cluster will not get. Absent if none is known. */
   readonly surplus?: number | undefined;
-  /** True if the standby is no mirror or has a `surplus`, and its backlog is near a quota. */
+  /** On a classic topic: the unacknowledged entries of the standby. Absent if unknown. */
+  readonly backlog?: number | undefined;
+  /** True if the backlog of the standby is near a quota. For a mirror without a `surplus`, only a quota that blocks producers counts. */
   readonly isNearQuota?: boolean | undefined;
 }
 

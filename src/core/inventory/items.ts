@@ -77,7 +77,12 @@ export function withoutItems(failure: string): string {
 export function leftBehindLines(items: readonly InventoryItem[] = []): readonly string[] {
   return items
     .filter(({ fate }) => fate === 'leftBehind')
-    .map((item) => `left behind${item.isAccepted ? ', as accepted' : ''}: ${describeItem(item)}`);
+    .map((item) => `left behind${item.isAccepted ? ', as accepted' : ''}: ${describeItem(item)}${urgentRemedy(item)}`);
+}
+
+/** A standby that does not work harms the applications soon after the cut-over. */
+function urgentRemedy({ kind, isAccepted, remedy }: InventoryItem): string {
+  return kind === 'standby' && !isAccepted && remedy !== undefined ? `. Remedy: ${remedy}` : '';
 }
 
 export function describeItem({ what, why }: InventoryItem): string {

@@ -1,5 +1,6 @@
 /** Says which topics are moved, and where to. A move copies one topic into another one, in one direction. */
 import { isPattern, matches } from './patterns.js';
+import { possibleOwners, sharedDeadLetterTopic } from './retry-names.js';
 import { namespaceOf } from './settings.js';
 import type { InventoryKind, Move, MoveSettings, Moves } from './types.js';
 
@@ -46,6 +47,8 @@ export function moveOf(
   // The retry topic of a destination is a destination too.
   if (cluster !== undefined && owners.some((name) => arrivingAt(moves, cluster, name) !== undefined)) return undefined;
   if (leading === undefined || (own !== undefined && own.from !== leading.from)) return own;
+  // Earlier releases have begun this move by its pattern, and its destination must not change on the way.
+  if (own !== undefined && topic === sharedDeadLetterTopic(leading.topic)) return own;
   const { from, to, accept, copyAttributes, rate } = leading;
   const as = leading.as + topic.slice(leading.topic.length);
   return own?.to === to && own.as === as ? own : { from, to, accept, copyAttributes, rate, topic, as };
@@ -59,17 +62,6 @@ export function configuredMove(
   return [topic, ...possibleOwners(topic)]
     .map((owner) => moveOf(moves, topic, (name) => name === owner))
     .find((move) => move?.from === from && move.to === to && move.as === as);
-}
-
-/** The topics whose retry or dead-letter topic `TOPIC-SUBSCRIPTION-RETRY` or `-DLQ` can have this name, the longest first. */
-export function possibleOwners(topic: string): readonly string[] {
-  const [, stem] = /^(.*)-(?:RETRY|DLQ)$/.exec(topic) ?? [];
-  const owners: string[] = [];
-  if (stem === undefined) return owners;
-  for (let end = stem.lastIndexOf('-'); end > stem.lastIndexOf('/') + 1; end = stem.lastIndexOf('-', end - 1)) {
-    owners.push(stem.slice(0, end));
-  }
-  return owners;
 }
 
 function selectedMove(moves: Moves, topic: string): Move | undefined {

@@ -1,8 +1,7 @@
 /** Reads the setting `subscriptions`: names, patterns with `*`, and exclusions, which begin with `!`. */
 import { classicSettingsFor } from './classic.js';
-import { possibleOwners } from './moves.js';
 import { isPattern, matches, matchesPart } from './patterns.js';
-import { namespaceOf, settingsFor } from './settings.js';
+import { settingsFor } from './settings.js';
 import type { Selection } from './types.js';
 
 type Entries = readonly string[];
@@ -51,37 +50,4 @@ export function subscriptionsFor(selection: Selection, topic: string, isClassic:
   if (subscriptions.length > 0 && directions.length > 0) return subscriptions;
   const isSet = [...selection.topics].some(([entry, own]) => own.subscriptions !== undefined && matches(entry, topic));
   return isSet ? subscriptions : undefined;
-}
-
-export function isRetryTopic(topic: string): boolean {
-  return /-(RETRY|DLQ)$/.test(topic);
-}
-
-/** The names that clients give the retry and dead-letter topics of these subscriptions. A topic's own name cannot have a slash. */
-export function retryTopicNames(topic: string, subscriptions: Entries): string[] {
-  return subscriptions
-    .filter((name) => !name.includes('/'))
-    .flatMap((name) => [`${topic}-${name}`, `${namespaceOf(topic)}/${name}`])
-    .flatMap((start) => [`${start}-RETRY`, `${start}-DLQ`]);
-}
-
-/**
- * Returns a function that finds, among `topics`, the retry and dead-letter topics of the subscriptions of a topic. Nothing but their
- * names, which the clients derive, links them to it.
- */
-export function retryTopicFinder(topics: Iterable<string>): (topic: string, subscriptions: Entries) => string[] {
-  const byOwner = new Map<string, Set<string>>();
-  const add = (owner: string, subscription: string, topic: string) => {
-    const key = JSON.stringify([owner, subscription]);
-    byOwner.set(key, (byOwner.get(key) ?? new Set<string>()).add(topic));
-  };
-  for (const topic of [...topics].filter(isRetryTopic)) {
-    // The Java client keeps using a topic with its older form of name, which has only the subscription.
-    for (const owner of [...possibleOwners(topic), namespaceOf(topic)])
-      add(owner.replace(/-partition-\d+$/, ''), topic.slice(owner.length + 1, topic.lastIndexOf('-')), topic);
-  }
-  return (topic, subscriptions) =>
-    subscriptions.flatMap((name) =>
-      [topic, namespaceOf(topic)].flatMap((owner) => [...(byOwner.get(JSON.stringify([owner, name])) ?? [])]),
-    );
 }

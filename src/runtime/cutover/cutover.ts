@@ -9,7 +9,7 @@
  */
 
 import type { InventoryItem } from '../../core/inventory/index.js';
-import { IsthmusError } from '../../modules/errors.js';
+import { IsthmusError, messageOf } from '../../modules/errors.js';
 import { allEnded, sharedAbortController, systemClock, withSignals } from '../../platform/index.js';
 import type { CutoverPorts } from '../../ports/index.js';
 import type { GroupMember } from '../../ports/private/index.js';
@@ -62,6 +62,7 @@ export function cutOverGroup(members: readonly GroupMember[], options: GroupOpti
       throw isDryRun ? error : await abandon(group, error);
     }
     if (!isDryRun) await release(group);
+    if (options.terminates === true) await onAll(group.all, (one) => checkTerminable(group, one), group.all.length);
     if (options.terminates === true && !isDryRun)
       await onAll(group.all, ({ ports, marks }) => ports.enter({ stage: 'terminated', marks }));
     return group.all.map(({ before, subscriptions, clientPlan, run: { compared, overridden, leftBehind } }) => ({
@@ -162,6 +163,15 @@ async function stopClients(group: GroupRun): Promise<void> {
 async function checkFenceable({ ports, before }: MemberRun): Promise<void> {
   const reason = before === undefined ? await ports.whyUnfenceable?.() : undefined;
   if (reason !== undefined) throw new IsthmusError('invalidOperation', reason);
+}
+
+async function checkTerminable({ options }: GroupRun, { ports, before, run }: MemberRun): Promise<void> {
+  if (before?.stage === 'terminated' || (options.isDryRun && !isCutOver(before))) return;
+  const unread = (error: unknown) => `the replicators of the destination cannot be read: ${messageOf(error)}`;
+  const reason = await ports.whyNotTerminate?.(options.signal).catch(unread);
+  options.signal.throwIfAborted();
+  if (reason !== undefined)
+    run.object(`the applications can use the destination, but the source is not terminated, because ${reason}`);
 }
 
 async function checkNoLateSubscription({ ports, subscriptions }: MemberRun): Promise<void> {

@@ -24,6 +24,21 @@ export type EndStep =
   /** This is the only step then. */
   | { readonly type: 'nothingToEnd'; readonly reason: string };
 
+/** The directions that `endTopic` removes. */
+export function unselectedAmong<One extends NamedDirection>(
+  selection: Selection,
+  topic: string,
+  directions: readonly One[],
+): readonly One[] {
+  const selected = settingsFor(selection, topic).directions;
+  const move = selection.moves && moveOf(selection.moves, topic);
+  return directions.filter(({ from, to, as }) =>
+    as === undefined
+      ? !selected.some(([a, b]) => a === from && b === to)
+      : move?.from !== from || move.to !== to || move.as !== as,
+  );
+}
+
 /** Yields each step when it is done. `selection` needs the policies of all clusters if it follows them. */
 export async function* endTopic(
   operations: DirectionOperations,
@@ -32,11 +47,7 @@ export async function* endTopic(
 ): AsyncGenerator<EndStep, void, undefined> {
   const selected = settingsFor(selection, topic).directions;
   const move = selection.moves && moveOf(selection.moves, topic);
-  const left = directions.filter(({ from, to, as }) =>
-    as === undefined
-      ? !selected.some(([a, b]) => a === from && b === to)
-      : move?.from !== from || move.to !== to || move.as !== as,
-  );
+  const left = unselectedAmong(selection, topic, directions);
   if (lost !== undefined && (selected.flat().includes(lost) || move?.from === lost)) {
     throw new IsthmusError('invalidOperation', STILL_SELECTED);
   }

@@ -292,3 +292,30 @@ it('a topic with a mirror does not count as local when its replicators have vani
     await wait(120);
     expect(problemsOf(program).join()).toMatch(/failoverAtRisk: .*does not replicate the topic/);
   }));
+
+it('the markers of a resting subscription make no figure unknown, and hide no dropped message', () =>
+  onStage({ partitions: 0, isOneWay: true }, async ({ east, run }) => {
+    const program = run({ active: 'east' });
+    const line = () => program.status().topics[0]?.subscriptions[0];
+    for (let step = 0; step < 30; step++, await wait(5)) {
+      east.publish(`m${step}-`, 1);
+      east.publish('marker', 5, { markerType: 12 });
+      if (step > 12) expect(line()?.skips, `step ${step}`).toBe(0);
+    }
+    east.publish('dropped', 1);
+    for (const { subscriptions, ledgers } of east.partitions)
+      subscriptions.get('pulsar.repl.west')?.acknowledgeUpTo(ledgers.last, 'operator');
+    await wait(90);
+    expect(line()?.misses).toBe(1);
+  }));
+
+it('a subscription that the active cluster lacks has no figure, because it can return with a backlog', () =>
+  onStage({ partitions: 0 }, async ({ east, run }) => {
+    const program = run({ active: 'east' });
+    const line = () => program.status().topics[0]?.subscriptions[0];
+    await wait(25);
+    expect(line()?.misses).toBe(0);
+    east.partitions[0]?.unsubscribe('billing');
+    await wait(30);
+    expect([line()?.state, line()?.misses]).toEqual(['waiting', undefined]);
+  }));

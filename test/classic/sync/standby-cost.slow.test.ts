@@ -178,7 +178,7 @@ it('near a quota, a mirror gives up what the active cluster does not have, and r
     east.publish('backlog', 150);
     await wait(30);
     expect(west.open).toContain('m79.0');
-    expect(program.status().topics[0]?.subscriptions[0]?.failure).toContain('near its backlog quota');
+    expect(program.status().problems?.map(({ code }) => code)).toContain('standbyNearQuota');
   }));
 
 it("the properties of an application are written back, and those of the broker's bucket tracker are not", () => {

@@ -533,3 +533,30 @@ it('a standby that has stopped shows its state and the command that fits', async
   expect(await page.locator('.row').textContent()).toMatch(/at risk.*eaststopped/);
   expect(await page.locator('.detail code').textContent()).toBe('isthmus resync geo/shop/orders --from east --to west');
 });
+
+it('the page begins with the verdict and the count of synced subscriptions, and shows the backlogs of the mirrors', async () => {
+  const topic = 'geo/shop/orders';
+  const mirror = { from: 'east', to: 'west', state: 'mirror', misses: 0, repeats: 0, skips: 0 } as const;
+  const viewOf = (change: object, problems: StatusView['problems'] = []): StatusView => {
+    const subscriptions = [
+      { ...mirror, subscription: 'billing', backlog: 1_200 },
+      { ...mirror, subscription: 'shipping', backlog: 34, ...change },
+    ];
+    return {
+      ...statusView([{ topic, isClassic: true, subscriptions, clusters: [], directions: [] }]),
+      problems,
+      lags: [{ topic, from: 'east', to: 'west', state: 'upToDate', lagMs: 0, backlog: 0, elsewhere: [] }],
+    };
+  };
+  const { page, tell, complaints } = await shown(viewOf({}), { width: 1280 });
+  const first = page.locator('#view > *').first();
+  const verdict = async () => [await first.textContent(), await first.getAttribute('class')];
+  expect(await verdict()).toEqual(['No problems; 2 of 2 subscriptions synced', 'good']);
+  expect(await page.locator('.row td').allTextContents()).toContain('1,234');
+  expect(await page.locator('.detail td').allTextContents()).toEqual(expect.arrayContaining(['1,200', '34']));
+  tell(viewOf({ skips: undefined }));
+  await expect.poll(verdict).toEqual(['No problems; 1 of 2 subscriptions synced', 'warn']);
+  tell(viewOf({}, [HELD]));
+  await expect.poll(verdict).toEqual(['1 problem, 1 critical; 2 of 2 subscriptions synced', 'bad']);
+  expect(complaints).toEqual([]);
+});

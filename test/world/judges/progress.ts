@@ -3,7 +3,7 @@
  * part must finish, and the status must name that part and nothing else.
  */
 import type { SupervisorStatus } from '../../../src/index.js';
-import { activeOf, type Segment, segmentName } from '../broker/disk.js';
+import { activeOf, type Entry, partsOf, type Segment, segmentName } from '../broker/disk.js';
 import type { World } from '../world.js';
 import { missingOf, showMessages } from './copies.js';
 import { type Direction, isAt, showDirection } from './record.js';
@@ -47,10 +47,19 @@ export function* unfinishedWork(world: World, statuses: readonly SupervisorStatu
   if (world.broken.size === 0) yield* unequalLayouts(world);
 }
 
-/** The standby then has the only copies, until an operator consumes or clears them. */
-function hasLostMessages(world: World, { topic = '', from = '', to = '' }): boolean {
+/** After a restore or a new topic, the standby can have the only copies, until an operator consumes or clears them. */
+function hasLostMessages(world: World, { topic = '', from = '', to = '', subscription = '' }): boolean {
   const causes = world.record.causesOf({ topic, from, to });
-  return causes.some(({ kind, cluster }) => cluster === from && (kind === 'restore' || kind === 'recreation'));
+  if (!causes.some(({ kind, cluster }) => cluster === from && (kind === 'restore' || kind === 'recreation')))
+    return false;
+  const known = new Set(world.broker(from).disk.history.flatMap(({ entry }) => entry.payloads));
+  return [...world.broker(to).disk.topics].some(([name, { ledgers, cursors }]) => {
+    const cursor = cursors.get(subscription);
+    if (cursor === undefined || partsOf(name).topic !== topic) return false;
+    const isOpen = ({ position }: Entry) => position > cursor.markDelete && cursor.later.get(position) !== 0n;
+    const backlog = ledgers.flatMap(({ entries }) => entries).filter(isOpen);
+    return backlog.some(({ payloads }) => payloads.some((payload) => !known.has(payload)));
+  });
 }
 
 /** Such a segment takes no writes. If work is unfinished, it is the first suspect. */

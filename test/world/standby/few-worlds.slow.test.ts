@@ -7,3 +7,13 @@ it.each([25, 31, 68])('no judge objects to the world of seed %i', { timeout: 300
   const { violations } = await runWorld(plan);
   expect(violations.map((violation) => describeFailure({ plan, violation }))).toEqual([]);
 });
+
+it.each([
+  [364, ['deleteOriginal', 'excused:quota', 'balance:loss reported']],
+  [756, ['deselection:reported', 'deselection:guarded']],
+])('the world of seed %i has the events %j, and no judge objects', { timeout: 300_000 }, async (seed, events) => {
+  const plan = drawPlan(seed);
+  const { violations, counts } = await runWorld(plan);
+  expect(violations.map((violation) => describeFailure({ plan, violation }))).toEqual([]);
+  expect(events.filter((event) => !counts.has(event))).toEqual([]);
+});

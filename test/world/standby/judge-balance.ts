@@ -50,12 +50,28 @@ export class BalanceJudge {
       return nowMs - (before.get(key) ?? nowMs);
     };
     for (const record of world.records) {
+      this.judgeLoss(record, statuses);
       const { home } = world.application(record.topic);
       const place = `${record.topic} ${home.name} ${record.broker.name}`;
       if (world.areRelated(home.name, record.broker.name))
         this.judge(record, home, statuses, (key) => lasts(key.replace('PLACE', place)));
       else this.known.delete(record);
     }
+  }
+
+  /** No operator of these worlds accepts a loss, so only a restore of the standby can end its report. */
+  private judgeLoss({ broker, topic, gaveUpAtMs }: SubscriptionRecord, statuses: readonly SupervisorStatus[]): void {
+    const { world } = this;
+    if (gaveUpAtMs === undefined || world.loop.nowMs - gaveUpAtMs < LOOK_MS) return;
+    if (world.setbacks.some(({ cluster, atMs }) => cluster === broker.name && atMs >= gaveUpAtMs)) return;
+    const problems = statuses.flatMap((status) => status.problems);
+    if (
+      problems.some(
+        ({ code, place }) => code === 'messagesGivenUp' && place.topic === topic && place.to === broker.name,
+      )
+    )
+      world.count('balance:loss reported');
+    else world.report('truth: green', `no problem says that ${broker.name} has given up messages of ${topic}`);
   }
 
   private judge(
@@ -76,7 +92,8 @@ export class BalanceJudge {
     const problems = statuses
       .flatMap((status) => status.problems)
       .filter(({ place }) => (place.topic ?? topic) === topic);
-    const isGreen = problems.length === 0 && lines.every(({ failure }) => failure === undefined);
+    const isGreen =
+      problems.every(({ code }) => code === 'messagesGivenUp') && lines.every(({ failure }) => failure === undefined);
     const last = known.get(record);
     const isUntouched = record.use === undefined && record.visitors + record.commands === 0;
     if (

@@ -9,6 +9,9 @@ import { isShrinking } from '../plan/shrinking.js';
 import { KINDS, SETBACKS } from './kinds.js';
 import { drawLimit } from './policies.js';
 
+const DESELECTIONS = ['excluded', 'emptied', 'removed'] as const;
+export type Deselection = (typeof DESELECTIONS)[number];
+
 export interface Mix {
   readonly clusters: readonly string[];
   /** If true, only `a` replicates. */
@@ -31,6 +34,8 @@ export interface Mix {
   readonly isReplicated?: boolean;
   /** With this choice, the subscription is deleted at the end while the standbys have a quota. */
   readonly lastDeletion?: number | undefined;
+  /** Otherwise, the operator may take the subscription or its topics out of the file at the end. */
+  readonly lastDeselection?: Deselection | undefined;
   readonly type: SubscriptionType;
   readonly isCumulative: boolean;
   /** How many messages a consumer gets before it processes them. */
@@ -81,6 +86,7 @@ export function drawPlan(seed: number): Plan {
     hasOldRole: roles.chance(0.15) && drawn.isPrepared,
     isReplicated: roles.chance(0.15),
     lastDeletion: roles.chance(0.2) ? roles.int(0, 3) : undefined,
+    lastDeselection: roles.chance(0.25) ? roles.pick(DESELECTIONS) : undefined,
   };
   const manner = new Dice(seed, 'standby manner');
   const [lengthMs, unrest] = [manner.span(40_000, 240_000), manner.pick([0.25, 1])];

@@ -5,7 +5,7 @@ import { adminUrlOf, CODECS, type Connections } from '../actors/product.js';
 import { ADMIN, tokenOf } from '../broker/access.js';
 import { serviceUrlOf } from '../broker/connection.js';
 import { BILLING, NAMESPACE } from '../plan/mix.js';
-import type { Mix } from './plan.js';
+import type { Deselection, Mix } from './plan.js';
 
 /** The role of `verify` and `switch`. It may only consume. */
 export const READER = 'reader';
@@ -19,6 +19,7 @@ export class Product {
   isByPattern: boolean;
   /** The entries that the operator has added to the setting `subscriptions`. */
   readonly added: string[] = [];
+  deselection: Deselection | undefined;
 
   constructor(private readonly mix: Mix) {
     this.isByPattern = mix.isByPattern === true;
@@ -55,11 +56,14 @@ export class Product {
   settings(process = ''): SupervisorSettings {
     const { follows, audit } = this.mix;
     const active = follows ? this.activeOf(process) : undefined;
+    if (this.deselection === 'removed') return { topics: {} };
+    const selected = follows ? [this.isByPattern ? `${BILLING}*` : BILLING, ...this.added] : [];
+    const left = { excluded: [`${BILLING}*`, `!${BILLING}`], emptied: [] };
     return {
       topics: {},
       classicTopics: {
         [`${NAMESPACE}/*`]: {
-          subscriptions: follows ? [this.isByPattern ? `${BILLING}*` : BILLING, ...this.added] : [],
+          subscriptions: this.deselection ? left[this.deselection] : selected,
           audit,
           ...(active && { active }),
         },

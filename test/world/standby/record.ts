@@ -1,5 +1,7 @@
 /** What has really happened to the followed subscription of one topic on one cluster. The judges compare isthmus with it. */
 import type { Broker } from '../broker/broker.js';
+import { partsOf, type Quota } from '../broker/disk.js';
+import { EVICTION } from '../broker/quotas.js';
 import type { Topic } from '../broker/topic.js';
 import { BILLING } from '../plan/mix.js';
 import { CLIENT } from './client.js';
@@ -12,6 +14,9 @@ export const isOfIsthmus = (by: string): boolean => by.startsWith('isthmus');
 export const ROUND_MS = 6_000;
 /** The longest time between two readings of the counters. */
 const NOTICE_MS = 20_000;
+
+/** isthmus acts on a backlog that would reach 80 % of a quota if its last growth repeats. Its search takes some time. */
+const NEAR_QUOTA = { fraction: 0.4, withinMs: 30_000 };
 
 /** Consumers have acknowledged since the last command that could make this subscription a mirror. */
 interface Use {
@@ -50,6 +55,10 @@ export class SubscriptionRecord {
   /** The consumers of people that are connected, and among them those of a second region. */
   visitors = 0;
   regions = 0;
+  /** When isthmus has first given up a message here for a quota. */
+  gaveUpAtMs: number | undefined;
+  /** By partition: when the backlog was last near a quota that blocks producers. */
+  private readonly nearQuotaAtMs = new Map<number, number>();
 
   constructor(
     private readonly world: World,
@@ -87,6 +96,28 @@ export class SubscriptionRecord {
     const isRead = ([partition, sinceMs]: readonly [Topic, number]) =>
       this.isLoaded(partition) && nowMs - Math.max(sinceMs, world.calmAtMs) > NOTICE_MS;
     if (use !== undefined && world.mix.follows) use.isNoticed ||= [...use.partitions].some(isRead);
+    this.observeQuotas();
+  }
+
+  observeQuotas(): void {
+    const { nowMs } = this.world.loop;
+    const reaches = (used: number, quota: Quota | undefined, limit: 'limitSize' | 'limitTime') =>
+      quota !== undefined && quota.policy !== EVICTION && used >= NEAR_QUOTA.fraction * quota[limit];
+    for (const { name, subscriptions, ledgers, policies } of this.broker.loaded.values()) {
+      const start = subscriptions.get(BILLING)?.cursor.markDelete;
+      const { backlogQuota, ageQuota } = policies;
+      if (start === undefined || (backlogQuota ?? ageQuota) === undefined || partsOf(name).topic !== this.topic)
+        continue;
+      const seconds = (nowMs - (ledgers.after(start)?.publishedAtMs ?? nowMs)) / 1_000;
+      if (reaches(ledgers.bytesAfter(start), backlogQuota, 'limitSize') || reaches(seconds, ageQuota, 'limitTime'))
+        this.nearQuotaAtMs.set(partsOf(name).segmentId, nowMs);
+    }
+  }
+
+  wasNearQuota(partition: number): boolean {
+    const atMs = this.nearQuotaAtMs.get(partition);
+    if (atMs === undefined) return false;
+    return this.world.loop.nowMs - atMs <= NEAR_QUOTA.withinMs || this.world.loop.nowMs < this.world.calmAtMs;
   }
 
   /** Only a confirmed command allows the subscription to become a mirror. */

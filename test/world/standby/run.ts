@@ -3,6 +3,7 @@ import type { SupervisorStatus } from '../../../src/index.js';
 import { Loop } from '../machine/loop.js';
 import { type Outcome, runGuarded } from '../run.js';
 import { adviceIn, follow } from './advice.js';
+import { deselect } from './deselection.js';
 import { addLocalJob } from './local-job.js';
 import type { Plan } from './plan.js';
 import { NO_LIMITS } from './policies.js';
@@ -92,7 +93,8 @@ async function live(world: World, { mix, happenings }: Plan): Promise<void> {
     world.happen({ ...place, kind: 'deleteOriginal', ms: DELETION_MS, choice: mix.lastDeletion });
     await pass(DELETION_MS + VISIT_MS);
     for (const broker of world.brokers) world.setPolicies(broker, NO_LIMITS);
-  }
+  } else if (mix.follows && mix.lastDeselection !== undefined && world.violations.size === 0)
+    return deselect(world, mix.lastDeselection, () => tick(world));
   if (!mix.audit || !mix.hasLastOutage) return;
   for (const topic of mix.topics)
     world.happen({ kind: 'blockAllRoutes', topic, cluster: 'b', process: '', atMs: 0, ms: OUTAGE_MS, choice: 0 });
@@ -109,13 +111,18 @@ async function settle(world: World): Promise<void> {
   }
 }
 
-async function observe(world: World): Promise<readonly SupervisorStatus[]> {
+async function tick(world: World): Promise<readonly SupervisorStatus[]> {
   const statuses: SupervisorStatus[] = [];
   await world.loop.run(TICK_MS);
   for (const program of world.programs) program.askStatus((status) => statuses.push(status));
   await world.loop.run(0);
   world.noteFullQuotas();
   for (const record of world.records) record.observe();
+  return statuses;
+}
+
+async function observe(world: World): Promise<readonly SupervisorStatus[]> {
+  const statuses = await tick(world);
   world.harm.observe();
   world.consumers.observe();
   world.consumers.judgeStatus(statuses);

@@ -25,7 +25,11 @@ const EVENTS = [
 function planOf(seed: number) {
   const { mix, happenings } = drawPlan(seed);
   const others = happenings.filter(({ kind }) => kind !== 'deleteOriginal');
-  return { seed, mix: { ...mix, isReplicated: false, lastDeletion: undefined }, happenings: others };
+  return {
+    seed,
+    mix: { ...mix, isReplicated: false, lastDeletion: undefined, lastDeselection: undefined },
+    happenings: others,
+  };
 }
 
 const events = new Set<string>();

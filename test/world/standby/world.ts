@@ -299,7 +299,7 @@ export class World {
     return broker;
   }
 
-  private onAcknowledged(broker: Broker, acknowledged: Acknowledged): void {
+  private onAcknowledged(broker: Broker, acknowledged: Acknowledged, isStart = false): void {
     const { topic: name, subscription, payloads, by } = acknowledged;
     this.copies.onAcknowledged(broker.name, acknowledged);
     if (subscription !== BILLING || payloads.length === 0) return;
@@ -309,7 +309,7 @@ export class World {
     if (isOfIsthmus(by)) record.observe();
     for (const payload of isOfIsthmus(by) ? payloads : []) {
       this.harm.judgeAcknowledgement(record, payload);
-      judgeAuthority(this, record, payload);
+      judgeAuthority(this, record, payload, isStart);
     }
     record.onAcknowledged(payloads, by);
   }
@@ -327,7 +327,8 @@ export class World {
       const partition = broker.loaded.get(topic);
       const start = partition?.subscriptions.get(BILLING)?.cursor.markDelete ?? 0;
       for (const { position, isMarker, payloads } of partition?.ledgers.entries ?? [])
-        if (position <= start && !isMarker) this.onAcknowledged(broker, { topic, subscription: BILLING, payloads, by });
+        if (position <= start && !isMarker)
+          this.onAcknowledged(broker, { topic, subscription: BILLING, payloads, by }, true);
       const openOn = (one: Broker) =>
         messagesOn(one, record.topic, BILLING).flatMap(({ id, isOpen, partition }) =>
           isOpen && partition === segmentId ? id : [],
@@ -374,6 +375,8 @@ export class World {
   private onStep(cluster: string, { step, topic, process, isDurable }: Step): void {
     const changes = step === 'rest' || step === 'producer' || (step === 'subscribe' && isDurable);
     if (changes && process !== undefined) this.writers.add(process.name);
+    // An acknowledgement of isthmus follows its subscribing, and changes the backlog before a judge sees it.
+    if (step === 'subscribe' && isDurable) for (const record of this.records) record.observeQuotas();
     const name = process?.name ?? '';
     if (changes && (/^(verify|dryRun)/.test(name) || this.readOnly.get(name) === cluster))
       this.report('commands: a reading one changes', `${process?.name} makes the step "${step}" on ${cluster}`);

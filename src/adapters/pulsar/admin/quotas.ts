@@ -5,9 +5,10 @@ import { namespaceOf } from '../../../core/selection/index.js';
 import type { PulsarAdmin } from './admin.js';
 import { byName, reader, resultOf } from './answers.js';
 import { isClassic } from './classic.js';
-import { limitsOf, readNamespace } from './limits.js';
+import { type BacklogQuota, backlogQuotasOf, EVICTION, limitsOf, readNamespace } from './limits.js';
 import { plainName } from './paths.js';
 import { policyNamed } from './policy-table.js';
+import { TimedCache } from './timed-cache.js';
 import { appliedPolicies, topicPolicies } from './topic-policies.js';
 import type { AdminResult } from './types.js';
 
@@ -52,4 +53,19 @@ export async function readQuota(
 /** Like `readQuota`, but rejects after a failure. */
 export async function quotaOf(admin: PulsarAdmin, topic: string, statistics: unknown): Promise<BacklogSize> {
   return resultOf(await readQuota(admin, topic, statistics));
+}
+
+const EVICTING = new TimedCache<readonly BacklogQuota[]>(15_000);
+
+/** The quotas of a classic topic that are known to evict. The statistics do not show that. Rejects after a failure. */
+export function evictingQuotas(admin: PulsarAdmin, topic: string): Promise<readonly BacklogQuota[]> {
+  return EVICTING.get(admin, topic, async () => {
+    const read = await topicPolicies(admin, topic, KINDS);
+    if (read.type === 'unauthorized') return [];
+    const own = resultOf(read);
+    const quotas = await readNamespace(admin, namespaceOf(topic), (namespace, settings) =>
+      backlogQuotasOf(appliedPolicies(namespace ?? {}, own), namespace && settings),
+    );
+    return resultOf(quotas).flatMap((quota) => (quota !== 'unknown' && quota.policy === EVICTION ? quota : []));
+  });
 }

@@ -17,16 +17,15 @@ import type { PlacedFinding } from '../../../ports/index.js';
 import { classicFindings, destinationsOf, isObserved, type Site, Sites } from '../classic/index.js';
 import { namesMissingRight } from '../connection/index.js';
 import { each } from './each.js';
+import { uncoveredNamespaces } from './namespaces.js';
 import { notChecked, policiesHidden } from './not-checked.js';
 import { standbyFindings } from './standbys.js';
 import { type Checked, coverageOf, unknownSubscriptions } from './subscriptions.js';
 import type { ClusterSurvey } from './survey.js';
 
 /** `configured` also has the names of the clusters that cannot be used. */
-export async function checkClassicTopics(
-  { selection, clusters }: ClusterSurvey,
-  configured: readonly string[],
-): Promise<Checked> {
+export async function checkClassicTopics(survey: ClusterSurvey, configured: readonly string[]): Promise<Checked> {
+  const { selection, clusters } = survey;
   const { classicTopics: entries = new Map<string, ClassicTopicSettings>() } = selection;
   const settingsOf = (topic: string) => classicSettingsFor(entries, topic) ?? {};
   const all = Array.from(clusters.values(), (one) => new Sites(one));
@@ -96,7 +95,15 @@ export async function checkClassicTopics(
     isOwn: entries.get(topic)?.subscriptions !== undefined,
   }));
   const unknown = await unknownSubscriptions(wanted, async (topic) => subscriptions.get(topic));
-  return { findings: [...unlisted, ...withUnprotected(ofTopics, entries, [...having.keys()]), ...unknown], uncovered };
+  return {
+    findings: [
+      ...unlisted,
+      ...withUnprotected(ofTopics, entries, [...having.keys()]),
+      ...unknown,
+      ...(await uncoveredNamespaces(survey)),
+    ],
+    uncovered,
+  };
 }
 
 /** A pattern may select local topics too. If it has `subscriptions` and selects no others, that is a fault. */

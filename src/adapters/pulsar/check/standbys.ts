@@ -34,7 +34,8 @@ export async function standbyFindings(
       if (kind === 'replicator') return { ...finding, severity: 'fault', code: 'replicatorStalled' };
       if (kind === 'hidden') return policiesHidden({ namespace: namespaceOf(topic) });
       // The rules of topic creation report a wrong shape, because they also know what the program will create.
-      if (kind === 'shape' || kind === 'doubt' || (kind === 'refusal' && !failsOver)) return [];
+      if (kind === 'shape' || kind === 'doubt') return [];
+      if ((kind === 'refusal' || kind === 'quota') && !failsOver) return [];
       return { ...finding, severity: 'advice', code: 'failoverAtRisk' };
     };
     return compare(source, standby).then(

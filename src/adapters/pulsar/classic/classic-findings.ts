@@ -1,6 +1,6 @@
 /** Decides what the policies and subscriptions of a classic topic mean for `verify`, the audit, syncing and `switch`. */
-import { placeText } from '../../../core/health/index.js';
-import type { ClassicTopicSettings } from '../../../core/selection/index.js';
+import { placeText, unselectedMirror } from '../../../core/health/index.js';
+import { type ClassicTopicSettings, coverOf } from '../../../core/selection/index.js';
 import { replicatedSubscriptionText } from '../../../core/subscriptions/index.js';
 import type { PlacedFinding } from '../../../ports/index.js';
 import type { Site } from './classic-sites.js';
@@ -54,10 +54,19 @@ export function classicFindings(facts: ClassicFacts): readonly PlacedFinding[] {
       ...readerNotes(site, facts),
       ...(isObserved(settings) ? [...timeToLiveNotes(site, sources), ...expiryNotes(site, settings)] : []),
       ...roleNotes(site, facts),
+      ...unselectedNotes(site, facts),
     ];
     return at({ topic, cluster: site.cluster }, notes);
   });
-  return [...ofSites, ...at({ topic }, [...activeNotes(facts, sources), ...stopNotes(facts), ...drillNotes(facts)])];
+  return [
+    ...ofSites,
+    ...at({ topic }, [
+      ...activeNotes(facts, sources),
+      ...stopNotes(facts),
+      ...drillNotes(facts),
+      ...partnerNotes(facts),
+    ]),
+  ];
 }
 
 function* wrongName({ cluster, rules }: Site): Iterable<Note> {
@@ -178,6 +187,24 @@ function* roleNotes({ use }: Site, { sites, configured }: ClassicFacts): Iterabl
       'delete it here too, unless its consumers will come back',
     );
   }
+}
+
+function* unselectedNotes({ cluster: to, use }: Site, { topic, settings }: ClassicFacts): Iterable<Note> {
+  for (const [subscription, { mirrorOf: from, isCreated = false }] of use?.subscriptions ?? []) {
+    if (from === undefined || coverOf(settings.subscriptions, subscription) === 'listed') continue;
+    const { code, cause, remedy, command } = unselectedMirror({ topic, from, to, subscription }, isCreated);
+    yield { ...note('advice', code)(cause, remedy), ...(command && { command }) };
+  }
+}
+
+function* partnerNotes({ settings, sites, configured }: ClassicFacts): Iterable<Note> {
+  const partners = new Set(sites.flatMap((site) => destinationsOf(site) ?? []));
+  const unknown = [...partners].filter((name) => !configured.includes(name)).sort();
+  if (unknown.length === 0 || !settings.subscriptions?.length) return;
+  yield risk(
+    `Pulsar also replicates it with ${unknown.join(', ')}, which the configuration lacks. A mirror gives up no message from there, so it can fill a backlog quota`,
+    'give the configuration all clusters of the topic',
+  );
 }
 
 function* activeNotes(

@@ -35,6 +35,8 @@ export interface Site {
 interface SubscriptionUse {
   readonly mirrorOf: string | undefined;
   readonly isStopped: boolean;
+  /** True if isthmus has created it. */
+  readonly isCreated?: boolean | undefined;
   /** True if a stored role shows that isthmus syncs it. */
   readonly isSynced?: boolean | undefined;
   /** True for a replicated subscription of Pulsar. */
@@ -101,6 +103,7 @@ export class Sites {
         subscriptions.set(name, {
           mirrorOf: role?.mirror ? role.active : known?.mirrorOf,
           isStopped: known?.isStopped || role?.stop !== undefined,
+          isCreated: known?.isCreated || role?.isCreated,
           isSynced: known?.isSynced || isSynced(role),
           isReplicated: known?.isReplicated || usage.isReplicated,
           isConsumed: known?.isConsumed || usage.acknowledgedAtMs > 0,

@@ -9,3 +9,4 @@ export { SubscriptionExpiries } from './expiries.js';
 export { PulsarFollowedTopic } from './followed-topic.js';
 export { replicatedTopics } from './replicated.js';
 export { classicTopics } from './replicated-classic.js';
+export { ReplicatorDrain } from './replicator-drain.js';

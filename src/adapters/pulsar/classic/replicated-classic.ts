@@ -13,6 +13,7 @@ import type { AdminResult, PulsarAdmin } from '../admin/index.js';
 import {
   callFor,
   dispatchRateOf,
+  evictingQuotas,
   isAbsent,
   namespacePath,
   partitionsIn,
@@ -41,7 +42,7 @@ export function classicTopics(
   admin: PulsarAdmin,
 ): Pick<
   ClassicTopics,
-  'shapes' | 'destinations' | 'visibleDestinations' | 'limits' | 'traffic' | 'replicatorSigns' | 'create'
+  'shapes' | 'destinations' | 'visibleDestinations' | 'limits' | 'traffic' | 'evictions' | 'replicatorSigns' | 'create'
 > {
   return {
     shapes: (namespace, selects) => shapesOf(admin, namespace, selects),
@@ -64,6 +65,10 @@ export function classicTopics(
       };
     },
     traffic: (topic) => trafficOf(admin, topic),
+    async evictions(topic) {
+      const quotas = await evictingQuotas(admin, topic);
+      return { bySize: quotas.some(({ bytes }) => bytes > 0), byAge: quotas.some(({ seconds }) => seconds > 0) };
+    },
     replicatorSigns: (topic, partition) => replicatorSigns(admin, topic, partition),
     async create(topic, creation) {
       const { method, path, body } = callFor(pathOf(topic), creation);

@@ -62,6 +62,7 @@ export function supervisedCluster(connection: PulsarConnection, caps: Caps = DEF
     topicAdmin,
     classicTopics: connection.classicTopics,
     followedTopic: (topic) => connection.followedTopic(topic),
+    mirrors: state.mirrors,
     figures: state.figures,
     stateNamespace,
     sharesSegments: true,

@@ -21,7 +21,7 @@ import {
   settingsFor,
 } from '../../../core/selection/index.js';
 import { messageOf } from '../../../modules/errors.js';
-import { ConcurrencyLimit, getOrCreate } from '../../../platform/index.js';
+import { ConcurrencyLimit, getOrCreate, sharedAbortController } from '../../../platform/index.js';
 import type { Finding, PlacedFinding, PlannedMove } from '../../../ports/index.js';
 import type { PatternCount } from '../../../ports/private/index.js';
 import { plainName } from '../admin/index.js';
@@ -31,6 +31,7 @@ import { SERVER_ERROR } from '../protocol/index.js';
 import { segmentTopic, storeOf } from '../topic/index.js';
 import { moveAdvice } from './advice.js';
 import { clientFacts } from './client-facts.js';
+import { stallFindings } from './destination-stalls.js';
 import { tryToProduce } from './fence-producer.js';
 import { inspectMove } from './inspect.js';
 import { deduplicationFault, itemOf, plannedGaps, Survey, takeInventory } from './inventory/index.js';
@@ -57,6 +58,7 @@ export async function checkMoves(
   const { moves = new Map() } = selection;
   const { wanted, findings, patterns } = await selectMoves(moves, clusters, group && new Set(group));
   const turns = new ConcurrencyLimit(AT_ONCE);
+  const stalls: Promise<readonly PlacedFinding[]>[] = [];
   const checks = wanted.map((move) =>
     turns.run(async () => {
       const [from, to] = [clusters.get(move.from), clusters.get(move.to)];
@@ -70,15 +72,23 @@ export async function checkMoves(
               findings: [{ ...fault, ...failureOf(messageOf(error)) }],
             }));
       findings.push(...placed('moveRefused', place, checked.findings));
+      // A stall takes half a minute to tell, so the next move does not wait for that.
+      if (checked.mayStall) {
+        const unread = (error: unknown) => placed('notChecked', place, [{ ...fault, ...failureOf(messageOf(error)) }]);
+        stalls.push(stallFindings(move, to.admin, sharedAbortController().signal).catch(unread));
+      }
       return checked.planned ?? [];
     }),
   );
-  return { moves: (await Promise.all(checks)).flat(), findings, patterns };
+  const planned = (await Promise.all(checks)).flat();
+  return { moves: planned, findings: [...findings, ...(await Promise.all(stalls)).flat()], patterns };
 }
 
 interface Checked {
   readonly findings: readonly Finding[];
   readonly planned?: PlannedMove;
+  /** True between the cut-over and the termination, if Pulsar replicates the destination. */
+  readonly mayStall?: boolean;
 }
 
 function failureOf(what: string): Pick<Finding, 'what' | 'remedy'> {
@@ -130,6 +140,7 @@ async function checkMove(
       ...moveAdvice(facts),
       ...inventory.flatMap((item) => leftBehind(move, item)),
     ],
+    mayStall: cutover?.stage === 'done' && facts.destination.replicators.length > 0,
     planned: {
       ...{ topic: move.topic, from: move.from, to: move.to, as: move.as },
       source: describeTopic(source.layout),

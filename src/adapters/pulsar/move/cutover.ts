@@ -1,5 +1,6 @@
 /** The ports with which a move is compared and cut over. They work from any process that reaches both clusters. */
 
+import { isFault } from '../../../core/health/index.js';
 import type { Move, Moves, Selection } from '../../../core/selection/index.js';
 import { IsthmusError } from '../../../modules/errors.js';
 import { PARTITION_HASHES } from '../../../modules/ring/index.js';
@@ -10,6 +11,7 @@ import { type AuditedCluster, auditedTopic, repairPorts } from '../connection/in
 import { ClassicPositions, pulsarSubscriptions, ScalablePositions } from '../subscriptions/index.js';
 import { directionNames, keeperOf, labelOf, required, topicRequests } from '../topic/index.js';
 import { CompactedView } from './compacted.js';
+import { stallFindings } from './destination-stalls.js';
 import { detach } from './detach.js';
 import {
   exclusiveProducers,
@@ -170,6 +172,10 @@ function messagePorts(ends: MoveEnds, begun: Begun): Omit<CutoverPorts, 'createS
     enter: (record) => enter(ends, begun, records, detached(record)),
     warnings: () => warningsOf(fenced, records),
     whyUnready: () => whyUnready(ends, begun),
+    async whyNotTerminate(signal) {
+      const stall = isClassic(destination) ? (await stallFindings(move, to.admin, signal)).find(isFault) : undefined;
+      return stall && `${stall.what}. Remedy: ${stall.remedy}`;
+    },
     whyUnfenceable: () => whyUnfenceable(fenced),
     whyUnfenced: () => whyUnfenced(fenced),
   };

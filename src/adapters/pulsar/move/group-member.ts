@@ -1,6 +1,6 @@
 /** The members of a group that is cut over. */
 
-import { type Move, type Moves, namespaceOf } from '../../../core/selection/index.js';
+import { isRetryTopic, type Move, type Moves, namespaceOf } from '../../../core/selection/index.js';
 import type { GroupMember } from '../../../ports/private/index.js';
 import type { PulsarAdmin } from '../admin/index.js';
 import { directionNames, required } from '../topic/index.js';
@@ -35,7 +35,7 @@ export async function movedRetryTopics(
   const found: string[] = [];
   for (const namespace of new Set(sources.map(({ topic }) => namespaceOf(topic)))) {
     const topics = await topicsOf(admin, namespace, 0);
-    if (![...topics].some((topic) => /-(RETRY|DLQ)$/.test(topic) && !group.has(topic))) continue;
+    if (![...topics].some((topic) => isRetryTopic(topic) && !group.has(topic))) continue;
     const reads = sources
       .filter(({ topic }) => topics.has(topic))
       .map(async (move) => {

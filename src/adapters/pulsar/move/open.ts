@@ -9,6 +9,7 @@ import { directionNames, keeperOf, required, topicRequests } from '../topic/inde
 import { CompactedView } from './compacted.js';
 import { cutoverPorts } from './cutover.js';
 import { keepWritable } from './destination-repair.js';
+import { StallWatch } from './destination-stalls.js';
 import { Fence } from './fence.js';
 import { inspectMove, type Shape } from './inspect.js';
 import { createByConsumer, MoveInventory } from './inventory/index.js';
@@ -68,6 +69,9 @@ export async function openMove(
   const closing = new AbortController();
   const mayRepair = () => context.isLeader() && (fence.stage ?? 'fencing') === 'fencing';
   void keepWritable(to, destination.topic, mayRepair, { notify: context.notify, signal: closing.signal });
+  const stalls = new StallWatch(move, to.admin);
+  const isWatched = () => context.isLeader() && fence.stage !== 'terminated' && inventory.isDestinationReplicated;
+  if (isClassic(destination.topic)) void stalls.run(isWatched, closing.signal);
   return {
     source: Object.assign(statusOf(origin), {
       connect: (_, notify, nearCluster) =>
@@ -87,7 +91,7 @@ export async function openMove(
       if (group === undefined || (group.phase === 'done' && stage === undefined)) return undefined;
       return { name: group.name, phase: group.phase };
     },
-    conditions: () => [...fence.conditions(), ...watch.conditions()],
+    conditions: () => [...fence.conditions(), ...watch.conditions(), ...stalls.conditions],
     async close() {
       closing.abort();
       watch.close();

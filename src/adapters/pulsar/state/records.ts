@@ -142,6 +142,10 @@ export function moveKey(store: string, kind: string): string {
   return `move|${store}|${quote(kind)}`;
 }
 
+export function noteKey(store: string, kind: string): string {
+  return `note|${store}|${quote(kind)}`;
+}
+
 export function scalingKey(topic: string): string {
   return `scaling|${quote(topic)}`;
 }

@@ -23,6 +23,7 @@ import { StateFigures } from './figures.js';
 import { type LiveMember, StateFold, type UnreadableRecord } from './fold.js';
 import { StateLog } from './log.js';
 import { chooseFollower, isSilent, type PausableMembers, type ProcessPlacement } from './members.js';
+import { StateMirrors } from './mirrors.js';
 import { StateNotes } from './notes.js';
 import { Presence } from './presence.js';
 import {
@@ -65,6 +66,8 @@ export class StateTopic {
   readonly process: string;
   /** @internal */
   readonly figures: StateFigures;
+  /** @internal */
+  readonly mirrors: StateMirrors;
   private readonly clock: Clock;
   private readonly log: StateLog<CursorWrite>;
   private readonly fold: StateFold;
@@ -96,6 +99,7 @@ export class StateTopic {
     this.log = new StateLog<CursorWrite>({ client, topic, process, clock, timeoutMs }, this.fold);
     this.sharedWrites = new SharedWrites(this.log, this.fold, clock);
     this.figures = new StateFigures(this.log, this.fold);
+    this.mirrors = new StateMirrors(this.log, this.fold);
     const onBeat = () => {
       this.sharedWrites.sweep();
       this.calls.answerAll();

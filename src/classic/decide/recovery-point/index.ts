@@ -5,6 +5,8 @@
  * - dropped.ts: the messages that it has passed, and that consumers would still not get on the standby.
  * - deficit.ts: whether a long backlog of the standby is smaller only by entries that are not meant for it.
  */
+
+export { passedOn } from './deficit.js';
 export * from './dropped.js';
 export type { Amount, MeteredPartition } from './partition-meter.js';
 export * from './replicator-meter.js';

@@ -93,3 +93,8 @@ export function isSynced(role: Role | undefined): boolean {
 export function wasMirrorOf(active: string, role: Role | undefined): boolean {
   return role?.active === active && (role.mayBeFailover === true || (role.mirror !== undefined && !role.isGuess));
 }
+
+/** True for a mirror, and for a stopped standby that isthmus has created. Without syncing, the backlog of either can grow for ever. */
+export function needsWatching(role: Role | undefined): boolean {
+  return role?.mirror !== undefined || (role?.isCreated === true && role.stop !== undefined);
+}

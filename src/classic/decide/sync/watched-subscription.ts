@@ -1,7 +1,15 @@
 /** All that a process knows about one subscription on one cluster: the facts for the rule, and the roles that its partitions store. */
 import type { ClusterFacts, Stop } from '../../../core/subscriptions/index.js';
 import { CursorHistory, type CursorReading } from './cursor-history.js';
-import { type Activation, latestOf, type MirrorUse, mirrorUseOf, type Replaced, type Role } from './roles.js';
+import {
+  type Activation,
+  latestOf,
+  type MirrorUse,
+  mirrorUseOf,
+  needsWatching,
+  type Replaced,
+  type Role,
+} from './roles.js';
 import type { ClassicSide, ClassicSource, Marks } from './twins.js';
 import { hasAcknowledgedBetween, type Usage } from './usage.js';
 
@@ -30,6 +38,11 @@ const RECENT_MS = 10_000;
 
 export function hasConsumers(subscription: ClassicSubscription | undefined): boolean {
   return [...(subscription?.values() ?? [])].some(({ usage }) => usage.hasConsumers);
+}
+
+/** See `needsWatching`. */
+export function hasMirrorRole(subscription: ClassicSubscription): boolean {
+  return [...subscription.values()].some(({ role }) => needsWatching(role));
 }
 
 export function isReplicatedByPulsar(subscription: ClassicSubscription | undefined): boolean {
@@ -88,6 +101,11 @@ export class WatchedSubscription {
 
   get hasConsumers(): boolean {
     return this.summary.hasConsumers;
+  }
+
+  /** In entries, by the latest statistics. */
+  get backlog(): number {
+    return [...this.statistics.values()].reduce((sum, { usage }) => sum + usage.backlog, 0);
   }
 
   /** True if a connected consumer has acknowledged. */

@@ -1,9 +1,11 @@
-/** `accept-loss` of the classic topics that have an audit. */
+/** `accept-loss` of the classic topics that have an audit, or whose mirrors have given messages up. */
 
 import { AuditedGaps } from '../../../classic/repair/index.js';
 import { classicNames } from '../../../classic/topics/index.js';
 import { messagesIn } from '../../../core/comparison/index.js';
+import { type GivenUp, givenUpCondition } from '../../../core/health/index.js';
 import { classicSettingsFor } from '../../../core/selection/index.js';
+import { messageOf } from '../../../modules/errors.js';
 import { systemClock } from '../../../platform/index.js';
 import type { Job } from '../../jobs.js';
 import { Operator } from '../../operate/operator.js';
@@ -12,23 +14,50 @@ import { plural } from '../../status/index.js';
 import { namedAmong } from '../../targets.js';
 import type { ClassicJobs } from '../verify/verify-classic.js';
 
+type MirrorLoss = GivenUp & { readonly to: string };
+
 export async function classicLossJobs(session: Session): Promise<ClassicJobs> {
   const entries = session.config.classicTopics ?? new Map();
-  const { topics, failures } = await classicNames(session.classicClusters, entries.keys());
-  const audited = namedAmong(session.call, topics).filter((topic) => classicSettingsFor(entries, topic)?.audit);
+  const listed = await classicNames(session.classicClusters, entries.keys());
+  const failures = new Map(listed.failures);
+  const losses: MirrorLoss[] = [];
+  // The session has just read the state topics, and reports those that have not answered.
+  for (const [to, { state }] of session.clusters) {
+    try {
+      losses.push(...state.mirrors.givenUp().map((loss) => ({ ...loss, to })));
+    } catch (error) {
+      failures.set(to, messageOf(error));
+    }
+  }
+  const isAudited = (topic: string) => Boolean(classicSettingsFor(entries, topic)?.audit);
+  const isSynced = (topic: string) => Boolean(classicSettingsFor(entries, topic)?.subscriptions?.length);
+  const watched = listed.topics.filter((topic) => isAudited(topic) || isSynced(topic));
+  const topics = new Set([...watched, ...losses.map(({ topic }) => topic)]);
   return {
-    jobs: audited.map((topic) => ({ topic, run: (report) => acceptTopic(new Operator(session, topic, report)) })),
+    jobs: namedAmong(session.call, [...topics]).map((topic) => ({
+      topic,
+      run: (report) => acceptTopic(new Operator(session, topic, report), losses, isAudited(topic)),
+    })),
     leftOut: Array.from(failures, ([cluster, why]) => `classic topics on ${cluster} are left out: ${why}`),
   };
 }
 
-async function acceptTopic(operator: Operator): ReturnType<Job['run']> {
+async function acceptTopic(
+  operator: Operator,
+  losses: readonly MirrorLoss[],
+  isAudited: boolean,
+): ReturnType<Job['run']> {
   const { session, operation, signal } = operator;
   const { topic } = operation;
+  const isNamed = (from: string, to: string) => (operation.cluster ?? from) === from && (operation.to ?? to) === to;
   const accepted: boolean[] = [];
-  for (const [from, source] of session.classicClusters) {
+  for (const loss of losses.filter((one) => one.topic === topic && isNamed(one.from, one.to))) {
+    await acceptGivenUp(operator, loss);
+    accepted.push(true);
+  }
+  for (const [from, source] of isAudited ? session.classicClusters : []) {
     for (const [to, destination] of session.classicClusters) {
-      if (from === to || (operation.cluster ?? from) !== from || (operation.to ?? to) !== to) continue;
+      if (from === to || !isNamed(from, to)) continue;
       const audit = await AuditedGaps.load({ topic, from, to, source, destination }, { clock: systemClock, signal });
       if (audit.description !== undefined) accepted.push(await accept(operator, { from, to }, audit));
     }
@@ -36,6 +65,19 @@ async function acceptTopic(operator: Operator): ReturnType<Job['run']> {
   if (accepted.length > 0) return accepted.includes(false) ? 'failed' : 'done';
   operator.log(`${topic}: there is no loss to accept`);
   return 'unchanged';
+}
+
+/** Takes back only the number that it has shown, so entries that were given up since then stay reported. */
+async function acceptGivenUp(operator: Operator, { to, ...loss }: MirrorLoss): Promise<void> {
+  const { isDryRun, session } = operator;
+  const { topic, from, subscription, entries } = loss;
+  const { state } = operator.cluster(to);
+  if (!isDryRun) {
+    await state.mirrors.addGivenUp({ ...loss, entries: -entries });
+    session.announce(state, { command: 'accept-loss', topic, from, to });
+  }
+  const report = givenUpCondition({ topic, from, to, subscription }, entries).cause;
+  operator.report({ from, to }, `${isDryRun ? 'would accept' : 'accepted'}: ${report}`, { report });
 }
 
 /** Messages that can still be repaired are deleted afterwards, so that needs a confirmation. Returns false without it. */

@@ -223,7 +223,7 @@ export function nextStep({ call }: Session, results: readonly Result[]): string 
   if (open > 0 && !call.terminate)
     return unclosedText(open, call.suggest(['cutover', ...topics, '--terminate'], !call.encoded));
   const ends = topics.map((topic) => call.suggest(['end', topic], !call.encoded));
-  return `next: remove the move${stages.length > 1 ? 's' : ''} from the configuration, and then run: ${ends.join('; ')}`;
+  return `next: remove the move${stages.length > 1 ? 's' : ''} from the configuration (if none is left, write moves: {}), and then run: ${ends.join('; ')}`;
 }
 
 function withoutDryRun({ call }: Session): string {

@@ -1,21 +1,39 @@
 /** The command `end`. */
 import { MoveRecords } from '../../../adapters/pulsar/cluster/index.js';
-import { orUndefined } from '../../../platform/index.js';
-import { endTopic } from '../../../runtime/operations/index.js';
+import { endTopic, unselectedAmong } from '../../../runtime/operations/index.js';
 import { followsPolicies } from '../../config/index.js';
-import { NotApplicable } from '../../jobs.js';
-import { dropping } from '../../operate/backlog.js';
+import { type Batch, NotApplicable } from '../../jobs.js';
+import { DROPPED, dropping } from '../../operate/backlog.js';
 import type { Direction, Operator } from '../../operate/operator.js';
+import { plural } from '../../status/index.js';
 import { refusalOf } from './remains.js';
 
-const OPEN_SOURCE =
-  'warning: the source is not terminated. Producers can send to it, and nothing copies their messages. Terminate or delete it';
+const WARNINGS = {
+  cutOver:
+    'warning: the source is not terminated. Producers can send to it, and nothing copies their messages. Terminate or delete it',
+  inUse:
+    'warning: the source is not terminated, and was never cut over. Applications may still use it, and their subscriptions have not moved. Keep the source, or move it and cut it over',
+  unknown:
+    'warning: the source may not be terminated, because the record of its cut-over cannot be read. Look at its clients before you delete it',
+};
+
+/** The user is asked before a backlog is dropped, and before a move with an open source is forgotten. */
+export const END_COUNTS = {
+  destroys: [DROPPED.destroys, 'unterminated'],
+  totals: { ...DROPPED.totals, unterminated: (sum) => `${plural(sum, 'source')} not terminated` },
+} as const satisfies Partial<Batch>;
 
 export async function end(operator: Operator, directions: readonly Direction[]): Promise<'done'> {
   const { config, operation, session, isDryRun } = operator;
   const { topic, lost } = operation;
   const selection = followsPolicies(config) ? await operator.withPolicies(session.clusters.values()) : config;
-  const unclosed = await unclosedAmong(directions);
+  const open = new Set<Direction | undefined>();
+  for (const direction of unselectedAmong(selection, topic, directions)) {
+    const warning = await warningOf(direction);
+    if (warning === undefined) continue;
+    operator.report(direction, warning);
+    open.add(direction);
+  }
   for await (const step of endTopic(session.operations, selection, { topic, directions, lost, isDryRun })) {
     if (step.type === 'nothingToEnd')
       throw lost === undefined ? refusalOf(operation, step.reason) : new NotApplicable(step.reason);
@@ -26,20 +44,21 @@ export async function end(operator: Operator, directions: readonly Direction[]):
     const { from, to, as, dropped } = step.direction;
     const what = step.isLost ? 'the subscription' : 'the subscriptions and cursors';
     const text = `${isDryRun ? 'would remove' : 'removed'} ${what}${dropping(dropped, isDryRun)}`;
-    operator.report(step.direction, text, { dropped });
     const known = directions.find((one) => one.from === from && one.to === to && one.as === as);
-    if (known === undefined) continue;
-    if (unclosed.includes(known)) operator.report(known, OPEN_SOURCE);
-    operator.announce('end', known);
+    operator.report(step.direction, text, { dropped, ...(open.has(known) && { unterminated: 1 }) });
+    if (known !== undefined) operator.announce('end', known);
   }
   return 'done';
 }
 
-/** The moves that are cut over, but not terminated. An unreadable record must not stop the command that removes it. */
-async function unclosedAmong(directions: readonly Direction[]): Promise<readonly Direction[]> {
-  const found = directions.map(async (one) => {
-    const records = one.as === undefined ? undefined : new MoveRecords(one.state, one.store);
-    return (await orUndefined(async () => records?.cutover()))?.stage === 'done' ? [one] : [];
-  });
-  return (await Promise.all(found)).flat();
+/** Undefined unless the direction is a move whose source is open. An unreadable record must not stop the command that removes it. */
+async function warningOf({ as, state, store }: Direction): Promise<string | undefined> {
+  if (as === undefined) return undefined;
+  try {
+    const stage = (await new MoveRecords(state, store).cutover())?.stage;
+    if (stage === 'terminated') return undefined;
+    return stage === 'done' ? WARNINGS.cutOver : WARNINGS.inUse;
+  } catch {
+    return WARNINGS.unknown;
+  }
 }

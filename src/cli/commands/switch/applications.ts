@@ -22,6 +22,7 @@ export async function applicationLines(
     exclusiveProducers: `${active.name} can refuse the applications`,
     refusal: `${standby.name} can refuse the applications`,
     policy: `${standby.name} differs for the applications`,
+    quota: `${standby.name} differs for the applications`,
     hidden: 'not checked for the applications',
     doubt: 'not checked for the applications',
   };

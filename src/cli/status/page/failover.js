@@ -2,6 +2,7 @@
 const repeatsOf = ({ repeats, failure }) => (failure === undefined ? repeats : undefined);
 const activeText = (lines) => [...new Set(lines.map(({ from }) => from))].sort().join(', ');
 const standbyText = (lines) => [...new Set(lines.map(({ state = 'unknown' }) => state))].sort().join(', ');
+const hasStandbyBacklog = ({ subscriptions }) => subscriptions.some(({ backlog }) => backlog !== undefined);
 const unsyncedOf = ({ listedSubscriptions = [], subscriptions = [] } = {}) => listedSubscriptions.filter((name) => !subscriptions.some(({ subscription }) => subscription === name));
 
 // Consumers fail over to one standby, so the worst of those counts.
@@ -49,8 +50,9 @@ function plainTable(label, head, rows) {
 }
 
 function subscriptionTable({ subscriptions }) {
-  const rows = subscriptions.map((line) => [line.subscription, `${line.from} → ${line.to}`, line.state ? chip(line.state, line.state === 'mirror' ? 'good' : 'warn') : 'unknown', ...Object.values(EFFECTS).map((textOf) => textOf(line))]);
-  return plainTable('what a failover would do', ['Subscription', 'Failover', 'Standby', ...Object.keys(EFFECTS)], rows);
+  const columns = { ...(hasStandbyBacklog({ subscriptions }) && { 'Standby backlog': ({ backlog }) => amount(backlog) }), ...EFFECTS };
+  const rows = subscriptions.map((line) => [line.subscription, `${line.from} → ${line.to}`, line.state ? chip(line.state, line.state === 'mirror' ? 'good' : 'warn') : 'unknown', ...Object.values(columns).map((textOf) => textOf(line))]);
+  return plainTable('what a failover would do', ['Subscription', 'Failover', 'Standby', ...Object.keys(columns)], rows);
 }
 
 // The directions of a classic topic.

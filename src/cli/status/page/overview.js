@@ -131,6 +131,7 @@ const COLUMNS = [
   { name: 'Backlog', kind: 'num extra', cell: ({ lags }) => backlogText(lags) },
   { name: 'Active', kind: 'extra', applies: isSynced, cell: ({ subscriptions }) => activeText(subscriptions) || '–' },
   { name: 'Standby', kind: 'extra', applies: isSynced, cell: ({ subscriptions }) => standbyText(subscriptions) || '–' },
+  { name: 'Standby backlog', kind: 'num extra', applies: hasStandbyBacklog, cell: (row) => (hasStandbyBacklog(row) ? amount(sum(row.subscriptions.map(({ backlog }) => backlog))) : '–') },
   ...Object.entries(EFFECTS).map(([name, textOf]) => ({ name, kind: 'num extra', applies: isSynced, cell: (row) => (isSynced(row) ? textOf(totalEffect(row.subscriptions)) : '–') })),
   { name: 'Layouts', kind: 'extra', applies: isCopied, cell: ({ line }) => (!isCopied({ line }) ? '–' : line.isAsleep ? 'asleep' : line.move ? `move: ${line.move.stage}` : layoutsText(line.convergence)) },
   { name: 'Verified up to', kind: 'extra', applies: ({ audits }) => audits.length > 0, cell: ({ audits }) => verifiedText(audits) },

@@ -43,7 +43,7 @@ function draw() {
   if (latest === undefined) return;
   const { status, rows } = latest;
   const members = el('ul', { class: 'members', 'aria-label': 'processes that share the topics' }, status.members.map(member));
-  patch(document.getElementById('view'), el('div', {}, outageList(status), problemList(status), catchUpList(status), cutoverList(status), tiles(status), members));
+  patch(document.getElementById('view'), el('div', {}, verdictLine(status, rows), outageList(status), problemList(status), catchUpList(status), cutoverList(status), tiles(status), members));
   patch(document.getElementById('topics'), el('div', {}, topicTable(rows, status.totals)));
 }
 

@@ -86,3 +86,14 @@ it('a move carries the permissions of a scalable topic, and its fence takes the 
     expect((await move.call(`${CUTOVER} --undo`))[0]).toBe(0);
     expect(old.disk.rights.get(SOURCE)).toEqual({ app });
   }));
+
+it('a move takes the dead-letter topic of client 5 along, and names an auto-scale policy without stopping', () =>
+  onMove(OPTIONS, async (move) => {
+    const old = move.stage.broker('old');
+    old.controller.create(`${SOURCE}-DLQ`, 1);
+    Object.assign(old.disk.scalables.get(SOURCE) ?? {}, { autoScalePolicy: { enabled: false, maxSegments: null } });
+    await move.start();
+    const [code, text] = await move.call(`${CUTOVER} --verbose`);
+    expect([code, text]).toEqual([0, has('left behind: the policy autoScalePolicy of the topic (enabled: false)')]);
+    expect(text).toContain(`Start producers and consumers on ${DESTINATION}-DLQ`);
+  }));

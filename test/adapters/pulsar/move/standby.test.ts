@@ -192,3 +192,49 @@ it('an unread standby is told the policies that it needs, without the global one
   const active = { ...having({ replication_clusters: ['a', 'b'], deduplicationEnabled: true }), policies };
   expect(compared(active, UNREAD)).toEqual([expect.stringMatching(/It needs the retention and deduplication of a$/)]);
 });
+
+const order = (type: unknown) => JSON.stringify({ type: 'record', name: 'Order', fields: [{ name: 'id', type }] });
+const SENDING = { replication: [{ b: { connected: true } }] };
+
+it.each<[string, string[], Side, boolean]>([
+  ['a field of another type', ['int'], schemas(order('string')), true],
+  [
+    'a strategy that allows no other schema',
+    ['int'],
+    { ...schemas(order('long')), ...strategy('ALWAYS_INCOMPATIBLE') },
+    true,
+  ],
+  ['a field that converts', ['int'], schemas(order('long')), false],
+  ['a union', ['int'], schemas(order(['string', 'int'])), false],
+  ['one version that fits', ['string', 'int'], schemas(order('bytes')), false],
+  ['the same schema as an older version', ['int'], schemas(order('int'), order('string')), false],
+  ['a strategy that allows all', ['int'], { ...schemas(order('string')), ...strategy('ALWAYS_COMPATIBLE') }, false],
+  ['an unknown strategy', ['int'], { ...schemas(order('string')), broker: undefined }, false],
+  ['no schema yet', ['int', 'string'], {}, false],
+])('a standby with %s is said to reject the copies only if that is proven', (_, types, standby, isProven) => {
+  const gaps = gapsOf({ ...SENDING, ...schemas(...types.map(order)) }, standby);
+  expect(gaps.some(({ kind }) => kind === 'replicator')).toBe(isProven);
+});
+
+it('a connected replicator fails if it has a backlog, and the broker calls it unhealthy', () => {
+  const b = {
+    connected: true,
+    replicationBacklog: 3,
+    replicatorHealth: { healthy: false, message: 'Incompatible schema' },
+  };
+  expect(compared({ replication: [{ b }] }, {})).toEqual([expect.stringContaining('fails (Incompatible schema)')]);
+});
+
+it.each([
+  [599, 'producer_exception', true],
+  [600, 'producer_request_hold', false],
+  [599, 'consumer_backlog_eviction', false],
+])(
+  'against 600 bytes on the active cluster, a quota of %i with %s can stop the replication: %s',
+  (size, action, isNamed) => {
+    const limited = (limitSize: number, policy: string) =>
+      having({ backlog_quota_map: { destination_storage: { limitSize, limitTime: -1, policy } } });
+    const gaps = gapsOf(limited(600, 'producer_exception'), limited(size, action));
+    expect(gaps.some(({ kind }) => kind === 'quota')).toBe(isNamed);
+  },
+);

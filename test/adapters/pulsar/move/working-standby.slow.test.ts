@@ -117,3 +117,32 @@ it('check names a policy that the standby of a scalable topic lacks', () =>
     move.protect();
     expect(await said(move, 'check')).toEqual([0, has('the policy retention on west')]);
   }));
+
+it('after the cut-over, the status, check and --terminate see a connected replicator that does not drain', () =>
+  onReplicated(async (move) => {
+    await move.start();
+    expect((await move.call(CUTOVER))[0]).toBe(0);
+    const unblock = routeBetween(move.stage.network, 'east', 'west').block();
+    move.write('east', 2);
+    const stall = has(`the destination ${DESTINATION} on east is not replicated to west`);
+    for (const line of ['check', `${CUTOVER} --terminate --dry-run`, `${CUTOVER} --terminate`])
+      expect(await said(move, line), line).toEqual([1, stall]);
+    expect(await said(move, 'status')).toEqual([expect.anything(), stall]);
+    expect(move.topic('old').stored.terminatedAt).toBeUndefined();
+    expect((await move.call(`${CUTOVER} --terminate --dry-run --force`))[0]).toBe(0);
+    setTimeout(unblock, 5_000);
+    expect(await said(move, `${CUTOVER} --terminate`)).toEqual([0, has('terminated the source')]);
+    await pass(30_000);
+    expect(await said(move, 'status')).toEqual([0, has('no problems')]);
+  }));
+
+it('a policy that only might reject copies is a warning with its remedy, and needs no acceptance', () =>
+  onReplicated(async (move) => {
+    move.stage.broker('west').createClassic(DESTINATION, 0);
+    move.stage.broker('west').disk.topicPolicies.set(DESTINATION, { maxMessageSize: 9_000 });
+    await move.start();
+    const warning = expect.stringMatching(
+      /maxMessageSize is 9000 on west.*stops Pulsar's replicator.*change that on west/,
+    );
+    for (const line of [`${CUTOVER} --dry-run`, CUTOVER]) expect(await said(move, line)).toEqual([0, warning]);
+  }));

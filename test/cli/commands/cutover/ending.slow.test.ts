@@ -51,7 +51,7 @@ it('each step of a migration ends with the next one, and nothing warns once the 
     expect(await last(`cutover ${TOPIC} --terminate --dry-run`)).toContain('would terminate');
     for (const flags of [' --terminate', ''])
       expect(await last(`cutover ${TOPIC}${flags}`)).toBe(
-        `next: remove the move from the configuration, and then run: isthmus end ${TOPIC}`,
+        `next: remove the move from the configuration (if none is left, write moves: {}), and then run: isthmus end ${TOPIC}`,
       );
     expect((await isthmus('status')).join()).not.toContain('not closed');
     await program.stop();
@@ -103,3 +103,16 @@ it.each([
     expect((await isthmus('check')).at(-1)).toBe(`${NOT_CLOSED} ${CLOSE}`);
   }),
 );
+
+it('end names a source that was never cut over, and asks before it removes anything', () =>
+  whileMoving(moving(`${NAMESPACE}/*`), async ({ stage, isthmus, change }) => {
+    await isthmus(`cutover ${TOPIC} --terminate`);
+    await change({ moves: {} });
+    const line = `end ${NAMESPACE}/*`;
+    const warning = expect.stringMatching(new RegExp(`^${OTHER}.*was never cut over`));
+    const declined = await runCommand(stage, { line, answer: false });
+    expect(declined.lines).toEqual(expect.arrayContaining([warning, 'nothing was changed']));
+    const lines = await isthmus(line, {});
+    expect(lines.filter((one) => one.startsWith(OTHER))).toEqual([warning, expect.stringContaining('removed')]);
+    expect(lines.at(-1)).toBe('2 topics: 2 done; 0 entries not replicated; 1 source not terminated');
+  }));

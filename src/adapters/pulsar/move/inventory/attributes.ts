@@ -157,19 +157,39 @@ export function* propertyEntries(facts: Facts): Iterable<Entry> {
   }
 }
 
+/** A move does not set them: they are sized for the brokers of the source, and replication writes into the policy of a topic. */
+export function* scalingEntries({ source, destination }: Facts): Iterable<Entry> {
+  if (destination.partitions !== undefined) return;
+  const policies = {
+    'autoScalePolicy of the topic': (end: Attributes) => end.autoScalePolicy,
+    'scalableTopicAutoScalePolicy of the namespace': (end: Attributes) =>
+      valuesOf(end.namespace).scalableTopicAutoScalePolicy,
+  };
+  for (const [name, policyOf] of Object.entries(policies)) {
+    const set = Object.entries(valuesOf(policyOf(source))).filter(([, value]) => value !== null);
+    if (set.length === 0) continue;
+    const wanted = Object.fromEntries(set);
+    const what = `the policy ${name} (${describeValue(wanted)})`;
+    if (contains(policyOf(destination), wanted)) yield { kind: 'policies', what, fate: 'carried' };
+    else yield left('policies', what, 'the destination splits and merges by other rules', 'set it on the destination');
+  }
+}
+
 /** These members of a namespace say how one cluster balances, stores, measures or replicates it. No client sees them. */
 const OF_ONE_CLUSTER = [
   ...['bundles', 'allowed_clusters', 'deleted', 'migrated', 'clusterThatCanDeleteNamespace', 'antiAffinityGroup'],
   ...['offload_threshold', 'offload_threshold_in_seconds', 'offload_deletion_lag_ms', 'latency_stats_sample_rate'],
-  ...[
-    'deduplicationSnapshotIntervalSeconds',
-    'allowed_topic_property_keys_for_metrics',
-    'scalableTopicAutoScalePolicy',
-  ],
+  ...['deduplicationSnapshotIntervalSeconds', 'allowed_topic_property_keys_for_metrics'],
   ...['clusterDispatchRate', 'replicatorDispatchRate', 'is_allow_auto_update_schema_with_replicator'],
 ];
 const NOT_KNOWN = 'this version of isthmus does not know it';
-const KNOWN = new Set([...OF_ONE_CLUSTER, 'auth_policies', 'properties', ...POLICIES.map(({ key }) => key)]);
+const KNOWN = new Set([
+  ...OF_ONE_CLUSTER,
+  'auth_policies',
+  'properties',
+  'scalableTopicAutoScalePolicy',
+  ...POLICIES.map(({ key }) => key),
+]);
 
 const KNOWN_RIGHTS = ['namespace_auth', 'destination_auth', 'subscription_auth_roles'];
 

@@ -1,4 +1,5 @@
 /** The fates of what the clients of a source depend on: subscriptions, schemas, retry topics and sequence ids. */
+import { retryTopicText } from '../../../../core/health/index.js';
 import type { Finding } from '../../../../ports/index.js';
 import { policyNamed, RANGES_SETTING, storedRanges, valuesOf } from '../../admin/index.js';
 import { newerSchemas, placesOf } from '../../topic/index.js';
@@ -87,7 +88,7 @@ export function* schemaEntries({ source, destination }: Facts): Iterable<Entry> 
 
 export function* retryEntries({ move, retryTopics }: Facts): Iterable<Entry> {
   for (const { topic, as, state } of retryTopics) {
-    const what = `the ${topic.endsWith('-DLQ') ? 'dead-letter' : 'retry'} topic ${topic}`;
+    const what = retryTopicText(topic);
     if (state === 'moved') yield { kind: 'retryTopics', what: `${what}, as ${as}`, fate: 'carried' };
     else if (state === 'notBegun') {
       yield left(

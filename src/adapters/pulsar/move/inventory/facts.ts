@@ -22,6 +22,8 @@ export interface Attributes {
   /** Why the policies are unreadable. */
   readonly refusal?: string;
   readonly properties: Values;
+  /** That of a scalable topic itself. */
+  readonly autoScalePolicy?: unknown;
   readonly schemas: readonly TopicSchema[];
 }
 
@@ -92,13 +94,16 @@ export interface Setting {
 export interface StandbyGap {
   /**
    * - `shape`: the standby lacks the namespace, or has other partitions.
-   * - `replicator`: Pulsar's replicator cannot connect, or the standby does not answer.
+   * - `replicator`: Pulsar's replicator fails, or the standby does not answer or must reject its copies.
    * - `exclusiveProducers`: the standby's replicator locks a producer out of the active cluster.
    * - `refusal`: the standby can refuse a client that the active cluster accepts.
    * - `policy`: the standby keeps or delivers messages in another way.
+   * - `quota`: a backlog that the active cluster allows blocks the producers of the standby.
    * - `hidden`: the policies were not compared. `doubt`: something else was not compared.
    */
-  readonly kind: 'shape' | 'replicator' | 'exclusiveProducers' | 'refusal' | 'policy' | 'hidden' | 'doubt';
+  readonly kind: 'shape' | 'replicator' | 'exclusiveProducers' | 'refusal' | 'policy' | 'quota' | 'hidden' | 'doubt';
+  /** True for a `refusal` that can hit Pulsar's replicator too, which is a producer. */
+  readonly mayRejectCopies?: boolean;
   readonly standby: string;
   readonly what: string;
   readonly remedy: string;

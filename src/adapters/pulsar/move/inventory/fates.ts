@@ -1,6 +1,6 @@
 /** Gives everything that the source of a move has a fate. */
 import { type InventoryItem, isAccepted } from '../../../../core/inventory/index.js';
-import { propertyEntries, rightEntries, unknownEntries } from './attributes.js';
+import { propertyEntries, rightEntries, scalingEntries, unknownEntries } from './attributes.js';
 import { producerEntries, retryEntries, schemaEntries, subscriptionEntries } from './clients.js';
 import type { Entry, Facts } from './facts.js';
 import { compactedEntries, orderEntries } from './log.js';
@@ -9,7 +9,15 @@ import { replicatorEntries, standbyEntries, standbyGapEntries } from './replicat
 
 const PARTS = [
   ...[compactedEntries, orderEntries, policyEntries, rightEntries, propertyEntries, schemaEntries, subscriptionEntries],
-  ...[retryEntries, replicatorEntries, standbyEntries, standbyGapEntries, producerEntries, unknownEntries],
+  ...[
+    retryEntries,
+    replicatorEntries,
+    standbyEntries,
+    standbyGapEntries,
+    producerEntries,
+    scalingEntries,
+    unknownEntries,
+  ],
 ];
 
 /** A pure function. Its entries are in the order in which they must be carried. */

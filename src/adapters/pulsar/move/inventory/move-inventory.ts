@@ -13,7 +13,7 @@ import { deduplicationFault } from './clients.js';
 import type { Entry, Facts, StandbyGap } from './facts.js';
 import { itemOf, takeInventory } from './fates.js';
 import { prepareNamespace } from './namespace.js';
-import { readProperties } from './read.js';
+import { readMetadata } from './read.js';
 import { standbysOfDestination } from './replication.js';
 import { alignSchemas } from './schema-numbers.js';
 import { plannedGaps } from './standby-plan.js';
@@ -54,6 +54,11 @@ export class MoveInventory {
     this.records = new MoveRecords(ends.to.state, this.storeOf(ends.move));
   }
 
+  /** True if the last inventory has found that Pulsar replicates the destination. */
+  get isDestinationReplicated(): boolean {
+    return (this.known?.last?.destination.replicators.length ?? 0) > 0;
+  }
+
   /** Returns what it has created, such as `the namespace shop/eu`. Does nothing without `copyAttributes`. */
   async createNamespace(): Promise<readonly string[]> {
     const { move, moves, from, to } = this.ends;
@@ -70,7 +75,7 @@ export class MoveInventory {
   /** The properties with which a scalable destination is created, because they cannot be set later. */
   async firstProperties(source: string): Promise<Values> {
     const { move, from } = this.ends;
-    return move.copyAttributes === true ? withoutInternal(await readProperties(from.admin, source)) : {};
+    return move.copyAttributes === true ? withoutInternal((await readMetadata(from.admin, source)).properties) : {};
   }
 
   /** Carries what must be there before the first copy. The inventory names what the destination refuses. */

@@ -58,15 +58,15 @@ export async function readAttributes(end: End, wanted: readonly Policy[]): Promi
     ...(read.type === 'unauthorized' && { refusal: read.reason }),
   };
   if (isMissing) return { ...around, isMissing, policies: new Map(), properties: {}, schemas: [] };
-  const [policies, properties, schemas] = await Promise.all([
+  const [policies, metadata, schemas] = await Promise.all([
     around.lacksTopicPolicies ? undefined : (isScalable ? scalablePolicies : topicPolicies)(admin, topic, wanted),
-    readProperties(admin, topic),
+    readMetadata(admin, topic),
     schemaHistory({ client: cluster.client, topic }),
   ]);
   return {
     ...around,
     policies: policies?.type === 'unauthorized' ? 'unreadable' : policies ? required(policies, name) : new Map(),
-    properties,
+    ...metadata,
     schemas,
   };
 }
@@ -76,11 +76,15 @@ async function lacksTopicPolicies(admin: PulsarAdmin, topic: string): Promise<bo
   return read.type === 'refused' && read.reason.startsWith('Topic level policies is disabled');
 }
 
-export async function readProperties(admin: PulsarAdmin, topic: string): Promise<Values> {
-  const read = await (isClassic(topic)
-    ? admin.read(`${persistentPath(topic)}/properties`, (value) => value)
-    : admin.readTopic(topic, '', (value) => objectOf(value).properties));
-  return valuesOf(known(read, `the properties of ${topic}`));
+export async function readMetadata(
+  admin: PulsarAdmin,
+  topic: string,
+): Promise<Pick<Attributes, 'properties' | 'autoScalePolicy'>> {
+  const read: AdminResult<Values> = await (isClassic(topic)
+    ? admin.read(`${persistentPath(topic)}/properties`, (properties) => ({ properties }))
+    : admin.readTopic(topic, '', objectOf));
+  const { properties, autoScalePolicy } = valuesOf(known(read, `the properties of ${topic}`));
+  return { properties: valuesOf(properties), autoScalePolicy };
 }
 
 export async function readTenant(admin: PulsarAdmin, topic: string): Promise<Attributes['tenant']> {

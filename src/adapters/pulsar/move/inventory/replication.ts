@@ -44,7 +44,13 @@ const STOPPING: Partial<Record<StandbyGap['kind'], string>> = {
 };
 
 export function* standbyGapEntries({ standbyGaps = [] }: Facts): Iterable<Entry> {
-  for (const { kind, standby, what, remedy } of standbyGaps) {
+  for (const { kind, standby, what, remedy, mayRejectCopies } of standbyGaps) {
+    if (mayRejectCopies) {
+      // The name keeps the obligatory `accept: [standby]` from hiding this warning.
+      const why = `${what}. One rejected copy stops Pulsar's replicator, whose backlog can then block the producers`;
+      yield { ...left('standby', `the certainty that ${standby} accepts each copy`, why, remedy), name: 'copies' };
+      continue;
+    }
     const name = STOPPING[kind];
     const lost = {
       shape: `the replication to ${standby}`,
@@ -52,6 +58,7 @@ export function* standbyGapEntries({ standbyGaps = [] }: Facts): Iterable<Entry>
       exclusiveProducers: 'the exclusive producers',
       refusal: `the access of clients to ${standby}`,
       policy: `the same policies on ${standby}`,
+      quota: `the same policies on ${standby}`,
       hidden: `what was not compared with ${standby}`,
       doubt: `what was not compared with ${standby}`,
     }[kind];

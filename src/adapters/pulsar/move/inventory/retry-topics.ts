@@ -1,8 +1,12 @@
 /** Finds the retry and dead-letter topics of a source. Nothing links them to it but their names, which the clients derive. */
-import { type Move, type Moves, moveOf, namespaceOf } from '../../../../core/selection/index.js';
+import {
+  type Move,
+  type Moves,
+  moveOf,
+  retryTopicNames,
+  sharedDeadLetterTopic,
+} from '../../../../core/selection/index.js';
 import type { RetryTopic, SubscriptionFacts } from './facts.js';
-
-const SUFFIXES = ['RETRY', 'DLQ'];
 
 /** `topics` are those of the source's namespace. */
 export function retryTopicsOf(
@@ -10,22 +14,19 @@ export function retryTopicsOf(
   moves: Moves,
   subscriptions: readonly Pick<SubscriptionFacts, 'name' | 'ranges'>[],
   topics: ReadonlySet<string>,
+  isScalable = false,
 ): readonly RetryTopic[] {
-  const names = subscriptions.flatMap(({ name, ranges }) =>
-    SUFFIXES.flatMap((suffix) => {
-      // Clients can have a dead-letter topic for each partition.
-      const parts = ['', ...Array.from(ranges.keys(), (partition) => `-partition-${partition}`)];
-      const ends = parts.map((part) => `${part}-${name}-${suffix}`);
-      // The Java client keeps using a topic with its older form of name.
-      const older = (of: string) => `${namespaceOf(of)}/${name}-${suffix}`;
-      return [...ends.map((end) => [topic + end, as + end] as const), [older(topic), older(as)] as const];
-    }),
-  );
-  return names
+  const namesOn = (owner: string) =>
+    subscriptions.flatMap(({ name, ranges }) => retryTopicNames(owner, [name], ranges.keys()));
+  const derived = namesOn(as);
+  const names = new Map(namesOn(topic).map((name, index) => [name, derived[index] ?? name]));
+  return [...names]
     .filter(([name, wanted]) => topics.has(name) && (from !== to || name !== wanted))
-    .map(([name, wanted]) => {
+    .flatMap(([name, wanted]): RetryTopic | [] => {
       const own = moveOf(moves, name, (one) => topics.has(one));
       const isMoved = own?.from === from && own.to === to && own.as === wanted;
+      // Older clients have such a topic only by a setting, so the operator may move it to any name.
+      if (!isMoved && !isScalable && own !== undefined && name === sharedDeadLetterTopic(topic)) return [];
       return { topic: name, as: wanted, state: isMoved ? 'moved' : 'notMoved' };
     });
 }

@@ -136,8 +136,23 @@ export function appliedOn(active: Side, standby: Side, policy: string, setting =
     (hasDefaults ? side.broker?.[setting] : undefined);
 }
 
-function* policyRefusals(active: Side, standby: Side): Iterable<string> {
+const OF_PRODUCERS = [
+  'encryptionRequired',
+  'schemaValidationEnforced',
+  'isAllowAutoUpdateSchema',
+  'schemaCompatibilityStrategy',
+  'maxProducersPerTopic',
+  'maxMessageSize',
+];
+
+/** Those of the `clientRefusals` that a producer meets, whatever its role is. */
+export function producerRefusals(active: Side, standby: Side): Iterable<string> {
+  return policyRefusals(active, standby, OF_PRODUCERS);
+}
+
+function* policyRefusals(active: Side, standby: Side, names = REFUSING): Iterable<string> {
   for (const [name, { setting, isStricter }] of Object.entries(RULES)) {
+    if (!names.includes(name)) continue;
     const valueOn = appliedOn(active, standby, name, setting);
     const textOn = (side: Side) => `${describeValue(valueOn(side) ?? 'not set')} on ${side.cluster}`;
     if (isStricter(valueOn(standby), valueOn(active)))

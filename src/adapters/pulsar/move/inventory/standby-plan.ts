@@ -1,7 +1,7 @@
 /** Compares the destination of a move, as it will be after the cut-over, with each of its standbys. */
 import { messageOf } from '../../../../modules/errors.js';
 import type { AuditedCluster } from '../../connection/index.js';
-import { RequestError } from '../../topic/index.js';
+import { newerSchemas, RequestError } from '../../topic/index.js';
 import { withSetting } from './conflicts.js';
 import type { Facts, StandbyGap } from './facts.js';
 import { takeInventory } from './fates.js';
@@ -23,6 +23,7 @@ export async function plannedGaps(
   const planned: Active = {
     ...due.reduce(withSetting, facts.destination),
     cluster: move.to,
+    schemas: [...facts.destination.schemas, ...newerSchemas(source.schemas, facts.destination.schemas)],
     hasExclusiveProducer: source.hasExclusiveProducer,
   };
   const subscriptions = source.subscriptions.flatMap(({ name, isDurable }) => (isDurable ? name : []));

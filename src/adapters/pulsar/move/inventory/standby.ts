@@ -1,5 +1,5 @@
 /** Says whether a topic works on a standby. `check`, the plan of a cut-over and the dry run of `switch` all use this comparison. */
-import { policyNamed, valuesOf } from '../../admin/index.js';
+import { EVICTION, policyNamed, valuesOf } from '../../admin/index.js';
 import { describeValue } from './attributes.js';
 import type { Attributes, Clients, StandbyGap } from './facts.js';
 import { getsGlobalPolicies, KEEPING, keepsLess, levelsOf, listedIn } from './policies.js';
@@ -8,10 +8,12 @@ import {
   clientDoubts,
   clientRefusals,
   forbids,
+  producerRefusals,
   REFUSING,
   type Side,
   schemaRefusals,
 } from './standby-clients.js';
+import { schemaRejection } from './standby-schemas.js';
 
 export type Active = Side & Pick<Clients, 'hasExclusiveProducer' | 'replication'>;
 
@@ -68,13 +70,15 @@ function sendsTo(side: Side & Partial<Active>, cluster: string): boolean {
 
 /**
  * Brokers disconnect an idle replicator until it has a backlog, so only one with a backlog fails. Since Pulsar 5.0.2, they also
- * report a failed start.
+ * report a failed start, and a copy that is refused.
  */
 export function replicatorFailure(active: Active, to: string): string | undefined {
   for (const replicators of sendsTo(active, to) ? active.replication : []) {
     if (!(to in replicators)) return 'is missing';
     const { connected, replicationBacklog, replicatorHealth } = valuesOf(replicators[to]);
     const { healthy, message } = valuesOf(replicatorHealth);
+    if (connected === true && healthy === false && Number(replicationBacklog) > 0)
+      return `has a backlog, and fails (${String(message).split('. ')[0]})`;
     if (connected === true) continue;
     if (healthy === false) return `cannot connect (${String(message).split('. ')[0]})`;
     if (Number(replicationBacklog) > 0) return 'has a backlog, and is not connected';
@@ -141,8 +145,15 @@ function* attributeGaps(active: Side, standby: Side, subscriptions: readonly str
   if (standby.namespace === 'missing') return;
   const hidden = [active, standby].flatMap((side) => (isReadable(side) ? [] : side.cluster));
   const refusals = hidden.length > 0 ? [] : clientRefusals(active, standby, subscriptions);
-  for (const what of [...refusals, ...schemaRefusals(active, standby)])
-    yield { kind: 'refusal', what, remedy: `change that on ${standby.cluster}, unless it is intended` };
+  const isCopied = sendsTo(active, standby.cluster);
+  const rejection = isCopied && isReadable(standby) ? schemaRejection(active, standby) : undefined;
+  if (rejection !== undefined) yield { kind: 'replicator', ...rejection };
+  const ofSchemas = rejection === undefined ? [...schemaRefusals(active, standby)] : [];
+  const ofReplicator = isCopied ? [...producerRefusals(active, standby), ...ofSchemas] : [];
+  for (const what of [...refusals, ...ofSchemas]) {
+    const remedy = `change that on ${standby.cluster}, unless it is intended`;
+    yield { kind: 'refusal', what, remedy, ...(ofReplicator.includes(what) && { mayRejectCopies: true }) };
+  }
   if (hidden.length > 0) {
     const what = `the permissions and policies, which need a layoutToken of a tenant admin on ${hidden.join(' and ')}`;
     yield { kind: 'hidden', what, remedy: 'name that token' };
@@ -150,7 +161,30 @@ function* attributeGaps(active: Side, standby: Side, subscriptions: readonly str
   }
   for (const what of policyDifferences(active, standby))
     yield { kind: 'policy', what, remedy: `give the topic or its namespace the same policy on ${standby.cluster}` };
+  yield* quotaGaps(active, standby);
   for (const what of clientDoubts(active, standby)) yield { kind: 'doubt', what, remedy: 'compare that yourself' };
+}
+
+const QUOTAS = [
+  ['backlogQuota', 'limitSize', 'bytes'],
+  ['backlogQuota for age', 'limitTime', 's'],
+] as const;
+
+/** A mirror has at least the backlog of its original. */
+function* quotaGaps(active: Side, standby: Side): Iterable<Gap> {
+  for (const [name, field, unit] of QUOTAS) {
+    const quotaOn = (side: Side) => valuesOf(appliedOn(active, standby, name)(side));
+    const limitOn = (side: Side) => Number(quotaOn(side)[field] ?? 0);
+    const textOn = (side: Side) =>
+      limitOn(side) > 0 ? `${limitOn(side).toLocaleString('en-US')} ${unit}` : 'no limit';
+    const isSmaller = limitOn(standby) > 0 && (limitOn(active) <= 0 || limitOn(standby) < limitOn(active));
+    if (!isSmaller || quotaOn(standby).policy === EVICTION) continue;
+    yield {
+      kind: 'quota',
+      what: `the backlog quota on ${standby.cluster} blocks producers at ${textOn(standby)}, and ${active.cluster} has ${textOn(active)}, so a slow consumer on ${active.cluster} can stop the replication`,
+      remedy: `give ${standby.cluster} a larger backlog quota than ${active.cluster}`,
+    };
+  }
 }
 
 function* policyDifferences(active: Side, standby: Side): Iterable<string> {

@@ -73,7 +73,7 @@ export class Survey {
       source: { ...from, ...ofSource },
       destination: { ...to, ...ofDestination },
       standbys: selection ? standbysOf(selection(), move.as, move.to, listedIn('replication', to)) : [],
-      retryTopics: retryTopicsOf(move, moves(), ofSource.subscriptions, topics),
+      retryTopics: retryTopicsOf(move, moves(), ofSource.subscriptions, topics, source.partitions === undefined),
     };
     return this.last;
   }

@@ -1,0 +1,66 @@
+/**
+ * A replicator of the destination that does not drain fills the backlog quota there, and then blocks the producers that have moved. It
+ * has nothing to send before the cut-over, so a move watches it until the source is terminated.
+ */
+import { type Condition, PROBLEM_KINDS, placeText } from '../../../core/health/index.js';
+import { isAccepted } from '../../../core/inventory/index.js';
+import type { Move } from '../../../core/selection/index.js';
+import { messageOf } from '../../../modules/errors.js';
+import { sleepOrAbort, systemClock } from '../../../platform/index.js';
+import type { PlacedFinding } from '../../../ports/index.js';
+import { PollTurns, type PulsarAdmin } from '../admin/index.js';
+import { ReplicatorDrain } from '../classic/index.js';
+
+type Moved = Pick<Move, 'topic' | 'to' | 'as' | 'accept'>;
+
+const LOOK_MS = 15_000;
+const POLLS = new PollTurns(LOOK_MS);
+
+/** The status and the commands know a move by the name of its source. */
+function ofMove({ topic, to, as }: Moved, stall: Condition): Condition {
+  const cause = `the destination ${as} on ${to} is not replicated to ${stall.place.to}, and its backlog can block the producers. ${stall.cause}`;
+  return { ...stall, place: { ...stall.place, topic }, cause };
+}
+
+/** For a classic destination. A stall is only advice if the move accepts a failing replicator. Rejects if the cluster fails. */
+export async function stallFindings(
+  move: Moved,
+  admin: PulsarAdmin,
+  signal: AbortSignal,
+): Promise<readonly PlacedFinding[]> {
+  const stalls = await new ReplicatorDrain(admin, { topic: move.as, from: move.to }).stallsNow(signal);
+  const severity = isAccepted({ kind: 'standby', name: 'replicator' }, move.accept) ? 'advice' : 'fault';
+  return stalls.map((stall) => {
+    const { code, place, cause, remedy = PROBLEM_KINDS[code].remedy } = ofMove(move, stall);
+    return { severity, code, place, where: placeText(place), what: cause, remedy };
+  });
+}
+
+export class StallWatch {
+  conditions: readonly Condition[] = [];
+
+  constructor(
+    private readonly move: Moved,
+    private readonly admin: PulsarAdmin,
+  ) {}
+
+  /** Makes requests only while `isDue`. Never rejects. */
+  async run(isDue: () => boolean, signal: AbortSignal): Promise<void> {
+    const { move, admin } = this;
+    const drain = new ReplicatorDrain(admin, { topic: move.as, from: move.to });
+    for (; !signal.aborted; await sleepOrAbort(systemClock, LOOK_MS, signal)) {
+      try {
+        const stalls = isDue() ? await POLLS.run([admin], () => drain.stalls(), signal) : [];
+        this.conditions = stalls.map((stall) => ofMove(move, stall));
+      } catch (error) {
+        const cause = `the replicators of the destination ${move.as} cannot be read: ${messageOf(error)}`;
+        const remedy = `check that ${move.to} answers requests for the statistics of that topic`;
+        const known = this.conditions.filter(({ code }) => code === 'replicatorStalled');
+        this.conditions = [
+          ...known,
+          { code: 'lagUnknown', place: { topic: move.topic, cluster: move.to }, cause, remedy },
+        ];
+      }
+    }
+  }
+}

@@ -1,0 +1,69 @@
+/** Keeps the stored list of the topics that have mirrors, so that a topic is still watched after it has left the configuration. */
+import { type Condition, givenUpCondition } from '../../core/health/index.js';
+import { messageOf, NewerVersionError } from '../../modules/errors.js';
+import { ConcurrencyLimit, orUndefined } from '../../platform/index.js';
+import { hasMirrorRole } from '../decide/index.js';
+import type { ClassicCluster } from '../ports/index.js';
+import type { ClassicFollower } from './follower.js';
+
+const AT_ONCE = 8;
+
+export class MirrorRecords {
+  /** Each cluster and topic that this process has searched for mirrors. */
+  private readonly searched = new Set<string>();
+  /** The clusters with a running update. A silent cluster must not delay the others. */
+  private readonly updating = new Set<string>();
+
+  constructor(
+    private readonly clusters: ReadonlyMap<string, ClassicCluster>,
+    private readonly leads: (cluster: string) => boolean,
+  ) {}
+
+  topics(): ReadonlySet<string> {
+    return new Set([...this.clusters.values()].flatMap(({ mirrors }) => [...(mirrors?.topics() ?? [])]));
+  }
+
+  /** The losses that no operator has accepted. Each process reports them, so that they outlast a change of the leader. */
+  *conditions(): Iterable<Condition> {
+    for (const [to, { mirrors }] of this.clusters) {
+      try {
+        for (const { topic, from, subscription, entries } of mirrors?.givenUp() ?? [])
+          yield givenUpCondition({ topic, from, to, subscription }, entries);
+      } catch (error) {
+        const code = error instanceof NewerVersionError ? 'newerVersion' : 'messagesGivenUp';
+        yield { code, place: { cluster: to }, cause: messageOf(error) };
+      }
+    }
+  }
+
+  /**
+   * Stores in the background what the followers have found. Those of the `replicated` topics that have no follower are searched once,
+   * because a command or an earlier release stores no record of its mirrors. The next call retries what fails.
+   */
+  update(followers: ReadonlyMap<string, ClassicFollower>, replicated: readonly string[]): void {
+    for (const cluster of this.clusters.values()) {
+      const { name, mirrors } = cluster;
+      if (mirrors === undefined || !this.leads(name) || this.updating.has(name)) continue;
+      const stored = mirrors.topics();
+      const updateTopic = async (topic: string) => {
+        const follower = followers.get(topic);
+        if (follower === undefined) return this.search(cluster, topic);
+        const hasMirrors = follower.hasMirrorsOn(name);
+        if (hasMirrors !== undefined && hasMirrors !== stored.has(topic)) await mirrors.noteTopic(topic, hasMirrors);
+      };
+      const turns = new ConcurrencyLimit(AT_ONCE);
+      const topics = new Set([...followers.keys(), ...replicated]);
+      const updates = Array.from(topics, (topic) => turns.run(() => orUndefined(() => updateTopic(topic))));
+      this.updating.add(name);
+      void Promise.all(updates).then(() => this.updating.delete(name));
+    }
+  }
+
+  private async search(cluster: ClassicCluster, topic: string): Promise<void> {
+    const key = `${cluster.name}/${topic}`;
+    if (this.searched.has(key) || !this.leads(cluster.name)) return;
+    const subscriptions = await cluster.followedTopic?.(topic).subscriptions();
+    if ([...(subscriptions?.values() ?? [])].some(hasMirrorRole)) await cluster.mirrors?.noteTopic(topic, true);
+    this.searched.add(key);
+  }
+}

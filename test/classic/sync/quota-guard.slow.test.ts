@@ -1,0 +1,244 @@
+/** What the guard of a standby's quota may give up, what it reports, and which mirrors it watches. */
+import { afterEach, describe, expect, it, vi } from 'vitest';
+import { PulsarFollowedTopic } from '../../../src/adapters/pulsar/classic/index.js';
+import { StateMirrors } from '../../../src/adapters/pulsar/state/mirrors.js';
+import { Program } from '../../../src/cli/commands/run/program.js';
+import { runCommand } from '../../sweep/command.js';
+import { routeBetween } from '../../world/broker/replication.js';
+import { connectTo } from '../../world/stories/command-line.js';
+import { NAMESPACE, onStage, type Stage, type StageOptions, TOPIC } from '../stage.js';
+import { Site, wait } from './standby-stage.js';
+
+afterEach(() => void vi.restoreAllMocks());
+
+const has = (text: string) => expect.stringContaining(text);
+const selecting = (...subscriptions: string[]) => ({
+  classicTopics: { [`${NAMESPACE}/*`]: { subscriptions, active: 'a' } },
+});
+const SYNCED = selecting('billing');
+
+/** `billing` is active on `a`, and isthmus has created its mirror on `b`. */
+class Scene {
+  readonly active: Site;
+  readonly standby: Site;
+  private file: object = SYNCED;
+  private program: Program | undefined;
+
+  constructor(readonly stage: Stage) {
+    this.active = new Site(stage.broker('a'));
+    this.standby = new Site(stage.broker('b'));
+  }
+
+  get status() {
+    return this.program?.status() ?? expect.unreachable();
+  }
+
+  get codes(): readonly string[] {
+    return this.status.problems?.map(({ code }) => code) ?? [];
+  }
+
+  async restart(file = this.file): Promise<void> {
+    await this.program?.stop();
+    const { config, clusters } = connectTo(['a', 'b'], file);
+    this.file = file;
+    this.program = new Program(config, clusters, () => undefined);
+    this.program.start();
+    await wait(25);
+  }
+
+  /** Sets the quota of the standby so that its first partition uses this fraction of it. */
+  limit(used: number, policy = 'producer_exception'): void {
+    const limitSize = Math.round(this.stage.topic('b').quotas.backlogBytes / used);
+    this.standby.setPolicies({ backlogQuota: { limitSize, limitTime: -1, policy } });
+  }
+
+  /** Leaves the mirror with the only copies of some messages in each partition. */
+  async orphan(...counts: number[]): Promise<void> {
+    for (const [partition, count] of counts.entries()) await this.stage.write('a', count, partition);
+    for (const partition of this.active.partitions) partition.unsubscribe('billing');
+  }
+
+  async isthmus(line: string): Promise<readonly [unknown, string]> {
+    const { exit, lines } = await runCommand(this.stage, { line, config: this.file });
+    return [exit, lines.join(' ')];
+  }
+}
+
+function story(title: string, options: StageOptions, script: (scene: Scene) => Promise<void>): void {
+  it(title, () =>
+    onStage(options, async (stage) => {
+      const scene = new Scene(stage);
+      scene.active.subscribe();
+      scene.standby.setPolicies({ backlogQuota: { limitSize: 1e6, limitTime: -1, policy: 'producer_exception' } });
+      await scene.restart();
+      await script(scene);
+    }),
+  );
+}
+
+describe('the guard', () => {
+  story('gives up nothing in a partition that is far from the quota', { partitions: 2 }, async (scene) => {
+    await scene.orphan(20, 4);
+    await wait(20);
+    scene.limit(0.85);
+    await wait(20);
+    expect(scene.standby.open).toHaveLength(15 + 4);
+  });
+
+  story('ignores the backlog of another subscription whose name has the same beginning', {}, async (scene) => {
+    scene.stage.topic('b').subscribe('billing-report', 'earliest');
+    await scene.stage.write('a', 20);
+    scene.active.consume();
+    await wait(15);
+    await scene.orphan(4);
+    scene.limit(0.85);
+    await wait(30);
+    expect(scene.standby.open).toHaveLength(4);
+  });
+
+  story('gives up nothing, and reports no loss, if a consumer has come during its search', {}, async (scene) => {
+    const { addGivenUp } = StateMirrors.prototype;
+    const counting = vi.spyOn(StateMirrors.prototype, 'addGivenUp');
+    counting.mockImplementationOnce(async function (this: StateMirrors, change) {
+      await addGivenUp.call(this, change);
+      scene.standby.connect();
+      // The consumer leaves after the next statistics, so its connection alone does not protect it.
+      const { acknowledge } = PulsarFollowedTopic.prototype;
+      vi.spyOn(PulsarFollowedTopic.prototype, 'acknowledge').mockImplementation(function (
+        this: PulsarFollowedTopic,
+        ...all
+      ) {
+        scene.standby.disconnect();
+        return acknowledge.apply(this, all);
+      });
+    });
+    await scene.orphan(20);
+    scene.limit(0.85);
+    await wait(40);
+    expect(counting).toHaveBeenCalled();
+    expect([scene.standby.open.length, scene.codes]).toEqual([20, ['standbyNearQuota']]);
+  });
+
+  story('leaves a quota that only evicts to the broker', {}, async (scene) => {
+    await scene.orphan(20);
+    scene.limit(0.85, 'consumer_backlog_eviction');
+    await wait(40);
+    expect([scene.standby.open.length, scene.codes]).toEqual([20, ['standbyNearQuota']]);
+  });
+
+  story(
+    'keeps the messages that an unknown cluster may still deliver',
+    { names: ['a', 'b', 'c'], senders: ['a', 'c'] },
+    async (scene) => {
+      const { stage } = scene;
+      routeBetween(stage.network, 'c', 'a').block();
+      await stage.write('c', 20);
+      scene.limit(0.85);
+      await wait(40);
+      expect([scene.standby.open.length, scene.codes]).toEqual([20, ['standbyNearQuota']]);
+      expect((await stage.call('check', SYNCED, { c: '' })).said.join()).toContain('also replicates it with c');
+    },
+  );
+
+  story(
+    'gives up the messages of the standby that lie directly before a backlog of the consumers',
+    {},
+    async (scene) => {
+      scene.standby.publish('own', 4);
+      scene.active.publish('owed', 16);
+      await wait(2);
+      scene.limit(0.99);
+      await wait(40);
+      expect(scene.standby.open).toEqual(scene.active.open);
+    },
+  );
+
+  story('reports what it has given up until an operator accepts that, also after a restart', {}, async (scene) => {
+    await scene.orphan(20);
+    await wait(20);
+    scene.limit(0.85);
+    await wait(20);
+    scene.stage.topic('b').unsubscribe('billing');
+    await scene.restart({ topics: {} });
+    const line = `accept-loss ${TOPIC} --cluster a --to b`;
+    const loss = {
+      code: 'messagesGivenUp',
+      severity: 'critical',
+      cause: has('given up 5 entries'),
+      command: line.split(' '),
+    };
+    expect(await scene.isthmus(`${line} --dry-run`)).toEqual([0, has('would accept')]);
+    expect(scene.status.problems).toMatchObject([loss]);
+    expect(await scene.isthmus(line)).toEqual([0, has('given up 5 entries')]);
+    expect(scene.codes).toEqual([]);
+  });
+});
+
+story('a mirror that moves is critical before it is near its quota, and gives up nothing', {}, async (scene) => {
+  const { active, standby, stage } = scene;
+  const limitSize = 12_000;
+  standby.setPolicies({ backlogQuota: { limitSize, limitTime: -1, policy: 'producer_exception' } });
+  const used = () => stage.topic('b').quotas.backlogBytes / limitSize;
+  active.connect();
+  for (let step = 100; used() < 0.7; step++, await wait(2)) {
+    active.publish(`m${step}-`, 3);
+    active.consume(...active.open.slice(1));
+    if (used() < 0.4) expect(scene.codes).toEqual([]);
+  }
+  expect(scene.status.problems).toMatchObject([{ code: 'standbyNearQuota', remedy: has('catch up') }]);
+  await wait(30);
+  expect(standby.open).toEqual(active.open);
+  expect(scene.status.topics[0]?.subscriptions[0]?.backlog).toBe(active.open.length);
+  expect(await scene.isthmus('check')).toEqual([0, has('on b blocks producers at 12,000 bytes, and a has no limit')]);
+  active.consume();
+  await wait(30);
+  expect(scene.codes).toEqual([]);
+});
+
+describe('a mirror that is no longer selected', () => {
+  const FILES = { 'is excluded': selecting('*', '!billing'), 'has left the file with its topic': { topics: {} } };
+  for (const [how, file] of Object.entries(FILES)) {
+    story(`is reported, blocks nothing, and goes with the named command, if it ${how}`, {}, async (scene) => {
+      const { active, standby } = scene;
+      await scene.restart(file);
+      active.publish('done', 16);
+      active.consume();
+      active.publish('owed', 4);
+      await wait(20);
+      expect(scene.status.problems).toMatchObject([{ code: 'mirrorNotSelected', command: ['end', TOPIC] }]);
+      expect(standby.open).toHaveLength(20);
+      scene.limit(2);
+      await wait(20);
+      expect(scene.stage.topic('b').isOverQuota).toBe(false);
+      expect(standby.open).toEqual(expect.arrayContaining(active.open));
+      expect(scene.codes).not.toContain('messagesGivenUp');
+      if ('classicTopics' in file) expect(await scene.isthmus('check')).toEqual([0, has(`isthmus end ${TOPIC}`)]);
+      expect(await scene.isthmus(`end ${TOPIC}`)).toEqual([0, has('removed the unused mirror')]);
+      await wait(30);
+      expect([standby.subscriptions, scene.codes]).toEqual([[], []]);
+    });
+  }
+
+  story('is no problem once a second region consumes it, and keeps its backlog near the quota', {}, async (scene) => {
+    await scene.restart(selecting());
+    await scene.stage.write('a', 1);
+    scene.standby.consume();
+    await scene.stage.write('a', 20);
+    scene.active.consume();
+    await wait(20);
+    expect(scene.codes).toEqual([]);
+    scene.limit(0.85);
+    await wait(20);
+    expect([scene.standby.open.length, scene.codes]).toEqual([20, ['standbyNearQuota']]);
+  });
+
+  it('is found without a record, as an earlier release leaves it, and has no removing command if isthmus has not created it', () =>
+    onStage({ senders: ['a', 'b'] }, async (stage) => {
+      const scene = new Scene(stage);
+      scene.active.subscribe();
+      expect((await stage.call(`switch ${TOPIC} billing --from a --to b`)).code).toBe(0);
+      await scene.restart({ classicTopics: { [TOPIC]: {} } });
+      await wait(15);
+      expect(scene.status.problems).toMatchObject([{ code: 'mirrorNotSelected', remedy: has('remove it on a with') }]);
+    }));
+});
