@@ -9,8 +9,8 @@ it.each([25, 31, 68])('no judge objects to the world of seed %i', { timeout: 300
 });
 
 it.each([
-  [364, ['deleteOriginal', 'excused:quota', 'balance:loss reported']],
-  [756, ['deselection:reported', 'deselection:guarded']],
+  [398, ['deleteOriginal', 'excused:quota', 'balance:loss reported']],
+  [153, ['deselection:reported', 'deselection:guarded']],
 ])('the world of seed %i has the events %j, and no judge objects', { timeout: 300_000 }, async (seed, events) => {
   const plan = drawPlan(seed);
   const { violations, counts } = await runWorld(plan);

@@ -56,7 +56,8 @@ export class Product {
   settings(process = ''): SupervisorSettings {
     const { follows, audit } = this.mix;
     const active = follows ? this.activeOf(process) : undefined;
-    if (this.deselection === 'removed') return { topics: {} };
+    // A file without any classic topic would need brokers with scalable topics.
+    if (this.deselection === 'removed') return { topics: {}, classicTopics: { [`${NAMESPACE}/other`]: {} } };
     const selected = follows ? [this.isByPattern ? `${BILLING}*` : BILLING, ...this.added] : [];
     const left = { excluded: [`${BILLING}*`, `!${BILLING}`], emptied: [] };
     return {
