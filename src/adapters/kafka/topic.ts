@@ -22,6 +22,7 @@ import { type Connected, connect } from './wire/connect.js';
 /** A member that cannot leave in this time loses its partitions when its session expires. */
 const LEAVE_MS = 1_000;
 const MAX_BYTES_IN_FLIGHT = 8 * 2 ** 20;
+const MAX_JOINED_BYTES = 2 * 2 ** 20;
 
 /**
  * Opens a Kafka topic for forwarding. It rejects if no broker responds, the credentials are wrong, or the user cannot see the topic.
@@ -104,7 +105,6 @@ function topicOf(client: Client, settings: Settings, kafka: Connected): KafkaTop
   }
 
   function takeStatus(all: readonly ShardStatus[], onStatus: KafkaForwardOptions['onStatus']): void {
-    if (group === undefined && onStatus === undefined) return;
     const status = partitions.statusOf(all);
     const offsets = new Map<number, bigint>();
     for (const { partition, nextOffset } of status) if (nextOffset !== undefined) offsets.set(partition, nextOffset);
@@ -116,7 +116,7 @@ function topicOf(client: Client, settings: Settings, kafka: Connected): KafkaTop
     destination: TopicDestination<KafkaRecord>,
     options: KafkaForwardOptions = {},
   ): Promise<void> {
-    const { signal, onStatus, maxBytesInFlight = MAX_BYTES_IN_FLIGHT, maxJoinedBytes, checkEveryMs } = options;
+    const { signal, onStatus, checkEveryMs } = options;
     checkOpen();
     if (isForwarding)
       throw new IsthmusError(
@@ -134,9 +134,9 @@ function topicOf(client: Client, settings: Settings, kafka: Connected): KafkaTop
         wait,
         signal: closing.signal,
         onError: (report) => reporter.pass(inOffsets(settings.topic, report)),
-        onStatus: (all) => takeStatus(all, onStatus),
-        maxBytesInFlight,
-        maxJoinedBytes,
+        onStatus: group === undefined && onStatus === undefined ? undefined : (all) => takeStatus(all, onStatus),
+        maxBytesInFlight: options.maxBytesInFlight ?? MAX_BYTES_IN_FLIGHT,
+        maxJoinedBytes: options.maxJoinedBytes ?? MAX_JOINED_BYTES,
         checkEveryMs,
       });
       reporter.rethrow();

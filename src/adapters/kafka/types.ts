@@ -106,8 +106,9 @@ export interface KafkaForwardOptions {
   readonly signal?: AbortSignal | undefined;
   /** Gets the status of each partition of this process, once a second. */
   readonly onStatus?: ((partitions: readonly KafkaPartitionStatus[]) => void) | undefined;
-  /** Default 8 MiB. */
+  /** Default 8 MiB. A record counts with its uncompressed size, and 64 bytes more. */
   readonly maxBytesInFlight?: number | undefined;
+  /** Default 2 MiB. */
   readonly maxJoinedBytes?: number | undefined;
   readonly checkEveryMs?: number | undefined;
 }

@@ -6,7 +6,7 @@ import type { PartitionId } from '../decide/positions.js';
 import type { Broker, Led } from './broker.js';
 
 /** Metadata is requested after a failure, but not more often than `least`. Added partitions are found within `most`. */
-const AGE_MS = { least: 250, most: 5_000 };
+const AGE_MS = { least: 250, most: 10_000 };
 
 export type LeaderRequest<Result> = (broker: Broker, partition: Led) => Promise<Result>;
 
