@@ -8,6 +8,7 @@ import {
   type TopicShard,
 } from '../../modules/forwarding/index.js';
 import { orAborted, systemClock, withTimeLimit } from '../../platform/index.js';
+import type { BatchCodecs } from './decide/batches.js';
 import { refuse, type Settings, settingsOf } from './decide/options.js';
 import { formerTopicIds, type StoredSource, unreadText } from './decide/orphans.js';
 import { hashOf } from './decide/positions.js';
@@ -50,14 +51,14 @@ export async function openTopicWith(client: Client, settings: Settings): Promise
     await kafka.close();
     refuse('a key of from', missing, `topic ${settings.topic} has the partitions 0 to ${count - 1}`);
   }
-  return topicOf(client, settings, kafka);
+  return topicOf(await codecsOf(client), settings, kafka);
 }
 
-function topicOf(client: Client, settings: Settings, kafka: Connected): KafkaTopic {
+function topicOf(codecs: BatchCodecs, settings: Settings, kafka: Connected): KafkaTopic {
   const { cluster, leaders, coordinator } = kafka;
   const closing = new AbortController();
   const reporter = new Reporter(settings.topic, settings.onError, closing);
-  const partitions = new Partitions(settings, leaders, codecsOf(client), reporter, closing.signal);
+  const partitions = new Partitions(settings, leaders, codecs, reporter, closing.signal);
   const group =
     coordinator &&
     new Group(

@@ -3,7 +3,7 @@
  * class gets no metadata while one partition has no leader, and waits for a hung bootstrap broker.
  */
 import { IsthmusError, isError, messageOf } from '../../../modules/errors.js';
-import { nativeCrc32c } from '../../../platform/index.js';
+import { nativeCrc32c, zstdCodec } from '../../../platform/index.js';
 import type { BatchCodecs } from '../decide/batches.js';
 
 export type Client = typeof import('@platformatic/kafka');
@@ -27,13 +27,26 @@ export async function loadClient(nodeVersion: string): Promise<Client> {
   }
 }
 
-export function codecsOf(client: Client): BatchCodecs {
+const ZSTD = { codec: 4, maxBytes: 16 * 2 ** 20 };
+
+export async function codecsOf(client: Client): Promise<BatchCodecs> {
+  // The client takes Node's zstd, with which a backlog holds hundreds of megabytes outside the heap.
+  const zstd = await zstdCodec('@foxglove/wasm-zstd');
+  /** Returns undefined for a batch that the client must judge, such as a larger one or one with several frames. */
+  function tryZstd(bytes: Buffer): Buffer | undefined {
+    try {
+      const plain = zstd?.decompress(bytes, undefined, ZSTD.maxBytes);
+      return plain && Buffer.from(plain.buffer, plain.byteOffset, plain.length);
+    } catch {
+      return undefined;
+    }
+  }
   return {
     crc32c: (bytes) => nativeCrc32c(bytes, 0),
     decompress(codec, bytes) {
       const algorithm = client.compressionsAlgorithmsByBitmask[codec];
       if (algorithm === undefined) throw new Error(`a batch has the unknown codec ${codec}`);
-      return algorithm.decompressSync(bytes);
+      return (codec === ZSTD.codec ? tryZstd(bytes) : undefined) ?? algorithm.decompressSync(bytes);
     },
   };
 }
