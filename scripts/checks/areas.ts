@@ -76,7 +76,7 @@ const TABLE = {
   heavy: {
     about:
       'without Pulsar: all fixed seeds, large loads, killed processes, the types of the tests, and the API reference',
-    minutes: 15,
+    minutes: 30,
     tools: ['postgres', 'redis'],
     steps: [
       project('heavy'),
