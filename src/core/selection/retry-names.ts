@@ -37,19 +37,19 @@ export function possibleOwners(topic: string): readonly string[] {
   return sharedDeadLetterTopic(stem) === topic && !stem.endsWith('/') ? [...owners, stem] : owners;
 }
 
-/** Returns a function that finds, among `topics`, the retry and dead-letter topics of the subscriptions of a topic. */
+/** Returns a function that finds, in the order of `topics`, the retry and dead-letter topics of the subscriptions of a topic. */
 export function retryTopicFinder(
   topics: Iterable<string>,
 ): (topic: string, subscriptions: readonly string[]) => string[] {
-  const present = new Set([...topics].filter(isRetryTopic));
+  const places = new Map([...topics].filter(isRetryTopic).map((name, place) => [name, place]));
   const partitions = new Map<string, Set<number>>();
-  for (const owner of [...present].flatMap(possibleOwners)) {
+  for (const owner of [...places.keys()].flatMap(possibleOwners)) {
     const [, topic, index] = /^(.*)-partition-(\d+)$/s.exec(owner) ?? [];
     if (topic !== undefined) partitions.set(topic, (partitions.get(topic) ?? new Set<number>()).add(Number(index)));
   }
   return (topic, subscriptions) => {
-    if (present.size === 0) return [];
+    if (places.size === 0) return [];
     const names = new Set(retryTopicNames(topic, subscriptions, partitions.get(topic)));
-    return [...names].filter((name) => present.has(name));
+    return [...names].filter((name) => places.has(name)).sort((a, b) => (places.get(a) ?? 0) - (places.get(b) ?? 0));
   };
 }
