@@ -136,6 +136,13 @@ const CHANGES = [
     to: '',
     test: 'classic/decide/sync/repaired-twins.test.ts',
   },
+  {
+    what: 'the restore of a partition that had no entry is not noticed',
+    file: 'runtime/audit/round.ts',
+    from: 'frontiers ?? []',
+    to: '[]',
+    test: 'classic/verify/audit-start.slow.test.ts',
+  },
 ];
 
 export const AUDIT_MUTANTS: readonly TestedMutant[] = CHANGES.map((change) => ({

@@ -42,6 +42,7 @@ export async function classicAuditPorts(
   const ports = {
     ...{ source: topicOn('source'), destination: topicOn('destination'), cursors: { load } },
     ...{ brokerCopies: new BrokerCopies(from), floors: copy.floors, forgetLayouts: () => layouts.clear() },
+    frontiers: new Map(Array.from(original.floors, ([id, floor]) => [id, later(floor, original.ends.get(id))])),
     sparing: { ledgers: original.ledgers, destinationEnds: copy.ends, isSampled: options.isSampled },
   };
   const keep = async ({ source, destination, gaps = [] }: AuditProgress, isCut: boolean) => {

@@ -20,7 +20,7 @@ import { entryKey, hasReached, LAST_ID, later, positionBefore, type SegmentPlace
 import type { Layout } from '../../modules/layout/index.js';
 import { createdAtMsOf, whyBroken, withWitnesses } from './bookmark.js';
 import { Compare, type ComparedPorts, type CompareOptions, timeOfDay } from './compare.js';
-import type { Snapshot, TopicReader } from './reader.js';
+import { type Snapshot, TopicReader } from './reader.js';
 import { type Listed, SparingReads } from './sparing-reads.js';
 
 export interface RoundPorts extends ComparedPorts {
@@ -28,6 +28,8 @@ export interface RoundPorts extends ComparedPorts {
   readonly sparing?: Listed & { readonly isSampled: boolean };
   /** Present if the topics repeat their first layout. After this call, they ask once more. */
   readonly forgetLayouts?: () => void;
+  /** By partition of a classic source: the end of its newest ledger when the ports were created. Only a restore lowers that place. */
+  readonly frontiers?: Places;
 }
 
 export interface RoundOptions extends CompareOptions {
@@ -231,13 +233,14 @@ function tracesOf(
  * not send the lost copies again.
  */
 async function restartIfBroken(
-  ports: ComparedPorts,
+  ports: RoundPorts,
   before: AuditProgress,
   options: RoundOptions,
 ): Promise<Round | undefined> {
   if (before.traces === undefined) return undefined;
   const example = await whyBroken(ports.destination, before.traces.destination, options);
-  const ofSource = await whyBroken(ports.source, before.traces.source, options);
+  const ofSource =
+    (await whyBroken(ports.source, before.traces.source, options)) ?? (await whyShorter(ports, before, options));
   if (example === undefined && ofSource === undefined) return undefined;
   const progress = await firstProgress(await Compare.begin(ports, options), before, options);
   // The positions of the gaps can mean other entries now, so only their number is still reported.
@@ -248,6 +251,26 @@ async function restartIfBroken(
     isCut: false,
     ...(hasDifferences(counts) && { found: { ...counts, example: `a lost copy: ${example ?? ofSource}` } }),
   };
+}
+
+/**
+ * A partition that had no entry has no witness, but after a restore it ends before the audit's place. The destination needs no such
+ * test, because it stores the progress, which its restore takes back too.
+ */
+async function whyShorter(
+  { source, frontiers }: RoundPorts,
+  before: AuditProgress,
+  options: RoundOptions,
+): Promise<string | undefined> {
+  const reader = new TopicReader(source, options);
+  for (const [id, frontier] of frontiers ?? []) {
+    const place = before.source.get(id)?.after;
+    if (place === 'end' || hasReached(frontier, place)) continue;
+    // Another process can have stored its progress after the ports were created.
+    const segment = (await reader.layout()).segments.get(id);
+    if (segment !== undefined && !hasReached(await reader.end(segment), place)) return `${source.cluster} was restored`;
+  }
+  return undefined;
 }
 
 /** The audit begins at the present ends. The destination's are taken first, so that all later entries have their copies after them. */
