@@ -91,6 +91,22 @@ export const GUARD_MUTANTS: readonly TestedMutant[] = [
     title: 'has left the file',
   },
   {
+    what: 'guard: a mirror of a scalable topic fills its quota without a report',
+    file: 'runtime/subscriptions/failover/role-watch.ts',
+    from: "nearQuota === 'blocks'",
+    to: 'false',
+    test: 'world/scalable-standby.slow.test.ts',
+    title: 'a quota that blocks',
+  },
+  {
+    what: 'guard: a mirror of a scalable topic that is not selected is forgotten',
+    file: 'adapters/pulsar/cluster/supervised.ts',
+    from: '...unselected.conditions(),',
+    to: '',
+    test: 'world/scalable-standby.slow.test.ts',
+    title: 'until it is deleted',
+  },
+  {
     what: 'guard: markers outdate each search',
     file: 'classic/recovery-point/subscription.ts',
     from: 'isUsual && ageMs < USUAL_MS',

@@ -82,11 +82,11 @@ function siteOf(broker: Broker) {
     expire: () => subscription().expireUpTo(last(1_000)),
     rewind: () => subscription().seek(topic().ledgers.entries[0]?.position ?? 0),
     /** Sets a quota of which the backlog is that share. */
-    setQuota(share: number) {
+    setQuota(share: number, policy = 'producer_exception') {
       const limitSize = Math.round(topic().quotas.backlogBytes / share);
       disk.namespaces.set(NAMESPACE, {
         ...disk.namespaces.get(NAMESPACE),
-        backlogQuota: { limitSize, limitTime: -1, policy: 'producer_exception' },
+        backlogQuota: { limitSize, limitTime: -1, policy },
       });
     },
     expireSubscriptions: () =>

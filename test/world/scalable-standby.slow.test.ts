@@ -357,6 +357,74 @@ story('a standby that is no mirror becomes critical at 80 % of its quota', ACTIV
   expect(await codesAt(0.9)).toContain('standbyNearQuota');
 });
 
+story('a mirror becomes critical at 80 % of a quota that blocks, and gives up nothing', ACTIVE, async (stage) => {
+  const { east, west, lines, problems } = stage;
+  const codesAt = async (share: number, policy?: string) => {
+    west.setQuota(share, policy);
+    await wait();
+    return problems()?.map(({ code }) => code);
+  };
+  await east.consume(10);
+  await east.send(8);
+  expect(await codesAt(0.7)).toEqual([]);
+  expect(await codesAt(0.9, 'consumer_backlog_eviction')).toEqual([]);
+  expect(await codesAt(0.9)).toEqual(['standbyNearQuota']);
+  expect([lines()?.[0]?.state, west.backlog()]).toEqual(['mirror', 8]);
+  await east.consume(8);
+  await wait();
+  expect(problems()).toEqual([]);
+});
+
+describe('a mirror that is no longer selected', () => {
+  const place = { topic: TOPIC, from: 'east', to: 'west', subscription: APP };
+  const remedy = expect.stringContaining(`-X DELETE "$ADMIN/admin/v2/scalable/${TOPIC}/subscriptions/${APP}"`);
+
+  for (const subscriptions of [['*', `!${APP}`], []]) {
+    story(`is reported until it is deleted, with subscriptions: [${subscriptions}]`, ACTIVE, async (stage) => {
+      const { west, problems } = stage;
+      await stage.east.consume(10);
+      await stage.restart({ ...ACTIVE, subscriptions });
+      await stage.east.send(10);
+      await wait();
+      expect(problems()).toMatchObject([{ code: 'mirrorNotSelected', place, remedy }]);
+      west.setQuota(0.9);
+      await wait();
+      expect(problems()).toMatchObject([{ code: 'standbyNearQuota', place, remedy }, { code: 'mirrorNotSelected' }]);
+      expect(west.backlog()).toBe(10);
+      west.unsubscribe();
+      await wait();
+      expect(problems()).toEqual([]);
+    });
+  }
+
+  story('is no problem while a second region consumes it, or if no direction leads to it', ACTIVE, async (stage) => {
+    await stage.east.consume(10);
+    await stage.restart({ subscriptions: [] });
+    await wait();
+    expect(stage.problems()).toMatchObject([{ code: 'mirrorNotSelected' }]);
+    await stage.west.consume(0, async () => {
+      await wait();
+      expect(stage.problems()).toEqual([]);
+    });
+    await stage.restart({ subscriptions: [], directions: [['west', 'east']] });
+    await wait();
+    expect(stage.problems()).toEqual([]);
+  });
+});
+
+story(
+  'a subscription that only a switch has left is reported only near a quota',
+  { subscriptions: [] },
+  async (stage) => {
+    await stage.switchFrom(stage.east);
+    await wait();
+    expect(stage.problems()).toEqual([]);
+    stage.east.setQuota(0.9);
+    await wait();
+    expect(stage.problems()).toMatchObject([{ code: 'standbyNearQuota', place: { from: 'west', to: 'east' } }]);
+  },
+);
+
 story(
   'a restart does not apply the setting again after a switch, and `end` removes the roles',
   ACTIVE,

@@ -2,7 +2,7 @@
  * Syncs the acknowledgements of one classic topic that Pulsar's own replicator copies: every few seconds, from the active cluster of
  * each subscription to the others. Each cluster is polled separately, so that a lost one does not delay the others.
  */
-import { type Condition, unselectedMirror } from '../../core/health/index.js';
+import { type Condition, unselectedMirror, unselectedNearQuota } from '../../core/health/index.js';
 import { allEnded, type ConcurrencyLimit, sharedAbortController, sleepOrAbort } from '../../platform/index.js';
 import type { Random } from '../../ports/index.js';
 import type { FollowedSubscription } from '../../runtime/subscriptions/index.js';
@@ -104,15 +104,11 @@ export class ClassicFollower {
         if (role === undefined || !hasMirrorRole(statistics)) continue;
         const place = { topic, from: role.active, to: view.cluster, subscription };
         const isMirror = role.mirror !== undefined;
-        const condition = unselectedMirror(place, isMirror && role.isCreated === true);
+        const condition = unselectedMirror(place, isMirror && role.isCreated ? 'created' : 'foreign');
         // Consumers have used a stopped standby, so its backlog need not grow.
         if (isMirror && leads(view.cluster)) yield condition;
         if (lines.some(({ to, isNearQuota }) => to === view.cluster && isNearQuota))
-          yield {
-            ...condition,
-            code: 'standbyNearQuota',
-            cause: `the backlog on ${view.cluster} is near a quota: ${condition.cause}`,
-          };
+          yield unselectedNearQuota(condition);
       }
     }
   }

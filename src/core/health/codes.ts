@@ -354,14 +354,15 @@ export const PROBLEM_KINDS = Object.freeze({
   layoutUnknown: warning('check that both clusters answer, and that each has a leader', EFFECT),
   /**
    * The backlog of a standby is near 80 % of a quota. On a classic topic, half of a quota that blocks producers is enough, if the
-   * growth would fill it within ten minutes. On a scalable topic, only a standby that gets no acknowledgements counts. A full quota stops
-   * the replication to that cluster, and can then block the producers of the active cluster.
+   * growth would fill it within ten minutes. A full quota stops the replication to that cluster, and can then block the producers of
+   * the active cluster.
    * Do: Follow the remedy in the status, or raise the quota on the standby.
    */
   standbyNearQuota: critical('make the standby a mirror again, or raise its backlog quota'),
   /**
-   * A classic topic has a mirror that the configuration does not select. It gets no acknowledgements, so its backlog grows.
-   * Do: List it under `subscriptions` again, or run `isthmus end TOPIC`. If isthmus has not created it, unsubscribe it on the standby.
+   * A topic has a mirror that the configuration does not select. It gets no acknowledgements, so its backlog grows.
+   * Do: List it under `subscriptions` again, or run `isthmus end TOPIC`. If the topic is scalable, or isthmus has not created the
+   * mirror, delete the subscription on the standby.
    */
   mirrorNotSelected: warning('list it under subscriptions again, or remove the mirror'),
   /**

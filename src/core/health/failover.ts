@@ -46,7 +46,7 @@ export function* failoverConditions({ topic, isClassic = false, subscriptions }:
       const code = isNearQuota ? 'standbyNearQuota' : 'standbyKeepsMessages';
       yield { code, place, cause: nearQuota + kept, remedy: surplusRemedy(place) };
     } else if (state === 'mirror' && isNearQuota) {
-      const cause = `${nearQuota}if the mirror fills it, Pulsar's replicator from ${from} stops`;
+      const cause = `${nearQuota}if the mirror fills it, the replication from ${from} stops`;
       const remedy = `let the consumers on ${from} catch up, or raise the backlog quota on ${to}`;
       yield { code: 'standbyNearQuota', place, cause, remedy };
     }

@@ -9,17 +9,30 @@ export interface GivenUp extends Omit<Place, 'to'> {
   readonly entries: number;
 }
 
-/** `end` removes only an unused mirror that isthmus has created. */
-export function unselectedMirror(place: Place, isRemovable: boolean): Condition & { readonly remedy: string } {
+/** `end` removes only an unused mirror that isthmus has created on a classic topic. */
+export function unselectedMirror(
+  place: Place,
+  kind: 'created' | 'foreign' | 'scalable',
+): Condition & { readonly remedy: string } {
   const { topic, to, subscription } = place;
   const cause = `the configuration does not select ${subscription}, so isthmus does not sync its standby on ${to}, which collects a backlog`;
   const about = { code: 'mirrorNotSelected', place, cause } as const;
   const select = 'list it under subscriptions again, or';
-  if (isRemovable) return { ...about, remedy: `${select} remove the mirror`, command: ['end', topic] };
+  if (kind === 'created') return { ...about, remedy: `${select} remove the mirror`, command: ['end', topic] };
+  const removal =
+    kind === 'scalable'
+      ? `curl -X DELETE "$ADMIN/admin/v2/scalable/${topic}/subscriptions/${encodeURIComponent(subscription)}"`
+      : 'pulsar-admin topics unsubscribe';
   return {
     ...about,
-    remedy: `${select} run its consumers on ${to}. If no application needs it there, remove it on ${to} with pulsar-admin topics unsubscribe`,
+    remedy: `${select} run its consumers on ${to}. If no application needs it there, remove it on ${to} with ${removal}`,
   };
+}
+
+/** Makes the problem of an unselected mirror critical, and keeps its remedy. */
+export function unselectedNearQuota(condition: Condition): Condition {
+  const cause = `the backlog on ${condition.place.to} is near a quota: ${condition.cause}`;
+  return { ...condition, code: 'standbyNearQuota', cause };
 }
 
 export function givenUpCondition(place: Place, entries: number): Condition {

@@ -14,8 +14,8 @@ export interface SubscriptionRoles {
   hadConsumers(subscription: string): Promise<boolean>;
   /** Makes all messages that the cluster still has unacknowledged. */
   rewind(subscription: string): Promise<void>;
-  /** True if the backlog has reached 80 % of a quota. False if the cluster does not show one of them. */
-  isNearQuota?(subscription: string): Promise<boolean>;
+  /** If the backlog has reached 80 % of a quota: the action of that quota. Undefined also if the cluster does not show the quota. */
+  nearQuota?(subscription: string): Promise<'blocks' | 'evicts' | undefined>;
   /** Connects to an idle subscription for a moment, in a way that `hadConsumers` takes for no consumer. */
   touch?(subscription: string): Promise<void>;
   /** Prevents the expiry of an idle subscription for a minute. Rejects if it may have expired already. */

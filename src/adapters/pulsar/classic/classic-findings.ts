@@ -192,7 +192,8 @@ function* roleNotes({ use }: Site, { sites, configured }: ClassicFacts): Iterabl
 function* unselectedNotes({ cluster: to, use }: Site, { topic, settings }: ClassicFacts): Iterable<Note> {
   for (const [subscription, { mirrorOf: from, isCreated = false }] of use?.subscriptions ?? []) {
     if (from === undefined || coverOf(settings.subscriptions, subscription) === 'listed') continue;
-    const { code, cause, remedy, command } = unselectedMirror({ topic, from, to, subscription }, isCreated);
+    const place = { topic, from, to, subscription };
+    const { code, cause, remedy, command } = unselectedMirror(place, isCreated ? 'created' : 'foreign');
     yield { ...note('advice', code)(cause, remedy), ...(command && { command }) };
   }
 }

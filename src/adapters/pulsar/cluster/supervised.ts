@@ -27,6 +27,7 @@ import { leaderships } from './leader.js';
 import { allOperations } from './operations.js';
 import { StateWatch } from './state-watch.js';
 import { PulsarTopic } from './topic.js';
+import { UnselectedMirrors } from './unselected-mirrors.js';
 
 /** The options of `pulsarCluster`. */
 export interface PulsarClusterOptions extends PulsarConnectionOptions {
@@ -56,6 +57,7 @@ export function supervisedCluster(connection: PulsarConnection, caps: Caps = DEF
   const { name, client, admin, state, topicAdmin, stateNamespace, subscriptionPrefix } = connection;
   const idle = new IdleWatches(connection);
   const watch = new StateWatch(connection);
+  const unselected = new UnselectedMirrors(connection);
   const cluster: SupervisedCluster & ClassicCluster & FigureKeeper = {
     name,
     caps,
@@ -79,9 +81,11 @@ export function supervisedCluster(connection: PulsarConnection, caps: Caps = DEF
       }),
     conditions(selection) {
       watch.refresh();
+      void unselected.refresh(selection);
       return [
         ...stateConditions(name, state, selection, watch.awaitsTakeover),
         ...watch.conditions(),
+        ...unselected.conditions(),
         ...clientConditions(name, client),
       ];
     },

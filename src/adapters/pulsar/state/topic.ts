@@ -199,6 +199,11 @@ export class StateTopic {
     return this.fold.roles.get(topic) ?? new Map();
   }
 
+  /** @internal Returns, without a request, the stored roles by topic and subscription. They are complete while `isConnected`. */
+  storedRoles(): ReadonlyMap<string, ReadonlyMap<string, unknown>> {
+    return this.fold.roles;
+  }
+
   /** @internal */
   async writeRoles(topic: string, subscription: string, record: object | undefined): Promise<void> {
     await this.log.append(rolesKey(topic, subscription), record);

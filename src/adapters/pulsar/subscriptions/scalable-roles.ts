@@ -5,7 +5,7 @@
 import { namespaceOf } from '../../../core/selection/index.js';
 import { allEnded } from '../../../platform/index.js';
 import type { SubscriptionRoles } from '../../../ports/private/index.js';
-import { type NamespaceLimits, type PulsarAdmin, plainName } from '../admin/index.js';
+import { EVICTION, type NamespaceLimits, type PulsarAdmin, plainName } from '../admin/index.js';
 import { CLIENT_VERSION, isTaken, reasonOf } from '../protocol/index.js';
 import { askConsumer } from '../reading/index.js';
 import type { StateTopic } from '../state/index.js';
@@ -48,13 +48,18 @@ export function scalableRoles(
       const { backlogs } = await statisticsOf({ ...options, subscription });
       return (await segments(subscription, backlogs.keys())).some((one) => CONSUMER_TYPES.includes(one?.type));
     },
-    async isNearQuota(subscription) {
+    async nearQuota(subscription) {
       const quota = (await limitsIn(options.admin, namespaceOf(topic)))?.backlogQuota;
-      if (quota === undefined || quota === 'unknown') return false;
+      if (quota === undefined || quota === 'unknown') return undefined;
       const isNear = (value: unknown, limit: number) => limit > 0 && Number(value) >= NEAR_QUOTA * limit;
       const { backlogs } = await statisticsOf({ ...options, subscription });
-      const found = await segments(subscription, backlogs.keys());
-      return found.some((one) => isNear(one?.bytes, quota.bytes) || isNear(one?.ageSeconds, quota.seconds));
+      const withBacklog = [...backlogs].flatMap(([segmentId, entries]) => (entries > 0 ? segmentId : []));
+      const found = await segments(subscription, withBacklog);
+      if (!found.some((one) => isNear(one?.bytes, quota.bytes) || isNear(one?.ageSeconds, quota.seconds)))
+        return undefined;
+      // The limits show one action for both kinds of quota, and the other kind may block.
+      const isOneKind = quota.bytes === 0 || quota.seconds === 0;
+      return isOneKind && quota.policy === EVICTION ? 'evicts' : 'blocks';
     },
     touch: async (subscription) => void (await touch({ ...options, subscription })),
     async keep(subscription) {

@@ -45,7 +45,7 @@ export class RoleWatch {
   readonly gauge: BacklogGauge;
   private roles: ClusterRoles | undefined;
   private survey: RoleSurvey | undefined;
-  private isNearQuota = false;
+  private nearQuota: 'blocks' | 'evicts' | undefined;
   private keptAtMs = Number.NEGATIVE_INFINITY;
   private readonly decisions = new Sequence();
 
@@ -89,7 +89,11 @@ export class RoleWatch {
       // The connection of `keep` would erase the trace for which a standby waits.
       const isVisited = this.survey?.consumerReports.some((one) => one.cluster === to && one.hadConsumers);
       if (!isVisited) await standby.roles?.keep?.(subscription);
-      this.isNearQuota = !this.allows.advance && (await standby.roles?.isNearQuota?.(subscription)) === true;
+      this.nearQuota = await standby.roles?.nearQuota?.(subscription).catch((error: unknown) => {
+        // A split can fail this reading, and that puts no failover to a mirror at risk.
+        if (this.allows.advance) return this.nearQuota;
+        throw error;
+      });
       this.keptAtMs = clock.now();
     }
     return failure;
@@ -139,6 +143,7 @@ export class RoleWatch {
     const role = roleOf(roles, to);
     const verdict = role === 'mirror' ? { state: role } : role && ({ state: 'stopped', reason: role } as const);
     this.survey = undefined;
+    this.nearQuota = undefined;
     this.noteStatus(roles, roles.active, roles.active === undefined ? undefined : verdict);
   }
 
@@ -159,7 +164,7 @@ export class RoleWatch {
   }
 
   private noteStatus(roles: ClusterRoles, active: string | undefined, verdict: StandbyVerdict | undefined): void {
-    const { subscription, isNearQuota } = this;
+    const { subscription, nearQuota } = this;
     const { topic, topicName = 'TOPIC', from, to, setting, onActive } = this.options;
     const isOn = (name: string) =>
       this.survey?.consumerReports.some((one) => one.cluster === name && one.isConnected) === true;
@@ -177,7 +182,8 @@ export class RoleWatch {
     };
     const report =
       isOwn && verdict && standbyReport(verdict, { ...situation, isConnected: { from: isOn(from), to: isOn(to) } });
-    this.standby = report ? { ...report, ...(isNearQuota && report.state !== 'mirror' && { isNearQuota }) } : undefined;
+    const isNearQuota = verdict?.state === 'mirror' ? nearQuota === 'blocks' : nearQuota !== undefined;
+    this.standby = report ? { ...report, ...(isNearQuota && { isNearQuota }) } : undefined;
     this.active = active;
     const isOneWay = !topic.directions().some(([source, destination]) => source === to && destination === from);
     const reverse = {
