@@ -1,5 +1,6 @@
 /** The fates of what the clients of a source depend on: subscriptions, schemas, retry topics and sequence ids. */
 import { retryTopicText } from '../../../../core/health/index.js';
+import { isRetryTopic } from '../../../../core/selection/index.js';
 import type { Finding } from '../../../../ports/index.js';
 import { policyNamed, RANGES_SETTING, storedRanges, valuesOf } from '../../admin/index.js';
 import { newerSchemas, placesOf } from '../../topic/index.js';
@@ -113,7 +114,7 @@ export function* retryEntries({ move, retryTopics }: Facts): Iterable<Entry> {
 
 const NAMED_PRODUCERS = 5;
 /** The producers with which a consumer sends retries and dead letters. They never ask for their last id. */
-const IS_OF_CONSUMER = /^persistent:\/\/.*-(DLQ|RETRY)$/;
+const isOfConsumer = (producer: string) => producer.startsWith('persistent://') && isRetryTopic(producer);
 
 export function* producerEntries(facts: Facts): Iterable<Entry> {
   if (facts.source.openTransactions > 0) {
@@ -159,7 +160,7 @@ function namedProducers({ move, source, sequenceIds }: Facts): string | undefine
   const clusters = [move.from, source.broker?.clusterName, valuesOf(source.namespace).replication_clusters].flat();
   const named = [...sequenceIds]
     .filter(([name]) => !clusters.includes(/^(.*)-\d+-\d+$/.exec(name)?.[1] ?? ''))
-    .filter(([name]) => !IS_OF_CONSUMER.test(name))
+    .filter(([name]) => !isOfConsumer(name))
     .map(([name, id]) => `${name} is at ${id}`)
     .sort();
   if (named.length === 0) return undefined;
