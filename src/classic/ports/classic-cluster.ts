@@ -2,7 +2,7 @@ import type { GivenUp } from '../../core/health/index.js';
 import type { ClassicTopics } from './classic-topics.js';
 import type { FollowedTopic } from './followed-topic.js';
 
-/** What a cluster stores about its mirrors. It outlasts the mirrors and the configuration. Failures are rejections. */
+/** The records of a cluster about its mirrors. They outlast the mirrors and the configuration. Failures are rejections. */
 export interface MirrorStore {
   /** The topics that have mirrors. Both queries make no request, and return what this process has read last. */
   topics(): ReadonlySet<string>;

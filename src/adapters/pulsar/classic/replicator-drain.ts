@@ -27,7 +27,7 @@ export class ReplicatorDrain {
     return this.judge();
   }
 
-  /** Reads until the present backlogs are sent, or for as long as it takes to tell a stall. */
+  /** Reads until the present backlogs are sent, or until the meter can report a stall. */
   async stallsNow(signal: AbortSignal): Promise<readonly Condition[]> {
     await this.read();
     if (this.meters.size === 0) return [];

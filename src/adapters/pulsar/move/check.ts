@@ -72,7 +72,7 @@ export async function checkMoves(
               findings: [{ ...fault, ...failureOf(messageOf(error)) }],
             }));
       findings.push(...placed('moveRefused', place, checked.findings));
-      // A stall takes half a minute to tell, so the next move does not wait for that.
+      // Detecting a stall takes half a minute, so the check of the next move does not wait for the result.
       if (checked.mayStall) {
         const unread = (error: unknown) => placed('notChecked', place, [{ ...fault, ...failureOf(messageOf(error)) }]);
         stalls.push(stallFindings(move, to.admin, sharedAbortController().signal).catch(unread));

@@ -17,7 +17,7 @@ const WARNINGS = {
     'warning: the source may not be terminated, because the record of its cut-over cannot be read. Look at its clients before you delete it',
 };
 
-/** The user is asked before a backlog is dropped, and before a move with an open source is forgotten. */
+/** The command needs a confirmation to drop a backlog, or to remove a move whose source is not terminated. */
 export const END_COUNTS = {
   destroys: [DROPPED.destroys, 'unterminated'],
   totals: { ...DROPPED.totals, unterminated: (sum) => `${plural(sum, 'source')} not terminated` },
