@@ -1,6 +1,7 @@
 /** The layout of a cluster: the segments that take writes, and how a split or a merge replaces them. */
+import { isDeepStrictEqual } from 'node:util';
 import { DedupWindow } from 'isthmus/dedup-keys';
-import type { HashRange, Shape } from 'isthmus/join-lattice';
+import type { Cell, HashRange, Shape } from 'isthmus/join-lattice';
 import type { Segment, Store } from './store.js';
 
 /** The shape whose segments begin at these hashes. Each segment has one bucket. */
@@ -23,13 +24,13 @@ export function currentShape(store: Store): Shape {
   return { cells };
 }
 
-/** Splits and merges segments until the store has the ranges of `shape`. */
+/** Splits and merges segments until the store has the ranges and the buckets of `shape`. */
 export function applyShape(store: Store, shape: Shape): void {
   store.transaction((segments) => {
     const active = activeSegments(segments);
     for (const cell of shape.cells) {
       // A segment that exists keeps its window, so it is safe to apply a shape twice.
-      if (active.some((segment) => isSameRange(segment.range, cell.range))) continue;
+      if (active.some((segment) => isSameCell(segment, cell))) continue;
 
       // The parents are the segments that have had these keys so far. Seal them before you read their windows.
       const parents = active.filter((segment) => overlaps(segment.range, cell.range));
@@ -45,8 +46,10 @@ export function applyShape(store: Store, shape: Shape): void {
   });
 }
 
-function isSameRange(a: HashRange, b: HashRange): boolean {
-  return a.start === b.start && a.end === b.end;
+/** Compares the buckets too, because otherwise two clusters with different buckets would never get the same shape. */
+function isSameCell(a: Cell, b: Cell): boolean {
+  const isSameRange = a.range.start === b.range.start && a.range.end === b.range.end;
+  return isSameRange && isDeepStrictEqual(a.entryBucketSplits, b.entryBucketSplits);
 }
 
 function overlaps(a: HashRange, b: HashRange): boolean {

@@ -1,7 +1,7 @@
 /** Users copy the tutorial's replicator, so it must also survive the faults that its story leaves out. */
 import fc from 'fast-check';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { applyShape, shapeFrom } from '../../../examples/tutorial/layout.js';
+import { applyShape, currentShape, shapeFrom } from '../../../examples/tutorial/layout.js';
 import { produce } from '../../../examples/tutorial/produce.js';
 import { receive } from '../../../examples/tutorial/receive.js';
 import { replicate } from '../../../examples/tutorial/replicate.js';
@@ -61,6 +61,7 @@ it('the replicator of the tutorial stores each message once and in order through
     for (const [round, { eastShape, westShape, commits }] of rounds.entries()) {
       applyShape(east, eastShape);
       applyShape(west, westShape);
+      expect(currentShape(west)).toEqual(westShape);
       const messages = Array.from({ length: 16 }, (_, i) => ({ key: `key ${i % 12}`, value: `${round}/${i}` }));
       produce(east, messages);
       sent.push(...messages);
