@@ -39,7 +39,7 @@ export async function openStream(connection: NatsConnection, cluster: string, na
   const { retention } = opened.config;
   if (retention !== 'limits') throw new Error(`the stream ${name} has the retention ${retention}: it must be limits`);
   const createdMs = await creationTime(manager, name, opened.created);
-  // By this time, a replicator tells the stream from an earlier one of the same name.
+  // By this time, a replicator distinguishes the stream from an earlier stream of the same name.
   const layout = createLayout({ segments: 1, buckets: 1, nowMs: createdMs });
 
   return {

@@ -27,7 +27,10 @@ function clusterOf(stream: Stream): SupervisedCluster {
     openTopic: () => ({
       source: (to) => entrySource(stream, to),
       cursors: (to) => cursorStore(stream, to),
-      remote: (from) => receiver(stream, from)(),
+      remote: (from) => {
+        const openRemote = receiver(stream, from);
+        return openRemote();
+      },
       audited: () => auditedTopic(stream),
       audit: (destination, to) => auditPorts(stream, destination, to),
     }),

@@ -44,7 +44,7 @@ async function postgres(url: string): Promise<Driver> {
   const { Pool, TypeOverrides, types } = await import('pg');
   const numbers = new TypeOverrides();
   numbers.setTypeParser(types.builtins.INT8, Number);
-  // With these time limits, a frozen instance cannot keep the lock of a shard.
+  // With these timeouts, a frozen instance cannot keep the lock of a shard.
   const limits = {
     connectionTimeoutMillis: 10_000,
     query_timeout: 30_000,

@@ -1,4 +1,4 @@
-/** One instance of the proxy: `instance.ts DATABASE PORT`. It has no state, so a client may repeat a batch at any other one. */
+/** One instance of the proxy: `instance.ts DATABASE PORT`. It has no state, so a client may retry a batch at any other instance. */
 import { createServer, type IncomingMessage } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { createForwarder } from 'isthmus/forwarding';
@@ -12,8 +12,14 @@ const forward = createForwarder(table);
 
 type Answer = readonly [status: number, body: unknown];
 type Route = (parts: readonly [string, string], request: IncomingMessage) => Promise<Answer>;
-const done = async (work: Promise<unknown>): Promise<Answer> => [200, (await work) ?? 'done'];
 
+/** Responds with the result of `work`, or with `done` if there is no result. */
+async function done(work: Promise<unknown>): Promise<Answer> {
+  const result = await work;
+  return [200, result ?? 'done'];
+}
+
+/** Each pattern matches the method and the path. Its groups are passed to its function. */
 const ROUTES: readonly (readonly [RegExp, Route])[] = [
   [/^PUT \/clients\/([\w.-]{1,200})\/batches\/(\d{1,15})$/, push],
   [/^DELETE \/clients\/([\w.-]{1,200})$/, ([client]) => done(table.forget(client))],
@@ -25,18 +31,25 @@ const ROUTES: readonly (readonly [RegExp, Route])[] = [
 ];
 
 async function push([source, number]: readonly [string, string], request: IncomingMessage): Promise<Answer> {
-  if (!(Number(request.headers['content-length']) <= MAX_BODY_BYTES)) {
+  // 1. Check the batch.
+  const length = request.headers['content-length'];
+  if (length === undefined || Number(length) > MAX_BODY_BYTES) {
     return [413, `a batch must have a Content-Length of at most ${MAX_BODY_BYTES}`];
   }
   const records = recordsOf(Buffer.concat(await request.toArray()));
   if (records === undefined)
     return [400, 'a batch must be a JSON list of objects with the texts `key` and `value`, in Unicode without NUL'];
+
+  // 2. The forwarder divides the batch among the segments, and each segment stores its part once.
   const result = await forward({ source, position: Number(number), records });
+
+  // 3. Confirm only a batch that is stored. An exception becomes a 503, which makes the client retry.
   if (result.type === 'interrupted') throw result.cause;
   if (result.type === 'stored') return [200, 'stored'];
   return [409, `${source} has already sent a batch after ${number}; a client whose numbers restart needs a new name`];
 }
 
+/** Returns undefined for an invalid body. PostgreSQL cannot store NUL, or half of a surrogate pair. */
 function recordsOf(body: Buffer): Item[] | undefined {
   const isText = (value: unknown) => typeof value === 'string' && !/[\0\p{Surrogate}]/u.test(value);
   try {
@@ -58,7 +71,7 @@ async function answer(request: IncomingMessage): Promise<Answer> {
   } catch (error) {
     if (error instanceof Conflict) return [409, error.message];
     console.error(`${line}: ${error}`);
-    return [503, 'the request may have taken effect or not: repeat it'];
+    return [503, 'the request may have taken effect or not: retry it'];
   }
 }
 

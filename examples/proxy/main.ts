@@ -9,7 +9,7 @@ import { join } from 'node:path';
 import { openDatabase } from './database.js';
 import { ShardedTable } from './table.js';
 
-/** A client may repeat a batch for so long after its last attempt. */
+/** A client may retry a batch for so long after its last attempt. */
 const FORGET_AFTER_MS = 7 * 24 * 3_600_000;
 
 const place = process.argv[2] ?? temporaryFile();
@@ -21,7 +21,7 @@ for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => process.exi
 const [first, second, third] = await Promise.all([start(), start(), start()]);
 const batch = `-d '[{"key":"anna","value":"tea"},{"key":"dan","value":"milk"}]'`;
 console.log(`
-Push a batch, split its shard, and repeat the batch at another instance. Each record is stored once. Ctrl-C ends all.
+Push a batch, split its shard, and retry the batch at another instance. Each record is stored once. Ctrl-C ends all.
 
 curl -X PUT ${first}/clients/till-7/batches/0 ${batch}
 curl -X POST ${second}/shards/0/split
@@ -38,9 +38,11 @@ function start(port = 0): Promise<string> {
       console.log(`process ${instance.pid} listens on http://127.0.0.1:${found}`);
       resolve(`http://127.0.0.1:${found}`);
     });
-    instance.once('exit', () =>
-      known === 0 ? reject(new Error('an instance has not started')) : setTimeout(start, 200, known),
-    );
+    instance.once('exit', () => {
+      // An instance that dies is started again on the same port.
+      if (known === 0) reject(new Error('an instance has not started'));
+      else setTimeout(start, 200, known);
+    });
   });
 }
 

@@ -48,7 +48,8 @@ export class ShardedTable implements Destination<Item> {
   store(offer: BatchOffer<Item>) {
     return this.database.transaction(async (query) => {
       const { segmentId: id, source } = offer;
-      // 1. Lock the shard against other writers and against a seal.
+      // 1. Lock the shard against other writers and against a seal. The update changes nothing, and stands for
+      // `SELECT ... FOR UPDATE`, which SQLite lacks.
       const lock = 'UPDATE proxy_shards SET length = length WHERE id = $1 AND sealed = 0 RETURNING length';
       const [shard] = await query<{ length: number }>(lock, id);
       if (shard === undefined) return 'sealed';
@@ -187,6 +188,7 @@ function putWindows(query: Query, shard: number, windows: readonly SourceWindow[
   return insert(query, 'proxy_windows', rows, orUpdate);
 }
 
+/** Inserts rows with one parameter for each value, as in `VALUES ($1,$2),($3,$4)`. `more` is appended to each statement. */
 async function insert(query: Query, table: string, rows: readonly (string | number)[][], more = ''): Promise<void> {
   for (let at = 0; at < rows.length; at += ROWS_PER_INSERT) {
     const some = rows.slice(at, at + ROWS_PER_INSERT);

@@ -1,5 +1,5 @@
 /** Replicates two sharded logs in both directions, through splits, merges, killed replicators and a failover. */
-import { fork } from 'node:child_process';
+import { type ChildProcess, fork } from 'node:child_process';
 import { setTimeout as wait } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
 import { rangesOf } from './converge.js';
@@ -11,18 +11,30 @@ if (findServer() === undefined) {
   process.exit(1);
 }
 for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => process.exit(1));
+
+// Three servers: east, west, and a replica of west. Each log begins with one shard.
 const east = await startServer();
 let west = await startServer();
 const replica = await startServer();
 await replica.call(['REPLICAOF', '127.0.0.1', west.port]);
 for (const { call } of [east, west]) await new StreamLog(call).reshape(rangesOf([]));
 
-const start = (from: Server, to: Server) =>
-  fork(new URL('replicator.ts', import.meta.url), [`${from.port}`, `${to.port}`]);
+/** Starts the replicator of one direction, in a process of its own. */
+function start(from: Server, to: Server): ChildProcess {
+  return fork(new URL('replicator.ts', import.meta.url), [`${from.port}`, `${to.port}`]);
+}
 let replicators = [start(east, west), start(west, east)];
-process.prependListener('exit', () => replicators.map((replicator) => replicator.kill()));
+process.prependListener('exit', () => {
+  for (const replicator of replicators) replicator.kill();
+});
 
-const sent: { key: string; value: string }[] = [];
+interface Sent {
+  readonly key: string;
+  readonly value: string;
+}
+const sent: Sent[] = [];
+
+/** Writes 1,000 messages on each of these servers. Each server has keys of its own, so the order of a key is known. */
 async function produce(...servers: readonly Server[]): Promise<void> {
   for (const { call, port } of servers) {
     const messages = Array.from({ length: 1_000 }, (_, i) => ({
@@ -34,16 +46,26 @@ async function produce(...servers: readonly Server[]): Promise<void> {
   }
 }
 
-/** Waits until both logs have so many shards, and each message once and in the order of its key. */
+/** The sort is stable, so the messages of one key keep their order. */
+function valuesByKey(messages: readonly Sent[]): string[] {
+  return messages.toSorted((a, b) => a.key.localeCompare(b.key)).map(({ value }) => value);
+}
+
+/** True if the log has this number of open shards, and each sent message once and in the order of its key. */
+async function isComplete(log: StreamLog, shards: number): Promise<boolean> {
+  const found: Sent[] = [];
+  for (const { segmentId } of await log.shards()) {
+    const { messages } = await log.read(segmentId, -1n, 1_000_000);
+    found.push(...messages);
+  }
+  const open = await log.layout();
+  return open.length === shards && isDeepStrictEqual(valuesByKey(found), valuesByKey(sent));
+}
+
+/** Waits until both logs are complete, and prints the result. */
 async function show(event: string, shards: number): Promise<void> {
-  const byKey = (all: typeof sent) => all.toSorted((a, b) => a.key.localeCompare(b.key)).map(({ value }) => value);
-  const isComplete = async (log: StreamLog) => {
-    const reads = await Promise.all((await log.shards()).map(({ segmentId }) => log.read(segmentId, -1n, 1e6)));
-    const found = reads.flatMap(({ messages }) => messages);
-    return (await log.layout()).length === shards && isDeepStrictEqual(byKey(found), byKey(sent));
-  };
   for (const { call } of [east, west]) {
-    for (let tries = 0; !(await isComplete(new StreamLog(call))); tries++) {
+    for (let tries = 0; !(await isComplete(new StreamLog(call), shards)); tries++) {
       if (tries === 200) throw new Error(`${event}: the logs do not agree`);
       await wait(300);
     }

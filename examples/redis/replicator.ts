@@ -6,7 +6,9 @@ import { shardsOf } from './reader.js';
 import { connect } from './server.js';
 import { StreamLog } from './stream-log.js';
 
+// End together with the process that has started this process.
 process.on('disconnect', () => process.exit());
+
 const onError = (error: Error): void => console.log(error.message);
 const from = new StreamLog(await connect(Number(process.argv[2]), true));
 const to = new StreamLog(await connect(Number(process.argv[3]), true));

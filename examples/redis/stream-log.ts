@@ -116,31 +116,47 @@ export class StreamLog implements TopicDestination<Message> {
   async promote(): Promise<void> {
     await this.call(['REPLICAOF', 'NO', 'ONE']);
     const ranges = (await this.layout()).map(({ range }) => range);
-    await this.reshape(ranges, () => false);
+    // Replace every shard, although its range stays the same.
+    const keepsNone = (): boolean => false;
+    await this.reshape(ranges, keepsNone);
   }
 
-  /** Seals the shards that these ranges replace, and plans their children. Does nothing if another change comes first. */
+  /**
+   * Splits and merges until the log has these ranges. An open shard stays if `keeps` is true for its range and a new range.
+   * Does nothing if the change of another process comes first.
+   */
   async reshape(ranges: readonly HashRange[], keeps = isSame): Promise<void> {
     const shards = await this.shards();
     const open = shards.filter(({ state }) => state === 'open');
+
+    // 1. Mark the shards that must go as sealed.
     const replaced = open.filter((shard) => !ranges.some((range) => keeps(range, shard.range)));
     const next = shards.map((shard): Shard => (replaced.includes(shard) ? { ...shard, state: 'sealed' } : shard));
-    for (const range of ranges.filter((one) => !open.some((shard) => keeps(one, shard.range)))) {
+
+    // 2. Plan a child for each new range. It cannot open yet, because the windows of its parents can still change.
+    const newRanges = ranges.filter((range) => !open.some((shard) => keeps(range, shard.range)));
+    if (newRanges.length === 0) return;
+    for (const range of newRanges) {
       const parents = replaced.filter((shard) => overlap(shard.range, range)).map(({ segmentId }) => segmentId);
       next.push({ segmentId: randomInt(2 ** 47), range, parents, state: 'planned' });
     }
-    if (next.length === shards.length) return;
-    const seal = ({ segmentId }: Shard) => [
+
+    // 3. One script stores the plan, closes the parents, and appends their end markers.
+    const commands = replaced.flatMap(({ segmentId }) => [
       ['SREM', 'open', `${segmentId}`],
       ['XADD', `stream:${segmentId}`, END, 'end', ''],
-    ];
-    await this.change(shards, next, replaced.flatMap(seal));
+    ]);
+    await this.change(shards, next, commands);
+
+    // 4. Listing the shards opens the planned children.
     await this.shards();
   }
 
-  /** All shards, parents first. It opens planned ones, so any process completes a change whose own process has died. */
+  /** All shards, parents first. It opens the planned shards, so any process completes a change whose own process has died. */
   async shards(): Promise<Shard[]> {
     const shards: Shard[] = JSON.parse((await this.call<string | null>(['GET', 'shards'])) ?? '[]');
+
+    // Each planned shard inherits the windows of its sealed parents, in the same script that opens it.
     const commands: string[][] = [];
     for (const { segmentId, range, parents } of shards.filter(({ state }) => state === 'planned')) {
       const texts = await Promise.all(parents.map((id) => this.call<string[]>(['HVALS', `windows:${id}`])));
@@ -149,17 +165,21 @@ export class StreamLog implements TopicDestination<Message> {
       commands.push(['SADD', 'open', `${segmentId}`]);
     }
     if (commands.length === 0) return shards;
+
+    // Another process may open them first, so read the list again afterwards.
     const next = shards.map((shard): Shard => (shard.state === 'planned' ? { ...shard, state: 'open' } : shard));
     await this.change(shards, next, commands);
     return this.shards();
   }
 
+  /** Runs `APPEND`. `before` has the expected windows, and `after` the new windows. */
   private append(id: number, batches: readonly Batch[], before = '{}', after = '{}') {
     const keys = ['open', `windows:${id}`, `stream:${id}`];
     const fields = batches.flatMap(({ source, records }) => records.flatMap(({ key, value }) => [key, value, source]));
     return this.call<'done' | 'sealed' | string[]>(['EVAL', APPEND, 3, ...keys, id, before, after, ...fields]);
   }
 
+  /** Runs `CHANGE`. `before` is the expected list of shards, and `after` the new list. */
   private change(before: readonly Shard[], after: readonly Shard[], commands: readonly string[][]) {
     return this.call(['EVAL', CHANGE, 1, 'shards', ...[before, after, commands].map((one) => JSON.stringify(one))]);
   }
