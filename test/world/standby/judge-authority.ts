@@ -9,22 +9,22 @@ import { historyOf, messagesOn, partitionsOf } from './disks.js';
 import type { SubscriptionRecord } from './record.js';
 import type { World } from './world.js';
 
-/** Judges an acknowledgement of isthmus. With `isStart`, a new mirror begins after the message. */
-export function judgeAuthority(world: World, record: SubscriptionRecord, payload: string, isStart: boolean): void {
+/** Judges an acknowledgement of isthmus. */
+export function judgeAuthority(world: World, record: SubscriptionRecord, payload: string): void {
   const { broker, topic, others } = record;
   const what = `isthmus acknowledges ${payload} of ${topic} on ${broker.name}`;
   if (record.commands === 0 && record.isKnownToBeUsed) return world.report('consumers: not stopped', what);
   if ([record, ...others].some(({ processed }) => processed.has(payload)))
     return world.count('isthmus:acknowledges what is processed');
   const isOnlyCopy = record.onlyCopies.has(payload) && record.commands === 0 && !record.wasDeclaredActive;
-  if (isOnlyCopy && !givesWay(record, payload, isStart))
+  if (isOnlyCopy && !givesWay(record, payload))
     return world.report('consumers: unprocessed', `${what}, after its original has returned`);
   if (others.some(({ acknowledged }) => acknowledged.has(payload))) return world.count('isthmus:mirrors a drop');
   if (isForgottenUnseen(world, record, payload)) return world.count('excused:forgotten');
   if (others.some((one) => isLostUnseen(world, record, one.broker, payload))) return world.count('excused:lost');
-  if (!givesWay(record, payload, isStart)) return world.report('consumers: unprocessed', what);
+  if (!givesWay(record, payload)) return world.report('consumers: unprocessed', what);
   world.count('excused:quota');
-  if (!isStart) record.gaveUpAtMs ??= world.loop.nowMs;
+  record.gaveUpAtMs ??= world.loop.nowMs;
 }
 
 /** A restored cluster has forgotten the original, and has deleted its ledgers beyond that position. Nothing shows the restore. */
@@ -57,14 +57,13 @@ function isLostUnseen(world: World, { broker, topic }: SubscriptionRecord, other
 
 /**
  * Near a quota that blocks, a mirror that isthmus has created gives up the messages that another cluster never got, or has no
- * subscription for. Under any quota, a new mirror begins after a history of such messages.
+ * subscription for.
  */
-function givesWay(record: SubscriptionRecord, payload: string, isStart: boolean): boolean {
+function givesWay(record: SubscriptionRecord, payload: string): boolean {
   const { broker, topic, others, isCreated, onlyCopies } = record;
-  const hasQuota = partitionsOf(broker, topic).some(({ policies }) => policies.backlogQuota ?? policies.ageQuota);
   const lacks = (other: Broker) => !historyOf(other, topic).some(({ payloads }) => payloads.includes(payload));
   const { segmentId = 0 } = broker.disk.history.find(({ entry }) => entry.payloads.includes(payload)) ?? {};
   const isOrphan = (other: Broker) => partitionsOf(other, topic)[segmentId]?.subscriptions.has(BILLING) === false;
   const isUnowed = onlyCopies.has(payload) || others.some((other) => lacks(other.broker) || isOrphan(other.broker));
-  return isCreated && isUnowed && (isStart ? hasQuota : record.wasNearQuota(segmentId));
+  return isCreated && isUnowed && record.wasNearQuota(segmentId);
 }

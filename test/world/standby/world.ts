@@ -299,7 +299,7 @@ export class World {
     return broker;
   }
 
-  private onAcknowledged(broker: Broker, acknowledged: Acknowledged, isStart = false): void {
+  private onAcknowledged(broker: Broker, acknowledged: Acknowledged): void {
     const { topic: name, subscription, payloads, by } = acknowledged;
     this.copies.onAcknowledged(broker.name, acknowledged);
     if (subscription !== BILLING || payloads.length === 0) return;
@@ -309,7 +309,7 @@ export class World {
     if (isOfIsthmus(by)) record.observe();
     for (const payload of isOfIsthmus(by) ? payloads : []) {
       this.harm.judgeAcknowledgement(record, payload);
-      judgeAuthority(this, record, payload, isStart);
+      judgeAuthority(this, record, payload);
     }
     record.onAcknowledged(payloads, by);
   }
@@ -327,8 +327,7 @@ export class World {
       const partition = broker.loaded.get(topic);
       const start = partition?.subscriptions.get(BILLING)?.cursor.markDelete ?? 0;
       for (const { position, isMarker, payloads } of partition?.ledgers.entries ?? [])
-        if (position <= start && !isMarker)
-          this.onAcknowledged(broker, { topic, subscription: BILLING, payloads, by }, true);
+        if (position <= start && !isMarker) this.onAcknowledged(broker, { topic, subscription: BILLING, payloads, by });
       const openOn = (one: Broker) =>
         messagesOn(one, record.topic, BILLING).flatMap(({ id, isOpen, partition }) =>
           isOpen && partition === segmentId ? id : [],
