@@ -46,7 +46,9 @@ export class Partitions {
       log: new RemoteLog({ topicId, partition }, this.leaders, this.closed),
       shard: 'wanted',
     });
-    this.#own = new Map(numbers.map((partition) => [partition, this.#own.get(partition) ?? create(partition)]));
+    const isSame = numbers.length === this.#own.size && numbers.every((partition) => this.#own.has(partition));
+    if (!isSame)
+      this.#own = new Map(numbers.map((partition) => [partition, this.#own.get(partition) ?? create(partition)]));
 
     const own = [...this.#own.values()];
     const searches = own.filter(({ shard }) => shard === 'wanted').map((partition) => this.#start(partition));

@@ -70,8 +70,11 @@ export async function forwardTopic<Item, Whole extends Iterable<Item> = readonly
   }
 
   async function advanceIdleSegments(): Promise<void> {
+    const countSegments = (): number => shared.layout.targets?.segments.length ?? 1;
     for (;;) {
-      await run.sleep(idleAdvanceMs(list.size, shared.layout.targets?.segments.length ?? 1));
+      await run.sleep(idleAdvanceMs(list.size, countSegments()));
+      // A single segment gets every read.
+      if (countSegments() === 1) continue;
       for (const copier of list.copiers) copier.advanceIdleSegments();
     }
   }

@@ -17,6 +17,11 @@ const BACKOFF = { initialMs: TICK_MS, maxMs: 5_000 };
 
 export type Outcome<Value> = { readonly value: Value } | { readonly cause: unknown };
 
+interface Sleeper {
+  readonly run: Run;
+  readonly wake: () => void;
+}
+
 export function checkHost(options: ForwardingOptions): void {
   checkFunctions('options', options, 'wait', 'onError');
   const { signal } = options;
@@ -28,7 +33,8 @@ export class Run {
   readonly done: Promise<void>;
   /** The run of the whole loop. It alone has the time, the sleepers and the calls. */
   readonly #root: Run;
-  readonly #sleepers = new Set<{ readonly run: Run; readonly untilMs: number; readonly wake: () => void }>();
+  /** By the time of the tick that wakes them, so that a tick does not visit the sleepers of all shards. */
+  readonly #sleepers = new Map<number, Sleeper[]>();
   readonly #calls = new Set<{
     readonly run: Run;
     readonly name: string;
@@ -131,7 +137,10 @@ export class Run {
   }
 
   sleep(ms: number): Promise<void> {
-    return new Promise((wake) => this.#root.#sleepers.add({ run: this, untilMs: this.nowMs + ms, wake }));
+    const untilMs = this.nowMs + TICK_MS * Math.max(1, Math.ceil(ms / TICK_MS));
+    const sleepers = this.#root.#sleepers.get(untilMs) ?? [];
+    this.#root.#sleepers.set(untilMs, sleepers);
+    return new Promise((wake) => sleepers.push({ run: this, wake }));
   }
 
   /** Repeats some work. All shards of a topic do it in the same tick, so that they share their transactions. */
@@ -157,11 +166,8 @@ export class Run {
   }
 
   #tick(): void {
-    for (const sleeper of this.#sleepers) {
-      if (sleeper.untilMs > this.#nowMs) continue;
-      this.#sleepers.delete(sleeper);
-      if (!sleeper.run.isOver) sleeper.wake();
-    }
+    for (const sleeper of this.#sleepers.get(this.#nowMs) ?? []) if (!sleeper.run.isOver) sleeper.wake();
+    this.#sleepers.delete(this.#nowMs);
     // Each run reports only its oldest call of one name for one segment.
     const seen = new Set<string>();
     for (const { run, name, facts, sinceMs } of this.#calls) {

@@ -39,6 +39,7 @@ export class ShardList<Item, Whole extends Iterable<Item>> {
 
   /** Throws for an invalid list, before anything changes. */
   follow(list: readonly TopicShard<Item, Whole>[]): void {
+    if (this.#isUnchanged(list)) return;
     const sources = this.#checked(list);
     for (const name of this.#listed.keys()) if (!sources.has(name)) this.#remove(name);
     this.#children.clear();
@@ -94,14 +95,19 @@ export class ShardList<Item, Whole extends Iterable<Item>> {
     this.#listed.delete(name);
   }
 
+  /** Most lists repeat the previous list, and a wide topic would spend much of its idle time on them. */
+  #isUnchanged(list: readonly TopicShard<Item, Whole>[]): boolean {
+    if (!Array.isArray(list) || list.length !== this.size) return false;
+    return this.copiers.every((copier, index) => isSendingFrom(copier, list[index]));
+  }
+
   #checked(list: readonly TopicShard<Item, Whole>[]): Map<string, Source<Item, Whole>> {
     if (!Array.isArray(list)) refuse('the list of shards', list, 'must be a list');
     checkInteger('the number of shards', list.length, 0, MAX_SHARDS);
     const sources = new Map<string, Source<Item, Whole>>();
     for (const log of list as readonly TopicShard<Item, Whole>[]) {
       const copier = this.#listed.get(log?.source)?.copier;
-      // The host may change the object of a shard that waits or is stopped, to let it go on.
-      const isSame = copier?.isSending && copier.shard.source.log === log;
+      const isSame = copier !== undefined && isSendingFrom(copier, log);
       const source = isSame
         ? copier.shard.source
         : checkedSource<Item, Whole>({ log, read: (after, maxBytes) => log.read(after, maxBytes) }, log?.parents);
@@ -110,6 +116,18 @@ export class ShardList<Item, Whole extends Iterable<Item>> {
     }
     return sources;
   }
+}
+
+/**
+ * True if the copier sends from this very object, which then needs no new check. The host may change the object of a shard that waits or is
+ * stopped, to let it go on.
+ */
+function isSendingFrom<Item, Whole extends Iterable<Item>>(
+  copier: Copier<Item, Whole>,
+  listed: TopicShard<Item, Whole> | undefined,
+): boolean {
+  const { log, origin } = copier.shard.source;
+  return copier.isSending && log === listed && log.source === origin.source;
 }
 
 function mustRestart<Item, Whole extends Iterable<Item>>(
