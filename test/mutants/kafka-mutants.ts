@@ -58,4 +58,12 @@ export const KAFKA_MUTANTS: readonly TestedMutant[] = [
     test: 'adapters/kafka/reports.test.ts',
     title: 'are orphans',
   },
+  {
+    what: "kafka: zstd batches go to Node's decoder",
+    file: 'adapters/kafka/wire/client.ts',
+    from: 'codec === ZSTD.codec ? tryZstd(bytes) : undefined',
+    to: 'undefined',
+    test: 'adapters/kafka/codecs.test.ts',
+    title: 'does not reach',
+  },
 ];

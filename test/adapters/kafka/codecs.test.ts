@@ -1,0 +1,35 @@
+import { describe, expect, it, vi } from 'vitest';
+import { type Client, codecsOf } from '../../../src/adapters/kafka/wire/client.js';
+import { zstdCodec } from '../../../src/platform/index.js';
+
+const ZSTD = 4;
+const FROM_CLIENT = Buffer.from('from the client');
+
+async function setUp() {
+  const decompressSync = vi.fn(() => FROM_CLIENT);
+  const client = { compressionsAlgorithmsByBitmask: { [ZSTD]: { decompressSync } } } as unknown as Client;
+  return { codecs: await codecsOf(client), decompressSync };
+}
+
+/** A frame as Kafka's Java client writes it, without its size. Its one block repeats the letter "a" 1,000 times. */
+const STREAMED = Buffer.from('28b52ffd0058431f0061', 'hex');
+
+describe('a zstd batch', () => {
+  it("does not reach the client's decoder, with which a backlog holds hundreds of megabytes", async () => {
+    const { codecs, decompressSync } = await setUp();
+    expect(codecs.decompress(ZSTD, STREAMED).toString()).toBe('a'.repeat(1_000));
+    expect(decompressSync).not.toHaveBeenCalled();
+  });
+
+  it('goes to the client if it has several frames, or more than 16 MiB of records', async () => {
+    const { codecs } = await setUp();
+    const large = (await zstdCodec())?.compress(Buffer.alloc(17 * 2 ** 20)) ?? [];
+    expect(codecs.decompress(ZSTD, Buffer.concat([STREAMED, STREAMED]))).toBe(FROM_CLIENT);
+    expect(codecs.decompress(ZSTD, Buffer.from(large))).toBe(FROM_CLIENT);
+  });
+});
+
+it('a batch with an unknown codec is refused by its number', async () => {
+  const { codecs } = await setUp();
+  expect(() => codecs.decompress(7, STREAMED)).toThrow('a batch has the unknown codec 7');
+});
