@@ -80,7 +80,7 @@ export interface KafkaTopicOptions {
 export interface KafkaReport extends Error {
   /** `recreated` means that the topic has a new id. Unread records of the old topic are lost. */
   readonly code: ForwardingReport['code'] | 'recreated';
-  /** It is undefined for a report about the whole topic. */
+  /** It is undefined if a report is about several partitions, as for a failed transaction. The message still names a rejected record. */
   readonly partition?: number | undefined;
   /** The segment of the destination. For PostgreSQL, it is the index of the pool. */
   readonly segmentId?: number | undefined;

@@ -129,6 +129,8 @@ export class DedupWindow {
    * Checks an incoming entry for duplicates and gaps, without changing the dedup state. If the result is `accept`, call its
    * `commit` before you take a snapshot, or offer the same producer's next entry. Throws `invalidPosition` or
    * `invalidArgument` for a value outside its range.
+   *
+   * Offer the entries and parts of one producer in order. An entry that was overtaken counts as a duplicate, and is lost.
    */
   offer(
     producer: string,

@@ -42,6 +42,8 @@ export interface PlanPartsOptions<Message> {
  * segment that stores the batch. Throws `invalidArgument` or `invalidLayout`, and `tooLarge` if the messages of one bucket hash
  * are too large for one part.
  *
+ * Store the parts of one segment in the order of the result. A dedup window takes a part that was overtaken for a duplicate.
+ *
  * @example
  * ```ts
  * const messages = records.map((record) => ({ ...hashesOf(record.key), record }));

@@ -3,7 +3,7 @@ import type { HashRange } from '../../ring/index.js';
 
 /** One batch of a source. A repetition must have the same members. */
 export interface SourceBatch<Item, Whole extends Iterable<Item> = readonly Item[]> {
-  /** The name of a client, or of a segment that is read: 1 to 256 characters. A source that counts anew needs a new name. */
+  /** The name of a client, or of a segment that is read: 1 to 256 characters. If its batch numbers restart, use a new name. */
   readonly source: string;
   /** A safe integer of 0 or more that rises with each batch of the source. It may skip numbers. */
   readonly position: number;

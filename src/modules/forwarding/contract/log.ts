@@ -13,7 +13,10 @@ export interface LogRead<Item, Whole extends Iterable<Item> = readonly Item[]> {
   readonly upTo?: number | bigint | undefined;
   /** True if no record is to follow, as at the end of a sealed shard. */
   readonly ended?: boolean | undefined;
-  /** True if the log has lost its end, and no longer has the position `after`. That stops the source with `ahead`. */
+  /**
+   * True if the record at `after` is no longer the record that was read there, as after a restore of the log. That stops the source with
+   * `ahead`. Comparing `after` with the end of the log is not enough, because the log can have grown back.
+   */
   readonly wentBack?: boolean | undefined;
 }
 
