@@ -81,7 +81,9 @@ function read(
   if (error !== undefined) {
     const isLastMoveGone = value.moves === null && value.topics === undefined;
     const advice = isLastMoveGone ? [{ path: ['moves'], text: 'is empty; after the last move, write moves: {}' }] : [];
-    throw refusal([...error.issues.flatMap((issue) => problemsOf(issue, [])), ...advice]);
+    // The status shows only the first problem, and `topics: {}` would be the wrong remedy after the last move.
+    const issues = error.issues.filter(({ path }) => !isLastMoveGone || path[0] !== 'topics');
+    throw refusal([...issues.flatMap((issue) => problemsOf(issue, [])), ...advice]);
   }
   const clusters = new Map(Object.entries(data.clusters).map(([name, cluster]) => [expand(name).text, cluster]));
   const { moves = [], ...rest } = data;

@@ -56,6 +56,7 @@ describe('a valid file with moves', () => {
   it('the last move can be removed, so that isthmus end accepts it', () => {
     expect(parse(`${ONE}moves: {}`).moves).toBeUndefined();
     expect(faults(`${ONE}moves:`)).toContain('moves: is empty; after the last move, write moves: {}');
+    expect(faults(`${TWO}moves:`)).toEqual(['moves: is empty; after the last move, write moves: {}']);
   });
 
   it('a topic that a pattern selects can be moved if it has no directions', () => {
