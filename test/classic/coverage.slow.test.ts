@@ -58,6 +58,13 @@ it('an excluded subscription and one of a local topic are not named', () =>
     });
   }));
 
+it('check names the dead-letter topic of client 5, whose name lacks the subscription', () =>
+  withSubscriptions(['billing'], async (stage) => {
+    for (const name of ['a', 'b']) stage.broker(name).createClassic(`${TOPIC}-DLQ`, 0);
+    const { said } = await stage.call('check', { classicTopics: { [TOPIC]: { subscriptions: ['billing'] } } });
+    expect(said.join()).toContain(`not covered: the dead-letter topic ${TOPIC}-DLQ`);
+  }));
+
 it('the retry topic of a listed subscription is named until it has the setting too', () =>
   withSubscriptions(['billing'], async (stage) => {
     for (const name of ['a', 'b']) stage.broker(name).createClassic(RETRY, 0);

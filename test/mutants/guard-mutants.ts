@@ -123,6 +123,14 @@ export const GUARD_MUTANTS: readonly TestedMutant[] = [
     title: 'does not drain',
   },
   {
+    what: 'guard: a cut-over passes although the standby rejects each copy',
+    file: 'adapters/pulsar/move/inventory/standby.ts',
+    from: "if (rejection !== undefined) yield { kind: 'replicator', ...rejection };",
+    to: '',
+    test: 'adapters/pulsar/move/working-standby.slow.test.ts',
+    title: 'rejects each copy',
+  },
+  {
     what: 'guard: the status of a move ignores its destination',
     file: 'adapters/pulsar/move/open.ts',
     from: ', ...stalls.conditions',

@@ -219,6 +219,15 @@ describe('a mirror that is no longer selected', () => {
     });
   }
 
+  story('blocks nothing after its service is retired, and reports what it gives up', {}, async (scene) => {
+    await scene.orphan(20);
+    await scene.restart(selecting('shipping'));
+    scene.limit(0.85);
+    await wait(40);
+    expect(scene.standby.open).toHaveLength(15);
+    expect(scene.codes).toEqual(expect.arrayContaining(['mirrorNotSelected', 'messagesGivenUp']));
+  });
+
   story('is no problem once a second region consumes it, and keeps its backlog near the quota', {}, async (scene) => {
     await scene.restart(selecting());
     await scene.stage.write('a', 1);

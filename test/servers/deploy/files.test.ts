@@ -15,6 +15,7 @@ const problemsPage = read('docs/reference/problems.md');
 interface Rule {
   readonly alert: string;
   readonly expr: string;
+  readonly for?: string;
   readonly labels: { readonly severity: string };
 }
 const rules: readonly Rule[] = parse(read('deploy/alerts.yaml')).groups[0].rules;
@@ -44,6 +45,11 @@ it('each code of a problem belongs to exactly one alert, which has its severity'
       code,
     ).toEqual([severity]);
   }
+});
+
+it.each(['messagesGivenUp', 'standbyNearQuota'])('the problem %s alerts without a delay', (code) => {
+  const own = rules.filter((rule) => firesFor(rule, { code, severity: 'critical' }));
+  expect(own.map((rule) => rule.for)).toEqual([undefined]);
 });
 
 it.each(['deploy/alerts.yaml', 'deploy/grafana-dashboard.json', 'test/servers/deploy/alerts.test.yaml'])(

@@ -146,3 +146,19 @@ it('a policy that only might reject copies is a warning with its remedy, and nee
     );
     for (const line of [`${CUTOVER} --dry-run`, CUTOVER]) expect(await said(move, line)).toEqual([0, warning]);
   }));
+
+it('the dry run refuses a standby whose schema rejects each copy that the move will bring', () =>
+  onReplicated(async (move) => {
+    const { stage } = move;
+    const schemaOf = (type: string) => {
+      const definition = JSON.stringify({ type: 'record', name: 'Order', fields: [{ name: 'id', type }] });
+      return [{ type: 4, definition }];
+    };
+    stage.broker('old').disk.schemas.set(SOURCE, schemaOf('int'));
+    stage.broker('west').createClassic(DESTINATION, 0);
+    stage.broker('west').disk.schemas.set(DESTINATION, schemaOf('string'));
+    await move.start();
+    expect(await said(move, `${CUTOVER} --dry-run`)).toEqual([1, has('west rejects the copies')]);
+    stage.broker('west').disk.schemas.set(DESTINATION, schemaOf('int'));
+    expect((await move.call(`${CUTOVER} --dry-run`))[0]).toBe(0);
+  }));
