@@ -22,7 +22,7 @@ import { siblingBoundaries } from './split-tree.js';
 /** The most buckets that a Pulsar broker accepts in one segment. */
 export const DEFAULT_BUCKET_LIMIT = 1024;
 
-/** What the merge rule needs from the last report of a peer. A `PeerState` has all of it. */
+/** The fields of a peer's last report that the merge rule needs. A `PeerState` has all of them. */
 export interface PeerShape {
   readonly cluster: string;
   /** The peer's segment and bucket boundaries. */

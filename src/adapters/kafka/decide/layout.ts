@@ -1,4 +1,4 @@
-/** What brokers say about a topic. */
+/** The metadata of a topic: its id, and the leader of each partition. */
 
 export interface Address {
   readonly host: string;

@@ -73,7 +73,7 @@ export function statusOf(
 
 const REPEAT_MS = 60_000;
 
-/** One failure of a broker or a database fails the calls of many partitions, again and again. This lets it pass once a minute. */
+/** One failure of a broker or a database fails the calls of many partitions, again and again. This class reports it once a minute. */
 export class Repetitions {
   /** By the message of the cause, oldest first. */
   readonly #reportedAtMs = new Map<string, number>();

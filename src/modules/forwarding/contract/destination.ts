@@ -1,4 +1,4 @@
-/** What each kind of destination says about its segments and its records. */
+/** How each kind of destination describes its segments and its records. */
 import type { HashRange } from '../../ring/index.js';
 
 /**
@@ -14,7 +14,7 @@ export type PositionOf<Item> = (record: Item) => number | bigint;
 export interface RecordFormat<Item> {
   /** Chooses the segment of a record. */
   readonly hashOf: HashOf<Item>;
-  /** Tells new records from duplicates. */
+  /** Distinguishes new records from duplicates. */
   readonly positionOf: PositionOf<Item>;
 }
 
@@ -28,7 +28,7 @@ export interface DestinationSegment {
 /** The segments that take writes, in any order, or the number of fixed partitions. The ranges cover 0..65535 exactly once. */
 export type DestinationLayout = readonly DestinationSegment[] | { readonly partitions: number };
 
-/** What `Destination`, `SpanDestination` and `TopicDestination` have in common. */
+/** The common fields of `Destination`, `SpanDestination` and `TopicDestination`. */
 export interface SegmentedStore<Item> {
   /** Chooses the segment of a record. */
   readonly hashOf: HashOf<Item>;

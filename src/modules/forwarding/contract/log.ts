@@ -23,7 +23,7 @@ export interface LogRead<Item, Whole extends Iterable<Item> = readonly Item[]> {
 /** The saved cursor of a log, or the position after which a new source begins. */
 export type LogCursor = number | bigint | { readonly startAfter: number | bigint };
 
-/** What `SourceLog` and `TopicShard` have in common: the name of a log, its keys, and where it begins and ends. */
+/** The common fields of `SourceLog` and `TopicShard`: the name of a log, its keys, and where it begins and ends. */
 export interface LogDescription {
   /** Its name at the destination: 1 to 256 characters. A log that uses positions again needs a new name. */
   readonly source: string;

@@ -1,4 +1,4 @@
-/** What the loops tell their host. */
+/** The reports that the loops pass to `onError`. */
 
 /** An `Error` that says what has happened, and where. The codes from `trimmed` on are stops. */
 export interface ForwardingReport extends Error {

@@ -33,7 +33,7 @@ export interface SpanOffer<Item, Whole extends Iterable<Item> = readonly Item[]>
   readonly records: Whole | readonly Item[];
 }
 
-/** What a segment says to a `SpanOffer`. It is plain JSON. With `unknownSource`, the segment has no window of the source. */
+/** The response of a segment to a `SpanOffer`. It is plain JSON. With `unknownSource`, the segment has no window of the source. */
 export type SpanAnswer =
   | {
       /** The segment has all its records up to here. If that is before `upTo`, it has found a gap. */

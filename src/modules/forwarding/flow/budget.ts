@@ -30,7 +30,7 @@ interface Grant {
   readonly loan: number;
 }
 
-/** What one shard has of the budget. Only the budget writes it. */
+/** One shard's part of the budget. Only the budget writes it. */
 export interface Share {
   /** The bytes of its unconfirmed reads. */
   held: number;

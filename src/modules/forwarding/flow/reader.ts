@@ -88,7 +88,7 @@ export class Reader<Item, Whole extends Iterable<Item>> {
     this.#endsAt = position;
   }
 
-  /** Returns undefined if the log does not tell it. */
+  /** Returns undefined if the log has no `firstPosition`. */
   async firstPosition(): Promise<bigint | undefined> {
     const { log } = this.source;
     if (log.firstPosition === undefined) return undefined;

@@ -1,4 +1,4 @@
-/** Tells a record that a segment rejects from a segment that refuses all writes, as with a full disk. Both still answer questions. */
+/** Distinguishes a rejected record from a segment that refuses all writes, as with a full disk. Both still answer questions. */
 
 import { hasRecords, type SpanOffer } from '../contract/span.js';
 import type { Run } from '../running/run.js';

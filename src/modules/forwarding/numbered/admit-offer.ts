@@ -9,7 +9,7 @@ import { clipped, placeOf } from '../placing/place.js';
 import { checkedFloors } from '../storing/checked-floors.js';
 import { type Floor, formatFloors, isOfSpan, type SourceWindow } from '../storing/window.js';
 
-/** What `admitOffer` needs from its host. */
+/** The options of `admitOffer`. */
 export interface AdmitOfferOptions<Item> {
   /** The same function as that of the `Destination`. */
   readonly hashOf: HashOf<Item>;
@@ -17,7 +17,7 @@ export interface AdmitOfferOptions<Item> {
   readonly nowMs: number;
 }
 
-/** What to do with an offer. Write `records` and `window` in one transaction, and then return `answer` to the forwarder. */
+/** The decision on an offer. Write `records` and `window` in one transaction, and then return `answer` to the forwarder. */
 export interface Admission<Item, Whole extends Iterable<Item> = readonly Item[]> {
   /** The new records, in their order; undefined if there are none. If all are new, this is the object of the offer. */
   readonly records: Whole | readonly Item[] | undefined;

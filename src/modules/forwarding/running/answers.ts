@@ -1,4 +1,4 @@
-/** What the outcome of an offer says. */
+/** Interprets the outcome of an offer. */
 
 import { refuse } from '../contract/checks.js';
 import type { Facts } from '../contract/report.js';

@@ -6,7 +6,7 @@ export class Changes {
   /** Tests the condition again. */
   readonly notify = (): void => this.#test?.();
 
-  /** Lets go of the waiting task, which then never continues. */
+  /** Drops the waiting task, which then never continues. */
   abandon(): void {
     this.#test = undefined;
   }

@@ -1,4 +1,4 @@
-/** What the parts that start, send and watch one source have in common. A single log counts as a shard without parents. */
+/** The state that the parts of one source share, to start, send and watch it. A single log counts as a shard without parents. */
 
 import type { Reader } from '../flow/reader.js';
 import type { Progress } from '../status/progress.js';

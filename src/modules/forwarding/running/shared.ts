@@ -1,4 +1,4 @@
-/** What a loop gives to each of its sources. */
+/** The parts of a loop that all its sources share. */
 
 import type { RecordFormat } from '../contract/destination.js';
 import type { SpanOffer } from '../contract/span.js';

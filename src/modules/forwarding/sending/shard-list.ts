@@ -120,7 +120,7 @@ export class ShardList<Item, Whole extends Iterable<Item>> {
 
 /**
  * True if the copier sends from this very object, which then needs no new check. The host may change the object of a shard that waits or is
- * stopped, to let it go on.
+ * stopped, so that the shard continues.
  */
 function isSendingFrom<Item, Whole extends Iterable<Item>>(
   copier: Copier<Item, Whole>,

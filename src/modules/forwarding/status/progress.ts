@@ -1,11 +1,11 @@
-/** What is known of how far a source is, and for how long it has not moved. Each figure is true or undefined. */
+/** Tracks how far a source is, and for how long it has not moved. Each figure is true or undefined. */
 
 import { bucketIndex, RING_END } from '../../ring/index.js';
 import { earlier } from '../contract/span.js';
 import type { Target } from '../placing/targets.js';
 import { OVERDUE_MS } from '../running/run.js';
 
-/** What one segment has confirmed. */
+/** The position that one segment has confirmed. */
 export interface SegmentPosition extends Target {
   readonly position: bigint;
 }
@@ -18,7 +18,7 @@ export interface Loss {
 }
 
 export class Progress {
-  /** What the segments had confirmed when the last pipeline ended, in the order of their ranges. A lower answer proves a restore. */
+  /** The confirmed positions when the last pipeline ended, in the order of their ranges. A lower answer proves a restore. */
   #segments: readonly Omit<SegmentPosition, 'segmentId'>[];
   #confirmed: bigint | undefined;
   /** The highest `confirmed` since the last restore. A new pipeline can begin before it, and reaching it again is no move. */

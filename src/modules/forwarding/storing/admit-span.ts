@@ -16,13 +16,13 @@ import { clipped, placeOf } from '../placing/place.js';
 import { checkedFloors } from './checked-floors.js';
 import { type Floor, floorsOf, formatFloors, isOfSpan, joined, type SourceWindow } from './window.js';
 
-/** What `admitSpan` and `admitSpans` need from their host. */
+/** The options of `admitSpan` and `admitSpans`. */
 export interface AdmitSpanOptions<Item> extends RecordFormat<Item> {
   /** The time of day, in whole milliseconds. It only sets `seenAtMs`. */
   readonly nowMs: number;
 }
 
-/** What to do with one span. Write `records` and `window` in one transaction, and then return `answer`. */
+/** The decision on one span. Write `records` and `window` in one transaction, and then return `answer`. */
 export interface SpanAdmission<Item, Whole extends Iterable<Item> = readonly Item[]> {
   /** The new records, in their order; undefined if there are none. If the whole span is new, this is the object of the offer. */
   readonly records: Whole | readonly Item[] | undefined;

@@ -16,7 +16,7 @@ export interface AdmittedBatch<Item, Whole extends Iterable<Item> = readonly Ite
   readonly records: Whole | readonly Item[];
 }
 
-/** What to do with the spans of one transaction. Write `batches` and `windows` together, and then return `answers`. */
+/** The decision on the spans of one transaction. Write `batches` and `windows` together, and then return `answers`. */
 export interface SpansAdmission<Item, Whole extends Iterable<Item> = readonly Item[]> {
   /** The new records, in their order. */
   readonly batches: readonly AdmittedBatch<Item, Whole>[];

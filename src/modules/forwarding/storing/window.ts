@@ -1,4 +1,4 @@
-/** What one segment remembers of one source, as a list of floors, and what new segments inherit of that. */
+/** The window of one source in one segment, as a list of floors, and its inheritance by new segments. */
 
 import { checkInteger, checkVersion, IsthmusError, show } from '../../errors.js';
 import { checkRange, type HashRange, isRange, overlaps } from '../../ring/index.js';
@@ -7,7 +7,7 @@ import { isPositionText, type Position } from '../contract/span.js';
 import { clipped } from '../placing/place.js';
 
 /**
- * What one segment remembers of one source. Store it under the segment and the source, so that a push reads and writes one small
+ * The progress of one source in one segment. Store it under the segment and the source, so that a push reads and writes one small
  * row. Delete it to forget the source.
  */
 export interface SourceWindow {
