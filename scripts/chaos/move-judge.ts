@@ -7,6 +7,21 @@ export interface MoveFinding {
   readonly text: string;
 }
 
+/** The numbers that a subscription must still deliver: the source has confirmed them, and no consumer has acknowledged them. */
+export function unconsumed(confirmed: readonly number[], consumed: readonly Received[]): number[] {
+  const acknowledged = new Set(consumed.map(({ number }) => number));
+  return confirmed.filter((number) => !acknowledged.has(number));
+}
+
+/** Checks that the subscription on the source has delivered all expected messages, so that it can serve as the measure. */
+export function judgeSource(place: string, expected: readonly number[], source: readonly Received[]): MoveFinding[] {
+  if (source.length === 0) return [{ kind: 'aborted', text: `${place}: the source has delivered no message` }];
+  return unconsumed(expected, source).map((number) => ({
+    kind: 'notOnSource',
+    text: `${place}: message ${number} has a receipt, but the source has not delivered it`,
+  }));
+}
+
 /** Compares the messages that one subscription delivers on the source with those that it delivers on the destination. */
 export function judgeMove(place: string, source: readonly Received[], destination: readonly Received[]): MoveFinding[] {
   const byKey = (messages: readonly Received[]) => groupBy(messages, ({ key }) => key);

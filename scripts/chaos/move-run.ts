@@ -8,12 +8,12 @@ import { appendFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type Applications, classicApplications, scalableApplications } from '../real-brokers/applications.js';
-import { ClassicClients } from '../real-brokers/classic-client.js';
+import { ClassicClients, type Received } from '../real-brokers/classic-client.js';
 import { JavaClients } from '../real-brokers/java-client.js';
 import { admin, configOf, NAMESPACE, type RunClusters, startMoveClusters } from './clusters.js';
 import { type Action, carryOut, FLEET_ACTIONS } from './faults.js';
 import { Fleet, type Programs } from './fleet.js';
-import { judgeMove, type MoveFinding } from './move-judge.js';
+import { judgeMove, judgeSource, type MoveFinding, unconsumed } from './move-judge.js';
 import type { RunSettings } from './run.js';
 import { drawSchedule, type Kind } from './schedule.js';
 
@@ -126,6 +126,7 @@ async function play(
   const schedule = drawSchedule(settings.seed, durationMs, kinds, ['a', 'b']);
   const ending = new AbortController();
   const producing = topics.map(({ source }) => produce(source, settings.rate, ending.signal));
+  let consumed: readonly (readonly Received[])[];
   try {
     log(`${schedule.length} faults begin`);
     await carryOut(fleet, ACTIONS, schedule, durationMs, ({ fault, isDone, text }) =>
@@ -134,7 +135,7 @@ async function play(
     const healedMs = Date.now();
     log('all faults have ended; a subscription consumes a part, and the cut-over begins');
     const count = settings.minutes * settings.rate * 10;
-    await Promise.all(
+    consumed = await Promise.all(
       topics.map(({ source }) => source.consume({ ...READ, subscription: 'moving', count, leavesEach: 50 })),
     );
     for (const [phase, step] of Object.entries(KILLS)) {
@@ -151,19 +152,17 @@ async function play(
   await Promise.all(fleet.processes.map((process) => process.end('SIGKILL')));
   const verdicts = topics.flatMap(({ name, source, destination }, i) =>
     SUBSCRIPTIONS.map(async (subscription) => {
+      const expected = unconsumed(confirmed[i] ?? [], subscription === 'moving' ? (consumed[i] ?? []) : []);
+      // A busy broker can deliver nothing for a long time. So silence ends a read only after the expected number of messages.
+      const read = { ...READ, subscription, atLeast: expected.length };
       const [originals, copies] = await Promise.all([
         // The broker drops the locks of a killed process only when the link has passed the end of its connection on.
-        fleet.retry(() => source.consume({ ...READ, subscription })),
-        destination.consume({ ...READ, subscription }),
+        fleet.retry(() => source.consume(read)),
+        destination.consume(read),
       ]);
-      log(`${name}, ${subscription}: ${originals.length} messages on the source, ${copies.length} on the destination`);
-      const stored = new Set(originals.map(({ number }) => number));
-      const unread = subscription === 'keep' ? (confirmed[i] ?? []).filter((number) => !stored.has(number)) : [];
-      return [
-        ...unread.map((number) => ({ kind: 'notOnSource', text: `${name}: message ${number} has a receipt` })),
-        ...(originals.length === 0 ? [{ kind: 'aborted', text: `${name}: ${subscription} has no messages` }] : []),
-        ...judgeMove(`${name}, ${subscription}`, originals, copies),
-      ];
+      const place = `${name}, ${subscription}`;
+      log(`${place}: ${originals.length} messages on the source, ${copies.length} on the destination`);
+      return [...judgeSource(place, expected, originals), ...judgeMove(place, originals, copies)];
     }),
   );
   return (await Promise.all(verdicts)).flat();

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { judgeMove } from '../../../scripts/chaos/move-judge.js';
+import { judgeMove, judgeSource, unconsumed } from '../../../scripts/chaos/move-judge.js';
 import { judge } from '../../../scripts/real-brokers/move-story.js';
 
 const messages = (...numbers: number[]) =>
@@ -17,6 +17,16 @@ describe('the judge of a fault run with moves', () => {
     expect(kindsOf([0, 2, 2], [0, 2])).toEqual(['lost']);
     expect(kindsOf([0, 2], [0, 1, 2])).toEqual(['doubled']);
     expect(kindsOf([0, 2], [2, 0])).toEqual(['outOfOrder']);
+  });
+
+  it('expects each confirmed message that no consumer has acknowledged on the source', () => {
+    const expected = unconsumed([0, 1, 2, 3], messages(0, 2, 7));
+    const kindsOnSource = (...source: number[]) =>
+      judgeSource('t', expected, messages(...source)).map(({ kind }) => kind);
+    expect(expected).toEqual([1, 3]);
+    expect(kindsOnSource(1, 2, 3, 4)).toEqual([]);
+    expect(kindsOnSource(1, 4)).toEqual(['notOnSource']);
+    expect(kindsOnSource()).toEqual(['aborted']);
   });
 });
 
