@@ -1,6 +1,6 @@
 /** The invariants of layouts and controllers. The checks share no code with the decisions that they check. */
 
-import { type ControllerState, joinedBase, statedShape } from '../../core/convergence/index.js';
+import { type ControllerEvent, type ControllerState, joinedBase, statedShape } from '../../core/convergence/index.js';
 import { planOperations } from '../../core/layout-changes/index.js';
 import { boundariesOf, equalShapes, parseShape, type Shape, shapeOf } from '../../modules/join-lattice/internal.js';
 import { type Cell, formatLayout, type Layout, parseLayout } from '../../modules/layout/index.js';
@@ -70,20 +70,34 @@ export function checkRemoval(
 /**
  * Checks that a controller does not plan to remove a boundary that some cluster needs, unless the host cannot create that
  * boundary. Applies to hosts that perform one split or merge at a time. Assumes that only this controller changed the layout
- * between the two given controller states.
+ * between the two given controller states. `event` has led from the first state to the second.
  */
-export function checkPlan(before: ControllerState, after: ControllerState): string | undefined {
+export function checkPlan(
+  before: ControllerState,
+  after: ControllerState,
+  event: ControllerEvent['type'],
+): string | undefined {
   const { layout, options } = after;
   if (options.operations === undefined) return 'an operation is asked for on a host that has none';
   const [stated, next] = [statedShape(before), statedShape(after)];
-  if (checkRemoval(after, stated, next) === undefined) return undefined;
+  // Only an operator withdraws a manual mark. After any other event, a missing mark was dropped together with its boundary.
+  const givenUp = event === 'manual' ? [] : unneededPlans({ ...after, manualMarks: before.manualMarks }, stated);
+  if (checkRemoval(after, stated, next, givenUp) === undefined) return undefined;
   const { operations, unreachable } = planOperations(layout, stated, {
     ...options.operations,
     base: joinedBase(after),
   });
   if (operations.length === 0) return checkRemoval(after, shapeOf(layout), next);
   const impossible = unreachable.flatMap((part) => (part.type === 'boundaries' ? part.boundaries : []));
-  return checkRemoval(after, stated, next, impossible);
+  return checkRemoval(after, stated, next, [...impossible, ...givenUp]);
+}
+
+/** Returns the segment boundaries that are only planned, and that no cluster needs. */
+function unneededPlans(state: ControllerState, planned: Shape): number[] {
+  const existing = boundariesOf(shapeOf(state.layout));
+  return boundariesOf(planned).filter(
+    (boundary) => !existing.includes(boundary) && holderOf(state, boundary) === undefined,
+  );
 }
 
 /** Returns the reason why a segment boundary must stay; undefined if it may be removed. */

@@ -155,7 +155,7 @@ export class Leader extends Process {
     const { event, before } = last;
     const isOwn = event.type !== 'committed' || after.layout.epoch === before.layout.epoch + 1;
     if (!isOwn || event.type === 'layout' || event.type === 'changeFailed') return;
-    const complaint = checkPlan(before, after);
+    const complaint = checkPlan(before, after, event.type);
     if (complaint !== undefined) this.settings.broken(complaint);
   }
 

@@ -136,7 +136,7 @@ class Witness {
     }
     expect(executeOperation(state.layout, change.operation, START_MS).epoch).toBe(state.layout.epoch + 1);
     const isOwn = event !== undefined && !('layout' in event);
-    if (isOwn) expect(checkPlan(before, state)).toBeUndefined();
+    if (isOwn) expect(checkPlan(before, state, event.type)).toBeUndefined();
   }
 
   private judgePush({ peer, pushId, state }: Push): void {

@@ -647,8 +647,32 @@ describe('layout changes in several steps (C22 operation plans)', () => {
     const before = bench.state;
     bench.send({ type: 'committed', layout });
     expect([bench.layout, bench.stated, bench.cold]).toEqual(['e3  0/3 8000/1', '0/1 5000/1 8000/1 c000/1', '']);
-    expect(checkPlan(before, bench.state)).toBeUndefined();
-    expect(checkPlan(before, { ...bench.state, goal: shape('0/1') })).toBe('8000 was removed, and it has no mark');
+    expect(checkPlan(before, bench.state, 'committed')).toBeUndefined();
+    expect(checkPlan(before, { ...bench.state, goal: shape('0/1') }, 'committed')).toBe(
+      '8000 was removed, and it has no mark',
+    );
+  });
+
+  it('the controller gives up restoring a merged boundary when the peer no longer needs it', () => {
+    const demanding = peer('b', '0/1 5555/1 8000/1 aaaa/1', { cold: '', equalWidth: true, base: [0x5555, 0xaaaa] });
+    const bench = met('0/1 8000/1', { operations }, [demanding]);
+    const merged = mergeSegments(bench.state.layout, 1, 2, { nowMs: START_MS });
+    bench.send({ type: 'layout', layout: merged });
+    expect(bench.told).toContain('perform split 3');
+    bench.send({ type: 'changeFailed', reason: 'no answer', layout: merged, random: 0.5 });
+    bench.push(peer('b', '0/4', { epoch: 2, cold: '', equalWidth: true }));
+    const before = bench.state;
+    expect(bench.after(1_000)).toContain('perform rebucket 3 to 4');
+    expect([bench.stated, bench.cold]).toEqual(['0/4', '']);
+
+    // The mark is gone with its boundary. The judge accepts that, unless the mark was withdrawn or the peer needs the boundary.
+    expect(checkPlan(before, bench.state, 'tick')).toBeUndefined();
+    expect(checkPlan(before, bench.state, 'manual')).toBe('8000 was removed, and it has no mark');
+    expect(checkPlan({ ...before, manualMarks: NO_MARKS }, bench.state, 'tick')).toBe(
+      '8000 was removed, and it has no mark',
+    );
+    const stillNeeded = met('0/1 8000/1', { operations }).state.peers;
+    expect(checkPlan(before, { ...bench.state, peers: stillNeeded }, 'tick')).toContain('8000 was removed');
   });
 
   it('if a layout change ends without removing a bucket boundary that has a cold mark, the mark is kept for a later change (C12 manual operations)', () => {

@@ -596,7 +596,7 @@ function complaintAbout(
   if (effect.type !== 'perform') return undefined;
   const isOwn = event.type !== 'committed' || after.layout.epoch === before.layout.epoch + 1;
   if (!isOwn || event.type === 'layout' || event.type === 'changeFailed') return undefined;
-  return checkPlan(before, after);
+  return checkPlan(before, after, event.type);
 }
 
 function toldState(effect: ControllerEffect): PeerState | undefined {
