@@ -1,5 +1,5 @@
 /**
- * Courses of the whole program that need an exact order of events. Each fails with its mutant in `mended-mutants.ts`. Unlike a story,
+ * Courses of the whole program that need an exact order of events. Most have a mutant in `mended-mutants.ts`. Unlike a story,
  * a scenario acts on the brokers directly, states its result, and does not wait until all has settled.
  */
 import { expect, it } from 'vitest';
@@ -108,6 +108,20 @@ scenario(
     await stage.loop.run(600_000, () => stage.subscription('a', BILLING)?.backlog === 0);
     await stage.loop.run(90_000);
     expect(stage.subscription('b', BILLING)?.backlog).toBe(0);
+  },
+);
+
+scenario(
+  'a standby has no position until a slow consumer has caught up, and the operator follows that remedy',
+  { consumer: 'queue', follows: true },
+  async (stage) => {
+    await stage.whileStopped(async () => stage.producer('a').send(TOPIC, 300, 1_000));
+    await stage.loop.run(300_000);
+    const { problems } = await stage.status();
+    expect(problems).toMatchObject([{ code: 'failoverAtRisk', remedy: 'let the consumers run on a' }]);
+    for (const problem of problems) stage.maintenance.followRemedy(problem);
+    await stage.loop.run(180_000);
+    expect(await stage.problems()).toEqual([]);
   },
 );
 

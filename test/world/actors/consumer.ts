@@ -12,6 +12,7 @@ import { BILLING, type Mix } from '../plan/mix.js';
 import { type Part, partsIn } from './parts.js';
 
 const POLL_MS = 2_000;
+const FAST_PERMITS = 50;
 
 export class Consumer {
   /** The connections, by the name of the segment. */
@@ -27,6 +28,7 @@ export class Consumer {
   private readonly type: Mix['consumer'];
   private readonly version: string;
   private isStopped = false;
+  private isFast = false;
   private pausedUntilMs = 0;
 
   constructor(
@@ -50,6 +52,11 @@ export class Consumer {
   /** Stays connected, and takes no more messages for a time. */
   pause(ms: number): void {
     this.pausedUntilMs = this.broker.loop.nowMs + ms;
+  }
+
+  /** From now on, it takes many entries at each poll. */
+  speedUp(): void {
+    this.isFast = true;
   }
 
   /** Returns false if it was stopped already. A client that `keepsRunning` only loses its connections. */
@@ -76,7 +83,7 @@ export class Consumer {
       if (!this.mayRead(parts, part)) continue;
       const open = this.open.get(name) ?? this.connect(name);
       if (open === undefined || broker.loop.nowMs < this.pausedUntilMs) continue;
-      open.connected.permits = this.dice.int(0, 2);
+      open.connected.permits = this.isFast ? FAST_PERMITS : this.dice.int(0, 2);
       open.subscription.deliverSoon();
     }
   }

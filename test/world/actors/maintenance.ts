@@ -8,6 +8,9 @@ import { uses } from '../plan/features.js';
 import { chosen, type Happening } from '../plan/happening.js';
 import type { World } from '../world.js';
 
+/** For this time after the last fault, the operator lets a slow consumer work on its backlog. */
+const PATIENCE_MS = 300_000;
+
 export class Maintenance {
   /** The commands that may run only once at a time, each with its topic. */
   private readonly busy = new Set<string>();
@@ -67,6 +70,7 @@ export class Maintenance {
     if (direction === undefined) return;
     if (code === 'failoverAtRisk' && cause.includes('an unfinished switch')) operator.settleStop(direction);
     if (code === 'failoverAtRisk' && cause.includes('until consumers acknowledge')) this.endWait(direction);
+    if (code === 'failoverAtRisk' && cause.includes('no position of the consumers')) this.letConsumerRun(direction);
     const isTooSmall = uses(mix, 'smallDestination') && direction.from === 'a' && direction.to === 'b';
     if (code === 'entryHeld' && isTooSmall) this.skip(direction);
     // The manual: a process that a full quota refuses lets the pin pass its copies, which the next process then cannot find.
@@ -86,6 +90,12 @@ export class Maintenance {
     if (lastMs === undefined) world.operator.resync(direction);
     else if (world.wasBlindAt(lastMs) && this.take(`send ${topic} ${from} ${world.calmAtMs}`))
       world.producer(from).sendToEachSegment(topic);
+  }
+
+  /** The first position needs a consumer that has caught up once. A slow one can take longer for that than a world may settle. */
+  private letConsumerRun({ topic }: Direction): void {
+    const { loop, calmAtMs, consumers } = this.world;
+    if (loop.nowMs > calmAtMs + PATIENCE_MS) consumers.get(topic)?.speedUp();
   }
 
   /** Asks the processes to skip the entries that they hold. */
