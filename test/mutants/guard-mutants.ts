@@ -95,7 +95,7 @@ export const GUARD_MUTANTS: readonly TestedMutant[] = [
     file: 'runtime/subscriptions/failover/role-watch.ts',
     from: "nearQuota === 'blocks'",
     to: 'false',
-    test: 'world/scalable-standby.slow.test.ts',
+    test: 'world/scalable-standby.heavy.test.ts',
     title: 'a quota that blocks',
   },
   {
@@ -103,7 +103,7 @@ export const GUARD_MUTANTS: readonly TestedMutant[] = [
     file: 'adapters/pulsar/cluster/supervised.ts',
     from: '...unselected.conditions(),',
     to: '',
-    test: 'world/scalable-standby.slow.test.ts',
+    test: 'world/scalable-standby.heavy.test.ts',
     title: 'until it is deleted',
   },
   {

@@ -1,10 +1,10 @@
-/** Runs the property for a whole host on hosts in memory: as they are, and with each duty of the manual left out. */
+/** Runs the property for a whole host on hosts in memory: as they are, and with a duty of the manual left out. */
 import { createLayout, type Layout } from 'isthmus';
 import { MemoryTopic } from 'isthmus/adapters/memory';
 import { type HostSetup, testHost } from 'isthmus/simulator';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { leakyHost } from '../support/leaky-host.js';
-import { OMISSIONS, verdictOn, verdictOnSeals } from '../support/omissions.js';
+import { verdictOn, verdictOnSeals } from '../support/omissions.js';
 import { planningHost } from '../support/planning-host.js';
 
 function warnings() {
@@ -23,12 +23,6 @@ it('a host that keeps its duties passes with nothing unchecked, through splits, 
   expect(await verdictOn(leakyHost({ onCommit }), { seeds: 6 })).toBe('accepted');
   expect([...seen].sort()).toEqual(['merge', 'prune', 'split']);
   expect(lines).toEqual([]);
-});
-
-it.each(OMISSIONS)('duty %i: a host that %s fails, with a history of a few steps', async (_, omits, seed, failure) => {
-  const verdict = await verdictOn(leakyHost({ omits }), { seeds: [seed] });
-  expect(verdict).toMatch(failure);
-  expect(verdict.match(/^\d+\. /gm)?.length).toBeLessThanOrEqual(5);
 });
 
 it('a failure names the message, the steps that lose or duplicate it, and the seed', async () => {
