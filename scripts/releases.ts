@@ -16,6 +16,7 @@ export const RELEASES = [
   '1a2edbd7',
   'e47c31fa',
   'c2004bd6',
+  'e716e5da',
 ] as const;
 export type Release = (typeof RELEASES)[number];
 export const LAST_RELEASE = RELEASES.at(-1) as Exclude<Release, '7aaa885'>;
@@ -31,6 +32,7 @@ export const VERSIONS: Readonly<Record<Release, string>> = {
   '1a2edbd7': '0.6.0',
   e47c31fa: '0.7.0',
   c2004bd6: '0.8.0',
+  e716e5da: '0.9.0',
 };
 
 const ROOT = fileURLToPath(new URL('..', import.meta.url));

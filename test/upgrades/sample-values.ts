@@ -64,3 +64,5 @@ export const FIGURES = {
     { ...line, subscription: 'drill', state: 'stopped', skips: 2 },
   ],
 };
+
+export const GIVEN_UP = { topic: 'geo/shop/orders', subscription: 'billing', from: 'east', entries: 25 };
