@@ -118,3 +118,31 @@ export function messageOf(error: unknown): string {
 export function isRecord(value: unknown): value is Readonly<Record<string, unknown>> {
   return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
+
+/** Also true for a Uint8Array of another realm. */
+export function isBytes(value: unknown): value is Uint8Array {
+  return value instanceof Uint8Array || Object.prototype.toString.call(value) === '[object Uint8Array]';
+}
+
+export function checkBytes(name: string, value: unknown): void {
+  if (!isBytes(value)) refuseArgument(name, value, 'a Uint8Array');
+}
+
+export function checkObject(name: string, value: unknown): void {
+  if (!isRecord(value)) refuseArgument(name, value, 'an object');
+}
+
+export function checkList(name: string, value: unknown): void {
+  if (!Array.isArray(value)) refuseArgument(name, value, 'an array');
+}
+
+export function checkFunction(name: string, value: unknown): void {
+  if (typeof value !== 'function') refuseArgument(name, value, 'a function');
+}
+
+/** Names the kind of a promise, a set or a map, because JSON shows each of them as `{}`. */
+export function refuseArgument(name: string, value: unknown, expected: string): never {
+  const kind = isRecord(value) && Symbol.toStringTag in value ? value[Symbol.toStringTag] : undefined;
+  const found = typeof kind === 'string' ? `of the type ${kind}` : show(value);
+  throw new IsthmusError('invalidArgument', `${name} is ${found}: must be ${expected}`);
+}

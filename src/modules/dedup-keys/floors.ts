@@ -3,6 +3,7 @@
  * stored after that position. They outlast the parents, which may be pruned before a replicator asks them.
  */
 import {
+  copyPosition,
   formatSourcePosition,
   isAfter,
   isSameEntry,
@@ -24,9 +25,19 @@ export interface DedupFloor {
   readonly checksum?: number | undefined;
 }
 
+export function copyFloor(floor: DedupFloor): DedupFloor {
+  return {
+    ...floor,
+    range: { start: floor.range.start, end: floor.range.end },
+    watermark: copyPosition(floor.watermark),
+    ...(floor.incomplete && { incomplete: floor.incomplete.map(copyPosition) }),
+  };
+}
+
 export function formatFloors(floors: readonly DedupFloor[]): unknown {
   return floors.map((floor) => ({
     ...floor,
+    range: { ...floor.range },
     watermark: formatSourcePosition(floor.watermark),
     ...(floor.incomplete && { incomplete: floor.incomplete.map(formatSourcePosition) }),
   }));

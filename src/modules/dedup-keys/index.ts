@@ -18,15 +18,14 @@ export {
 export { IsthmusError, type IsthmusErrorCode, type IsthmusErrorOptions } from '../errors.js';
 export { bucketHash, type HashRange, hashKey, segmentHash } from '../ring/index.js';
 export type { DedupFloor } from './floors.js';
+export type { Acceptance, Offer, OfferAnswer } from './offer.js';
+export { formatOffer, type OfferJson, parseOffer } from './offer-json.js';
 export {
   producerKey,
   type SegmentIdentity,
 } from './producer-key.js';
 export {
-  type Acceptance,
   type DedupSnapshot,
   DedupWindow,
-  type Offer,
-  type OfferAnswer,
   type ParentWindow,
 } from './window.js';

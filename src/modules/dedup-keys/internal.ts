@@ -1,5 +1,6 @@
 /** Detects entries that a remote segment has already stored. It remembers the last stored source position of each producer. */
 export { comparePositions, isSameEntry, lowestPosition } from '../entry/index.js';
 export { type DedupFloor, formatFloors, hasWholeMessage, parseFloors } from './floors.js';
+export type { Acceptance, Offer, OfferAnswer } from './offer.js';
 export * from './producer-key.js';
 export * from './window.js';

@@ -26,7 +26,8 @@ export function segmentIdentity(segmentId: number, createdAtMs: number): Segment
 
 /**
  * The producer name that identifies a source segment in the dedup state of a remote segment. A number is the id of a segment
- * without a creation time. Throws `invalidArgument` if the id or the time is missing, because segments would then share a key.
+ * without a creation time. Throws `invalidArgument` if the cluster, the id or the time is missing, because segments
+ * would then share a key.
  *
  * @example
  * ```ts
@@ -34,11 +35,19 @@ export function segmentIdentity(segmentId: number, createdAtMs: number): Segment
  * ```
  */
 export function producerKey(sourceCluster: string, source: SegmentIdentity | number): string {
+  if (!isName(sourceCluster)) {
+    throw new IsthmusError('invalidArgument', `the source cluster is ${show(sourceCluster)}: must be its name`);
+  }
   const { segmentId, createdAtMs } =
     typeof source === 'number' ? { segmentId: source, createdAtMs: 0 } : (source ?? {});
-  if (segmentId === undefined || !Number.isFinite(createdAtMs)) {
+  if (!isName(segmentId) || !Number.isFinite(createdAtMs)) {
     const rule = 'must be a number, or have a `segmentId` and the number `createdAtMs`';
     throw new IsthmusError('invalidArgument', `the source segment is ${show(source)}: ${rule}`);
   }
   return `pulsar.repl.${sourceCluster}.${segmentId}${createdAtMs === 0 ? '' : `@${createdAtMs}`}`;
+}
+
+/** False for a value whose text is the same for different sources, such as `undefined`, `NaN` or `[object Object]`. */
+function isName(value: unknown): boolean {
+  return typeof value === 'string' || typeof value === 'bigint' || Number.isFinite(value);
 }

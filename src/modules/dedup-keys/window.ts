@@ -3,67 +3,26 @@
  * source position per producer. Each send also carries the position of the previous send, which reveals lost entries.
  */
 import {
-  checkPosition,
   comparePositions,
+  copyPosition,
   formatSourcePosition,
   isSameEntry,
   lowestPosition,
   parseSourcePosition,
   type SourcePosition,
 } from '../entry/index.js';
-import { checkInteger, checkVersion, IsthmusError, isRecord, show } from '../errors.js';
+import { checkInteger, checkList, checkVersion, IsthmusError, isRecord, show } from '../errors.js';
 import { checkRange, equalRanges, FULL_RANGE, type HashRange, overlaps, parseRange, RING_END } from '../ring/index.js';
-import { type DedupFloor, distinctFloors, floorsAfter, formatFloors, parseFloors, parseIncomplete } from './floors.js';
-
-/** The information about an incoming entry that a remote segment needs to deduplicate it. */
-export interface Offer {
-  readonly position: SourcePosition;
-  /** The source position of the producer's previous send, used to detect gaps. Absent when the producer starts or rewinds. */
-  readonly previous?: SourcePosition | undefined;
-  /** The lowest bucket hash (low 16 bits of the key hash) among the entry's messages. Default: 0. */
-  readonly lowestHash?: number | undefined;
-  /**
-   * Set if a chunked message is still incomplete after this entry. The value is the source position just before the message's
-   * first chunk, or null if that chunk is the first entry of the source segment.
-   */
-  readonly completeTo?: SourcePosition | null | undefined;
-  /**
-   * Only with `completeTo`: the first chunk of each message that is incomplete after this entry. Without this list, the entries
-   * after `completeTo` can be stored twice if the segment is sealed now.
-   */
-  readonly incomplete?: readonly SourcePosition[] | undefined;
-  /** The range of the source segment. Absent if its keys can have any hash, as in a partition of a classic topic. */
-  readonly sourceRange?: HashRange | undefined;
-  /** The `entryChecksum` of the source entry, 0 to 2^32-1. The window keeps it with the watermark. */
-  readonly checksum?: number | undefined;
-}
-
-/** The result of the duplicate check for an incoming entry. */
-export type OfferAnswer =
-  /** The entry is not a duplicate, and the remote segment must store it. */
-  | Acceptance
-  /** The segment already has the entry. Do not store it, and report success. */
-  | { readonly type: 'duplicate' }
-  /**
-   * The producer's previous send is missing, so do not store this entry. The producer resends from its first unacknowledged
-   * entry.
-   */
-  | { readonly type: 'gap' }
-  /**
-   * Do not store this batch: an earlier attempt has already stored some of its messages, those whose bucket hash (low 16 bits of
-   * the key hash) is at most `partial`. The producer must resend the batch without those messages.
-   */
-  | { readonly type: 'partial'; readonly partial: number };
-
-/** The dedup verdict that an entry is new and must be stored. The dedup state is updated only when `commit` is called. */
-export interface Acceptance {
-  readonly type: 'accept';
-  /**
-   * Counts the entry as stored, in this window object only. Call it before you take the `snapshot()` that you store with the entry.
-   * If that write fails, discard the window, because it would drop the retry as a duplicate.
-   */
-  commit(): void;
-}
+import {
+  copyFloor,
+  type DedupFloor,
+  distinctFloors,
+  floorsAfter,
+  formatFloors,
+  parseFloors,
+  parseIncomplete,
+} from './floors.js';
+import { checkOffer, type Offer, type OfferAnswer } from './offer.js';
 
 /** The state of a `DedupWindow` as plain JSON, with positions as text. */
 export interface DedupSnapshot {
@@ -116,64 +75,68 @@ const GAP: OfferAnswer = { type: 'gap' };
  * async function inTransaction(stored: DedupSnapshot | undefined, writeEntryWith: (next: DedupSnapshot) => Promise<void>) {
  *   const window = stored === undefined ? new DedupWindow() : DedupWindow.restore(stored);
  *   const answer = window.offer(producerKey('east', segment), { position, previous });
- *   if (answer.type !== 'accept') return;
+ *   // The sender must learn of `gap` and `partial`, because the entry is not stored.
+ *   if (answer.type !== 'accept') return answer;
  *   answer.commit();
  *   await writeEntryWith(window.snapshot());
+ *   return { type: 'stored' };
  * }
  * ```
  */
 export class DedupWindow {
-  private readonly producers = new Map<string, ProducerState>();
+  /** By producer key. No caller shares these objects. The name differs from a snapshot's, so a clone is refused. */
+  private readonly states = new Map<string, ProducerState>();
 
   /**
    * Checks an incoming entry for duplicates and gaps, without changing the dedup state. If the result is `accept`, call its
    * `commit` before you take a snapshot, or offer the same producer's next entry. Throws `invalidPosition` or
    * `invalidArgument` for a value outside its range.
    *
-   * Offer the entries and parts of one producer in order. An entry that was overtaken counts as a duplicate, and is lost.
+   * Without `previous`, an entry that was overtaken counts as a duplicate, and is lost. The offers of a `SendQueue`
+   * are safe in any order.
    */
-  offer(
-    producer: string,
-    { position, previous, lowestHash = 0, completeTo, incomplete, sourceRange, checksum }: Offer,
-  ): OfferAnswer {
-    if (typeof producer !== 'string') {
-      throw new IsthmusError('invalidArgument', `producer is ${show(producer)}: must be a text, as from producerKey`);
-    }
-    checkPosition(position);
-    if (previous !== undefined) checkPosition(previous);
-    if (completeTo !== undefined && completeTo !== null) checkPosition(completeTo);
-    if (incomplete !== undefined) checkIncomplete(incomplete, completeTo);
-    checkInteger('lowestHash', lowestHash, 0, RING_END);
-    if (sourceRange !== undefined) checkRange(sourceRange, 'sourceRange', 'invalidArgument');
-    if (checksum !== undefined) checkInteger('checksum', checksum, 0, 2 ** 32 - 1);
-    const known = this.producers.get(producer);
+  offer(producer: string, offer: Offer): OfferAnswer {
+    const known = this.stateOf(producer);
+    checkOffer(offer);
+    const { previous, lowestHash = 0, completeTo, incomplete, sourceRange, checksum } = offer;
+    const position = copyPosition(offer.position);
     const watermark = known?.watermark;
     if (watermark === undefined) {
       if (previous !== undefined) return GAP;
     } else {
       if (comparePositions(position, watermark) <= 0) return DUPLICATE;
       if (previous !== undefined && comparePositions(watermark, previous) < 0) return GAP;
-      if (isSameEntry(position, watermark)) {
-        // An earlier attempt has stored some parts of this batch. Reject the new send if it overlaps those parts.
-        const stored = watermark.part ?? RING_END;
-        if (stored >= lowestHash) return { type: 'partial', partial: stored };
+      if (overlapsStored(watermark, position, lowestHash)) {
+        return { type: 'partial', partial: watermark.part ?? RING_END };
       }
     }
     const floors = known?.floors && floorsAfter(known.floors, position);
-    const state: ProducerState = {
+    const state = {
       watermark: position,
       floors,
-      incomplete: incomplete?.slice(),
-      completeTo,
-      sourceRange,
+      incomplete: incomplete?.map(copyPosition),
+      completeTo: completeTo && copyPosition(completeTo),
+      sourceRange: sourceRange && { start: sourceRange.start, end: sourceRange.end },
       checksum,
     };
-    return { type: 'accept', commit: () => void this.producers.set(producer, state) };
+    const commit = (): void => {
+      const current = this.states.get(producer);
+      if (current !== known && current?.watermark !== undefined) {
+        if (current === state || comparePositions(position, current.watermark) < 0) return;
+        if (overlapsStored(current.watermark, position, lowestHash)) {
+          const found = `the entry ${formatSourcePosition(position)} of ${producer} was accepted twice`;
+          throw new IsthmusError('invalidOperation', `${found}: commit each answer before the next offer`);
+        }
+      }
+      this.states.set(producer, state);
+    };
+    return { type: 'accept', commit };
   }
 
   /** The last source position of a producer that this segment has stored; undefined if there is none. */
   watermark(producer: string): SourcePosition | undefined {
-    return this.producers.get(producer)?.watermark;
+    const watermark = this.stateOf(producer)?.watermark;
+    return watermark && copyPosition(watermark);
   }
 
   /**
@@ -182,16 +145,14 @@ export class DedupWindow {
    * first chunk, so that the whole message can be resent to a new segment.
    */
   handedOn(producer: string): SourcePosition | undefined {
-    const state = this.producers.get(producer);
-    if (state?.watermark === undefined || state.completeTo === null) return undefined;
-    const { watermark, completeTo } = state;
-    return completeTo !== undefined && comparePositions(completeTo, watermark) < 0 ? completeTo : watermark;
+    const position = handedOnBy(this.stateOf(producer));
+    return position && copyPosition(position);
   }
 
   /** The checksum of the source entry at the position `handedOn`; undefined if it is unknown. */
   checksum(producer: string): number | undefined {
-    const state = this.producers.get(producer);
-    return this.handedOn(producer) === state?.watermark ? state?.checksum : undefined;
+    const state = this.stateOf(producer);
+    return handedOnBy(state) === state?.watermark ? state?.checksum : undefined;
   }
 
   /**
@@ -199,7 +160,7 @@ export class DedupWindow {
    * accepts those messages: the sender must leave them out. A floor goes when the watermark reaches it.
    */
   floors(producer: string): readonly DedupFloor[] {
-    return this.producers.get(producer)?.floors ?? [];
+    return this.stateOf(producer)?.floors?.map(copyFloor) ?? [];
   }
 
   /**
@@ -207,14 +168,20 @@ export class DedupWindow {
    * afterwards is stored again.
    */
   forget(producer: string): boolean {
-    return this.producers.delete(producer);
+    checkProducer(producer);
+    return this.states.delete(producer);
   }
 
   /** Returns the dedup state as plain JSON, for all producers or only for the given one. It has only committed offers. */
   snapshot(producer?: string): DedupSnapshot {
-    if (producer === undefined) return snapshotOf(this.producers);
-    const state = this.producers.get(producer);
+    if (producer === undefined) return snapshotOf(this.states);
+    const state = this.stateOf(producer);
     return snapshotOf(state === undefined ? [] : [[producer, state]]);
+  }
+
+  /** Lets `JSON.stringify` write the snapshot. */
+  toJSON(): DedupSnapshot {
+    return this.snapshot();
   }
 
   /**
@@ -232,10 +199,10 @@ export class DedupWindow {
       floors = {},
     } = (snapshot ?? {}) as Partial<DedupSnapshot>;
     checkVersion('a dedup snapshot', version, SNAPSHOT_VERSION);
-    if (!isRecord(producers) || ![completeTo, sourceRanges, checksums, incomplete, floors].every(isRecord)) {
+    if (!isTable(producers) || ![completeTo, sourceRanges, checksums, incomplete, floors].every(isTable)) {
       throw new IsthmusError(
         'invalidArgument',
-        `dedup snapshot ${show(snapshot)}: expected an object with \`producers\``,
+        `dedup snapshot ${show(snapshot)}: expected an object with \`producers\`, as \`snapshot()\` returns it`,
       );
     }
     const window = new DedupWindow();
@@ -251,7 +218,7 @@ export class DedupWindow {
       const firsts = of(incomplete);
       const range = of(sourceRanges);
       const sum = of(checksums);
-      window.producers.set(producer, {
+      window.states.set(producer, {
         watermark: hasWatermark ? parseSourcePosition(producers[producer] as string) : undefined,
         floors: inherited === undefined ? undefined : parseFloors(inherited),
         incomplete: firsts === undefined ? undefined : parseIncomplete(firsts),
@@ -271,40 +238,46 @@ export class DedupWindow {
    * Throws `invalidArgument` for a range outside 0..0xFFFF.
    */
   static inherit(parents: readonly ParentWindow[]): DedupWindow {
-    for (const { range } of parents) checkRange(range, 'the range of a parent', 'invalidArgument');
+    checkList('parents', parents);
+    for (const parent of parents) checkParent(parent);
     const child = new DedupWindow();
-    const producers = new Set(parents.flatMap(({ window }) => [...window.producers.keys()]));
+    const producers = new Set(parents.flatMap(({ window }) => [...window.states.keys()]));
     // Parents overlap if they are partitions of a classic topic. Their ranges do not say which keys they have.
     const keyed = parents.filter((one, i) => parents.every(({ range }, j) => i === j || !overlaps(one.range, range)));
     for (const producer of producers) {
-      const states = parents.flatMap(({ window }) => window.producers.get(producer) ?? []);
+      const states = parents.flatMap(({ window }) => window.states.get(producer) ?? []);
       const known = states.filter(({ watermark }) => watermark !== undefined);
       const sourceRange = commonRange(known.length > 0 ? known : states);
       const source = sourceRange ?? FULL_RANGE;
       const touched = parents.filter(
         ({ window, range }) => window.watermark(producer) !== undefined || overlaps(source, range),
       );
-      const watermark = lowestPosition(touched.map(({ window }) => window.handedOn(producer)));
-      const checksum = touched.find(({ window }) => window.handedOn(producer) === watermark)?.window.checksum(producer);
+      const positions = touched.map(({ window }) => window.handedOn(producer));
+      const watermark = lowestPosition(positions);
+      const checksum = touched[positions.indexOf(watermark)]?.window.checksum(producer);
       const all = keyed.flatMap(({ window, range }) => window.floorsHandedOn(producer, range));
       const floors = floorsAfter(distinctFloors(all), watermark);
-      if ((watermark ?? floors) !== undefined)
-        child.producers.set(producer, { watermark, floors, sourceRange, checksum });
+      if ((watermark ?? floors) !== undefined) child.states.set(producer, { watermark, floors, sourceRange, checksum });
     }
     return child;
+  }
+
+  private stateOf(producer: string): ProducerState | undefined {
+    checkProducer(producer);
+    return this.states.get(producer);
   }
 
   /** All that this segment, which has the given range, and the segments before it have stored of a producer. */
   private floorsHandedOn(producer: string, range: HashRange): readonly DedupFloor[] {
     const inherited = this.floors(producer).filter((floor) => overlaps(floor.range, range));
-    const state = this.producers.get(producer);
+    const state = this.stateOf(producer);
     const incomplete = state?.incomplete;
     const watermark = incomplete ? state.watermark : this.handedOn(producer);
     if (watermark === undefined) return inherited;
     const checksum = incomplete ? state.checksum : this.checksum(producer);
     return [
       ...inherited,
-      { range, watermark, ...(incomplete && { incomplete }), ...(checksum !== undefined && { checksum }) },
+      copyFloor({ range, watermark, ...(incomplete && { incomplete }), ...(checksum !== undefined && { checksum }) }),
     ];
   }
 }
@@ -329,12 +302,32 @@ export function inheritedWindow(
   return DedupWindow.inherit(parents);
 }
 
-function checkIncomplete(incomplete: readonly SourcePosition[], completeTo: Offer['completeTo']): void {
-  if (!Array.isArray(incomplete) || incomplete.length === 0 || completeTo === undefined) {
-    const rule = 'must be a list of at least one position, and needs `completeTo`';
-    throw new IsthmusError('invalidArgument', `incomplete is ${show(incomplete)}: ${rule}`);
-  }
-  for (const first of incomplete) checkPosition(first);
+function checkProducer(producer: string): void {
+  if (typeof producer === 'string') return;
+  throw new IsthmusError('invalidArgument', `producer is ${show(producer)}: must be a text, as from producerKey`);
+}
+
+function checkParent(parent: ParentWindow): void {
+  checkRange(parent?.range, 'the range of a parent', 'invalidArgument');
+  if (typeof parent.window?.handedOn === 'function') return;
+  const rule = 'must be a DedupWindow; DedupWindow.restore reads a snapshot';
+  throw new IsthmusError('invalidArgument', `the window of a parent is ${show(parent.window)}: ${rule}`);
+}
+
+/** A Map has no fields, so it would count as an empty table. */
+function isTable(value: unknown): value is object {
+  return isRecord(value) && !(Symbol.iterator in value);
+}
+
+/** True if an earlier attempt has stored parts of this batch that overlap a send from the bucket hash `lowestHash`. */
+function overlapsStored(watermark: SourcePosition, position: SourcePosition, lowestHash: number): boolean {
+  return isSameEntry(position, watermark) && (watermark.part ?? RING_END) >= lowestHash;
+}
+
+function handedOnBy(state: ProducerState | undefined): SourcePosition | undefined {
+  if (state?.watermark === undefined || state.completeTo === null) return undefined;
+  const { watermark, completeTo } = state;
+  return completeTo !== undefined && comparePositions(completeTo, watermark) < 0 ? completeTo : watermark;
 }
 
 function snapshotOf(states: Iterable<readonly [string, ProducerState]>): DedupSnapshot {
@@ -350,7 +343,7 @@ function snapshotOf(states: Iterable<readonly [string, ProducerState]>): DedupSn
     if (incomplete !== undefined) firsts.push([producer, incomplete.map(formatSourcePosition)]);
     if (watermark !== undefined) producers.push([producer, formatSourcePosition(watermark)]);
     if (completeTo !== undefined) befores.push([producer, completeTo && formatSourcePosition(completeTo)]);
-    if (sourceRange !== undefined) ranges.push([producer, sourceRange]);
+    if (sourceRange !== undefined) ranges.push([producer, { ...sourceRange }]);
   }
   return {
     producers: Object.fromEntries(producers),

@@ -351,7 +351,12 @@ export function openBatch(entry: Entry, codecs: Codecs, limits?: DecodeLimits, c
   if (!(maxMessages >= 1))
     throw new IsthmusError('invalidArgument', `maxMessages is ${show(maxMessages)}: must be 1 or more`);
   if (count > maxMessages) refuse(`declares ${count} messages; the limit \`maxMessages\` is ${maxMessages}`);
-  return new BatchTable(openPayload(entry, codecs, limits), count, metadata.compactedBatchIndexes.length, columnsFor);
+  return new BatchTable(
+    openPayload(entry, codecs, limits ?? undefined),
+    count,
+    metadata.compactedBatchIndexes.length,
+    columnsFor,
+  );
 }
 
 /** The messages of a batch, in order. Throws the same errors as `openBatch`. `limits` bounds the memory that it allocates. */

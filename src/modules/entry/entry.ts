@@ -1,5 +1,5 @@
 /** Parses a stored entry: `[0x0e02 size broker-header]? [0x0e01 crc]? [size][metadata][payload]`, big-endian. */
-import { IsthmusError } from '../errors.js';
+import { checkBytes, IsthmusError } from '../errors.js';
 import { type Codecs, crc32cOf, type DecodeLimits, decompressPayload } from './codec.js';
 import { crc32c } from './crc32c.js';
 import { Broker } from './fields.js';
@@ -69,6 +69,7 @@ export class Entry {
  * ```
  */
 export function parseEntry(bytes: Uint8Array): Entry {
+  checkBytes('the entry', bytes);
   let at = 0;
   let brokerStart = -1;
   let brokerEnd = -1;

@@ -1,4 +1,5 @@
 /** Writes the head of a new entry, `[0x0e01 crc]? [size][metadata]`, in the memory in which it stays. */
+import { checkBytes } from '../errors.js';
 import { type Codecs, crc32cOf } from './codec.js';
 import { crc32c } from './crc32c.js';
 import { SLAB_BYTES } from './memory.js';
@@ -70,6 +71,8 @@ export function writeChecksum(head: Uint8Array, checksum: number): void {
  * ```
  */
 export function joinBuffers(buffers: EntryBuffers): Uint8Array {
+  checkBytes('buffers.head', buffers?.head);
+  checkBytes('buffers.payload', buffers.payload);
   const joined = new Uint8Array(buffers.head.length + buffers.payload.length);
   joined.set(buffers.head);
   joined.set(buffers.payload, buffers.head.length);

@@ -32,6 +32,8 @@ export { BYTES, readUint32, VARINT, WireReader, WireWriter, writeUint32 } from '
 // The following exports are for other folders of the core, not for users of the package.
 
 /** @internal */
+export { checkEntry } from './checks.js';
+/** @internal */
 export { withoutCompactedOut } from './compacted.js';
 /** @internal */
 export { beginHead, endEntry, frameEntry } from './frame.js';
@@ -40,7 +42,7 @@ export { keyValue, readKeyValue } from './keyvalue.js';
 /** @internal */
 export { allocate, copyOf } from './memory.js';
 /** @internal */
-export { checkPosition, LAST_ID } from './position.js';
+export { checkPosition, copyPosition, LAST_ID } from './position.js';
 /** @internal */
 export { isRepaired, repairedCopy, repairedPosition } from './repaired.js';
 /** @internal */

@@ -2,7 +2,7 @@
  * Orders positions in a source segment numerically by ledger id, entry id and part number. A position without a part number
  * stands for the whole batch, and compares equal to the batch's last part.
  */
-import { RING_END } from '../ring/index.js';
+import { isRingHash, RING_END } from '../ring/index.js';
 import { checkPosition, LAST_ID, type SourcePosition } from './position.js';
 
 /** A position in a segment. `end` is after the last entry of a sealed segment, and undefined is before the first entry. */
@@ -20,12 +20,14 @@ export const FIRST_POSITION: SourcePosition = { ledgerId: 0n, entryId: 0n };
  * ```
  */
 export function comparePositions(a: SourcePosition, b: SourcePosition): -1 | 0 | 1 {
-  if (typeof a.ledgerId !== 'bigint' || typeof a.entryId !== 'bigint') checkPosition(a);
-  if (typeof b.ledgerId !== 'bigint' || typeof b.entryId !== 'bigint') checkPosition(b);
+  if (typeof a?.ledgerId !== 'bigint' || typeof a.entryId !== 'bigint') checkPosition(a);
+  if (typeof b?.ledgerId !== 'bigint' || typeof b.entryId !== 'bigint') checkPosition(b);
   if (a.ledgerId !== b.ledgerId) return a.ledgerId < b.ledgerId ? -1 : 1;
   if (a.entryId !== b.entryId) return a.entryId < b.entryId ? -1 : 1;
   const partA = a.part ?? RING_END;
   const partB = b.part ?? RING_END;
+  if (!isRingHash(partA)) checkPosition(a);
+  if (!isRingHash(partB)) checkPosition(b);
   return partA === partB ? 0 : partA < partB ? -1 : 1;
 }
 

@@ -24,9 +24,14 @@ const FORM = /^(\d{1,19}):(\d{1,19})(?::(\d{1,5}))?$/;
  * ```
  */
 export function formatSourcePosition(position: SourcePosition): string {
-  const { ledgerId, entryId, part } = position;
   checkPosition(position);
+  const { ledgerId, entryId, part } = position;
   return part === undefined ? `${ledgerId}:${entryId}` : `${ledgerId}:${entryId}:${part}`;
+}
+
+/** @internal */
+export function copyPosition({ ledgerId, entryId, part }: SourcePosition): SourcePosition {
+  return part === undefined ? { ledgerId, entryId } : { ledgerId, entryId, part };
 }
 
 /** The position of an entry as text, `ledger:entry`. It is the same for all parts of the entry. */
@@ -70,7 +75,7 @@ let ledgerLength = 0;
  * entry, so it avoids bigint arithmetic for ids of up to 53 bits. Throws `invalidPosition`. @internal
  */
 export function writePosition(target: Uint8Array, position: SourcePosition | string): number {
-  if (typeof position !== 'string' && isLedgerReady(position.ledgerId)) {
+  if (typeof position !== 'string' && isLedgerReady(position?.ledgerId)) {
     const entryId = Number(position.entryId);
     const { part } = position;
     if (isSmallId(position.entryId, entryId) && (part === undefined || isPart(part))) {

@@ -2,6 +2,9 @@
  * Adds `replicated_from` and the source position to a copy of an entry. All other metadata bytes stay unchanged. The
  * payload is not read: the new checksum is computed from the old one, so a corrupt payload is still detected.
  */
+
+import { checkObject } from '../errors.js';
+import { checkEntry } from './checks.js';
 import { crc32c, shiftCrc, wordAt } from './crc32c.js';
 import type { Entry } from './entry.js';
 import { Outer } from './fields.js';
@@ -21,6 +24,8 @@ import type { WireReader, WireWriter } from './wire.js';
  * ```
  */
 export function restamp(entry: Entry, options: RestampOptions): EntryBuffers {
+  checkEntry(entry);
+  checkObject('options', options);
   const writer = beginHead(entry.checksum !== undefined);
   const unchanged = copyFields(writer, entry, fieldsToRemove(entry.metadata, options));
   writeStamp(writer, options, options.sourcePosition);

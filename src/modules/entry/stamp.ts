@@ -2,7 +2,7 @@
  * Writes the fields that a replicator adds to each entry: `replicated_from`, the source position, and a translated schema
  * version. From one entry to the next, usually only the digits of the position change. So the bytes before them are cached.
  */
-import { checkInteger, IsthmusError, show } from '../errors.js';
+import { checkBytes, checkInteger, IsthmusError, show } from '../errors.js';
 import { MOVED_POSITION_PROPERTY, Outer, SENT_AGAIN_PROPERTY, SOURCE_POSITION_PROPERTY } from './fields.js';
 import { keyValue } from './keyvalue.js';
 import { type SourcePosition, writePosition } from './position.js';
@@ -44,7 +44,7 @@ const digits = new Uint8Array(48);
 export function writeStamp(stamp: WireWriter, options: RestampOptions, position: SourcePosition | string): void {
   const { replicatedFrom, schemaVersion, bucketHash, isSentAgain, chunkUuid } = options;
   const property = options.usesMovedPosition ? MOVED_POSITION_PROPERTY : SOURCE_POSITION_PROPERTY;
-  if (replicatedFrom !== templateName || property !== templateProperty) {
+  if (templateName === undefined || replicatedFrom !== templateName || property !== templateProperty) {
     if (typeof replicatedFrom !== 'string' || replicatedFrom === '') {
       throw new IsthmusError(
         'invalidArgument',
@@ -58,7 +58,10 @@ export function writeStamp(stamp: WireWriter, options: RestampOptions, position:
   const length = writePosition(digits, position);
   stamp.raw(templates[length] ?? buildTemplate(replicatedFrom, length));
   stamp.copy(digits, 0, length);
-  if (schemaVersion !== undefined) stamp.bytesField(Outer.schemaVersion, schemaVersion);
+  if (schemaVersion !== undefined) {
+    checkBytes('schemaVersion', schemaVersion);
+    stamp.bytesField(Outer.schemaVersion, schemaVersion);
+  }
   if (bucketHash !== undefined) {
     stamp.uint32(Outer.stampMin, checkInteger('bucketHash', bucketHash, 0, 0xffff));
     stamp.uint32(Outer.stampMax, bucketHash);

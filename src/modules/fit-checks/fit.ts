@@ -28,7 +28,8 @@ export function checkFit(sourceRange: HashRange, remote: RemoteSegments, stamp: 
   if (!isRingHash(stamp?.min) || !isRingHash(stamp.max) || stamp.min > stamp.max) {
     throw new IsthmusError('invalidArgument', `stamp is ${show(stamp)}: must have integers 0 <= min <= max <= 0xFFFF`);
   }
-  return fitInto(routesOf(remote).cover(sourceOfRange(sourceRange)), stamp);
+  const source = sourceOfRange(sourceRange);
+  return fitInto(routesOf(remote, sourceRange.start).cover(source), stamp);
 }
 
 /** `cover` is the remote segment that gets all messages of the source segment, if there is one. */

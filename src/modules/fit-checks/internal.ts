@@ -20,6 +20,7 @@ export {
   type Residue,
 } from './rectangle.js';
 export {
+  checkSource,
   entryKeyHash,
   messageKeyHash,
   type RemoteLayout,

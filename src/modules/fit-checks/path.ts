@@ -2,20 +2,22 @@
  * Decides how one entry reaches the remote: unchanged, in smaller batches, or not at all. This depends only on the metadata of
  * the entry, its segment and the layout of the remote. The messages in a batch are not read.
  */
-import { type Codecs, type DecodeLimits, type Entry, openBatch } from '../entry/index.js';
-import { IsthmusError, show } from '../errors.js';
+import { type Codecs, checkEntry, type DecodeLimits, type Entry, openBatch } from '../entry/index.js';
+import { checkList, checkObject, IsthmusError, refuseArgument, show } from '../errors.js';
 import type { Segment } from '../layout/index.js';
 import { hashKey } from '../ring/index.js';
 import { ANY_BUCKET, fitInto } from './fit.js';
 import { entryPartitionHash, type MoveOptions } from './partitions.js';
 import { checkRectangles, coversMessage, type Rectangle } from './rectangle.js';
 import {
+  checkSource,
   entryKeyHash,
   type RemoteLayout,
   type RemoteSegments,
   type Routes,
   routesOf,
   type SourceSegment,
+  unkeyedPlace,
 } from './routes.js';
 
 /** Why an entry is not sent to the remote. */
@@ -75,12 +77,17 @@ export function choosePath(
   remote: RemoteLayout | RemoteSegments,
   options: PathOptions = {},
 ): Path {
+  checkEntry(entry);
+  checkObject('the remote', remote);
+  checkObject('options', options);
+  if (options.done !== undefined) checkList('done', options.done);
   const { metadata } = entry;
   const skipped = skipReason(entry, remote.cluster, options);
   if (skipped !== undefined) return { kind: 'skip', reason: skipped };
-  const routes = routesOf(remote);
+  checkSource(source);
+  const routes = routesOf(remote, unkeyedPlace(source));
   const cover = routes.cover(source);
-  if (metadata.numMessagesInBatch === undefined) return singlePath(entry, source, routes, cover, options);
+  if (metadata.numMessagesInBatch === undefined) return singlePath(entry, source, remote, routes, cover, options);
   if (options.done !== undefined && options.done.length > 0) {
     return metadata.encrypted ? HELD : { kind: 'rebatch', reason: 'partlyDone' };
   }
@@ -128,11 +135,14 @@ export function inspectBatch(
   remote: RemoteLayout | RemoteSegments,
   options: InspectOptions,
 ): InspectedPath {
+  checkEntry(entry);
+  checkSource(source);
+  checkObject('options', options);
   const table = openBatch(entry, options.codecs, options.limits);
   for (let i = 0; i < table.count; i++) {
     if (!table.isUnkeyed(i)) return { kind: 'rebatch', reason: 'segmentFit' };
   }
-  return unkeyedPath(source, routesOf(remote));
+  return unkeyedPath(source, routesOf(remote, unkeyedPlace(source)));
 }
 
 function unkeyedPath(source: SourceSegment, routes: Routes): Extract<Path, { kind: 'verbatim' }> {
@@ -144,6 +154,7 @@ function unkeyedPath(source: SourceSegment, routes: Routes): Extract<Path, { kin
 function singlePath(
   entry: Entry,
   source: SourceSegment,
+  remote: RemoteSegments,
   routes: Routes,
   cover: Segment | undefined,
   { done }: PathOptions,
@@ -160,7 +171,8 @@ function singlePath(
   const isOwnHash = routes.hash !== 'murmur3';
   const keyHash = isOwnHash ? entryPartitionHash(entry, routes.hash) : entryKeyHash(entry, source);
   if (keyHash < 0) return unkeyedPath(source, routes);
-  const segment = routes.segments[isOwnHash ? keyHash % routes.segments.length : routes.indexOfKey(keyHash)] as Segment;
+  const ofKey = routesOf(remote, keyHash >>> 16);
+  const segment = ofKey.segments[isOwnHash ? keyHash % ofKey.segments.length : ofKey.indexOfKey(keyHash)] as Segment;
   return { kind: 'verbatim', reason: 'single', segmentId: segment.segmentId };
 }
 
@@ -181,6 +193,10 @@ export function skipReason(
 }
 
 function isListed(clusters: readonly string[], names: readonly string[]): boolean {
+  // A missing name is in no list, so the entry would be skipped.
+  if (!Array.isArray(names) || names.some((name) => typeof name !== 'string')) {
+    refuseArgument('the name of the remote', names, 'a text in `cluster`, or a list of texts in `remoteNames`');
+  }
   return names.some((name) => clusters.includes(name));
 }
 
@@ -190,5 +206,6 @@ function isExpired(entry: Entry, { ttlMs, nowMs }: PathOptions): boolean {
   if (nowMs === undefined) {
     throw new IsthmusError('invalidArgument', `ttlMs is ${show(ttlMs)}: nowMs is required with it`);
   }
+  if (Number.isNaN(Number(nowMs))) refuseArgument('nowMs', nowMs, 'a time in milliseconds');
   return nowMs - entry.publishedAtMs > ttlMs;
 }

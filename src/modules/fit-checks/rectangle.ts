@@ -1,5 +1,5 @@
 /** Tracks which messages of a batch the remote has stored. Uses key hash ranges, because segment ids change with the layout. */
-import { IsthmusError, show } from '../errors.js';
+import { checkList, IsthmusError, show } from '../errors.js';
 import {
   classicPartition,
   contains,
@@ -50,6 +50,7 @@ export function parseResidue(text: string): Residue | undefined {
 
 /** Throws `invalidArgument` unless all ranges have hashes as their ends. A range that ends before its start is empty. */
 export function checkRectangles(done: readonly Rectangle[]): void {
+  checkList('done', done);
   const isValid = (range: HashRange | undefined) => isRingHash(range?.start) && isRingHash(range.end);
   const i = done.findIndex((rectangle) => !isValid(rectangle?.range) || !isValid(rectangle.buckets));
   if (i < 0) return;

@@ -1,6 +1,6 @@
 /** Finds the remote segment for a message. To do this fast, prepares tables once for each layout. */
 import { type BatchTable, type Entry, Inner } from '../entry/index.js';
-import { IsthmusError, show } from '../errors.js';
+import { checkFunction, IsthmusError, show } from '../errors.js';
 import { type Cell, isFixedPartition, isLegacy, type Segment } from '../layout/index.js';
 import {
   bucketIndex,
@@ -53,7 +53,13 @@ export interface SourceSegment {
 
 /** A source segment of which only the range is known. Routing reads the id only for a classic topic. */
 export function sourceOfRange(range: HashRange): SourceSegment {
+  checkRange(range, 'the source range', 'invalidArgument');
   return { segmentId: 0, range, legacy: false };
+}
+
+export function checkSource(source: SourceSegment): void {
+  checkRange(source?.range, 'the source range', 'invalidArgument');
+  if (source.segmentHash !== undefined) checkFunction('segmentHash of the source', source.segmentHash);
 }
 
 type Hashing = Pick<SourceSegment, 'segmentHash'>;
@@ -75,6 +81,11 @@ export function messageKeyHash(table: BatchTable, index: number, { segmentHash }
   return withSegmentHash(hash, hashedKey(key, segmentHash, { partitionKeyB64 }), segmentHash);
 }
 
+interface BuiltFrom extends HashRange {
+  readonly index: number;
+  readonly splitCount: number;
+}
+
 /** Precomputed lookup tables that map a message to its remote segment. Valid for one layout of the remote. */
 export class Routes {
   /** The segments that accept messages, in the order of their ranges, or of their ids for a partitioned topic. */
@@ -94,6 +105,8 @@ export class Routes {
   private readonly innerStarts: readonly number[];
   /** The list from which the tables were built. @internal */
   readonly active: RemoteSegments['active'];
+  /** For each of `segments`: its index in `active`, and the values on which the tables depend. */
+  private readonly built: readonly BuiltFrom[];
   private readonly covering = new Map<number, number>();
 
   /** Throws `invalidLayout` unless the segments cover all hashes exactly once, or are all partitions of a classic topic. */
@@ -126,6 +139,26 @@ export class Routes {
     if (legacy === 0 && next !== RING_END + 1) refuse(remote, `ends at ${next - 1}: it must cover 0..65535`);
     checkIds(remote);
     this.scratch = new Int32Array(cells);
+    const indexes = new Map(remote.active.map((segment, index) => [segment, index]));
+    this.built = this.segments.map((segment) => ({
+      index: indexes.get(segment) as number,
+      start: segment.range.start,
+      end: segment.range.end,
+      splitCount: segment.entryBucketSplits.length,
+    }));
+  }
+
+  /** False if the host has changed its list, or a segment that has one of the segment hashes `from` to `to`. @internal */
+  isCurrent(active: RemoteSegments['active'], from: number, to: number): boolean {
+    if (active !== this.active || active.length !== this.segments.length) return false;
+    for (let i = this.indexOfHash(from); i < active.length; i++) {
+      const { index, start, end, splitCount } = this.built[i] as BuiltFrom;
+      const segment = this.segments[i] as Segment;
+      if (active[index] !== segment || segment.entryBucketSplits.length !== splitCount) return false;
+      if (segment.range.start !== start || segment.range.end !== end) return false;
+      if (end >= to) break;
+    }
+    return true;
   }
 
   /** The remote segment that gets all messages of a source segment. Undefined if they go to several segments. */
@@ -219,10 +252,13 @@ function refuse(remote: RemoteLayout, rule: string): never {
 
 const ROUTES = new WeakMap<RemoteSegments, Routes>();
 
-export function routesOf(remote: RemoteLayout | RemoteSegments): Routes {
+/**
+ * A host may change its layout object in place. A comparison of all segments would cost more than a fit check, so the
+ * caller names the segment hashes on which its result depends.
+ */
+export function routesOf(remote: RemoteLayout | RemoteSegments, from = 0, to = from): Routes {
   let routes = ROUTES.get(remote);
-  // A host may have put another list into the same object, or have split or merged segments in the list.
-  if (routes === undefined || routes.active !== remote.active || routes.segments.length !== remote.active.length) {
+  if (routes === undefined || !routes.isCurrent(remote.active, from, to)) {
     routes = new Routes(remote);
     ROUTES.set(remote, routes);
   }

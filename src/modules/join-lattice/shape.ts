@@ -2,7 +2,7 @@
  * A shape is the set of segment and bucket boundaries of a layout, without ids, epochs and parents. Joining two shapes keeps
  * every boundary of both. So all clusters reach the same shape, in whatever order their messages arrive.
  */
-import { IsthmusError, isRecord, show } from '../errors.js';
+import { IsthmusError, isRecord, refuseArgument, show } from '../errors.js';
 import type { Cell, Layout } from '../layout/index.js';
 import { isEqualWidth, requireShape } from '../layout/index.js';
 import {
@@ -30,6 +30,7 @@ export interface Shape {
  * ```
  */
 export function shapeOf(layout: Layout): Shape {
+  if (!areCells(layout?.active)) refuseArgument('the layout', layout, 'an object with a list of `active` segments');
   requireShape(layout);
   return { cells: layout.active.map(({ range, entryBucketSplits }) => ({ range, entryBucketSplits })) };
 }
@@ -43,6 +44,7 @@ export function shapeOf(layout: Layout): Shape {
  * ```
  */
 export function formatShape(shape: Shape): string {
+  if (!areCells(shape?.cells)) parseShape(shape);
   const cells = shape.cells.map(({ range, entryBucketSplits: list }) => {
     const buckets = isEqualWidth(list) ? list.length + 1 : `(${list.map((hash) => hash.toString(16)).join(' ')})`;
     return `${range.start.toString(16)}/${buckets}`;
@@ -98,6 +100,12 @@ export function parseShape(value: unknown, placeOrIndex?: string | number): Shap
 /** Throws like `parseShape`, but copies nothing. Segments often share one list of bucket boundaries, which is checked once. */
 export function checkShape(shape: Shape, place = ''): void {
   if (!isShape(shape)) parseShape(shape, place);
+}
+
+/** A quick check of the structure alone, which reads no bucket boundary. */
+function areCells(cells: readonly Cell[]): boolean {
+  if (!Array.isArray(cells)) return false;
+  return cells.every((cell) => typeof cell?.range?.start === 'number' && Array.isArray(cell.entryBucketSplits));
 }
 
 function isShape(shape: Shape): boolean {
@@ -171,7 +179,10 @@ function rememberingUnion(): (a: readonly number[], b: readonly number[]) => rea
  * ```
  */
 export function equalShapes(a: Shape, b: Shape): boolean {
-  return a === b || (a.cells.length === b.cells.length && a.cells.every((cell, i) => equalCells(cell, b.cells[i])));
+  if (a === b && Array.isArray(a?.cells)) return true;
+  if (!areCells(a?.cells)) parseShape(a);
+  if (!areCells(b?.cells)) parseShape(b);
+  return a.cells.length === b.cells.length && a.cells.every((cell, i) => equalCells(cell, b.cells[i]));
 }
 
 export function equalCells(a: Cell, b: Cell | undefined): boolean {

@@ -2,7 +2,7 @@
  * Computes the next layout of a cluster: adds the boundaries that peers need, and removes those that no cluster needs. A peer
  * needs each of its boundaries that has no cold mark. The running time per peer is linear in the number of segments.
  */
-import { IsthmusError, show } from '../errors.js';
+import { checkList, checkObject, IsthmusError, show } from '../errors.js';
 import { boundariesOf, checkShape, equalShapes, type Shape } from '../join-lattice/internal.js';
 import { type Cell, equalWidthCount, isEqualWidth } from '../layout/index.js';
 import {
@@ -77,16 +77,20 @@ export interface NextShape {
  * Computes the next layout of a cluster. The result does not depend on the order of the peers. Throws `invalidShape` for a shape,
  * a base or a mark outside the hashes 0..0xFFFF or out of order, and `invalidArgument` for a limit that is no number of 0 or more.
  *
+ * Each cluster must filter its marks through `siblingBoundaries` of its current shape. Any other mark hides a boundary
+ * from the peers although the boundary cannot be removed, so the shapes would stay different.
+ *
  * @example
  * ```ts
- * const cold = { segments: [0x8000], buckets: [] };
+ * const unneeded = [0x8000];
+ * const cold = { segments: siblingBoundaries(shape).filter((boundary) => unneeded.includes(boundary)), buckets: [] };
  * const peers = [{ cluster: 'west', shape, coldMarks: cold }];
  * const { removed } = nextShape({ local: shape, localMarks: cold, peers, unheard: [], foldLimit: 64 });
  * ```
  */
 export function nextShape(input: NextShapeInput): NextShape {
   checkInput(input);
-  const peers = [...input.peers].sort((a, b) => (a.cluster < b.cluster ? -1 : 1));
+  const peers = checkedPeers(input.peers).sort((a, b) => (a.cluster < b.cluster ? -1 : 1));
   const base = peers.reduce<readonly number[]>(
     (joined, peer) => unionBoundaries(joined, peer.base ?? []),
     input.base ?? [],
@@ -112,22 +116,28 @@ export function nextShape(input: NextShapeInput): NextShape {
   return { shape, base, removed, leftOut };
 }
 
-function checkInput({
-  local,
-  localMarks,
-  base,
-  peers,
-  foldLimit,
-  bucketLimit = DEFAULT_BUCKET_LIMIT,
-}: NextShapeInput): void {
+function checkInput(input: NextShapeInput): void {
+  checkObject('the input', input);
+  const { local, localMarks, base, unheard, foldLimit, bucketLimit = DEFAULT_BUCKET_LIMIT } = input;
+  checkList('unheard', unheard);
   checkLimit('foldLimit', foldLimit);
   checkLimit('bucketLimit', bucketLimit);
   checkCluster('this cluster: ', local, base, localMarks);
-  for (const peer of peers) checkCluster(`peer ${peer.cluster}: `, peer.shape, peer.base, peer.coldMarks ?? NO_MARKS);
+}
+
+/** Reads the peers only once. An iterator would be empty the second time, and no peer could prevent a merge. */
+function checkedPeers(given: readonly PeerShape[]): PeerShape[] {
+  if (typeof given?.[Symbol.iterator] !== 'function') checkList('peers', given);
+  const peers = [...given];
+  for (const peer of peers) {
+    checkObject('a peer', peer);
+    checkCluster(`peer ${peer.cluster}: `, peer.shape, peer.base, peer.coldMarks ?? NO_MARKS);
+  }
+  return peers;
 }
 
 function checkLimit(name: string, limit: number): void {
-  if (!(limit >= 0))
+  if (limit === null || !(limit >= 0))
     throw new IsthmusError('invalidArgument', `${name} is ${show(limit)}: must be a number of 0 or more`);
 }
 

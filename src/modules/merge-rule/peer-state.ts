@@ -28,7 +28,7 @@ export interface BucketMarks {
 }
 
 /** The empty set of cold marks: the cluster needs all its boundaries. In contrast, undefined means that no policy has run yet. */
-export const NO_MARKS: ColdMarks = Object.freeze({ segments: [], buckets: [] });
+export const NO_MARKS: ColdMarks = Object.freeze({ segments: Object.freeze([]), buckets: Object.freeze([]) });
 
 /** The maximum segment and bucket counts that a cluster's auto-scaling policy or operators may request. */
 export interface Caps {

@@ -44,7 +44,7 @@ export function splitTree(boundaries: readonly number[], base: readonly number[]
 
 /**
  * Returns the segment boundaries that may get cold marks, in ascending order. These are the boundaries between siblings, except
- * the topic's initial boundaries (`base`). `shape` must be the union of all clusters' shapes. Throws `invalidShape`.
+ * the topic's initial boundaries (`base`). Call it again after each change of the shape. Throws `invalidShape`.
  *
  * @example
  * ```ts

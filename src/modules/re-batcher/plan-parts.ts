@@ -1,5 +1,5 @@
 /** The re-batcher for messages of any format: it needs only their hashes, and leaves the writing of the parts to its caller. */
-import { checkInteger, IsthmusError, show } from '../errors.js';
+import { checkFunction, checkInteger, checkList, checkObject, IsthmusError, show } from '../errors.js';
 import type { Rectangle } from '../fit-checks/internal.js';
 import { type RemoteSegments, routesOf, sourceOfRange } from '../fit-checks/internal.js';
 import { type HashRange, isRingHash, RING_END } from '../ring/index.js';
@@ -56,14 +56,17 @@ export function planParts<Message extends MessageHashes>(
   remote: RemoteSegments,
   options: PlanPartsOptions<Message> = {},
 ): PlannedPart<Message>[] {
-  const routes = routesOf(remote);
+  checkObject('options', options);
+  if (options.isTooLarge !== undefined && options.isTooLarge !== null) checkFunction('isTooLarge', options.isTooLarge);
+  const source = sourceOfRange(sourceRange);
+  const routes = routesOf(remote, sourceRange.start, sourceRange.end);
   if (routes.classic) {
     const rule = 'they are chosen by the key, so only `rebatch` can divide a batch for them';
     throw new IsthmusError('invalidLayout', `${show(remote.cluster)} has partitions of a classic topic: ${rule}`);
   }
   const hashes = hashesOf(messages);
   const { bucketHashes } = hashes.columns;
-  const portions = divide(hashes, sourceOfRange(sourceRange), routes, options.done);
+  const portions = divide(hashes, source, routes, options.done);
   const parts: PlannedPart<Message>[] = [];
   for (const portion of portions) {
     shrink(portion, bucketHashes, ({ segment, rectangle, part, indexes }) => {
@@ -83,9 +86,7 @@ export function planParts<Message extends MessageHashes>(
 
 /** Checks and copies the hashes, so that no code of the caller runs during the division. */
 function hashesOf(messages: readonly MessageHashes[]): HashedBatch {
-  if (!Array.isArray(messages)) {
-    throw new IsthmusError('invalidArgument', `messages is ${show(messages)}: must be an array`);
-  }
+  checkList('messages', messages);
   const count = messages.length;
   const columns = hashColumns(count);
   const { keyHashes, bucketHashes } = columns;

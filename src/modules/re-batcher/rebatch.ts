@@ -1,6 +1,8 @@
 /** The re-batcher for Pulsar's entries: opens a batch, has its messages divided by their hashes, and writes the parts. */
 import {
   type BatchTable,
+  checkEntry,
+  checkPosition,
   type DecodeLimits,
   type Entry,
   type EntryBuffers,
@@ -8,9 +10,10 @@ import {
   parseSourcePosition,
   type SourcePosition,
 } from '../entry/index.js';
-import { IsthmusError, show } from '../errors.js';
+import { checkObject, IsthmusError, refuseArgument, show } from '../errors.js';
 import type { Rectangle, Residue } from '../fit-checks/internal.js';
 import {
+  checkSource,
   messageKeyHash,
   messagePartitionHash,
   type RemoteLayout,
@@ -65,11 +68,16 @@ export function rebatch(
   remote: RemoteLayout | RemoteSegments,
   options: RebatchOptions,
 ): Part[] {
-  const { maxEntryBytes } = options;
+  checkEntry(entry);
+  checkSource(source);
+  checkObject('options', options);
+  checkObject('stamp', options.stamp);
+  const { maxEntryBytes, only } = options;
+  if (only !== undefined && typeof only?.has !== 'function') refuseArgument('only', only, 'a Set of indexes');
   if (!(Number.isSafeInteger(maxEntryBytes) && maxEntryBytes > 0)) {
     throw new IsthmusError('invalidArgument', `maxEntryBytes is ${show(maxEntryBytes)}: must be a positive integer`);
   }
-  const routes = routesOf(remote);
+  const routes = routesOf(remote, source.range.start, source.range.end);
   return withScratch((scratch) => partsOf(entry, source, routes, options, scratch));
 }
 
@@ -87,6 +95,7 @@ function partsOf(
   const portions = divide(hashes, source, routes, done, only);
   const encoder = new PartEncoder(entry, table, scratch, options);
   const { sourcePosition: whole } = options.stamp;
+  if (typeof whole !== 'string') checkPosition(whole);
   const { ledgerId, entryId } = typeof whole === 'string' ? parseSourcePosition(whole) : whole;
   const parts: Part[] = [];
   let partition: Uint8Array | undefined;

@@ -3,7 +3,7 @@
  * the bucket. Keys are hashed without copying them.
  */
 
-import { checkInteger, IsthmusError, show } from '../errors.js';
+import { checkInteger, isBytes, refuseArgument } from '../errors.js';
 
 /**
  * Chooses the segment of a partition key, for a broker that does not use MurmurHash3. Returns an integer of 0..0xFFFF. All
@@ -89,9 +89,16 @@ type WellFormed = string & { isWellFormed?(): boolean };
  */
 export function hashKey(key: Uint8Array | string): number {
   if (typeof key === 'string') return key.length <= SHORT_TEXT ? hashShortText(key) : hashText(key);
-  if (typeof key?.length !== 'number')
-    throw new IsthmusError('invalidArgument', `the key is ${show(key)}: must be a text or a Uint8Array`);
+  if (!isBytes(key) && !isListOfBytes(key)) refuseArgument('the key', key, 'a text or a Uint8Array');
   return hashBytes(key, 0, key.length);
+}
+
+function isListOfBytes(key: unknown): boolean {
+  return Array.isArray(key) && key.every((byte) => typeof byte === 'number' && (byte & 0xff) === byte);
+}
+
+function checkKeyHash(hash: number): void {
+  if (!Number.isInteger(hash)) refuseArgument('the hash', hash, 'an integer, as from hashKey(key)');
 }
 
 /** Replaces the high half of a key's hash with the result of `own`. Throws `invalidArgument` if that is out of range. */
@@ -114,6 +121,7 @@ export function keyBytes(key: string): Uint8Array {
  * ```
  */
 export function segmentHash(hash: number): number {
+  checkKeyHash(hash);
   return hash >>> 16;
 }
 
@@ -127,6 +135,7 @@ export function segmentHash(hash: number): number {
  * ```
  */
 export function bucketHash(hash: number): number {
+  checkKeyHash(hash);
   return hash & 0xffff;
 }
 

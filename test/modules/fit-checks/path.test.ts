@@ -272,6 +272,11 @@ describe('choosePath, by entry and layout', () => {
 });
 
 describe('skipped entries', () => {
+  it('a remote without a name is refused, because an entry that lists its clusters would be skipped', () => {
+    const nameless = { ...FITS, cluster: undefined as never };
+    expect(refusal(() => path(single({ replicateTo: ['b'] }), nameless))).toBe('invalidArgument');
+  });
+
   it('if several reasons to skip an entry apply, the first one in this order is reported: marker, replicated, notListed, expired', () => {
     const all: Partial<OuterFields> = { markerType: 10, replicatedFrom: 'c', replicateTo: ['c'], publishTimeMs: 0 };
     const expired: PathOptions = { nowMs: 10, ttlMs: 1 };
