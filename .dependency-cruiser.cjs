@@ -14,6 +14,7 @@ const MODULES = {
   'modules/fit-checks': VALUES,
   'modules/re-batcher': [...VALUES, 'modules/fit-checks'],
   'modules/dedup-keys': ['modules/ring', 'modules/entry'],
+  'modules/send-queue': [...VALUES, 'modules/fit-checks', 'modules/re-batcher', 'modules/dedup-keys'],
   'modules/forwarding': ['modules/ring'],
 };
 

@@ -19,6 +19,7 @@ import { postgresTopicRows } from './postgres-topics.js';
 import { readBackRows } from './read-back.js';
 import { rebatchRows } from './rebatch.js';
 import { replicatorRows } from './replicator.js';
+import { sendQueueRows } from './send-queue.js';
 import { senderRows } from './sender.js';
 import { spanRows } from './spans.js';
 import { stormRows } from './storm.js';
@@ -33,6 +34,7 @@ const suites = {
   layout: layoutRows,
   convergence: convergenceRows,
   dedup: dedupRows,
+  queue: sendQueueRows,
   replicator: replicatorRows,
   hosts: hostRows,
   spans: spanRows,

@@ -16,6 +16,7 @@ const LIMITS = {
   're-batcher': 42,
   'dedup-keys': 12,
   'merge-rule': 14,
+  'send-queue': 38,
   forwarding: 56,
 };
 /** The same with gzip, where the manual states it. */

@@ -6,6 +6,7 @@
  */
 import { execFileSync, spawnSync } from 'node:child_process';
 import {
+  cpSync,
   existsSync,
   mkdirSync,
   mkdtempSync,
@@ -34,6 +35,7 @@ try {
   runOnProject('check-modules.mjs');
   runOnProject('check-editor.mjs');
   linkPeers();
+  checkTutorial();
   const offered = await valuesAtRunTime();
   typeCheck(offered);
   checkSame(offered);
@@ -101,6 +103,15 @@ function linkPeers() {
     const place = join(project, 'node_modules', needed);
     mkdirSync(dirname(place), { recursive: true });
     symlinkSync(join(root, 'node_modules', needed), place, 'junction');
+  }
+}
+
+/** Runs the tutorial and its property test, as its page says. */
+function checkTutorial() {
+  cpSync(join(project, 'node_modules', name, 'examples/tutorial'), join(project, 'tutorial'), { recursive: true });
+  for (const file of ['tutorial/main.ts', 'tutorial/replicator.test.ts']) {
+    const how = { cwd: project, encoding: 'utf8', timeout: 300_000 };
+    execFileSync(process.execPath, ['--import', import.meta.resolve('tsx'), file], how);
   }
 }
 

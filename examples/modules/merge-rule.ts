@@ -1,4 +1,4 @@
-import { type ColdMarks, NO_MARKS, nextShape, type Shape } from 'isthmus/merge-rule';
+import { type ColdMarks, NO_MARKS, nextShape, type Shape, siblingBoundaries } from 'isthmus/merge-rule';
 
 // Both clusters have two segments, which meet at 0x8000.
 const shape: Shape = {
@@ -9,7 +9,11 @@ const shape: Shape = {
 };
 
 // This cluster has little traffic, and no longer needs the boundary.
-const cold: ColdMarks = { segments: [0x8000], buckets: [] };
+const unneeded = [0x8000];
+
+// Only a boundary between siblings may have a cold mark. Apply this filter again whenever the shape has changed.
+const segments = siblingBoundaries(shape).filter((boundary) => unneeded.includes(boundary));
+const cold: ColdMarks = { segments, buckets: [] };
 
 function removedBoundaries(marksOfWest: ColdMarks): readonly number[] {
   const next = nextShape({

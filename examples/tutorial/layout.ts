@@ -2,6 +2,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { DedupWindow } from 'isthmus/dedup-keys';
 import type { Cell, HashRange, Shape } from 'isthmus/join-lattice';
+import { type ColdMarks, siblingBoundaries } from 'isthmus/merge-rule';
 import type { Segment, Store } from './store.js';
 
 /** The shape whose segments begin at these hashes. Each segment has one bucket. */
@@ -22,6 +23,11 @@ export function activeSegments(segments: readonly Segment[]): Segment[] {
 export function currentShape(store: Store): Shape {
   const cells = activeSegments(store.read()).map(({ range, entryBucketSplits }) => ({ range, entryBucketSplits }));
   return { cells };
+}
+
+/** Only a boundary between siblings may have a cold mark. So compute the marks again for each new shape. */
+export function coldMarksOf(shape: Shape, unneeded: readonly number[]): ColdMarks {
+  return { segments: siblingBoundaries(shape).filter((boundary) => unneeded.includes(boundary)), buckets: [] };
 }
 
 /** Splits and merges segments until the store has the ranges and the buckets of `shape`. */
@@ -52,6 +58,6 @@ function isSameCell(a: Cell, b: Cell): boolean {
   return isSameRange && isDeepStrictEqual(a.entryBucketSplits, b.entryBucketSplits);
 }
 
-function overlaps(a: HashRange, b: HashRange): boolean {
+export function overlaps(a: HashRange, b: HashRange): boolean {
   return a.start <= b.end && b.start <= a.end;
 }

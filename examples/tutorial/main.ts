@@ -3,8 +3,9 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { formatShape, joinShapes } from 'isthmus/join-lattice';
-import { type ColdMarks, NO_MARKS, nextShape } from 'isthmus/merge-rule';
-import { applyShape, currentShape, shapeFrom } from './layout.js';
+import { nextShape } from 'isthmus/merge-rule';
+import { replicateThroughSplits } from './in-flight.js';
+import { applyShape, coldMarksOf, currentShape, shapeFrom } from './layout.js';
 import { produce } from './produce.js';
 import { type Copy, receive } from './receive.js';
 import { replicate } from './replicate.js';
@@ -50,9 +51,9 @@ produce(east, [
 replicate(east, west, send);
 
 console.log('\n6. A merge');
-const cold: ColdMarks = { segments: [0x4000], buckets: [] };
+const cold = [0x4000];
 // The boundary stays while west needs it.
-applyMergeRule(east, cold, west, NO_MARKS);
+applyMergeRule(east, cold, west, []);
 printShapes();
 // Now both clusters have marked it.
 applyMergeRule(east, cold, west, cold);
@@ -64,22 +65,26 @@ produce(east, [
   { key: 'ben', value: 'paid' },
 ]);
 crashAfterFirstCopy();
-applyMergeRule(west, cold, east, NO_MARKS);
+applyMergeRule(west, cold, east, []);
 printShapes();
 replicate(east, west, send);
 
 console.log('\nA consumer on west reads');
-const consumed = west.read().flatMap(({ batches }) => batches.flat());
-for (const key of ['anna', 'ben', 'carla']) {
-  console.log(textOf(consumed.filter((message) => message.key === key)));
-}
+for (const key of ['anna', 'ben', 'carla']) console.log(textOf(consume(key)));
+
+console.log('\n8. Many copies in flight');
+await replicateThroughSplits(east, west);
+printShapes();
+for (const key of ['dan', 'eve', 'lena']) console.log(`${key}: ${consume(key).map(({ value }) => value)}`);
 rmSync(folder, { recursive: true });
 
-function applyMergeRule(local: Store, localMarks: ColdMarks, peer: Store, peerMarks: ColdMarks): void {
+function applyMergeRule(local: Store, unneededHere: number[], peer: Store, unneededThere: number[]): void {
+  const localShape = currentShape(local);
+  const peerShape = currentShape(peer);
   const { shape } = nextShape({
-    local: currentShape(local),
-    localMarks,
-    peers: [{ cluster: peer.cluster, shape: currentShape(peer), coldMarks: peerMarks }],
+    local: localShape,
+    localMarks: coldMarksOf(localShape, unneededHere),
+    peers: [{ cluster: peer.cluster, shape: peerShape, coldMarks: coldMarksOf(peerShape, unneededThere) }],
     unheard: [], // the clusters that have not reported their shapes yet
     foldLimit: 64, // the most segments that this cluster accepts
   });
@@ -103,6 +108,11 @@ function crashAfterFirstCopy(): void {
     if (!(error instanceof Crash)) throw error;
     console.log('the replicator crashes');
   }
+}
+
+function consume(key: string): Message[] {
+  const messages = west.read().flatMap(({ batches }) => batches.flat());
+  return messages.filter((message) => message.key === key);
 }
 
 function printShapes(): void {

@@ -11,11 +11,13 @@ export interface Copy {
   readonly messages: readonly Message[];
 }
 
-/** Returns when the destination has the copy. Throws if the sender must plan the batch again. */
+export class Refusal extends Error {}
+
+/** Returns when the destination has the copy. Throws a `Refusal` if the sender must plan the batch again. */
 export function receive(destination: Store, copy: Copy): 'stored' | 'duplicate' {
   return destination.transaction((segments) => {
     const segment = segments[copy.segmentId];
-    if (segment === undefined || segment.isSealed) throw new Error(`segment ${copy.segmentId} is sealed or unknown`);
+    if (segment === undefined || segment.isSealed) throw new Refusal(`segment ${copy.segmentId} is sealed or unknown`);
 
     // 1. Restore the window inside the transaction. A window kept in memory would be wrong after a rollback.
     const window = DedupWindow.restore(segment.window);
@@ -23,7 +25,7 @@ export function receive(destination: Store, copy: Copy): 'stored' | 'duplicate' 
     // 2. Offer the copy.
     const answer = window.offer(copy.producer, copy.offer);
     if (answer.type === 'duplicate') return 'duplicate';
-    if (answer.type !== 'accept') throw new Error(`segment ${copy.segmentId} refuses the copy: ${answer.type}`);
+    if (answer.type !== 'accept') throw new Refusal(`segment ${copy.segmentId} refuses the copy: ${answer.type}`);
 
     // 3. Advance the window. This must come before `snapshot()`.
     answer.commit();

@@ -1,11 +1,11 @@
-/** The source's side: turns each batch into copies, and sends them in order. */
+/** A sender on the modules alone. It is exact only with one copy at a time; replicator.ts sends many. */
 import { comparePositions, DedupWindow, producerKey, type SourcePosition } from 'isthmus/dedup-keys';
 import { checkFit } from 'isthmus/fit-checks';
 import { planParts, type Rectangle } from 'isthmus/re-batcher';
 import { activeSegments } from './layout.js';
 import { hashesOf } from './produce.js';
 import type { Copy } from './receive.js';
-import type { Message, Segment, Store } from './store.js';
+import { type Message, type Segment, type Store, saveCursor } from './store.js';
 
 interface Batch {
   readonly producer: string;
@@ -14,7 +14,7 @@ interface Batch {
   readonly messages: readonly Message[];
 }
 
-/** Copies all batches after the cursors. `send` stands for your transport. If it throws, call this function again. */
+/** Copies all batches after the cursors. `send` returns once the copy is stored. If it throws, call this again. */
 export function replicate(source: Store, destination: Store, send: (copy: Copy) => void): void {
   // Parents come before their children, which keeps each key in order.
   for (const segment of source.read()) {
@@ -67,12 +67,4 @@ function alreadyStored(target: Segment, producer: string, position: SourcePositi
     if (order === 0) done.push({ range, buckets: { start: 0, end: watermark.part ?? 0xffff } });
   }
   return done;
-}
-
-function saveCursor(source: Store, segmentId: number, cursor: number): void {
-  source.transaction((segments) => {
-    const segment = segments[segmentId];
-    if (segment === undefined) throw new Error(`there is no segment ${segmentId}`);
-    segment.cursor = cursor;
-  });
 }

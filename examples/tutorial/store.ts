@@ -52,6 +52,38 @@ export function openStore(cluster: string, file: string): Store {
   return { cluster, read, transaction };
 }
 
+/** The same store without a file, for tests. */
+export function memoryStore(cluster: string): Store {
+  let json = '[]';
+  return {
+    cluster,
+    read: () => JSON.parse(json),
+    transaction(work) {
+      const segments = JSON.parse(json);
+      const result = work(segments);
+      json = JSON.stringify(segments);
+      return result;
+    },
+  };
+}
+
+export function segmentOf(segments: readonly Segment[], segmentId: number): Segment {
+  const segment = segments[segmentId];
+  if (segment === undefined) throw new Error(`there is no segment ${segmentId}`);
+  return segment;
+}
+
+export function saveCursor(source: Store, segmentId: number, cursor: number): void {
+  source.transaction((segments) => {
+    segmentOf(segments, segmentId).cursor = cursor;
+  });
+}
+
+/** True if the destination has confirmed each batch of this source. */
+export function isReplicated(source: Store): boolean {
+  return source.read().every(({ cursor, batches }) => cursor === batches.length);
+}
+
 /** Makes a rename durable. Windows cannot open a folder. */
 function syncFolder(path: string): void {
   if (process.platform === 'win32') return;

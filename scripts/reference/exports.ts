@@ -70,6 +70,7 @@ export function withTheirTypes(checker: ts.TypeChecker, symbols: readonly ts.Sym
 }
 
 export function isUnpublished(node: ts.Node): boolean {
+  if (ts.isClassElement(node) && node.name !== undefined && ts.isPrivateIdentifier(node.name)) return true;
   if (ts.isBlock(node) || ts.getJSDocTags(node).some(({ tagName }) => tagName.text === 'internal')) return true;
   return ts.isClassElement(node) && (ts.getCombinedModifierFlags(node) & ts.ModifierFlags.Private) !== 0;
 }

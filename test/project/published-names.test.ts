@@ -54,6 +54,7 @@ describe.each([
   ['isthmus/re-batcher', HASHING],
   ['isthmus/dedup-keys', HASHING],
   ['isthmus/merge-rule', []],
+  ['isthmus/send-queue', HASHING],
   ['isthmus/forwarding', ['hashKey']],
 ])('%s', (entryPoint, hashing) => {
   it('each option, result and callback has a type that users can import by name', () => {

@@ -1,0 +1,137 @@
+/** Turns batches into copies for one view of the destination: its layout, its watermarks and its floors. */
+import { type DedupFloor, DedupWindow, type Offer } from '../dedup-keys/index.js';
+import { comparePositions, isSameEntry, type SourcePosition } from '../entry/index.js';
+import { checkList, IsthmusError, isRecord, show } from '../errors.js';
+import { checkFit } from '../fit-checks/index.js';
+import { type Rectangle, type RemoteSegments, routesOf } from '../fit-checks/internal.js';
+import { type IsTooLarge, type MessageHashes, planParts } from '../re-batcher/index.js';
+import {
+  contains,
+  coverTogether,
+  equalRanges,
+  type HashRange,
+  isRingHash,
+  overlaps,
+  parseBoundaries,
+  parseRange,
+  RING_END,
+} from '../ring/index.js';
+import type { CopyToSend, DecodeBatch, DestinationSegment, QueuedBatch } from './types.js';
+
+/** The checked options of a queue that planning needs. */
+export interface Source<Data, Message> {
+  readonly producer: string;
+  readonly range: HashRange;
+  readonly decode: DecodeBatch<Data, Message>;
+  readonly isPartTooLarge: IsTooLarge<Message> | undefined;
+}
+
+/**
+ * A planner must get every unconfirmed batch, in order. Its first offer to a segment has no `previous`, so that offer
+ * claims that the segment needs no earlier batch.
+ */
+export class Planner<Data, Message extends MessageHashes> {
+  readonly #source: Source<Data, Message>;
+  readonly #layout: RemoteSegments;
+  /** The watermarks and floors that the batches have not passed yet. */
+  #progress: readonly DedupFloor[];
+  /** The position of the last offer to each segment. */
+  readonly #previous = new Map<number, SourcePosition>();
+
+  constructor(source: Source<Data, Message>, segments: readonly DestinationSegment[]) {
+    this.#source = source;
+    this.#layout = layoutOf(segments);
+    this.#progress = segments
+      .filter(({ range }) => overlaps(range, source.range))
+      .flatMap((segment) => progressOf(segment, source))
+      .filter(({ range }) => overlaps(range, source.range));
+  }
+
+  /** Returns no copy if the destination has the whole batch. After an error, the same batch can be planned again. */
+  plan({ position, data, stamp, mustRebatch }: QueuedBatch<Data>): CopyToSend<Data, Message>[] {
+    const { producer, range, decode, isPartTooLarge } = this.#source;
+    this.#progress = this.#progress.filter(
+      ({ watermark }) => isSameEntry(position, watermark) || comparePositions(position, watermark) < 0,
+    );
+    const done = this.#progress.map((progress) => storedHashes(progress, position));
+    if (isWhole(done, range)) return [];
+
+    const fit = checkFit(range, this.#layout, stamp);
+    if (fit.kind === 'verbatim' && done.length === 0 && !mustRebatch) {
+      const { segmentId } = fit;
+      return [{ kind: 'verbatim', segmentId, producer, offer: this.#nextOffer(segmentId, position, 0), data }];
+    }
+
+    const decoded = decode(data);
+    checkMessages(decoded, range);
+    const parts = planParts(decoded, range, this.#layout, { done, isTooLarge: isPartTooLarge });
+    return parts.map(({ segmentId, part, lowestHash, messages }) => {
+      const offer = this.#nextOffer(segmentId, Object.freeze({ ...position, part }), lowestHash);
+      return { kind: 'part', segmentId, producer, offer, messages };
+    });
+  }
+
+  #nextOffer(segmentId: number, position: SourcePosition, lowestHash: number): Offer {
+    const previous = this.#previous.get(segmentId);
+    this.#previous.set(segmentId, position);
+    return { position, previous, lowestHash, sourceRange: this.#source.range };
+  }
+}
+
+/** Copies the layout, because a layout that the host changes later would no longer match the offers in flight. */
+function layoutOf(segments: readonly DestinationSegment[]): RemoteSegments {
+  checkList('segments', segments);
+  const active = segments.map((segment, i) => ({
+    range: parseRange(segment?.range, `segments[${i}].range`, 'invalidLayout'),
+    entryBucketSplits: parseBoundaries(segment.entryBucketSplits, `segments[${i}].entryBucketSplits`, 'invalidLayout'),
+    segmentId: segment.segmentId,
+  }));
+  const layout = { cluster: 'destination', active };
+  // This call refuses gaps, overlaps and repeated ids.
+  routesOf(layout);
+  return layout;
+}
+
+/** The watermark of a segment says the same about its own range as a floor says about the range of an ancestor. */
+function progressOf(
+  { segmentId, range, snapshot }: DestinationSegment,
+  source: { readonly producer: string; readonly range: HashRange },
+): readonly DedupFloor[] {
+  if (!isRecord(snapshot?.producers)) {
+    const rule = 'must be the `snapshot()` of its dedup window';
+    throw new IsthmusError('invalidArgument', `the snapshot of segment ${segmentId} is ${show(snapshot)}: ${rule}`);
+  }
+  const window = DedupWindow.restore(snapshot);
+  const knownRange = snapshot.sourceRanges?.[source.producer];
+  if (knownRange !== undefined && !equalRanges(knownRange, source.range)) {
+    const found = `segment ${segmentId} knows ${source.producer} with the range ${show(knownRange)}`;
+    const rule = `a source segment with the range ${show(source.range)} needs another id or creation time`;
+    throw new IsthmusError('invalidArgument', `${found}: ${rule}`);
+  }
+  const watermark = window.watermark(source.producer);
+  const floors = window.floors(source.producer);
+  return watermark === undefined ? floors : [{ range: { start: range.start, end: range.end }, watermark }, ...floors];
+}
+
+/** A batch before the watermark is complete. The batch at the watermark is stored up to the bucket hash in `part`. */
+function storedHashes({ range, watermark }: DedupFloor, position: SourcePosition): Rectangle {
+  const end = isSameEntry(position, watermark) ? (watermark.part ?? RING_END) : RING_END;
+  return { range, buckets: { start: 0, end } };
+}
+
+function isWhole(done: readonly Rectangle[], sourceRange: HashRange): boolean {
+  if (done.length === 0) return false;
+  const complete = done.filter(({ buckets }) => buckets.end === RING_END).map(({ range }) => range);
+  return coverTogether(complete, sourceRange);
+}
+
+/** A merge ignores parents outside the source range, so a message for such a segment could be lost. */
+function checkMessages(messages: readonly MessageHashes[], sourceRange: HashRange): void {
+  checkList('the result of decode', messages);
+  const i = messages.findIndex((message) => {
+    return isRingHash(message?.segmentHash) && !contains(sourceRange, message.segmentHash);
+  });
+  if (i < 0) return;
+  const rule = `must be in the range of the source segment, ${sourceRange.start}..${sourceRange.end}`;
+  throw new IsthmusError('invalidArgument', `messages[${i}].segmentHash is ${messages[i]?.segmentHash}: ${rule}`);
+}

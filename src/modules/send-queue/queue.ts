@@ -1,0 +1,217 @@
+import { producerKey } from '../dedup-keys/index.js';
+import { checkPosition, formatSourcePosition, isAfter, type SourcePosition } from '../entry/index.js';
+import { checkFunction, checkList, checkObject, IsthmusError, isRecord, messageOf, show } from '../errors.js';
+import type { MessageHashes } from '../re-batcher/index.js';
+import { parseRange } from '../ring/index.js';
+import { Planner, type Source } from './planner.js';
+import type { CopyToSend, DestinationSegment, ParentQueue, QueuedBatch, SendQueueOptions } from './types.js';
+
+/** The work since one call of `start`. */
+interface Attempt<Data, Message extends MessageHashes> {
+  readonly planner: Planner<Data, Message>;
+  /** The unconfirmed copies of each planned batch, by its number. These batches are the first ones of the queue. */
+  readonly unconfirmed: Map<number, Set<object>>;
+}
+
+/**
+ * The unconfirmed batches of one source segment, for one destination. Only `add` and `end` must follow the order of the
+ * source. All other calls are safe at any time, and so is a second queue for the same segment in another process.
+ */
+export class SendQueue<Data, Message extends MessageHashes> {
+  readonly #source: Source<Data, Message>;
+  /** Emptied once all are drained. Otherwise each check would visit all ancestors, and keep them in memory. */
+  #parents: readonly ParentQueue[];
+  /** The batches after the cursor, by consecutive numbers that begin at `#first`. */
+  readonly #batches = new Map<number, QueuedBatch<Data>>();
+  #first = 0;
+  /** The number of the batch for each copy of any attempt. */
+  readonly #taken = new WeakMap<object, number>();
+  /** Undefined while the queue needs the destination. */
+  #attempt: Attempt<Data, Message> | undefined;
+  #cursor: SourcePosition | undefined;
+  #lastAdded: SourcePosition | undefined;
+  #hasEnded = false;
+
+  /** Throws `invalidArgument` or `invalidPosition` for an invalid option. */
+  constructor(options: SendQueueOptions<Data, Message>) {
+    checkObject('options', options);
+    const { sourceCluster, segment, parents, decode, cursor, isPartTooLarge } = options;
+    checkParents(parents);
+    checkFunction('decode', decode);
+    if (isPartTooLarge !== undefined) checkFunction('isPartTooLarge', isPartTooLarge);
+    const producer = producerKey(sourceCluster, segment);
+    const range = Object.freeze(parseRange(segment.range, 'segment.range', 'invalidArgument'));
+    this.#source = { producer, range, decode, isPartTooLarge };
+    this.#parents = [...parents];
+    this.#cursor = cursor === undefined ? undefined : batchPosition(cursor);
+    this.#lastAdded = this.#cursor;
+  }
+
+  /** The producer key of the source segment. */
+  get producer(): string {
+    return this.#source.producer;
+  }
+
+  /** The destination has each batch up to this position. Store it at any time, and give it to the next queue. */
+  get cursor(): SourcePosition | undefined {
+    return this.#cursor;
+  }
+
+  /** Read the source after this position. It begins at the option `cursor`. Never store it as the cursor. */
+  get readAfter(): SourcePosition | undefined {
+    return this.#lastAdded;
+  }
+
+  /** The number of batches after the cursor. The queue has no limit, so stop reading while this number is high. */
+  get size(): number {
+    return this.#batches.size;
+  }
+
+  /** True at first, and after a copy has failed. `take` then gives nothing until you call `start`. */
+  get needsDestination(): boolean {
+    return this.#attempt === undefined;
+  }
+
+  /** True after `end`, once the destination has all messages of this segment and of its ancestors. */
+  get isDrained(): boolean {
+    return this.#hasEnded && this.#batches.size === 0 && this.#areParentsDrained();
+  }
+
+  /**
+   * Adds the next batch of the source segment. Throws `invalidPosition` unless its position is after `readAfter`, and
+   * `invalidOperation` after `end`.
+   */
+  add(batch: QueuedBatch<Data>): void {
+    checkObject('the batch', batch);
+    const { data, stamp, mustRebatch } = batch;
+    const position = batchPosition(batch.position);
+    if (this.#hasEnded) {
+      const rule = 'call end() only after the last batch of a sealed segment';
+      throw new IsthmusError('invalidOperation', `${this.#nameOf(position)} comes after end(): ${rule}`);
+    }
+    if (this.#lastAdded !== undefined && !isAfter(position, this.#lastAdded)) {
+      const rule = `must come after ${formatSourcePosition(this.#lastAdded)}: add each batch once, and in order`;
+      throw new IsthmusError('invalidPosition', `${this.#nameOf(position)} ${rule}`);
+    }
+    if (data === undefined) throw new IsthmusError('invalidArgument', `${this.#nameOf(position)} must have \`data\``);
+    this.#batches.set(this.#first + this.#batches.size, {
+      position,
+      data: Array.isArray(data) ? (data.slice() as Data) : data,
+      stamp: stamp && { min: stamp.min, max: stamp.max },
+      mustRebatch,
+    });
+    this.#lastAdded = position;
+  }
+
+  /** Says that the source segment is sealed, and that its last batch is added. The queues of its children need this. */
+  end(): void {
+    this.#hasEnded = true;
+  }
+
+  /**
+   * Takes all active segments of the destination, however old this view is. `take` then plans all unconfirmed batches
+   * again, and responses to earlier copies are ignored. For an invalid layout or snapshot, it throws and changes nothing.
+   */
+  start(segments: readonly DestinationSegment[]): void {
+    this.#attempt = { planner: new Planner(this.#source, segments), unconfirmed: new Map() };
+  }
+
+  /**
+   * Returns the copies that are new since the last call; none while the queue waits for `start` or for its parents.
+   * Copies may arrive in any order, but a copy that overtakes another one is refused, and costs a new start.
+   *
+   * A batch that cannot be planned blocks the queue. Once the copies before that batch are taken, each call tries the
+   * batch again, and throws an `IsthmusError` that names its position.
+   */
+  take(): CopyToSend<Data, Message>[] {
+    const attempt = this.#attempt;
+    if (attempt === undefined || !this.#areParentsDrained()) return [];
+    const taken: CopyToSend<Data, Message>[] = [];
+    while (attempt.unconfirmed.size < this.#batches.size) {
+      const number = this.#first + attempt.unconfirmed.size;
+      const batch = this.#batches.get(number) as QueuedBatch<Data>;
+      let copies: CopyToSend<Data, Message>[];
+      try {
+        copies = attempt.planner.plan(batch);
+      } catch (cause) {
+        // An exception would drop the copies that this call has planned.
+        if (taken.length > 0) break;
+        const code = cause instanceof IsthmusError ? cause.code : 'undecodableBatch';
+        throw new IsthmusError(code, `${this.#nameOf(batch.position)} blocks its queue: ${messageOf(cause)}`, {
+          cause,
+        });
+      }
+      for (const copy of copies) {
+        this.#taken.set(copy, number);
+        taken.push(copy);
+      }
+      attempt.unconfirmed.set(number, new Set(copies));
+      this.#advance(attempt);
+    }
+    return taken;
+  }
+
+  /**
+   * Records the response to a copy. Only `'stored'` and `'duplicate'` confirm the copy, also as the `type` of an
+   * object. Any other value, such as an error or undefined, sets `needsDestination`. Settle each copy, also after a
+   * timeout. Throws `invalidArgument` unless `take` of this queue has returned that very object.
+   */
+  settle(copy: CopyToSend<Data, Message>, response: unknown): void {
+    const number = this.#taken.get(copy);
+    if (number === undefined) {
+      const rule = `must be an object from take() of the queue of ${this.producer}, and no clone`;
+      throw new IsthmusError('invalidArgument', `the copy with the offer ${show(copy?.offer)} ${rule}`);
+    }
+    const attempt = this.#attempt;
+    const copies = attempt?.unconfirmed.get(number);
+    if (attempt === undefined || !copies?.has(copy)) return;
+    if (isConfirmation(response)) {
+      copies.delete(copy);
+      this.#advance(attempt);
+    } else {
+      this.#attempt = undefined;
+    }
+  }
+
+  #advance({ unconfirmed }: Attempt<Data, Message>): void {
+    while (unconfirmed.get(this.#first)?.size === 0) {
+      this.#cursor = this.#batches.get(this.#first)?.position;
+      this.#batches.delete(this.#first);
+      unconfirmed.delete(this.#first);
+      this.#first++;
+    }
+  }
+
+  #areParentsDrained(): boolean {
+    if (!this.#parents.every((parent) => parent.isDrained === true)) return false;
+    this.#parents = [];
+    return true;
+  }
+
+  #nameOf(position: SourcePosition): string {
+    return `the batch ${formatSourcePosition(position)} of ${this.producer}`;
+  }
+}
+
+function isConfirmation(response: unknown): boolean {
+  const type = isRecord(response) ? response.type : response;
+  return type === 'stored' || type === 'duplicate';
+}
+
+/** Returns a frozen copy, because the host gets this object back in offers and as the cursor. */
+function batchPosition(position: SourcePosition): SourcePosition {
+  checkPosition(position);
+  if (position.part !== undefined) {
+    const rule = 'a batch or a cursor must have no part index';
+    throw new IsthmusError('invalidPosition', `source position ${formatSourcePosition(position)}: ${rule}`);
+  }
+  return Object.freeze({ ledgerId: position.ledgerId, entryId: position.entryId });
+}
+
+function checkParents(parents: readonly ParentQueue[]): void {
+  checkList('parents', parents);
+  const i = parents.findIndex((parent) => typeof parent?.isDrained !== 'boolean');
+  if (i < 0) return;
+  const rule = 'must be a SendQueue, or have the boolean `isDrained`';
+  throw new IsthmusError('invalidArgument', `parents[${i}] is ${show(parents[i])}: ${rule}`);
+}

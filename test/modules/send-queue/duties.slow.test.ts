@@ -1,0 +1,42 @@
+/** Shows that the histories of the careless host can fail: each row takes one duty out of the queue. */
+import fc from 'fast-check';
+import type * as Module from 'isthmus/send-queue';
+import { expect, it } from 'vitest';
+import { buildModule, timesFound } from '../../mutants/mutated.js';
+import { arbHistory, play } from './careless-host.js';
+
+it.each([
+  ['chain its offers', 'planner', 'this.#previous.set(segmentId, position);', '', 'lost'],
+  ['read watermarks', 'planner', 'window.watermark(source.producer)', 'undefined', 'stalled|duplicated'],
+  ['read floors', 'planner', 'window.floors(source.producer)', '[]', 'duplicated'],
+  ['read part indexes', 'planner', '(watermark.part ?? RING_END)', 'RING_END', 'lost'],
+  ['re-batch a partly stored batch', 'planner', ' && done.length === 0 &&', ' &&', 'stalled|duplicated'],
+  [
+    'plan all batches again at a start',
+    'queue',
+    'unconfirmed: new Map()',
+    'unconfirmed: this.#attempt?.unconfirmed ?? new Map()',
+    'lost',
+  ],
+  ['distrust a missing response', 'queue', "type === 'stored'", "type === undefined || type === 'stored'", 'lost'],
+  ['distrust a gap', 'queue', "type === 'stored'", "type === 'gap' || type === 'stored'", 'lost'],
+  ['ask for a start after a failure', 'queue', 'this.#attempt = undefined;', '', 'stalled'],
+  [
+    'ignore responses to an earlier start',
+    'queue',
+    '!copies?.has(copy)) return;',
+    '!copies) return; if (!copies.has(copy)) [copy] = copies;',
+    'lost',
+  ],
+  ['wait for all parts', 'queue', 'copies.delete(copy)', 'copies.clear()', 'lost'],
+  ['wait for its parents', 'queue', ' || !this.#areParentsDrained()', '', 'reordered'],
+  ['wait for the end of a parent', 'queue', 'this.#hasEnded && ', '', 'reordered'],
+  ['wait for its grandparents', 'queue', ' && this.#areParentsDrained()', '', 'reordered'],
+])('a history finds the harm of a send queue that does not %s', async (what, name, from, to, harm) => {
+  const change = { what, file: `modules/send-queue/${name}.ts`, from, to };
+  expect(timesFound(change)).toBe(1);
+  const { SendQueue } = await buildModule<typeof Module>('src/modules/send-queue/index.ts', change);
+  const property = fc.property(arbHistory, (history) => play(SendQueue, history));
+  const { errorInstance } = fc.check(property, { seed: 1, numRuns: 5_000, endOnFailure: true });
+  expect(String(errorInstance)).toMatch(new RegExp(`^Error: (${harm})$`));
+});
