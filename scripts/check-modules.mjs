@@ -14,13 +14,13 @@ const LIMITS = {
   'join-lattice': 6,
   'fit-checks': 38,
   're-batcher': 42,
-  'dedup-keys': 12,
+  'dedup-keys': 15,
   'merge-rule': 14,
-  'send-queue': 38,
-  forwarding: 56,
+  'send-queue': 32,
+  forwarding: 62,
 };
 /** The same with gzip, where the manual states it. */
-const GZIP_LIMITS = { forwarding: 20 };
+const GZIP_LIMITS = { forwarding: 22 };
 
 const project = resolve(process.argv[2]);
 cpSync(join(project, 'node_modules/isthmus/examples/modules'), join(project, 'modules'), { recursive: true });

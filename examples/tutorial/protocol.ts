@@ -1,5 +1,5 @@
 /** The two requests that a replicator makes, and how the destination answers them. Both are JSON. */
-import { DedupWindow, type OfferJson, parseOffer } from 'isthmus/dedup-keys';
+import { type OfferJson, parseOffer } from 'isthmus/dedup-keys';
 import type { DestinationSegment } from 'isthmus/send-queue';
 import { activeSegments } from './layout.js';
 import { Refusal, receive } from './receive.js';
@@ -12,24 +12,20 @@ export interface CopyJson {
   readonly messages: readonly Message[];
 }
 
-export type Request =
-  | { readonly type: 'segments'; readonly producer: string }
-  | { readonly type: 'store'; readonly copies: readonly CopyJson[] };
+export type Request = { readonly type: 'segments' } | { readonly type: 'store'; readonly copies: readonly CopyJson[] };
 
 /** Sends the text of a request, and returns the text of its response. It must reject after a timeout. */
 export type Post = (body: string) => Promise<string>;
 
 export function respond(destination: Store, body: string): string {
   const request: Request = JSON.parse(body);
-  if (request.type === 'segments') return JSON.stringify(describeSegments(destination, request.producer));
+  if (request.type === 'segments') return JSON.stringify(describeSegments(destination));
   return JSON.stringify(request.copies.map((copy) => storeCopy(destination, copy)));
 }
 
-function describeSegments(destination: Store, producer: string): DestinationSegment[] {
+function describeSegments(destination: Store): DestinationSegment[] {
   return activeSegments(destination.read()).map(({ segmentId, range, entryBucketSplits, window }) => {
-    // The sender needs only the watermark and the floors of its own producer key.
-    const snapshot = DedupWindow.restore(window).snapshot(producer);
-    return { segmentId, range, entryBucketSplits, snapshot };
+    return { segmentId, range, entryBucketSplits, snapshot: window };
   });
 }
 

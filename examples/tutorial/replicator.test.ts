@@ -13,7 +13,8 @@ const arbShape = fc.subarray([0x4000, 0x8000, 0xc000]).map((starts) => shapeFrom
 const arbRound = fc.record({
   eastShape: arbShape,
   westShape: arbShape,
-  keys: fc.array(fc.constantFrom('anna', 'ben', 'carla', 'dan', 'eve', 'lena'), { minLength: 1 }),
+  keys: fc.array(fc.constantFrom('anna', 'ben', 'carla', 'dan', 'eve', 'lena'), { minLength: 1, maxLength: 4 }),
+  batches: fc.constantFrom(1, 1, 1, 2, 3, 70), // 70 batches are more than the replicator reads at once
   restarts: fc.boolean(),
   steps: fc.nat(40),
 });
@@ -46,12 +47,14 @@ const property = fc.asyncProperty(fc.scheduler(), fc.array(arbRound), arbFaults,
 
   let replicator = start();
   const sent: Message[] = [];
-  for (const { eastShape, westShape, keys, restarts, steps } of rounds) {
+  for (const { eastShape, westShape, keys, batches, restarts, steps } of rounds) {
     applyShape(east, eastShape);
     applyShape(west, westShape);
-    const messages = keys.map((key, i) => ({ key, value: `${sent.length + i}` }));
-    produce(east, messages);
-    sent.push(...messages);
+    for (let batch = 0; batch < batches; batch++) {
+      const messages = keys.map((key, i) => ({ key, value: `${sent.length + i}` }));
+      produce(east, messages);
+      sent.push(...messages);
+    }
     if (restarts) {
       replicator.abort();
       replicator = start();
@@ -71,5 +74,6 @@ const property = fc.asyncProperty(fc.scheduler(), fc.array(arbRound), arbFaults,
   assert.deepEqual(stored.sort(byKey), sent.sort(byKey));
 });
 
-// Remove the seed to try other histories in each run.
-test('west gets each message once, and each key in order', () => fc.assert(property, { seed: 1 }));
+// To try other histories, remove the seed and raise the number of runs.
+const options = { seed: 1, numRuns: 50, includeErrorInReport: true };
+test('west gets each message once, and each key in order', () => fc.assert(property, options));

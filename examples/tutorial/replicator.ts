@@ -8,8 +8,8 @@ import { type Message, type Segment, type Store, saveCursor, segmentOf } from '.
 
 /** The most unconfirmed batches of one source segment. It limits the memory. */
 const MAX_BATCHES = 64;
-/** The most batches that one pass reads. So a backlog travels in several requests at the same time. */
-const BATCHES_PER_READ = 16;
+/** The destination must accept a request with so many of your largest batches. */
+const BATCHES_PER_REQUEST = 16;
 const POLL_MS = 10;
 const RETRY_MS = 1_000;
 
@@ -53,7 +53,7 @@ async function pass(host: Host, segmentId: number, queue: Queue): Promise<'again
   // 1. Add the next batches. One read gives both the batches and the seal, so no batch can come after `end`.
   const segment = segmentOf(host.source.read(), segmentId);
   const first = countUpTo(queue.readAfter);
-  const room = Math.min(BATCHES_PER_READ, MAX_BATCHES - queue.size);
+  const room = MAX_BATCHES - queue.size;
   for (const [i, data] of segment.batches.slice(first, first + room).entries()) {
     queue.add({ position: positionOf(segment, first + i), data });
   }
@@ -65,10 +65,10 @@ async function pass(host: Host, segmentId: number, queue: Queue): Promise<'again
   if (queue.isDrained) return 'done';
 
   // 3. At first, and after each failure, the queue needs the segments of the destination.
-  if (queue.needsDestination) queue.start(await ask(host, { type: 'segments', producer: queue.producer }));
+  if (queue.needsDestination) queue.start(await ask(host, { type: 'segments' }));
 
   // 4. Send the new copies, and do not wait for the response.
-  const copies = queue.take();
+  const copies = queue.take(BATCHES_PER_REQUEST);
   if (copies.length > 0) void send(host, queue, copies);
   return 'again';
 }

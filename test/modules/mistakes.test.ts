@@ -46,13 +46,27 @@ function scramble(value: unknown): void {
   if (typeof value !== 'object' || value === null) return;
   for (const [key, field] of Object.entries(value)) {
     scramble(field);
-    if (typeof field === 'bigint') Object.assign(value, { [key]: field + 1n });
-    if (typeof field === 'number') Object.assign(value, { [key]: field ^ 1 });
+    if (typeof field === 'bigint') Reflect.set(value, key, field + 1n);
+    if (typeof field === 'number') Reflect.set(value, key, field ^ 1);
   }
   if (Array.isArray(value)) value.length = 0;
 }
 
 describe('a dedup window', () => {
+  it('restore copies a window that it gets in place of a snapshot', () => {
+    expect(DedupWindow.restore(windowAt('0:5')).watermark('p')).toEqual(at('0:5'));
+  });
+
+  it('a window of another copy of the package can be a parent', () => {
+    const window = untyped({ snapshot: () => ({ producers: { p: '0:5' } }) });
+    expect(DedupWindow.inherit([{ window, range: ALL }]).watermark('p')).toEqual(at('0:5'));
+  });
+
+  it('a window hands on the very object of its watermark, so programs can compare both by identity', () => {
+    const window = windowAt('0:5');
+    expect(window.handedOn('p')).toBe(window.watermark('p'));
+  });
+
   it('JSON.stringify writes the snapshot of a window', () => {
     expect(JSON.stringify(windowAt('0:5'))).toBe('{"producers":{"p":"0:5"}}');
   });
@@ -72,7 +86,7 @@ describe('a dedup window', () => {
     expect(window.watermark('p')).toEqual(at(other));
   });
 
-  it('a window shares no object with its arguments or results', () => {
+  it('changes to its arguments and results do not change a window', () => {
     const parent = new DedupWindow();
     const offer = { position: at('0:5'), completeTo: at('0:2'), incomplete: [at('0:3')], sourceRange: { ...ALL } };
     accepted(parent, '0:5', offer).commit();
@@ -136,7 +150,6 @@ it('no host can add a mark to NO_MARKS, which stands for each peer without marks
 
 it.each<[string, () => unknown, RegExp]>([
   ['a cloned window', () => DedupWindow.restore(structuredClone(windowAt('0:5'))), /snapshot\(\)/],
-  ['a window as a snapshot', () => DedupWindow.restore(windowAt('0:5')), /snapshot\(\)/],
   ['a map of producers', () => DedupWindow.restore({ producers: new Map([['p', '0:5']]) }), /snapshot\(\)/],
   [
     'a snapshot as a window',

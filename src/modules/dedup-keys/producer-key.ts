@@ -1,4 +1,4 @@
-import { IsthmusError, show } from '../errors.js';
+import { IsthmusError, isRecord, show } from '../errors.js';
 
 /** Identifies a source segment, also among the segments of an earlier topic with the same name. */
 export interface SegmentIdentity {
@@ -49,5 +49,6 @@ export function producerKey(sourceCluster: string, source: SegmentIdentity | num
 
 /** False for a value whose text is the same for different sources, such as `undefined`, `NaN` or `[object Object]`. */
 function isName(value: unknown): boolean {
+  if (isRecord(value)) return typeof value.toString === 'function' && !String(value).startsWith('[object ');
   return typeof value === 'string' || typeof value === 'bigint' || Number.isFinite(value);
 }

@@ -60,8 +60,8 @@ interface ProducerState {
 }
 
 const SNAPSHOT_VERSION = 1;
-const DUPLICATE: OfferAnswer = { type: 'duplicate' };
-const GAP: OfferAnswer = { type: 'gap' };
+const DUPLICATE: OfferAnswer = /* @__PURE__ */ Object.freeze({ type: 'duplicate' });
+const GAP: OfferAnswer = /* @__PURE__ */ Object.freeze({ type: 'gap' });
 
 /**
  * The dedup state of one remote segment: the last stored source position of each producer key.
@@ -84,7 +84,7 @@ const GAP: OfferAnswer = { type: 'gap' };
  * ```
  */
 export class DedupWindow {
-  /** By producer key. No caller shares these objects. The name differs from a snapshot's, so a clone is refused. */
+  /** By producer key. No caller can change these objects. The name differs from a snapshot's, so a clone is refused. */
   private readonly states = new Map<string, ProducerState>();
 
   /**
@@ -135,8 +135,7 @@ export class DedupWindow {
 
   /** The last source position of a producer that this segment has stored; undefined if there is none. */
   watermark(producer: string): SourcePosition | undefined {
-    const watermark = this.stateOf(producer)?.watermark;
-    return watermark && copyPosition(watermark);
+    return Object.freeze(this.stateOf(producer)?.watermark);
   }
 
   /**
@@ -145,8 +144,7 @@ export class DedupWindow {
    * first chunk, so that the whole message can be resent to a new segment.
    */
   handedOn(producer: string): SourcePosition | undefined {
-    const position = handedOnBy(this.stateOf(producer));
-    return position && copyPosition(position);
+    return Object.freeze(handedOnBy(this.stateOf(producer)));
   }
 
   /** The checksum of the source entry at the position `handedOn`; undefined if it is unknown. */
@@ -189,6 +187,7 @@ export class DedupWindow {
    * `invalidState` for a malformed list, or if a later version of isthmus wrote it.
    */
   static restore(snapshot: unknown): DedupWindow {
+    if (snapshot instanceof DedupWindow) return DedupWindow.restore(snapshot.snapshot());
     const {
       version,
       producers,
@@ -239,7 +238,10 @@ export class DedupWindow {
    */
   static inherit(parents: readonly ParentWindow[]): DedupWindow {
     checkList('parents', parents);
-    for (const parent of parents) checkParent(parent);
+    return DedupWindow.childOf(parents.map(checkedParent));
+  }
+
+  private static childOf(parents: readonly ParentWindow[]): DedupWindow {
     const child = new DedupWindow();
     const producers = new Set(parents.flatMap(({ window }) => [...window.states.keys()]));
     // Parents overlap if they are partitions of a classic topic. Their ranges do not say which keys they have.
@@ -307,9 +309,12 @@ function checkProducer(producer: string): void {
   throw new IsthmusError('invalidArgument', `producer is ${show(producer)}: must be a text, as from producerKey`);
 }
 
-function checkParent(parent: ParentWindow): void {
+function checkedParent(parent: ParentWindow): ParentWindow {
   checkRange(parent?.range, 'the range of a parent', 'invalidArgument');
-  if (typeof parent.window?.handedOn === 'function') return;
+  const { window, range } = parent;
+  if (parent.window instanceof DedupWindow) return parent;
+  // The window comes from another installed copy of isthmus.
+  if (typeof window?.snapshot === 'function') return { window: DedupWindow.restore(window.snapshot()), range };
   const rule = 'must be a DedupWindow; DedupWindow.restore reads a snapshot';
   throw new IsthmusError('invalidArgument', `the window of a parent is ${show(parent.window)}: ${rule}`);
 }

@@ -2,7 +2,7 @@
  * Orders positions in a source segment numerically by ledger id, entry id and part number. A position without a part number
  * stands for the whole batch, and compares equal to the batch's last part.
  */
-import { isRingHash, RING_END } from '../ring/index.js';
+import { RING_END } from '../ring/index.js';
 import { checkPosition, LAST_ID, type SourcePosition } from './position.js';
 
 /** A position in a segment. `end` is after the last entry of a sealed segment, and undefined is before the first entry. */
@@ -26,8 +26,8 @@ export function comparePositions(a: SourcePosition, b: SourcePosition): -1 | 0 |
   if (a.entryId !== b.entryId) return a.entryId < b.entryId ? -1 : 1;
   const partA = a.part ?? RING_END;
   const partB = b.part ?? RING_END;
-  if (!isRingHash(partA)) checkPosition(a);
-  if (!isRingHash(partB)) checkPosition(b);
+  if (typeof partA !== 'number') checkPosition(a);
+  if (typeof partB !== 'number') checkPosition(b);
   return partA === partB ? 0 : partA < partB ? -1 : 1;
 }
 

@@ -25,11 +25,15 @@ export const ANY_BUCKET: Stamp = { min: 0, max: RING_END };
  * ```
  */
 export function checkFit(sourceRange: HashRange, remote: RemoteSegments, stamp: Stamp = ANY_BUCKET): Fit {
+  checkStamp(stamp);
+  const source = sourceOfRange(sourceRange);
+  return fitInto(routesOf(remote, sourceRange.start).cover(source), stamp);
+}
+
+export function checkStamp(stamp: Stamp): void {
   if (!isRingHash(stamp?.min) || !isRingHash(stamp.max) || stamp.min > stamp.max) {
     throw new IsthmusError('invalidArgument', `stamp is ${show(stamp)}: must have integers 0 <= min <= max <= 0xFFFF`);
   }
-  const source = sourceOfRange(sourceRange);
-  return fitInto(routesOf(remote, sourceRange.start).cover(source), stamp);
 }
 
 /** `cover` is the remote segment that gets all messages of the source segment, if there is one. */

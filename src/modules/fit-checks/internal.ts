@@ -1,4 +1,6 @@
 /** The names that other folders need beside the published ones. */
+
+export { checkStamp } from './fit.js';
 export {
   entryPartitionHash,
   HashSurvey,
@@ -29,4 +31,5 @@ export {
   routesOf,
   type SourceSegment,
   sourceOfRange,
+  unkeyedPlace,
 } from './routes.js';

@@ -77,8 +77,8 @@ export interface NextShape {
  * Computes the next layout of a cluster. The result does not depend on the order of the peers. Throws `invalidShape` for a shape,
  * a base or a mark outside the hashes 0..0xFFFF or out of order, and `invalidArgument` for a limit that is no number of 0 or more.
  *
- * Each cluster must filter its marks through `siblingBoundaries` of its current shape. Any other mark hides a boundary
- * from the peers although the boundary cannot be removed, so the shapes would stay different.
+ * Each cluster must filter its marks through `siblingBoundaries`, with its current shape and the `base` of its last
+ * result. Any other mark hides a boundary from the peers although it cannot be removed, so the shapes stay different.
  *
  * @example
  * ```ts

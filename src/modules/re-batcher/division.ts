@@ -3,8 +3,8 @@
  * of a key stay together and in order. The same hashes and layout always give the same parts.
  */
 import { IsthmusError } from '../errors.js';
-import type { Routes, SourceSegment } from '../fit-checks/internal.js';
-import { checkRectangles, coversMessage, type Rectangle } from '../fit-checks/internal.js';
+import type { RemoteSegments, Routes, SourceSegment } from '../fit-checks/internal.js';
+import { checkRectangles, coversMessage, type Rectangle, routesOf, unkeyedPlace } from '../fit-checks/internal.js';
 import type { Segment } from '../layout/index.js';
 import {
   bucketIndex,
@@ -67,6 +67,17 @@ interface Group {
   size: number;
   /** The place in `order` after the last index that has been written. */
   next: number;
+}
+
+/** The tables of a layout, checked for the segments that the batch reaches. The check never exceeds the batch's size. */
+export function routesFor({ count, columns }: HashedBatch, source: SourceSegment, remote: RemoteSegments): Routes {
+  let routes = routesOf(remote, unkeyedPlace(source));
+  if (routes.segments.length <= count) return routesOf(remote, FULL_RANGE.start, FULL_RANGE.end);
+  for (let i = 0; i < count; i++) {
+    const hash = (columns.keyHashes[i] as number) >>> 16;
+    if (!routes.isCurrent(remote.active, hash, hash)) routes = routesOf(remote, hash);
+  }
+  return routes;
 }
 
 /** Groups messages by remote segment and bucket, in their order. Leaves out those that are `done`, or whose index is not in `only`. */

@@ -1,9 +1,9 @@
 /** The re-batcher for messages of any format: it needs only their hashes, and leaves the writing of the parts to its caller. */
 import { checkFunction, checkInteger, checkList, checkObject, IsthmusError, show } from '../errors.js';
 import type { Rectangle } from '../fit-checks/internal.js';
-import { type RemoteSegments, routesOf, sourceOfRange } from '../fit-checks/internal.js';
+import { type RemoteSegments, sourceOfRange } from '../fit-checks/internal.js';
 import { type HashRange, isRingHash, RING_END } from '../ring/index.js';
-import { divide, type HashedBatch, hashColumns, shrink } from './division.js';
+import { divide, type HashedBatch, hashColumns, routesFor, shrink } from './division.js';
 
 /** The two hashes of a message, each of 0..0xFFFF. All messages of a key must have the same. */
 export interface MessageHashes {
@@ -59,12 +59,12 @@ export function planParts<Message extends MessageHashes>(
   checkObject('options', options);
   if (options.isTooLarge !== undefined && options.isTooLarge !== null) checkFunction('isTooLarge', options.isTooLarge);
   const source = sourceOfRange(sourceRange);
-  const routes = routesOf(remote, sourceRange.start, sourceRange.end);
+  const hashes = hashesOf(messages);
+  const routes = routesFor(hashes, source, remote);
   if (routes.classic) {
     const rule = 'they are chosen by the key, so only `rebatch` can divide a batch for them';
     throw new IsthmusError('invalidLayout', `${show(remote.cluster)} has partitions of a classic topic: ${rule}`);
   }
-  const hashes = hashesOf(messages);
   const { bucketHashes } = hashes.columns;
   const portions = divide(hashes, source, routes, options.done);
   const parts: PlannedPart<Message>[] = [];

@@ -18,13 +18,12 @@ import {
   messagePartitionHash,
   type RemoteLayout,
   type RemoteSegments,
-  type Routes,
   routesOf,
   type SourceSegment,
 } from '../fit-checks/internal.js';
 import { isLegacy, type Segment } from '../layout/index.js';
 import { hashBytes } from '../ring/index.js';
-import { divide, type HashColumns, type HashedBatch, type Portion, shrink } from './division.js';
+import { divide, type HashColumns, type HashedBatch, type Portion, routesFor, shrink } from './division.js';
 import { PartEncoder, type PartOptions, partitionProperty } from './part.js';
 import { type Scratch, withScratch } from './scratch.js';
 
@@ -77,14 +76,15 @@ export function rebatch(
   if (!(Number.isSafeInteger(maxEntryBytes) && maxEntryBytes > 0)) {
     throw new IsthmusError('invalidArgument', `maxEntryBytes is ${show(maxEntryBytes)}: must be a positive integer`);
   }
-  const routes = routesOf(remote, source.range.start, source.range.end);
-  return withScratch((scratch) => partsOf(entry, source, routes, options, scratch));
+  // An invalid layout is refused before the batch is opened.
+  routesOf(remote);
+  return withScratch((scratch) => partsOf(entry, source, remote, options, scratch));
 }
 
 function partsOf(
   entry: Entry,
   source: SourceSegment,
-  routes: Routes,
+  remote: RemoteSegments,
   options: RebatchOptions,
   scratch: Scratch,
 ): Part[] {
@@ -92,7 +92,7 @@ function partsOf(
   const table = openBatch(entry, options.codecs, options.limits, scratch.columnsFor);
   const hashes = hashesOf(table, source, scratch.hashes);
   const { bucketHashes } = hashes.columns;
-  const portions = divide(hashes, source, routes, done, only);
+  const portions = divide(hashes, source, routesFor(hashes, source, remote), done, only);
   const encoder = new PartEncoder(entry, table, scratch, options);
   const { sourcePosition: whole } = options.stamp;
   if (typeof whole !== 'string') checkPosition(whole);

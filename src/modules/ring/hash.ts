@@ -98,7 +98,7 @@ function isListOfBytes(key: unknown): boolean {
 }
 
 function checkKeyHash(hash: number): void {
-  if (!Number.isInteger(hash)) refuseArgument('the hash', hash, 'an integer, as from hashKey(key)');
+  if (!Number.isFinite(hash)) refuseArgument('the hash', hash, 'a number, as from hashKey(key)');
 }
 
 /** Replaces the high half of a key's hash with the result of `own`. Throws `invalidArgument` if that is out of range. */

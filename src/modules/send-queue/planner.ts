@@ -16,6 +16,7 @@ import {
   parseRange,
   RING_END,
 } from '../ring/index.js';
+import { copyIfList } from './input.js';
 import type { CopyToSend, DecodeBatch, DestinationSegment, QueuedBatch } from './types.js';
 
 /** The checked options of a queue that planning needs. */
@@ -59,10 +60,11 @@ export class Planner<Data, Message extends MessageHashes> {
     const fit = checkFit(range, this.#layout, stamp);
     if (fit.kind === 'verbatim' && done.length === 0 && !mustRebatch) {
       const { segmentId } = fit;
-      return [{ kind: 'verbatim', segmentId, producer, offer: this.#nextOffer(segmentId, position, 0), data }];
+      const offer = this.#nextOffer(segmentId, position, 0);
+      return [{ kind: 'verbatim', segmentId, producer, offer, data: copyIfList(data) }];
     }
 
-    const decoded = decode(data);
+    const decoded = decode(copyIfList(data));
     checkMessages(decoded, range);
     const parts = planParts(decoded, range, this.#layout, { done, isTooLarge: isPartTooLarge });
     return parts.map(({ segmentId, part, lowestHash, messages }) => {

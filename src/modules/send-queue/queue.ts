@@ -1,10 +1,17 @@
 import { producerKey } from '../dedup-keys/index.js';
-import { checkPosition, formatSourcePosition, isAfter, type SourcePosition } from '../entry/index.js';
-import { checkFunction, checkList, checkObject, IsthmusError, isRecord, messageOf, show } from '../errors.js';
+import { formatSourcePosition, isAfter, type SourcePosition } from '../entry/index.js';
+import { checkFunction, checkInteger, checkObject, IsthmusError, isRecord, messageOf, show } from '../errors.js';
 import type { MessageHashes } from '../re-batcher/index.js';
 import { parseRange } from '../ring/index.js';
+import { checkParents, ownBatch, ownPosition } from './input.js';
 import { Planner, type Source } from './planner.js';
 import type { CopyToSend, DestinationSegment, ParentQueue, QueuedBatch, SendQueueOptions } from './types.js';
+
+interface Slot<Data> {
+  readonly position: SourcePosition;
+  /** Undefined if the host has skipped the batch. */
+  readonly batch: QueuedBatch<Data> | undefined;
+}
 
 /** The work since one call of `start`. */
 interface Attempt<Data, Message extends MessageHashes> {
@@ -14,15 +21,15 @@ interface Attempt<Data, Message extends MessageHashes> {
 }
 
 /**
- * The unconfirmed batches of one source segment, for one destination. Only `add` and `end` must follow the order of the
- * source. All other calls are safe at any time, and so is a second queue for the same segment in another process.
+ * The unconfirmed batches of one source segment, for one destination. Only `add`, `skip` and `end` must follow the
+ * order of the source. All other calls are safe at any time, and so is a second queue for the same segment.
  */
 export class SendQueue<Data, Message extends MessageHashes> {
   readonly #source: Source<Data, Message>;
   /** Emptied once all are drained. Otherwise each check would visit all ancestors, and keep them in memory. */
   #parents: readonly ParentQueue[];
   /** The batches after the cursor, by consecutive numbers that begin at `#first`. */
-  readonly #batches = new Map<number, QueuedBatch<Data>>();
+  readonly #batches = new Map<number, Slot<Data>>();
   #first = 0;
   /** The number of the batch for each copy of any attempt. */
   readonly #taken = new WeakMap<object, number>();
@@ -43,7 +50,7 @@ export class SendQueue<Data, Message extends MessageHashes> {
     const range = Object.freeze(parseRange(segment.range, 'segment.range', 'invalidArgument'));
     this.#source = { producer, range, decode, isPartTooLarge };
     this.#parents = [...parents];
-    this.#cursor = cursor === undefined ? undefined : batchPosition(cursor);
+    this.#cursor = cursor === undefined ? undefined : ownPosition(cursor);
     this.#lastAdded = this.#cursor;
   }
 
@@ -78,29 +85,20 @@ export class SendQueue<Data, Message extends MessageHashes> {
   }
 
   /**
-   * Adds the next batch of the source segment. Throws `invalidPosition` unless its position is after `readAfter`, and
-   * `invalidOperation` after `end`.
+   * Adds the next batch of the source segment. Throws `invalidPosition` unless its position is after `readAfter`,
+   * `invalidOperation` after `end`, and `invalidArgument` for invalid data or an invalid stamp.
    */
   add(batch: QueuedBatch<Data>): void {
-    checkObject('the batch', batch);
-    const { data, stamp, mustRebatch } = batch;
-    const position = batchPosition(batch.position);
-    if (this.#hasEnded) {
-      const rule = 'call end() only after the last batch of a sealed segment';
-      throw new IsthmusError('invalidOperation', `${this.#nameOf(position)} comes after end(): ${rule}`);
-    }
-    if (this.#lastAdded !== undefined && !isAfter(position, this.#lastAdded)) {
-      const rule = `must come after ${formatSourcePosition(this.#lastAdded)}: add each batch once, and in order`;
-      throw new IsthmusError('invalidPosition', `${this.#nameOf(position)} ${rule}`);
-    }
-    if (data === undefined) throw new IsthmusError('invalidArgument', `${this.#nameOf(position)} must have \`data\``);
-    this.#batches.set(this.#first + this.#batches.size, {
-      position,
-      data: Array.isArray(data) ? (data.slice() as Data) : data,
-      stamp: stamp && { min: stamp.min, max: stamp.max },
-      mustRebatch,
-    });
-    this.#lastAdded = position;
+    const own = ownBatch(batch);
+    this.#append({ position: own.position, batch: own });
+  }
+
+  /**
+   * Passes a batch that must not be sent, such as a copy from another cluster. Each process must skip the same batches.
+   * Throws like `add`.
+   */
+  skip(position: SourcePosition): void {
+    this.#append({ position: ownPosition(position), batch: undefined });
   }
 
   /** Says that the source segment is sealed, and that its last batch is added. The queues of its children need this. */
@@ -119,25 +117,28 @@ export class SendQueue<Data, Message extends MessageHashes> {
   /**
    * Returns the copies that are new since the last call; none while the queue waits for `start` or for its parents.
    * Copies may arrive in any order, but a copy that overtakes another one is refused, and costs a new start.
+   * After a start, all batches are new again, so pass `maxBatches` to get the copies of only so many batches.
    *
    * A batch that cannot be planned blocks the queue. Once the copies before that batch are taken, each call tries the
    * batch again, and throws an `IsthmusError` that names its position.
    */
-  take(): CopyToSend<Data, Message>[] {
+  take(maxBatches = Infinity): CopyToSend<Data, Message>[] {
+    if (maxBatches !== Infinity) checkInteger('maxBatches', maxBatches);
     const attempt = this.#attempt;
     if (attempt === undefined || !this.#areParentsDrained()) return [];
     const taken: CopyToSend<Data, Message>[] = [];
-    while (attempt.unconfirmed.size < this.#batches.size) {
+    let batchCount = 0;
+    while (batchCount < maxBatches && attempt.unconfirmed.size < this.#batches.size) {
       const number = this.#first + attempt.unconfirmed.size;
-      const batch = this.#batches.get(number) as QueuedBatch<Data>;
+      const { position, batch } = this.#batches.get(number) as Slot<Data>;
       let copies: CopyToSend<Data, Message>[];
       try {
-        copies = attempt.planner.plan(batch);
+        copies = batch === undefined ? [] : attempt.planner.plan(batch);
       } catch (cause) {
         // An exception would drop the copies that this call has planned.
         if (taken.length > 0) break;
         const code = cause instanceof IsthmusError ? cause.code : 'undecodableBatch';
-        throw new IsthmusError(code, `${this.#nameOf(batch.position)} blocks its queue: ${messageOf(cause)}`, {
+        throw new IsthmusError(code, `${this.#nameOf(position)} blocks its queue: ${messageOf(cause)}`, {
           cause,
         });
       }
@@ -145,6 +146,7 @@ export class SendQueue<Data, Message extends MessageHashes> {
         this.#taken.set(copy, number);
         taken.push(copy);
       }
+      if (copies.length > 0) batchCount++;
       attempt.unconfirmed.set(number, new Set(copies));
       this.#advance(attempt);
     }
@@ -173,6 +175,20 @@ export class SendQueue<Data, Message extends MessageHashes> {
     }
   }
 
+  #append(slot: Slot<Data>): void {
+    const { position } = slot;
+    if (this.#hasEnded) {
+      const rule = 'call end() only after the last batch of a sealed segment';
+      throw new IsthmusError('invalidOperation', `${this.#nameOf(position)} comes after end(): ${rule}`);
+    }
+    if (this.#lastAdded !== undefined && !isAfter(position, this.#lastAdded)) {
+      const rule = `must come after ${formatSourcePosition(this.#lastAdded)}: add each batch once, and in order`;
+      throw new IsthmusError('invalidPosition', `${this.#nameOf(position)} ${rule}`);
+    }
+    this.#batches.set(this.#first + this.#batches.size, slot);
+    this.#lastAdded = position;
+  }
+
   #advance({ unconfirmed }: Attempt<Data, Message>): void {
     while (unconfirmed.get(this.#first)?.size === 0) {
       this.#cursor = this.#batches.get(this.#first)?.position;
@@ -196,22 +212,4 @@ export class SendQueue<Data, Message extends MessageHashes> {
 function isConfirmation(response: unknown): boolean {
   const type = isRecord(response) ? response.type : response;
   return type === 'stored' || type === 'duplicate';
-}
-
-/** Returns a frozen copy, because the host gets this object back in offers and as the cursor. */
-function batchPosition(position: SourcePosition): SourcePosition {
-  checkPosition(position);
-  if (position.part !== undefined) {
-    const rule = 'a batch or a cursor must have no part index';
-    throw new IsthmusError('invalidPosition', `source position ${formatSourcePosition(position)}: ${rule}`);
-  }
-  return Object.freeze({ ledgerId: position.ledgerId, entryId: position.entryId });
-}
-
-function checkParents(parents: readonly ParentQueue[]): void {
-  checkList('parents', parents);
-  const i = parents.findIndex((parent) => typeof parent?.isDrained !== 'boolean');
-  if (i < 0) return;
-  const rule = 'must be a SendQueue, or have the boolean `isDrained`';
-  throw new IsthmusError('invalidArgument', `parents[${i}] is ${show(parents[i])}: ${rule}`);
 }

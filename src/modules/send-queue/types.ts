@@ -52,7 +52,7 @@ export interface DestinationSegment {
   readonly range: HashRange;
   /** The boundaries between its buckets. An empty list means one bucket. */
   readonly entryBucketSplits: readonly number[];
-  /** The stored snapshot of its dedup window: the whole snapshot, or that of the queue's producer key. */
+  /** The whole stored snapshot of its dedup window. */
   readonly snapshot: DedupSnapshot;
 }
 

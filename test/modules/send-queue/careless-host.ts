@@ -109,7 +109,7 @@ class Host {
         if (key === 23) return { key: `none in ${segmentId}`, segmentHash: undefined, bucketHash: 0 };
         return { key: `${key}`, segmentHash: at(HASHES, key), bucketHash: at(HASHES, 3 * key + (key >> 3)) };
       }).filter(({ segmentHash }) => contains(range, segmentHash ?? range.start));
-      if (messages.length > 0) batches.push(messages.map((message) => ({ ...message, serial: this.produced++ })));
+      batches.push(messages.map((message) => ({ ...message, serial: this.produced++ })));
     }
   }
 
@@ -133,7 +133,7 @@ class Host {
 
   take(pick: number): void {
     for (const [segment, queue] of this.queuesOf(pick)) {
-      for (const copy of queue.take()) this.requests.push({ queue, copy });
+      for (const copy of queue.take(pick % 5 === 4 ? 1 : Infinity)) this.requests.push({ queue, copy });
       if (segment.cursors.includes(queue.cursor)) continue;
       segment.cursors.push(queue.cursor);
       const confirmed = segment.batches.slice(0, Number(queue.cursor?.entryId) + 1).flat();
@@ -214,9 +214,11 @@ class Host {
   private fill({ batches, isSealed }: Segment, queue: Queue, limit: number): void {
     const first = Number(queue.readAfter?.entryId ?? -1) + 1;
     for (const [i, data] of batches.slice(first, first + limit).entries()) {
+      const position = { ledgerId: 0n, entryId: BigInt(first + i) };
       const hashes = data.map(({ bucketHash }) => bucketHash);
       const stamp = { min: Math.min(...hashes), max: Math.max(...hashes) };
-      queue.add({ position: { ledgerId: 0n, entryId: BigInt(first + i) }, data, stamp, mustRebatch: limit === 1 });
+      if (data.length === 0) queue.skip(position);
+      else queue.add({ position, data, stamp, mustRebatch: limit === 1 });
     }
     if (isSealed && first + limit >= batches.length) queue.end();
   }

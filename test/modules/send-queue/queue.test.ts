@@ -87,6 +87,20 @@ describe('the copies of a send queue', () => {
     expect(queue.take()).toMatchObject([{ messages: [low] }, { messages: [high], offer: { lowestHash: 0x9000 } }]);
   });
 
+  it('take gives the copies of at most maxBatches batches, and does not count stored batches', () => {
+    const queue = started([[low], [low, high], [low]], [target(1, LOW, '0:0'), target(2, HIGH, '0:0')]);
+    expect([0, 1, 1, 1].map((limit) => queue.take(limit).length)).toEqual([0, 2, 1, 0]);
+  });
+
+  it('a retry has all messages, although the transport and the decoder empty their lists', () => {
+    const queue = started([[low]], [target(0)], { decode: (data) => data.splice(0) });
+    for (const copy of queue.take()) if (copy.kind === 'verbatim') copy.data.length = 0;
+    queue.start(halves());
+    queue.take();
+    queue.start(halves());
+    expect(queue.take()).toMatchObject([{ messages: [low] }]);
+  });
+
   it('the host may reuse its position, its list, its stamp and its layout', () => {
     const segment = { ...target(0), entryBucketSplits: [9] };
     const queue = started([], [segment]);
@@ -129,6 +143,15 @@ describe('the cursor of a send queue', () => {
     for (const copy of [third, first, first]) queue.settle(copy, 'stored');
     expect([queue.cursor, queue.readAfter, queue.size]).toEqual([undefined, at('0:1'), 2]);
     queue.settle(second, 'stored');
+    expect([queue.cursor, queue.size]).toEqual([at('0:1'), 0]);
+  });
+
+  it('the cursor passes a skipped batch once the earlier batches are confirmed', () => {
+    const queue = started([[low]]);
+    queue.skip(at('0:1'));
+    const copies = queue.take();
+    expect([copies.length, queue.cursor, queue.readAfter]).toEqual([1, undefined, at('0:1')]);
+    for (const copy of copies) queue.settle(copy, 'stored');
     expect([queue.cursor, queue.size]).toEqual([at('0:1'), 0]);
   });
 
@@ -207,7 +230,12 @@ describe('the errors of a send queue', () => {
     ['a watermark as the cursor', () => queueOf([], { cursor: at('0:1:9') }), /0:1:9.*no part index/],
     ['a repeated position', () => queueOf([[low]]).add({ position: at('0:0'), data: [] }), /must come after 0:0/],
     ['a batch before the cursor', () => queueOf([[low]], { cursor: at('0:4') }), /must come after 0:4/],
-    ['a batch without data', () => queueOf([untyped(undefined)]), /must have `data`/],
+    ['a batch without data', () => queueOf([untyped(undefined)]), /data is undefined/],
+    ['an iterator as data', () => queueOf([untyped([low].values())]), /a retry can read again/],
+    ['a promise as data', () => queueOf([untyped(Promise.resolve([]))]), /data is of the type Promise/],
+    ['an empty stamp', () => queueOf([]).add({ position: at('0:0'), data: [], stamp: { min: 9, max: 0 } }), /stamp is/],
+    ['a skip of an added batch', () => queueOf([[low]]).skip(at('0:0')), /must come after 0:0/],
+    ['a limit that is no number', () => started([[low]]).take(Number.NaN), /maxBatches is NaN/],
     ['a batch after the end', addAfterEnd, /comes after end/],
     ['a promise of segments', () => started([], untyped(Promise.resolve([]))), /segments is of the type Promise/],
     ['a sealed segment', () => started([], [target(0), ...halves()]), /a gap or an overlap/],
