@@ -309,8 +309,8 @@ export const FORWARDING_MUTANTS: readonly TestedMutant[] = [
   {
     what: 'forwarding: the worlds see a write that is too large',
     file: 'modules/forwarding/sending/lane.ts',
-    from: 'bytes += part.read.bytes',
-    to: 'bytes += part.read.bytes / 4',
+    from: 'bytes += part.bytes',
+    to: 'bytes += part.bytes / 4',
     test: 'modules/forwarding/service-worlds.slow.test.ts',
     title: 'keeps its promises',
   },

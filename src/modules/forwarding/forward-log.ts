@@ -49,6 +49,7 @@ export async function forwardLog<Item, Whole extends Iterable<Item> = readonly I
     format: destination,
     budget,
     maxJoinedBytes: checkInteger('maxJoinedBytes', options.maxJoinedBytes ?? 2 ** 19),
+    unknownSize: options.maxJoinedBytes === undefined ? 'byCount' : 'wholeRead',
     checkEveryMs: checkInteger('checkEveryMs', options.checkEveryMs ?? 10_000, TICK_MS),
     layout: new LayoutWatch(
       run,

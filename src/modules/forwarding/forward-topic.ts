@@ -54,6 +54,7 @@ export async function forwardTopic<Item, Whole extends Iterable<Item> = readonly
     format: destination,
     budget,
     maxJoinedBytes,
+    unknownSize: options.maxJoinedBytes === undefined ? 'byCount' : 'wholeRead',
     checkEveryMs: checkInteger('checkEveryMs', options.checkEveryMs ?? 10_000, TICK_MS),
     layout: new LayoutWatch(run, () => destination.layout(), takeLayout),
     reads: new Map(),

@@ -9,6 +9,12 @@ export interface LogRead<Item, Whole extends Iterable<Item> = readonly Item[]> {
   readonly records: Whole | readonly Item[];
   /** The size of the records, which counts toward `maxBytesInFlight`. */
   readonly bytes: number;
+  /**
+   * The size of each record, in the order of `records`. If the read is divided among segments, `bytes` is divided in
+   * these proportions, so that writes can fill `maxJoinedBytes` and never exceed it. A list of another length than
+   * `records` is ignored.
+   */
+  readonly recordBytes?: readonly number[] | undefined;
   /** Where the read has ended; by default, at its last record. Give it if you leave records out, or to spare the decoding. */
   readonly upTo?: number | bigint | undefined;
   /** True if no record is to follow, as at the end of a sealed shard. */

@@ -32,7 +32,8 @@ export interface ForwardLogOptions extends ForwardingOptions {
   readonly maxBytesInFlight?: number | undefined;
   /**
    * One offer can join reads of so many bytes together; 0 never joins. Re-batched reads are joined while four offers are in flight,
-   * and verbatim ones only while offers overtake each other. Default 512 KiB.
+   * and verbatim ones only while offers overtake each other. The default is 512 KiB, which an offer can exceed if
+   * records differ in size and reads have no `recordBytes`.
    */
   readonly maxJoinedBytes?: number | undefined;
 }
@@ -47,9 +48,10 @@ export interface ForwardTopicOptions extends ForwardingOptions {
    */
   readonly maxBytesInFlight?: number | undefined;
   /**
-   * The limit for the records of one transaction, and for the `maxBytes` of a read. Only a read that exceeds it makes a larger
-   * transaction. A read that is divided among segments counts in full for each, so raise the limit for a distant store with many
-   * segments. With 0, offers are never joined, and only `maxBytesInFlight` limits a read. Default 1 MiB.
+   * The limit for the records of one transaction, and for the `maxBytes` of a read. If you set it, only a read that
+   * exceeds it makes a larger transaction; give `recordBytes` with each read to keep several segments fast. With 0,
+   * offers are never joined, and only `maxBytesInFlight` limits a read. The default is 1 MiB, which a transaction can
+   * exceed if records differ in size and reads have no `recordBytes`.
    */
   readonly maxJoinedBytes?: number | undefined;
 }

@@ -14,13 +14,15 @@ export interface Read {
 interface Part<Records> {
   readonly read: Read;
   readonly records: Records;
+  /** The size that counts toward `maxJoinedBytes`. */
+  readonly bytes: number;
 }
 
 export interface Span<Records> {
   readonly after: bigint;
   readonly upTo: bigint;
   readonly records: Records;
-  /** The full size of its reads. One part can have nearly all bytes of a read, however few its records are. */
+  /** The sum of the sizes of its parts. */
   readonly bytes: number;
   /** The position that the segment had confirmed when the span was sent. */
   readonly confirmed: bigint;
@@ -118,8 +120,8 @@ export class Lane<Item, Whole extends Iterable<Item>> {
     const isOvertaking = this.#sinceGap < this.#joinFor;
     // A failed offer is repeated at the size of one read, because the store may have found it too large.
     if ((isOvertaking || isDivided) && this.#failures === 0) {
-      for (let { bytes } = first.read; end < parts.length; end++) {
-        bytes += parts[end]?.read.bytes ?? 0;
+      for (let { bytes } = first; end < parts.length; end++) {
+        bytes += parts[end]?.bytes ?? 0;
         if (bytes > maxJoinedBytes) break;
       }
       // An offer that is not full waits for more reads, or for answers.
@@ -128,7 +130,7 @@ export class Lane<Item, Whole extends Iterable<Item>> {
     const joined: Item[] = [];
     let bytes = 0;
     for (const part of parts.slice(start, end)) {
-      bytes += part.read.bytes;
+      bytes += part.bytes;
       if (end > start + 1) for (const record of part.records) joined.push(record);
     }
     this.#sent = end;

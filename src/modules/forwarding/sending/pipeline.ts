@@ -6,6 +6,7 @@
 import type { RecordFormat } from '../contract/destination.js';
 import type { LogRead } from '../contract/log.js';
 import { checkPosition, checkRising, earlier, later, type SpanOffer } from '../contract/span.js';
+import { checkedSizes, shareBytes, type UnknownSize } from '../flow/part-sizes.js';
 import { divide } from '../placing/divide.js';
 import { offerOf, type Route } from '../placing/route.js';
 import type { SegmentPosition } from '../status/progress.js';
@@ -80,7 +81,7 @@ export class Pipeline<Item, Whole extends Iterable<Item>> {
     const idle = lanes.filter(({ oldest }) => oldest === undefined);
     for (const lane of idle) {
       const upTo = later(lane.confirmed, this.#readTo);
-      lane.add({ read: { after: upTo, upTo, bytes: 0 }, records: [] });
+      lane.add({ read: { after: upTo, upTo, bytes: 0 }, records: [], bytes: 0 });
     }
     return idle;
   }
@@ -91,7 +92,7 @@ export class Pipeline<Item, Whole extends Iterable<Item>> {
   }
 
   /** Takes the read after `readTo`, and returns the lanes that have got a part of it. Throws for an invalid read. */
-  add(given: LogRead<Item, Whole>, format: RecordFormat<Item>): Lane<Item, Whole>[] {
+  add(given: LogRead<Item, Whole>, format: RecordFormat<Item>, unknownSize: UnknownSize): Lane<Item, Whole>[] {
     const { lanes, route } = this;
     const after = this.#readTo;
     const bytes = Math.max(LEAST_BYTES, given.bytes);
@@ -102,15 +103,17 @@ export class Pipeline<Item, Whole extends Iterable<Item>> {
     this.#hasEnded = Boolean(given.ended);
     if (upTo === after) return [];
 
-    const parts = divide(route.origin, isWhole ? given.records : list, route.targets, (one: Item) =>
-      format.hashOf(one),
-    );
+    const sizes = checkedSizes(given.recordBytes, list.length);
+    const hashOf = (record: Item) => format.hashOf(record);
+    const parts = divide(route.origin, isWhole ? given.records : list, route.targets, hashOf, sizes);
+    const weights = parts.map(([, , weight]) => weight);
+    const shares = sizes !== undefined || unknownSize === 'byCount' ? shareBytes(bytes, weights) : [];
     const read = { after, upTo, bytes };
     const loaded: Lane<Item, Whole>[] = [];
-    for (const [index, records] of parts) {
+    for (const [i, [index, records]] of parts.entries()) {
       const lane = lanes[index - this.#offset] as Lane<Item, Whole>;
       if (lane.confirmed >= upTo) continue;
-      lane.add({ read, records });
+      lane.add({ read, records, bytes: shares[i] ?? bytes });
       loaded.push(lane);
     }
     if (loaded.length > 0) {

@@ -95,7 +95,7 @@ export class Sender<Item, Whole extends Iterable<Item>> {
       else if (isMisplaced(pipeline.route, read.records, shared.format)) return 'misplaced';
     }
     if (this.isDropped) return undefined;
-    for (const lane of pipeline.add(read, shared.format)) this.#send(lane);
+    for (const lane of pipeline.add(read, shared.format, shared.unknownSize)) this.#send(lane);
     reader.handOver(pipeline.heldBytes);
     return read.ended ? 'ended' : undefined;
   }
