@@ -103,7 +103,7 @@ function spans<Item>(): Protocol<Item, SpanDestination<Item>, SpanOffer<Item>> {
   return {
     title: TITLE,
     offersOf({ source, after, upTo, records }, targets, hashOf) {
-      const parts = new Map(divide({ source }, records, targets, hashOf));
+      const parts = new Map(divide({ source }, records, targets, hashOf).map(([index, part]) => [index, part]));
       const span = { source, partitions: targets.partitions, after: `${after}`, upTo: `${upTo}`, isFirst: after < 0 };
       return targets.segments.map((segment, index) => ({ ...span, ...segment, records: parts.get(index) ?? [] }));
     },
