@@ -1,7 +1,9 @@
 /** Measures how much of a long link one source gets from each loop, and what it costs in writes and memory. */
+import { forwardTopic } from 'isthmus/forwarding';
 import { findServer, NOT_INSTALLED } from '../examples/redis/server.js';
 import { type Row, rowOf } from './harness.js';
 import { backlogCost } from './spans/backlog.js';
+import { segmentRate } from './spans/locked-segments.js';
 import { redisRate } from './spans/redis-link.js';
 import { fiveInFlightRate, LINK_MBITS, spanRate } from './spans/virtual-link.js';
 
@@ -26,6 +28,19 @@ export async function spanRows(): Promise<Row[]> {
       for (const loop of ['forwardTopic', 'forwardLog'] as const)
         add('Mbit/s', `${loop}, ${measure}`, 'five in flight', await spanRate(load, loop), plain);
     }
+  }
+  for (const store of ['slow commits', 'slow disks', 'a long link'] as const) {
+    const mbitsOf = async (partitions: number) =>
+      ((await segmentRate(forwardTopic, { store, partitions })) * 2 ** 23) / 1e6;
+    const single = await mbitsOf(1);
+    for (const partitions of [3, 16])
+      add(
+        'Mbit/s',
+        `12 backlogs, ${store}, ${partitions} partitions`,
+        'one partition',
+        await mbitsOf(partitions),
+        single,
+      );
   }
   const small = await backlogCost(5_000);
   const large = await backlogCost(50_000);

@@ -58,6 +58,7 @@ export async function forwardLog<Item, Whole extends Iterable<Item> = readonly I
     ),
     reads: common.reads,
     store: (offer) => run.call('storeSpan', () => destination.storeSpan(offer), factsOf(offer)),
+    awaitRetry: (_segmentId, failures) => run.backOff(failures),
     onEnded: () => run.end(),
     describeWaitForParents: () => undefined,
   };

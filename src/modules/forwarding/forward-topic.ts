@@ -43,7 +43,8 @@ export async function forwardTopic<Item, Whole extends Iterable<Item> = readonly
   if (options.onStatus !== undefined) checkFunctions('options', options, 'onStatus');
   const run = new Run(options);
   const maxJoinedBytes = checkInteger('maxJoinedBytes', options.maxJoinedBytes ?? 2 ** 20);
-  const transactions = new Transactions(run, destination, maxJoinedBytes);
+  const isNamed = options.maxJoinedBytes !== undefined;
+  const transactions = new Transactions(run, destination, { bytes: maxJoinedBytes, isNamed });
   const maxBytesInFlight = checkInteger('maxBytesInFlight', options.maxBytesInFlight ?? 16 * 2 ** 20, 1);
   const budget = new Budget(maxBytesInFlight, maxJoinedBytes === 0 ? maxBytesInFlight : maxJoinedBytes);
   const takeLayout = (): void => {
@@ -54,11 +55,12 @@ export async function forwardTopic<Item, Whole extends Iterable<Item> = readonly
     format: destination,
     budget,
     maxJoinedBytes,
-    unknownSize: options.maxJoinedBytes === undefined ? 'byCount' : 'wholeRead',
+    unknownSize: isNamed ? 'wholeRead' : 'byCount',
     checkEveryMs: checkInteger('checkEveryMs', options.checkEveryMs ?? 10_000, TICK_MS),
     layout: new LayoutWatch(run, () => destination.layout(), takeLayout),
     reads: new Map(),
     store: (offer, bytes, sender) => transactions.store(offer, bytes, sender),
+    awaitRetry: (segmentId, failures, sender) => transactions.awaitRetry(segmentId, failures, sender),
     onEnded: (source) => list.wakeChildren(source),
     describeWaitForParents: (source) => list.describeWaitForParents(source),
   };

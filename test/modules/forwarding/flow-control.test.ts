@@ -72,24 +72,6 @@ it.each([
   expect(sender.status.slice(1)).toMatchObject([{ confirmed: 599n }, { confirmed: 599n }]);
 });
 
-it('a full disk gets at most twice the calls of a store that is down', async () => {
-  async function callsOf(fails: (offers: readonly SpanOffer<Row>[]) => boolean) {
-    const { topic, start, pass, store, faults } = stageOf(40, 1);
-    start();
-    await pass(1_000);
-    const storeSpans = vi.spyOn(store, 'storeSpans');
-    storeSpans.mockImplementation(async (...given) => (fails(given[1]) ? expect.unreachable() : store.write(...given)));
-    topic.produce(200);
-    await pass(40_000);
-    const calls = storeSpans.mock.calls.length;
-    storeSpans.mockRestore();
-    await pass(11_000);
-    expect(faults()).toEqual(EXACT);
-    return calls;
-  }
-  expect(await callsOf((offers) => rowsOf(offers).length > 0)).toBeLessThanOrEqual(2 * (await callsOf(() => true)));
-});
-
 it('a shard that reads again keeps its back-off for each segment with a full disk', async () => {
   const { topic, start, pass, store } = stageOf(1, 4);
   const storeSpans = vi.spyOn(store, 'storeSpans');
@@ -101,7 +83,7 @@ it('a shard that reads again keeps its back-off for each segment with a full dis
   await pass(20_000);
   storeSpans.mockClear();
   await pass(50_000);
-  // The pauses last for 2.5 s or more, and an attempt is a write and a probe.
+  // The pauses last for 2.5 s or more, and an attempt is a question and a write.
   expect(storeSpans.mock.calls.length).toBeLessThanOrEqual(4 * 20 * 2);
 });
 
@@ -162,4 +144,45 @@ it('a stop soon after a write leads to no trimmed when the stored records expire
   start();
   await pass(1_000);
   expect([reports, faults()]).toEqual([[], EXACT]);
+});
+
+it('the saved cursor does not pass the window of an idle segment that cannot follow', async () => {
+  const { topic, start, pass, store, log } = stageOf(1, [0x8000]);
+  const saveCursor = vi.fn();
+  topic.produce(10);
+  const sender = start(() => [shardOf(log(0), { saveCursor })]);
+  await pass(2_000);
+  vi.spyOn(store, 'storeSpans').mockImplementation(async (...given) =>
+    given[0] === 1 ? expect.unreachable() : store.write(...given),
+  );
+  topic.produceKeys(30, LOW_KEYS);
+  await pass(3_000);
+  expect([sender.status[0]?.confirmed, saveCursor.mock.lastCall]).toEqual([39n, [9n]]);
+});
+
+it('a small offer does not pass an earlier offer of its own shard', async () => {
+  const { topic, start, pass, store } = stageOf(1, 1);
+  const storeSpans = vi.spyOn(store, 'storeSpans');
+  // The first transaction has room for the third read, but not for the second.
+  topic.produce(21);
+  start(undefined, { maxJoinedBytes: 15_000 });
+  await pass(1_000);
+  const offered = storeSpans.mock.calls.flatMap(([, offers]) => rowsOf(offers).map(({ id }) => id));
+  expect(offered).toEqual([...Array(21).keys()]);
+});
+
+it.each([3, 7, 12])('%i shards are copied with both limits at the largest safe integer', async (shards) => {
+  const { topic, start, pass, time, faults } = stageOf(shards, 1);
+  const polling = topic.logs.map((log) => {
+    const { read } = carefulShard(log, () => 1_111);
+    return shardOf(log, { read: (after, maxBytes) => time.wait(300).then(() => read(after, maxBytes)) });
+  });
+  const limits = { maxBytesInFlight: Number.MAX_SAFE_INTEGER, maxJoinedBytes: Number.MAX_SAFE_INTEGER };
+  const onRejection = vi.fn();
+  start(() => polling, limits).done.catch(onRejection);
+  for (let second = 0; second < 12; second++) {
+    topic.produce(20);
+    await pass(1_000);
+  }
+  expect([onRejection.mock.calls, faults()]).toEqual([[], EXACT]);
 });

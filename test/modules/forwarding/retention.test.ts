@@ -115,3 +115,17 @@ it('a parent whose offers are retried after its last read does not end before it
   await pass(12_000);
   expect(store.data.rows).toHaveLength(20);
 });
+
+it('a child stops if its deleted parent has an open window in only one of the segments', async () => {
+  const { topic, start, pass, store, log, reports } = stageOf([], [0x8000]);
+  const restore = store.backUp();
+  topic.produce(100);
+  const first = start();
+  await pass(1_000);
+  first.signal.aborted = true;
+  restore(1);
+  topic.change([0x4000]);
+  start(() => [shardOf(log(2), { parents: [{ source: 's0', isDeleted: true }] })]);
+  await pass(1_000);
+  expect(reports).toMatchObject([{ code: 'trimmed', source: 's2', parent: 's0' }]);
+});

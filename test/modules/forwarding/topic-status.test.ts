@@ -111,3 +111,17 @@ it('each hung segment is reported, and so is the shard that cannot start', async
     { code: 'stalled', source: 's0' },
   ]);
 });
+
+it('a starting shard shows no end before the position that another process has reached', async () => {
+  const { topic, start, pass, store, log, time } = stageOf(1, []);
+  topic.produce(10);
+  const lastPosition = () => (time.nowMs < 1_000 ? Promise.resolve(9) : new Promise<number>(() => undefined));
+  const read = async () => ({ records: [], bytes: 0 });
+  const slow = start(() => [shardOf(log(0), { lastPosition, read })], { checkEveryMs: 2_000 });
+  await pass(1_000);
+  topic.produce(10);
+  start();
+  store.change([0x8000]);
+  await pass(3_000);
+  expect(slow.status).toMatchObject([{ state: 'starting', confirmed: 19n, last: undefined }]);
+});

@@ -50,8 +50,8 @@ export interface ForwardTopicOptions extends ForwardingOptions {
   /**
    * The limit for the records of one transaction, and for the `maxBytes` of a read. If you set it, only a read that
    * exceeds it makes a larger transaction; give `recordBytes` with each read to keep several segments fast. With 0,
-   * offers are never joined, and only `maxBytesInFlight` limits a read. The default is 1 MiB, which a transaction can
-   * exceed if records differ in size and reads have no `recordBytes`.
+   * offers are never joined, and only `maxBytesInFlight` limits a read. The default is 1 MiB, and is strict only for
+   * reads: a transaction can have twice as much, and more if records differ in size and reads have no `recordBytes`.
    */
   readonly maxJoinedBytes?: number | undefined;
 }

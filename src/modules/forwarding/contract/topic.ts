@@ -67,7 +67,8 @@ export interface ShardStatus {
   readonly confirmed: bigint | undefined;
   /**
    * The end of the log, from `lastPosition` at the last check and from the reads since. Until the shard has ended, it is undefined if
-   * `lastPosition` is missing or keeps failing. It is also undefined after the stop `ahead`. The lag is then unknown.
+   * `lastPosition` is missing or keeps failing. It is also undefined after the stop `ahead`, and while it would be
+   * below `confirmed`. The lag is then unknown.
    */
   readonly last: bigint | undefined;
   /** For how long `confirmed` has not moved. */

@@ -3,15 +3,15 @@
  *
  * Flow control makes five promises. The first three hold if readers respect `maxBytes`.
  *
- * 1. Size. No write exceeds `maxJoinedBytes` by more than one record. No grant is larger, and offers are joined by the full size of
- *    their reads, because the size of a part is unknown.
+ * 1. Size. No write exceeds a `maxJoinedBytes` that the host has named by more than one record. No grant is larger,
+ *    and a part of unknown size counts as its whole read. The default is no strict limit: see `UnknownSize`.
  * 2. Memory. Reads never hold more than twice the limit, however long a call takes. The equal shares add up to the limit, and so do the
  *    loans at most. A shard that leaves gives everything back, and nothing refers to a stored record.
  * 3. Isolation. A slow, hung or failing segment delays only the shards that have records for it. A shard can use its equal share
  *    whatever the others hold, and it borrows only while it holds less than it leaves free. The promise on memory comes first if the
  *    list keeps growing while blocked shards hold their earlier, larger shares.
- * 4. Back-off. A store that refuses writes gets about as few calls as one that is down: see `SegmentQueue`. An occasional failure
- *    repeats the write, and not the reads: see `Sender`.
+ * 4. Back-off. Once each shard has had its attempt, a segment that refuses writes gets a few calls a second: see
+ *    `Backoff`. An occasional failure repeats the write, and not the reads: see `Sender`.
  * 5. The cursor follows. An idle segment holds it back for no longer than one save: see `CursorSaver` and `idleAdvanceMs`.
  */
 import { show } from '../../errors.js';
@@ -22,6 +22,9 @@ import { show } from '../../errors.js';
  * guess for a first read is a fraction of the limit, and lapses sooner, because most shards of a wide topic are idle.
  */
 const GUESS = { ticks: 10, firstTicks: 2, firstFraction: 1 / 64 };
+
+/** The sums reach a few times the limit, and must stay exact integers. */
+const LARGEST_LIMIT = 2 ** 50;
 
 /** The permission for one read. */
 interface Grant {
@@ -52,10 +55,19 @@ export class Budget {
   /** The sums over all shares. `counted` is at most twice the limit, and `lent` at most the limit. */
   readonly #sums = { held: 0, granted: 0, counted: 0, lent: 0, guessed: 0 };
 
+  readonly limit: number;
+
   constructor(
-    private readonly limit: number,
+    limit: number,
     private readonly largestRead: number,
-  ) {}
+  ) {
+    this.limit = Math.min(limit, LARGEST_LIMIT);
+  }
+
+  /** True if some other shard waits until memory is given back. */
+  hasOtherWaiter(share: Share): boolean {
+    return this.#queue.size > (this.#queue.has(share) ? 1 : 0);
+  }
 
   join(onGrant: () => void): Share {
     const share = { held: 0, counted: 0, isAsking: false, grant: undefined, lastRead: undefined, onGrant };

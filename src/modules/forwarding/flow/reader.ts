@@ -35,6 +35,11 @@ export class Reader<Item, Whole extends Iterable<Item>> {
     return this.#share.lastRead?.wasTooLarge === true;
   }
 
+  /** True if its reads are larger than their grants while another shard waits for memory. */
+  get blocksOthers(): boolean {
+    return this.exceedsMaxBytes && this.budget.hasOtherWaiter(this.#share);
+  }
+
   get waitsForMemory(): boolean {
     return this.#share.isAsking;
   }

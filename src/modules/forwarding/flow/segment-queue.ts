@@ -1,6 +1,6 @@
 /**
- * Lets all offers that wait for one segment share a transaction, whatever their shard. It confines a failure to the shard that causes it,
- * and backs off as a whole if the segment is down or refuses writes.
+ * Makes the transactions of one segment, which the offers of all shards share. It confines a failure to the shard that
+ * causes it.
  */
 
 import { hashKey } from '../../ring/index.js';
@@ -9,223 +9,213 @@ import { hasRecords, type SpanAnswer, type SpanOffer } from '../contract/span.js
 import type { TopicDestination } from '../contract/topic.js';
 import type { Stored } from '../running/answers.js';
 import type { Outcome, Run } from '../running/run.js';
+import { Backoff } from './backoff.js';
 import { Overlap } from './overlap.js';
 import { Suspects } from './suspects.js';
+import { bytesOf, type Call, OFFER_BYTES, WaitingOffers } from './waiting-offers.js';
 
-interface Call<Item, Whole extends Iterable<Item>> {
-  /** It rises with each offer of the queue. */
-  readonly serial: number;
-  readonly offer: SpanOffer<Item, Whole>;
-  readonly bytes: number;
-  readonly sender: Run;
-  readonly settle: (outcome: Stored) => void;
-}
+type State =
+  /** Transactions are as large as they may be, and overlap during a backlog. */
+  | { readonly name: 'flowing' }
+  /**
+   * A shared transaction has failed, and its offers wait again. One transaction at a time tries them, in groups that
+   * halve at a failure and double at a success. If most shards fail, that costs about one call for each.
+   */
+  | { readonly name: 'searching'; readonly lastSerial: number; maxOffers: number; failures: number }
+  /** The segment is down, or refuses all writes. No transaction starts. */
+  | { readonly name: 'paused' };
 
 interface Failure {
   readonly cause: unknown;
 }
 
-/** Which offers must wait after a transaction. */
-type Pause = 'none' | 'suspects' | 'all';
+/** The value of `maxJoinedBytes`, and whether the host has named it. */
+export interface WriteLimit {
+  readonly bytes: number;
+  readonly isNamed: boolean;
+}
 
-/** An offer counts as so many bytes more than its records, which bounds the number of empty ones in a transaction. */
-const OFFER_BYTES = 100;
+const FLOWING: State = { name: 'flowing' };
 /** The source of a question that only finds out whether a segment answers. */
 const PROBE = 'isthmus probe';
+/** A search probes again after so many failures. Otherwise an outage that begins meanwhile would blame each shard. */
+const PROBE_EVERY = 8;
 
 export class SegmentQueue<Item, Whole extends Iterable<Item>> {
-  /** The offers that wait, in the order of each shard. */
-  #calls: Call<Item, Whole>[] = [];
-  #nextSerial = 0;
-  /** The number of transactions under way. A pause of all offers counts as one. */
+  #state = FLOWING;
+  /** The number of transactions under way, each with its probe and its pause. */
   #inFlight = 0;
-  readonly #overlap = new Overlap();
-  /** The number of pauses since the segment last worked. */
-  #pauses = 0;
-  #areSuspectsPaused = false;
+  /**
+   * The size of a transaction. Unless the host has named a limit, it has room for two full reads, which halves the
+   * commits of a backlog. That ends when such a transaction fails, because the store may have found it too large.
+   */
+  #maxBytes: number;
   readonly #suspects = new Suspects();
+  readonly #waiting = new WaitingOffers<Item, Whole>(this.#suspects);
+  readonly #overlap = new Overlap();
+  readonly #backoff: Backoff;
 
   constructor(
     private readonly run: Run,
     private readonly destination: TopicDestination<Item, Whole>,
     private readonly segmentId: number,
-    private readonly maxBytes: number,
+    private readonly limit: WriteLimit,
     private readonly drainSoon: () => void,
-  ) {}
+  ) {
+    this.#maxBytes = limit.isNamed ? limit.bytes : 2 * (limit.bytes + OFFER_BYTES);
+    this.#backoff = new Backoff(run, () => this.#waiting.some(({ sender }) => this.#suspects.has(sender)));
+  }
 
   add(offer: SpanOffer<Item, Whole>, bytes: number, sender: Run): Promise<Stored> {
-    return new Promise((resolve) => {
-      // No list of calls may be in the scope of this function. Each waiting offer would keep the offers before it alive, and their records.
-      const settle = (outcome: Stored): void => {
-        if (!sender.isOver) resolve(outcome);
-      };
-      this.#calls.push({ serial: this.#nextSerial++, offer, bytes: bytes + OFFER_BYTES, sender, settle });
-    });
+    return this.#waiting.add(offer, bytes, sender);
+  }
+
+  awaitRetry(sender: Run, failures: number): Promise<void> {
+    return this.#backoff.pauseShard(sender, failures, this.#suspects.has(sender));
   }
 
   dropAbandoned(): void {
-    this.#calls = this.#calls.filter(({ sender }) => !sender.isOver);
+    this.#waiting.dropAbandoned();
+    this.#backoff.dropAbandoned();
   }
 
-  /** Starts a transaction if none is under way, and a further one only if it is full. Returns false if it has started none. */
+  /** Starts a transaction if none is under way, and a further one only if it is full. Returns true if it has. */
   startTransaction(): boolean {
+    const state = this.#state;
     const isOverlapping = this.#inFlight > 0;
-    if (isOverlapping && (!this.#overlap.allowsAnother(this.#inFlight) || this.#waitingBytes() <= this.maxBytes))
-      return false;
-    const calls = this.#take();
+    if (isOverlapping && !this.#mayOverlap()) return false;
+    const maxOffers = state.name === 'searching' ? state.maxOffers : Number.POSITIVE_INFINITY;
+    const calls = this.#waiting.take(this.#maxBytes, maxOffers);
     if (calls.length === 0) return false;
     this.#inFlight++;
-    const transaction = this.#transact(calls, isOverlapping);
-    this.run.start(async () => this.#endTransaction(await transaction));
+    this.run.start(() => this.#transact(calls, isOverlapping));
     if (this.#overlap.isSpacing && calls.some(({ offer }) => hasRecords(offer)))
       this.run.start(() => this.#keepSpacing());
     return true;
   }
 
+  #mayOverlap(): boolean {
+    return this.#state.name === 'flowing' && this.#overlap.allowsAnother(this.#inFlight) && this.#hasBacklog();
+  }
+
+  #hasBacklog(): boolean {
+    return this.#waiting.bytes > this.limit.bytes;
+  }
+
   async #keepSpacing(): Promise<void> {
     await this.#overlap.keepSpacing(this.run.host.wait);
-    if (this.#waitingBytes() <= this.maxBytes) return;
+    if (!this.#hasBacklog()) return;
     this.#overlap.takeDelay(this.#inFlight);
     this.drainSoon();
   }
 
-  #waitingBytes(): number {
-    return this.#calls.reduce((sum, { bytes }) => sum + bytes, 0);
-  }
-
-  async #endTransaction(pause: Pause): Promise<void> {
-    if (pause !== 'none') this.#pauses++;
-    if (pause === 'all') await this.run.backOff(this.#pauses);
-    this.#inFlight--;
-    if (this.#calls.length > 0) this.drainSoon();
-    if (pause !== 'suspects') return;
-    this.#areSuspectsPaused = true;
-    await this.run.backOff(this.#pauses);
-    this.#areSuspectsPaused = false;
-    this.drainSoon();
-  }
-
-  /** Takes the offers of the next transaction out of the queue. */
-  #take(): Call<Item, Whole>[] {
-    this.dropAbandoned();
-    const suspects = this.#suspects;
-    const [first] = this.#calls;
-    const isPaused = this.#areSuspectsPaused && suspects.isRefusing;
-    if (first === undefined || !suspects.has(first.sender) || isPaused) return this.#takeTrusted();
-    // A shard that has failed once must not wait for many shards that always fail.
-    let next = first;
-    for (const call of this.#calls)
-      if (suspects.has(call.sender) && suspects.failuresOf(call.sender) < suspects.failuresOf(next.sender)) next = call;
-    return this.#calls.splice(this.#calls.indexOf(next), 1);
-  }
-
-  /** Takes the first offer that is not suspected, and all later ones that fit. So the offer of a small shard passes those of a backlog. */
-  #takeTrusted(): Call<Item, Whole>[] {
-    const taken: Call<Item, Whole>[] = [];
-    const left: Call<Item, Whole>[] = [];
-    const passed = new Set<Run>();
-    let room = this.maxBytes;
-    for (const call of this.#calls) {
-      const fits = taken.length === 0 || call.bytes <= room;
-      if (fits && !passed.has(call.sender) && !this.#suspects.has(call.sender)) {
-        taken.push(call);
-        room -= call.bytes;
-      } else {
-        left.push(call);
-        passed.add(call.sender);
-      }
-    }
-    this.#calls = left;
-    return taken;
-  }
-
-  async #transact(calls: readonly Call<Item, Whole>[], isOverlapping: boolean): Promise<Pause> {
-    const failure = await this.#store(calls, isOverlapping);
-    const [first] = calls;
-    if (failure === undefined || first === undefined) return 'none';
-    const { segmentId } = this;
-    const isDown = !this.#suspects.isRefusing && (await this.#isDown(first.offer));
-    if (isDown || calls.length > 1)
-      this.run.report('callFailed', `storeSpans has failed in segment ${segmentId}`, { segmentId, ...failure });
-    if (isDown) {
-      this.#fail(calls, () => true);
-      return 'all';
-    }
-    const isRetry = calls.length === 1 && this.#suspects.has(first.sender);
-    const isConfined = await this.#confine(calls, failure);
-    if (isConfined) return 'none';
-    // A few shards with rejected records look like a refusing segment while the others are idle, so their retries pause only each other.
-    if (isRetry) return 'suspects';
-    this.#fail(calls, (sender) => !this.#suspects.has(sender));
-    return 'all';
-  }
-
-  /** Tries ever smaller groups of these failed offers, down to those that fail alone. Gives up, with false, if the segment refuses. */
-  async #confine(calls: readonly Call<Item, Whole>[], failure: Failure): Promise<boolean> {
-    const [first] = calls;
-    if (first !== undefined && calls.length === 1) {
-      this.#suspects.blame(first.sender, first.offer);
-      first.settle(failure);
-      // The later offers of this shard could only find a gap.
-      this.#fail([], (sender) => sender === first.sender);
-      return !this.#suspects.isRefusing;
-    }
-    for (const candidates of this.#suspects.isRefusing ? this.#sampleAndRest(calls) : halvesOf(calls)) {
-      // The failure of an earlier group may have been traced to one of these shards.
-      const group = candidates.filter(({ sender }) => !this.#suspects.has(sender));
-      for (const { sender, settle } of candidates) if (this.#suspects.has(sender)) settle('failed');
-      if (group.length === 0) continue;
-      const again = await this.#store(group, false);
-      if (again !== undefined && !(await this.#confine(group, again))) return false;
-    }
-    return true;
-  }
-
-  /** One write shows whether the segment still refuses. The choice varies, because neighbouring shards may all have rejected records. */
-  #sampleAndRest(calls: readonly Call<Item, Whole>[]): Call<Item, Whole>[][] {
-    const withRecords = calls.filter(({ offer }) => hasRecords(offer));
-    const writes = withRecords.length > 0 ? withRecords : calls.filter(({ offer }) => mayWrite(offer));
-    const chosen = writes[hashKey(`${this.run.nowMs}`) % writes.length];
-    const sample = calls.find(({ sender }) => sender === chosen?.sender);
-    return sample === undefined ? halvesOf(calls) : [[sample], calls.filter((call) => call !== sample)];
-  }
-
-  /** Fails those of `calls` that are not yet settled, and the waiting offers of the chosen shards. */
-  #fail(calls: readonly Call<Item, Whole>[], isChosen: (sender: Run) => boolean): void {
-    const waiting = this.#calls.filter(({ sender }) => isChosen(sender));
-    this.#calls = this.#calls.filter(({ sender }) => !isChosen(sender));
-    for (const { settle } of [...calls, ...waiting]) settle('failed');
-  }
-
-  async #isDown(offer: SpanOffer<Item, Whole>): Promise<boolean> {
-    const question = { ...offer, source: PROBE, isQuestion: true, isFirst: false, parents: [], records: [] };
-    return 'cause' in (await this.#call([question]));
-  }
-
-  /** Makes one transaction. Settles the offers only if it succeeds. */
-  async #store(calls: readonly Call<Item, Whole>[], isOverlapping: boolean): Promise<Failure | undefined> {
+  async #transact(calls: readonly Call<Item, Whole>[], isOverlapping: boolean): Promise<void> {
+    const startedIn = this.#state;
     const outcome = await this.#call(calls.map(({ offer }) => offer));
-    if ('cause' in outcome) {
-      this.#overlap.takeFailure();
-      return outcome;
+    if ('cause' in outcome) await this.#takeFailure(calls, outcome, startedIn);
+    else {
+      this.#takeAnswers(calls, outcome.value, isOverlapping);
+      if (startedIn.name === 'searching') startedIn.maxOffers = Math.max(startedIn.maxOffers, 2 * calls.length);
     }
-    const answers = outcome.value;
+    this.#inFlight--;
+    const state = this.#state;
+    if (state.name === 'searching' && !this.#waiting.some(({ serial }) => serial <= state.lastSerial))
+      this.#state = FLOWING;
+    if (this.#waiting.bytes > 0) this.drainSoon();
+  }
+
+  #takeAnswers(
+    calls: readonly Call<Item, Whole>[],
+    answers: readonly SpanAnswer[] | 'sealed',
+    isOverlapping: boolean,
+  ): void {
     if (answers !== 'sealed' && answers?.length !== calls.length)
       refuse('the result of destination.storeSpans', answers, 'must be `sealed`, or the `answers` of admitSpans');
     this.#overlap.takeSuccess();
+    this.#backoff.takeAnswer();
     const tooEarly: Call<Item, Whole>[] = [];
     for (const [i, call] of calls.entries()) {
       const value = answers === 'sealed' ? answers : (answers[i] as SpanAnswer);
       const isGap = meetsGap(call.offer, value);
       if (isGap) this.#overlap.takeGap();
-      else if (typeof value === 'object') this.#suspects.acquit(call.sender, call.offer);
+      else if (value !== 'sealed') this.#takeSuccess(call);
       if (isGap && isOverlapping) tooEarly.push(call);
       else call.settle({ value });
     }
-    // These offers may only have overtaken others. They go again first, because each waiting offer of their shards would meet the same gap.
-    if (tooEarly.length > 0) this.#calls = [...tooEarly, ...this.#calls].sort((a, b) => a.serial - b.serial);
-    if (!this.#suspects.isRefusing) this.#pauses = 0;
-    return undefined;
+    // These offers may only have overtaken others. They go again first, because each waiting offer of their shards
+    // would meet the same gap.
+    this.#waiting.putBack(tooEarly);
+  }
+
+  #takeSuccess({ sender, offer }: Call<Item, Whole>): void {
+    if (hasRecords(offer)) this.#backoff.takeWrite();
+    if (!this.#suspects.has(sender)) return;
+    this.#suspects.acquit(sender, offer);
+    if (!this.#suspects.has(sender)) this.#backoff.takeRecovery();
+  }
+
+  async #takeFailure(calls: readonly Call<Item, Whole>[], failure: Failure, startedIn: State): Promise<void> {
+    const first = calls[0] as Call<Item, Whole>;
+    // A suspect that fails again says nothing about the segment.
+    if (calls.length === 1 && this.#suspects.has(first.sender)) return this.#blame(first, failure);
+
+    this.#overlap.takeFailure();
+    if (startedIn.name === 'searching') startedIn.failures++;
+    const mustProbe = startedIn.name !== 'searching' || startedIn.failures % PROBE_EVERY === 0;
+    if (mustProbe && (await this.#isDown(first.offer))) {
+      this.#report(failure);
+      this.#waiting.putBack(calls);
+      this.#waiting.fail(() => true);
+      return this.#pause('down');
+    }
+    if (calls.length > 1) {
+      if (startedIn.name !== 'searching') this.#report(failure);
+      return this.#search(calls);
+    }
+    this.#blame(first, failure);
+    this.#backoff.takeNewSuspect();
+    if (!this.#backoff.isRefusing) return;
+    await this.#pause('refusing');
+    // One write ends these pauses. The choice varies, because neighbouring shards may all have rejected records.
+    this.#waiting.preferSample(hashKey(`${this.run.nowMs}`));
+  }
+
+  /** Begins or narrows the search for the cause of a failure among these offers. */
+  #search(calls: readonly Call<Item, Whole>[]): void {
+    if (bytesOf(calls) > this.limit.bytes) this.#maxBytes = this.limit.bytes;
+    // An overlapping transaction may have traced its failure to one of these shards.
+    for (const { sender, settle } of calls) if (this.#suspects.has(sender)) settle('failed');
+    this.#waiting.putBack(calls.filter(({ sender }) => !this.#suspects.has(sender)));
+    const maxOffers = Math.ceil(calls.length / 2);
+    if (this.#state.name === 'searching') this.#state.maxOffers = maxOffers;
+    else if (this.#state.name === 'flowing')
+      this.#state = { name: 'searching', lastSerial: calls.at(-1)?.serial ?? 0, maxOffers, failures: 0 };
+  }
+
+  #blame({ sender, offer, settle }: Call<Item, Whole>, failure: Failure): void {
+    this.#suspects.blame(sender, offer);
+    settle(failure);
+    // The later offers of this shard could only find a gap.
+    this.#waiting.fail((other) => other === sender);
+  }
+
+  /** Transactions that fail together share one pause. */
+  async #pause(reason: 'down' | 'refusing'): Promise<void> {
+    const before = this.#state;
+    if (before.name === 'paused') return;
+    this.#state = { name: 'paused' };
+    await this.#backoff.pauseSegment(reason);
+    this.#state = before;
+  }
+
+  #report(failure: Failure): void {
+    const { segmentId } = this;
+    this.run.report('callFailed', `storeSpans has failed in segment ${segmentId}`, { segmentId, ...failure });
+  }
+
+  async #isDown(offer: SpanOffer<Item, Whole>): Promise<boolean> {
+    const question = { ...offer, source: PROBE, isQuestion: true, isFirst: false, parents: [], records: [] };
+    return 'cause' in (await this.#call([question]));
   }
 
   #call(offers: readonly SpanOffer<Item, Whole>[]): Promise<Outcome<readonly SpanAnswer[] | 'sealed'>> {
@@ -243,13 +233,4 @@ export class SegmentQueue<Item, Whole extends Iterable<Item>> {
 
 function meetsGap({ upTo, isQuestion }: SpanOffer<unknown, Iterable<unknown>>, answer: SpanAnswer | 'sealed'): boolean {
   return typeof answer === 'object' && answer.has !== upTo && !isQuestion && BigInt(answer.has) < BigInt(upTo);
-}
-
-function mayWrite({ isFirst, after, upTo }: SpanOffer<unknown, Iterable<unknown>>): boolean {
-  return isFirst || after !== upTo;
-}
-
-function halvesOf<Value>(values: readonly Value[]): Value[][] {
-  const half = values.length >> 1;
-  return [values.slice(0, half), values.slice(half)];
 }

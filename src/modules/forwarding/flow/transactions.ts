@@ -4,7 +4,7 @@ import type { SpanOffer } from '../contract/span.js';
 import type { TopicDestination } from '../contract/topic.js';
 import type { Stored } from '../running/answers.js';
 import type { Run } from '../running/run.js';
-import { SegmentQueue } from './segment-queue.js';
+import { SegmentQueue, type WriteLimit } from './segment-queue.js';
 
 export class Transactions<Item, Whole extends Iterable<Item>> {
   readonly #queues = new Map<number, SegmentQueue<Item, Whole>>();
@@ -14,13 +14,17 @@ export class Transactions<Item, Whole extends Iterable<Item>> {
   constructor(
     private readonly run: Run,
     private readonly destination: TopicDestination<Item, Whole>,
-    private readonly maxBytes: number,
+    private readonly limit: WriteLimit,
   ) {}
 
   store(offer: SpanOffer<Item, Whole>, bytes: number, sender: Run): Promise<Stored> {
     const queue = this.#queueOf(offer.segmentId);
     this.#schedule(queue);
     return queue.add(offer, bytes, sender);
+  }
+
+  awaitRetry(segmentId: number, failures: number, sender: Run): Promise<void> {
+    return this.#queueOf(segmentId).awaitRetry(sender, failures);
   }
 
   /** Frees the waiting offers of shards that have left or stopped. Their segment may hang, and never take them. */
@@ -31,7 +35,7 @@ export class Transactions<Item, Whole extends Iterable<Item>> {
   #queueOf(segmentId: number): SegmentQueue<Item, Whole> {
     const known = this.#queues.get(segmentId);
     if (known !== undefined) return known;
-    const queue = new SegmentQueue(this.run, this.destination, segmentId, this.maxBytes, (): void =>
+    const queue = new SegmentQueue(this.run, this.destination, segmentId, this.limit, (): void =>
       this.#schedule(queue),
     );
     this.#queues.set(segmentId, queue);

@@ -9,8 +9,8 @@ export interface Rules {
    */
   readonly ifMisplaced: 'report' | 'stop';
   /**
-   * After so many rejected writes in a row, the source gives up its reads, and later reads them again. That frees memory for other
-   * shards, and lets the reader leave out a record that the store rejects.
+   * From so many failures in a row on, a rejected write makes the source give up its reads, and later read them again.
+   * That frees memory for other shards, and lets the reader leave out a record that the store rejects.
    */
   readonly attemptsBeforeRereading: number;
 }

@@ -21,6 +21,8 @@ export interface Shared<Item, Whole extends Iterable<Item>> {
   readonly checkEveryMs: number;
   /** It does not resolve after the end of `sender`. */
   store(offer: SpanOffer<Item, Whole>, bytes: number, sender: Run): Promise<Stored>;
+  /** Resolves when `sender` may try a segment again, after so many failures in a row. */
+  awaitRetry(segmentId: number, failures: number, sender: Run): Promise<void>;
   /** Takes the news that the destination has the whole log. */
   onEnded(source: string): void;
   /** The report for a source that has waited for a minute, or undefined if it has a good reason. */

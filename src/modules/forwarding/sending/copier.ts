@@ -95,11 +95,13 @@ export class Copier<Item, Whole extends Iterable<Item>> {
       progress.last(shared.checkEveryMs + LAST_POSITION_GRACE_MS) ?? (state === 'ended' ? confirmed : undefined);
     // The positions of a log that has gone back no longer mean what the destination has.
     const isComparable = run.stopped?.code !== 'ahead';
+    // Another process may have copied records that were written after the last call of `lastPosition`.
+    const isOutdated = last !== undefined && confirmed !== undefined && last < confirmed;
     return {
       source: source.origin.source,
       state,
       confirmed,
-      last: isComparable ? last : undefined,
+      last: isComparable && !isOutdated ? last : undefined,
       stillMs,
       stop: run.stopped,
     };
@@ -139,9 +141,9 @@ export class Copier<Item, Whole extends Iterable<Item>> {
       this.#mayAskAgain = false;
       const attempt = await this.#opener.attempt();
       if (attempt.type === 'stop') return this.#stop(attempt.stop);
-      const failures = attempt.type === 'opened' ? await this.#runPipeline(attempt) : 0;
+      const hasFailed = attempt.type === 'opened' && (await this.#runPipeline(attempt));
       reader.release();
-      if (failures > 0) await run.backOff(failures);
+      if (hasFailed) await this.#awaitRetry();
       if (attempt.type === 'wait') {
         this.#enter({ name: 'waiting' });
         await changes.until(() => this.#mayAskAgain);
@@ -149,8 +151,17 @@ export class Copier<Item, Whole extends Iterable<Item>> {
     }
   }
 
-  /** Returns how many failures in a row have ended the pipeline. */
-  async #runPipeline({ route, positions, isLevelling }: Opened): Promise<number> {
+  /** Waits until each segment that has failed may be tried again, or until the layout changes. */
+  async #awaitRetry(): Promise<void> {
+    const { run, shared, changes } = this.shard;
+    const { targets } = shared.layout;
+    const failed = [...(this.#failures ?? [])].filter(([, failures]) => failures > 0);
+    const pauses = failed.map(([segmentId, failures]) => shared.awaitRetry(segmentId, failures, run));
+    await Promise.race([Promise.all(pauses), changes.until(() => shared.layout.targets !== targets)]);
+  }
+
+  /** Returns true if a failure has ended the pipeline. */
+  async #runPipeline({ route, positions, isLevelling }: Opened): Promise<boolean> {
     const { shared, progress } = this.shard;
     const pipeline = new Pipeline<Item, Whole>(route, positions, shared.rules.marksEnd, this.#failures);
     const loss = progress.findLoss(pipeline.segments);

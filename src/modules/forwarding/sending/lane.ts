@@ -60,8 +60,8 @@ export class Lane<Item, Whole extends Iterable<Item>> {
   #depth = FULL_DEPTH;
   /** How many attempts in a row have failed. While it is not 0, the lane sends one part at a time. */
   #failures: number;
-  /** How many of those failures count toward giving up the reads. */
-  #rejections = 0;
+  /** False while all those failures are of earlier pipelines. */
+  #hasFailedHere = false;
   /** The number of confirmations since the last gap. Parts are joined while it is below `joinFor`. */
   #sinceGap = Number.POSITIVE_INFINITY;
   #joinFor = 0;
@@ -87,8 +87,8 @@ export class Lane<Item, Whole extends Iterable<Item>> {
     return this.#failures;
   }
 
-  get rejections(): number {
-    return this.#rejections;
+  get isOnTrial(): boolean {
+    return this.#failures > 0 && !this.#hasFailedHere && this.holdsReads;
   }
 
   /** The first read of which the segment has not confirmed its part. */
@@ -153,7 +153,6 @@ export class Lane<Item, Whole extends Iterable<Item>> {
       return [];
     }
     this.#failures = 0;
-    this.#rejections = 0;
     const growth = ++this.#sinceGap < this.#joinFor ? JOINING.growth / this.#depth : 1;
     this.#depth = Math.min(FULL_DEPTH, this.#depth + growth);
     this.#confirmed = later(this.#confirmed, upTo);
@@ -172,11 +171,8 @@ export class Lane<Item, Whole extends Iterable<Item>> {
     if (this.#state === 'paused') return false;
     this.#state = 'paused';
     this.#failures++;
+    this.#hasFailedHere = true;
     return true;
-  }
-
-  countRejection(): void {
-    this.#rejections++;
   }
 
   resume(): void {

@@ -72,6 +72,11 @@ export class Pipeline<Item, Whole extends Iterable<Item>> {
     return new Map(this.lanes.map(({ target, failures }) => [target.segmentId, failures]));
   }
 
+  /** True while the first records are on their way to a segment that has failed in the last pipeline. */
+  get isOnTrial(): boolean {
+    return this.lanes.some((lane) => lane.isOnTrial);
+  }
+
   get segments(): SegmentPosition[] {
     return this.lanes.map(({ target, confirmed }) => ({ ...target, position: confirmed }));
   }

@@ -19,7 +19,7 @@ export type Drop =
   | { readonly type: 'replaced' }
   | { readonly type: 'restored'; readonly loss: Loss }
   /** The segment keeps failing, or has no window. The next question says why a window is missing. */
-  | { readonly type: 'failed' | 'forgotten'; readonly failures: number };
+  | { readonly type: 'failed' | 'forgotten' };
 
 export class Sender<Item, Whole extends Iterable<Item>> {
   #drop: Drop | undefined;
@@ -45,13 +45,15 @@ export class Sender<Item, Whole extends Iterable<Item>> {
 
   /** Reads and sends until the log has no more, or up to `levelAt`. Returns undefined if the pipeline is dropped before. */
   async readAll(levelAt: bigint | undefined): Promise<ReadEnd | undefined> {
-    const { run } = this.shard;
+    const { run, changes } = this.shard;
     while (!this.isDropped) {
       const after = this.pipeline.readTo;
       const { nowMs } = run;
       if (levelAt !== undefined && after >= levelAt) return 'levelled';
       const end = await this.#readOnce(after);
       if (end !== undefined) return end === 'ended' && levelAt !== undefined ? 'levelled' : end;
+      // A blocked shard would read far ahead for each attempt, only to give up those reads.
+      if (this.pipeline.isOnTrial) await changes.until(() => this.isDropped || !this.pipeline.isOnTrial);
       // A read that has waited for records can be repeated at once.
       if (this.pipeline.readTo === after && run.nowMs === nowMs && !this.isDropped) await run.sleep(TICK_MS);
     }
@@ -65,11 +67,11 @@ export class Sender<Item, Whole extends Iterable<Item>> {
     await this.#flush();
   }
 
-  /** Drops the pipeline, and waits for the offers in flight, which still hold their reads. Returns how many failures in a row have ended it. */
-  async close(): Promise<number> {
+  /** Drops the pipeline, and waits for the offers in flight, which hold their reads. Returns true if it has failed. */
+  async close(): Promise<boolean> {
     this.drop({ type: 'replaced' });
     await this.shard.changes.until(() => this.pipeline.lanes.every(({ inFlight }) => inFlight === 0));
-    return this.#drop?.type === 'failed' || this.#drop?.type === 'forgotten' ? this.#drop.failures : 0;
+    return this.#drop?.type === 'failed' || this.#drop?.type === 'forgotten';
   }
 
   /** Sends an empty offer to each idle segment, which finds a restore. */
@@ -114,10 +116,17 @@ export class Sender<Item, Whole extends Iterable<Item>> {
       await this.shard.changes.until(() => this.isDropped || lane.oldest === undefined);
   }
 
+  /** The budget has room for two offers of each lane. With one, the link would be idle while they are answered. */
+  get #maxOfferBytes(): number {
+    const { maxJoinedBytes, budget } = this.shard.shared;
+    const { length } = this.pipeline.lanes;
+    return length === 1 ? maxJoinedBytes : Math.min(maxJoinedBytes, budget.limit / length / 2);
+  }
+
   #send(lane: Lane<Item, Whole>): void {
-    const { run, shared } = this.shard;
+    const { run } = this.shard;
     while (!this.isDropped) {
-      const span = lane.take(shared.maxJoinedBytes, this.pipeline.lanes.length > 1);
+      const span = lane.take(this.#maxOfferBytes, this.pipeline.lanes.length > 1);
       if (span === undefined) return;
       run.start(() => this.#offer(lane, span));
     }
@@ -132,7 +141,7 @@ export class Sender<Item, Whole extends Iterable<Item>> {
     if (answer === undefined) this.#takeFailure(lane, offer, outcome);
     else if (answer === 'unknownSource') {
       lane.fail();
-      this.drop({ type: 'forgotten', failures: lane.failures });
+      this.drop({ type: 'forgotten' });
     } else {
       const has = BigInt(answer.has);
       const isIntact = this.pipeline.answer(lane, span, has);
@@ -149,8 +158,7 @@ export class Sender<Item, Whole extends Iterable<Item>> {
     const { failures } = lane;
     reportFailure(run, offer, outcome, failures);
     shared.layout.refresh();
-    if (this.#mayRereadingHelp(lane, outcome)) lane.countRejection();
-    if (lane.rejections >= shared.rules.attemptsBeforeRereading) this.drop({ type: 'failed', failures });
+    if (this.#mustGiveUpReads(lane, outcome)) this.drop({ type: 'failed' });
     else if (!this.isDropped) run.start(() => this.#retry(lane));
   }
 
@@ -158,14 +166,19 @@ export class Sender<Item, Whole extends Iterable<Item>> {
    * A new pipeline costs reads, and needs an answer from each segment. So a shard keeps its reads through the outage of a whole segment,
    * unless they are so large that other shards may wait for their memory.
    */
-  #mayRereadingHelp(lane: Lane<Item, Whole>, outcome: Stored): boolean {
+  #mustGiveUpReads(lane: Lane<Item, Whole>, outcome: Stored): boolean {
     if (!lane.holdsReads) return false;
-    return outcome === 'failed' ? this.shard.reader.exceedsMaxBytes : 'cause' in outcome;
+    const { shared, reader } = this.shard;
+    // The failures of earlier pipelines count too, so a shard that stays blocked reads again for each attempt.
+    const isLasting = lane.failures >= shared.rules.attemptsBeforeRereading;
+    if (outcome === 'failed') return isLasting && reader.exceedsMaxBytes;
+    return 'cause' in outcome && (isLasting || reader.blocksOthers);
   }
 
   /** The other lanes go on meanwhile, also while the layout cannot be read. */
   async #retry(lane: Lane<Item, Whole>): Promise<void> {
-    await this.shard.run.backOff(lane.failures);
+    const { run, shared } = this.shard;
+    await shared.awaitRetry(lane.target.segmentId, lane.failures, run);
     lane.resume();
     this.#send(lane);
   }

@@ -67,6 +67,21 @@ export const EPISODES: Readonly<Record<string, Episode>> = {
     return ['callFailed'];
   },
 
+  async 'rejected records'(services, judge) {
+    const { topic, pass } = services.stage;
+    const healthy = topic.logs.filter(() => services.random() < 0.25);
+    services.storeTrouble = (_, offers) => {
+      const writes = offers.filter(({ records }) => records.length > 0);
+      if (writes.some(({ source }) => !healthy.some((log) => log.source === source))) refuse('an invalid record');
+    };
+    for (let round = 0; round < 4; round++) {
+      topic.produce(KEYS.length);
+      await pass(4_000);
+      judge.demand(judge.missing(healthy).length === 0, 'isolation: rejected records delay a healthy shard');
+    }
+    return ['callFailed'];
+  },
+
   async 'a sick segment'(services, judge) {
     const { time, topic, pass } = services.stage;
     const sick = services.segmentOf(services.pick(KEYS));

@@ -84,6 +84,7 @@ export class Judge {
         `status: ${source} confirms rows that the store lacks`,
       );
       if (last === undefined) continue;
+      this.demand(confirmed <= last, `status: ${source} confirms more than its end`);
       this.demand(has.lastPosition || state === 'ended', `status: ${source} shows an end that nobody has told it`);
       this.demand(last >= (earlier?.[i] ?? 0) - 1 && last < rows.length, `status: ${source} shows a wrong end`);
     }

@@ -16,7 +16,7 @@ export class Services {
   readonly random;
   readonly stage;
   readonly limits;
-  /** The optional calls that this host gives. */
+  /** The optional calls and fields that this host gives. */
   readonly has;
   storeTrouble: StoreTrouble | undefined;
   /** Runs before a read, and may wait or throw. */
@@ -49,6 +49,7 @@ export class Services {
       saveCursor: this.random() < 0.4,
       firstPosition: this.random() < 0.6,
       lastPosition: this.random() < 0.7,
+      recordBytes: seed % 2 === 0,
     };
   }
 
@@ -122,7 +123,8 @@ export class Services {
       bytes += bytesOf([row]);
     }
     if (!signal.aborted && records.length > 0) this.noteRead(log.source, after, records);
-    return { records, bytes, ended: log.isSealed && after + 1 + records.length === log.rows.length };
+    const recordBytes = this.has.recordBytes ? records.map((row) => bytesOf([row])) : undefined;
+    return { records, bytes, recordBytes, ended: log.isSealed && after + 1 + records.length === log.rows.length };
   }
 
   private noteRead(source: string, after: number, records: readonly Row[]): void {

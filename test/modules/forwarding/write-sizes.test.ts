@@ -1,0 +1,84 @@
+/** How large the writes of `forwardTopic` are, with and without a named limit and the sizes of records. */
+import type { LogRead } from 'isthmus/forwarding';
+import { expect, it, vi } from 'vitest';
+import { EXACT, evenCuts, hashOf, type Row, shardOf, stageOf } from './stage.js';
+
+const MIB = 2 ** 20;
+const even = () => 50_000;
+const skewed = (row: Row) => (hashOf(row) < 0x2000 ? 100_000 : 10);
+
+interface Backlog {
+  readonly sizeOf: (row: Row) => number;
+  readonly recordBytes?: (sizes: number[]) => unknown;
+  readonly maxJoinedBytes?: number;
+  readonly storeLimit?: number;
+}
+
+/** Copies three backlogs to eight segments, in reads of ten records. */
+async function copy({ sizeOf, recordBytes, maxJoinedBytes, storeLimit = Number.POSITIVE_INFINITY }: Backlog) {
+  const { topic, start, pass, store, time, faults, reports } = stageOf(3, evenCuts(8));
+  const bytesOf = (rows: readonly Row[]) => rows.reduce((sum, row) => sum + sizeOf(row), 0);
+  let largest = 0;
+  vi.spyOn(store, 'storeSpans').mockImplementation(async (...given) => {
+    const bytes = bytesOf(given[1].flatMap(({ records }) => records));
+    largest = Math.max(largest, bytes);
+    await time.wait(50);
+    if (bytes > storeLimit) throw new Error('too large');
+    return store.write(...given);
+  });
+  const shards = topic.logs.map((log) =>
+    shardOf(log, {
+      async read(after) {
+        const records = log.rows.slice(Number(after) + 1, Number(after) + 11);
+        return { records, bytes: bytesOf(records), recordBytes: recordBytes?.(records.map(sizeOf)) } as LogRead<Row>;
+      },
+    }),
+  );
+  topic.produce(1_000);
+  start(() => shards, { maxJoinedBytes });
+  await pass(10_000);
+  return { largest, faults: faults(), reports };
+}
+
+it.each([even, skewed])('with recordBytes, writes fill a named limit and never exceed it (%#)', async (sizeOf) => {
+  const { largest, faults } = await copy({ sizeOf, recordBytes: (sizes) => sizes, maxJoinedBytes: MIB });
+  expect(largest).toBeGreaterThan(0.9 * MIB);
+  expect(largest).toBeLessThanOrEqual(MIB);
+  expect(faults).toEqual(EXACT);
+});
+
+it.each([
+  ['is missing', () => undefined],
+  ['belongs to an unfiltered read', (sizes: number[]) => [1, ...sizes]],
+  ['has only zeros', (sizes: number[]) => sizes.map(() => 0)],
+])('a named limit holds if recordBytes %s', async (_, recordBytes) => {
+  const { largest, faults } = await copy({ sizeOf: skewed, recordBytes, maxJoinedBytes: MIB });
+  expect(largest).toBeLessThanOrEqual(MIB);
+  expect(faults).toEqual(EXACT);
+});
+
+it.each([
+  [/recordBytes of a read is 7: must be a list/, () => 7],
+  [/a size in recordBytes is -1/, (sizes: number[]) => sizes.map(() => -1)],
+])('a shard stops with %s before it stores a record', async (message, recordBytes) => {
+  const { largest, reports } = await copy({ sizeOf: even, recordBytes });
+  expect(reports[0]).toMatchObject({ code: 'invalid', message: expect.stringMatching(message) });
+  expect(largest).toBe(0);
+});
+
+it('without a named limit, writes do not shrink with the number of segments', async () => {
+  expect((await copy({ sizeOf: even })).largest).toBeGreaterThan(0.9 * MIB);
+});
+
+it('without a named limit, a store that takes only 1 MiB gets all records, however their sizes differ', async () => {
+  const { largest, faults } = await copy({ sizeOf: skewed, storeLimit: MIB });
+  expect(largest).toBeGreaterThan(MIB);
+  expect(faults).toEqual(EXACT);
+});
+
+it('without a named limit, a segment that has refused a write above 1 MiB gets no second one', async () => {
+  const { reports, faults } = await copy({ sizeOf: even, storeLimit: MIB });
+  const segments = reports.map(({ segmentId }) => segmentId);
+  expect(segments.length).toBeGreaterThan(0);
+  expect([segments, faults]).toEqual([[...new Set(segments)], EXACT]);
+});
