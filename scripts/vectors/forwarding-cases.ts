@@ -94,6 +94,16 @@ export const FORWARDING: Inputs = {
     'a first span replaces numbered batches': span('[1,[0,65535,70]]', { isFirst: true }),
     'an overlap in a partition': span('[2,[0,0,"10",3]]', ofPartition),
     'partitions were added': span('[2,[0,0,"10",2]]', ofPartition),
+    'an opening keeps a later window': span('[2,[0,0,"10",2]]', {
+      ...ofPartition,
+      isFirst: true,
+      keepsLaterWindow: true,
+    }),
+    'an opening replaces an equal window': span('[2,[0,0,"9",2]]', {
+      ...ofPartition,
+      isFirst: true,
+      keepsLaterWindow: true,
+    }),
     'a clock that went back': { ...span('[2,[0,65535,"9"]]'), nowMs: 5 },
     'an end before the start': span(undefined, { upTo: '8' }),
     'a position that is no text': span(undefined, { after: 9 }),

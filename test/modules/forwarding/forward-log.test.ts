@@ -155,7 +155,8 @@ describe('forwardLog', () => {
     const layout = vi.spyOn(store, 'layout');
     for (const source of 'abc') void start({ source });
     await pass(500);
-    expect(layout).toHaveBeenCalledTimes(1);
+    // Each new log also confirms the number of partitions once, after it has opened its windows.
+    expect(layout).toHaveBeenCalledTimes(1 + 3);
     layout.mockRejectedValue(new Error('throttled'));
     storeSpan.mockRejectedValueOnce(new Error('timeout'));
     log.length = 200;

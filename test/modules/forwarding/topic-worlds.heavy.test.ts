@@ -1,5 +1,6 @@
 /** Each value of `ISTHMUS_SEED` gives 1,000 other worlds. */
 import { expect, it } from 'vitest';
+import { runGrowingWorld } from './growing-world.js';
 import { runWorld } from './topic-world.js';
 
 const first = 1_000 * Number(process.env.ISTHMUS_SEED ?? 1);
@@ -17,3 +18,8 @@ it.each(Array.from({ length: 10 }, (_, i) => first + 100 * i))(
   },
   600_000,
 );
+
+it('no record is lost or stored twice in 1,000 random first starts during which partitions are added', async () => {
+  for (let seed = first; seed < first + 1_000; seed++)
+    expect(await runGrowingWorld(seed), `seed ${seed}`).toEqual({ lost: 0, doubled: 0 });
+}, 600_000);

@@ -32,6 +32,9 @@ export type DestinationLayout = readonly DestinationSegment[] | { readonly parti
 export interface SegmentedStore<Item> {
   /** Chooses the segment of a record. */
   readonly hashOf: HashOf<Item>;
-  /** It is called at the start, and after a write has failed or met a seal. Concurrent callers share one call, so give it a timeout. */
+  /**
+   * It is called at the start, and after a write has failed or met a seal. With partitions, the loops also call it at
+   * each check and for a new source. Concurrent callers share one call, so give it a timeout.
+   */
   layout(): Promise<DestinationLayout>;
 }

@@ -21,6 +21,8 @@ export interface SpanOffer<Item, Whole extends Iterable<Item> = readonly Item[]>
   readonly upTo: string;
   /** If true, a segment that does not know the source begins at `after`. */
   readonly isFirst: boolean;
+  /** If true, `isFirst` does not replace a window of another number of partitions that has passed `after`. */
+  readonly keepsLaterWindow?: boolean | undefined;
   /** If true, the offer only asks what the segment has. It has no records, and is not `isFirst`. */
   readonly isQuestion?: boolean | undefined;
   /** The window of this source opens only if that of each parent has ended, in the part of `range` that the two share. */
@@ -39,8 +41,9 @@ export type SpanAnswer =
       /** The segment has all its records up to here. If that is before `upTo`, it has found a gap. */
       readonly has: string;
       /**
-       * Why the segment has no window for this offer: a parent has not ended, or a question has met the window of another number
-       * of partitions. In that case, `has` and `partitions` are those of that window.
+       * Why the segment has no window for this offer: a parent has not ended, or a question or an offer with
+       * `keepsLaterWindow` has met the window of another number of partitions.
+       * In that case, `has` and `partitions` are those of that window.
        */
       readonly lacks?: 'parents' | 'partitions';
       readonly partitions?: number | undefined;

@@ -5,7 +5,8 @@ import type { Run } from './run.js';
 
 export class LayoutWatch {
   #targets: Targets | undefined;
-  #isReading = false;
+  /** The call of `layout` that is under way. */
+  #reading: Promise<void> | undefined;
 
   constructor(
     private readonly run: Run,
@@ -20,14 +21,23 @@ export class LayoutWatch {
 
   /** Starts to read the layout, unless that is under way. */
   refresh(): void {
-    if (this.#isReading) return;
-    this.#isReading = true;
-    this.run.start(async () => {
-      const targets = targetsOf(await this.run.insist('layout', this.read));
-      this.#isReading = false;
-      if (JSON.stringify(targets) === JSON.stringify(this.#targets)) return;
-      this.#targets = targets;
-      this.onChange();
-    });
+    if (this.#reading !== undefined) return;
+    this.#reading = new Promise((resolve) => this.run.start(() => this.#readOnce().then(resolve)));
+  }
+
+  /** Returns true if a call of `layout` that begins after now still shows these targets. */
+  async confirm(targets: Targets): Promise<boolean> {
+    await this.#reading;
+    this.refresh();
+    await this.#reading;
+    return this.#targets === targets;
+  }
+
+  async #readOnce(): Promise<void> {
+    const targets = targetsOf(await this.run.insist('layout', this.read));
+    this.#reading = undefined;
+    if (JSON.stringify(targets) === JSON.stringify(this.#targets)) return;
+    this.#targets = targets;
+    this.onChange();
   }
 }

@@ -6,9 +6,17 @@
 import { show } from '../../errors.js';
 import type { Origin } from '../contract/batch.js';
 import { later, type SpanAnswer, type SpanOffer } from '../contract/span.js';
-import { neighbourOf, openerOf, type Route, routeOf } from '../placing/route.js';
+import { neighbourOf, offerOf, openerOf, type Route, routeOf } from '../placing/route.js';
 import { type Target, targetsOf } from '../placing/targets.js';
-import { answerOf, confirmedBy, hasWindow, lacksParents, positionsOf, reportFailure } from '../running/answers.js';
+import {
+  answerOf,
+  confirmedBy,
+  hasOtherCount,
+  hasWindow,
+  lacksParents,
+  positionsOf,
+  reportFailure,
+} from '../running/answers.js';
 import { TICK_MS } from '../running/run.js';
 import type { Shard } from '../running/shard.js';
 import { findAhead } from './ahead.js';
@@ -77,6 +85,7 @@ export class Opener<Item, Whole extends Iterable<Item>> {
     const { step } = decision;
     if (step.type === 'open') return this.#open(facts, decision, step.after);
     this.#accept(decision);
+    if (step.type === 'revert' || step.type === 'pass') return this.#repair(facts, step);
     if (step.type !== 'copy' && step.type !== 'level') return step;
 
     const { positions } = step;
@@ -84,6 +93,22 @@ export class Opener<Item, Whole extends Iterable<Item>> {
     const route = isLevelling ? routeOf(facts.origin, targetsOf({ partitions: positions.length }), true) : facts.route;
     const stop = await findAhead(this.shard, positions.reduce(later));
     return stop === undefined ? { type: 'opened', route, positions, isLevelling } : { type: 'stop', stop };
+  }
+
+  async #repair(
+    { origin, route, answers }: StartFacts,
+    step: StartStep & { type: 'revert' | 'pass' },
+  ): Promise<Attempt> {
+    if (step.type === 'revert') {
+      const old = routeOf(origin, targetsOf({ partitions: step.partitions }), true);
+      await this.#offerAll(route, this.#openers(old, step.after, [], true));
+    } else {
+      const added = route.segments.filter((_, i) => hasWindow(answers[i] as SpanAnswer));
+      const spans = added.map((target) => offerOf<Item, Whole>(route, target, { ...step, records: [] }));
+      await this.#offerAll(route, spans);
+    }
+    await this.shard.run.sleep(TICK_MS);
+    return ASK_AGAIN;
   }
 
   #accept({ memory, skipped }: StartDecision): void {
@@ -110,6 +135,13 @@ export class Opener<Item, Whole extends Iterable<Item>> {
     };
     if (answers.every(hasWindow)) return facts;
 
+    const [oldest] = route.targets.segments;
+    if (neighbour === 'unknownSource' && oldest !== undefined && route.segments[0]?.segmentId !== oldest.segmentId) {
+      // The shard's own partition and its neighbour may both have been added since it was placed by key.
+      const ofOldest = await this.#ask(route, [], [oldest]);
+      if (ofOldest === undefined) return undefined;
+      facts.neighbour = ofOldest[0];
+    }
     const deletedParents = await this.#findDeletedParents(route);
     if (deletedParents === undefined) return undefined;
     const firstPosition = this.#memory.start?.mayRise ? await reader.firstPosition() : undefined;
@@ -132,7 +164,7 @@ export class Opener<Item, Whole extends Iterable<Item>> {
 
   /** Opens the missing windows, after the log has shown that it has this position and the records after it. */
   async #open(facts: StartFacts, decision: StartDecision, after: bigint): Promise<Attempt> {
-    const { run, source } = this.shard;
+    const { run, source, shared } = this.shard;
     this.onOpening();
     const refusal = await this.#tryRead(after);
     if (refusal !== undefined) return refusal;
@@ -144,14 +176,32 @@ export class Opener<Item, Whole extends Iterable<Item>> {
     const parents = source.parents.filter(
       (parent) => !deletedParents.some((deleted) => deleted.source === parent.source),
     );
-    const offers = route.segments.map((target) => openerOf<Item, Whole>(route, target, 'isFirst', after, parents));
+    // A later window is replaced only if the decision has seen it, and its number of partitions is the outdated one.
+    const replacesLater = positionsOf(facts.answers.filter(hasOtherCount)).some((position) => position > after);
+    if (replacesLater && !(await shared.layout.confirm(route.targets))) return ASK_AGAIN;
+    const hasPartitions = route.targets.partitions !== undefined;
+    const offers = this.#openers(route, after, parents, hasPartitions && !replacesLater);
     const answers = await this.#offerAll(route, offers);
+    // If partitions were added before these windows opened, another process may already copy with the new number.
+    if (hasPartitions && !(await shared.layout.confirm(route.targets))) return ASK_AGAIN;
     if (answers?.every(hasWindow)) return this.#decide({ ...facts, answers });
     // Only a store that drops `isFirst` still does not know the source.
     const unknown = offers.find((_, i) => answers?.[i] === 'unknownSource');
     if (unknown !== undefined) return { type: 'stop', stop: { type: 'unknownSource', segmentId: unknown.segmentId } };
     await run.sleep(TICK_MS);
     return ASK_AGAIN;
+  }
+
+  #openers(
+    route: Route,
+    after: bigint,
+    parents: readonly Origin[],
+    keepsLaterWindow: boolean,
+  ): SpanOffer<Item, Whole>[] {
+    return route.segments.map((target) => ({
+      ...openerOf<Item, Whole>(route, target, 'isFirst', after, parents),
+      ...(keepsLaterWindow && { keepsLaterWindow }),
+    }));
   }
 
   /** Returns undefined if the log can be read after this position. The reader then keeps that read for the sender. */
@@ -192,7 +242,9 @@ export class Opener<Item, Whole extends Iterable<Item>> {
       if (answers.every((answer) => answer !== undefined)) return answers;
       shared.layout.refresh();
       if (attempts >= shared.rules.attemptsBeforeRereading) reader.release();
-      await Promise.race([run.backOff(attempts), changes.until(hasChanged)]);
+      const failed = offers.filter((_, i) => answers[i] === undefined);
+      const pauses = failed.map(({ segmentId }) => shared.awaitRetry(segmentId, attempts, run));
+      await Promise.race([Promise.all(pauses), changes.until(hasChanged)]);
     }
     return undefined;
   }

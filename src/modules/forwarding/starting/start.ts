@@ -11,6 +11,7 @@ import type { Origin } from '../contract/batch.js';
 import { earlier, type SpanAnswer } from '../contract/span.js';
 import type { Route } from '../placing/route.js';
 import { hasOtherCount, hasWindow, isMarkedByKey, lacksParents, positionsOf } from '../running/answers.js';
+import { type Repair, repairOf } from './mixed-counts.js';
 import { isSameStop, type Stop } from './stops.js';
 
 /** All that a shard remembers from one attempt to the next. */
@@ -56,6 +57,7 @@ export type StartStep =
   | { readonly type: 'level'; readonly positions: readonly bigint[] }
   /** Open the missing windows, if a read shows that the log has the records after this position. Otherwise the decision is void. */
   | { readonly type: 'open'; readonly after: bigint }
+  | Exclude<Repair, { readonly type: 'level' }>
   /** The window of a parent has not ended in some segment. */
   | { readonly type: 'wait' }
   | { readonly type: 'askAgain' }
@@ -86,6 +88,9 @@ export function decideStart(memory: StartMemory, facts: StartFacts): StartDecisi
   if (lost !== undefined) return stopIfRepeated(memory, { type: 'parentLost', parent: lost.source });
   if (answers.some(lacksParents)) return { ...settleStart(memory, facts), step: { type: 'wait' } };
   if (areUneven(answers)) return resume(memory, facts, { type: 'level', positions });
+  const repair = route.targets.partitions === undefined ? undefined : repairOf(answers, memory.start?.after);
+  if (repair?.type === 'level') return resume(memory, facts, repair);
+  if (repair !== undefined) return { step: repair, memory };
 
   const { segmentId } = missing;
   if (isRepartitioned(facts)) {

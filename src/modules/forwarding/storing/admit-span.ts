@@ -84,7 +84,8 @@ export function admitWith<Item, Whole extends Iterable<Item>>(
   const unknown = without(range, known);
   if (unknown.length > 0) {
     const old = stored.filter((floor) => isOfSpan(floor) && floor.partitions !== partitions);
-    if (isQuestion && old.length > 0)
+    const isOvertaken = offer.keepsLaterWindow === true && old.some(({ position }) => position > after);
+    if (isOvertaken || (isQuestion && old.length > 0))
       return result({ has: `${lowestOf(old)}`, lacks: 'partitions', partitions: old[0]?.partitions }, stored);
     if (!haveEnded(offer, unknown, windows)) return result({ has: '-1', lacks: 'parents' }, stored);
     if (!isFirst) return result('unknownSource', stored);

@@ -1,0 +1,85 @@
+/** The destination gets more partitions while a process with the old number still runs. */
+import type { SpanOffer } from 'isthmus/forwarding';
+import { expect, it, vi } from 'vitest';
+import { runGrowingWorld } from './growing-world.js';
+import { EXACT, type Row, shardOf, stageOf } from './stage.js';
+
+/** Two partitions. `delayOf` gives the time that an offer needs to reach its partition. */
+function growingStage(shards: number, delayOf: (offer: SpanOffer<Row>) => number = () => 0) {
+  const stage = stageOf(shards, 2);
+  const { topic, store, time, reports, start, pass } = stage;
+  vi.spyOn(store, 'storeSpans').mockImplementation(async (...given) => {
+    await time.wait(Math.max(...given[1].map(delayOf)));
+    return store.write(...given);
+  });
+  topic.produce(100);
+  async function continueAsReported() {
+    const startOf = (source: string) =>
+      reports.findLast((one) => one.source === source && one.code === 'repartitioned')?.after ?? -1;
+    topic.produce(100);
+    start(() => topic.logs.map((log) => shardOf(log, { cursor: { startAfter: startOf(log.source) } })));
+    await pass(5_000);
+  }
+  return { ...stage, continueAsReported };
+}
+
+it('a late opening with the old number does not replace windows that have records', async () => {
+  const { start, pass, store, faults, reports } = growingStage(1, (offer) =>
+    offer.partitions === 2 && offer.isFirst ? 1_000 : 0,
+  );
+  start();
+  await pass(500);
+  store.partitions = 3;
+  start();
+  await pass(15_000);
+  expect([faults(), reports]).toEqual([EXACT, []]);
+});
+
+it('a process whose windows open after the growth sends nothing with the old number', async () => {
+  const { start, pass, store, faults } = growingStage(1, ({ partitions, isFirst, segmentId, records }) => {
+    if (partitions === 2) return isFirst ? 1_000 : 0;
+    return segmentId < 2 && records.length > 0 ? 1_000 : 0;
+  });
+  start();
+  await pass(500);
+  store.partitions = 3;
+  start();
+  await pass(15_000);
+  expect(faults()).toEqual(EXACT);
+});
+
+it.each([[[0, 1]], [[1]]])(
+  'if records reach the old partitions %j before the new opening, the named start is exact',
+  async (overtaken) => {
+    const stage = growingStage(1, ({ partitions, isFirst, segmentId, records }) => {
+      if (partitions === 2) return records.length > 0 ? 1_000 : 0;
+      return isFirst && overtaken.includes(segmentId) ? 1_000 : 0;
+    });
+    const { start, pass, store, faults, heard, continueAsReported } = stage;
+    const first = start();
+    await pass(500);
+    first.signal.aborted = true;
+    store.partitions = 3;
+    start();
+    await pass(5_000);
+    expect(heard()).toEqual(['repartitioned s0']);
+    await continueAsReported();
+    expect(faults()).toEqual(EXACT);
+  },
+);
+
+it('no shard starts anew in an added partition when the destination grows to the number of the source', async () => {
+  const { start, pass, store, faults, heard, continueAsReported } = growingStage(4);
+  start();
+  await pass(1_000);
+  store.partitions = 4;
+  await pass(11_000);
+  expect(heard().sort()).toEqual([0, 1, 2, 3].map((index) => `repartitioned s${index}`));
+  await continueAsReported();
+  expect(faults()).toEqual(EXACT);
+});
+
+it('no record is lost or stored twice in 20 random first starts during which partitions are added', async () => {
+  for (let seed = 1; seed <= 20; seed++)
+    expect(await runGrowingWorld(seed), `seed ${seed}`).toEqual({ lost: 0, doubled: 0 });
+});
