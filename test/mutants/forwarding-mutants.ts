@@ -151,8 +151,8 @@ export const FORWARDING_MUTANTS: readonly TestedMutant[] = [
     file: 'modules/forwarding/flow/suspects.ts',
     from: 'this.#failedUpTo.has(sender)',
     to: 'false',
-    test: 'modules/forwarding/topic-cost.test.ts',
-    title: 'holds only its shard',
+    test: 'modules/forwarding/rejected-records.test.ts',
+    title: 'of a busy shard',
   },
   {
     what: 'forwarding: a failed shard keeps its reads',

@@ -120,3 +120,16 @@ it('a blocked shard does not read its backlog again for each attempt', async () 
   await pass(20_000);
   expect(new Set(read.mock.calls.map(([after]) => after))).toEqual(new Set([-1n]));
 });
+
+it('the retries of a blocked shard fail no transaction of a busy shard', async () => {
+  const { start, pass, topic, log, reports } = rejectingStage(2, 1, ({ id }) => id === 0);
+  topic.produce(1, log(0));
+  start();
+  await pass(200);
+  for (let tick = 0; tick < 30; tick++) {
+    topic.produce(1, log(1));
+    await pass(100);
+  }
+  // The failure of a shared transaction would be reported without a source.
+  expect(new Set(reports.map(({ source }) => source))).toEqual(new Set(['s0']));
+});
