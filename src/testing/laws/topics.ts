@@ -9,6 +9,7 @@ import type { Inputs } from './spans.js';
 
 /** A loop that has waited so often, mostly for 100 ms, does not get on. */
 const MAX_WAITS = 20_000;
+const SLOW_READ_WAITS = 4;
 
 export function topicLaw(tested: Forwarding, law: Law, { cut, hashes, fault }: Inputs): void {
   const generation = fc.record({ boundaries: fc.constantFrom<number[]>([], [0x8000], [0x5555]), hashes });
@@ -84,7 +85,7 @@ export function topicLaw(tested: Forwarding, law: Law, { cut, hashes, fault }: I
 function topicOf(
   generations: readonly { readonly boundaries: readonly number[]; readonly hashes: readonly (number | undefined)[] }[],
   size: number,
-  { positionOf }: Store,
+  store: Store,
 ) {
   const records: Item[] = [];
   const shards: TopicShard<Item>[] = [];
@@ -101,7 +102,9 @@ function topicOf(
           .map(({ source, sourceRange }) => ({ source, sourceRange })),
         cursor: { startAfter: -1 },
         async read(after) {
-          const rest = own.filter((record) => positionOf(record) > after);
+          // The first generation is slow, so a child that does not wait for its parent overtakes it.
+          for (let waits = 0; age === 0 && waits < SLOW_READ_WAITS; waits++) await store.wait();
+          const rest = own.filter((record) => store.positionOf(record) > after);
           return { records: rest.slice(0, size), bytes: size, ended: rest.length <= size };
         },
       };
