@@ -23,6 +23,7 @@ export type Forwarded =
   /**
    * A segment already has a later batch of this source, and takes this one for a repetition. For a source that reads again from an
    * old cursor, that is as good as `stored`. Any other source has broken the order or reused a name, and must be told.
+   * Other segments may have stored their parts of the batch.
    */
   | { readonly type: 'overtaken' }
   /** Some records may be missing. Forward the same batch again after a pause, in any process, and no later one before that. */
