@@ -66,7 +66,7 @@ function explore(sent: (offer: Offer) => Offer): number {
     const { step } = decideStart(firstMemory(-1n), { origin: { source }, savesCursors: false, route, answers });
     if (step.type !== 'copy') return step.type === 'wait' ? [] : openers('isFirst');
     const pipeline = new Pipeline<number, number[]>(route, step.positions, true);
-    pipeline.add({ records: records.filter((id) => id > pipeline.readTo), bytes: 1, ended }, HOST);
+    pipeline.add({ records: records.filter((id) => id > pipeline.readTo), bytes: 1, ended }, HOST, 'wholeRead');
     pipeline.check();
     return pipeline.lanes.map((lane) => pipeline.offerOf(lane, lane.take(0, false) ?? expect.unreachable()));
   }

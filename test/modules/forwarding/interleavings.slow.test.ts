@@ -68,7 +68,7 @@ function replay({ epoch, answers }: Sender, readEnds: readonly number[]) {
   };
   // As in the loop, each read is sent before the next one.
   for (const end of readEnds) {
-    pipeline.add({ records: RECORDS.filter((id) => id > pipeline.readTo && id <= end), bytes: 1 }, HOST);
+    pipeline.add({ records: RECORDS.filter((id) => id > pipeline.readTo && id <= end), bytes: 1 }, HOST, 'wholeRead');
     send();
   }
   /** Lanes do not affect each other, so the order of answers counts only within a lane. */
