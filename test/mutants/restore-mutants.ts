@@ -218,8 +218,8 @@ export const TESTED_RESTORE_MUTANTS: readonly TestedMutant[] = [
   {
     what: 'restore: a dedup window is not asked about the producer name from before a restore of the source',
     file: 'runtime/recovery/segment-searches.ts',
-    from: '...(watermark && { watermark: capped(watermark) }),',
-    to: '',
+    from: 'return older;',
+    to: 'return { floors: older.floors ?? [] };',
     test: BACK_IN_TIME,
   },
   {

@@ -10,7 +10,7 @@ import type {
   SegmentReplicator,
 } from '../../core/replication/index.js';
 import { type SegmentIdentity, segmentIdentity } from '../../modules/dedup-keys/internal.js';
-import { hasReached, later, type SourcePosition } from '../../modules/entry/index.js';
+import { earliest, hasReached, later, type SourcePosition } from '../../modules/entry/index.js';
 import { messageOf } from '../../modules/errors.js';
 import type {
   CursorRecord,
@@ -25,6 +25,7 @@ import type {
 } from '../../ports/index.js';
 import type { Source } from '../source.js';
 import type { StepBackChecker } from '../step-backs/checker.js';
+import { type KnownWindow, upToRenaming } from '../step-backs/producer-names.js';
 import { EarlySearches } from './early-searches.js';
 import { type ReadBackRequest, type ReadBackResult, readBackSegment } from './search.js';
 
@@ -58,7 +59,7 @@ export interface SearchOwner {
   onFenced(session: number): void;
 }
 
-type Known = Pick<Extract<WatermarkResult, { type: 'known' }>, 'watermark' | 'floors'>;
+type Known = Pick<KnownWindow, 'watermark' | 'floors'>;
 
 export class SegmentSearches {
   /** The remote segment that is being read back, and the number of entries read so far. */
@@ -139,12 +140,11 @@ export class SegmentSearches {
     const { source, remote } = this.context;
     if (remote.supports.dedup === 'window') {
       const lastPosition = await source.lastPosition(this.owner.identity.segmentId);
-      const isFirst = this.context.remoteLayout()?.segments.get(segmentId)?.createdAtEpoch === 0;
-      const own = isFirst ? {} : await this.ask(this.owner.identity, segmentId);
+      const own = await this.afterOpen(segmentId, watermark, lastPosition);
       const older = await this.underFirstName(segmentId);
       const floors = [...(own.floors ?? []), ...(older.floors ?? [])];
       await this.owner.checker.checkBoth();
-      return { type: 'opened', laneId, watermark: later(watermark, older.watermark), floors, lastPosition };
+      return { type: 'opened', laneId, watermark: later(own.watermark, older.watermark), floors, lastPosition };
     }
     const { identity, checker } = this.owner;
     // The end of the source only bounds a search.
@@ -158,27 +158,50 @@ export class SegmentSearches {
   }
 
   /**
+   * Returns the entries that a new lane may skip. The remote can be restored just after `open` has returned the
+   * watermark `openedAt`, so the lane skips only what has become evidence. `openedAt` itself cannot be evidence: it
+   * counts the chunks of an incomplete message, which a check does not see.
+   */
+  private async afterOpen(
+    segmentId: number,
+    openedAt: SourcePosition | undefined,
+    lastPosition: SourcePosition | undefined,
+  ): Promise<Known> {
+    const isFirst = this.context.remoteLayout()?.segments.get(segmentId)?.createdAtEpoch === 0;
+    const isEvidence = hasReached(this.owner.checker.evidence.confirmedIn(segmentId), openedAt);
+    // One of the first segments has no floors to ask for.
+    if (isFirst && isEvidence) return { ...(openedAt && { watermark: openedAt }) };
+    const result = await this.underPresentName(segmentId);
+    const known = knownOf(result, segmentId);
+    // The lane must see a watermark after the end of the source, because replication has to stop then.
+    const keepsOpenedAt = result.type === 'unsupported' || !hasReached(lastPosition, openedAt);
+    const watermark = keepsOpenedAt ? openedAt : earliest(openedAt, known.watermark);
+    return { ...(watermark && { watermark }), floors: known.floors ?? [] };
+  }
+
+  /** The response becomes evidence, so that each later check notices if the remote loses what a lane has skipped. */
+  private async underPresentName(segmentId: number): Promise<WatermarkResult> {
+    const { identity, checker } = this.owner;
+    const result = await this.context.remote.watermark(identity, segmentId);
+    if (result.type !== 'known') return result;
+    if (result.watermark === undefined) checker.evidence.sawWindow(segmentId, result);
+    else checker.evidence.confirmed(segmentId, result.watermark);
+    return result;
+  }
+
+  /**
    * Returns up to where a remote segment has the entries from before a step back of the source, if they are being sent again. Its
    * dedup window knows them under another producer name, and would store them twice.
    */
   private async underFirstName(segmentId: number): Promise<Known> {
-    const { identity, record } = this.owner;
+    const { identity, record, checker } = this.owner;
     const { settled, renamed, createdAtMs = 0 } = record;
     const after = renamed?.after;
     if (after === undefined || hasReached(settled, after)) return {};
-    const { watermark, floors = [] } = await this.ask(segmentIdentity(identity.segmentId, createdAtMs), segmentId);
-    const capped = (position: SourcePosition) => (hasReached(position, after) ? after : position);
-    return {
-      ...(watermark && { watermark: capped(watermark) }),
-      floors: floors.map(({ range, watermark, incomplete }) => ({ range, watermark: capped(watermark), incomplete })),
-    };
-  }
-
-  private async ask(source: SegmentIdentity, segmentId: number): Promise<Known> {
-    const known = await this.context.remote.watermark(source, segmentId);
-    if (known.type === 'known') return known;
-    if (known.type === 'pruned' || known.type === 'unsupported') return {};
-    throw new Error(`the watermark of segment ${segmentId}: ${known.reason}`);
+    const result = await this.context.remote.watermark(segmentIdentity(identity.segmentId, createdAtMs), segmentId);
+    const older = upToRenaming(knownOf(result, segmentId), after);
+    checker.evidence.sawWindow(segmentId, older);
+    return older;
   }
 
   /** Searches a remote segment, and reports the copies piece by piece. Returns undefined if the segment does not exist. */
@@ -232,7 +255,7 @@ export class SegmentSearches {
     const { segmentId } = effect;
     try {
       if (remote.supports.dedup === 'window') {
-        const known = await remote.watermark(this.owner.identity, segmentId);
+        const known = await this.underPresentName(segmentId);
         const older = await this.underFirstName(segmentId);
         await this.owner.checker.checkBoth();
         if (known.type === 'known') return { type: 'watermark', watermark: later(known.watermark, older.watermark) };
@@ -251,4 +274,11 @@ export class SegmentSearches {
       return { type: 'failed', reason: messageOf(error) };
     }
   }
+}
+
+/** Throws if the remote has not answered. */
+function knownOf(result: WatermarkResult, segmentId: number): KnownWindow {
+  if (result.type === 'known') return result;
+  if (result.type === 'pruned' || result.type === 'unsupported') return { type: 'known' };
+  throw new Error(`the watermark of segment ${segmentId}: ${result.reason}`);
 }

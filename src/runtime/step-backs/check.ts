@@ -247,6 +247,8 @@ export class StepBackCheck {
     const { segment } = state;
     if (!ports.areCursorsOnRemote && copies.isUnchecked(copy, state)) return;
     if (segment === 'replaced') return evidence.forget(segmentId);
+    // Without a position, there is nothing to compare with the heirs, and so no reason to distrust them.
+    if (segment === 'same' && !('position' in copy)) return;
     if (segment === 'same' && ports.remoteLayout()?.segments.get(segmentId)?.state !== 'sealed') return;
     const { shownBy, heirs = [] } = (await copies.inheritance(copy)) ?? {};
     if (shownBy === 'floors') return;
@@ -274,8 +276,7 @@ export class StepBackCheck {
         const isDoubted = !hasReached(settled, entry.position);
         if (isDoubted && (await source.history?.holds(this.segment.segmentId, entry)) === false) return entry.position;
       }
-      if (window.watermark !== undefined) this.evidence.saw(segmentId, { position: window.watermark });
-      else if (window.floors?.length) this.evidence.sawFloors(segmentId);
+      this.evidence.sawWindow(segmentId, window);
     }
     return undefined;
   }

@@ -11,9 +11,10 @@ import {
   type StepBack,
   withStepBack,
 } from '../../core/replication/index.js';
-import { comparePositions, hasReached, type SourcePosition } from '../../modules/entry/index.js';
+import { comparePositions, hasReached, isAfter, later, type SourcePosition } from '../../modules/entry/index.js';
 import { isLegacy } from '../../modules/layout/index.js';
 import type { CursorRecord, RemoteTopic, RemoteTopicLayout, Send, SendResult, StoredEntry } from '../../ports/index.js';
+import type { KnownWindow } from './producer-names.js';
 import { SealChecks } from './seal-checks.js';
 
 export class SegmentEvidence {
@@ -23,6 +24,8 @@ export class SegmentEvidence {
   private readonly copies: Map<number, LastCopy>;
   /** The last stored send of each remote segment that is read back. Its checksum is computed only when it is needed. */
   private readonly newest = new Map<number, { readonly at: SourcePosition; readonly send: Send }>();
+  /** Only after a renaming: the last position that each remote segment has confirmed under the new producer name. */
+  private readonly underNewName = new Map<number, SourcePosition>();
   private readonly hasWindows: boolean;
   /** The creation times of the remote segments that had floors and no watermark, by id. */
   private readonly floored: Record<number, number>;
@@ -61,7 +64,7 @@ export class SegmentEvidence {
     if (result.type !== 'stored') return;
     if (this.hasWindows) {
       // The watermark of an incomplete chunked message is before its first chunk.
-      if (send.completeTo === undefined) this.saw(segmentId, { position: send.position });
+      if (send.completeTo === undefined) this.confirmed(segmentId, send.position);
     } else if (result.at !== undefined && this.remote.holds !== undefined) {
       this.newest.set(segmentId, { at: result.at, send });
     }
@@ -70,6 +73,19 @@ export class SegmentEvidence {
   /** Call this with the last entry of each piece of a read-back. The copies that were found are kept as long as this entry is. */
   readBack(segmentId: number, { position, bytes }: StoredEntry): void {
     if (this.remote.holds !== undefined) this.saw(segmentId, { position, checksum: entryChecksum(bytes) });
+  }
+
+  /** Call this when a dedup window shows a position under the present producer name. */
+  confirmed(segmentId: number, position: SourcePosition): void {
+    this.saw(segmentId, { position });
+    if (this.record.renamed === undefined) return;
+    this.underNewName.set(segmentId, later(this.underNewName.get(segmentId) ?? position, position));
+  }
+
+  /** Call this with the response of a dedup window, under either producer name. */
+  sawWindow(segmentId: number, { watermark, floors }: KnownWindow): void {
+    if (watermark !== undefined) this.saw(segmentId, { position: watermark });
+    else if (floors?.length) this.sawFloors(segmentId);
   }
 
   /** Call this when a remote segment shows its watermark or an entry. */
@@ -95,7 +111,7 @@ export class SegmentEvidence {
   }
 
   /** A segment has its floors from its creation on. So the remote has their copies unless it goes back to before that. */
-  sawFloors(segmentId: number): void {
+  private sawFloors(segmentId: number): void {
     const segments = [...(this.layout()?.segments.values() ?? [])];
     // One of the first segments tells a new topic from a restored one, even if the clock of the new cluster is behind.
     const first = segments.find(({ createdAtEpoch }) => createdAtEpoch === 0);
@@ -106,11 +122,14 @@ export class SegmentEvidence {
   forget(segmentId: number): void {
     if (!this.record.checkpoints.has(segmentId)) delete this.floored[segmentId];
     this.copies.delete(segmentId);
+    this.underNewName.delete(segmentId);
   }
 
-  /** The position that a dedup window has confirmed last. */
+  /** The position that a dedup window has confirmed last under the present producer name. */
   confirmedIn(segmentId: number): SourcePosition | undefined {
-    return this.hasWindows ? this.copies.get(segmentId)?.position : undefined;
+    if (!this.hasWindows) return undefined;
+    const position = this.copies.get(segmentId)?.position;
+    return isAfter(position, this.record.renamed?.after) ? position : this.underNewName.get(segmentId);
   }
 
   get lastCopies(): readonly LastCopy[] {

@@ -19,7 +19,6 @@ import {
   type SealCheck,
   segmentFact,
 } from '../../core/replication/index.js';
-import { segmentIdentity } from '../../modules/dedup-keys/internal.js';
 import {
   comparePositions,
   earliest,
@@ -32,6 +31,7 @@ import { overlaps } from '../../modules/ring/index.js';
 import { getOrCreate } from '../../platform/index.js';
 import type { Clock, CursorRecord, RemoteTopic, RemoteTopicLayout, WatermarkResult } from '../../ports/index.js';
 import type { Source } from '../source.js';
+import { askUnderBothNames } from './producer-names.js';
 
 export interface CopyPorts {
   readonly source: Source;
@@ -57,7 +57,7 @@ export interface Inheritance {
 
 export class Copies {
   /** Each window is asked once, because several pruned segments can have the same heirs. */
-  private readonly answers = new Map<string, Promise<WatermarkResult>>();
+  private readonly answers = new Map<number, Promise<WatermarkResult>>();
   private readonly inheritances = new Map<CopyPlace, Promise<Inheritance | undefined>>();
 
   constructor(
@@ -83,21 +83,18 @@ export class Copies {
   }
 
   /** The watermark and the floors of a remote segment; undefined if it was pruned. Rejects if the remote does not answer. */
-  async windowIn(segmentId: number, atMs = this.namedAtMs) {
-    const result = await this.answerOf(segmentId, atMs);
+  async windowIn(segmentId: number) {
+    const result = await this.answerOf(segmentId);
     if (result.type === 'pruned' || result.type === 'unsupported') return undefined;
     if (result.type !== 'known') throw new Error(`the watermark of segment ${segmentId}: ${result.reason}`);
     return result;
   }
 
-  private answerOf(segmentId: number, atMs = this.namedAtMs): Promise<WatermarkResult> {
-    const ask = () => this.ports.remote.watermark(segmentIdentity(this.segment.segmentId, atMs), segmentId);
-    return getOrCreate(this.answers, `${segmentId}@${atMs}`, ask);
-  }
-
-  /** The creation time in the present producer name. */
-  private get namedAtMs(): number {
-    return this.record.renamed?.atMs ?? this.record.createdAtMs ?? 0;
+  private answerOf(segmentId: number): Promise<WatermarkResult> {
+    const { remote } = this.ports;
+    return getOrCreate(this.answers, segmentId, () =>
+      askUnderBothNames(this.segment.segmentId, this.record, (source) => remote.watermark(source, segmentId)),
+    );
   }
 
   /** The active segments that have the keys of a copy's segment now. None if the cursor lacks its range. */
@@ -122,7 +119,7 @@ export class Copies {
         }
         await this.ports.clock.sleep(LAYOUT_POLL_MS, this.signal);
         for (const [i, { segmentId }] of segments.entries())
-          if (answers[i]?.type === 'pruned') this.answers.delete(`${segmentId}@${this.namedAtMs}`);
+          if (answers[i]?.type === 'pruned') this.answers.delete(segmentId);
       }
       throw new Error(`the remote's layout does not show the successors of its segment ${copy.segmentId}`);
     });
@@ -216,14 +213,8 @@ export class Copies {
   }
 
   private async lastInWindow(segmentId: number): Promise<SourcePosition | undefined> {
-    const { renamed, createdAtMs = 0 } = this.record;
-    const wholeUpTo = async (atMs?: number) => {
-      const watermark = (await this.windowIn(segmentId, atMs))?.watermark;
-      return watermark && lastWhole(watermark);
-    };
-    const last = await wholeUpTo();
-    if (last !== undefined || renamed === undefined) return last;
-    return earliest(await wholeUpTo(createdAtMs), renamed.after);
+    const watermark = (await this.windowIn(segmentId))?.watermark;
+    return watermark && lastWhole(watermark);
   }
 
   /** Searches a whole remote segment for the last copy of this source segment. Returns the position before its original. */

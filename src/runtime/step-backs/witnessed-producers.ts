@@ -1,23 +1,46 @@
 /** Opens producers whose results become evidence, and that cannot send past a copy which the remote has lost. */
 
 import { Fifo } from '../../core/replication/index.js';
-import { hasReached, type SourcePosition } from '../../modules/entry/index.js';
+import { hasReached, isAfter, later, type SourcePosition } from '../../modules/entry/index.js';
 import type { RemoteTopic, Send, SendResult } from '../../ports/index.js';
 import type { SegmentEvidence } from './evidence.js';
 
 /** After this failure the lane opens again, which checks whether the remote has gone back in time. */
 const LOST: SendResult = { type: 'unavailable', reason: 'the remote lacks a copy that it has confirmed' };
+/** After this failure the lane opens again, which compares the watermark with the source and makes it evidence. */
+const UNEXPLAINED: SendResult = { type: 'ambiguous', reason: 'the remote has a copy that it has not confirmed' };
 
 export function witnessedOpen(remote: RemoteTopic, evidence: SegmentEvidence): RemoteTopic['open'] {
+  /** By remote segment: the position that was confirmed when a duplicate last made its lane open again. */
+  const doubts = new Map<number, { readonly confirmed: SourcePosition | undefined }>();
   return async (source, segmentId, onResult) => {
     const unanswered = new Fifo<Send>();
+    const earlierDoubt = doubts.get(segmentId);
+    let openedAt: SourcePosition | undefined;
+
+    /**
+     * A send of an earlier producer can arrive after this one has opened. If the cursor passed that copy without
+     * evidence, a restore could remove the copy unnoticed.
+     */
+    const doubted = (duplicate: SendResult, { position }: Send): SendResult => {
+      const confirmed = evidence.confirmedIn(segmentId);
+      if (remote.supports.dedup !== 'window' || hasReached(later(confirmed, openedAt), position)) return duplicate;
+      // The watermark stays before an incomplete chunked message, so a further opening would show nothing new.
+      if (earlierDoubt !== undefined && !isAfter(confirmed, earlierDoubt.confirmed)) return duplicate;
+      doubts.set(segmentId, { confirmed });
+      return UNEXPLAINED;
+    };
+
     const result = await remote.open(source, segmentId, (answer) => {
       const send = unanswered.shift();
-      if (send !== undefined) evidence.answered(segmentId, send, answer);
-      const previous = answer.type === 'gap' ? send?.previous : undefined;
+      if (send === undefined) return onResult(answer);
+      evidence.answered(segmentId, send, answer);
+      if (answer.type === 'duplicate') return onResult(doubted(answer, send));
+      const previous = answer.type === 'gap' ? send.previous : undefined;
       onResult(previous !== undefined && hasReached(evidence.confirmedIn(segmentId), previous) ? LOST : answer);
     });
     if (result.type !== 'opened') return result;
+    openedAt = result.watermark;
     const { producer } = result;
     const send = (planned: Send) => {
       const chained = chainedTo(evidence.confirmedIn(segmentId), planned);

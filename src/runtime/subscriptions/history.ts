@@ -17,11 +17,11 @@ import {
   sentToEarlierTopic,
   settledBy,
 } from '../../core/subscriptions/index.js';
-import { segmentIdentity } from '../../modules/dedup-keys/internal.js';
 import { hasReached } from '../../modules/entry/index.js';
 import type { Layout } from '../../modules/layout/index.js';
 import { allEnded } from '../../platform/index.js';
 import type { SubscriptionCluster } from '../../ports/index.js';
+import { askUnderBothNames } from '../step-backs/producer-names.js';
 import { layoutOf } from './layout.js';
 import { cursorsOf } from './stale-cursors.js';
 
@@ -67,20 +67,12 @@ async function lostCopies(
   to: SubscriptionCluster,
   layout: Layout,
 ): Promise<Omissions> {
-  const factsOf = async (
-    sourceId: number,
-    { renamed, createdAtMs = 0 }: CursorRecord,
-    copy: CopyPlace,
-  ): Promise<FactsFor<'position'>> => {
+  const watermark = to.watermark?.bind(to);
+  const factsOf = async (sourceId: number, record: CursorRecord, copy: CopyPlace): Promise<FactsFor<'position'>> => {
     const segment = segmentFact(layout, copy.segmentId, copy.createdAtMs);
-    if (segment !== 'same' || !('position' in copy)) return { segment, entry: 'none' };
-    const result = await to.watermark?.(
-      source,
-      segmentIdentity(sourceId, renamed?.atMs ?? createdAtMs),
-      copy.segmentId,
-    );
-    if (result === undefined || result.type === 'pruned' || result.type === 'unsupported')
-      return { segment, entry: 'none' };
+    if (segment !== 'same' || !('position' in copy) || watermark === undefined) return { segment, entry: 'none' };
+    const result = await askUnderBothNames(sourceId, record, (name) => watermark(source, name, copy.segmentId));
+    if (result.type === 'pruned' || result.type === 'unsupported') return { segment, entry: 'none' };
     if (result.type !== 'known') throw new Error(`${to.cluster}, segment ${copy.segmentId}: ${result.reason}`);
     return { segment, entry: hasReached(result.watermark, copy.position) ? 'same' : 'gone' };
   };

@@ -63,6 +63,10 @@ const sourceBack = (from: number, to: number) => ({
   settled: at(from),
   stepBack: stepBack('source', NOW_MS, at(from), at(to)),
 });
+const renamedAfter = (entryId: number) => ({
+  renamed: { atMs: NOW_MS, after: at(entryId) },
+  lastCopies: [{ ...COPY, position: at(entryId) }],
+});
 
 interface Case {
   readonly facts?: Partial<RewindFacts>;
@@ -97,7 +101,7 @@ const CASES: Record<string, Case> = {
   'a restored source gets a new producer name for dedup windows': {
     facts: { ...source(GONE), hasWindows: true },
     found: subscription(3),
-    cursors: { 1: { ...EMPTY, ...sourceBack(3, 8), renamed: { atMs: NOW_MS, after: at(3) } } },
+    cursors: { 1: { ...EMPTY, ...sourceBack(3, 8), ...renamedAfter(3) } },
   },
   'a drained segment that takes entries again continues at its cursor, without checkpoints': {
     facts: { ...source({ segment: 'reopened' }), storedBefore: { ...CURSOR, drained: true } },
@@ -156,7 +160,7 @@ const CASES: Record<string, Case> = {
   'a watermark of an entry that the source lacks shows a restore of source and cursors': {
     facts: { hasWindows: true },
     found: { ...copies(KEPT), strangeWatermark: { position: at(9) } },
-    cursors: { 1: { ...EMPTY, ...sourceBack(5, 9), renamed: { atMs: NOW_MS, after: at(5) } } },
+    cursors: { 1: { ...EMPTY, ...sourceBack(5, 9), ...renamedAfter(5) } },
   },
   'no cursor moves if the source has the entries of all watermarks': {
     facts: { hasWindows: true },

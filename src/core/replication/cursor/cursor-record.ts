@@ -139,6 +139,7 @@ export interface CursorRecord {
   /**
    * Present if the source has gone back in time, and the remote has dedup windows. The copies of the entries after the position
    * `after` are sent with `atMs` as the creation time of the segment. A source with `holds` needs a store that keeps this field.
+   * A last copy up to `after` can be under either name.
    */
   readonly renamed?: { readonly atMs: number; readonly after?: SourcePosition };
   /** The latest step back of a cluster. If a store leaves the field out, the status forgets it at a restart. */

@@ -69,7 +69,9 @@ export function copyPlacesOf(
     segmentId: Number(id),
     createdAtMs,
   }));
-  return [...lastCopies, ...others];
+  const hasLastCopy = ({ segmentId, createdAtMs }: CopyPlace) =>
+    lastCopies.some((copy) => copy.segmentId === segmentId && copy.createdAtMs === createdAtMs);
+  return [...lastCopies, ...others.filter((place) => !hasLastCopy(place))];
 }
 
 /** How many cursors and notes of pruned segments are kept. */
@@ -108,11 +110,11 @@ export function replicatedUpTo(
 
 /**
  * The source has given other entries the positions after `from`. A remote with dedup windows would take them for duplicates, so
- * the segment gets a new producer name.
+ * the segment gets a new producer name. The copies up to `from` stay evidence, because the remote may be restored too.
  */
 export function afterSourceWentBack(record: CursorRecord, step: StepBack, hasWindows: boolean): CursorRecord {
   const { atMs, from } = step;
-  const { lastCopies, renamed, incompleteUpTo, ...rest } = rewound(record, step);
+  const { lastCopies, remoteCreatedAtMs, renamed, incompleteUpTo, ...rest } = rewound(record, step);
   const incomplete = earliest(incompleteUpTo, from);
   const kept = {
     ...rest,
@@ -122,18 +124,31 @@ export function afterSourceWentBack(record: CursorRecord, step: StepBack, hasWin
   if (!hasWindows) return { ...kept, ...(lastCopies && { lastCopies }) };
   const after = renamed === undefined ? from : earliest(renamed.after, from);
   const earlierMs = Math.max(renamed?.atMs ?? 0, record.createdAtMs ?? 0);
-  return { ...kept, renamed: { atMs: Math.max(atMs, earlierMs + 1), ...(after && { after }) } };
+  const withNewName = { ...kept, renamed: { atMs: Math.max(atMs, earlierMs + 1), ...(after && { after }) } };
+  // A cursor has only the first and the last name. Copies under a name in between would seem lost.
+  if (after === undefined || renamed !== undefined) return withNewName;
+  const copies = lastCopies?.map((copy) => ({ ...copy, position: earliest(copy.position, after) }));
+  return { ...withNewName, ...(copies && { lastCopies: copies }), ...(remoteCreatedAtMs && { remoteCreatedAtMs }) };
 }
 
 /** The remote may lack the copies of all entries after `from`. `lost` has the remote segments that have lost their last copy. */
 export function afterRemoteWentBack(record: CursorRecord, step: StepBack, lost: ReadonlySet<number>): CursorRecord {
   const lastCopies = (record.lastCopies ?? []).filter(({ segmentId }) => !lost.has(segmentId));
-  return { ...rewound(record, step), lastCopies };
+  const { remoteCreatedAtMs: _, ...rest } = rewound(record, step);
+  return { ...rest, lastCopies };
 }
 
 /** Without checkpoints, a remote that is read back is searched from its start, so that no copy is sent twice. */
 export function withoutCheckpoints({ readBack, searchedTo, remoteCreatedAtMs, ...rest }: CursorRecord): CursorRecord {
-  return { ...rest, checkpoints: new Map() };
+  // The other times name segments that show copies by their floors. They stay evidence.
+  const floored = Object.entries(remoteCreatedAtMs ?? {}).filter(
+    ([id]) => !rest.checkpoints.has(Number(id)) && !searchedTo?.has(Number(id)),
+  );
+  return {
+    ...rest,
+    checkpoints: new Map(),
+    ...(floored.length > 0 && { remoteCreatedAtMs: Object.fromEntries(floored) }),
+  };
 }
 
 function rewound(record: CursorRecord, step: StepBack): CursorRecord {
