@@ -94,6 +94,8 @@ export class SegmentEvidence {
     const known = this.copies.get(segmentId);
     if (segment === undefined) return;
     const createdAtMs = createdAtMsOf(segment);
+    // After a restore, another segment can have the id. The copy in the undone segment must stay until its check.
+    if (this.hasWindows && known !== undefined && known.createdAtMs !== createdAtMs) return;
     const range = this.hasWindows && !isLegacy(segment) ? { range: segment.range } : {};
     if (known === undefined || comparePositions(known.position, evidence.position) < 0)
       this.copies.set(segmentId, { segmentId, createdAtMs, ...evidence, ...range });
@@ -116,7 +118,7 @@ export class SegmentEvidence {
     // One of the first segments tells a new topic from a restored one, even if the clock of the new cluster is behind.
     const first = segments.find(({ createdAtEpoch }) => createdAtEpoch === 0);
     for (const one of segments)
-      if (one === first || one.segmentId === segmentId) this.floored[one.segmentId] = createdAtMsOf(one);
+      if (one === first || one.segmentId === segmentId) this.floored[one.segmentId] ??= createdAtMsOf(one);
   }
 
   forget(segmentId: number): void {

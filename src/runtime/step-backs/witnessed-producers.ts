@@ -1,7 +1,7 @@
 /** Opens producers whose results become evidence, and that cannot send past a copy which the remote has lost. */
 
 import { Fifo } from '../../core/replication/index.js';
-import { hasReached, isAfter, later, type SourcePosition } from '../../modules/entry/index.js';
+import { hasReached, isAfter, isSameEntry, later, type SourcePosition } from '../../modules/entry/index.js';
 import type { RemoteTopic, Send, SendResult } from '../../ports/index.js';
 import type { SegmentEvidence } from './evidence.js';
 
@@ -22,11 +22,14 @@ export function witnessedOpen(remote: RemoteTopic, evidence: SegmentEvidence): R
      * A send of an earlier producer can arrive after this one has opened. If the cursor passed that copy without
      * evidence, a restore could remove the copy unnoticed.
      */
-    const doubted = (duplicate: SendResult, { position }: Send): SendResult => {
+    const doubted = (answer: SendResult, { position }: Send): SendResult => {
       const confirmed = evidence.confirmedIn(segmentId);
-      if (remote.supports.dedup !== 'window' || hasReached(later(confirmed, openedAt), position)) return duplicate;
+      const known = later(confirmed, openedAt);
+      if (remote.supports.dedup !== 'window' || hasReached(known, position)) return answer;
+      if (answer.type === 'partial' && known && isSameEntry(known, position) && known.part === answer.partial)
+        return answer;
       // The watermark stays before an incomplete chunked message, so a further opening would show nothing new.
-      if (earlierDoubt !== undefined && !isAfter(confirmed, earlierDoubt.confirmed)) return duplicate;
+      if (earlierDoubt !== undefined && !isAfter(confirmed, earlierDoubt.confirmed)) return answer;
       doubts.set(segmentId, { confirmed });
       return UNEXPLAINED;
     };
@@ -35,7 +38,7 @@ export function witnessedOpen(remote: RemoteTopic, evidence: SegmentEvidence): R
       const send = unanswered.shift();
       if (send === undefined) return onResult(answer);
       evidence.answered(segmentId, send, answer);
-      if (answer.type === 'duplicate') return onResult(doubted(answer, send));
+      if (answer.type === 'duplicate' || answer.type === 'partial') return onResult(doubted(answer, send));
       const previous = answer.type === 'gap' ? send.previous : undefined;
       onResult(previous !== undefined && hasReached(evidence.confirmedIn(segmentId), previous) ? LOST : answer);
     });
