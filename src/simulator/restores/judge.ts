@@ -1,10 +1,19 @@
 /** Judges a world with restores by what the two topics hold at its end, and by what the replicator has reported. */
 import type { MemoryTopic } from '../../adapters/memory/index.js';
 import { UNCHECKED_PRUNING } from '../../core/replication/index.js';
-import { hasReached, parseEntry, readBatch } from '../../modules/entry/index.js';
+import { hasReached } from '../../modules/entry/index.js';
 import { messageOf } from '../../modules/errors.js';
+import type { HashRange } from '../../modules/ring/index.js';
 import type { CursorRecord, CursorStore, RemoteSupport, StoredEntry } from '../../ports/index.js';
 import type { ReplicatorEvent } from '../../runtime/index.js';
+import { numbersIn, numbersOn } from './messages.js';
+import {
+  atReusedPositions,
+  type RemovedCopy,
+  type SourceRestore,
+  underDroppedName,
+  withSilentSuccessors,
+} from './named-losses.js';
 
 interface JudgedWorld {
   readonly topics: readonly [source: MemoryTopic, remote: MemoryTopic];
@@ -36,8 +45,13 @@ export class RestoreJudge {
   private readonly beforeFirstStart = new Map<number, number>();
   /** The messages that followed a restore of the source, if the cursors went back to before it. A step back is their only report. */
   private readonly unknownToCursors = new Set<number>();
-  /** For each restore of the source: its time, and the number of the next message. */
-  private readonly sourceRestores: { readonly atMs: number; readonly next: number }[] = [];
+  /** The messages that may be lost without a report: in any case, once deleted, or once their segment is pruned. */
+  private readonly namedLosses = { always: new Set<number>(), deleted: new Set<number>(), pruned: new Set<number>() };
+  /** The copies that the latest restore of the remote has removed. */
+  private removed: readonly RemovedCopy[] = [];
+  /** The ranges of the source's segments, also of the pruned ones. */
+  private readonly ranges = new Map<number, HashRange>();
+  private readonly sourceRestores: SourceRestore[] = [];
   /** The entries of the segments that the remote has pruned, by segment. Its consumers have got them. */
   private consumed: ReadonlyMap<number, readonly StoredEntry[]> = new Map();
   /** The messages whose copies a restore of the remote has removed. */
@@ -66,9 +80,16 @@ export class RestoreJudge {
     for (const id of this.world.topics[0].layout.segments.keys()) {
       if (id < firstNew && !records.has(id)) this.beforeFirstStart.set(id, this.keys.length);
     }
+    for (const { number } of atReusedPositions(this.removed, records, this.sourceRestores))
+      this.namedLosses.deleted.add(number);
+  }
+
+  private noteRanges(): void {
+    for (const { segmentId, range } of this.world.topics[0].layout.segments.values()) this.ranges.set(segmentId, range);
   }
 
   trimmed(segmentId: number, entries: readonly StoredEntry[]): void {
+    this.noteRanges();
     this.deleted = [...this.deleted, ...entries.map((entry) => ({ ...entry, segmentId }))];
   }
 
@@ -108,7 +129,8 @@ export class RestoreJudge {
       this.restoredAtMs = this.world.nowMs();
       this.isRemoteRestored ||= topic !== source;
       if (topic !== source) {
-        for (const number of this.copies()) if (!copied.has(number)) this.takenBack.add(number);
+        this.takeBack(new Set(this.copies().filter((number) => !copied.has(number))));
+        if (saved === undefined) this.cursorsOutlastRestore(records);
         return this.remoteRestored(backupMs, consumed);
       }
       sourceRestores.push({ atMs: this.restoredAtMs, next: this.keys.length });
@@ -124,6 +146,26 @@ export class RestoreJudge {
         this.repeatable.add(number);
       if (saved !== undefined) for (const number of this.lostOnce) this.forgottenReports.add(number);
     };
+  }
+
+  private takeBack(numbers: ReadonlySet<number>): void {
+    for (const number of numbers) this.takenBack.add(number);
+    const [source] = this.world.topics;
+    const kept = [...source.layout.segments.keys()].flatMap((segmentId) =>
+      source.entries(segmentId).map((entry) => ({ ...entry, segmentId })),
+    );
+    this.removed = [...this.deleted, ...kept].flatMap(({ segmentId, position, bytes }) =>
+      numbersIn({ position, bytes })
+        .filter((number) => numbers.has(number))
+        .map((number) => ({ number, key: this.keys[number], segmentId, position })),
+    );
+  }
+
+  private cursorsOutlastRestore(records: ReadonlyMap<number, CursorRecord>): void {
+    const { removed, namedLosses } = this;
+    this.noteRanges();
+    for (const { number } of withSilentSuccessors(removed, records, this.ranges)) namedLosses.pruned.add(number);
+    for (const { number } of underDroppedName(removed, records, this.sourceRestores)) namedLosses.always.add(number);
   }
 
   private remoteRestored(backupMs: number, consumed: RestoreJudge['consumed']): void {
@@ -181,7 +223,8 @@ export class RestoreJudge {
     const cannotTell = this.dedup === 'readBack' && !this.world.cursors.isOnRemote && this.hasPruned;
     if (isUnchecked && !cannotTell) this.world.broken('reports: a pruned segment whose copies could be checked');
     if (isUnchecked) this.world.count('reported unchecked');
-    const isExcused = (number: number) => isUnchecked && this.takenBack.has(number);
+    const isExcused = (number: number) =>
+      (isUnchecked && this.takenBack.has(number)) || this.namedLosses.always.has(number);
     const kept = numbersOn(source).find(
       (number) => !copies.has(number) && !this.staysLost.has(number) && !isExcused(number),
     );
@@ -195,6 +238,8 @@ export class RestoreJudge {
         isInRange ||
         isExcused(number) ||
         this.forgottenReports.has(number) ||
+        this.namedLosses.deleted.has(number) ||
+        (isPruned && this.namedLosses.pruned.has(number)) ||
         (isPruned && (hasLostSegment(records) || (hasStepBack && this.unknownToCursors.has(number))));
       const isOwed = (number: number) => number >= (this.beforeFirstStart.get(segmentId) ?? 0) && !copies.has(number);
       return numbersIn({ position, bytes }).some((number) => isOwed(number) && !isReported(number));
@@ -235,18 +280,4 @@ function unacknowledgedOn(source: MemoryTopic): StoredEntry[] {
 /** Nothing shows which copies of a pruned segment a backup has, so the report of their loss has no end. */
 function hasLostSegment(records: ReadonlyMap<number, CursorRecord>): boolean {
   return [...records.values()].some(({ losses = [] }) => losses.some(({ to }) => to === undefined));
-}
-
-/** The messages of a topic, in an order in which consumers can get them: a segment has a higher id than its parents. */
-function numbersOn(topic: MemoryTopic, pruned?: ReadonlyMap<number, readonly StoredEntry[]>): number[] {
-  const ids = [...topic.layout.segments.keys(), ...(pruned?.keys() ?? [])].sort((a, b) => a - b);
-  return ids.flatMap((segmentId) => (pruned?.get(segmentId) ?? topic.entries(segmentId)).flatMap(numbersIn));
-}
-
-function numbersIn({ bytes }: StoredEntry): number[] {
-  const entry = parseEntry(bytes);
-  const { markerType, numMessagesInBatch } = entry.metadata;
-  if (markerType !== undefined) return [];
-  const messages = numMessagesInBatch === undefined ? [entry] : readBatch(entry, {});
-  return messages.map(({ payload }) => Number(new TextDecoder().decode(payload)));
 }

@@ -1,0 +1,74 @@
+/** Finds the messages that a restore of the remote may lose without a report, because the manual names their case. */
+import { sourceStepBacksOf } from '../../core/replication/index.js';
+import { hasReached, isAfter, type SourcePosition } from '../../modules/entry/index.js';
+import { type HashRange, overlaps } from '../../modules/ring/index.js';
+import type { CursorRecord } from '../../ports/index.js';
+
+/** A message of the source whose copy the restore has removed. */
+export interface RemovedCopy {
+  readonly number: number;
+  readonly key: string | undefined;
+  readonly segmentId: number;
+  readonly position: SourcePosition;
+}
+
+export interface SourceRestore {
+  readonly atMs: number;
+  /** The number of the first message after the restore. */
+  readonly next: number;
+}
+
+type Cursors = ReadonlyMap<number, CursorRecord>;
+
+/**
+ * The remote and its cursors go back to before the report of a restore of the source. Such a cursor has passed the
+ * positions of these newer messages. If the source deletes them, no entry is left to show that.
+ */
+export function atReusedPositions(
+  removed: readonly RemovedCopy[],
+  restoredCursors: Cursors,
+  sourceRestores: readonly SourceRestore[],
+): readonly RemovedCopy[] {
+  return removed.filter(({ number, segmentId, position }) => {
+    const record = restoredCursors.get(segmentId);
+    if (record === undefined || !hasReached(record.settled, position)) return false;
+    const reportedAtMs = sourceStepBacksOf(record)?.atMs ?? Number.NEGATIVE_INFINITY;
+    return sourceRestores.some(({ atMs, next }) => atMs > reportedAtMs && number >= next);
+  });
+}
+
+/**
+ * The remote does not keep the cursors, and the successors of a drained segment have sent nothing. If the source prunes
+ * that segment, no check looks for its copies. `ranges` has all segments of the source, also the pruned ones.
+ */
+export function withSilentSuccessors(
+  removed: readonly RemovedCopy[],
+  cursors: Cursors,
+  ranges: ReadonlyMap<number, HashRange>,
+): readonly RemovedCopy[] {
+  const senders = [...ranges].filter(([id]) => cursors.get(id)?.settled !== undefined);
+  return removed.filter(({ segmentId }) => {
+    const range = ranges.get(segmentId);
+    if (range === undefined || cursors.get(segmentId)?.drained !== true) return false;
+    return !senders.some(([id, other]) => id > segmentId && overlaps(range, other));
+  });
+}
+
+/**
+ * A dedup window has these copies under a producer name that the cursor has dropped at a second restore of the source.
+ * Only the missing copy of a later message would make the replicator send them again.
+ */
+export function underDroppedName(
+  removed: readonly RemovedCopy[],
+  cursors: Cursors,
+  sourceRestores: readonly SourceRestore[],
+): readonly RemovedCopy[] {
+  const last = sourceRestores.at(-1);
+  if (last === undefined || sourceRestores.length < 2) return [];
+  const newer = removed.filter(({ number }) => number >= last.next);
+  return removed.filter(({ key, segmentId, position }) => {
+    const renamed = cursors.get(segmentId)?.renamed;
+    if (renamed === undefined || !isAfter(position, renamed.after)) return false;
+    return !newer.some((copy) => copy.segmentId === segmentId && copy.key === key);
+  });
+}
