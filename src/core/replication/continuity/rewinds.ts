@@ -39,7 +39,11 @@ export function rewinds(facts: RewindFacts, found: RewindFindings): Result {
   if (!facts.withRemote) return UNCHANGED;
   const { copies } = found;
   if (copies === undefined) return { needs: 'copies' };
+  // A first renaming keeps the last copies, so lost ones are still found afterwards. If the cursor went back for them
+  // first, the new name would begin too early, and the remote would store the other entries twice.
+  const keepsCopies = copies.record.renamed === undefined && copies.record.settled !== undefined;
   return (
+    (keepsCopies ? restoredSourceAndCursors(facts, copies, found) : undefined) ??
     lostCopies(facts, copies, found) ??
     lostPinnedCopies(facts, copies) ??
     restoredSourceAndCursors(facts, copies, found) ??
