@@ -5,6 +5,8 @@ const CHECK = 'runtime/step-backs/check.ts';
 const REWINDS = 'core/replication/continuity/rewinds.ts';
 const NEWER = 'runtime/step-backs/newer-entries.ts';
 const BACK_IN_TIME = 'runtime/step-backs/back-in-time.test.ts';
+const BOTH_RESTORED = 'runtime/step-backs/both-restored.test.ts';
+const AT_START = 'runtime/step-backs/restored-at-start.test.ts';
 
 const withRestores = (remotes: 'window' | 'readBack', change: SourceChange): Mutant => ({
   ...change,
@@ -249,5 +251,54 @@ export const TESTED_RESTORE_MUTANTS: readonly TestedMutant[] = [
     from: 'isResent || isOwed(place)',
     to: 'isOwed(place)',
     test: 'runtime/step-backs/gaps.test.ts',
+  },
+  {
+    what: 'restore: a new producer name drops the last copies',
+    file: 'core/replication/cursor/step-backs.ts',
+    from: '...(copies && { lastCopies: copies }),',
+    to: '',
+    test: BOTH_RESTORED,
+  },
+  {
+    what: 'restore: a cursor forgets its floors together with its checkpoints',
+    file: 'core/replication/cursor/step-backs.ts',
+    from: 'floored.length > 0',
+    to: 'false',
+    test: BOTH_RESTORED,
+  },
+  {
+    what: 'restore: a check looks for old copies only under the new producer name',
+    file: 'runtime/step-backs/producer-names.ts',
+    from: '? present : older',
+    to: '? present : present',
+    test: BOTH_RESTORED,
+  },
+  {
+    what: 'restore: the cursor goes back for lost copies before the producer gets its new name',
+    file: REWINDS,
+    from: '(keepsCopies ?',
+    to: '(false ?',
+    test: BOTH_RESTORED,
+  },
+  {
+    what: 'restore: a lane skips entries up to a watermark that is no evidence',
+    file: 'runtime/recovery/segment-searches.ts',
+    from: 'earliest(openedAt, known.watermark)',
+    to: 'openedAt',
+    test: AT_START,
+  },
+  {
+    what: 'restore: the watermark of a sealed segment does not become evidence',
+    file: 'runtime/recovery/segment-searches.ts',
+    from: 'const known = await this.underPresentName(segmentId);',
+    to: 'const known = await remote.watermark(this.owner.identity, segmentId);',
+    test: AT_START,
+  },
+  {
+    what: 'restore: the cursor passes a duplicate without evidence',
+    file: 'runtime/step-backs/witnessed-producers.ts',
+    from: 'return UNEXPLAINED;',
+    to: 'return answer;',
+    test: AT_START,
   },
 ];
