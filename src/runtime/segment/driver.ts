@@ -534,7 +534,9 @@ export class SegmentDriver {
       if (due.drained) await this.checker.checkDrained(due);
       else if (this.failing.has('write')) await this.checker.checkUnstored();
       // No write follows that of a drained segment, so it must have the result of its check.
-      const given = this.checker.evidence.seals.addTo(due);
+      const { evidence } = this.checker;
+      const hasReadWatermarks = due.drained && this.context.remote.supports.dedup === 'window';
+      const given = hasReadWatermarks ? evidence.addTo(due) : evidence.seals.addTo(due);
       const isShared = this.mayShare(given);
       const record = this.context.source.notes === undefined ? given : await this.checker.noted(given, isShared);
       if (this.ending.signal.aborted) return;

@@ -93,6 +93,27 @@ it('no message is stored twice if restored cursors name a copy that was sent aga
   expect(stage.copies).toEqual([0, 1, 2, 3, 4, 5]);
 });
 
+it('a segment that drains without a send stores the copies that its last check has found', async () => {
+  const stage = new RestoreStage('source');
+  stage.merge(0, 1);
+  const restoreRemote = stage.backUp('remote');
+  stage.split(2);
+  stage.start();
+  await stage.write(LOW);
+  const restore = stage.backUp('source');
+  restoreRemote();
+  await stage.settle();
+  await stage.stop();
+  // The restored cursor names only a copy in an undone segment.
+  restore();
+  stage.split(0, 'source');
+  stage.start();
+  await stage.settle();
+  restoreRemote();
+  await stage.settle();
+  expect(stage.copies).toEqual([0]);
+});
+
 it('a healthy remote that merges and prunes after a restore of the source is not reported', async () => {
   const stage = new RestoreStage();
   await restoreSource(stage);
