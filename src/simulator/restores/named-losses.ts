@@ -1,7 +1,7 @@
 /** Finds the messages that a restore of the remote may lose without a report, because the manual names their case. */
 import { sourceStepBacksOf } from '../../core/replication/index.js';
-import { hasReached, isAfter, type SourcePosition } from '../../modules/entry/index.js';
-import { type HashRange, overlaps } from '../../modules/ring/index.js';
+import { hasReached, isAfter, isSameEntry, type SourcePosition } from '../../modules/entry/index.js';
+import { type HashRange, hashKey, overlaps, segmentHash } from '../../modules/ring/index.js';
 import type { CursorRecord } from '../../ports/index.js';
 
 /** A message of the source whose copy the restore has removed. */
@@ -70,5 +70,19 @@ export function underDroppedName(
     const renamed = cursors.get(segmentId)?.renamed;
     if (renamed === undefined || !isAfter(position, renamed.after)) return false;
     return !newer.some((copy) => copy.segmentId === segmentId && copy.key === key);
+  });
+}
+
+/**
+ * A replicator has skipped these messages because of a floor, so its cursor names only the segment with that floor. If
+ * a restored remote gives that id to a new segment and prunes it, nothing shows the restore.
+ */
+export function shownOnlyByFloors(removed: readonly RemovedCopy[], cursors: Cursors): readonly RemovedCopy[] {
+  return removed.filter(({ key = '', segmentId, position }) => {
+    const { settled, lastCopies = [] } = cursors.get(segmentId) ?? {};
+    const hash = segmentHash(hashKey(key));
+    const ofKey = lastCopies.filter(({ range }) => range === undefined || overlaps(range, { start: hash, end: hash }));
+    const isNamed = ofKey.some((copy) => hasReached(copy.position, position) || isSameEntry(copy.position, position));
+    return hasReached(settled, position) && !isNamed;
   });
 }

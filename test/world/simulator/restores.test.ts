@@ -3,6 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { type CursorRecord, stepBack } from '../../../src/core/replication/index.js';
 import {
   atReusedPositions,
+  shownOnlyByFloors,
   underDroppedName,
   withSilentSuccessors,
 } from '../../../src/simulator/restores/named-losses.js';
@@ -65,5 +66,20 @@ describe('a message under an earlier producer name', () => {
     ['its key was sent again', [COPY, { ...COPY, number: 30, position: at(6n) }], renamedAfter(4n), [first, second]],
   ])('is not excused if %s', (_, removed, cursors, restores) => {
     expect(underDroppedName(removed, cursors, restores)).toEqual([]);
+  });
+});
+
+describe('a message of a pruned remote segment', () => {
+  const lastCopy = { segmentId: 3, createdAtMs: 1, position: at(4n) };
+
+  it('is excused if the cursor has passed it, and names no copy as far', () => {
+    expect(shownOnlyByFloors([COPY], cursorsOf({ settled: at(5n), lastCopies: [lastCopy] }))).toEqual([COPY]);
+  });
+
+  it.each([
+    ['the cursor is before it', { settled: at(4n), lastCopies: [lastCopy] }],
+    ['the cursor names its copy', { settled: at(5n), lastCopies: [{ ...lastCopy, position: { ...at(5n), part: 9 } }] }],
+  ])('is not excused if %s', (_, cursor) => {
+    expect(shownOnlyByFloors([COPY], cursorsOf(cursor))).toEqual([]);
   });
 });
