@@ -116,6 +116,9 @@ export class Comparison {
     for (const one of olds) {
       // The type parameters of two declarations are never assignable to each other.
       if (one.isTypeParameter() && nows.some((other) => other.isTypeParameter())) continue;
+      // Neither are conditional types on those parameters, so their texts must be equal.
+      const isConditional = (one.flags & ts.TypeFlags.Conditional) !== 0;
+      if (isConditional && nows.some((other) => this.textOf(other) === this.textOf(one))) continue;
       const match = isObject(one) ? this.closest(one, nows.filter(isObject)) : undefined;
       if (match !== undefined) this.types(one, match, role, `${place}${olds.length > 2 ? this.tagOf(one) : ''}`);
       else if (role !== 'supplied' && !isObject(one) && !(one.isLiteral() && olds.length > 1)) continue;

@@ -15,6 +15,7 @@ export declare function use<Made>(maker: Maker<Made>): void;
 export declare class Window { constructor(size: number); offer(id: number): boolean; static of(text: string): Window; }
 export declare function open(setup: Promise<{ url: string }> | Promise<{ path: string }>): void;
 export declare function check(name: string): boolean;
+export declare function encode<Type>(type: Type, value: (Type extends 'int' ? number : string) | null): void;
 export declare const join: (a: string, b: string) => string;
 `;
 
@@ -50,6 +51,12 @@ const CASES: readonly (readonly [change: string, from: string, to: string, findi
     'size: number; e',
     'size: number | undefined; e',
     ['Handle.size can now be undefined'],
+  ],
+  [
+    'a narrower conditional type',
+    '? number :',
+    '? 0 :',
+    ['encode() argument 2 can no longer be Type extends "int" ? number : string'],
   ],
   ['a removed member of an event', '; readonly bytes: number', '', ['Event.bytes is gone']],
   ['a removed kind of event', "'lost'", "'gone'", ['Event can no longer be {type: "lost"}']],

@@ -3,7 +3,7 @@ import type { Stamp } from '../entry/index.js';
 import { IsthmusError, show } from '../errors.js';
 import type { Segment } from '../layout/index.js';
 import { bucketIndex, type HashRange, isRingHash, RING_END } from '../ring/index.js';
-import { type RemoteSegments, routesOf, sourceOfRange } from './routes.js';
+import { type RemoteSegments, routesAt, sourceOfRange } from './routes.js';
 
 /** Whether a batch is copied unopened to the remote segment `segmentId`, or which check has failed. */
 export type Fit =
@@ -27,7 +27,7 @@ export const ANY_BUCKET: Stamp = { min: 0, max: RING_END };
 export function checkFit(sourceRange: HashRange, remote: RemoteSegments, stamp: Stamp = ANY_BUCKET): Fit {
   checkStamp(stamp);
   const source = sourceOfRange(sourceRange);
-  return fitInto(routesOf(remote, sourceRange.start).cover(source), stamp);
+  return fitInto(routesAt(remote, sourceRange.start).cover(source), stamp);
 }
 
 export function checkStamp(stamp: Stamp): void {

@@ -28,6 +28,7 @@ export {
   type RemoteLayout,
   type RemoteSegments,
   Routes,
+  routesAt,
   routesOf,
   type SourceSegment,
   sourceOfRange,

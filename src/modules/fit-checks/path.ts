@@ -15,7 +15,7 @@ import {
   type RemoteLayout,
   type RemoteSegments,
   type Routes,
-  routesOf,
+  routesAt,
   type SourceSegment,
   unkeyedPlace,
 } from './routes.js';
@@ -85,7 +85,7 @@ export function choosePath(
   const skipped = skipReason(entry, remote.cluster, options);
   if (skipped !== undefined) return { kind: 'skip', reason: skipped };
   checkSource(source);
-  const routes = routesOf(remote, unkeyedPlace(source));
+  const routes = routesAt(remote, unkeyedPlace(source));
   const cover = routes.cover(source);
   if (metadata.numMessagesInBatch === undefined) return singlePath(entry, source, remote, routes, cover, options);
   if (options.done !== undefined && options.done.length > 0) {
@@ -142,7 +142,7 @@ export function inspectBatch(
   for (let i = 0; i < table.count; i++) {
     if (!table.isUnkeyed(i)) return { kind: 'rebatch', reason: 'segmentFit' };
   }
-  return unkeyedPath(source, routesOf(remote, unkeyedPlace(source)));
+  return unkeyedPath(source, routesAt(remote, unkeyedPlace(source)));
 }
 
 function unkeyedPath(source: SourceSegment, routes: Routes): Extract<Path, { kind: 'verbatim' }> {
@@ -171,7 +171,7 @@ function singlePath(
   const isOwnHash = routes.hash !== 'murmur3';
   const keyHash = isOwnHash ? entryPartitionHash(entry, routes.hash) : entryKeyHash(entry, source);
   if (keyHash < 0) return unkeyedPath(source, routes);
-  const ofKey = routesOf(remote, keyHash >>> 16);
+  const ofKey = routesAt(remote, keyHash >>> 16);
   const segment = ofKey.segments[isOwnHash ? keyHash % ofKey.segments.length : ofKey.indexOfKey(keyHash)] as Segment;
   return { kind: 'verbatim', reason: 'single', segmentId: segment.segmentId };
 }

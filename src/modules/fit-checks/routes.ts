@@ -252,11 +252,15 @@ function refuse(remote: RemoteLayout, rule: string): never {
 
 const ROUTES = new WeakMap<RemoteSegments, Routes>();
 
+export function routesOf(remote: RemoteLayout | RemoteSegments): Routes {
+  return routesAt(remote, 0);
+}
+
 /**
  * A host may change its layout object in place. A comparison of all segments would cost more than a fit check, so the
  * caller names the segment hashes on which its result depends.
  */
-export function routesOf(remote: RemoteLayout | RemoteSegments, from = 0, to = from): Routes {
+export function routesAt(remote: RemoteLayout | RemoteSegments, from: number, to = from): Routes {
   let routes = ROUTES.get(remote);
   if (routes === undefined || !routes.isCurrent(remote.active, from, to)) {
     routes = new Routes(remote);

@@ -4,7 +4,7 @@
  */
 import { IsthmusError } from '../errors.js';
 import type { RemoteSegments, Routes, SourceSegment } from '../fit-checks/internal.js';
-import { checkRectangles, coversMessage, type Rectangle, routesOf, unkeyedPlace } from '../fit-checks/internal.js';
+import { checkRectangles, coversMessage, type Rectangle, routesAt, unkeyedPlace } from '../fit-checks/internal.js';
 import type { Segment } from '../layout/index.js';
 import {
   bucketIndex,
@@ -71,11 +71,11 @@ interface Group {
 
 /** The tables of a layout, checked for the segments that the batch reaches. The check never exceeds the batch's size. */
 export function routesFor({ count, columns }: HashedBatch, source: SourceSegment, remote: RemoteSegments): Routes {
-  let routes = routesOf(remote, unkeyedPlace(source));
-  if (routes.segments.length <= count) return routesOf(remote, FULL_RANGE.start, FULL_RANGE.end);
+  let routes = routesAt(remote, unkeyedPlace(source));
+  if (routes.segments.length <= count) return routesAt(remote, FULL_RANGE.start, FULL_RANGE.end);
   for (let i = 0; i < count; i++) {
     const hash = (columns.keyHashes[i] as number) >>> 16;
-    if (!routes.isCurrent(remote.active, hash, hash)) routes = routesOf(remote, hash);
+    if (!routes.isCurrent(remote.active, hash, hash)) routes = routesAt(remote, hash);
   }
   return routes;
 }
