@@ -1,5 +1,5 @@
 /** PostgreSQL's binary format of an array with one dimension. `pg` sends a buffer as a binary parameter, and all else as text. */
-import { checkInteger, IsthmusError, show } from '../../modules/errors.js';
+import { IsthmusError, show } from '../../modules/errors.js';
 
 interface ElementType {
   /** The id of the type in `pg_type`. It is the same on every server. */
@@ -26,8 +26,9 @@ const BYTES: Omit<ElementType, 'oid'> = {
 const INT4: ElementType = {
   oid: 23,
   sizeOf(value) {
-    checkInteger('a value of int4', typeof value === 'bigint' ? Number(value) : value, -(2 ** 31), 2 ** 31 - 1);
-    return 4;
+    const number = typeof value === 'bigint' ? Number(value) : value;
+    if (typeof number === 'number' && (number | 0) === number) return 4;
+    throw invalidInteger('int4', value, `must be an integer of ${-(2 ** 31)}..${2 ** 31 - 1}`);
   },
   write: (value, buffer, offset) => buffer.writeInt32BE(Number(value), offset),
 };
@@ -36,8 +37,7 @@ const INT8: ElementType = {
   oid: 20,
   sizeOf(value) {
     if (typeof value === 'bigint' ? BigInt.asIntN(64, value) === value : Number.isSafeInteger(value)) return 8;
-    const rule = 'must be a safe integer, or a bigint of 64 bits';
-    throw new IsthmusError('invalidArgument', `a value of int8 is ${show(value)}: ${rule}`);
+    throw invalidInteger('int8', value, 'must be a safe integer, or a bigint of 64 bits');
   },
   write(value: number | bigint, buffer, offset) {
     const number = Number(value);
@@ -48,6 +48,20 @@ const INT8: ElementType = {
   },
 };
 
+/**
+ * A number that does not fit is bad data. Its `cause` has the SQLSTATE that the server gives it in a plain array, so a
+ * destination passes its record to `onRejected`. A value of another type is more likely a fault of the program.
+ */
+function invalidInteger(type: string, value: unknown, rule: string): IsthmusError {
+  const message = `a value of ${type} is ${show(value)}: ${rule}`;
+  if (typeof value !== 'number' && typeof value !== 'bigint') return new IsthmusError('invalidArgument', message);
+  const code = typeof value === 'bigint' || Number.isInteger(value) ? OUT_OF_RANGE : INVALID_TEXT;
+  const cause = Object.assign(new Error(message), { severity: 'ERROR', code });
+  return new IsthmusError('invalidArgument', message, { cause });
+}
+
+const OUT_OF_RANGE = '22003';
+const INVALID_TEXT = '22P02';
 const TYPES = new Map<string, ElementType>([
   ['bytea', { oid: 17, ...BYTES }],
   ['text', { oid: 25, ...BYTES }],

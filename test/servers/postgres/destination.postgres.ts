@@ -200,7 +200,6 @@ describe('a transaction', () => {
       (client) => client.query('commit').catch(() => Promise.reject(new Error('failed'))),
       'must not commit or roll back',
     ],
-    ['releases its client', afterInsert(async (client) => client.release()), 'must not release'],
     ['does not await its query', async (client, records) => void OPTIONS.write(client, records), 'must await'],
     [
       'goes on in one branch after another has failed',
@@ -244,21 +243,23 @@ describe('a rejected record', () => {
   });
 
   it.each([
-    ['a sequence is exhausted', 'alter sequence orders_n_seq maxvalue 2', 'reached maximum value'],
+    ['a sequence is exhausted', 'alter sequence orders_n_seq maxvalue 2', 'reached maximum value', 0],
     [
       'a partition is missing',
       'alter table orders rename to old; create table orders (like old) partition by range (id)',
       'no partition',
+      0,
     ],
     [
       'onRejected fails',
       'alter table orders add check (id <> 2); alter table rejected add check (false)',
       'onRejected has failed for the record at position 2',
+      2,
     ],
-  ])('is not set aside if %s', async (_, fault, message) => {
+  ])('is not set aside if %s', async (_, fault, message, stored) => {
     await stage.sql(fault);
     await expect(offer(await open(stage.url), ordersOf(4))).rejects.toThrow(message);
-    expect(await stage.figures()).toEqual(exactly(0));
+    expect(await stage.figures()).toEqual(exactly(stored));
   });
 });
 

@@ -1,9 +1,9 @@
 /** A connection that is borrowed from the host's pool. Each use has a timeout, because the pool may have none. */
 import type pg from 'pg';
 import { after, systemClock } from '../../../platform/index.js';
-import { connectWithin } from '../pool.js';
-import { Timeout, textOf } from './failures.js';
+import { Disconnected, serverErrorOf, Timeout, textOf } from './failures.js';
 import { withGuardedClient } from './guarded-client.js';
+import { youngClientOf } from './young-client.js';
 
 /** The server's timeout comes first by so much, because it names the cause and keeps the connection. */
 const GRACE_MS = 1_000;
@@ -13,8 +13,9 @@ const AS_TEXT = { getTypeParser: () => String } as pg.CustomTypesConfig;
 export class Connection {
   /** Why the connection has ended. */
   #failure: Error | undefined;
-  readonly #onError = (error: Error): void => {
-    this.#failure ??= error;
+  #isDiscarded = false;
+  readonly #onError = (cause: Error): void => {
+    this.#failure ??= new Disconnected(textOf(cause), { cause });
   };
 
   private constructor(
@@ -26,16 +27,20 @@ export class Connection {
 
   static async borrow(pool: pg.Pool, timeoutMs: number): Promise<Connection> {
     try {
-      return new Connection(await connectWithin(pool, timeoutMs), timeoutMs);
+      return new Connection(await youngClientOf(pool, timeoutMs), timeoutMs);
     } catch (cause) {
-      throw new Error(`cannot connect to PostgreSQL: ${textOf(cause)}`, { cause });
+      throw new Disconnected(`cannot connect to PostgreSQL: ${textOf(cause)}`, { cause });
     }
   }
 
   /** Runs one or more statements in one round trip, and returns the rows of the last. */
   async query<Row>(text: string): Promise<Row[]> {
-    const results = await this.#limited('PostgreSQL', () => this.client.query({ text, types: AS_TEXT }));
-    return [results].flat().at(-1)?.rows ?? [];
+    return (await this.#send(text)).at(-1)?.rows ?? [];
+  }
+
+  /** Like `query`, but returns the rows of all statements. */
+  async queryAll<Row>(text: string): Promise<Row[]> {
+    return (await this.#send(text)).flatMap(({ rows }) => rows);
   }
 
   /** Calls `write` or `onRejected` inside the open transaction. */
@@ -49,10 +54,19 @@ export class Connection {
     return this.#failure === undefined;
   }
 
+  /** Lets `release` close the connection. */
+  discard(): void {
+    this.#isDiscarded = true;
+  }
+
   /** Call it after the end of the transaction. */
   release(): void {
-    this.client.release(this.#failure !== undefined);
+    this.client.release(this.#isDiscarded || this.#failure !== undefined);
     this.client.off('error', this.#onError);
+  }
+
+  async #send(text: string): Promise<pg.QueryResult[]> {
+    return [await this.#limited('PostgreSQL', () => this.client.query({ text, types: AS_TEXT }))].flat();
   }
 
   #limited<Result>(name: string, work: () => Promise<Result>): Promise<Result> {
@@ -64,12 +78,14 @@ export class Connection {
         this.#close(timeout);
         reject(timeout);
       });
-      working.finally(cancel).then(resolve, reject);
+      // On a broken connection, the errors of `pg` look like exceptions of the host's code.
+      const fail = (error: unknown): void => reject(serverErrorOf(error) ? error : (this.#failure ?? error));
+      working.finally(cancel).then(resolve, fail);
     });
   }
 
   #close(reason: Error): void {
-    this.#onError(reason);
+    this.#failure ??= reason;
     // In its pipeline mode, `pg` keeps a released connection open until each query has a response.
     this.client.connection?.stream.destroy();
   }

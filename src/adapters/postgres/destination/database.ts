@@ -1,26 +1,42 @@
-/** Stores offers in one database, one transaction at a time. */
+/** Makes one transaction: it swaps the windows, calls `write` or `onRejected` at most once, and commits. */
 import type pg from 'pg';
-import { admitSpans, type SpanOffer } from '../../../modules/forwarding/index.js';
-import { ConcurrencyLimit } from '../../../platform/index.js';
+import type { SpanAnswer, SpanOffer } from '../../../modules/forwarding/index.js';
+import { systemClock } from '../../../platform/index.js';
 import { Connection } from './connection.js';
-import { explained, isLockTimeout, isTimeout, mayDependOnRecords, textOf } from './failures.js';
+import { isLockTimeout, keepsConnection, type ServerError, textOf } from './failures.js';
+import { checkProgress, explainMissingTable } from './lost-progress.js';
 import type { Settings } from './options.js';
-import { writeInParts } from './rejected.js';
-import { changesOf, isSwapped, PLACE, type Place, type Row, type SwappedRow, windowsOf } from './rows.js';
+import { areSame, expectedChanges, type Plan, planOf, sourcesOf } from './plan.js';
+import { isSwapped, PLACE, type Place, type Row, type SwappedRow } from './rows.js';
 import type { Statements } from './statements.js';
 
-type Answers = ReturnType<typeof admitSpans>['answers'];
+/** A record for which `write` has just failed alone. */
+export interface Rejected<Item> {
+  readonly record: Item;
+  readonly error: ServerError;
+}
 
-interface Call<Item> {
-  readonly offers: readonly SpanOffer<Item>[];
-  readonly sources: readonly string[];
+interface Committed {
+  readonly type: 'committed';
+  readonly answers: readonly SpanAnswer[];
+  /** The number of records that `write` has got. */
+  readonly written: number;
+  /** The time for `write` and the commit. */
+  readonly elapsedMs: number;
+}
+
+/** A function of the host has failed, or the commit after it. */
+export interface Failed<Item> {
+  readonly type: 'failed';
+  readonly name: 'write' | 'onRejected';
+  readonly cause: unknown;
+  /** The number of new records, the first of them, and its shard. */
+  readonly count: number;
+  readonly first: Item;
+  readonly shard: string;
 }
 
 export class Database<Item> {
-  readonly #turns = new ConcurrencyLimit(1);
-  /** The last failure to connect, or the last timeout. The calls that were queued then fail with it, instead of waiting as long. */
-  #outage: unknown;
-
   constructor(
     private readonly pool: pg.Pool,
     private readonly place: Place,
@@ -28,60 +44,90 @@ export class Database<Item> {
     private readonly settings: Settings<Item>,
   ) {}
 
-  store(call: Call<Item>): Promise<Answers> {
-    const earlierOutage = this.#outage;
-    return this.#turns.run(async () => {
-      if (this.#outage !== earlierOutage) throw this.#outage;
-      let connection: Connection | undefined;
-      try {
-        connection = await Connection.borrow(this.pool, this.settings.timeoutMs);
-        return await this.#transact(connection, call);
-      } catch (error) {
-        if (connection === undefined || isTimeout(error)) this.#outage = error;
-        if ((await connection?.rollBack()) && isLockTimeout(error))
-          await connection?.query(this.sql.endAbandoned()).catch((failure: unknown) => {
-            throw new Error(`${textOf(error)}; cannot end abandoned transactions: ${textOf(failure)}`, {
-              cause: error,
-            });
-          });
-        throw explained(error);
-      } finally {
-        connection?.release();
-      }
-    });
+  /** Calls `onRejected` in place of `write` if `rejected` is the only new record. */
+  async transact(
+    offers: readonly SpanOffer<Item>[],
+    lane: number,
+    rejected: Rejected<Item> | undefined,
+  ): Promise<Committed | Failed<Item>> {
+    const connection = await Connection.borrow(this.pool, this.settings.timeoutMs);
+    try {
+      const outcome = await this.#begin(connection, offers, lane)
+        .then((plan) => this.#commit(connection, plan, rejected))
+        .catch(async (error: unknown) => {
+          await this.#recover(connection, error);
+          throw error;
+        });
+      if (outcome.type === 'failed') await this.#recover(connection, outcome.cause);
+      return outcome;
+    } finally {
+      connection.release();
+    }
   }
 
   /**
-   * The windows are swapped before the records are written. Otherwise two processes would insert the same record, and its primary key
-   * would reject a good record.
+   * The windows are swapped before the records are written. Otherwise two processes would insert the same record, and
+   * its primary key would reject a good record.
+   *
+   * The expected swap travels with the read, which saves a round trip. It counts only if the rows that were read lead
+   * to exactly that swap. Otherwise the transaction begins again, with the swap that those rows need.
    */
-  async #transact(connection: Connection, call: Call<Item>, isInParts = false): Promise<Answers> {
+  async #begin(connection: Connection, offers: readonly SpanOffer<Item>[], lane: number): Promise<Plan<Item>> {
     const { sql, settings, place } = this;
-    const rows = await connection.query<Row>(sql.beginAndRead([PLACE, ...call.sources]));
     const host = { hashOf: settings.hashOf, positionOf: settings.positionOf, nowMs: Date.now() };
-    const { batches, windows, answers } = admitSpans(call.offers, windowsOf(rows, place), host);
-    if (windows.length === 0) {
-      await connection.query('COMMIT');
-      return answers;
+    const read = sql.beginAndRead(sourcesOf(offers), lane);
+    let changes: Plan<Item>['changes'] = expectedChanges(offers, host);
+    for (let start = read; ; start = `ROLLBACK; ${read}`) {
+      const results = await connection
+        .queryAll<Row | SwappedRow>(changes.length === 0 ? start : `${start}; ${sql.swap(changes)}`)
+        .catch((error: unknown) => Promise.reject(explainMissingTable(error)));
+      const rows = results.filter((row) => 'state' in row);
+      const swapped = results.filter((row) => 'isNew' in row);
+      // The check must not see a place that this transaction has inserted.
+      const hasPlace = results.some(({ source }) => source === PLACE);
+      if (!hasPlace) await checkProgress(connection, sql, settings, place);
+      const plan = planOf(offers, rows, place, host);
+      if (areSame(plan.changes, changes) && isSwapped(changes, swapped)) return plan;
+      changes = plan.changes;
     }
-    const changes = changesOf(rows, windows, place);
-    if (!isSwapped(changes, await connection.query<SwappedRow>(sql.swap(changes)))) {
-      await connection.query('ROLLBACK');
-      return this.#transact(connection, call, isInParts);
+  }
+
+  async #commit(
+    connection: Connection,
+    { batches, changes, answers }: Plan<Item>,
+    rejected: Rejected<Item> | undefined,
+  ): Promise<Committed | Failed<Item>> {
+    const { sql, settings } = this;
+    const shard = batches[0]?.source;
+    if (shard === undefined) {
+      await connection.query(changes.length === 0 ? 'COMMIT' : sql.commitSwap());
+      return { type: 'committed', answers, written: 0, elapsedMs: 0 };
     }
+    // `write` gets a list of its own, because it may sort or empty that list.
+    const records: Item[] = [];
+    for (const batch of batches) for (const record of batch.records) records.push(record);
+    const count = records.length;
+    const first = records[0] as Item;
+    const isRejected = rejected !== undefined && count === 1 && first === rejected.record;
+    const name = isRejected ? 'onRejected' : 'write';
+    const beganMs = systemClock.now();
     try {
-      if (isInParts) {
-        for (const { source, records } of batches) await writeInParts(connection, settings, source, [...records]);
-      } else if (batches.length > 0) {
-        const all: Item[] = [];
-        for (const { records } of batches) for (const record of records) all.push(record);
-        await connection.lend('write', (client) => settings.write(client, all));
-      }
+      await connection.lend(name, (client) =>
+        isRejected ? settings.onRejected?.(client, first, rejected.error) : settings.write(client, records),
+      );
       await connection.query(sql.commitSwap());
-      return answers;
-    } catch (error) {
-      if (isInParts || !mayDependOnRecords(error) || !(await connection.rollBack())) throw error;
-      return this.#transact(connection, call, true);
+      return { type: 'committed', answers, written: isRejected ? 0 : count, elapsedMs: systemClock.now() - beganMs };
+    } catch (cause) {
+      return { type: 'failed', name, cause, count, first, shard };
     }
+  }
+
+  async #recover(connection: Connection, cause: unknown): Promise<void> {
+    if (!(await connection.rollBack())) return;
+    if (!keepsConnection(cause)) connection.discard();
+    if (!isLockTimeout(cause)) return;
+    await connection.query(this.sql.endAbandoned()).catch((failure: unknown) => {
+      throw new Error(`${textOf(cause)}; cannot end abandoned transactions: ${textOf(failure)}`, { cause });
+    });
   }
 }

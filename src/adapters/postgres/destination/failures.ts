@@ -2,10 +2,17 @@
 import { IsthmusError, isError, messageOf } from '../../../modules/errors.js';
 
 /** An error that the server has sent. `code` is its SQLSTATE. */
-export type ServerError = Error & { readonly code: string; readonly constraint?: string | undefined };
+export type ServerError = Error & {
+  readonly code: string;
+  readonly constraint?: string | undefined;
+  readonly routine?: string | undefined;
+};
 
 /** The client has given up waiting, and has closed the connection. */
 export class Timeout extends Error {}
+
+/** The pool has given no connection, or the connection has broken. */
+export class Disconnected extends Error {}
 
 /** The name of the cursor that guards a transaction against the host's own COMMIT and ROLLBACK. */
 export const GUARD = 'isthmus_transaction';
@@ -13,9 +20,13 @@ export const KEEP_TRANSACTION = 'must not commit or roll back the transaction';
 
 const LOCK_TIMEOUT = '55P03';
 const STATEMENT_TIMEOUT = '57014';
+const IDLE_TIMEOUT = '25P03';
+const DEADLOCK = '40P01';
 const FAILED_TRANSACTION = '25P02';
 const SEQUENCE_EXHAUSTED = '2200H';
 const CHECK_VIOLATION = '23514';
+/** The function of the server that runs RAISE in PL/pgSQL. */
+const RAISE = 'exec_stmt_raise';
 
 /** Query builders wrap the error of the driver, so this follows `cause`. */
 export function serverErrorOf(error: unknown, depth = 8): ServerError | undefined {
@@ -27,16 +38,31 @@ export function isLockTimeout(error: unknown): boolean {
   return serverErrorOf(error)?.code === LOCK_TIMEOUT;
 }
 
-export function isTimeout(error: unknown): boolean {
-  return error instanceof Timeout || isLockTimeout(error) || serverErrorOf(error)?.code === STATEMENT_TIMEOUT;
+/** True for each timeout but that of a lock. */
+export function isTooSlow(error: unknown): boolean {
+  const code = serverErrorOf(error)?.code;
+  return error instanceof Timeout || code === STATEMENT_TIMEOUT || code === IDLE_TIMEOUT;
 }
 
-/** True for invalid data, a violated constraint, and a value that is too large. */
-export function isRejection({ code, constraint }: ServerError): boolean {
-  const isPartitionMissing = code === CHECK_VIOLATION && constraint === undefined;
+/** True if the next call would probably wait, and then fail too. */
+export function isOutage(error: unknown): boolean {
+  return error instanceof Disconnected || isLockTimeout(error) || isTooSlow(error);
+}
+
+/** Any other failure may belong to the connection, as with a demoted server or an outdated prepared statement. */
+export function keepsConnection(error: unknown): boolean {
+  return mayDependOnRecords(error) || isLockTimeout(error) || serverErrorOf(error)?.code === DEADLOCK;
+}
+
+/** Returns the error of the server for invalid data, a violated constraint, and a value that is too large. */
+export function rejectionOf(error: unknown): ServerError | undefined {
+  const server = serverErrorOf(error);
+  if (server === undefined) return undefined;
+  const { code, constraint, routine } = server;
+  const isPartitionMissing = code === CHECK_VIOLATION && constraint === undefined && routine !== RAISE;
   // These two faults of a table refuse good records.
-  if (code === SEQUENCE_EXHAUSTED || isPartitionMissing) return false;
-  return /^(22|23|54)/.test(code);
+  if (code === SEQUENCE_EXHAUSTED || isPartitionMissing) return undefined;
+  return /^(22|23|54)/.test(code) ? server : undefined;
 }
 
 /**
@@ -44,8 +70,9 @@ export function isRejection({ code, constraint }: ServerError): boolean {
  * and an exception of a trigger (P0).
  */
 export function mayDependOnRecords(error: unknown): boolean {
+  if (isOutage(error)) return false;
   const server = serverErrorOf(error);
-  return server === undefined ? !(error instanceof Timeout) : /^(08P01|21|22|23|54|P0)/.test(server.code);
+  return server === undefined || /^(08P01|21|22|23|54|P0)/.test(server.code);
 }
 
 export function isOfGuard(error: unknown): boolean {

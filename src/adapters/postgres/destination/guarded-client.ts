@@ -1,9 +1,17 @@
 /** Keeps the host's queries inside the transaction. A query outside would commit without a window, and again with each retry. */
 import type pg from 'pg';
 import { IsthmusError } from '../../../modules/errors.js';
-import { isOfGuard, KEEP_TRANSACTION } from './failures.js';
+import { isOfGuard, KEEP_TRANSACTION, type ServerError, serverErrorOf } from './failures.js';
 
 const NO_TRANSACTION = 'I';
+
+type Callback = (error: unknown, result?: unknown) => void;
+
+/** The first argument of `query`. A stream or a cursor has `handleError`. */
+interface QueryObject {
+  readonly callback?: Callback;
+  handleError?(error: Error, connection: unknown): void;
+}
 
 /**
  * Calls a function of the host with a client that works only during the call. Even correct code needs that: if one branch of a
@@ -18,33 +26,62 @@ export async function withGuardedClient(
   let isOver = false;
   // `pg` rejects a query before it learns the new status of the transaction.
   let hasTriedCommit = false;
+  // The error that has aborted the transaction. A later success shows that the host has returned to a savepoint.
+  let abortedBy: ServerError | undefined;
   let running = 0;
   const hasEndedTransaction = (): boolean => hasTriedCommit || client.getTransactionStatus?.() === NO_TRANSACTION;
-  const onFailure = (error: unknown): void => {
-    running--;
+  const takeOutcome = (error: unknown): void => {
     hasTriedCommit ||= isOfGuard(error);
+    abortedBy = error ? (abortedBy ?? serverErrorOf(error)) : undefined;
   };
+  const onSettled = (error: unknown): void => {
+    running--;
+    takeOutcome(error);
+  };
+  const watched =
+    (callback: Callback): Callback =>
+    (error, result) => {
+      takeOutcome(error);
+      callback(error, result);
+    };
   const query = (...given: unknown[]): unknown => {
-    if (isOver) return Promise.reject(broken('has ended, so its client takes no more queries'));
-    if (hasEndedTransaction()) return Promise.reject(broken(KEEP_TRANSACTION));
-    const result = Reflect.apply(client.query, client, given);
+    if (isOver) return refuse(client, given, broken('has ended, so its client takes no more queries'));
+    if (hasEndedTransaction()) return refuse(client, given, broken(KEEP_TRANSACTION));
+    const passed = given.map((value) => (isCallback(value) ? watched(value) : value));
+    const result = Reflect.apply(client.query, client, passed);
     if (typeof result?.then === 'function') {
       running++;
-      result.then(() => running--, onFailure);
+      result.then(() => onSettled(undefined), onSettled);
     }
     return result;
   };
-  const release = (): never => {
-    throw broken('must not release its client');
-  };
+  // Kysely and Prisma release a client after each use.
+  const release = (): void => undefined;
   const replaced = new Map<PropertyKey, unknown>(Object.entries({ query, release }));
   try {
     await work(new Proxy(client, { get: (_, key) => replaced.get(key) ?? Reflect.get(client, key) }));
   } catch (error) {
     // A query builder would report only that its own rollback has failed.
-    throw hasEndedTransaction() ? broken(KEEP_TRANSACTION) : error;
+    if (hasEndedTransaction()) throw broken(KEEP_TRANSACTION);
+    // Prisma replaces the error of the server with its own.
+    throw serverErrorOf(error) === undefined ? (abortedBy ?? error) : error;
   } finally {
     isOver = true;
   }
   if (running > 0) throw broken('must await each of its queries');
+}
+
+const isCallback = (value: unknown): value is Callback => typeof value === 'function';
+
+/** Fails a query in the way that its caller expects. Knex passes a callback, and would not handle a rejection. */
+function refuse(client: pg.PoolClient, given: readonly unknown[], error: Error): unknown {
+  const query = given[0] as QueryObject | undefined;
+  const callback = given.find(isCallback);
+  if (query?.handleError !== undefined) {
+    process.nextTick(() => (callback ? callback(error) : query.handleError?.(error, client.connection)));
+    return query;
+  }
+  const notify = callback ?? query?.callback;
+  if (notify !== undefined) return process.nextTick(notify, error);
+  return Promise.reject(error);
 }

@@ -32,12 +32,13 @@ export interface PostgresSource<Item> {
 
 /** The options of `openPostgresDestination`. */
 export interface PostgresDestinationOptions<Item, Client> {
-  /** The name of the copy: 1 to 256 characters. Processes with one name share their progress. A new name copies everything again. */
+  /** The name of the copy: 1 to 256 characters. Processes with one name share their progress. Never change it. */
   readonly name: string;
   readonly source: PostgresSource<Item>;
   /**
-   * Writes one or more new records, in their order, inside the transaction of the windows. It can run again after a rollback, so it
-   * must have no effect outside `client`. Await each query, let its error through, and do not end the transaction.
+   * Writes one or more new records, in their order, inside the transaction of the windows. A transaction calls it at
+   * most once. It can run again after a rollback, so it must have no effect outside `client`. Await each query, let its
+   * error through, and do not end the transaction.
    */
   readonly write: (client: Client, records: readonly Item[]) => Promise<unknown>;
   /**
@@ -47,6 +48,16 @@ export interface PostgresDestinationOptions<Item, Client> {
   readonly onRejected?:
     | ((client: Client, record: Item, error: Error & { readonly code: string }) => unknown)
     | undefined;
+  /**
+   * The tables that only this copy fills, named as in SQL: `orders`, `shop.orders` or `"Order"`. If one has rows in a
+   * database without progress for `name`, the destination refuses to write, because it would duplicate those rows.
+   */
+  readonly startsEmpty?: readonly string[] | undefined;
+  /**
+   * The most connections of each pool that write at the same time: 1 to 64, default 1. They write different shards, so
+   * each shard keeps its order. With more than 1, calls of `write` for one database overlap.
+   */
+  readonly connections?: number | undefined;
   /** Replaces `source.hashOf`. A record goes to the pool with the index `hash % pools.length`. The function must never change. */
   readonly hashOf?: ((record: Item) => number | undefined) | undefined;
   /** The schema of the table `isthmus_windows`. It must exist. By default, the search path decides. */
@@ -59,11 +70,15 @@ export interface PostgresDestinationOptions<Item, Client> {
 export interface Settings<Item> extends PostgresDestinationOptions<Item, unknown> {
   readonly hashOf: (record: Item) => number | undefined;
   readonly positionOf: (record: Item) => number | bigint;
+  readonly startsEmpty: readonly string[];
+  readonly connections: number;
   readonly timeoutMs: number;
 }
 
 const MAX_POOLS = 1_024;
+const MAX_CONNECTIONS = 64;
 const MAX_TIMEOUT_MS = 86_400_000;
+const NAME = /^[^\0\p{Surrogate}]{1,256}$/u;
 
 /** The messages do not show the values, because a pool or a URL can contain a password. */
 export function checkedPools(given: unknown): readonly pg.Pool[] {
@@ -85,9 +100,9 @@ export function checkedSettings<Item, Client>(
   options: PostgresDestinationOptions<Item, Client>,
   poolCount: number,
 ): Settings<Item> {
-  if (typeof options?.name !== 'string' || !/^[^\0\p{Surrogate}]{1,256}$/u.test(options.name)) {
+  if (typeof options?.name !== 'string' || !NAME.test(options.name)) {
     const rule = 'must be a text of 1..256 characters, without NUL or a lone surrogate';
-    throw new IsthmusError('invalidArgument', `name is ${show(options?.name)}: ${rule}`);
+    throw new IsthmusError('invalidArgument', `name is ${show(concealed(options?.name))}: ${rule}`);
   }
   const { name, source, write, onRejected, hashOf, schema } = options as PostgresDestinationOptions<Item, unknown>;
   checkFunction('write', write);
@@ -101,7 +116,7 @@ export function checkedSettings<Item, Client>(
   };
   for (const [option, value] of Object.entries(optional)) if (value !== undefined) checkFunction(option, value);
   if (poolCount > 1) checkFunction('with several pools, hashOf or source.hashOf', hashOf ?? source.hashOf);
-  if (schema !== undefined) checkSchema(schema);
+  if (schema !== undefined) checkSchema(concealed(schema));
   return {
     name,
     source,
@@ -110,11 +125,29 @@ export function checkedSettings<Item, Client>(
     schema,
     hashOf: hashOf ?? ((record) => source.hashOf?.(record)),
     positionOf: (record) => source.positionOf(record),
-    timeoutMs: checkInteger('timeoutMs', options.timeoutMs ?? 30_000, 100, MAX_TIMEOUT_MS),
+    startsEmpty: checkedTables(options.startsEmpty ?? []),
+    connections: checkInteger('connections', concealed(options.connections ?? 1), 1, MAX_CONNECTIONS),
+    timeoutMs: checkInteger('timeoutMs', concealed(options.timeoutMs ?? 30_000), 100, MAX_TIMEOUT_MS),
   };
+}
+
+function checkedTables(given: unknown): string[] {
+  const refuse = (name: string, value: unknown, rule: string): never => {
+    throw new IsthmusError('invalidArgument', `${name} is ${show(concealed(value))}: ${rule}`);
+  };
+  if (!Array.isArray(given)) return refuse('startsEmpty', given, 'must be a list of names of tables');
+  return Array.from(given, (table, i) =>
+    typeof table === 'string' && NAME.test(table) ? table : refuse(`startsEmpty[${i}]`, table, 'must name a table'),
+  );
+}
+
+/** A pool or a URL in the place of another option would bring its password into the message. */
+function concealed(value: unknown): unknown {
+  if (typeof value === 'object' && value !== null) return Array.isArray(value) ? '(a list)' : '(an object)';
+  return typeof value === 'string' && value.includes('://') ? '(a URL)' : value;
 }
 
 function checkFunction(name: string, value: unknown): void {
   if (typeof value !== 'function')
-    throw new IsthmusError('invalidArgument', `${name} is ${show(value)}: must be a function`);
+    throw new IsthmusError('invalidArgument', `${name} is ${show(concealed(value))}: must be a function`);
 }

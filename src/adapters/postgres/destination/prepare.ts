@@ -4,20 +4,25 @@ import { IsthmusError } from '../../../modules/errors.js';
 import { admitSpan, type SourceWindow } from '../../../modules/forwarding/index.js';
 import { Connection } from './connection.js';
 import { textOf } from './failures.js';
-import { type StoredShard, sameDatabase } from './options.js';
+import { checkProgress } from './lost-progress.js';
+import { type Settings, type StoredShard, sameDatabase } from './options.js';
 import { changesOf, type Place, type Row, windowsOf } from './rows.js';
 import type { Statements } from './statements.js';
 
 /** No database commits until all have passed, so a list of pools that is refused changes nothing. */
-export async function prepare(pools: readonly pg.Pool[], sql: Statements, timeoutMs: number): Promise<StoredShard[]> {
+export async function prepare<Item>(
+  pools: readonly pg.Pool[],
+  sql: Statements,
+  settings: Settings<Item>,
+): Promise<StoredShard[]> {
   const connections: Connection[] = [];
   const lowest = new Map<string, bigint>();
   try {
     for (const [index, pool] of pools.entries()) {
       const place = { index, count: pools.length };
-      const connection = await Connection.borrow(pool, timeoutMs).catch(failing(index));
+      const connection = await Connection.borrow(pool, settings.timeoutMs).catch(failing(index));
       connections.push(connection);
-      for (const window of await prepareOne(connection, sql, place)) {
+      for (const window of await prepareOne(connection, sql, settings, place)) {
         const position = positionOf(window, place);
         if (position <= (lowest.get(window.source) ?? position)) lowest.set(window.source, position);
       }
@@ -33,7 +38,12 @@ export async function prepare(pools: readonly pg.Pool[], sql: Statements, timeou
   return Array.from(lowest, ([source, position]) => ({ source, position }));
 }
 
-async function prepareOne(connection: Connection, sql: Statements, place: Place): Promise<SourceWindow[]> {
+async function prepareOne<Item>(
+  connection: Connection,
+  sql: Statements,
+  settings: Settings<Item>,
+  place: Place,
+): Promise<SourceWindow[]> {
   const query = <Result>(text: string, remedy?: string): Promise<Result[]> =>
     connection.query<Result>(text).catch(failing(place.index, remedy));
   const [database] = await query<{ isDistinct: 't' | 'f' }>(sql.beginOpening());
@@ -44,6 +54,8 @@ async function prepareOne(connection: Connection, sql: Statements, place: Place)
   const remedy = `The table ${sql.table} must be as the manual shows, and allow SELECT, INSERT and UPDATE`;
   const rows = await query<Row>(sql.readAll(), remedy);
   const windows = windowsOf(rows, place);
+  // With progress, this still finds a misspelled table before the check is needed.
+  await checkProgress(connection, sql, settings, place);
   // Even without a change, this finds a missing privilege, a missing primary key and a read-only server.
   await query(sql.swap(changesOf(rows, [], place)), remedy);
   return windows;

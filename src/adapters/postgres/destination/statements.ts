@@ -6,7 +6,7 @@ import { randomBytes } from 'node:crypto';
 import { hashKey } from '../../../modules/forwarding/index.js';
 import { GUARD } from './failures.js';
 import type { Settings } from './options.js';
-import { type Change, VERSION } from './rows.js';
+import { type Change, PLACE, VERSION } from './rows.js';
 
 /** The advisory lock that lets several processes create the table at once: "isthmus" in ASCII. */
 const CREATION_LOCK = 0x697374686d7573n;
@@ -15,8 +15,8 @@ export class Statements {
   readonly table: string;
   readonly #name: string;
   readonly #begin: string;
-  /** Each transaction takes this advisory lock. So abandoned backends cannot pile up, whatever they are waiting for. */
-  readonly #ownLock = randomBytes(8).readBigUInt64BE() >> 1n;
+  /** Each transaction takes this advisory lock, plus the number of its lane. So abandoned backends cannot pile up. */
+  readonly #ownLock = randomBytes(8).readBigUInt64BE() >> 2n;
   /** Each transaction shares the advisory lock of this key and its timeout. Other processes recognise its backend by that lock. */
   readonly #mark: number;
   readonly #timeoutMs: number;
@@ -60,9 +60,20 @@ export class Statements {
     return `SELECT source, version, state, seen_at_ms FROM ${this.table} WHERE name = ${this.#name}`;
   }
 
-  beginAndRead(sources: readonly string[]): string {
+  /** The server parses the name as in SQL, and returns it as an identifier that is safe in a statement. */
+  quoteTable(name: string): string {
+    return `SELECT ${this.literal(name)}::regclass::text AS quoted`;
+  }
+
+  /** One statement has one snapshot. So the first rows of another process are never seen without its place. */
+  findRowWithoutPlace(quotedTable: string): string {
+    return `SELECT 1 FROM ${quotedTable} WHERE NOT EXISTS (${this.readAll()} AND source = '${PLACE}') LIMIT 1`;
+  }
+
+  beginAndRead(sources: readonly string[], lane: number): string {
     return `${this.#begin};
-      SELECT pg_advisory_xact_lock(${this.#ownLock}), pg_advisory_xact_lock_shared(${this.#mark}, ${this.#timeoutMs});
+      SELECT pg_advisory_xact_lock(${this.#ownLock + BigInt(lane)}),
+        pg_advisory_xact_lock_shared(${this.#mark}, ${this.#timeoutMs});
       ${this.readAll()} AND source IN (${sources.map(this.literal).join()})`;
   }
 
@@ -81,7 +92,8 @@ export class Statements {
       SELECT ${this.#name}, source, ${VERSION}, state, ms
       FROM json_to_recordset(${this.literal(JSON.stringify(rows))}) AS given (source text, state text, ms bigint)
       ORDER BY source COLLATE "C"
-      ON CONFLICT (name, source) DO UPDATE SET state = excluded.state, seen_at_ms = excluded.seen_at_ms
+      ON CONFLICT (name, source) DO UPDATE
+      SET state = excluded.state, seen_at_ms = greatest(stored.seen_at_ms, excluded.seen_at_ms)
       WHERE stored.state = ${this.literal(JSON.stringify(expected))}::jsonb ->> stored.source
       RETURNING source, xmax = 0 AS "isNew"`;
   }
@@ -94,9 +106,11 @@ export class Statements {
   /**
    * No timeout of the server ends a backend that waits for the rest of a statement, so a vanished host would keep its locks for hours.
    * This ends a backend only if it has our role, our mark and a lock on our table, and has outlasted the timeout of its own client.
+   * The server shows those backends to the role of the login, and not to a role from SET ROLE.
    */
   endAbandoned(): string {
-    return `SELECT pg_terminate_backend(backend.pid)
+    return `SELECT set_config('role', 'none', true);
+      SELECT pg_terminate_backend(backend.pid)
       FROM pg_stat_activity AS backend JOIN pg_locks AS mark USING (pid)
       WHERE backend.datname = current_database() AND backend.usename = session_user
         AND mark.locktype = 'advisory' AND mark.objsubid = 2 AND mark.classid = ${this.#mark}

@@ -1,0 +1,48 @@
+/**
+ * Rows without progress mean that the progress was lost. That one outcome covers a dropped table of windows, another
+ * schema, a changed name, and a copy of only the host's tables.
+ */
+import { IsthmusError, show } from '../../../modules/errors.js';
+import type { Connection } from './connection.js';
+import { serverErrorOf, textOf } from './failures.js';
+import type { Settings } from './options.js';
+import type { Place } from './rows.js';
+import type { Statements } from './statements.js';
+
+const UNDEFINED_TABLE = '42P01';
+
+/** Throws if a table of `startsEmpty` cannot be read, or has rows although the row of the place is missing. */
+export async function checkProgress(
+  connection: Pick<Connection, 'query'>,
+  sql: Statements,
+  { name, startsEmpty }: Pick<Settings<unknown>, 'name' | 'startsEmpty'>,
+  { index }: Place,
+): Promise<void> {
+  for (const table of startsEmpty) {
+    const subject = `the table ${show(table)} of startsEmpty in the database of pool ${index}`;
+    const isLost = await hasRowsWithoutPlace(connection, sql, table).catch((cause: unknown) => {
+      throw new IsthmusError('invalidOperation', `cannot read ${subject}: ${textOf(cause)}`, { cause });
+    });
+    if (!isLost) continue;
+    const problem = `${subject} has rows, but ${sql.table} has no progress for the name ${show(name)}`;
+    const remedy = 'Check name and schema, or restore all tables from one backup, or empty your tables';
+    throw new IsthmusError('invalidState', `${problem}, so copying would duplicate rows. ${remedy}`);
+  }
+}
+
+async function hasRowsWithoutPlace(
+  connection: Pick<Connection, 'query'>,
+  sql: Statements,
+  table: string,
+): Promise<boolean> {
+  const [{ quoted }] = (await connection.query(sql.quoteTable(table))) as [{ quoted: string }];
+  return (await connection.query(sql.findRowWithoutPlace(quoted))).length > 0;
+}
+
+/** Takes the error of a statement on the table of windows. The obvious remedy, a restart, would be the wrong one. */
+export function explainMissingTable(cause: unknown): unknown {
+  if (serverErrorOf(cause)?.code !== UNDEFINED_TABLE) return cause;
+  const remedy = 'Restore all tables from one backup, or empty your tables before you restart';
+  const problem = `${textOf(cause)}, so the progress is lost, and a new start could duplicate rows`;
+  return new IsthmusError('invalidState', `${problem}. ${remedy}`, { cause });
+}
