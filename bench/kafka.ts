@@ -5,7 +5,8 @@ import { bundle, compile, kafkaTools } from '../scripts/kafka/tools.js';
 import { findPostgres } from '../scripts/postgres/server.js';
 import { findJava } from '../scripts/real-brokers/java-home.js';
 import { median, type Row, rowOf } from './harness.js';
-import { type Program, Trial } from './kafka/trial.js';
+import { distanceRows } from './kafka/distances.js';
+import { type Programs, Trial } from './kafka/trial.js';
 
 const RECORDS = { keys: 100_000, bytes: 200 };
 const SEND_SIZE = 100_000;
@@ -14,8 +15,7 @@ const SECONDS = { warmUp: 10, trickle: 15, settle: 5, idle: 30 };
 
 interface Bench {
   readonly servers: Servers;
-  /** isthmus, and then Java. */
-  readonly programs: readonly Program[];
+  readonly programs: Programs;
 }
 
 interface Backlog {
@@ -27,6 +27,10 @@ interface Backlog {
 
 /** `KAFKA_LOADS=backlog,wide` chooses among these. */
 const LOADS: Readonly<Record<string, (bench: Bench) => Promise<Row[]>>> = {
+  distances: ({ servers, programs }) => {
+    const backlog = { partitions: 6, count: 1_000_000, codec: 'none' } as const;
+    return withBacklog(servers, backlog, (topic) => distanceRows({ servers, topic, count: backlog.count }, programs));
+  },
   backlog: (bench) => backlogRows(bench, { partitions: 6, count: 1_500_000, rounds: 3, codec: 'none' }),
   wide: (bench) => wideRows(bench, 500),
   compressed: (bench) => backlogRows(bench, { partitions: 100, count: 1_500_000, rounds: 1, codec: 'zstd' }),
@@ -55,17 +59,20 @@ export async function kafkaRows(): Promise<Row[]> {
   }
 }
 
-async function programsOf({ kafka }: Servers): Promise<Program[]> {
+async function programsOf({ kafka }: Servers): Promise<Programs> {
   const tools = await kafkaTools();
   compile(tools, 'bench/kafka/Peer.java');
   const copier = await bundle('bench/kafka/copier.ts');
   const jdbcOf = ({ host, pathname, username, password }: URL): string =>
     `jdbc:postgresql://${host}${pathname}?user=${username}&password=${password}`;
-  return [
-    (stage) => stage.start(tools.node, [copier, kafka.address, stage.topic, stage.url]),
-    (stage) =>
-      stage.start(tools.java, ['-cp', tools.classPath, 'Peer', kafka.address, stage.topic, jdbcOf(new URL(stage.url))]),
-  ];
+  return {
+    isthmus:
+      (connections, packages) =>
+      (stage, { href }) =>
+        stage.start(tools.node, [copier, kafka.address, stage.topic, href, `${connections}`].concat(packages ?? [])),
+    java: (stage, database) =>
+      stage.start(tools.java, ['-cp', tools.classPath, 'Peer', kafka.address, stage.topic, jdbcOf(database)]),
+  };
 }
 
 /** For each measure, its unit and the samples of both programs. */
@@ -85,30 +92,39 @@ class Samples {
   }
 }
 
-async function backlogRows(
-  { servers, programs }: Bench,
-  { partitions, count, rounds, codec }: Backlog,
-): Promise<Row[]> {
+async function withBacklog<Result>(
+  servers: Servers,
+  { partitions, count, codec }: Omit<Backlog, 'rounds'>,
+  measure: (topic: string) => Promise<Result>,
+): Promise<Result> {
   const { call } = servers.kafka;
   const topic = `backlog-${count}-${codec}`;
   await call('create', topic, { partitions });
   for (let first = 0; first < count; first += SEND_SIZE)
     await call('send', topic, { ...RECORDS, first, count: SEND_SIZE, codec });
-  const samples = new Samples();
-  for (let round = 0; round < rounds; round++) {
-    for (const [i, program] of programs.entries()) {
-      const trial = await Trial.open(servers, topic);
-      const { ns, cpuNs } = await trial.measure(() => {
-        trial.start(program);
-        return trial.stored(count);
-      });
-      samples.add(i, 'time', ns);
-      samples.add(i, 'CPU time', cpuNs);
-      samples.add(i, 'peak memory', trial.peakBytes, 'bytes');
-      await trial.finish(count);
-    }
-  }
+  const result = await measure(topic);
   await call('delete', topic);
+  return result;
+}
+
+async function backlogRows({ servers, programs }: Bench, backlog: Backlog): Promise<Row[]> {
+  const { partitions, count, rounds, codec } = backlog;
+  const samples = new Samples();
+  await withBacklog(servers, backlog, async (topic) => {
+    for (let round = 0; round < rounds; round++) {
+      for (const [i, program] of [programs.isthmus(1), programs.java].entries()) {
+        const trial = await Trial.open(servers, topic);
+        const { ns, cpuNs } = await trial.measure(() => {
+          trial.start(program);
+          return trial.stored(count);
+        });
+        samples.add(i, 'time', ns);
+        samples.add(i, 'CPU time', cpuNs);
+        samples.add(i, 'peak memory', trial.peakBytes, 'bytes');
+        await trial.finish(count);
+      }
+    }
+  });
   return samples.rows(`Kafka, backlog of ${count.toLocaleString('en')} in ${partitions} partitions, codec ${codec}: `);
 }
 
@@ -119,7 +135,7 @@ async function wideRows({ servers, programs }: Bench, partitions: number): Promi
   await call('create', topic, { partitions });
   await call('send', topic, { ...RECORDS, first: 0, count: sent });
   const samples = new Samples();
-  for (const [i, program] of programs.entries()) {
+  for (const [i, program] of [programs.isthmus(1), programs.java].entries()) {
     const trial = await Trial.open(servers, topic);
     const trickle = async (seconds: number): Promise<void> => {
       await call('send', topic, { ...RECORDS, first: sent, count: RATE * seconds, rate: RATE });

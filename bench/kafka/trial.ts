@@ -4,7 +4,13 @@ import type { Running } from '../../scripts/kafka/processes.js';
 import { poolOf, type Servers } from '../../scripts/kafka/servers.js';
 import { Stage } from '../../scripts/kafka/stage.js';
 
-export type Program = (stage: Stage) => Running;
+export type Program = (stage: Stage, database: URL) => Running;
+
+export interface Programs {
+  /** With a folder that has pg-copy-streams, the program uses COPY. */
+  isthmus(connections: number, packages?: string): Program;
+  readonly java: Program;
+}
 
 const TABLES = `
   create table records (id bigserial, kafka_partition int, kafka_offset int8, key bytea, value bytea);
@@ -39,14 +45,21 @@ export class Trial {
     return new Trial(stage);
   }
 
-  start(program: Program): void {
-    this.#pid = program(this.stage).child.pid;
+  /** `port` is that of a relay to the database. */
+  start(program: Program, port?: number): void {
+    const database = new URL(this.stage.url);
+    if (port !== undefined) database.port = `${port}`;
+    this.#pid = program(this.stage, database).child.pid;
   }
 
   /** It asks the sequence, because counting the rows would cost the server more than a program does. */
+  async inserted(): Promise<number> {
+    const [row] = await this.stage.query('select last_value from records_id_seq');
+    return Number(row?.last_value);
+  }
+
   stored(count: number): Promise<void> {
-    const query = 'select from records_id_seq where last_value >= $1';
-    return this.stage.until(`${count} records`, async () => (await this.stage.query(query, count)).length > 0, 900);
+    return this.stage.until(`${count} records`, async () => (await this.inserted()) >= count, 900);
   }
 
   async measure(work: () => Promise<unknown>): Promise<{ readonly ns: number; readonly cpuNs: number }> {

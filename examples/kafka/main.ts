@@ -60,7 +60,14 @@ async function onRejected(client: pg.PoolClient, record: KafkaRecord, error: Err
 // 3. Open the databases. The hash of the key chooses among them, so all orders of a customer are in one database.
 const timeouts = { connectionTimeoutMillis: 10_000, idleTimeoutMillis: 60_000 };
 const pools = flags.postgres.map((connectionString) => new pg.Pool({ connectionString, ...timeouts }));
-const tables = await openPostgresDestination(pools, { name: flags.topic, source: topic, write, onRejected });
+const tables = await openPostgresDestination(pools, {
+  name: flags.topic,
+  source: topic,
+  // If these tables have rows and the progress is gone, the destination refuses to count the orders again.
+  startsEmpty: ['orders', 'totals', 'rejected'],
+  write,
+  onRejected,
+});
 
 let lastLine = '';
 function showLag(partitions: readonly KafkaPartitionStatus[]): void {

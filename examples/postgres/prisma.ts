@@ -1,0 +1,26 @@
+import { EventEmitter } from 'node:events';
+import { PrismaPg } from '@prisma/adapter-pg';
+import pg from 'pg';
+import { PrismaClient } from './generated/client.js';
+import { type Message, rowOf } from './message.js';
+
+export const startsEmpty = ['events'];
+
+export async function write(client: pg.PoolClient, messages: readonly Message[]): Promise<void> {
+  // Each call needs its own instance. With a shared instance, a late query could land in another transaction.
+  const prisma = new PrismaClient({ adapter: new PrismaPg(poolOf(client)) });
+  try {
+    await prisma.event.createMany({ data: messages.map(rowOf) });
+  } finally {
+    await prisma.$disconnect();
+  }
+}
+
+/** Prisma takes only a real `Pool`. This pool never connects, and sends each query to the client of the transaction. */
+function poolOf(client: pg.PoolClient): pg.Pool {
+  // Prisma begins its own transaction for a nested write or a long list. We are in a transaction already.
+  const query = async (config: pg.QueryConfig, values?: unknown[]) =>
+    ['BEGIN', 'COMMIT', 'ROLLBACK'].includes(config.text) ? { rowCount: 0 } : client.query(config, values);
+  const connection = Object.assign(new EventEmitter(), { query, release: () => undefined });
+  return Object.assign(new pg.Pool(), { query, connect: async () => connection });
+}

@@ -1,0 +1,19 @@
+/** Installs the packages of the recipes apart, so that the project depends on no query builder. */
+import { execFile } from 'node:child_process';
+import { mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+
+const README = new URL('../../examples/postgres/README.md', import.meta.url);
+const FLAGS = ['--ignore-scripts', '--prefer-offline', '--no-audit', '--no-fund', '--no-update-notifier'];
+
+/** Installs the packages with this prefix, in the versions of the README. Returns a new folder; delete it afterwards. */
+export async function installRecipePackages(prefix = ''): Promise<string> {
+  const all: readonly string[] = readFileSync(README, 'utf8').match(/[@\w/-]+@\d+\.\d+\.\d+/g) ?? [];
+  const chosen = all.filter((name) => name.startsWith(prefix));
+  const folder = mkdtempSync(join(tmpdir(), 'isthmus-recipes-'));
+  writeFileSync(join(folder, 'package.json'), '{ "type": "module" }');
+  await promisify(execFile)('npm', ['install', '--prefix', folder, ...FLAGS, ...chosen]);
+  return folder;
+}
