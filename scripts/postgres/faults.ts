@@ -9,11 +9,13 @@ export interface Relay {
   vanishAfter(bytes: number): Promise<void>;
   /** Breaks the connection in place of the response to the next commit of a destination that has changed a window. */
   loseCommitResponse(): Promise<void>;
+  /** New connections go to this server, and open connections stay, as after a change in DNS. */
+  moveTo(url: string): void;
   close(): void;
 }
 
 export async function startRelay(url: string): Promise<Relay> {
-  const target = new URL(url);
+  let target = new URL(url);
   const sockets: Socket[] = [];
   let bytesLeft = Number.POSITIVE_INFINITY;
   let onVanished: (() => void) | undefined;
@@ -53,6 +55,9 @@ export async function startRelay(url: string): Promise<Relay> {
       new Promise((resolve) => {
         onLost = resolve;
       }),
+    moveTo: (next) => {
+      target = new URL(next);
+    },
     close: () => {
       listener.close();
       for (const socket of sockets) socket.destroy();

@@ -16,6 +16,11 @@ it.each<[string, unknown, object]>([
   ['write is "insert"', pool, { write: 'insert' }],
   ['onRejected is true', pool, { onRejected: true }],
   ['schema is "a.b"', pool, { schema: 'a.b' }],
+  ['startsEmpty is "orders"', pool, { startsEmpty: 'orders' }],
+  ['startsEmpty[1] is ""', pool, { startsEmpty: ['orders', ''] }],
+  ['connections is 0', pool, { connections: 0 }],
+  ['connections is 65', pool, { connections: 65 }],
+  ['connections is "(a list)"', pool, { connections: [pool] }],
   ['timeoutMs is 30', pool, { timeoutMs: 30 }],
 ])('openPostgresDestination rejects before it connects: %s', async (message, pools, options) => {
   await expect(openPostgresDestination(pools as never, { ...valid, ...options })).rejects.toEqual(refusal(message));

@@ -1,39 +1,21 @@
 /** Three databases, each with a table that has a primary key, a running total, and a table of rejected records. */
 import { setTimeout as wait } from 'node:timers/promises';
-import { binaryArray, openPostgresDestination, type PostgresDestinationOptions } from 'isthmus/adapters/postgres';
-import { type ForwardingReport, forwardTopic, hashKey, type TopicDestination } from 'isthmus/forwarding';
+import { openPostgresDestination } from 'isthmus/adapters/postgres';
+import { type ForwardingReport, forwardTopic, type TopicDestination } from 'isthmus/forwarding';
 import pg from 'pg';
 import { afterAll, beforeAll, beforeEach, onTestFinished } from 'vitest';
 import { type Relay, startRelay } from '../../../scripts/postgres/faults.js';
 import { type PostgresServer, startPostgres } from '../../../scripts/postgres/server.js';
+import { OPTIONS, type Options, type Order, ordersOf, shardsOf } from './orders.js';
 
-export interface Order {
-  readonly id: number;
-  readonly key: string;
-  readonly body?: string | Uint8Array;
-}
-export type Options = PostgresDestinationOptions<Order, pg.PoolClient>;
+export { OPTIONS, type Options, type Order, ordersOf, staged } from './orders.js';
 
 const TABLES = `drop schema public cascade; create schema public; grant usage on schema public to public;
   create table orders (n bigserial, id int8 primary key, key text, body text);
   create table totals as select 0 as total;
   create table rejected (id int, code text)`;
-const INSERT = `with added as (insert into orders (id, key, body) select * from unnest($1::int8[], $2::text[], $3::text[]) returning 1)
-  update totals set total = total + (select count(*) from added)`;
 const FIGURES = `select count(*)::int, (table totals), (count(*) filter (where is_late))::int, (select count(*)::int from rejected)
   from (select id < lag(id) over (partition by key order by n) as is_late from orders) as compared`;
-
-export const OPTIONS = {
-  name: 'orders',
-  source: { positionOf: ({ id }) => id, hashOf: ({ key }) => hashKey(key) },
-  write: (client, records) => {
-    const ids = records.map(({ id }) => id);
-    const keys = records.map(({ key }) => key);
-    const bodies = records.map(({ body }) => body);
-    return client.query(INSERT, [binaryArray('int8', ids), binaryArray('text', keys), binaryArray('text', bodies)]);
-  },
-  onRejected: (client, { id }, { code }) => client.query('insert into rejected values ($1, $2)', [id, code]),
-} satisfies Options;
 
 export class Stage {
   declare server: PostgresServer;
@@ -102,14 +84,10 @@ export function open(urls: string | string[], options: Partial<Options> = {}): P
 
 export const changed = (url: string, parts: Partial<URL>): string => Object.assign(new URL(url), parts).href;
 
-export function ordersOf(count: number, bodyOf = (_id: number): string | Uint8Array => '{}'): Order[] {
-  return Array.from({ length: count }, (_, id) => ({ id, key: `key-${id % 400}`, body: bodyOf(id) }));
-}
-
 /** Offers the beginning of a shard to the first database. */
-export async function offer(
-  to: TopicDestination<Order>,
-  records: readonly Order[],
+export async function offer<Item>(
+  to: TopicDestination<Item>,
+  records: readonly (NoInfer<Item> & Pick<Order, 'id'>)[],
   source = 'shard',
 ): Promise<unknown> {
   const target = { segmentId: 0, range: { start: 0, end: 0 }, ...(await to.layout()) };
@@ -119,14 +97,7 @@ export async function offer(
 
 /** Copies a list that may grow, as eight shards, until the test ends. Returns the reports. */
 export function copy(orders: readonly Order[], to: TopicDestination<Order>): ForwardingReport[] {
-  const shards = Array.from({ length: 8 }, (_, shard) => ({
-    source: `shard-${shard}`,
-    cursor: { startAfter: -1 },
-    read: async (after: bigint) => {
-      const records = orders.slice(Number(after) + 1, Number(after) + 4_001).filter(({ id }) => id % 8 === shard);
-      return { records, bytes: 200 * records.length };
-    },
-  }));
+  const shards = shardsOf(orders);
   const reports: ForwardingReport[] = [];
   const stop = new AbortController();
   const onError = (report: ForwardingReport): number => reports.push(report);

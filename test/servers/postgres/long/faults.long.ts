@@ -122,7 +122,7 @@ it.each([false, true])(
   },
 );
 
-it('thousands of rejected records in one transaction are set aside', async () => {
+it('thousands of rejected records in one offer are set aside', async () => {
   const orders = ordersOf(6_000, (id) => (id % 3 === 0 ? 'good' : '\0'));
   await offer(await open(stage.url, { timeoutMs: 2_000 }), orders);
   expect(await stage.figures()).toEqual(exactly(2_000, 4_000));

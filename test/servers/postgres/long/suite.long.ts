@@ -35,7 +35,7 @@ describe.each(['directly', 'through PgBouncer'])('the destination on three datab
     const plain = newPools();
     return {
       destination: await openPostgresDestination(intercepted, OPTIONS),
-      reopen: () => openPostgresDestination(plain, OPTIONS),
+      reopen: () => openPostgresDestination(plain, { ...OPTIONS, connections: 3 }),
       intercept: (given) => {
         step = given;
       },

@@ -1,0 +1,151 @@
+/** The decisions of the PostgreSQL destination that need no server. */
+import { binaryArray } from 'isthmus/adapters/postgres';
+import type { SpanAnswer, SpanOffer } from 'isthmus/forwarding';
+import { describe, expect, it } from 'vitest';
+import { DivisionWatch } from '../../../src/adapters/postgres/destination/division-watch.js';
+import {
+  Disconnected,
+  keepsConnection,
+  rejectionOf,
+  Timeout,
+} from '../../../src/adapters/postgres/destination/failures.js';
+import { Lanes } from '../../../src/adapters/postgres/destination/lanes.js';
+import { Parts } from '../../../src/adapters/postgres/destination/parts.js';
+import { areSame, expectedChanges, planOf } from '../../../src/adapters/postgres/destination/plan.js';
+import { isSwapped, type SwappedRow } from '../../../src/adapters/postgres/destination/rows.js';
+import { HOST, ONLY_POOL, rowsAt, serverError, spanOf } from './offers.js';
+
+describe('a swap', () => {
+  const changes = [
+    { source: 'old', before: 'a', state: 'b', seenAtMs: 0 },
+    { source: 'new', before: undefined, state: 'b', seenAtMs: 0 },
+  ];
+  it.each<[Record<string, SwappedRow['isNew']>, boolean]>([
+    [{ old: 'f', new: 't' }, true],
+    [{ old: 'f' }, false],
+    [{ new: 't' }, false],
+    [{ old: 't', new: 't' }, false],
+    [{}, false],
+  ])('counts only if each window was swapped: %o gives %s', (returned, isWhole) => {
+    const rows = Object.entries(returned).map(([source, isNew]) => ({ source, isNew }));
+    expect(isSwapped(changes, rows)).toBe(isWhole);
+  });
+
+  it.each<[Record<string, number>, boolean]>([
+    [{ a: 4, b: 0, idle: 7 }, true],
+    [{ a: 5, b: 0, idle: 7 }, false],
+    [{ a: 3, b: 0, idle: 7 }, false],
+    [{ a: 4, idle: 7 }, false],
+  ])('that was sent ahead counts only if the stored windows lead to it: %o gives %s', (positions, isRight) => {
+    const offers = [spanOf('a', 4, 6), spanOf('idle', 7, 7), spanOf('b', 0, 2), spanOf('a', 6, 9)];
+    const { changes: needed } = planOf(offers, rowsAt(positions), ONLY_POOL, HOST);
+    expect(areSame(needed, expectedChanges(offers, HOST))).toBe(isRight);
+  });
+});
+
+describe('a failure', () => {
+  const errorOf = (...given: Parameters<typeof binaryArray>): unknown => {
+    try {
+      return binaryArray(...given);
+    } catch (error) {
+      return error;
+    }
+  };
+  it.each<[string, unknown, string | undefined]>([
+    ['a check constraint', serverError('23514', { constraint: 'picky' }), '23514'],
+    ['a check in a trigger', serverError('23514', { routine: 'exec_stmt_raise' }), '23514'],
+    ['a missing partition', serverError('23514', { routine: 'ExecFindPartition' }), undefined],
+    ['an exhausted sequence', serverError('2200H'), undefined],
+    ['a missing table', serverError('42P01'), undefined],
+    ['a wrapped foreign key', new Error('query failed', { cause: serverError('23503') }), '23503'],
+    ['a fraction', errorOf('int8', [12.5]), '22P02'],
+    ['a large integer', errorOf('int4', [2 ** 31]), '22003'],
+    ['a value of the wrong type', errorOf('int8', ['12']), undefined],
+  ])('sets a record aside only for its data: %s', (_, error, code) => {
+    expect(rejectionOf(error)?.code).toBe(code);
+  });
+
+  it('keeps the connection only if it is about the records or a lock', () => {
+    const kept = [new Error('no JSON'), ...['23505', '55P03', '40P01'].map((code) => serverError(code))];
+    const discarded = [new Timeout(), new Disconnected(), serverError('25006'), serverError('0A000')];
+    expect([...kept, ...discarded].filter(keepsConnection)).toEqual(kept);
+  });
+});
+
+describe('the parts of an offer', () => {
+  it('open the window only at the start, end it only at the end, and leave out stored records', () => {
+    const parts = new Parts([{ ...spanOf('a', -1, 5), upTo: '9', isFirst: true, ended: true }], Number);
+    const head = parts.next(2);
+    expect(head).toMatchObject([{ after: '-1', upTo: '1', isFirst: true, ended: undefined, records: [0, 1] }]);
+    parts.settle(head, [{ has: '3' }]);
+    expect(parts.next(2)).toMatchObject([{ after: '3', upTo: '9', isFirst: false, ended: true, records: [4, 5] }]);
+  });
+
+  it.each<SpanAnswer>(['unknownSource', { has: '2' }, { has: '-1', lacks: 'parents' }])(
+    'end at the answer %o',
+    (answer) => {
+      const parts = new Parts([spanOf('a', 4, 9)], Number);
+      parts.settle(parts.next(2), [answer]);
+      expect(parts).toMatchObject({ isDone: true, answers: [answer] });
+    },
+  );
+
+  it('are refused if the positions do not rise', () => {
+    expect(() => new Parts([spanOf('a', -1, 9)], () => 9).next(2)).toThrow('must rise');
+  });
+});
+
+describe('lists that succeed only in parts', () => {
+  const reportsOf = (failures: readonly number[]): number[] => {
+    const watch = new DivisionWatch();
+    return failures.flatMap((count, second) => (watch.take(count, 'cause', 1_000 * second) ? [second] : []));
+  };
+  it('are reported once a minute if they are the majority', () => {
+    expect(reportsOf(Array(100).fill(1))).toEqual([16, 76]);
+  });
+  it('are not reported if they are the minority', () => {
+    expect(reportsOf([1, 0, 0, 0, 500, 0, 0, 500])).toEqual([]);
+  });
+});
+
+describe('lanes', () => {
+  function lanesOf(count: number) {
+    const calls: { lane: number; spans: string; end(error?: Error): void }[] = [];
+    const store = (offers: readonly SpanOffer<number>[], lane: number) =>
+      new Promise<SpanAnswer[]>((resolve, reject) => {
+        const end = (error?: Error) => (error ? reject(error) : resolve(offers.map(({ upTo }) => ({ has: upTo }))));
+        calls.push({ lane, spans: offers.map(({ source, upTo }) => source + upTo).join(), end });
+      });
+    const started = async () => {
+      await new Promise(setImmediate);
+      return calls.map(({ lane, spans }) => `${lane}: ${spans}`);
+    };
+    return { lanes: new Lanes(count, store), calls, started };
+  }
+
+  it('write different shards at once, and the offers of one shard in turn', async () => {
+    const { lanes, calls, started } = lanesOf(3);
+    const first = lanes.store([spanOf('a', 0, 1), spanOf('b', 0, 2), spanOf('a', 1, 3)]);
+    void lanes.store([spanOf('a', 3, 4)]);
+    expect(await started()).toEqual(['0: a1,a3', '1: b2']);
+    for (const call of calls) call.end();
+    expect(await first).toEqual([{ has: '1' }, { has: '2' }, { has: '3' }]);
+    expect(await started()).toEqual(['0: a1,a3', '1: b2', '0: a4']);
+  });
+
+  it('check all idle shards in one transaction', async () => {
+    const { lanes, started } = lanesOf(3);
+    void lanes.store([spanOf('a', 1, 1), spanOf('b', 2, 2)]);
+    expect(await started()).toEqual(['0: a1,b2']);
+  });
+
+  it('fail a call if one lane fails, but only after the others have ended', async () => {
+    const { lanes, calls, started } = lanesOf(2);
+    const storing = lanes.store([spanOf('a', 0, 1), spanOf('b', 0, 1)]);
+    await started();
+    calls[0]?.end(new Error('refused'));
+    expect(await Promise.race([storing, started().then(() => 'waiting')])).toBe('waiting');
+    calls[1]?.end();
+    await expect(storing).rejects.toThrow('refused');
+  });
+});

@@ -1,0 +1,79 @@
+/** How the destination divides lists, on windows in memory. */
+import fc from 'fast-check';
+import { expect, it } from 'vitest';
+import type { Database } from '../../../src/adapters/postgres/destination/database.js';
+import { Timeout } from '../../../src/adapters/postgres/destination/failures.js';
+import { checkedSettings } from '../../../src/adapters/postgres/destination/options.js';
+import { planOf } from '../../../src/adapters/postgres/destination/plan.js';
+import { Writer } from '../../../src/adapters/postgres/destination/writer.js';
+import { HOST, ONLY_POOL, rowOf, rowsAt, serverError, spanOf } from './offers.js';
+
+/** `write` returns its error, or how long it has taken. */
+function stageOf(write: (records: number[]) => Error | number, onRejected?: () => void) {
+  const rows = new Map(rowsAt({ a: -1, b: 49 }).map((row) => [row.source, row]));
+  const stored: (number | string)[] = [];
+  const sizes: number[] = [];
+  const transact: Database<number>['transact'] = async (offers, _, rejected) => {
+    const { batches, changes, answers } = planOf(offers, [...rows.values()], ONLY_POOL, HOST);
+    const records = rejected ? [] : batches.flatMap((batch) => batch.records);
+    const [first = 0] = records;
+    const count = records.length;
+    if (count > 0) sizes.push(count);
+    const result = write(records);
+    if (result instanceof Error)
+      return { type: 'failed', name: 'write', cause: result, count, first, shard: `${batches[0]?.source}` };
+    for (const change of changes) rows.set(change.source, rowOf(change));
+    stored.push(...(rejected ? [`rejected ${rejected.record}`] : records));
+    return { type: 'committed', answers, written: count, elapsedMs: result };
+  };
+  const settings = checkedSettings<number, unknown>({ name: 'n', source: HOST, write: async () => 0, onRejected }, 1);
+  return { writer: new Writer({ transact }, settings, { now: () => 0 }), stored, sizes };
+}
+
+const refusing = (bad: readonly number[]) => (records: number[]) =>
+  records.some((record) => bad.includes(record)) ? serverError('22P02') : 0;
+
+it('each record is stored or rejected once and in order, wherever the bad records are', () =>
+  fc.assert(
+    fc.asyncProperty(fc.array(fc.nat(99), { maxLength: 60 }), fc.nat(49), fc.nat(49), async (bad, known, cut) => {
+      const { writer, stored } = stageOf(refusing(bad), () => undefined);
+      await writer.store([spanOf('a', -1, known)], 0);
+      const answers = await writer.store([spanOf('a', -1, cut), spanOf('a', cut, 49), spanOf('b', 49, 99)], 0);
+      expect(answers).toEqual([{ has: `${Math.max(known, cut)}` }, { has: '49' }, { has: '99' }]);
+      expect(stored).toEqual(spanOf('', -1, 99).records.map((id) => (bad.includes(id) ? `rejected ${id}` : id)));
+    }),
+  ));
+
+it('the records before a blocked record are stored, and ever more retries write that record alone', async () => {
+  const bad = [600];
+  const { writer, stored, sizes } = stageOf(refusing(bad));
+  const offer = spanOf('a', -1, 999);
+  const withLists: number[] = [];
+  for (let retry = 0; retry < 40; retry++) {
+    await expect(writer.store([offer], 0)).rejects.toThrow('position 600 of "a"');
+    if (sizes.splice(0).join() !== '1') withLists.push(retry);
+  }
+  expect(stored).toEqual(offer.records.slice(0, 600));
+  expect(withLists).toEqual([0, 1, 2, 4, 8, 16, 32]);
+  bad.pop();
+  await writer.store([offer], 0);
+  await writer.store([spanOf('a', 999, 1_999)], 0);
+  expect(sizes).toEqual([1, 2, 4, 8, 16, 32, 64, 128, 145, 1_000]);
+});
+
+it('lists shrink after a timeout, stay short while write is slow, and then grow back', async () => {
+  let recordMs = 100;
+  const { writer, sizes } = stageOf(({ length }) => (length * recordMs > 30_000 ? new Timeout() : length * recordMs));
+  await expect(writer.store([spanOf('a', -1, 639)], 0)).rejects.toThrow(Timeout);
+  await writer.store([spanOf('a', -1, 639)], 0);
+  expect(sizes.splice(0)).toEqual([640, 80, 150, 150, 150, 110]);
+  recordMs = 1;
+  await writer.store([spanOf('a', 639, 2_889)], 0);
+  expect(sizes).toEqual([150, 300, 600, 1_200]);
+});
+
+it('a lock timeout neither divides nor shrinks a list', async () => {
+  const { writer, sizes } = stageOf(() => serverError('55P03'));
+  for (const _ of [1, 2]) await expect(writer.store([spanOf('a', -1, 99)], 0)).rejects.toThrow('55P03');
+  expect(sizes).toEqual([100, 100]);
+});
