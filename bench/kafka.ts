@@ -28,7 +28,7 @@ interface Backlog {
 /** `KAFKA_LOADS=backlog,wide` chooses among these. */
 const LOADS: Readonly<Record<string, (bench: Bench) => Promise<Row[]>>> = {
   distances: ({ servers, programs }) => {
-    const backlog = { partitions: 6, count: 1_000_000, codec: 'none' } as const;
+    const backlog = { partitions: 6, count: 1_500_000, codec: 'none' } as const;
     return withBacklog(servers, backlog, (topic) => distanceRows({ servers, topic, count: backlog.count }, programs));
   },
   backlog: (bench) => backlogRows(bench, { partitions: 6, count: 1_500_000, rounds: 3, codec: 'none' }),

@@ -2,7 +2,7 @@ import { EventEmitter } from 'node:events';
 import { PrismaPg } from '@prisma/adapter-pg';
 import pg from 'pg';
 import { PrismaClient } from './generated/client.js';
-import { type Message, rowOf } from './message.js';
+import { chunksOf, type Message } from './message.js';
 
 export const startsEmpty = ['events'];
 
@@ -10,7 +10,7 @@ export async function write(client: pg.PoolClient, messages: readonly Message[])
   // Each call needs its own instance. With a shared instance, a late query could land in another transaction.
   const prisma = new PrismaClient({ adapter: new PrismaPg(poolOf(client)) });
   try {
-    await prisma.event.createMany({ data: messages.map(rowOf) });
+    for (const data of chunksOf(messages)) await prisma.event.createMany({ data });
   } finally {
     await prisma.$disconnect();
   }
@@ -18,7 +18,7 @@ export async function write(client: pg.PoolClient, messages: readonly Message[])
 
 /** Prisma takes only a real `Pool`. This pool never connects, and sends each query to the client of the transaction. */
 function poolOf(client: pg.PoolClient): pg.Pool {
-  // Prisma begins its own transaction for a nested write or a long list. We are in a transaction already.
+  // Prisma begins its own transaction for some calls, such as nested writes. We are in a transaction already.
   const query = async (config: pg.QueryConfig, values?: unknown[]) =>
     ['BEGIN', 'COMMIT', 'ROLLBACK'].includes(config.text) ? { rowCount: 0 } : client.query(config, values);
   const connection = Object.assign(new EventEmitter(), { query, release: () => undefined });

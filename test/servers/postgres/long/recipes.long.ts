@@ -4,7 +4,7 @@ import { cpSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { join, resolve } from 'node:path';
 import { promisify } from 'node:util';
-import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest';
+import { afterAll, beforeAll, beforeEach, expect, it, onTestFinished } from 'vitest';
 import { installRecipePackages } from '../../../../scripts/postgres/recipe-packages.js';
 import { type Options, offer, open, ordersOf, Stage } from '../destination-stage.js';
 
@@ -67,6 +67,18 @@ it.each(['drizzle', 'kysely', 'knex', 'prisma'])(
     expect(await rejectedKeys()).toEqual(['7', 'refused', 'binary']);
   },
 );
+
+it('a transaction that Prisma begins stays inside the transaction of the destination', async () => {
+  const file = join(folder, 'prisma.ts');
+  const recipe = readFileSync(file, 'utf8');
+  onTestFinished(() => writeFileSync(file, recipe));
+  const changed = recipe.replace('prisma.event.createMany({ data })', (call) => `prisma.$transaction([${call}])`);
+  expect(changed).not.toBe(recipe);
+  writeFileSync(file, changed);
+  expect(await runRecipe('prisma', [...linesOf(3), '1 again', '3 text'])).toBe('');
+  expect(await stage.sql('select key from events order by id')).toEqual([...'0123']);
+  expect(await rejectedKeys()).toEqual(['1']);
+});
 
 it('COPY stores each byte, and sets records aside at the start, in the middle and at the end of a stream', async () => {
   const value = 'ü\t\\\0'.repeat(200);
