@@ -8,7 +8,7 @@ import { promisify } from 'node:util';
 const README = new URL('../../examples/postgres/README.md', import.meta.url);
 const FLAGS = ['--ignore-scripts', '--prefer-offline', '--no-audit', '--no-fund', '--no-update-notifier'];
 
-/** Installs the packages with this prefix, in the versions of the README. Returns a new folder; delete it afterwards. */
+/** Installs the packages with this prefix, in the versions of the README. Returns a folder to delete later. */
 export async function installRecipePackages(prefix = ''): Promise<string> {
   const all: readonly string[] = readFileSync(README, 'utf8').match(/[@\w/-]+@\d+\.\d+\.\d+/g) ?? [];
   const chosen = all.filter((name) => name.startsWith(prefix));

@@ -70,9 +70,10 @@ it.each<[string, (client: pg.PoolClient) => Promise<unknown>]>([
   expect(await stage.figures()).toEqual(exactly(80));
 });
 
-it('an upsert that meets its keys twice stays right, is reported, and has a deferred check once for each record', async () => {
+it('an upsert with repeated keys stays right, is reported, and has one deferred check for each record', async () => {
   await stage.sql(`create table latest (key int primary key, id int); create sequence checks;
-    create function count_check() returns trigger language plpgsql as $$ begin perform nextval('checks'); return null; end $$;
+    create function count_check() returns trigger language plpgsql
+      as $$ begin perform nextval('checks'); return null; end $$;
     create constraint trigger counted after insert or update on latest initially deferred
       for each row execute function count_check()`);
   const upsert = `insert into latest select id / 16 * 8 + id % 8, id from unnest($1::int[]) as id
@@ -86,7 +87,8 @@ it('an upsert that meets its keys twice stays right, is reported, and has a defe
 
 describe('onRejected', () => {
   it('gets the record for which a trigger raises check_violation', async () => {
-    await stage.sql(`create function refuse() returns trigger language plpgsql as $$ begin raise check_violation; end $$;
+    await stage.sql(`create function refuse() returns trigger language plpgsql
+      as $$ begin raise check_violation; end $$;
       create trigger picky before insert on orders for each row when (new.id = 2) execute function refuse()`);
     await offer(await open(stage.url), ordersOf(5));
     expect(await stage.sql('table rejected')).toEqual([2, '23514']);

@@ -8,7 +8,7 @@ import { connectWithin } from '../pool.js';
 
 const MAX_AGE_MS = 60_000;
 
-/** When each client has connected, and since when each pool is watched. All destinations on a pool share these times. */
+/** When each client has connected, and since when each pool is watched. All destinations share these times. */
 const sinceMs = new WeakMap<pg.Pool | pg.PoolClient, number>();
 
 /** Takes a client from the pool, and closes the old clients that it meets. A shared pool can have many of them. */
