@@ -1,5 +1,6 @@
 /** Deletes a topic in two parts: one transaction ends it, and many short ones delete its entries and records. */
 import { parseLayout } from '../../modules/layout/index.js';
+import { clearFingerprints } from './fingerprints.js';
 import { aheadKey, BROKER, type BrokerRecord } from './format.js';
 import { seal } from './layouts.js';
 import type { Transaction } from './records.js';
@@ -23,7 +24,8 @@ export async function markDeleted(topic: TopicStore): Promise<void> {
       { key: keys.topic, text },
       [BROKER, keys.deleted, keys.sequences],
       (transaction) => {
-        transaction.put(keys.deleted, transaction.get(keys.topic));
+        const record = transaction.get(keys.topic);
+        transaction.put(keys.deleted, record && { ...record, sequences: transaction.get(keys.sequences) });
         transaction.put(keys.topic, undefined);
         // An earlier release can create the topic again before the rest is deleted, and would drop sends with these numbers.
         transaction.put(keys.sequences, undefined);
@@ -48,6 +50,7 @@ export async function clearDeleted(topic: TopicStore): Promise<void> {
   const basis = { ...marker, absent: keys.topic };
   const segments = topic.segmentKeys(parseLayout(record.layout));
   for (const key of segments) await trimLog(records, basis, key, Number.POSITIVE_INFINITY);
+  await clearFingerprints(records, keys, record.sequences ?? []);
   await clearOutdatedSequences(records, keys);
   const all = [
     ...segments,

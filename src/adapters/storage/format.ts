@@ -63,6 +63,14 @@ export interface SubscriptionRecord extends OfTopic {
   readonly next: Readonly<Record<number, number>>;
 }
 
+/** The hashes of one block of consecutive numbered sends. A send of an earlier release has none. */
+export interface FingerprintRecord extends OfTopic {
+  readonly block: number;
+  readonly sends: readonly (string | null)[];
+}
+
+type LastSequences = readonly (readonly [producer: string, sequence: number])[];
+
 /** Cursor records, by segment id. */
 export type StoredCursors = Readonly<Record<number, unknown>>;
 
@@ -88,12 +96,12 @@ export const leaseKey = (name: string): Key<LeaseRecord> => `lease/${encodeName(
 
 export class TopicKeys {
   readonly topic: Key<TopicRecord>;
-  /** The record of the topic while it is being deleted. */
-  readonly deleted: Key<TopicRecord>;
+  /** The record of the topic while it is being deleted. `sequences` names the producers that have fingerprints. */
+  readonly deleted: Key<TopicRecord & { readonly sequences?: LastSequences | undefined }>;
   /** Its log has the names of the producers whose sequence number is in a record of its own. */
   readonly producers: Key<LogRecord & Partial<OfTopic>>;
   /** The last sequence number of each of the first producers that number their sends. */
-  readonly sequences: Key<readonly (readonly [producer: string, sequence: number])[]>;
+  readonly sequences: Key<LastSequences>;
 
   constructor(name: string) {
     this.topic = `topic/${encodeName('topic', name)}`;
@@ -105,6 +113,10 @@ export class TopicKeys {
   /** The last sequence number of a producer that is not in `sequences`. */
   sequence(producer: string): Key<number> {
     return `${this.producers}/${encodeName('producer', producer)}`;
+  }
+
+  fingerprints(producer: string, slot: number): Key<FingerprintRecord> {
+    return `${this.sequence(producer)}/${slot}`;
   }
 
   segment(segmentId: number): Key<SegmentRecord> {

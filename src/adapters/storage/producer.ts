@@ -12,6 +12,7 @@ import {
 } from '../../modules/entry/index.js';
 import { checkInteger, IsthmusError, show } from '../../modules/errors.js';
 import { getOrCreate, within } from '../../platform/index.js';
+import { Fingerprints, fingerprintKeys, fingerprintOf } from './fingerprints.js';
 import { checkName } from './format.js';
 import { STAMP_BYTES } from './limits.js';
 import { checkMessages } from './message-check.js';
@@ -30,8 +31,11 @@ export interface ProducerOptions {
 /** The options of one send. */
 export interface SendOptions {
   /**
-   * Numbers the sends of this producer name: 1, 2, 3 and so on. A send whose number is already stored does nothing. So a send can
-   * be repeated after a failure or a crash. A send that leaves out a number is refused.
+   * Numbers the sends of this producer name: 1, 2, 3 and so on. A send that repeats a stored number with the same
+   * messages does nothing, so you can retry after a failure or a crash. A send that leaves out a number is refused.
+   *
+   * Other messages under one of the last 10,000 numbers are refused with `invalidState`. An older number always counts
+   * as a retry. So instances that send different messages need different producer names.
    */
   readonly sequence?: number;
 }
@@ -51,7 +55,7 @@ export interface Producer {
 
 interface Pending {
   readonly messages: readonly MessageFields[];
-  readonly sequence: number | undefined;
+  readonly numbered: { readonly sequence: number; readonly fingerprint: string } | undefined;
   readonly resolve: () => void;
   readonly reject: (error: unknown) => void;
 }
@@ -82,7 +86,9 @@ export class TopicProducer implements Producer {
       checkMessages(messages);
       this.checkSizes(messages);
       if (sequence !== undefined) checkInteger('sequence', sequence, 1);
-      this.waiting.push({ messages: messages.map(copyOf), sequence, resolve, reject });
+      const copies = messages.map(copyOf);
+      const numbered = sequence === undefined ? undefined : { sequence, fingerprint: fingerprintOf(copies) };
+      this.waiting.push({ messages: copies, numbered, resolve, reject });
       if (!this.isWriting) void this.writeAll();
     });
   }
@@ -143,10 +149,11 @@ export class TopicProducer implements Producer {
     const { keys, records } = this.topic;
     const segmentIds = new Set(group.flatMap(({ entries }) => entries.map(({ segmentId }) => segmentId)));
     const locked: string[] = Array.from(segmentIds, (segmentId) => keys.segment(segmentId));
-    const isNumbered = group.some(({ send }) => send.sequence !== undefined);
+    const sequences = group.flatMap(({ send }) => send.numbered?.sequence ?? []);
+    const isNumbered = sequences.length > 0;
     // Sends without messages have no segment that shows whether the topic still exists.
     const needsTopic = isNumbered && segmentIds.size === 0;
-    if (isNumbered) locked.push(...this.sequences.keys);
+    if (isNumbered) locked.push(...this.sequences.keys, ...fingerprintKeys(keys, this.name, sequences));
     if (needsTopic) locked.push(keys.topic);
     return records.update(locked, (transaction) => {
       const isOpen = (segmentId: number) => {
@@ -206,25 +213,33 @@ export class TopicProducer implements Producer {
     throw new IsthmusError('tooLarge', `a message needs ${excess}`);
   }
 
-  /** Appends the sends that are new. Returns the errors of those that leave out a sequence number. */
+  /** Appends the sends that are new. Returns the errors of those that leave out a sequence number, or reuse one. */
   private append(transaction: Transaction, generation: number, group: readonly Encoded[]): Map<Pending, Error> {
     const { topic, name } = this;
     const refused = new Map<Pending, Error>();
     const bySegment = new Map<number, Uint8Array[]>();
+    const fingerprints = new Fingerprints(transaction, topic.keys, name, generation);
     let last: number | undefined;
     for (const { send, entries } of group) {
-      if (send.sequence !== undefined) {
+      if (send.numbered !== undefined) {
+        const { sequence, fingerprint } = send.numbered;
         const expected = (last ?? this.sequences.last(transaction, generation)) + 1;
-        if (send.sequence > expected) {
+        if (sequence > expected) {
           const rule = `the next one of producer ${show(name)} is ${expected}`;
-          refused.set(send, new IsthmusError('invalidArgument', `sequence is ${send.sequence}: ${rule}`));
+          refused.set(send, new IsthmusError('invalidArgument', `sequence is ${sequence}: ${rule}`));
+        } else if (sequence < expected && fingerprints.differs(sequence, fingerprint)) {
+          const found = `producer ${show(name)} has stored other messages under this number`;
+          const rule = 'Retry a send unchanged, and give each running instance its own producer name';
+          refused.set(send, new IsthmusError('invalidState', `sequence is ${sequence}: ${found}. ${rule}`));
         }
-        if (send.sequence !== expected) continue;
+        if (sequence !== expected) continue;
+        fingerprints.add(sequence, fingerprint);
         last = expected;
       }
       for (const { segmentId, bytes } of entries) getOrCreate(bySegment, segmentId, () => []).push(bytes);
     }
     if (last !== undefined) this.sequences.put(transaction, generation, last);
+    fingerprints.save();
     for (const [segmentId, entries] of bySegment) {
       topic.append(transaction, segmentId, topic.segmentIn(transaction, segmentId, generation), entries);
     }

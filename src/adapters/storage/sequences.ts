@@ -5,6 +5,7 @@
  * that no record grows with the number of names. A release that does not know those records leaves them when it deletes the
  * topic. So the log that names them has the generation of the topic, and they count only for that generation.
  */
+import { clearFingerprints } from './fingerprints.js';
 import type { TopicKeys } from './format.js';
 import type { Records, Transaction, Values } from './records.js';
 
@@ -73,7 +74,11 @@ export async function clearOutdatedSequences(records: Records, topic: TopicKeys)
     const log = values.get(topic.producers);
     if (log === undefined || !isOutdated(values)) return;
     const names = await records.storage.read(topic.producers, log.start, { maxEntries, maxBytes: 1_000_000 });
-    const some = names.map(({ bytes }) => topic.sequence(Buffer.from(bytes).toString()));
+    const producers = names.map(({ bytes }) => Buffer.from(bytes).toString());
+    const some = producers.map((producer) => topic.sequence(producer));
+    const stored = await records.read(some);
+    const lastSequences = producers.map((producer) => [producer, stored.get(topic.sequence(producer)) ?? 0] as const);
+    await clearFingerprints(records, topic, lastSequences);
     const start = (names.at(-1)?.index ?? log.end - 1) + 1;
     await records.update([...keys, ...some], (transaction) => {
       if (transaction.text(topic.producers) !== values.text(topic.producers) || !isOutdated(transaction)) return;

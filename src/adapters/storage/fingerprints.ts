@@ -1,0 +1,92 @@
+/**
+ * Remembers a hash of the last numbered sends of each producer name, to tell a retry from other messages under a used
+ * number. The hashes are in a ring of small records, so that a send rewrites only one of them.
+ */
+import { createHash } from 'node:crypto';
+import type { MessageFields } from '../../modules/entry/index.js';
+import { getOrCreate } from '../../platform/index.js';
+import type { FingerprintRecord, Key, TopicKeys } from './format.js';
+import type { Records, Transaction } from './records.js';
+
+/** These values and the hash are part of the stored format. The ring always has the last 10,000 sends. */
+const SENDS_PER_RECORD = 100;
+const RECORDS = 101;
+const FINGERPRINT_LENGTH = 8;
+
+/** Depends on the messages alone, and not on the layout, the compression or the time of the send. */
+export function fingerprintOf(messages: readonly MessageFields[]): string {
+  const hash = createHash('sha256');
+  for (const message of messages) {
+    const { payload, orderingKey, partitionKey, properties = [], eventTimeMs, sequenceId } = message;
+    const flags = [message.partitionKeyB64, message.nullValue, message.compactedOut, message.nullPartitionKey];
+    const fields = [partitionKey, properties, eventTimeMs, sequenceId?.toString(), flags.map(Boolean)];
+    hash.update(JSON.stringify([payload.length, orderingKey?.length, fields])).update(payload);
+    if (orderingKey !== undefined) hash.update(orderingKey);
+  }
+  return hash.digest('base64').slice(0, FINGERPRINT_LENGTH);
+}
+
+const blockOf = (sequence: number): number => Math.floor((sequence - 1) / SENDS_PER_RECORD);
+const indexOf = (sequence: number): number => (sequence - 1) % SENDS_PER_RECORD;
+
+/** The records that a transaction must lock for these sequence numbers. */
+export function fingerprintKeys(topic: TopicKeys, producer: string, sequences: readonly number[]): string[] {
+  return Array.from(new Set(sequences.map(blockOf)), (block) => topic.fingerprints(producer, block % RECORDS));
+}
+
+/** The fingerprints of one producer name within one transaction. */
+export class Fingerprints {
+  private readonly blocks = new Map<number, (string | null)[]>();
+  private readonly changed = new Set<number>();
+
+  constructor(
+    private readonly transaction: Transaction,
+    private readonly topic: TopicKeys,
+    private readonly producer: string,
+    private readonly generation: number,
+  ) {}
+
+  /** False also if the stored send is too old to be remembered, or if an earlier release has stored it. */
+  differs(sequence: number, fingerprint: string): boolean {
+    return (this.sendsOf(blockOf(sequence))[indexOf(sequence)] ?? fingerprint) !== fingerprint;
+  }
+
+  add(sequence: number, fingerprint: string): void {
+    this.sendsOf(blockOf(sequence))[indexOf(sequence)] = fingerprint;
+    this.changed.add(blockOf(sequence));
+  }
+
+  save(): void {
+    for (const block of this.changed)
+      this.transaction.put(this.keyOf(block), { generation: this.generation, block, sends: this.sendsOf(block) });
+  }
+
+  private sendsOf(block: number): (string | null)[] {
+    return getOrCreate(this.blocks, block, () => {
+      const stored = this.transaction.get(this.keyOf(block));
+      return stored?.generation === this.generation && stored.block === block ? [...stored.sends] : [];
+    });
+  }
+
+  private keyOf(block: number): Key<FingerprintRecord> {
+    return this.topic.fingerprints(this.producer, block % RECORDS);
+  }
+}
+
+/** Deletes the fingerprints of the producers of a deleted topic. A new topic of that name keeps its own. */
+export async function clearFingerprints(
+  records: Records,
+  topic: TopicKeys,
+  lastSequences: readonly (readonly [producer: string, sequence: number])[],
+): Promise<void> {
+  const keys = lastSequences.flatMap(([producer, last]) =>
+    Array.from({ length: Math.min(RECORDS, blockOf(last) + 1) }, (_, slot) => topic.fingerprints(producer, slot)),
+  );
+  while (keys.length > 0) {
+    const some = keys.splice(0, Math.min(50, records.limits.write.maxEntries));
+    await records.update([topic.topic, ...some], (transaction) => {
+      const generation = transaction.get(topic.topic)?.generation;
+      for (const key of some) if (transaction.get(key)?.generation !== generation) transaction.put(key, undefined);
+    });
+  }
+}

@@ -1,0 +1,93 @@
+import type { BrokerStorage, MessageFields } from 'isthmus';
+import { memoryStorage } from 'isthmus/adapters/memory';
+import { expect, it } from 'vitest';
+import { fingerprintOf } from '../../../src/adapters/storage/fingerprints.js';
+import { brokerOn, byKey, drain, numbered, upTo } from '../../support/storage.js';
+
+const REFUSED = { code: 'invalidState', message: expect.stringContaining('"shop" has stored other messages') };
+
+async function instances(storage: BrokerStorage = memoryStorage()) {
+  const broker = await brokerOn(storage);
+  const topic = await broker.createTopic('orders');
+  const second = (await brokerOn(storage)).openTopic('orders').producer('shop', { compression: 'lz4' });
+  return {
+    broker,
+    topic,
+    first: topic.producer('shop'),
+    second,
+    stored: async () => drain(await topic.subscribe('s')),
+  };
+}
+
+it('of two instances that continue from the same number, one is refused', async () => {
+  const { first, second, stored } = await instances();
+  const sequence = (await second.lastSequence()) + 1;
+  await first.send(numbered(1, 1), { sequence });
+  await expect(second.send(numbered(2, 1), { sequence })).rejects.toMatchObject(REFUSED);
+  expect(await stored()).toEqual([1]);
+});
+
+it('other messages under a number of the same transaction are refused', async () => {
+  const { first, stored } = await instances();
+  const results = await Promise.allSettled([1, 2, 1].map((id) => first.send(numbered(id, 1), { sequence: 1 })));
+  expect(results).toMatchObject([{ status: 'fulfilled' }, { reason: REFUSED }, { status: 'fulfilled' }]);
+  expect(await stored()).toEqual([1]);
+});
+
+it('two instances may repeat the same sends, also across a split and with another compression', async () => {
+  const { topic, first, second, stored } = await instances();
+  await second.lastSequence();
+  for (const i of upTo(2)) await first.send(numbered(i * 20, 20), { sequence: i + 1 });
+  await topic.split(0);
+  for (const i of upTo(3)) await second.send(numbered(i * 20, 20), { sequence: i + 1 });
+  await first.send(numbered(40, 20), { sequence: 3 });
+  expect(byKey(await stored())).toEqual(byKey(upTo(60)));
+});
+
+it('the broker knows the last 10,000 sends, and still accepts the retry of an older send', async () => {
+  const { first, second } = await instances();
+  await Promise.all(upTo(10_101).map((i) => first.send(numbered(i, 1), { sequence: i + 1 })));
+  for (const sequence of [102, 10_100, 10_101])
+    await expect(second.send(numbered(0, 2), { sequence })).rejects.toMatchObject(REFUSED);
+  await expect(second.send(numbered(0, 1), { sequence: 1 })).resolves.toBeUndefined();
+});
+
+const payload = Buffer.from('ab');
+it('each field and each boundary of the messages changes the fingerprint', () => {
+  const changes: Required<MessageFields> = {
+    payload: Buffer.from('ac'),
+    partitionKey: '',
+    partitionKeyB64: true,
+    orderingKey: new Uint8Array(),
+    properties: [['a', 'b']],
+    eventTimeMs: 1,
+    sequenceId: 1n,
+    nullValue: true,
+    compactedOut: true,
+    nullPartitionKey: true,
+  };
+  const sends = [
+    [],
+    [{ payload }],
+    [{ payload: payload.subarray(0, 1) }, { payload: payload.subarray(1) }],
+    ...Object.entries(changes).map(([field, value]) => [{ payload, [field]: value }]),
+  ];
+  expect(new Set(sends.map(fingerprintOf)).size).toBe(sends.length);
+});
+
+it('the fingerprint is a stored format, and so stays the same', () => {
+  expect(fingerprintOf([{ payload, partitionKey: 'k' }])).toBe('feIYlePx');
+});
+
+it('deleting a topic deletes its fingerprints, and frees their numbers', async () => {
+  const storage = memoryStorage();
+  const { broker, first, second, stored } = await instances(storage);
+  await Promise.all(upTo(101).map((i) => first.send(numbered(i, 1), { sequence: i + 1 })));
+  const records = () => storage.get(upTo(2).map((slot) => `topic/orders/producers/shop/${slot}`));
+  expect(await records()).not.toContain(undefined);
+  await broker.deleteTopic('orders');
+  expect(await records()).toEqual([undefined, undefined]);
+  await broker.createTopic('orders');
+  await second.send(numbered(7, 1), { sequence: 1 });
+  expect(await stored()).toEqual([7]);
+});
