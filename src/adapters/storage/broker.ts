@@ -24,6 +24,11 @@ export interface BrokerOptions {
   readonly remotes: readonly string[];
   /** Replaces `remotes` for a topic, unless it returns undefined. Return `[]` for a topic that is not replicated. */
   readonly remotesOf?: (topic: string) => readonly string[] | undefined;
+  /**
+   * Lets `prune` delete the entries of a topic without a consumer's subscription, as soon as all remote clusters have
+   * them. For a cluster that only produces; a function chooses by topic. Default: such a topic keeps all its entries.
+   */
+  readonly pruneWithoutConsumers?: boolean | ((topic: string) => boolean);
   /** The largest entry, in bytes; default 5 MiB, or less if the storage has `updateLimits`. Producers stay 512 bytes below it. */
   readonly maxEntryBytes?: number;
   /** How often to look for writes of other processes, in milliseconds; default 100, or 1,000 if the storage has `watch`. */
@@ -89,6 +94,7 @@ export async function openBroker(storage: BrokerStorage, options: BrokerOptions)
   const cluster = checkName('cluster', options.cluster);
   const remotes = checkRemotes('remotes', options.remotes);
   const remotesOf = (topic: string) => checkRemotes(`remotesOf(${show(topic)})`, options.remotesOf?.(topic) ?? remotes);
+  const prunesUnconsumed = byTopic('pruneWithoutConsumers', options.pruneWithoutConsumers ?? false);
   const maxEntryBytes = entryLimitOf(storage, options.maxEntryBytes);
   const leaseMs = checkInteger('leaseMs', options.leaseMs ?? 10_000, 1);
   const pollMs = checkInteger('pollMs', options.pollMs ?? (storage.watch === undefined ? 100 : 1_000), 1);
@@ -115,7 +121,8 @@ export async function openBroker(storage: BrokerStorage, options: BrokerOptions)
   await records.update([BROKER], (transaction) => transaction.put(BROKER, brokerIn(transaction)));
 
   const storeOf = (name: string) => new TopicStore(name, records, { cluster, maxEntryBytes, segmentHash });
-  const openTopic = (name: string) => brokerTopic(storeOf(name), codecs, () => remotesOf(name));
+  const openTopic = (name: string) =>
+    brokerTopic(storeOf(name), codecs, () => ({ remotes: remotesOf(name), withoutConsumers: prunesUnconsumed(name) }));
 
   return {
     name: cluster,
@@ -169,6 +176,17 @@ export async function openBroker(storage: BrokerStorage, options: BrokerOptions)
     lease: (name, signal) => acquireLease(records, name, leaseMs, signal),
     lead: (signal) => acquireLease(records, 'leader', leaseMs, signal),
   };
+}
+
+function byTopic(what: string, option: boolean | ((topic: string) => boolean)): (topic: string) => boolean {
+  if (typeof option === 'function') return (topic) => checkBoolean(`${what}(${show(topic)})`, option(topic));
+  checkBoolean(what, option);
+  return () => option;
+}
+
+function checkBoolean(what: string, value: unknown): boolean {
+  if (typeof value === 'boolean') return value;
+  throw new IsthmusError('invalidArgument', `${what} is ${show(value)}: must be true or false`);
 }
 
 function checkRemotes(what: string, remotes: readonly string[]): string[] {

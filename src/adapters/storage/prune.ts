@@ -10,14 +10,16 @@ import type { TopicState, TopicStore } from './topic-store.js';
 import { trimLog, updateIf } from './trim.js';
 
 /** Returns the ids of the deleted segments. */
-export async function prune(topic: TopicStore): Promise<number[]> {
+export async function prune(topic: TopicStore, withoutConsumers: boolean): Promise<number[]> {
   const { keys, records } = topic;
   const pruned: number[] = [];
   const finished = new Set<number>();
   for (;;) {
     const state = await topic.state();
     // A topic without a consumer keeps everything, because its first consumer has yet to subscribe.
-    if (state.consumers.length === 0) return pruned;
+    if (state.consumers.length === 0 && !withoutConsumers) return pruned;
+    // Without any subscription, these entries are the only copies, and no reader has seen them.
+    if (state.consumers.length === 0 && state.remotes.length === 0) return pruned;
     // Subscriptions only move forward, so they need no lock. A new one changes the topic, which each transaction checks.
     const cursors = state.remotes.map((remote) => keys.cursors(remote));
     const values = await records.read([

@@ -41,8 +41,8 @@ export interface BrokerTopic {
   split(segmentId: number): Promise<void>;
   /**
    * Deletes the entries that all consumers and remote clusters have acknowledged, and the sealed segments that they have finished.
-   * A topic without a consumer's subscription keeps everything. Returns the ids of the deleted segments. It works in short
-   * transactions, and a call that fails keeps its progress.
+   * A topic without a consumer's subscription keeps everything, unless the broker has `pruneWithoutConsumers`. Returns
+   * the ids of the deleted segments. It works in short transactions, and a call that fails keeps its progress.
    */
   prune(): Promise<readonly number[]>;
   source(remote: string): EntrySource;
@@ -61,7 +61,12 @@ export interface BrokerTopic {
   repair(): RepairPorts;
 }
 
-export function brokerTopic(topic: TopicStore, codecs: Codecs, remotes: () => readonly string[]): BrokerTopic {
+interface Pruning {
+  readonly remotes: readonly string[];
+  readonly withoutConsumers: boolean;
+}
+
+export function brokerTopic(topic: TopicStore, codecs: Codecs, pruning: () => Pruning): BrokerTopic {
   return {
     name: topic.name,
     loadLayout: async () => (await topic.state()).layout,
@@ -77,9 +82,10 @@ export function brokerTopic(topic: TopicStore, codecs: Codecs, remotes: () => re
       }
     },
     prune: async () => {
+      const { remotes, withoutConsumers } = pruning();
       // Keep the entries of a remote cluster whose replicator has not started yet.
-      for (const remote of remotes()) await new Subscription(topic, 'remotes', remote).open();
-      return prune(topic);
+      for (const remote of remotes) await new Subscription(topic, 'remotes', remote).open();
+      return prune(topic, withoutConsumers);
     },
     source: (remote) => entrySource(topic, remote),
     cursors: (remote) => cursorStore(topic, remote),
