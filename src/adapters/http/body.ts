@@ -53,8 +53,9 @@ export function parseJson(bytes: Uint8Array): unknown {
   }
   try {
     return JSON.parse(text) as unknown;
-  } catch (cause) {
-    throw new IsthmusError('invalidState', 'body is not JSON', { cause });
+  } catch {
+    // The parser's error quotes the body, which has the token if a proxy echoes the request.
+    throw new IsthmusError('invalidState', 'body is not JSON');
   }
 }
 

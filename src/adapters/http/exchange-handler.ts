@@ -17,11 +17,13 @@ import { bearerIdentity } from './bearer.js';
 import { consumedBody, parseJson, readLimited } from './body.js';
 import { CopyHandler } from './copy-handler.js';
 import { COPY_CONTENT_TYPE, readCopyCall } from './copy-messages.js';
+import { checkDestination } from './destination.js';
 import { CALL_ERRORS, CONTENT_TYPE } from './messages.js';
 import { Refusal, refusing } from './refusal.js';
 
 /** The options of `createHttpExchangeHandler`. */
 export interface HttpExchangeHandlerOptions {
+  /** The name of this cluster. A request that is meant for another cluster is refused with status 403. */
   readonly cluster: string;
   /**
    * The host's handler for validated layout requests. For each topic, it extends the local layout with the segment and bucket
@@ -118,6 +120,8 @@ export function createHttpExchangeHandler(
   }
 
   async function answer(request: Request): Promise<Response> {
+    // Before the token, because a token for another cluster would hide the cause. Every response names this cluster.
+    checkDestination(request.headers, cluster);
     const from = admit(request, identify);
     if (request.headers.get('content-type') === COPY_CONTENT_TYPE) return answerCopy(from, request);
     checkContent(request);

@@ -4,7 +4,8 @@ import { after, ConcurrencyLimit, orAborted, systemClock, withTimeLimit } from '
 import { redact } from './bearer.js';
 import { parseJson, readLimited } from './body.js';
 import { COPY_CONTENT_TYPE, formatCopyCall } from './copy-messages.js';
-import { checkedPeer, describeRefusal, type HttpPeer } from './peer-channel.js';
+import { destinationHeader } from './destination.js';
+import { checkedPeer, describe, describeRefusal, type HttpPeer } from './peer-channel.js';
 
 export interface LinkOptions {
   readonly cluster: string;
@@ -69,9 +70,10 @@ export class Link {
     const limitMs = waitMs + TIMEOUT_MS + Math.floor(body.length / this.minBytesPerSecond) * 1000;
     const post = (either: AbortSignal) => orAborted(this.postUntil(body, either), either);
     return withTimeLimit(systemClock, limitMs, post, ...(signal ? [signal] : [])).catch((error: unknown) => {
-      throw error instanceof Error && error.name === 'TimeoutError'
-        ? new Error(`no answer within ${limitMs / 1000} s`)
-        : error;
+      if (error instanceof Error && error.name === 'TimeoutError')
+        throw new Error(`no answer within ${limitMs / 1000} s`);
+      // The error of a custom `fetch` can quote the request with its headers.
+      throw error instanceof CallError || signal?.aborted ? error : new Error(redact(describe(error), this.token));
     });
   }
 
@@ -80,10 +82,14 @@ export class Link {
   }
 
   private async postUntil(body: Uint8Array, signal: AbortSignal): Promise<unknown> {
-    const { fetch = globalThis.fetch } = this.options;
+    const { cluster, fetch = globalThis.fetch } = this.options;
     const response = await fetch(this.url, {
       method: 'POST',
-      headers: { authorization: `Bearer ${this.token}`, 'content-type': COPY_CONTENT_TYPE },
+      headers: {
+        authorization: `Bearer ${this.token}`,
+        'content-type': COPY_CONTENT_TYPE,
+        ...destinationHeader(cluster),
+      },
       body: body as Uint8Array<ArrayBuffer>,
       signal,
       redirect: 'error',

@@ -15,6 +15,7 @@ import { detached, parseUrl, withSignals } from '../../platform/index.js';
 import type { ExchangeReply, PeerChannel } from '../../ports/index.js';
 import { checkToken, redact } from './bearer.js';
 import { parseJson, readLimited } from './body.js';
+import { destinationHeader } from './destination.js';
 import { CONTENT_TYPE, isCallErrorCode } from './messages.js';
 import { isHost, type PeerAddress, redirectTarget } from './redirects.js';
 
@@ -69,7 +70,12 @@ export function createHttpPeerChannel(options: HttpPeerChannelOptions): PeerChan
   /** POSTs a request to a peer and follows allowed redirects. Returns the final response, or why a redirect was refused. */
   async function post(peer: Peer, body: string, signal: AbortSignal): Promise<Response | string> {
     const { fetch = globalThis.fetch } = options;
-    const headers = { authorization: `Bearer ${peer.token}`, 'content-type': CONTENT_TYPE, accept: CONTENT_TYPE };
+    const headers = {
+      authorization: `Bearer ${peer.token}`,
+      'content-type': CONTENT_TYPE,
+      accept: CONTENT_TYPE,
+      ...destinationHeader(peer.name),
+    };
     let target: URL | string = peer.url;
     for (let hops = 0; hops <= MAX_REDIRECTS; hops++) {
       const response: Response = await fetch(target, { method: 'POST', headers, body, signal, redirect: 'manual' });
