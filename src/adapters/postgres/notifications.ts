@@ -5,7 +5,7 @@
 
 import { randomUUID } from 'node:crypto';
 import type { Client } from 'pg';
-import { Backoff, Notifier, orAborted, RETRY, systemClock, Tasks } from '../../platform/index.js';
+import { Backoff, deferred, Notifier, orAborted, RETRY, systemClock, Tasks } from '../../platform/index.js';
 
 /** The shortest time between two notifications of a process, in milliseconds. Changes in between are sent together. */
 const PAUSE_MS = 5;
@@ -17,6 +17,8 @@ export class Notifications {
   private readonly unsent = new Set<string>();
   private readonly happened = new Notifier();
   private readonly tasks = new Tasks();
+  /** Resolves when the present connection leads to a former primary. */
+  private outdated = deferred<void>();
 
   /** `channel` must consist of letters, digits and underscores. */
   constructor(
@@ -36,6 +38,10 @@ export class Notifications {
     this.happened.wake();
   }
 
+  reconnect(): void {
+    this.outdated.resolve();
+  }
+
   close(): Promise<void> {
     return this.tasks.stop();
   }
@@ -43,11 +49,15 @@ export class Notifications {
   private async stayConnected(signal: AbortSignal): Promise<void> {
     const backoff = new Backoff(systemClock, RETRY.connection);
     while (!signal.aborted) {
+      this.outdated = deferred();
       const client = this.newClient();
       const failed = new Promise<never>((_, reject) => client.on('error', reject));
       const ending = new AbortController();
       try {
-        await orAborted(Promise.race([failed, this.serve(client, backoff, ending.signal)]), signal);
+        await orAborted(
+          Promise.race([failed, this.outdated.promise, this.serve(client, backoff, ending.signal)]),
+          signal,
+        );
       } catch (error) {
         if (!signal.aborted) this.onError(error);
       }

@@ -5,6 +5,8 @@ import { orAborted, systemClock, withTimeLimit } from '../../platform/index.js';
 
 /** A connection that is taken from a pool. */
 export interface Session {
+  /** The same object for all sessions on one connection. */
+  readonly connection: object;
   /** The id that the server, or a pooler, has given the connection. */
   readonly processId: unknown;
   query<Row extends pg.QueryResultRow>(text: string, values?: unknown[]): Promise<pg.QueryResult<Row>>;
@@ -46,7 +48,11 @@ export function ownPool(driver: typeof pg, { url, password, max, timeoutMs, onEr
       this.connection.once('error', () => this.connection.stream.destroy());
     }
   }
-  const pool = new driver.Pool({ ...config, max, Client }).on('error', onError);
+  const pool = new driver.Pool({ ...config, max, Client }).on('error', (error) => {
+    // `pg` attaches the whole client to this error, and a logger would print its credentials.
+    Reflect.deleteProperty(error, 'client');
+    onError(error);
+  });
   return {
     connect: async () => {
       const client = await pool.connect();
@@ -99,6 +105,7 @@ function sessionOf(client: pg.PoolClient, query: Session['query']): Session {
   const ignore = () => undefined;
   client.on('error', ignore);
   return {
+    connection: client,
     processId: 'processID' in client ? client.processID : undefined,
     query,
     release: (hasFailed) => (hasFailed ? client.release(true) : client.off('error', ignore).release()),

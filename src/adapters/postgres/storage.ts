@@ -1,12 +1,13 @@
 /** `BrokerStorage` in two tables. Advisory locks order the transactions that use the same keys. */
 import type { Pool as PgPool, QueryResult } from 'pg';
 import { checkInteger, IsthmusError, show } from '../../modules/errors.js';
-import { callHost } from '../../platform/index.js';
+import { callHost, systemClock } from '../../platform/index.js';
 import type { BrokerStorage, StorageChange } from '../../ports/index.js';
 import { Connections } from './connections.js';
 import { Notifications } from './notifications.js';
 import { hostPool, loadDriver, ownPool, type Session } from './pool.js';
 import { checkSchema, Statements } from './statements.js';
+import { followingSwitchovers } from './switchover.js';
 
 /** The options of `openPostgresStorage`. */
 export interface PostgresStorageOptions {
@@ -72,7 +73,9 @@ export async function openPostgresStorage(
   const pg = await loadDriver();
   const pool =
     'pool' in server ? hostPool(pg, server.pool, timeoutMs) : ownPool(pg, { ...server, max, timeoutMs, onError });
-  const connections = new Connections(pool, max, timeoutMs);
+  let notifications: Notifications | undefined;
+  const following = followingSwitchovers(pool, systemClock, () => notifications?.reconnect());
+  const connections = new Connections(following, max, timeoutMs);
   const sql = new Statements(schema, timeoutMs, pg.escapeLiteral);
   const listens = await connections
     .use(async (client) => {
@@ -83,7 +86,7 @@ export async function openPostgresStorage(
       await connections.close();
       throw error;
     });
-  const notifications = listens ? new Notifications(pool.newClient, schema, onError) : undefined;
+  if (listens) notifications = new Notifications(pool.newClient, schema, onError);
   const query = (text: string, keys?: readonly string[]) =>
     connections.use(async (client) => (await resultsOf(client, text)).at(-1), keys);
   let closed: Promise<unknown> | undefined;
