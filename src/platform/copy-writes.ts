@@ -29,13 +29,15 @@ export async function storeNew(
 ): Promise<SendResult[]> {
   const all: SendResult[] = [];
   let known = snapshot;
+  let isDoubted = false;
   while (all.length < sends.length) {
     const waiting = sends.slice(all.length);
     const some = store.writeLimits === undefined ? waiting : firstEntries(waiting, store.writeLimits);
     let results: SendResult[] = [];
+    const wasDoubted: boolean = isDoubted;
     const decide = (window: DedupSnapshot) => {
-      const judged = admit(DedupWindow.restore(window), name, some, store.maxEntryBytes);
-      [results, known] = [judged.results, judged.window];
+      const judged = admit(DedupWindow.restore(window), name, some, store.maxEntryBytes, wasDoubted);
+      ({ results, window: known, isDoubted } = judged);
       return judged;
     };
     // Another process may have moved the window since it was read, so `update` judges the entries while the segment is locked.

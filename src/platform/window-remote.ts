@@ -28,24 +28,37 @@ export function watermarkIn(window: DedupWindow, producer: string): Extract<Wate
   };
 }
 
-/** Adds the sends to the window. Returns the new entries, and the result of each send once they are stored with the window. */
+/**
+ * Adds the sends to the window. Returns the new entries, and the result of each send once they are stored with the
+ * window.
+ *
+ * After a duplicate, the sender compares the checksum at the watermark with its source, to notice a clone that has used
+ * its name. A new entry would replace that checksum. So it gets `gap` and is sent again, unless a duplicate has had the
+ * same checksum. If one request needs several writes, pass `isDoubted` on.
+ */
 export function admit(
   window: DedupWindow,
   producer: string,
   sends: readonly (Offer & { readonly bytes: Uint8Array })[],
   maxEntryBytes: number,
+  wasDoubted = false,
 ) {
+  let isDoubted = wasDoubted;
   const entries: Uint8Array[] = [];
   const results = sends.map((send): SendResult => {
     if (send.bytes.length > maxEntryBytes) return tooLarge(send.bytes.length, `${maxEntryBytes} (${STORE_LIMIT})`);
     const answer = window.offer(producer, send);
+    if (answer.type === 'duplicate') isDoubted = areDifferent(window.checksum(producer), send.checksum);
     if (answer.type !== 'accept') return answer;
+    if (isDoubted) return { type: 'gap' };
     answer.commit();
     entries.push(send.bytes);
     return { type: 'stored' };
   });
-  return { entries, window: window.snapshot(), results };
+  return { entries, window: window.snapshot(), results, isDoubted };
 }
+
+const areDifferent = (a: number | undefined, b: number | undefined) => a !== undefined && b !== undefined && a !== b;
 
 /**
  * A producer with one write at a time. `store` returns the results of as many waiting sends as it has taken. If it rejects, its
