@@ -130,14 +130,23 @@ export class Copies {
     const { lastCopies = [] } = this.record;
     const hasWindows = this.ports.remote.supports.dedup === 'window';
     const fact = segmentFact(layout, segmentId, createdAtMs);
+    if (this.isEmptied) return 'undone';
     if (layout.segments.size > 0 && mayBeRestored(layout, this.ports.remote.supports))
       return fact === 'replaced' ? 'undone' : fact;
     return isRemoteReplaced(layout, hasWindows ? this.record : { lastCopies }) ? 'replaced' : fact;
   }
 
+  /** True if a remote with dedup windows was created again. It has lost all copies, as if restored to its beginning. */
+  private get isEmptied(): boolean {
+    const layout = this.ports.remoteLayout();
+    if (layout === undefined || this.ports.remote.supports.dedup !== 'window') return false;
+    return !hasPrunedFirst(layout) && isRemoteReplaced(layout, this.record);
+  }
+
   /** The present state of the last copy in a remote segment, and of that segment. */
   async factsOf(copy: CopyPlace): Promise<FactsFor<'position'>> {
     const { remote, clock } = this.ports;
+    if (this.isEmptied) return { segment: 'undone', entry: 'none' };
     for (let ms = 0; ms < LAYOUT_WAIT_MS && this.segmentFact(copy) === 'undone'; ms += LAYOUT_POLL_MS)
       await clock.sleep(LAYOUT_POLL_MS, this.signal);
     const segment = this.segmentFact(copy);

@@ -142,7 +142,7 @@ it('a restored destination gets the copies again that only a floor had shown', a
   expect(pair.stored.join(' ')).toBe('a b c');
 });
 
-it('a destination with only floors that is rebuilt with an earlier clock is not taken for a restored one', async () => {
+it('a destination with only floors that is rebuilt with an earlier clock gets the retained entries again', async () => {
   const pair = new Pair(false);
   await (await pair.copyUnanswered('a')).replicator.stop();
   pair.destination.change(merge);
@@ -151,5 +151,5 @@ it('a destination with only floors that is rebuilt with an earlier clock is not 
   pair.destination = new MemoryTopic({ cluster: 'a', layout: createLayout({ segments: 2, nowMs: 0 }) });
   pair.write('b');
   await pair.replicate();
-  expect(pair.stored).toEqual(['b']);
+  expect(pair.stored).toEqual(['a', 'b']);
 });

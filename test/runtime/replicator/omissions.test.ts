@@ -22,9 +22,14 @@ function write(topic: MemoryTopic, publishTimeMs = Date.now()): void {
 }
 
 /** Replicates until the cursor of segment 0 is stored after one more entry, and returns that cursor. */
-async function replicateOneMore(from: MemoryTopic, to: MemoryTopic, options: Partial<ReplicatorOptions> = {}) {
+async function replicateOneMore(
+  from: MemoryTopic,
+  to: MemoryTopic,
+  options: Partial<ReplicatorOptions> = {},
+  dedup: 'window' | 'readBack' = 'window',
+) {
   const cursors = from.cursors(to.cluster);
-  const ports = { source: from.source(to.cluster), remote: to.remote(from.cluster), cursors };
+  const ports = { source: from.source(to.cluster), remote: to.remote(from.cluster, { dedup }), cursors };
   const replicator = createReplicator(ports, { codecs, cursorDelayMs: 1, ...options });
   replicator.start();
   await until(() => replicator.status().segments.length > 0);
@@ -108,10 +113,10 @@ it.each([
   'if a checkpoint names the creation time %i for a remote topic of time 0, the cursor omits up to %o',
   async (createdAtMs, omitted) => {
     const [a, b] = clusters();
-    const record = (await replicateOneMore(a, b)) ?? expect.unreachable();
+    const record = (await replicateOneMore(a, b, {}, 'readBack')) ?? expect.unreachable();
     const checkpoint = { checkpoints: new Map([[0, at(0)]]), remoteCreatedAtMs: { 0: createdAtMs } };
     await a.cursors('b').write(new Map([[0, { ...record, ...checkpoint }]]));
-    expect((await replicateOneMore(a, b))?.incompleteUpTo).toEqual(omitted);
+    expect((await replicateOneMore(a, b, {}, 'readBack'))?.incompleteUpTo).toEqual(omitted);
   },
 );
 

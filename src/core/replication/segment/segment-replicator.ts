@@ -1,7 +1,6 @@
 import { comparePositions, hasReached, isSameEntry, type SourcePosition } from '../../../modules/entry/index.js';
 import { detached } from '../../detached.js';
 import { isRemoteReplaced } from '../continuity/facts.js';
-import { mayBeRestored } from '../continuity/heirs.js';
 import type { Sharing } from '../cursor/sharing.js';
 import { Lanes } from '../lanes/lanes.js';
 import { Chunking } from '../planning/chunking.js';
@@ -226,8 +225,8 @@ export class SegmentReplicator {
   private takeLayout(layout: RemoteTopicLayout): void {
     const isNewer = this.remote === undefined || layout.epoch > this.remote.epoch;
     const { record, supports } = this.state.start;
-    // The copies before the cursor were deleted with the remote topic.
-    if (this.remote === undefined && !mayBeRestored(layout, supports) && isRemoteReplaced(layout, record))
+    // The copies before the cursor were deleted with the remote topic. A remote with dedup windows gets them again.
+    if (this.remote === undefined && supports.dedup === 'readBack' && isRemoteReplaced(layout, record))
       this.state.cursor.omit(record.settled);
     this.remote = layout;
     this.lanes.setLayout(layout);
