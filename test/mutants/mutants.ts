@@ -11,6 +11,7 @@ import { ENDING_MUTANTS } from './ending-mutants.js';
 import { FORWARDING_MUTANTS } from './forwarding-mutants.js';
 import { GUARD_MUTANTS } from './guard-mutants.js';
 import { HEALTH_MUTANTS } from './health-mutants.js';
+import { IDENTITY_MUTANTS } from './identity-mutants.js';
 import { KAFKA_MUTANTS } from './kafka-mutants.js';
 import { SIMULATED_LOSS_MUTANTS, TESTED_LOSS_MUTANTS } from './loss-mutants.js';
 import { MENDED_MUTANTS } from './mended-mutants.js';
@@ -872,6 +873,7 @@ export const ALL_MUTANTS = [
   ...AUDIT_MUTANTS,
   ...STANDBY_MUTANTS,
   ...ADAPTER_MUTANTS,
+  ...IDENTITY_MUTANTS,
   ...TESTED_LOSS_MUTANTS,
   ...TESTED_RESTORE_MUTANTS,
   ...MENDED_MUTANTS,

@@ -220,6 +220,15 @@ export const PROBLEM_KINDS = Object.freeze({
     FAILING,
   ),
   /**
+   * This process has selected the topic, but only the leader of the source replicates. For a minute, no leader has
+   * begun to replicate the topic, or its backlog has stood still. Only the library reports this problem.
+   * Do: Select the same topics in all processes of the cluster. If the leader has the topic, its status names the cause.
+   */
+  topicUnattended: critical(
+    'select the same topics in all processes of the cluster. If the leader has this topic, read its status',
+    { afterMs: 30_000, isEffect: true },
+  ),
+  /**
    * For a minute, nothing has shown how far the direction is behind. It may have stopped.
    * Do: Check that the admin REST of the source answers, and that the role may read the statistics of the topic.
    */
@@ -236,7 +245,8 @@ export const PROBLEM_KINDS = Object.freeze({
   messagesMaybeLost: warning('remove the cause, and look for missing messages. Then accept the report'),
   /**
    * A cluster has lost entries that it had confirmed, as after a restore from a backup or a failover to a replica that lags.
-   * Replication heals that by itself. The problem lasts for a day, or until an operator accepts it.
+   * Replication heals that by itself. The problem lasts for a day, or until an operator accepts it. In the library, two
+   * more events look like a restore: a destination was created again, or a clone of the source has sent under its name.
    * Do: If the source was restored, the destination keeps messages that the source lacks; isthmus does not send them back. Decide
    * whether applications need them. Then run `isthmus accept-loss TOPIC`.
    */

@@ -21,6 +21,7 @@ import { Outages } from './outages.js';
 import { StandbyGauges } from './standby-gauges.js';
 import type { Topics } from './topics.js';
 import type { SupervisedTopicStatus, SupervisorEvent, SupervisorStatus, TopicPage } from './types.js';
+import { UnattendedDirections } from './unattended.js';
 
 const JUDGE_MS = 5_000;
 /** The least time between two judgements, however many events there are. */
@@ -47,6 +48,7 @@ export class HealthMonitor {
   private judgements = 0;
   private readonly news = new Notifier();
   private readonly gauges: StandbyGauges;
+  private readonly unattended: UnattendedDirections;
 
   constructor(
     private readonly context: Context,
@@ -56,6 +58,7 @@ export class HealthMonitor {
   ) {
     this.gauges = new StandbyGauges(context.clock, context.stopping);
     this.outages = new Outages(context, topics);
+    this.unattended = new UnattendedDirections(context, topics);
   }
 
   /** Judges periodically, until the supervisor stops. */
@@ -63,6 +66,7 @@ export class HealthMonitor {
     const { clock, stopping } = this.context;
     this.isRunning = true;
     void this.outages.run();
+    void this.unattended.run();
     for (let pauseMs = PAUSE_MS; !stopping.aborted; ) {
       await sleepOrAbort(clock, pauseMs, stopping);
       if (!this.hasNews && pauseMs < JUDGE_MS) {
@@ -177,6 +181,7 @@ export class HealthMonitor {
     for (const topic of this.topics.moved.byName.values()) add(() => topic.conditions());
     add(() => this.topics.job.conditions());
     add(() => this.topics.sleeping?.conditions());
+    add(() => this.unattended.conditions());
     add(() => ignoredSettings(selection).map(conditionOf));
     add(() => this.emptyPatterns());
     add(() => this.hostConditions?.());

@@ -1,0 +1,116 @@
+/**
+ * Watches the directions that this process has selected, but leaves to the leader of their source. One lease covers all
+ * topics of a cluster, so a leader with other settings neither replicates nor reports them.
+ */
+import type { Condition } from '../../core/health/index.js';
+import { formatSourcePosition } from '../../modules/entry/index.js';
+import { messageOf } from '../../modules/errors.js';
+import { orAborted, sleepOrAbort, withTimeLimit } from '../../platform/index.js';
+import type { SupervisedCluster, SupervisedTopic } from '../../ports/index.js';
+import { withTopic } from '../operations/with-topic.js';
+import { withCapabilities } from '../source.js';
+import type { Context } from './context.js';
+import type { Topics } from './topics.js';
+import type { DirectionPlace } from './types.js';
+
+/** The pause after each round, and after each direction, so that thousands of topics do not overload the source. */
+const PAUSE_MS = { round: 10_000, direction: 100 };
+const ANSWER_MS = 30_000;
+/** Several looks must agree, because a round with many topics takes longer than the delay of the problem. */
+const STILL_MS = 30_000;
+
+/** Why a direction may need the leader. */
+interface Waiting {
+  readonly cause: string;
+  /** Texts that stay until there is progress, such as the acknowledged position of each segment with a backlog. */
+  readonly marks: readonly string[];
+}
+
+interface Watched extends Waiting {
+  readonly place: DirectionPlace;
+  readonly sinceMs: number;
+  readonly seenAtMs: number;
+}
+
+export class UnattendedDirections {
+  private readonly watched = new Map<string, Watched>();
+
+  constructor(
+    private readonly context: Context,
+    private readonly topics: Topics,
+  ) {}
+
+  /** Ends when the supervisor stops. Never rejects. */
+  async run(): Promise<void> {
+    const { clock, clusters, stopping } = this.context;
+    if (![...clusters.values()].some(hasSoleSender)) return;
+    while (!stopping.aborted) {
+      await sleepOrAbort(clock, PAUSE_MS.round, stopping);
+      for (const [key, { place }] of this.watched) if (!this.isLeftToLeader(place)) this.watched.delete(key);
+      for (const { name: topic, plan } of [...this.topics.table.rows.values()]) {
+        for (const [from, to] of plan.wanted) {
+          if (stopping.aborted || !this.isLeftToLeader({ topic, from, to })) continue;
+          await this.look({ topic, from, to });
+          await sleepOrAbort(clock, PAUSE_MS.direction, stopping);
+        }
+      }
+    }
+  }
+
+  *conditions(): Iterable<Condition> {
+    for (const { place, cause, sinceMs, seenAtMs } of this.watched.values())
+      if (seenAtMs - sinceMs >= STILL_MS && this.isLeftToLeader(place)) yield { code: 'topicUnattended', place, cause };
+  }
+
+  private isLeftToLeader({ topic, from, to }: DirectionPlace): boolean {
+    const cluster = this.context.clusters.get(from);
+    if (cluster === undefined || !hasSoleSender(cluster) || this.topics.leadership(from) !== undefined) return false;
+    const { wanted = [], clusters = [] } = this.topics.table.rows.get(topic)?.plan ?? {};
+    return clusters.includes(to) && wanted.some((pair) => pair[0] === from && pair[1] === to);
+  }
+
+  private async look(place: DirectionPlace): Promise<void> {
+    const { clock, stopping } = this.context;
+    const key = JSON.stringify(place);
+    const ask = (signal: AbortSignal) => orAborted(this.ask(place, signal), signal);
+    const waiting = await withTimeLimit(clock, ANSWER_MS, ask, stopping).catch((error: unknown) => ({
+      cause: `the progress of the leader of ${place.from} cannot be read: ${messageOf(error)}`,
+      marks: ['unreadable'],
+    }));
+    if (waiting === undefined) return void this.watched.delete(key);
+    const before = this.watched.get(key);
+    const seenAtMs = clock.now();
+    const sinceMs = before?.marks.every((mark) => waiting.marks.includes(mark)) ? before.sinceMs : seenAtMs;
+    this.watched.set(key, { ...waiting, place, sinceMs, seenAtMs });
+  }
+
+  private async ask(place: DirectionPlace, signal: AbortSignal): Promise<Waiting | undefined> {
+    const open = this.topics.byName.get(place.topic)?.portsOn(place.from);
+    if (open !== undefined) return waitingOn(open, place);
+    // An awake topic that cannot be opened has a problem of its own.
+    const cluster = this.topics.byName.has(place.topic) ? undefined : this.context.clusters.get(place.from);
+    return cluster && withTopic(cluster, place.topic, signal, (ports) => waitingOn(ports, place));
+  }
+}
+
+const hasSoleSender = ({ lead, sharesSegments }: SupervisedCluster) => lead !== undefined && sharesSegments !== true;
+
+/** Undefined if the direction has no backlog, or if the ports cannot show it. */
+async function waitingOn(ports: SupervisedTopic, { from, to }: DirectionPlace): Promise<Waiting | undefined> {
+  if (ports.backlogs === undefined || ports.source === undefined) return undefined;
+  const backlogs = await ports.backlogs(to);
+  // Do not use the source then, because that may create the subscription.
+  if (backlogs.size === 0)
+    return { cause: `no leader of ${from} has begun to replicate the topic to ${to}`, marks: ['unsubscribed'] };
+  const late = [...backlogs].filter(([, entries]) => entries > 0);
+  if (late.length === 0) return undefined;
+  // The size of a backlog shows no progress, because producers can add entries as fast as the leader sends them.
+  const source = withCapabilities(ports.source(to));
+  const marks = late.map(async ([segmentId]) => {
+    const position = await source.acknowledged(segmentId);
+    return `${segmentId} ${position && formatSourcePosition(position)}`;
+  });
+  const backlog = late.reduce((sum, [, entries]) => sum + entries, 0);
+  const cause = `the backlog for ${to} is ${backlog}, and no leader of ${from} makes progress on it`;
+  return { cause, marks: await Promise.all(marks) };
+}

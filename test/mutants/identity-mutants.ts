@@ -1,0 +1,47 @@
+/** Mutants that take the name of a producer, a cluster or a server on trust. */
+import type { TestedMutant } from './mutants.js';
+
+export const IDENTITY_MUTANTS: readonly TestedMutant[] = [
+  {
+    what: 'identity: a used number always counts as a retry',
+    file: 'adapters/storage/producer.ts',
+    from: 'fingerprints.differs(sequence, fingerprint)',
+    to: 'false',
+    test: 'adapters/storage/shared-producer-name.test.ts',
+  },
+  {
+    what: 'identity: a cluster takes the requests for another',
+    file: 'adapters/http/exchange-handler.ts',
+    from: 'checkDestination(request.headers, cluster);',
+    to: '',
+    test: 'adapters/http/destination.test.ts',
+  },
+  {
+    what: 'identity: a burst replaces the checksum of a clone',
+    file: 'platform/window-remote.ts',
+    from: 'if (isDoubted) return',
+    to: 'if (false) return',
+    test: 'adapters/storage/identities.test.ts',
+  },
+  {
+    what: 'identity: a recreated destination gets no earlier copies',
+    file: 'runtime/step-backs/lost-copies.ts',
+    from: 'return !hasPrunedFirst(layout) && isRemoteReplaced(layout, this.record);',
+    to: 'return false;',
+    test: 'adapters/storage/identities.test.ts',
+  },
+  {
+    what: 'identity: a topic that no leader replicates is not reported',
+    file: 'runtime/supervisor/health.ts',
+    from: 'add(() => this.unattended.conditions());',
+    to: '',
+    test: 'adapters/storage/identities.test.ts',
+  },
+  {
+    what: 'identity: a connection stays with the former primary',
+    file: 'adapters/postgres/switchover.ts',
+    from: 'clock.now() - origin.sinceMs < LIFETIME_MS',
+    to: 'true',
+    test: 'adapters/postgres/switchover.test.ts',
+  },
+];
