@@ -32,7 +32,10 @@ export interface ConsumerOptions {
 export interface Delivery {
   readonly segmentId: number;
   readonly messages: readonly Message[];
-  /** Acknowledges this delivery and all earlier ones. The next consumer of the subscription starts after them. */
+  /**
+   * Acknowledges this delivery and all earlier ones, also those of other segments. The next consumer of the
+   * subscription starts after them. So call it only when all of them are processed.
+   */
   acknowledge(): Promise<void>;
 }
 
