@@ -7,7 +7,6 @@ import { formatSourcePosition } from '../../modules/entry/index.js';
 import { messageOf } from '../../modules/errors.js';
 import { orAborted, sleepOrAbort, withTimeLimit } from '../../platform/index.js';
 import type { SupervisedCluster, SupervisedTopic } from '../../ports/index.js';
-import { withTopic } from '../operations/with-topic.js';
 import { withCapabilities } from '../source.js';
 import type { Context } from './context.js';
 import type { Topics } from './topics.js';
@@ -77,6 +76,7 @@ export class UnattendedDirections {
       cause: `the progress of the leader of ${place.from} cannot be read: ${messageOf(error)}`,
       marks: ['unreadable'],
     }));
+    if (waiting === 'closed') return;
     if (waiting === undefined) return void this.watched.delete(key);
     const before = this.watched.get(key);
     const seenAtMs = clock.now();
@@ -84,12 +84,17 @@ export class UnattendedDirections {
     this.watched.set(key, { ...waiting, place, sinceMs, seenAtMs });
   }
 
-  private async ask(place: DirectionPlace, signal: AbortSignal): Promise<Waiting | undefined> {
+  /** `closed`: the topic is just opening or closing. If it cannot be opened, it has a problem of its own. */
+  private async ask(place: DirectionPlace, signal: AbortSignal): Promise<Waiting | 'closed' | undefined> {
     const open = this.topics.byName.get(place.topic)?.portsOn(place.from);
     if (open !== undefined) return waitingOn(open, place);
-    // An awake topic that cannot be opened has a problem of its own.
-    const cluster = this.topics.byName.has(place.topic) ? undefined : this.context.clusters.get(place.from);
-    return cluster && withTopic(cluster, place.topic, signal, (ports) => waitingOn(ports, place));
+    const cluster = this.context.clusters.get(place.from);
+    if (cluster === undefined) return undefined;
+    const openAndAsk = async () => {
+      const ports = await cluster.openTopic(place.topic, { signal, onRecreated: () => undefined });
+      return orAborted(waitingOn(ports, place), signal).finally(() => cluster.closeTopic?.(ports));
+    };
+    return this.topics.table.whileAsleep(place.topic, openAndAsk) ?? 'closed';
   }
 }
 

@@ -94,6 +94,20 @@ describe('a destination that is created again', () => {
   });
 });
 
+it('a sleeping topic does not wake while a process that does not lead has it open to read its backlog', async () => {
+  const { storages, west, open, supervise, advance } = await replicating();
+  const east = await open('east', storages.east);
+  let openings = 0;
+  const openTopic = (name: string) => {
+    openings++;
+    return { ...east.openTopic(name), backlogs: () => new Promise<never>(() => undefined) };
+  };
+  const { supervisor } = supervise({ ...east, openTopic }, west, { sleepAfterMs: 10_000 });
+  await advance(11);
+  await Promise.all([supervisor.wake?.('orders'), advance(11)]);
+  expect(openings).toBe(1);
+});
+
 describe.each([{}, { sleepAfterMs: 10_000 }])('a process that does not lead, with the options %j', (options) => {
   it.each([false, true])('reports a topic that the leader lacks; replicated before: %s', async (wasReplicated) => {
     const { storages, east, west, leader, open, supervise, advance } = await replicating();

@@ -142,6 +142,15 @@ export class TopicTable implements AwakeHost {
     this.stopping.set(name, stopped);
   }
 
+  /** Keeps a topic from waking while `work` has it open. Does nothing and returns undefined unless the topic sleeps. */
+  whileAsleep<T>(topic: string, work: () => Promise<T>): Promise<T> | undefined {
+    if (!this.sleeps || this.awake.has(topic) || this.stopping.has(topic)) return undefined;
+    const result = work();
+    const release = () => void this.stopping.delete(topic);
+    this.stopping.set(topic, result.then(release, release));
+    return result;
+  }
+
   /** Resolves when the topics have stopped that were falling asleep at the call. */
   stopped(): Promise<unknown> {
     return Promise.all(this.stopping.values());
