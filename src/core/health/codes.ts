@@ -222,7 +222,7 @@ export const PROBLEM_KINDS = Object.freeze({
   /**
    * This process has selected the topic, but only the leader of the source replicates. For a minute, no leader has
    * begun to replicate the topic, or its backlog has stood still. Only the library reports this problem.
-   * Do: Select the same topics in all processes of the cluster. If the leader has the topic, its status names the cause.
+   * Do: Select the same topics in all processes of the cluster. If the leader has the topic, read its status.
    */
   topicUnattended: critical(
     'select the same topics in all processes of the cluster. If the leader has this topic, read its status',
