@@ -7,6 +7,7 @@ import type { ForwardLogResult, SourceLog, SpanDestination } from './contract/lo
 import type { ForwardLogOptions } from './contract/options.js';
 import { Budget } from './flow/budget.js';
 import type { Reads } from './flow/reader.js';
+import { SizeGuess } from './flow/size-guess.js';
 import { factsOf } from './running/answers.js';
 import { LayoutWatch } from './running/layout-watch.js';
 import { LOG_RULES } from './running/rules.js';
@@ -49,7 +50,7 @@ export async function forwardLog<Item, Whole extends Iterable<Item> = readonly I
     format: destination,
     budget,
     maxJoinedBytes: checkInteger('maxJoinedBytes', options.maxJoinedBytes ?? 2 ** 19),
-    unknownSize: options.maxJoinedBytes === undefined ? 'byCount' : 'wholeRead',
+    sizeGuess: new SizeGuess(run, options.maxJoinedBytes !== undefined),
     checkEveryMs: checkInteger('checkEveryMs', options.checkEveryMs ?? 10_000, TICK_MS),
     layout: new LayoutWatch(
       run,

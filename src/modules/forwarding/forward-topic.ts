@@ -6,6 +6,7 @@ import type { ForwardTopicOptions } from './contract/options.js';
 import type { ListShards, TopicDestination } from './contract/topic.js';
 import { Budget } from './flow/budget.js';
 import { idleAdvanceMs } from './flow/idle-advance.js';
+import { SizeGuess } from './flow/size-guess.js';
 import { Transactions } from './flow/transactions.js';
 import { LayoutWatch } from './running/layout-watch.js';
 import { TOPIC_RULES } from './running/rules.js';
@@ -44,7 +45,8 @@ export async function forwardTopic<Item, Whole extends Iterable<Item> = readonly
   const run = new Run(options);
   const maxJoinedBytes = checkInteger('maxJoinedBytes', options.maxJoinedBytes ?? 2 ** 20);
   const isNamed = options.maxJoinedBytes !== undefined;
-  const transactions = new Transactions(run, destination, { bytes: maxJoinedBytes, isNamed });
+  const sizeGuess = new SizeGuess(run, isNamed);
+  const transactions = new Transactions(run, destination, { bytes: maxJoinedBytes, isNamed, sizeGuess });
   const maxBytesInFlight = checkInteger('maxBytesInFlight', options.maxBytesInFlight ?? 16 * 2 ** 20, 1);
   const budget = new Budget(maxBytesInFlight, maxJoinedBytes === 0 ? maxBytesInFlight : maxJoinedBytes);
   const takeLayout = (): void => {
@@ -55,7 +57,7 @@ export async function forwardTopic<Item, Whole extends Iterable<Item> = readonly
     format: destination,
     budget,
     maxJoinedBytes,
-    unknownSize: isNamed ? 'wholeRead' : 'byCount',
+    sizeGuess,
     checkEveryMs: checkInteger('checkEveryMs', options.checkEveryMs ?? 10_000, TICK_MS),
     layout: new LayoutWatch(run, () => destination.layout(), takeLayout),
     reads: new Map(),

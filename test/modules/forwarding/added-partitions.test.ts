@@ -83,3 +83,18 @@ it('no record is lost or stored twice in 20 random first starts during which par
   for (let seed = 1; seed <= 20; seed++)
     expect(await runGrowingWorld(seed), `seed ${seed}`).toEqual({ lost: 0, doubled: 0 });
 });
+
+it('new shards with large batches do not wait for a slow layout one group after another', async () => {
+  const { start, pass, store, time, topic } = stageOf(100, 1);
+  const layout = vi.spyOn(store, 'layout').mockImplementation(() => time.wait(2_000).then(() => ({ partitions: 1 })));
+  for (const log of topic.logs) topic.produce(1, log);
+  const shards = topic.logs.map((log) =>
+    shardOf(log, {
+      read: async (after) => (after < 0n ? { records: log.rows, bytes: 2 ** 22 } : { records: [], bytes: 0 }),
+    }),
+  );
+  start(() => shards);
+  await pass(9_000);
+  expect(store.data.rows).toHaveLength(100);
+  expect(layout.mock.calls.length).toBeLessThanOrEqual(4);
+});

@@ -133,3 +133,30 @@ it('the retries of a blocked shard fail no transaction of a busy shard', async (
   // The failure of a shared transaction would be reported without a source.
   expect(new Set(reports.map(({ source }) => source))).toEqual(new Set(['s0']));
 });
+
+it('after a full disk, the blocked shards share transactions again', async () => {
+  let isFull = true;
+  const { start, pass, link, store, produceInEach } = rejectingStage(200, 100, () => isFull);
+  start();
+  produceInEach();
+  await pass(30_000);
+  isFull = false;
+  link.calls = 0;
+  await pass(8_000);
+  expect(store.data.rows).toHaveLength(200);
+  expect(link.calls).toBeLessThan(30);
+});
+
+it('a corrected shard does not lose its turn by sharing a retry with a shard that stays blocked', async () => {
+  let isFull = true;
+  const stage = rejectingStage(100, 10, ({ id }) => isFull || id % 10 === 0);
+  const { start, pass, store, produceInEach, reports } = stage;
+  start();
+  produceInEach();
+  await pass(10_000);
+  isFull = false;
+  reports.length = 0;
+  await pass(5_000);
+  expect(store.data.rows).toHaveLength(90);
+  expect(reports.filter(({ source }) => !source?.endsWith('0'))).toEqual([]);
+});

@@ -1,7 +1,7 @@
 /** How large the writes of `forwardTopic` are, with and without a named limit and the sizes of records. */
 import type { LogRead } from 'isthmus/forwarding';
 import { expect, it, vi } from 'vitest';
-import { EXACT, evenCuts, hashOf, type Row, shardOf, stageOf } from './stage.js';
+import { EXACT, evenCuts, hashOf, KEYS, type Row, shardOf, stageOf } from './stage.js';
 
 const MIB = 2 ** 20;
 const even = () => 50_000;
@@ -81,4 +81,34 @@ it('without a named limit, a segment that has refused a write above 1 MiB gets n
   const segments = reports.map(({ segmentId }) => segmentId);
   expect(segments.length).toBeGreaterThan(0);
   expect([segments, faults]).toEqual([[...new Set(segments)], EXACT]);
+});
+
+it.each([
+  ['one offer', (row: Row) => (hashOf(row) < 0x4000 ? 100_000 : 10), 1],
+  ['a shared transaction', (row: Row) => (hashOf(row) < 0x4000 ? 30_000 : 15_000), 12],
+])('if the size of %s is often guessed too low, writes keep the default limit for a while', async (_, sizeOf, logs) => {
+  const { topic, start, pass, store, time, reports } = stageOf(logs, evenCuts(4));
+  const bytesOf = (rows: readonly Row[]) => rows.reduce((sum, row) => sum + sizeOf(row), 0);
+  let storeLimit = MIB;
+  let largest = 0;
+  store.storeSpans = async (...given) => {
+    const bytes = bytesOf(given[1].flatMap(({ records }) => records));
+    await time.wait(200);
+    if (bytes > storeLimit) throw new Error('too large');
+    largest = Math.max(largest, bytes);
+    return store.write(...given);
+  };
+  async function read(after: bigint) {
+    const positions = Array.from({ length: 10 }, (_, i) => Number(after) + 1 + i);
+    const records = positions.map((position) => ({ key: position % KEYS.length, id: position, position }));
+    return { records, bytes: bytesOf(records) };
+  }
+  start(() => topic.logs.map((log) => shardOf(log, { read, lastPosition: async () => 1e9 })));
+  await pass(25_000);
+  expect(reports.splice(0)).not.toEqual([]);
+  await pass(30_000);
+  expect(reports).toEqual([]);
+  storeLimit = Number.POSITIVE_INFINITY;
+  await pass(20_000);
+  expect(largest).toBeGreaterThan(MIB);
 });

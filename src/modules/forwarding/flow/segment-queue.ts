@@ -11,6 +11,7 @@ import type { Stored } from '../running/answers.js';
 import type { Outcome, Run } from '../running/run.js';
 import { Backoff } from './backoff.js';
 import { Overlap } from './overlap.js';
+import type { SizeGuess } from './size-guess.js';
 import { Suspects } from './suspects.js';
 import { bytesOf, type Call, OFFER_BYTES, WaitingOffers } from './waiting-offers.js';
 
@@ -33,6 +34,7 @@ interface Failure {
 export interface WriteLimit {
   readonly bytes: number;
   readonly isNamed: boolean;
+  readonly sizeGuess: SizeGuess;
 }
 
 const FLOWING: State = { name: 'flowing' };
@@ -111,8 +113,10 @@ export class SegmentQueue<Item, Whole extends Iterable<Item>> {
 
   async #transact(calls: readonly Call<Item, Whole>[], isOverlapping: boolean): Promise<void> {
     const startedIn = this.#state;
+    const isSharedRetry = calls.length > 1 && calls.every(({ sender }) => this.#suspects.has(sender));
     const outcome = await this.#call(calls.map(({ offer }) => offer));
-    if ('cause' in outcome) await this.#takeFailure(calls, outcome, startedIn);
+    if ('cause' in outcome && isSharedRetry) this.#retryAlone(calls);
+    else if ('cause' in outcome) await this.#takeFailure(calls, outcome, startedIn);
     else {
       this.#takeAnswers(calls, outcome.value, isOverlapping);
       if (startedIn.name === 'searching') startedIn.maxOffers = Math.max(startedIn.maxOffers, 2 * calls.length);
@@ -169,7 +173,10 @@ export class SegmentQueue<Item, Whole extends Iterable<Item>> {
       return this.#pause('down');
     }
     if (calls.length > 1) {
-      if (startedIn.name !== 'searching') this.#report(failure);
+      if (startedIn.name !== 'searching') {
+        this.#report(failure);
+        this.limit.sizeGuess.takeFailure();
+      }
       return this.#search(calls);
     }
     this.#blame(first, failure);
@@ -178,6 +185,12 @@ export class SegmentQueue<Item, Whole extends Iterable<Item>> {
     await this.#pause('refusing');
     // One write ends these pauses. The choice varies, because neighbouring shards may all have rejected records.
     this.#waiting.preferSample(hashKey(`${this.run.nowMs}`));
+  }
+
+  /** These suspects keep their turns, because most of them may be healthy by now. */
+  #retryAlone(calls: readonly Call<Item, Whole>[]): void {
+    this.#suspects.separate();
+    this.#waiting.putBack(calls);
   }
 
   /** Begins or narrows the search for the cause of a failure among these offers. */

@@ -70,19 +70,22 @@ export class WaitingOffers<Item, Whole extends Iterable<Item>> {
 
   /**
    * Takes the first offer, and all later ones that fit. So the offer of a small shard passes those of a backlog. The
-   * offer of a suspect goes alone.
+   * offers of suspects and of healthy shards stay apart.
    */
   take(maxBytes: number, maxOffers: number): Call<Item, Whole>[] {
     this.dropAbandoned();
     const [first] = this.#calls;
-    if (first === undefined || maxOffers === 1 || this.suspects.has(first.sender)) return this.#calls.splice(0, 1);
+    if (first === undefined) return [];
+    const isRetry = this.suspects.has(first.sender);
+    const most = isRetry ? this.suspects.maxOffers : maxOffers;
+    if (most === 1) return this.#calls.splice(0, 1);
     const taken: Call<Item, Whole>[] = [];
     const left: Call<Item, Whole>[] = [];
     const passed = new Set<Run>();
     let room = maxBytes;
     for (const call of this.#calls) {
-      const fits = taken.length === 0 || (call.bytes <= room && taken.length < maxOffers);
-      if (fits && !passed.has(call.sender) && !this.suspects.has(call.sender)) {
+      const fits = taken.length === 0 || (call.bytes <= room && taken.length < most);
+      if (fits && !passed.has(call.sender) && this.suspects.has(call.sender) === isRetry) {
         taken.push(call);
         room -= call.bytes;
       } else {

@@ -3,8 +3,8 @@
 import type { RecordFormat } from '../contract/destination.js';
 import type { SpanOffer } from '../contract/span.js';
 import type { Budget } from '../flow/budget.js';
-import type { UnknownSize } from '../flow/part-sizes.js';
 import type { Reads } from '../flow/reader.js';
+import type { SizeGuess } from '../flow/size-guess.js';
 import type { Stored } from './answers.js';
 import type { LayoutWatch } from './layout-watch.js';
 import type { Rules } from './rules.js';
@@ -17,7 +17,7 @@ export interface Shared<Item, Whole extends Iterable<Item>> {
   readonly layout: LayoutWatch;
   readonly reads: Reads;
   readonly maxJoinedBytes: number;
-  readonly unknownSize: UnknownSize;
+  readonly sizeGuess: SizeGuess;
   readonly checkEveryMs: number;
   /** It does not resolve after the end of `sender`. */
   store(offer: SpanOffer<Item, Whole>, bytes: number, sender: Run): Promise<Stored>;

@@ -24,6 +24,8 @@ export interface Span<Records> {
   readonly records: Records;
   /** The sum of the sizes of its parts. */
   readonly bytes: number;
+  /** True if it has more than one part. */
+  readonly isJoined: boolean;
   /** The position that the segment had confirmed when the span was sent. */
   readonly confirmed: bigint;
 }
@@ -105,6 +107,11 @@ export class Lane<Item, Whole extends Iterable<Item>> {
     this.#parts.push(part);
   }
 
+  /** Lets each part that the lane has now count as its whole read. */
+  countWholeReads(): void {
+    for (const [i, part] of this.#parts.entries()) this.#parts[i] = { ...part, bytes: part.read.bytes };
+  }
+
   /** Takes the next span that may be sent now. Reads that are not divided stay verbatim, unless offers overtake each other. */
   take(maxJoinedBytes: number, isDivided: boolean): Span<Whole | readonly Item[]> | undefined {
     const parts = this.#parts;
@@ -141,6 +148,7 @@ export class Lane<Item, Whole extends Iterable<Item>> {
       upTo: (parts[end - 1] ?? first).read.upTo,
       records: end === start + 1 ? first.records : joined,
       bytes,
+      isJoined: end > start + 1,
       confirmed: this.#confirmed,
     };
   }

@@ -97,7 +97,7 @@ export class Sender<Item, Whole extends Iterable<Item>> {
       else if (isMisplaced(pipeline.route, read.records, shared.format)) return 'misplaced';
     }
     if (this.isDropped) return undefined;
-    for (const lane of pipeline.add(read, shared.format, shared.unknownSize)) this.#send(lane);
+    for (const lane of pipeline.add(read, shared.format, shared.sizeGuess.unknownSize)) this.#send(lane);
     reader.handOver(pipeline.heldBytes);
     return read.ended ? 'ended' : undefined;
   }
@@ -138,6 +138,10 @@ export class Sender<Item, Whole extends Iterable<Item>> {
     const { segmentId } = offer;
     const outcome = await shared.store(offer, span.bytes, run);
     const answer = answerOf(outcome);
+    if (span.isJoined && outcome !== 'failed' && 'cause' in outcome) {
+      shared.sizeGuess.takeFailure();
+      if (shared.sizeGuess.isPaused) lane.countWholeReads();
+    }
     if (answer === undefined) this.#takeFailure(lane, offer, outcome);
     else if (answer === 'unknownSource') {
       lane.fail();

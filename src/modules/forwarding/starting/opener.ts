@@ -164,7 +164,7 @@ export class Opener<Item, Whole extends Iterable<Item>> {
 
   /** Opens the missing windows, after the log has shown that it has this position and the records after it. */
   async #open(facts: StartFacts, decision: StartDecision, after: bigint): Promise<Attempt> {
-    const { run, source, shared } = this.shard;
+    const { run, source } = this.shard;
     this.onOpening();
     const refusal = await this.#tryRead(after);
     if (refusal !== undefined) return refusal;
@@ -178,18 +178,27 @@ export class Opener<Item, Whole extends Iterable<Item>> {
     );
     // A later window is replaced only if the decision has seen it, and its number of partitions is the outdated one.
     const replacesLater = positionsOf(facts.answers.filter(hasOtherCount)).some((position) => position > after);
-    if (replacesLater && !(await shared.layout.confirm(route.targets))) return ASK_AGAIN;
+    if (replacesLater && !(await this.#confirmLayout(route))) return ASK_AGAIN;
     const hasPartitions = route.targets.partitions !== undefined;
     const offers = this.#openers(route, after, parents, hasPartitions && !replacesLater);
     const answers = await this.#offerAll(route, offers);
     // If partitions were added before these windows opened, another process may already copy with the new number.
-    if (hasPartitions && !(await shared.layout.confirm(route.targets))) return ASK_AGAIN;
+    if (hasPartitions && !(await this.#confirmLayout(route))) return ASK_AGAIN;
     if (answers?.every(hasWindow)) return this.#decide({ ...facts, answers });
     // Only a store that drops `isFirst` still does not know the source.
     const unknown = offers.find((_, i) => answers?.[i] === 'unknownSource');
     if (unknown !== undefined) return { type: 'stop', stop: { type: 'unknownSource', segmentId: unknown.segmentId } };
     await run.sleep(TICK_MS);
     return ASK_AGAIN;
+  }
+
+  /** If `layout` is slow, the shard gives up an oversized first read, whose memory other shards may need. */
+  async #confirmLayout({ targets }: Route): Promise<boolean> {
+    const { run, shared, reader } = this.shard;
+    const isCurrent = shared.layout.confirm(targets);
+    const isSlow = await Promise.race([isCurrent.then(() => false), run.sleep(TICK_MS).then(() => true)]);
+    if (isSlow && reader.exceedsMaxBytes) reader.release();
+    return isCurrent;
   }
 
   #openers(
