@@ -1,6 +1,7 @@
 /** The destination gets more partitions while a process with the old number still runs. */
 import type { SpanOffer } from 'isthmus/forwarding';
 import { expect, it, vi } from 'vitest';
+import { repairOf } from '../../../src/modules/forwarding/starting/mixed-counts.js';
 import { runGrowingWorld } from './growing-world.js';
 import { EXACT, type Row, shardOf, stageOf } from './stage.js';
 
@@ -97,4 +98,21 @@ it('new shards with large batches do not wait for a slow layout one group after 
   await pass(9_000);
   expect(store.data.rows).toHaveLength(100);
   expect(layout.mock.calls.length).toBeLessThanOrEqual(4);
+});
+
+it('a call of layout that began before an opening does not confirm it', async () => {
+  const { start, pass, store, time } = growingStage(1, ({ isFirst }) => (isFirst ? 1_500 : 0));
+  start(undefined, { checkEveryMs: 1_000 });
+  await pass(500);
+  vi.spyOn(store, 'layout').mockImplementationOnce(() => time.wait(1_000).then(() => ({ partitions: 2 })));
+  await pass(700);
+  store.partitions = 3;
+  await pass(8_000);
+  expect(new Set(store.data.rows.map(({ segmentId }) => segmentId))).toEqual(new Set([0, 1, 2]));
+});
+
+it('a repair gives the old number back only to windows without records', () => {
+  const old = { has: '9', lacks: 'partitions', partitions: 2 } as const;
+  expect(repairOf([old, { has: '-1' }, { has: '-1' }], -1n)).toEqual({ type: 'revert', partitions: 2, after: -1n });
+  expect(repairOf([old, { has: '4' }, { has: '-1' }], -1n)).toBeUndefined();
 });

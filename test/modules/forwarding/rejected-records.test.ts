@@ -160,3 +160,31 @@ it('a corrected shard does not lose its turn by sharing a retry with a shard tha
   expect(store.data.rows).toHaveLength(90);
   expect(reports.filter(({ source }) => !source?.endsWith('0'))).toEqual([]);
 });
+
+it('a shard that has been blocked for long gets turns beside shards that were blocked later', async () => {
+  let isCorrected = false;
+  const { start, pass, topic, log, store } = rejectingStage(11, 1, ({ id }) => id > 0 || !isCorrected);
+  topic.produce(1, log(0));
+  start();
+  await pass(120_000);
+  for (let index = 1; index <= 10; index++) topic.produce(1, log(index));
+  await pass(70_000);
+  isCorrected = true;
+  await pass(20_000);
+  expect(store.data.rows).toHaveLength(1);
+});
+
+it('a short outage does not inherit the pause of an earlier, long one', async () => {
+  const { start, pass, link, store, produceInEach } = rejectingStage(1, 1, () => false);
+  link.isDown = true;
+  start();
+  await pass(30_000);
+  link.isDown = false;
+  await pass(15_000);
+  link.isDown = true;
+  produceInEach();
+  await pass(300);
+  link.isDown = false;
+  await pass(1_000);
+  expect(store.data.rows).toHaveLength(1);
+});

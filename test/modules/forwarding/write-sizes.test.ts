@@ -1,5 +1,5 @@
 /** How large the writes of `forwardTopic` are, with and without a named limit and the sizes of records. */
-import type { LogRead } from 'isthmus/forwarding';
+import { forwardLog, type LogRead } from 'isthmus/forwarding';
 import { expect, it, vi } from 'vitest';
 import { EXACT, evenCuts, hashOf, KEYS, type Row, shardOf, stageOf } from './stage.js';
 
@@ -111,4 +111,21 @@ it.each([
   storeLimit = Number.POSITIVE_INFINITY;
   await pass(20_000);
   expect(largest).toBeGreaterThan(MIB);
+});
+
+it('a single log keeps a named limit, however the sizes of its records differ', async () => {
+  const { topic, log, pass, store, time, onError, faults } = stageOf(1, evenCuts(8));
+  const bytesOf = (rows: readonly Row[]) => rows.reduce((sum, row) => sum + skewed(row), 0);
+  const write = store.storeSpan.bind(store);
+  const storeSpan = vi.spyOn(store, 'storeSpan').mockImplementation((offer) => time.wait(50).then(() => write(offer)));
+  async function read(after: bigint) {
+    const records = log(0).rows.slice(Number(after) + 1, Number(after) + 11);
+    return { records, bytes: bytesOf(records) };
+  }
+  topic.produce(1_000);
+  const options = { wait: time.wait, onError, maxJoinedBytes: MIB, maxBytesInFlight: 16 * MIB };
+  void forwardLog({ source: 'a', cursor: { startAfter: -1 }, read, saveCursor: () => undefined }, store, options);
+  await pass(5_000);
+  expect(Math.max(...storeSpan.mock.calls.map(([{ records }]) => bytesOf(records)))).toBeLessThanOrEqual(MIB);
+  expect(faults()).toEqual(EXACT);
 });
