@@ -13,10 +13,14 @@ const UNEXPLAINED: SendResult = { type: 'ambiguous', reason: 'the remote has a c
 export function witnessedOpen(remote: RemoteTopic, evidence: SegmentEvidence): RemoteTopic['open'] {
   /** By remote segment: the position that was confirmed when a duplicate last made its lane open again. */
   const doubts = new Map<number, { readonly confirmed: SourcePosition | undefined }>();
+  /** By remote segment: its last copy within an incomplete chunked message. No check can see that copy. */
+  const amidChunks = new Map<number, SourcePosition>();
   return async (source, segmentId, onResult) => {
     const unanswered = new Fifo<Send>();
     const earlierDoubt = doubts.get(segmentId);
     let openedAt: SourcePosition | undefined;
+    let answers = 0;
+    const lastCopy = () => later(evidence.confirmedIn(segmentId), amidChunks.get(segmentId));
 
     /**
      * A send of an earlier producer can arrive after this one has opened. If the cursor passed that copy without
@@ -37,16 +41,23 @@ export function witnessedOpen(remote: RemoteTopic, evidence: SegmentEvidence): R
     const result = await remote.open(source, segmentId, (answer) => {
       const send = unanswered.shift();
       if (send === undefined) return onResult(answer);
+      answers++;
       evidence.answered(segmentId, send, answer);
+      const isCopied = answer.type === 'stored' || answer.type === 'duplicate';
+      if (isCopied && send.completeTo !== undefined && remote.supports.dedup === 'window')
+        amidChunks.set(segmentId, later(amidChunks.get(segmentId) ?? send.position, send.position));
       if (answer.type === 'duplicate' || answer.type === 'partial') return onResult(doubted(answer, send));
       const previous = answer.type === 'gap' ? send.previous : undefined;
-      onResult(previous !== undefined && hasReached(evidence.confirmedIn(segmentId), previous) ? LOST : answer);
+      const isLost = previous !== undefined && hasReached(lastCopy(), previous);
+      // No earlier send can explain a gap at the first one. As evidence, the lost copy makes the next check go back.
+      if (isLost && answers === 1) evidence.confirmed(segmentId, previous);
+      onResult(isLost ? LOST : answer);
     });
     if (result.type !== 'opened') return result;
     openedAt = result.watermark;
     const { producer } = result;
     const send = (planned: Send) => {
-      const chained = chainedTo(evidence.confirmedIn(segmentId), planned);
+      const chained = notBelow(evidence.confirmedIn(segmentId), chainedTo(lastCopy(), planned));
       unanswered.push(chained);
       producer.send(chained);
     };
@@ -63,11 +74,15 @@ export function witnessedOpen(remote: RemoteTopic, evidence: SegmentEvidence): R
 }
 
 /** The first send of a lane names the last confirmed copy, so that a remote which has lost it answers `gap`. */
-function chainedTo(confirmed: SourcePosition | undefined, send: Send): Send {
+function chainedTo(last: SourcePosition | undefined, send: Send): Send {
+  if (last === undefined || hasReached(last, send.position)) return send;
+  return send.previous === undefined ? { ...send, previous: last } : send;
+}
+
+function notBelow(confirmed: SourcePosition | undefined, send: Send): Send {
   if (confirmed === undefined || hasReached(confirmed, send.position)) return send;
-  const chained = send.previous === undefined ? { ...send, previous: confirmed } : send;
   const lowersWatermark = send.completeTo !== undefined && !hasReached(send.completeTo ?? undefined, confirmed);
-  return lowersWatermark ? keepingWatermark(confirmed, chained) : chained;
+  return lowersWatermark ? keepingWatermark(confirmed, send) : send;
 }
 
 /**

@@ -1,7 +1,7 @@
 /** A source and a remote with dedup windows, in memory and in virtual time. The key of a message is its hash. */
 import { createLayout, createReplicator, type RemoteTopic, type Replicator, writeEntries } from 'isthmus';
 import { MemoryTopic } from 'isthmus/adapters/memory';
-import { mergeSegments, parseEntry, pruneSegment, splitSegment } from 'isthmus/core';
+import { encodeMessage, mergeSegments, parseEntry, pruneSegment, splitSegment } from 'isthmus/core';
 import { onTestFinished } from 'vitest';
 import { deferred } from '../../../src/platform/index.js';
 import { Process, type ProcessHost } from '../../../src/simulator/process.js';
@@ -67,6 +67,14 @@ export class RestoreStage {
         this.source.append(segmentId, buffers);
     }
     await this.timeline.advance(3_000);
+  }
+
+  /** Writes one of the two chunks of a message with the key `LOW`. Each chunk gets a number of its own. */
+  async writeChunk(chunkId: 0 | 1): Promise<void> {
+    const chunk = { uuid: 'large', chunkId, numChunks: 2, totalSize: 2 };
+    const outer = { producerName: 'p', publishTimeMs: this.clock.now(), sequenceId: 0n, partitionKey: `${LOW}`, chunk };
+    this.source.append(0, encodeMessage(Buffer.from(String(this.written++)), { outer }));
+    await this.write();
   }
 
   /** Stores the copy of the last message, like a replicator that then dies before it has written its cursor. */

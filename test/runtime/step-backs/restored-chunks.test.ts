@@ -1,0 +1,36 @@
+/** The remote is restored while it has only a part of a chunked message, which its watermark does not show. */
+import { expect, it } from 'vitest';
+import { LOW, RestoreStage } from './restore-stage.js';
+
+/** Entry 0 is in the backup. Entry 1 is the first of two chunks, and entry 2 is another message. */
+async function betweenChunks() {
+  const stage = new RestoreStage();
+  stage.start();
+  await stage.write(LOW);
+  const restore = stage.backUp('remote');
+  await stage.writeChunk(0);
+  await stage.write(LOW);
+  expect(stage.copies).toEqual([0, 1, 2]);
+  return { stage, restore };
+}
+
+it.each([false, true])('the lost chunk and the message after it are sent again (restart: %s)', async (restarts) => {
+  const { stage, restore } = await betweenChunks();
+  if (restarts) {
+    await stage.stop();
+    stage.start();
+    await stage.write();
+  }
+  restore();
+  await stage.writeChunk(1);
+  await stage.settle();
+  expect([stage.copies, stage.reports]).toEqual([[0, 1, 2, 3], ['remote']]);
+});
+
+it('a healthy remote that loses its connection between two chunks is not reported', async () => {
+  const { stage } = await betweenChunks();
+  stage.remote.disconnect();
+  await stage.writeChunk(1);
+  await stage.settle();
+  expect([stage.copies, stage.reports]).toEqual([[0, 1, 2, 3], []]);
+});
