@@ -301,4 +301,18 @@ export const TESTED_RESTORE_MUTANTS: readonly TestedMutant[] = [
     to: 'return answer;',
     test: AT_START,
   },
+  {
+    what: 'restore: a check does not look for the floors of a pruned segment',
+    file: 'runtime/step-backs/lost-copies.ts',
+    from: 'lostFloors.length > 0',
+    to: 'false',
+    test: 'runtime/step-backs/restored-floors.test.ts',
+  },
+  {
+    what: 'restore: a lost chunk does not become evidence',
+    file: 'runtime/step-backs/witnessed-producers.ts',
+    from: 'isLost && answers === 1',
+    to: 'false',
+    test: 'runtime/step-backs/restored-chunks.test.ts',
+  },
 ];

@@ -184,8 +184,8 @@ export class SegmentSearches {
     const { identity, checker } = this.owner;
     const result = await this.context.remote.watermark(identity, segmentId);
     if (result.type !== 'known') return result;
-    if (result.watermark === undefined) checker.evidence.sawWindow(segmentId, result);
-    else checker.evidence.confirmed(segmentId, result.watermark);
+    checker.evidence.sawWindow(segmentId, result);
+    if (result.watermark !== undefined) checker.evidence.confirmed(segmentId, result.watermark);
     return result;
   }
 

@@ -8,7 +8,10 @@ import {
   entryChecksum,
   type LastCopy,
   publishTimeOf,
+  type SeenFloor,
   type StepBack,
+  uncoveredFloors,
+  withFloor,
   withStepBack,
 } from '../../core/replication/index.js';
 import { comparePositions, hasReached, isAfter, later, type SourcePosition } from '../../modules/entry/index.js';
@@ -29,6 +32,7 @@ export class SegmentEvidence {
   private readonly hasWindows: boolean;
   /** The creation times of the remote segments that had floors and no watermark, by id. */
   private readonly floored: Record<number, number>;
+  private floors: readonly SeenFloor[];
 
   constructor(
     private readonly record: CursorRecord,
@@ -43,6 +47,7 @@ export class SegmentEvidence {
     this.copies = new Map(record.lastCopies?.map((copy) => [copy.segmentId, copy]));
     this.hasWindows = remote.supports.dedup === 'window';
     this.floored = { ...record.remoteCreatedAtMs };
+    this.floors = record.floors ?? [];
   }
 
   /** Call this with the result of each read. */
@@ -83,9 +88,10 @@ export class SegmentEvidence {
   }
 
   /** Call this with the response of a dedup window, under either producer name. */
-  sawWindow(segmentId: number, { watermark, floors }: KnownWindow): void {
+  sawWindow(segmentId: number, { watermark, floors = [] }: KnownWindow): void {
+    this.floors = floors.reduce(withFloor, this.floors);
     if (watermark !== undefined) this.saw(segmentId, { position: watermark });
-    else if (floors?.length) this.sawFloors(segmentId);
+    else if (floors.length > 0) this.sawFloors(segmentId);
   }
 
   /** Call this when a remote segment shows its watermark or an entry. */
@@ -148,12 +154,14 @@ export class SegmentEvidence {
     const { renamed } = this.record;
     const { earlierStepBacks } =
       stepBack && stepBack !== this.record.stepBack ? withStepBack(this.record, stepBack) : this.record;
-    const { remoteCreatedAtMs: _, ...withoutTimes } = record;
+    this.floors = uncoveredFloors(this.floors, lastCopies);
+    const { remoteCreatedAtMs, floors, ...withoutFloors } = record;
     return this.seals.addTo({
-      ...(this.hasWindows ? withoutTimes : record),
+      ...(this.hasWindows ? withoutFloors : record),
       ...(lastRead?.checksum !== undefined && { lastRead }),
       ...(lastCopies.length > 0 && { lastCopies }),
       ...(this.hasWindows && Object.keys(this.floored).length > 0 && { remoteCreatedAtMs: { ...this.floored } }),
+      ...(this.floors.length > 0 && { floors: this.floors }),
       ...(renamed && { renamed }),
       ...(stepBack && { stepBack }),
       ...(earlierStepBacks && { earlierStepBacks }),

@@ -7,6 +7,7 @@ import {
   type Fact,
   type FactsFor,
   type FoundCopy,
+  floorsUpTo,
   type Heir,
   hasPrunedFirst,
   inheritanceOf,
@@ -192,9 +193,23 @@ export class Copies {
     return marks.some(({ watermark }) => watermark !== undefined && comparePositions(watermark, copy.position) === 0);
   }
 
+  /**
+   * The floors that the cursor has passed and the remote has lost, as copies in a pruned segment. A restored remote can
+   * reuse the id of the segment that had them, and prune it. Only these floors show the restore then.
+   */
+  private async lostFloors({ segmentId, createdAtMs }: CopyPlace): Promise<readonly CopyPlace[]> {
+    // After the cursor, an incomplete chunked message can keep a healthy watermark below a floor that it has replaced.
+    const passed = floorsUpTo(this.record, this.record.settled);
+    const copies = passed.map(({ range, watermark }) => ({ segmentId, createdAtMs, range, position: watermark }));
+    const found = await Promise.all(copies.map((copy) => this.inheritance(copy)));
+    return copies.filter((_, i) => found[i]?.shownBy === 'less');
+  }
+
   private async factsOfPruned(copy: CopyPlace): Promise<FactsFor<'position'>> {
+    const lostFloors = await this.lostFloors(copy);
     const { shownBy = 'unknown' } = (await this.inheritance(copy)) ?? {};
     const segment = this.segmentFact(copy);
+    if (segment === 'pruned' && lostFloors.length > 0) return { segment, entry: 'gone' };
     const isShown = async () => this.isChecked(copy) || (shownBy === 'unknown' && (await this.isHandedOn(copy)));
     if (segment === 'pruned' && (await isShown())) return { segment, entry: 'same' };
     if (shownBy === 'unknown' || segment === 'replaced')
@@ -207,7 +222,8 @@ export class Copies {
     const { record, touched } = this;
     const isUndone = this.places.some((copy) => this.segmentFact(copy) === 'undone');
     const pruned = this.places.filter((copy) => lost.has(copy.segmentId) && this.segmentFact(copy) === 'pruned');
-    const heirs = pruned.flatMap((copy) => this.heirsOf(copy));
+    const floors = await Promise.all(pruned.map((copy) => this.lostFloors(copy)));
+    const heirs = [...pruned, ...floors.flat()].flatMap((copy) => this.heirsOf(copy));
     let upTo = record.settled;
     for (const { segmentId } of touched.filter(
       (one) => lost.has(one.segmentId) || heirs.includes(one) || (isUndone && one.state === 'active'),

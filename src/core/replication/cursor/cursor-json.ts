@@ -81,6 +81,7 @@ const CURSOR = versioned(
     noted: PROGRESS.noted,
     beganAtMs: optional(integer),
     lastCopies: PROGRESS.lastCopies,
+    floors: optional(list(record({ range, watermark: position }))),
     sealCheck: optional(record<SealCheck>({ segmentId: integer, createdAtMs: integer, sealed: list(integer) })),
     copyRun: PROGRESS.copyRun,
     renamed: optional(record<NonNullable<CursorRecord['renamed']>>({ atMs: integer, after: optional(position) })),

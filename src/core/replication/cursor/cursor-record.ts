@@ -19,6 +19,12 @@ export interface LastCopy extends Evidence {
   readonly range?: HashRange | undefined;
 }
 
+/** The remote has shown that it has the messages of a hash range up to a source position. @internal */
+export interface SeenFloor {
+  readonly range: HashRange;
+  readonly watermark: SourcePosition;
+}
+
 /** @internal */
 export type SealCheck = NonNullable<CursorRecord['sealCheck']>;
 
@@ -131,6 +137,11 @@ export interface CursorRecord {
   readonly beganAtMs?: number;
   /** One for each remote segment. If a store leaves the field out, a remote that goes back in time may go unnoticed. */
   readonly lastCopies?: readonly LastCopy[];
+  /**
+   * The floors of the remote that `lastCopies` do not cover. If a store leaves the field out, a restore may go
+   * unnoticed after the remote has pruned the segment with those floors. @internal
+   */
+  readonly floors?: readonly SeenFloor[];
   /**
    * The remote segments in `sealed` had their last copies after their seal, or were reported. The other members name the newest remote
    * segment of that time. If a store leaves the field out, each restart can report a pruned segment as a possible loss.

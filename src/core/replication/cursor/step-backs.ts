@@ -4,7 +4,8 @@
  */
 import { earliest, hasReached, type SourcePosition } from '../../../modules/entry/index.js';
 import type { Layout } from '../../../modules/layout/index.js';
-import type { CursorRecord, LastCopy, StepBack } from './cursor-record.js';
+import { coverTogether, equalRanges } from '../../../modules/ring/index.js';
+import type { CursorRecord, LastCopy, SeenFloor, StepBack } from './cursor-record.js';
 
 export function stepBack(
   side: StepBack['side'],
@@ -74,6 +75,27 @@ export function copyPlacesOf(
   return [...lastCopies, ...others.filter((place) => !hasLastCopy(place))];
 }
 
+/** Keeps the highest floor of each range. */
+export function withFloor(floors: readonly SeenFloor[], { range, watermark }: SeenFloor): readonly SeenFloor[] {
+  const known = floors.find((floor) => equalRanges(floor.range, range));
+  if (hasReached(known?.watermark, watermark)) return floors;
+  return [...floors.filter((floor) => floor !== known), { range, watermark }];
+}
+
+/** The floors that show more than the last copies do. */
+export function uncoveredFloors(floors: readonly SeenFloor[], lastCopies: readonly LastCopy[]): readonly SeenFloor[] {
+  return floors.filter(({ range, watermark }) => {
+    const reached = lastCopies.filter(({ position }) => hasReached(position, watermark));
+    const ranges = reached.flatMap((copy) => copy.range ?? []);
+    return !coverTogether(ranges, range);
+  });
+}
+
+/** The floors of a cursor, cut at a position. */
+export function floorsUpTo({ floors = [] }: CursorRecord, upTo: SourcePosition | undefined): readonly SeenFloor[] {
+  return upTo === undefined ? [] : floors.map((floor) => ({ ...floor, watermark: earliest(floor.watermark, upTo) }));
+}
+
 /** How many cursors and notes of pruned segments are kept. */
 export const KEPT_PRUNED = 100;
 
@@ -128,7 +150,12 @@ export function afterSourceWentBack(record: CursorRecord, step: StepBack, hasWin
   // A cursor has only the first and the last name. Copies under a name in between would seem lost.
   if (after === undefined || renamed !== undefined) return withNewName;
   const copies = lastCopies?.map((copy) => ({ ...copy, position: earliest(copy.position, after) }));
-  return { ...withNewName, ...(copies && { lastCopies: copies }), ...(remoteCreatedAtMs && { remoteCreatedAtMs }) };
+  return {
+    ...withNewName,
+    ...(copies && { lastCopies: copies }),
+    ...(record.floors && { floors: floorsUpTo(record, after) }),
+    ...(remoteCreatedAtMs && { remoteCreatedAtMs }),
+  };
 }
 
 /** The remote may lack the copies of all entries after `from`. `lost` has the remote segments that have lost their last copy. */
@@ -152,6 +179,6 @@ export function withoutCheckpoints({ readBack, searchedTo, remoteCreatedAtMs, ..
 }
 
 function rewound(record: CursorRecord, step: StepBack): CursorRecord {
-  const { settled, settledAtMs, emptyUpTo, lastRead, noted, ...rest } = withoutCheckpoints(record);
+  const { settled, settledAtMs, emptyUpTo, lastRead, noted, floors, ...rest } = withoutCheckpoints(record);
   return withStepBack({ ...rest, ...(step.from && { settled: step.from }), drained: false }, step);
 }
