@@ -11,7 +11,6 @@ import {
   atReusedPositions,
   type RemovedCopy,
   type SourceRestore,
-  shownOnlyByFloors,
   underDroppedName,
   withSilentSuccessors,
 } from './named-losses.js';
@@ -50,8 +49,6 @@ export class RestoreJudge {
   private readonly namedLosses = { always: new Set<number>(), deleted: new Set<number>(), pruned: new Set<number>() };
   /** The copies that the latest restore of the remote has removed. */
   private removed: readonly RemovedCopy[] = [];
-  /** Those that only floors have shown, until the restore is noticed. Only for a remote that was restored before. */
-  private onlyInFloors: readonly RemovedCopy[] = [];
   /** The ranges of the source's segments, also of the pruned ones. */
   private readonly ranges = new Map<number, HashRange>();
   private readonly sourceRestores: SourceRestore[] = [];
@@ -99,9 +96,6 @@ export class RestoreJudge {
   /** Call this before the remote prunes a segment. */
   prunedOnRemote(segmentId: number): void {
     this.hasPruned = true;
-    const createdAtMs = this.world.topics[1].layout.segments.get(segmentId)?.createdAtMs ?? 0;
-    if (createdAtMs >= (this.restoredAtMs ?? Number.POSITIVE_INFINITY))
-      for (const { number } of this.onlyInFloors) this.namedLosses.always.add(number);
     this.consumed = new Map([...this.consumed, [segmentId, this.world.topics[1].entries(segmentId)]]);
   }
 
@@ -155,6 +149,8 @@ export class RestoreJudge {
 
   private takeBack(numbers: ReadonlySet<number>): void {
     for (const number of numbers) this.takenBack.add(number);
+    // These messages have arrived after all, so the excuse of an earlier restore no longer applies.
+    for (const excused of Object.values(this.namedLosses)) for (const number of numbers) excused.delete(number);
     const [source] = this.world.topics;
     const kept = [...source.layout.segments.keys()].flatMap((segmentId) =>
       source.entries(segmentId).map((entry) => ({ ...entry, segmentId })),
@@ -171,9 +167,6 @@ export class RestoreJudge {
     this.noteRanges();
     for (const { number } of withSilentSuccessors(removed, records, this.ranges)) namedLosses.pruned.add(number);
     for (const { number } of underDroppedName(removed, records, this.sourceRestores)) namedLosses.always.add(number);
-    if (this.dedup !== 'window' || !this.isRemoteRestored) return;
-    const pruned = new Set([...this.consumed.values()].flat().flatMap(numbersIn));
-    this.onlyInFloors = shownOnlyByFloors(removed, records).filter(({ number }) => pruned.has(number));
   }
 
   private remoteRestored(backupMs: number, consumed: RestoreJudge['consumed']): void {
@@ -218,7 +211,6 @@ export class RestoreJudge {
       for (const number of this.deleted.filter(isMeant).flatMap(numbersIn)) this.lostOnce.add(number);
     }
     if (event.type !== 'wentBack') return;
-    this.onlyInFloors = [];
     world.count(`noticed ${event.side}`);
     if (this.restoredAtMs === undefined) world.broken(`reports: a step back of the ${event.side} that did not happen`);
   }

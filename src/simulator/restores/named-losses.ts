@@ -1,7 +1,7 @@
 /** Finds the messages that a restore of the remote may lose without a report, because the manual names their case. */
-import { sourceStepBacksOf } from '../../core/replication/index.js';
-import { hasReached, isAfter, isSameEntry, type SourcePosition } from '../../modules/entry/index.js';
-import { type HashRange, hashKey, overlaps, segmentHash } from '../../modules/ring/index.js';
+import { sourceWentBackAtMs } from '../../core/replication/index.js';
+import { hasReached, isAfter, type SourcePosition } from '../../modules/entry/index.js';
+import { type HashRange, overlaps } from '../../modules/ring/index.js';
 import type { CursorRecord } from '../../ports/index.js';
 
 /** A message of the source whose copy the restore has removed. */
@@ -29,10 +29,10 @@ export function atReusedPositions(
   restoredCursors: Cursors,
   sourceRestores: readonly SourceRestore[],
 ): readonly RemovedCopy[] {
+  const reportedAtMs = sourceWentBackAtMs(restoredCursors) ?? Number.NEGATIVE_INFINITY;
   return removed.filter(({ number, segmentId, position }) => {
     const record = restoredCursors.get(segmentId);
     if (record === undefined || !hasReached(record.settled, position)) return false;
-    const reportedAtMs = sourceStepBacksOf(record)?.atMs ?? Number.NEGATIVE_INFINITY;
     return sourceRestores.some(({ atMs, next }) => atMs > reportedAtMs && number >= next);
   });
 }
@@ -63,26 +63,14 @@ export function underDroppedName(
   cursors: Cursors,
   sourceRestores: readonly SourceRestore[],
 ): readonly RemovedCopy[] {
-  const last = sourceRestores.at(-1);
-  if (last === undefined || sourceRestores.length < 2) return [];
+  const [first, ...others] = sourceRestores;
+  const last = others.at(-1);
+  if (first === undefined || last === undefined) return [];
+  const between = removed.filter(({ number }) => number >= first.next && number < last.next);
   const newer = removed.filter(({ number }) => number >= last.next);
-  return removed.filter(({ key, segmentId, position }) => {
+  return between.filter(({ key, segmentId, position }) => {
     const renamed = cursors.get(segmentId)?.renamed;
     if (renamed === undefined || !isAfter(position, renamed.after)) return false;
     return !newer.some((copy) => copy.segmentId === segmentId && copy.key === key);
-  });
-}
-
-/**
- * A replicator has skipped these messages because of a floor, so its cursor names only the segment with that floor. If
- * a restored remote gives that id to a new segment and prunes it, nothing shows the restore.
- */
-export function shownOnlyByFloors(removed: readonly RemovedCopy[], cursors: Cursors): readonly RemovedCopy[] {
-  return removed.filter(({ key = '', segmentId, position }) => {
-    const { settled, lastCopies = [] } = cursors.get(segmentId) ?? {};
-    const hash = segmentHash(hashKey(key));
-    const ofKey = lastCopies.filter(({ range }) => range === undefined || overlaps(range, { start: hash, end: hash }));
-    const isNamed = ofKey.some((copy) => hasReached(copy.position, position) || isSameEntry(copy.position, position));
-    return hasReached(settled, position) && !isNamed;
   });
 }

@@ -3,7 +3,6 @@ import { describe, expect, it } from 'vitest';
 import { type CursorRecord, stepBack } from '../../../src/core/replication/index.js';
 import {
   atReusedPositions,
-  shownOnlyByFloors,
   underDroppedName,
   withSilentSuccessors,
 } from '../../../src/simulator/restores/named-losses.js';
@@ -20,6 +19,11 @@ describe('a message at a reused position', () => {
 
   it('is excused if a cursor from before the report has passed it', () => {
     expect(atReusedPositions([COPY], cursorsOf(passed), [restore])).toEqual([COPY]);
+  });
+
+  it('is not excused if the cursor of another segment has the report', () => {
+    const cursors = cursorsOf(passed, { stepBack: stepBack('source', 1_001, at(1n), at(9n)) });
+    expect(atReusedPositions([COPY], cursors, [restore])).toEqual([]);
   });
 
   it.each([
@@ -61,25 +65,11 @@ describe('a message under an earlier producer name', () => {
 
   it.each([
     ['the source was restored once', [COPY], renamedAfter(4n), [second]],
+    ['it is older than both restores', [{ ...COPY, number: 9 }], renamedAfter(4n), [first, second]],
     ['it was sent under the first name', [COPY], renamedAfter(5n), [first, second]],
     ['its segment has kept its name', [COPY], cursorsOf({}), [first, second]],
     ['its key was sent again', [COPY, { ...COPY, number: 30, position: at(6n) }], renamedAfter(4n), [first, second]],
   ])('is not excused if %s', (_, removed, cursors, restores) => {
     expect(underDroppedName(removed, cursors, restores)).toEqual([]);
-  });
-});
-
-describe('a message of a pruned remote segment', () => {
-  const lastCopy = { segmentId: 3, createdAtMs: 1, position: at(4n) };
-
-  it('is excused if the cursor has passed it, and names no copy as far', () => {
-    expect(shownOnlyByFloors([COPY], cursorsOf({ settled: at(5n), lastCopies: [lastCopy] }))).toEqual([COPY]);
-  });
-
-  it.each([
-    ['the cursor is before it', { settled: at(4n), lastCopies: [lastCopy] }],
-    ['the cursor names its copy', { settled: at(5n), lastCopies: [{ ...lastCopy, position: { ...at(5n), part: 9 } }] }],
-  ])('is not excused if %s', (_, cursor) => {
-    expect(shownOnlyByFloors([COPY], cursorsOf(cursor))).toEqual([]);
   });
 });
