@@ -283,7 +283,13 @@ export class TopicReplicator implements Run {
     // A source accepts positions of the topic whose layout it has yielded last, so a new topic must stop the replicator here too.
     const segments = (layout: Layout) =>
       this.continues(source.cluster, this.sourceLayout, layout) ? this.status().segments : [];
-    const wait = (signal: AbortSignal) => untilReplicated(source, segments, { clock: this.clock, signal });
+    const mayOweCopies = (segmentId: number) => {
+      const driver = this.segments.get(segmentId);
+      // A later run follows a restore. With claims, a segment may never start in this process.
+      return driver?.knowsStart ? driver.mayOweCopies : !this.shared.isFirst && source.claims === undefined;
+    };
+    const wait = (signal: AbortSignal) =>
+      untilReplicated(source, segments, { clock: this.clock, signal }, mayOweCopies);
     await withSignals(signal === undefined ? [stopping] : [stopping, signal], wait).catch((error: unknown) => {
       if (!stopping.aborted) throw error;
       throw new IsthmusError('invalidState', this.refusal ?? 'the replicator has stopped before all was replicated');

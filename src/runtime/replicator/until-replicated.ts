@@ -19,6 +19,7 @@ export async function untilReplicated(
   source: Source,
   segments: (layout: Layout) => readonly SegmentStatus[],
   { clock, signal }: { readonly clock: Clock; readonly signal: AbortSignal },
+  mayOweCopies?: (segmentId: number) => boolean,
 ): Promise<void> {
   /** The segments that existed at the call, and are not replicated yet. */
   let pending: Set<number> | undefined;
@@ -26,6 +27,7 @@ export async function untilReplicated(
 
   const isReplicated = async (segmentId: number, layout: Layout, status: SegmentStatus | undefined) => {
     if (!layout.segments.has(segmentId) || status?.state === 'drained') return true;
+    if (mayOweCopies?.(segmentId)) return false;
     // If processes share the segments, only the owner of a segment can ask for its positions.
     const isOwn = status !== undefined && status.waitingFor.for !== 'claim';
     if (isOwn || source.claims === undefined) {

@@ -114,6 +114,8 @@ export class SegmentDriver {
   private readonly timer: Timer;
   private readonly producers: SegmentProducers;
   readonly backlog: BacklogWatch;
+  /** True once the cursor was compared with the subscription, which shows the entries that must be sent again. */
+  knowsStart = false;
   readonly searches: SegmentSearches;
   readonly checker: StepBackChecker;
   /** True until `start` has found that the source has not gone back in time. Even a drained segment may have new entries then. */
@@ -280,17 +282,27 @@ export class SegmentDriver {
     return waits && this.reads.pending === read && !this.ending.signal.aborted;
   }
 
+  /** True if the remote may lack entries that are acknowledged, so that the source's backlog proves nothing. */
+  get mayOweCopies(): boolean {
+    return this.backlog.isResending || this.isRestoreSuspected;
+  }
+
+  private get isRestoreSuspected(): boolean {
+    return !this.isDrained && this.checker.evidence.hasUndoneCopy;
+  }
+
   status(): SegmentStatus {
     const { segmentId, unsettledSinceMs, ...report } = this.machine.report();
     const limited = report.waitingFor.for === 'entries' ? this.reads.rateLimited : undefined;
     const failure = this.failing.get('write') ?? this.failing.get('acknowledge');
     const limitedBy = this.limitedBy(report.waitingFor);
+    const measured = this.backlog.status(unsettledSinceMs ?? (limited && publishedAtMs(limited)));
     return {
       // A field comes first, because Node 20 creates a hidden class for each object that adds fields after a leading spread.
       segmentId,
       ...report,
       ...(limited === undefined ? {} : { waitingFor: { for: 'rateLimit' } }),
-      ...this.backlog.status(unsettledSinceMs ?? (limited && publishedAtMs(limited))),
+      ...(measured.backlog === 0 && this.isRestoreSuspected ? {} : measured),
       ...(failure === undefined ? {} : { failure }),
       ...(limitedBy === undefined ? {} : { limitedBy }),
       ...(this.searches.progress === undefined ? {} : { readingBack: this.searches.progress }),
@@ -362,6 +374,7 @@ export class SegmentDriver {
       const isLastCopied = lost !== undefined && (await wasCopied(context, segment, record, lost, signal));
       if (skipsTo !== undefined) this.checker.evidence.skipped(skipsTo);
       if (resendsUpTo !== undefined) this.backlog.resend(resendsUpTo);
+      this.knowsStart = true;
       if (wentBack && !signal.aborted) {
         const step = stepBack('cursors', Math.floor(timeOfDay(context.clock)), record.settled, resendsUpTo);
         this.checker.evidence.stepBack = step;

@@ -10,6 +10,7 @@ import {
   publishTimeOf,
   type SeenFloor,
   type StepBack,
+  segmentFact,
   uncoveredFloors,
   withFloor,
   withStepBack,
@@ -138,6 +139,13 @@ export class SegmentEvidence {
     if (!this.hasWindows) return undefined;
     const position = this.copies.get(segmentId)?.position;
     return isAfter(position, this.record.renamed?.after) ? position : this.underNewName.get(segmentId);
+  }
+
+  /** True if the layout has gone back to before a copy in a dedup window. A check first waits for a newer layout. */
+  get hasUndoneCopy(): boolean {
+    const layout = this.layout();
+    if (!this.hasWindows || layout === undefined) return false;
+    return [...this.copies.values()].some((copy) => segmentFact(layout, copy.segmentId, copy.createdAtMs) === 'undone');
   }
 
   get lastCopies(): readonly LastCopy[] {

@@ -29,7 +29,7 @@ export class RestoreStage {
   private readonly clock = new Process(this.host as ProcessHost, 1).clock;
   /** The messages of the segments that the remote has pruned. */
   private consumed: readonly number[] = [];
-  private replicator: Replicator | undefined;
+  replicator: Replicator | undefined;
   private written = 0;
 
   constructor(keeper: Keeper = 'own store') {
