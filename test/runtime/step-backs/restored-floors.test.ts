@@ -71,6 +71,13 @@ describe('a cursor that goes back', () => {
     expect(rewound.floors).toEqual([{ range, watermark: at(4n) }]);
   });
 
+  it('drops its floors and copies at a second renaming, because they may be under the name that it forgets', () => {
+    const lastCopies = [{ segmentId: 0, createdAtMs: 1, position: at(9n) }];
+    const renamed = { ...record, lastCopies, renamed: { atMs: 1, after: at(2n) } };
+    const rewound = afterSourceWentBack(renamed, stepBack('source', 2, at(4n), at(9n)), true);
+    expect([rewound.floors, rewound.lastCopies]).toEqual([undefined, undefined]);
+  });
+
   it('drops the floors of a restored remote', () => {
     expect(afterRemoteWentBack(record, stepBack('remote', 1, at(4n), at(9n)), new Set()).floors).toBeUndefined();
   });
