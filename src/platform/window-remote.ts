@@ -48,7 +48,7 @@ export function admit(
   const results = sends.map((send): SendResult => {
     if (send.bytes.length > maxEntryBytes) return tooLarge(send.bytes.length, `${maxEntryBytes} (${STORE_LIMIT})`);
     const answer = window.offer(producer, send);
-    if (answer.type === 'duplicate') isDoubted = areDifferent(window.checksum(producer), send.checksum);
+    if (answer.type === 'duplicate') isDoubted = hasOtherChecksum(window, producer, send);
     if (answer.type !== 'accept') return answer;
     if (isDoubted) return { type: 'gap' };
     answer.commit();
@@ -58,7 +58,10 @@ export function admit(
   return { entries, window: window.snapshot(), results, isDoubted };
 }
 
-const areDifferent = (a: number | undefined, b: number | undefined) => a !== undefined && b !== undefined && a !== b;
+/** False if the watermark or the offer has no checksum. */
+export function hasOtherChecksum(window: DedupWindow, producer: string, { checksum }: Offer): boolean {
+  return checksum !== undefined && (window.checksum(producer) ?? checksum) !== checksum;
+}
 
 /**
  * A producer with one write at a time. `store` returns the results of as many waiting sends as it has taken. If it rejects, its

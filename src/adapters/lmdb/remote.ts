@@ -4,7 +4,14 @@
  */
 import { producerKey, type SegmentIdentity } from '../../modules/dedup-keys/index.js';
 import { IsthmusError, messageOf } from '../../modules/errors.js';
-import { callHost, detached, unavailable, watermarkIn, withoutReadBack } from '../../platform/index.js';
+import {
+  callHost,
+  detached,
+  hasOtherChecksum,
+  unavailable,
+  watermarkIn,
+  withoutReadBack,
+} from '../../platform/index.js';
 import type { OpenResult, RemoteProducer, RemoteTopic, Send, SendResult, WatermarkResult } from '../../ports/index.js';
 import { appendEntry, checkSize } from './append.js';
 import { StoreStopped, type Tables } from './environment.js';
@@ -70,6 +77,7 @@ async function open(opening: Opening): Promise<OpenResult> {
 
 function producerOf(opening: Opening): RemoteProducer {
   const { topic, segmentId, lock } = opening;
+  const write = guardedStore(opening);
   let closed = false;
   const tell = (result: SendResult | undefined) => {
     if (result?.type === 'stored') topic.wakeSegments([segmentId]);
@@ -80,7 +88,7 @@ function producerOf(opening: Opening): RemoteProducer {
     send(given) {
       if (closed) return;
       const send = given.incomplete ? detached(given) : given;
-      const storing = topic.environment.transact((tables) => (closed ? undefined : store(tables, opening, send)));
+      const storing = topic.environment.transact((tables) => (closed ? undefined : write(tables, send)));
       void storing.then(tell, (error: unknown) => tell(failureOf(error)));
     },
     barrier: async () => withoutReadBack(),
@@ -89,6 +97,22 @@ function producerOf(opening: Opening): RemoteProducer {
       closed = true;
       topic.producers.delete(lock);
     },
+  };
+}
+
+/**
+ * Keeps the checksum of a clone until the sender has seen it, as `admit` does. One `gap` is enough, because each later
+ * send in flight then lacks its predecessor.
+ */
+function guardedStore(opening: Opening): (tables: Tables, send: Send) => SendResult {
+  const { topic, segmentId, producer } = opening;
+  const windowIn = (tables: Tables) => producerWindow(tables, topic.id, segmentId, producer);
+  let isDoubted = false;
+  return (tables, send) => {
+    const mustWait = isDoubted && windowIn(tables).offer(producer, send).type === 'accept';
+    const result: SendResult = mustWait ? { type: 'gap' } : store(tables, opening, send);
+    isDoubted = result.type === 'duplicate' && hasOtherChecksum(windowIn(tables), producer, send);
+    return result;
   };
 }
 

@@ -1,7 +1,7 @@
 /** Brokers on storages in memory, with supervisors on one virtual clock. */
 import { type BrokerStorage, createSupervisor, type StorageChange, type SupervisorOptions } from 'isthmus';
 import { memoryStorage } from 'isthmus/adapters/memory';
-import type { Broker, BrokerOptions } from 'isthmus/adapters/storage';
+import type { Broker, BrokerOptions, BrokerTopic } from 'isthmus/adapters/storage';
 import { virtualTime } from '../../runtime/supervisor/stage.js';
 import { brokerOn, drain, numbered } from '../../support/storage.js';
 
@@ -23,6 +23,10 @@ export function clonable() {
   return { ...inner, update, clone };
 }
 
+interface Destination {
+  openTopic(name: string): Pick<BrokerTopic, 'remote'>;
+}
+
 export function virtualClusters() {
   const { timeline, clock } = virtualTime();
   const advance = (seconds: number) => timeline.advance(seconds * 1_000);
@@ -35,7 +39,7 @@ export function virtualClusters() {
   }
 
   /** Replicates from east to west, which is reached only as a destination. */
-  function supervise(east: Broker, west: Broker, options: Partial<SupervisorOptions> = {}) {
+  function supervise(east: Broker, west: Destination, options: Partial<SupervisorOptions> = {}) {
     const remote = {
       name: 'west',
       isRemote: true,
