@@ -19,7 +19,9 @@ export function fingerprintOf(messages: readonly MessageFields[]): string {
   for (const message of messages) {
     const { payload, orderingKey, partitionKey, properties = [], eventTimeMs, sequenceId } = message;
     const flags = [message.partitionKeyB64, message.nullValue, message.compactedOut, message.nullPartitionKey];
-    const fields = [partitionKey, properties, eventTimeMs, sequenceId?.toString(), flags.map(Boolean)];
+    // Properties often come from a map without an order. An event time of 0 means none, as in Pulsar.
+    const sorted = [...properties].sort(([a], [b]) => Number(a > b) - Number(a < b));
+    const fields = [partitionKey, sorted, eventTimeMs || undefined, sequenceId?.toString(), flags.map(Boolean)];
     hash.update(JSON.stringify([payload.length, orderingKey?.length, fields])).update(payload);
     if (orderingKey !== undefined) hash.update(orderingKey);
   }

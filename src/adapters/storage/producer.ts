@@ -122,10 +122,10 @@ export class TopicProducer implements Producer {
   /** Writes the first waiting sends in one transaction. If the layout is outdated, waits for the next one instead. */
   private async writeGroup(state: TopicState, group = this.encodeGroup(state)): Promise<void> {
     if (group.length === 0) return;
-    const refused = await this.store(state, group).catch((error: unknown) => {
-      if (error instanceof IsthmusError && error.code === 'tooLarge') return error;
-      throw error;
-    });
+    let refused = await this.store(state, group, true).catch(onlyTooLarge);
+    // A send that fills a transaction goes without its fingerprint. A refusal would block all later numbers.
+    if (refused instanceof Error && group.length === 1 && group[0]?.send.numbered !== undefined)
+      refused = await this.store(state, group, false).catch(onlyTooLarge);
     if (refused === undefined) return this.waitForLayout(state);
     if (refused === 'outdated') return clearOutdatedSequences(this.topic.records, this.topic.keys);
     if (refused instanceof Error) {
@@ -145,6 +145,7 @@ export class TopicProducer implements Producer {
   private store(
     { generation, layout }: TopicState,
     group: readonly Encoded[],
+    savesFingerprints: boolean,
   ): Promise<Map<Pending, Error> | 'outdated' | undefined> {
     const { keys, records } = this.topic;
     const segmentIds = new Set(group.flatMap(({ entries }) => entries.map(({ segmentId }) => segmentId)));
@@ -164,7 +165,10 @@ export class TopicProducer implements Producer {
       if (![...segmentIds].every(isOpen)) return undefined;
       if (needsTopic && transaction.get(keys.topic)?.generation !== generation) return undefined;
       if (isNumbered && hasOutdatedSequences(transaction, keys, generation)) return 'outdated';
-      return this.append(transaction, generation, group);
+      const fingerprints = new Fingerprints(transaction, keys, this.name, generation);
+      const refused = this.append(transaction, generation, group, fingerprints);
+      if (savesFingerprints) fingerprints.save();
+      return refused;
     });
   }
 
@@ -214,11 +218,15 @@ export class TopicProducer implements Producer {
   }
 
   /** Appends the sends that are new. Returns the errors of those that leave out a sequence number, or reuse one. */
-  private append(transaction: Transaction, generation: number, group: readonly Encoded[]): Map<Pending, Error> {
+  private append(
+    transaction: Transaction,
+    generation: number,
+    group: readonly Encoded[],
+    fingerprints: Fingerprints,
+  ): Map<Pending, Error> {
     const { topic, name } = this;
     const refused = new Map<Pending, Error>();
     const bySegment = new Map<number, Uint8Array[]>();
-    const fingerprints = new Fingerprints(transaction, topic.keys, name, generation);
     let last: number | undefined;
     for (const { send, entries } of group) {
       if (send.numbered !== undefined) {
@@ -239,7 +247,6 @@ export class TopicProducer implements Producer {
       for (const { segmentId, bytes } of entries) getOrCreate(bySegment, segmentId, () => []).push(bytes);
     }
     if (last !== undefined) this.sequences.put(transaction, generation, last);
-    fingerprints.save();
     for (const [segmentId, entries] of bySegment) {
       topic.append(transaction, segmentId, topic.segmentIn(transaction, segmentId, generation), entries);
     }
@@ -254,6 +261,11 @@ export class TopicProducer implements Producer {
     const what = `has a sealed segment, and no layout has replaced it within ${layoutTimeoutMs} ms`;
     throw topic.error(`${what}: start its layout controller`);
   }
+}
+
+function onlyTooLarge(error: unknown): IsthmusError {
+  if (error instanceof IsthmusError && error.code === 'tooLarge') return error;
+  throw error;
 }
 
 /** Faster than `detached`, and also right for a message whose fields are getters of a class. */

@@ -75,6 +75,32 @@ it('each field and each boundary of the messages changes the fingerprint', () =>
   expect(new Set(sends.map(fingerprintOf)).size).toBe(sends.length);
 });
 
+it('a repeat may list its properties in another order, and spell out defaults', async () => {
+  const { first, second } = await instances();
+  const defaults = { eventTimeMs: 0, nullValue: false, partitionKeyB64: false };
+  await first.send([{ payload, properties: Object.entries({ a: '1', b: '2' }) }, { payload }], { sequence: 1 });
+  const repeat = [Object.entries({ b: '2', a: '1' }), []].map((properties) => ({ payload, properties, ...defaults }));
+  await expect(second.send(repeat, { sequence: 1 })).resolves.toBeUndefined();
+});
+
+it('the order of the values of one property changes the fingerprint, as do the bytes of an ordering key', () => {
+  const withValues = (...values: string[]) => fingerprintOf([{ payload, properties: values.map((one) => ['a', one]) }]);
+  expect(withValues('1', '2')).not.toBe(withValues('2', '1'));
+  const withKey = (byte: number) => fingerprintOf([{ payload, orderingKey: Uint8Array.of(byte) }]);
+  expect(withKey(1)).not.toBe(withKey(2));
+});
+
+it('a send that fills a transaction is stored, although its fingerprint has no room', async () => {
+  const broker = await brokerOn({ ...memoryStorage(), updateLimits: { maxOperations: 17, maxBytes: 65_536 } });
+  const topic = await broker.createTopic('orders', { segments: 8 });
+  const producer = topic.producer('shop');
+  const wide = numbered(0, 200, 200);
+  await Promise.all([1, 1].map((sequence) => producer.send(wide, { sequence })));
+  await producer.send(numbered(200, 1), { sequence: 2 });
+  await expect(producer.send(wide, { sequence: 2 })).rejects.toMatchObject(REFUSED);
+  expect(await drain(await topic.subscribe('s'))).toHaveLength(201);
+});
+
 it('the fingerprint is a stored format, and so stays the same', () => {
   expect(fingerprintOf([{ payload, partitionKey: 'k' }])).toBe('feIYlePx');
 });
