@@ -177,6 +177,11 @@ export class Direction implements DirectionControl {
     this.applyPauses(this.restarter.current);
   }
 
+  /** True if `pause` covers the segment, also while another process replicates it. */
+  isPausedHere(segmentId: number): boolean {
+    return this.paused.has(undefined) || this.paused.has(segmentId);
+  }
+
   /** A segment is paused if it was paused in this process, or if an operator has stored a pause. */
   private applyPauses(running: Running | undefined): void {
     if (running === undefined) return;

@@ -9,6 +9,7 @@ import { orAborted, sleepOrAbort, withTimeLimit } from '../../platform/index.js'
 import type { SupervisedCluster, SupervisedTopic } from '../../ports/index.js';
 import { withCapabilities } from '../source.js';
 import type { Context } from './context.js';
+import type { Direction } from './direction.js';
 import type { Topics } from './topics.js';
 import type { DirectionPlace } from './types.js';
 
@@ -86,8 +87,9 @@ export class UnattendedDirections {
 
   /** `closed`: the topic is just opening or closing. If it cannot be opened, it has a problem of its own. */
   private async ask(place: DirectionPlace, signal: AbortSignal): Promise<Waiting | 'closed' | undefined> {
-    const open = this.topics.byName.get(place.topic)?.portsOn(place.from);
-    if (open !== undefined) return waitingOn(open, place);
+    const topic = this.topics.byName.get(place.topic);
+    const open = topic?.portsOn(place.from);
+    if (open !== undefined) return waitingOn(open, place, topic?.direction(place.from, place.to));
     const cluster = this.context.clusters.get(place.from);
     if (cluster === undefined) return undefined;
     const openAndAsk = async () => {
@@ -100,14 +102,18 @@ export class UnattendedDirections {
 
 const hasSoleSender = ({ lead, sharesSegments }: SupervisedCluster) => lead !== undefined && sharesSegments !== true;
 
-/** Undefined if the direction has no backlog, or if the ports cannot show it. */
-async function waitingOn(ports: SupervisedTopic, { from, to }: DirectionPlace): Promise<Waiting | undefined> {
+/** Undefined if the direction has no backlog outside paused segments, or if the ports cannot show it. */
+async function waitingOn(
+  ports: SupervisedTopic,
+  { from, to }: DirectionPlace,
+  direction?: Direction,
+): Promise<Waiting | undefined> {
   if (ports.backlogs === undefined || ports.source === undefined) return undefined;
   const backlogs = await ports.backlogs(to);
   // Do not use the source then, because that may create the subscription.
   if (backlogs.size === 0)
     return { cause: `no leader of ${from} has begun to replicate the topic to ${to}`, marks: ['unsubscribed'] };
-  const late = [...backlogs].filter(([, entries]) => entries > 0);
+  const late = [...backlogs].filter(([segmentId, entries]) => entries > 0 && !direction?.isPausedHere(segmentId));
   if (late.length === 0) return undefined;
   // The size of a backlog shows no progress, because producers can add entries as fast as the leader sends them.
   const source = withCapabilities(ports.source(to));

@@ -108,6 +108,21 @@ it('a sleeping topic does not wake while a process that does not lead has it ope
   expect(openings).toBe(1);
 });
 
+it.each([undefined, 0])('a pause in all processes does not count as unattended; segment: %s', async (segmentId) => {
+  const { storages, east, west, leader, open, supervise, advance } = await replicating();
+  const follower = supervise(await open('east', storages.east), west);
+  const directionOf = ({ supervisor }: typeof leader) => supervisor.topic('orders')?.direction('east', 'west');
+  await advance(1);
+  for (const one of [leader, follower]) directionOf(one)?.pause(segmentId);
+  await produce(east, 10, 10);
+  await advance(90);
+  expect(leader.problems()).toContain('paused');
+  expect(follower.problems()).toEqual([]);
+  directionOf(follower)?.resume(segmentId);
+  await advance(90);
+  expect(follower.problems()).toEqual(['topicUnattended']);
+});
+
 describe.each([{}, { sleepAfterMs: 10_000 }])('a process that does not lead, with the options %j', (options) => {
   it.each([false, true])('reports a topic that the leader lacks; replicated before: %s', async (wasReplicated) => {
     const { storages, east, west, leader, open, supervise, advance } = await replicating();
