@@ -40,7 +40,7 @@ export const IDENTITY_MUTANTS: readonly TestedMutant[] = [
   {
     what: 'identity: a connection stays with the former primary',
     file: 'adapters/postgres/switchover.ts',
-    from: 'clock.now() - origin.sinceMs < LIFETIME_MS',
+    from: 'clock.now() - sinceMs < LIFETIME_MS',
     to: 'true',
     test: 'adapters/postgres/switchover.test.ts',
   },

@@ -2,11 +2,14 @@
 import type pg from 'pg';
 import { IsthmusError } from '../../modules/errors.js';
 import { orAborted, systemClock, withTimeLimit } from '../../platform/index.js';
+import { watchOpeningTimes } from './opening-times.js';
 
 /** A connection that is taken from a pool. */
 export interface Session {
   /** The same object for all sessions on one connection. */
   readonly connection: object;
+  /** When the connection was opened, if that can be earlier than its first session. */
+  readonly openedAtMs?: number | undefined;
   /** The id that the server, or a pooler, has given the connection. */
   readonly processId: unknown;
   query<Row extends pg.QueryResultRow>(text: string, values?: unknown[]): Promise<pg.QueryResult<Row>>;
@@ -69,10 +72,12 @@ export function hostPool(driver: typeof pg, pool: pg.Pool, timeoutMs: number): P
   const perQuery = { query_timeout: limits.query_timeout, types: driver.types };
   const { options } = pool;
   const Client = (options.Client ?? driver.Client) as typeof pg.Client;
+  const openingTimeOf = watchOpeningTimes(pool);
   return {
     connect: async () => {
       const client = await connectWithin(pool, timeoutMs);
-      return sessionOf(client, (text, values = []) => client.query({ text, values, ...perQuery }));
+      const session = sessionOf(client, (text, values = []) => client.query({ text, values, ...perQuery }));
+      return { ...session, openedAtMs: openingTimeOf(client) };
     },
     // The password is not enumerable.
     newClient: () => new Client({ ...options, password: options.password, ...limits }),

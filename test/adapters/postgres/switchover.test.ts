@@ -4,11 +4,11 @@ import { followingSwitchovers } from '../../../src/adapters/postgres/switchover.
 
 function stage() {
   const world = { primary: 'old', nowMs: 0 };
-  const idle: { server: string }[] = [];
+  const idle: { server: string; openedAtMs?: number }[] = [];
   const connect = async () => {
     const connection = idle.shift() ?? { server: world.primary };
     const release = (hasFailed: boolean) => hasFailed || idle.push(connection);
-    return { connection, query: async () => ({ rows: [connection] }), release } as unknown as Session;
+    return { ...connection, connection, query: async () => ({ rows: [connection] }), release } as unknown as Session;
   };
   const onMoved = vi.fn();
   const pool = followingSwitchovers({ connect } as Pool, { now: () => world.nowMs }, onMoved);
@@ -17,7 +17,7 @@ function stage() {
     for (const session of sessions) session.release(false);
     return sessions.map(({ connection }) => (connection as { server: string }).server);
   };
-  return { world, onMoved, serversOf };
+  return { world, idle, onMoved, serversOf };
 }
 
 it('a connection to a former primary is replaced after 30 s', async () => {
@@ -36,4 +36,12 @@ it('all connections move as soon as one has reached the new primary', async () =
   await serversOf(3);
   expect(await serversOf(3)).toEqual(['new', 'new', 'new']);
   expect(onMoved).toHaveBeenCalledOnce();
+});
+
+it('an older connection of the host does not lead back to the former primary', async () => {
+  const { world, idle, serversOf } = stage();
+  Object.assign(world, { primary: 'new', nowMs: 1_000 });
+  await serversOf(1);
+  idle.unshift({ server: 'old', openedAtMs: 999 });
+  expect(await serversOf(1)).toEqual(['new']);
 });

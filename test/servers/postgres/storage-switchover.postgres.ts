@@ -31,7 +31,7 @@ async function open(options: Parameters<typeof openPostgresStorage>[0]) {
 const put = (storage: BrokerStorage, key: string) =>
   storage.update([key], () => ({ puts: [{ key, value: '1' }], deletes: [], appends: [], trims: [] }));
 
-it.each(['url', 'pool'])('writes and notifications of a storage with a %s follow a switchover', async (schema) => {
+async function movableAddress() {
   let primary = former.url;
   const relay = createServer((near) => {
     pipeline(near, connect(Number(new URL(primary).port), '127.0.0.1'), near, () => undefined);
@@ -39,6 +39,14 @@ it.each(['url', 'pool'])('writes and notifications of a storage with a %s follow
   onTestFinished(() => void relay.close());
   await once(relay, 'listening');
   const url = Object.assign(new URL(former.url), { port: (relay.address() as AddressInfo).port }).href;
+  const move = () => {
+    primary = nextUrl;
+  };
+  return { url, move };
+}
+
+it.each(['url', 'pool'])('writes and notifications of a storage with a %s follow a switchover', async (schema) => {
+  const { url, move } = await movableAddress();
   const pool = new pg.Pool({ connectionString: url }).on('error', () => undefined);
   onTestFinished(() => pool.end());
   const direct = await open({ url: nextUrl, schema });
@@ -48,7 +56,7 @@ it.each(['url', 'pool'])('writes and notifications of a storage with a %s follow
   const neighbour = await open({ url: former.url, schema });
   await expect.poll(() => put(neighbour, 'before').then(() => woken.has('before'))).toBe(true);
 
-  primary = nextUrl;
+  move();
   const now = systemClock.now.bind(systemClock);
   const later = vi.spyOn(systemClock, 'now').mockImplementation(() => now() + 30_000);
   await put(storage, 'moved').finally(() => later.mockRestore());
@@ -62,4 +70,24 @@ it('the error of an unused connection does not show the password', async () => {
   await run(former.url, `SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE application_name = 'unused'`);
   await expect.poll(() => errors.length).toBeGreaterThan(0);
   expect(inspect(errors, { depth: null, showHidden: true })).not.toContain(password);
+});
+
+it.each(['before', 'after'])('connections that the host opened %s the storage lead no write back', async (schema) => {
+  const address = await movableAddress();
+  const pool = new pg.Pool({ connectionString: address.url, idleTimeoutMillis: 0 }).on('error', () => undefined);
+  onTestFinished(() => pool.end());
+  const takeSome = () => Promise.all([1, 2, 3].map(() => pool.connect()));
+  const early = schema === 'before' ? await takeSome() : undefined;
+  const direct = await open({ url: nextUrl, schema });
+  const storage = await open({ pool, schema });
+  const taken = early ?? (await takeSome());
+
+  address.move();
+  const now = systemClock.now.bind(systemClock);
+  const later = vi.spyOn(systemClock, 'now').mockImplementation(() => now() + 30_000);
+  onTestFinished(() => later.mockRestore());
+  await put(storage, 'first');
+  for (const client of taken) client.release();
+  await put(storage, 'second');
+  expect(await direct.get(['first', 'second'])).toEqual(['1', '1']);
 });
