@@ -152,3 +152,12 @@ describe.each([{}, { sleepAfterMs: 10_000 }])('a process that does not lead, wit
     expect((await east.openTopic('orders').backlogs('west')).get(0)).toBeGreaterThan(20);
   });
 });
+
+it('a process that cannot read the progress of the leader reports that', async () => {
+  const { storages, west, open, supervise, advance } = await replicating();
+  const east = await open('east', storages.east);
+  const openTopic = (name: string) => ({ ...east.openTopic(name), backlogs: () => Promise.reject(new Error('down')) });
+  const follower = supervise({ ...east, openTopic }, west);
+  await advance(90);
+  expect(follower.problems()).toContain('topicUnattended');
+});

@@ -117,3 +117,27 @@ it('deleting a topic deletes its fingerprints, and frees their numbers', async (
   await second.send(numbered(7, 1), { sequence: 1 });
   expect(await stored()).toEqual([7]);
 });
+
+it('deleting a topic also deletes the fingerprints of names that the shared record had no room for', async () => {
+  const storage = memoryStorage();
+  const { broker, topic } = await instances(storage);
+  const names = upTo(80).map((i) => `${i}`.padEnd(100, 'x'));
+  for (const name of names) await topic.producer(name).send(numbered(0, 1), { sequence: 1 });
+  const records = () => storage.get(names.map((name) => `topic/orders/producers/${name}/0`));
+  expect(await records()).not.toContain(undefined);
+  await broker.deleteTopic('orders');
+  expect(await records()).toEqual(names.map(() => undefined));
+});
+
+it('fingerprints that an earlier release has left from a deleted topic refuse no retry', async () => {
+  const storage = memoryStorage();
+  const { broker, first, second } = await instances(storage);
+  const key = 'topic/orders/producers/shop/0';
+  await first.send(numbered(1, 1), { sequence: 1 });
+  const [value = ''] = await storage.get([key]);
+  await broker.deleteTopic('orders');
+  await broker.createTopic('orders');
+  await second.send(numbered(2, 1), { sequence: 1 });
+  await storage.update([key], () => ({ puts: [{ key, value }], deletes: [], appends: [], trims: [] }));
+  await expect(second.send(numbered(2, 1), { sequence: 1 })).resolves.toBeUndefined();
+});
