@@ -50,11 +50,14 @@ const INT8: ElementType = {
 
 /**
  * A number that does not fit is bad data. Its `cause` has the SQLSTATE that the server gives it in a plain array, so a
- * destination passes its record to `onRejected`. A value of another type is more likely a fault of the program.
+ * destination passes its record to `onRejected`. A value of another type is more likely a fault of the program,
+ * and so is an integer that would fit as a bigint.
  */
 function invalidInteger(type: string, value: unknown, rule: string): IsthmusError {
   const message = `a value of ${type} is ${show(value)}: ${rule}`;
-  if (typeof value !== 'number' && typeof value !== 'bigint') return new IsthmusError('invalidArgument', message);
+  const isNumeric = typeof value === 'number' || typeof value === 'bigint';
+  const needsBigint = type === 'int8' && Number.isInteger(value) && Math.abs(Number(value)) < 2 ** 63;
+  if (!isNumeric || needsBigint) return new IsthmusError('invalidArgument', message);
   const code = typeof value === 'bigint' || Number.isInteger(value) ? OUT_OF_RANGE : INVALID_TEXT;
   const cause = Object.assign(new Error(message), { severity: 'ERROR', code });
   return new IsthmusError('invalidArgument', message, { cause });

@@ -60,6 +60,8 @@ describe('a failure', () => {
     ['a wrapped foreign key', new Error('query failed', { cause: serverError('23503') }), '23503'],
     ['a fraction', errorOf('int8', [12.5]), '22P02'],
     ['a large integer', errorOf('int4', [2 ** 31]), '22003'],
+    ['a number beyond int8', errorOf('int8', [2 ** 63]), '22003'],
+    ['a number that fits int8, but needs a bigint', errorOf('int8', [1.7e18]), undefined],
     ['a value of the wrong type', errorOf('int8', ['12']), undefined],
   ])('sets a record aside only for its data: %s', (_, error, code) => {
     expect(rejectionOf(error)?.code).toBe(code);
