@@ -44,6 +44,12 @@ it('each record is stored or rejected once and in order, wherever the bad record
     }),
   ));
 
+it('each write halves the records among which a rejected record is', async () => {
+  const { writer, sizes } = stageOf(refusing([63]), () => undefined);
+  await writer.store([spanOf('a', -1, 63)], 0);
+  expect(sizes).toEqual([64, 32, 16, 8, 4, 2, 1, 1]);
+});
+
 it('the records before a blocked record are stored, and ever more retries write that record alone', async () => {
   const bad = [600];
   const { writer, stored, sizes } = stageOf(refusing(bad));

@@ -1,6 +1,6 @@
 /**
- * Stores offers in as many transactions as they need. A failure of `write` halves the next list, and a success doubles
- * it. So a bad record ends up alone, after all records before it have committed.
+ * Stores offers in as many transactions as they need. After a failure of `write`, lists are halved, and later they
+ * double again. So a bad record ends up alone, after all records before it have committed.
  */
 import { show } from '../../../modules/errors.js';
 import type { SpanAnswer, SpanOffer } from '../../../modules/forwarding/index.js';
@@ -29,6 +29,8 @@ export class Writer<Item> {
     const shards = offers.filter(({ records }) => records.length > 0).map(({ source }) => source);
     let size = sizes.firstSize(shards);
     let rejected: Rejected<Item> | undefined;
+    // So many of the next records include one that the server rejects. Writing them all would only fail again.
+    let suspects = 0;
     // The failures since the last rejected record.
     let failures = 0;
     let lastCause: unknown;
@@ -40,6 +42,7 @@ export class Writer<Item> {
         rejected = this.#takeFailure(outcome);
         failures = rejected === undefined ? failures + 1 : 0;
         lastCause = outcome.cause;
+        suspects = rejected === undefined && rejectionOf(outcome.cause) !== undefined ? outcome.count : 0;
         if (rejected === undefined) size = Math.ceil(outcome.count / 2);
         continue;
       }
@@ -47,7 +50,8 @@ export class Writer<Item> {
       if (outcome.written > 0) {
         hasWritten = true;
         sizes.takeSuccess(outcome.written, outcome.elapsedMs);
-        size = Math.max(size, 2 * outcome.written);
+        suspects -= outcome.written;
+        size = suspects > 0 ? Math.ceil(suspects / 2) : Math.max(size, 2 * outcome.written);
       }
       rejected = undefined;
     }
