@@ -118,13 +118,21 @@ describe('onRejected', () => {
     expect(await stage.sql('select id from rejected')).toEqual([0, 1, 2]);
   });
 
-  it('gets a record whose error a query builder hides, after releasing the client', async () => {
+  it('gets a record whose error a query builder wraps, after releasing the client', async () => {
     const write: Options['write'] = (client, records) =>
       OPTIONS.write(client, records)
-        .catch(() => Promise.reject(new Error('the query has failed')))
+        .catch((cause) => Promise.reject(new Error('the query has failed', { cause })))
         .finally(() => client.release());
     await offer(await open(stage.url, { write }), ordersOf(5, brokenAt(2)));
     expect(await stage.figures()).toEqual(exactly(4, 1));
+  });
+
+  it('does not get a record for which write throws its own error in order to wait', async () => {
+    const write: Options['write'] = (client, records) =>
+      OPTIONS.write(client, records).catch(() => Promise.reject(new Error('not yet')));
+    const destination = await open(stage.url, { write });
+    await expect(offer(destination, ordersOf(5, brokenAt(2)))).rejects.toThrow(/position 2 .*not yet/);
+    expect(await stage.figures()).toEqual(exactly(2));
   });
 
   it('does not get a record for an error that write has handled with a savepoint', async () => {

@@ -1,7 +1,7 @@
 /** Keeps the host's queries inside the transaction. A query outside would commit without a window, and again with each retry. */
 import type pg from 'pg';
 import { IsthmusError } from '../../../modules/errors.js';
-import { isOfGuard, KEEP_TRANSACTION, type ServerError, serverErrorOf } from './failures.js';
+import { isOfGuard, KEEP_TRANSACTION } from './failures.js';
 
 const NO_TRANSACTION = 'I';
 
@@ -26,13 +26,10 @@ export async function withGuardedClient(
   let isOver = false;
   // `pg` rejects a query before it learns the new status of the transaction.
   let hasTriedCommit = false;
-  // The error that has aborted the transaction. A later success shows that the host has returned to a savepoint.
-  let abortedBy: ServerError | undefined;
   let running = 0;
   const hasEndedTransaction = (): boolean => hasTriedCommit || client.getTransactionStatus?.() === NO_TRANSACTION;
   const takeOutcome = (error: unknown): void => {
     hasTriedCommit ||= isOfGuard(error);
-    abortedBy = error ? (abortedBy ?? serverErrorOf(error)) : undefined;
   };
   const onSettled = (error: unknown): void => {
     running--;
@@ -62,9 +59,7 @@ export async function withGuardedClient(
     await work(new Proxy(client, { get: (_, key) => replaced.get(key) ?? Reflect.get(client, key) }));
   } catch (error) {
     // A query builder would report only that its own rollback has failed.
-    if (hasEndedTransaction()) throw broken(KEEP_TRANSACTION);
-    // Prisma replaces the error of the server with its own.
-    throw serverErrorOf(error) === undefined ? (abortedBy ?? error) : error;
+    throw hasEndedTransaction() ? broken(KEEP_TRANSACTION) : error;
   } finally {
     isOver = true;
   }
