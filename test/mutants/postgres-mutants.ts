@@ -1,7 +1,9 @@
 /** Deliberate bugs in the PostgreSQL destination, each with a test that needs no server. */
 import type { TestedMutant } from './mutants.js';
 
+const CLIENTS = 'adapters/postgres/clients.test.ts';
 const DECISIONS = 'adapters/postgres/decisions.test.ts';
+const TRANSACTION = 'adapters/postgres/transaction.test.ts';
 const WRITER = 'adapters/postgres/writer.test.ts';
 
 export const POSTGRES_MUTANTS: readonly TestedMutant[] = [
@@ -51,6 +53,41 @@ export const POSTGRES_MUTANTS: readonly TestedMutant[] = [
     what: 'destination: each retry of a blocked record writes the whole list',
     file: 'adapters/postgres/destination/writer.ts',
     from: 'this.#sizes.block(shard);',
+    to: '',
+    test: WRITER,
+  },
+  {
+    what: 'destination: onRejected gets a good record after another process has stored the bad one',
+    file: 'adapters/postgres/destination/database.ts',
+    from: ' && first === rejected.record',
+    to: '',
+    test: TRANSACTION,
+  },
+  {
+    what: 'destination: a running copy does not notice lost progress',
+    file: 'adapters/postgres/destination/database.ts',
+    from: 'if (!hasPlace) await',
+    to: 'if (false) await',
+    test: TRANSACTION,
+  },
+  {
+    what: 'destination: a connection to a read-only server is kept',
+    file: 'adapters/postgres/destination/database.ts',
+    from: 'if (!keepsConnection(cause)) connection.discard();',
+    to: '',
+    test: TRANSACTION,
+  },
+  {
+    what: 'destination: a late query with a callback gets a rejected promise',
+    file: 'adapters/postgres/destination/guarded-client.ts',
+    from: 'if (notify !== undefined) return',
+    to: 'if (false) return',
+    test: CLIENTS,
+  },
+  {
+    what: 'destination: a write that succeeds only in parts is not reported',
+    file: 'adapters/postgres/destination/writer.ts',
+    from: 'if (report !== undefined) throw report;',
     to: '',
     test: WRITER,
   },

@@ -78,6 +78,12 @@ it('lists shrink after a timeout, stay short while write is slow, and then grow 
   expect(sizes).toEqual([150, 300, 600, 1_200]);
 });
 
+it('a write that succeeds only in parts is reported after its records are stored', async () => {
+  const { writer, stored } = stageOf(({ length }) => (length > 1 ? serverError('21000') : 0));
+  await expect(writer.store([spanOf('a', -1, 39)], 0)).rejects.toThrow(/only in smaller parts.*21000/);
+  expect(stored).toHaveLength(40);
+});
+
 it('a lock timeout neither divides nor shrinks a list', async () => {
   const { writer, sizes } = stageOf(() => serverError('55P03'));
   for (const _ of [1, 2]) await expect(writer.store([spanOf('a', -1, 99)], 0)).rejects.toThrow('55P03');
