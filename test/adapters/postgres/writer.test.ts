@@ -50,6 +50,16 @@ it('each write halves the records among which a rejected record is', async () =>
   expect(sizes).toEqual([64, 32, 16, 8, 4, 2, 1, 1]);
 });
 
+it('the search for a bad record does not reject a child whose parent comes next', async () => {
+  const write = (records: number[]) => {
+    if (records.includes(1_000)) return serverError('22P02');
+    return Number(records.at(-1)) % 2 === 0 ? serverError('23503') : 0;
+  };
+  const { writer, stored } = stageOf(write, () => undefined);
+  await writer.store([spanOf('a', -1, 1_000)], 0);
+  expect(stored.filter((entry) => typeof entry === 'string')).toEqual(['rejected 1000']);
+});
+
 it('the records before a blocked record are stored, and ever more retries write that record alone', async () => {
   const bad = [600];
   const { writer, stored, sizes } = stageOf(refusing(bad));

@@ -24,6 +24,7 @@ const IDLE_TIMEOUT = '25P03';
 const DEADLOCK = '40P01';
 const FAILED_TRANSACTION = '25P02';
 const SEQUENCE_EXHAUSTED = '2200H';
+const NOT_NULL_VIOLATION = '23502';
 const CHECK_VIOLATION = '23514';
 /** The function of the server that runs RAISE in PL/pgSQL. */
 const RAISE = 'exec_stmt_raise';
@@ -63,6 +64,13 @@ export function rejectionOf(error: unknown): ServerError | undefined {
   // These two faults of a table refuse good records.
   if (code === SEQUENCE_EXHAUSTED || isPartitionMissing) return undefined;
   return /^(22|23|54)/.test(code) ? server : undefined;
+}
+
+/** True for a rejection that no other row can mend. A key or a trigger may fail only because a list was cut. */
+export function isOfOneRow(error: unknown): boolean {
+  const rejection = rejectionOf(error);
+  if (rejection === undefined || rejection.routine === RAISE) return false;
+  return !rejection.code.startsWith('23') || [NOT_NULL_VIOLATION, CHECK_VIOLATION].includes(rejection.code);
 }
 
 /**

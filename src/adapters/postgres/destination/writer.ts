@@ -6,7 +6,7 @@ import { show } from '../../../modules/errors.js';
 import type { SpanAnswer, SpanOffer } from '../../../modules/forwarding/index.js';
 import type { Database, Failed, Rejected } from './database.js';
 import { DivisionWatch } from './division-watch.js';
-import { explained, isTooSlow, mayDependOnRecords, rejectionOf, textOf } from './failures.js';
+import { explained, isOfOneRow, isTooSlow, mayDependOnRecords, rejectionOf, textOf } from './failures.js';
 import { ListSizes } from './list-sizes.js';
 import type { Settings } from './options.js';
 import { Parts } from './parts.js';
@@ -42,7 +42,7 @@ export class Writer<Item> {
         rejected = this.#takeFailure(outcome);
         failures = rejected === undefined ? failures + 1 : 0;
         lastCause = outcome.cause;
-        suspects = rejected === undefined && rejectionOf(outcome.cause) !== undefined ? outcome.count : 0;
+        suspects = rejected === undefined && isOfOneRow(outcome.cause) ? outcome.count : 0;
         if (rejected === undefined) size = Math.ceil(outcome.count / 2);
         continue;
       }
