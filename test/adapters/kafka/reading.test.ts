@@ -113,6 +113,16 @@ describe('a read of a partition', () => {
     expect((await readAfter(positionAt(2, 999n), responses, true)).read).toHaveProperty('wentBack', true);
   });
 
+  it('has the size of each record', async () => {
+    const { read } = await readAfter(-1n, [inEpoch(0)]);
+    const sizes = readFrom(0n, 1).records.map(({ key, value, headers }) => {
+      const parts = [key, value, ...headers.flatMap((header) => [Buffer.from(header.key), header.value])];
+      return 64 + Buffer.concat(parts.filter((part) => part !== null)).length;
+    });
+    expect(new Set(sizes).size).toBeGreaterThan(1);
+    expect(read).toHaveProperty('recordBytes', sizes);
+  });
+
   it('says trimmed at expired records, or reports and passes them with acceptLoss', async () => {
     expect(await readAfter(positionAt(2, 399n), ['outOfRange'])).toMatchObject({ read: 'trimmed', skipped: [] });
     expect(await readAfter(positionAt(2, 399n), ['outOfRange'], true)).toMatchObject({

@@ -68,6 +68,13 @@ export function committedIn({ log, aborted }: Fetched, wanted: Wanted, codecs: B
   return { records, upTo, sizes };
 }
 
+/** The size of a record in memory, without its part of the batch's framing. */
+export function sizeOf({ key, value, headers }: KafkaRecord): number {
+  let bytes = BYTES_PER_RECORD + (key?.length ?? 0) + (value?.length ?? 0);
+  for (const header of headers) bytes += Buffer.byteLength(header.key) + (header.value?.length ?? 0);
+  return bytes;
+}
+
 /**
  * How many bytes to fetch for a read of `maxBytes`. A broker sends a batch above this limit only as the first of its response, so a
  * limit below the usual batch would serve one partition at a time.

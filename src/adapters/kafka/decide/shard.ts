@@ -2,7 +2,7 @@
 import type { TopicShard } from '../../../modules/forwarding/index.js';
 import type { KafkaRecord } from '../types.js';
 import type { BatchCodecs } from './batches.js';
-import { committedIn, fetchSizeFor, type Sizes } from './committed.js';
+import { committedIn, fetchSizeFor, type Sizes, sizeOf } from './committed.js';
 import type { PartitionLog } from './partition-log.js';
 import { epochOf, offsetOf, positionAt } from './positions.js';
 import type { Start } from './start.js';
@@ -36,7 +36,7 @@ export function shardOf(log: PartitionLog, start: Start, options: ShardOptions):
     if (committed === 'wentBack') return WENT_BACK;
     const { records, upTo, sizes } = committed;
     if (sizes.bytes > 0) lastSizes = sizes;
-    return { records, upTo, bytes: sizes.bytes };
+    return { records, upTo, bytes: sizes.bytes, recordBytes: records.map(sizeOf) };
   }
 
   async function outOfRange(after: bigint, offset: bigint): Read {
