@@ -26,4 +26,4 @@ export * from './waiting.js';
 export * from './window-remote.js';
 export * from './with-signals.js';
 export * from './worker.js';
-export { zstdCodec } from './zstd.js';
+export { zstdCodec, zstdFrame } from './zstd.js';

@@ -8,6 +8,7 @@ import { loadPackage } from './modules.js';
 import { asBuffer, orUndefined } from './or-undefined.js';
 
 const ZSTD_LEVEL = 3;
+const BLOCK = { repeated: 1, compressed: 2, maxBytes: 128 * 1024 };
 
 /** One of several packages that implement zstd. `decompress` throws if the result is larger than `capacity` bytes. */
 interface ZstdEngine {
@@ -33,7 +34,7 @@ function zstdFromEngine(engine: ZstdEngine): Codec {
     provider: engine.provider,
     compress: (input) => engine.compress(input),
     decompress(input, declaredSize, limit) {
-      const { contentSize, frameLength } = zstdFrame(input);
+      const { contentSize, maxSize, frameLength } = zstdFrame(input);
       if (frameLength !== input.length) refuse(`has ${input.length - frameLength} bytes after its zstd frame`);
       const bound = declaredSize ?? limit;
       if (contentSize !== undefined) {
@@ -43,28 +44,26 @@ function zstdFromEngine(engine: ZstdEngine): Codec {
         return engine.decompress(input, Math.max(1, contentSize));
       }
       if (declaredSize !== undefined) return engine.decompress(input, declaredSize);
-      return growing(engine, input, limit);
+      const plain = engine.decompress(input, Math.min(limit, Math.max(1, maxSize)));
+      // A small result must not keep a large buffer alive.
+      return plain.buffer.byteLength > Math.max(Buffer.poolSize, 2 * plain.length) ? Buffer.from(plain) : plain;
     },
   };
 }
 
-/** If the size is not known, tries larger and larger buffers, so that a small frame does not need a buffer of `limit` bytes. */
-function growing(engine: ZstdEngine, input: Uint8Array, limit: number): Uint8Array {
-  for (let capacity = Math.max(1024, input.length * 4); ; capacity *= 4) {
-    const last = capacity >= limit;
-    try {
-      return engine.decompress(input, last ? limit : capacity);
-    } catch (error) {
-      if (last) throw error;
-    }
-  }
+interface ZstdFrame {
+  readonly frameLength: number;
+  /** It is undefined if the frame does not state it. */
+  readonly contentSize: number | undefined;
+  /** The most that its blocks can contain. */
+  readonly maxSize: number;
 }
 
 /**
- * Reads the header and block sizes of a zstd frame (RFC 8878) without decoding it. Returns its length and its content size, if
- * stated. Refuses dictionaries, skippable frames and truncated ones.
+ * Reads the header and block sizes of a zstd frame (RFC 8878) without decoding it. Refuses dictionaries, skippable
+ * frames and truncated ones.
  */
-function zstdFrame(input: Uint8Array): { contentSize: number | undefined; frameLength: number } {
+export function zstdFrame(input: Uint8Array): ZstdFrame {
   const bytes = asBuffer(input);
   if (bytes.length < 6 || bytes.readUInt32LE(0) !== 0xfd2fb528) refuse('is no zstd frame');
   const descriptor = bytes[4] as number;
@@ -77,16 +76,20 @@ function zstdFrame(input: Uint8Array): { contentSize: number | undefined; frameL
   if (sizeBytes === 8) contentSize = Number(bytes.readBigUInt64LE(at));
   else if (sizeBytes > 0) contentSize = bytes.readUIntLE(at, sizeBytes) + (sizeBytes === 2 ? 256 : 0);
   at += sizeBytes;
+  let maxSize = 0;
   for (let last = false; !last; ) {
     if (at + 3 > bytes.length) refuse('is a zstd frame that is cut');
     const block = bytes.readUIntLE(at, 3);
     last = (block & 1) !== 0;
-    // A block of type 1 contains one byte, which is repeated. The others contain as many bytes as the header states.
-    at += 3 + (((block >>> 1) & 3) === 1 ? 1 : block >>> 3);
+    const type = (block >>> 1) & 3;
+    const size = block >>> 3;
+    // A repeated block contains one byte. The others contain as many bytes as the header states.
+    at += 3 + (type === BLOCK.repeated ? 1 : size);
+    maxSize += type === BLOCK.compressed ? BLOCK.maxBytes : size;
   }
   if ((descriptor & 0x04) !== 0) at += 4;
   if (at > bytes.length) refuse('is a zstd frame that is cut');
-  return { contentSize, frameLength: at };
+  return { contentSize, maxSize, frameLength: at };
 }
 
 type NodeZstd = {

@@ -3,7 +3,7 @@
  * class gets no metadata while one partition has no leader, and waits for a hung bootstrap broker.
  */
 import { IsthmusError, isError, messageOf } from '../../../modules/errors.js';
-import { nativeCrc32c, zstdCodec } from '../../../platform/index.js';
+import { nativeCrc32c, zstdCodec, zstdFrame } from '../../../platform/index.js';
 import type { BatchCodecs } from '../decide/batches.js';
 
 export type Client = typeof import('@platformatic/kafka');
@@ -35,6 +35,8 @@ export async function codecsOf(client: Client): Promise<BatchCodecs> {
   /** Returns undefined for a batch that the client must judge, such as a larger one or one with several frames. */
   function tryZstd(bytes: Buffer): Buffer | undefined {
     try {
+      const { contentSize, maxSize } = zstdFrame(bytes);
+      if ((contentSize ?? maxSize) > ZSTD.maxBytes) return undefined;
       const plain = zstd?.decompress(bytes, undefined, ZSTD.maxBytes);
       return plain && Buffer.from(plain.buffer, plain.byteOffset, plain.length);
     } catch {
