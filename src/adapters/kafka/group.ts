@@ -3,9 +3,12 @@
  * a member keeps its partitions during a rebalance, and while it cannot reach the coordinator.
  */
 import { messageOf } from '../../modules/errors.js';
+import type { ShardStatus } from '../../modules/forwarding/index.js';
 import { sleepOrAbort, systemClock } from '../../platform/index.js';
+import { offsetOf, parseSource } from './decide/positions.js';
 import { CODES, Refusal } from './wire/codes.js';
-import type { Coordinator } from './wire/coordinator.js';
+import type { Commit, Coordinator } from './wire/coordinator.js';
+import type { Leaders } from './wire/leaders.js';
 
 const HEARTBEAT_MS = 1_000;
 const RETRY_MS = 200;
@@ -13,6 +16,7 @@ const RETRY_MS = 200;
 const QUIET_ATTEMPTS = 50;
 const USUAL: readonly number[] = [
   CODES.memberIdRequired,
+  CODES.invalidSessionTimeout,
   CODES.rebalanceInProgress,
   CODES.illegalGeneration,
   CODES.unknownMember,
@@ -25,13 +29,14 @@ export class Group {
   #partitions: readonly number[] | undefined;
   /** The number of partitions with which this member has joined. It is undefined if the member must join again. */
   #joinedWith: number | undefined;
-  #confirmed: ReadonlyMap<number, bigint> = new Map();
-  #committed: ReadonlyMap<number, bigint> = new Map();
+  #confirmed: readonly ShardStatus[] = [];
+  /** The committed positions, by source. It is undefined after a join. */
+  #committed: ReadonlyMap<string, bigint | undefined> | undefined;
   #running: Promise<void> | undefined;
 
   constructor(
     private readonly coordinator: Coordinator,
-    private readonly countPartitions: () => number,
+    private readonly leaders: Pick<Leaders, 'layout' | 'refresh'>,
     private readonly onFailure: (error: Error) => void,
     private readonly closed: AbortSignal,
   ) {}
@@ -45,9 +50,9 @@ export class Group {
     this.#running ??= this.#run();
   }
 
-  /** Sets the offsets for the next commit. They are for lag monitors, and are never read. */
-  confirm(offsets: ReadonlyMap<number, bigint>): void {
-    this.#confirmed = offsets;
+  /** Sets the offsets for the next commit. No copy ever starts from them. */
+  confirm(shards: readonly ShardStatus[]): void {
+    this.#confirmed = shards;
   }
 
   async leave(): Promise<void> {
@@ -73,24 +78,29 @@ export class Group {
   }
 
   async #stayMember(): Promise<void> {
-    const count = this.countPartitions();
+    const count = this.leaders.layout.leaders.length;
     const isMember = this.#joinedWith === count;
     this.#joinedWith = undefined;
     if (isMember) await this.coordinator.heartbeat();
     else {
       this.#partitions = await this.coordinator.join(count);
-      this.#committed = new Map();
+      this.#committed = undefined;
     }
     this.#joinedWith = count;
   }
 
   async #commit(): Promise<void> {
-    const confirmed = this.#confirmed;
+    // A join can have reached another cluster, whose group has the offsets that the user needs for `restartAt`.
+    if (this.#committed === undefined && this.#partitions !== undefined) await this.leaders.refresh();
+    const shards = this.#confirmed;
     const own = new Set(this.#partitions);
-    const changed = [...confirmed].filter(
-      ([partition, offset]) => own.has(partition) && this.#committed.get(partition) !== offset,
-    );
+    const changed = shards.flatMap(({ source, confirmed }): Commit[] => {
+      if (confirmed === undefined || confirmed === this.#committed?.get(source)) return [];
+      const id = parseSource(source);
+      if (id?.topicId !== this.leaders.layout.topicId || !own.has(id.partition)) return [];
+      return [{ partition: id.partition, offset: offsetOf(confirmed) + 1n, source }];
+    });
     if (changed.length > 0) await this.coordinator.commit(changed);
-    this.#committed = confirmed;
+    this.#committed = new Map(shards.map(({ source, confirmed }) => [source, confirmed]));
   }
 }

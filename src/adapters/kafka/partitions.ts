@@ -2,12 +2,15 @@
 import type { ShardStatus, TopicShard } from '../../modules/forwarding/index.js';
 import { orAborted, systemClock, withTimeLimit } from '../../platform/index.js';
 import type { BatchCodecs } from './decide/batches.js';
+import type { TopicLayout } from './decide/layout.js';
+import { OpenTransaction, openTransactionText } from './decide/open-transaction.js';
 import type { Settings } from './decide/options.js';
+import type { LogEnd } from './decide/partition-log.js';
 import { skippedText, statusOf } from './decide/reports.js';
 import { shardOf } from './decide/shard.js';
 import { startOf } from './decide/start.js';
 import type { Reporter } from './reporter.js';
-import type { KafkaPartitionStatus, KafkaRecord } from './types.js';
+import type { KafkaPartitionStatus, KafkaRecord, KafkaReport } from './types.js';
 import type { Leaders } from './wire/leaders.js';
 import { RemoteLog } from './wire/remote-log.js';
 
@@ -16,6 +19,7 @@ const START_WAIT_MS = 1_000;
 
 interface Partition {
   readonly log: RemoteLog;
+  readonly transaction: OpenTransaction;
   /** It is `wanted` before the search for its start, and after a failed search. */
   shard: TopicShard<KafkaRecord> | 'wanted' | 'searching';
 }
@@ -37,13 +41,17 @@ export class Partitions {
   }
 
   /** Keeps these partitions, and returns the shards of those whose start is known. */
-  async list(assigned: readonly number[] | 'all'): Promise<TopicShard<KafkaRecord>[]> {
-    const { topicId, leaders } = this.leaders.layout;
-    if (topicId !== this.#topicId) this.#followRecreated(topicId);
+  async list(
+    { topicId, leaders }: TopicLayout,
+    assigned: readonly number[] | 'all',
+  ): Promise<TopicShard<KafkaRecord>[]> {
+    if (topicId !== this.#topicId) this.#own.clear();
+    this.#topicId = topicId;
     const numbers =
       assigned === 'all' ? [...leaders.keys()] : assigned.filter((partition) => partition < leaders.length);
     const create = (partition: number): Partition => ({
       log: new RemoteLog({ topicId, partition }, this.leaders, this.closed),
+      transaction: new OpenTransaction(),
       shard: 'wanted',
     });
     const isSame = numbers.length === this.#own.size && numbers.every((partition) => this.#own.has(partition));
@@ -67,12 +75,27 @@ export class Partitions {
     });
   }
 
+  /** True for a stall of the loop that an open transaction explains. That wait has a report of its own. */
+  isWaitForTransaction({ code, partition, firstOffset }: KafkaReport): boolean {
+    if (code !== 'stalled' || partition === undefined || firstOffset === undefined) return false;
+    return this.#own.get(partition)?.transaction.blocks(firstOffset) ?? false;
+  }
+
   async #start(own: Partition): Promise<void> {
     const { settings, codecs, reporter } = this;
     const { topicId, partition } = own.log.id;
     const onSkipped = (firstOffset: bigint, lastOffset: bigint): void => {
       const facts = { code: 'skipped', partition, firstOffset, lastOffset } as const;
       reporter.report(skippedText(facts), facts);
+    };
+    const onEnd = (end: LogEnd, firstOffset: bigint): void => {
+      if (!own.transaction.check(end, firstOffset, performance.now())) return;
+      reporter.report(openTransactionText(end), {
+        code: 'stalled',
+        partition,
+        firstOffset,
+        lastOffset: end.offset - 1n,
+      });
     };
     own.shard = 'searching';
     try {
@@ -81,17 +104,10 @@ export class Partitions {
         own.log,
         topicId === this.#firstTopicId ? settings : { ...settings, fromOffsets: new Map() },
       );
-      own.shard = shardOf(own.log, start, { codecs, acceptLoss: settings.acceptLoss, onSkipped });
+      own.shard = shardOf(own.log, start, { codecs, acceptLoss: settings.acceptLoss, onSkipped, onEnd });
     } catch (error) {
       own.shard = 'wanted';
       reporter.failure(error, partition);
     }
-  }
-
-  #followRecreated(topicId: string): void {
-    const problem = `it was recreated with the id ${topicId}. Unread records of ${this.#topicId} are lost`;
-    this.reporter.report(problem, { code: 'recreated' });
-    this.#topicId = topicId;
-    this.#own.clear();
   }
 }

@@ -19,9 +19,14 @@ export class Reporter {
     try {
       if (this.#repetitions.admit(report, performance.now())) this.onError(report);
     } catch (error) {
-      this.#thrown = { error };
-      this.closing.abort();
+      this.fail(error);
     }
+  }
+
+  /** Closes the topic, and keeps the error for the caller. */
+  fail(error: unknown): void {
+    this.#thrown = { error };
+    this.closing.abort();
   }
 
   report(problem: string, facts: Facts): void {
@@ -32,7 +37,7 @@ export class Reporter {
     this.report(`retrying after a failure: ${messageOf(cause)}`, { code: 'callFailed', partition, cause });
   }
 
-  /** Throws the error of `onError`, if it has thrown. */
+  /** Throws the error that has closed the topic, if there is one. */
   rethrow(): void {
     if (this.#thrown !== undefined) throw this.#thrown.error;
   }

@@ -2,6 +2,7 @@
 import { setTimeout as wait } from 'node:timers/promises';
 import { IsthmusError } from '../../modules/errors.js';
 import {
+  type ForwardingReport,
   forwardTopic,
   type ShardStatus,
   type TopicDestination,
@@ -10,18 +11,24 @@ import {
 import { orAborted, systemClock, withTimeLimit } from '../../platform/index.js';
 import type { BatchCodecs } from './decide/batches.js';
 import { refuse, type Settings, settingsOf } from './decide/options.js';
-import { formerTopicIds, type StoredSource, unreadText } from './decide/orphans.js';
+import type { StoredSource } from './decide/orphans.js';
 import { hashOf } from './decide/positions.js';
 import { inOffsets } from './decide/reports.js';
 import { Group } from './group.js';
+import { GroupWatch } from './group-watch.js';
+import { IdentityCheck } from './identity-check.js';
 import { Partitions } from './partitions.js';
+import { repeat } from './repeat.js';
 import { Reporter } from './reporter.js';
-import type { KafkaForwardOptions, KafkaRecord, KafkaTopic, KafkaTopicOptions } from './types.js';
+import type { KafkaForwardOptions, KafkaPartitionStatus, KafkaRecord, KafkaTopic, KafkaTopicOptions } from './types.js';
+import { windowsIn, windowsOf } from './windows.js';
 import { type Client, codecsOf, loadClient } from './wire/client.js';
 import { type Connected, connect } from './wire/connect.js';
 
 /** A member that cannot leave in this time loses its partitions when its session expires. */
 const LEAVE_MS = 1_000;
+const WATCH_GROUP_EVERY_MS = 5_000;
+const RENEW_MARKS_EVERY_MS = 10_000;
 const MAX_BYTES_IN_FLIGHT = 8 * 2 ** 20;
 const MAX_JOINED_BYTES = 2 * 2 ** 20;
 
@@ -59,14 +66,11 @@ function topicOf(codecs: BatchCodecs, settings: Settings, kafka: Connected): Kaf
   const closing = new AbortController();
   const reporter = new Reporter(settings.topic, settings.onError, closing);
   const partitions = new Partitions(settings, leaders, codecs, reporter, closing.signal);
-  const group =
-    coordinator &&
-    new Group(
-      coordinator,
-      () => leaders.layout.leaders.length,
-      (error) => reporter.failure(error),
-      closing.signal,
-    );
+  const group = coordinator && new Group(coordinator, leaders, (error) => reporter.failure(error), closing.signal);
+  const watch = coordinator && new GroupWatch(coordinator, settings.restartAt, reporter);
+  const identity = new IdentityCheck(settings, (topicId) => cluster.isAbsent(topicId), reporter);
+  const storedAtStart = new Map<string, bigint>();
+  let windows = windowsIn(storedAtStart);
   const closed = new Promise((resolve) => closing.signal.addEventListener('abort', resolve)).then(disconnect);
   let isForwarding = false;
 
@@ -88,29 +92,48 @@ function topicOf(codecs: BatchCodecs, settings: Settings, kafka: Connected): Kaf
 
   async function shards(): Promise<TopicShard<KafkaRecord>[]> {
     checkOpen();
-    group?.start();
     await leaders.refreshIfOld();
-    return partitions.list(group === undefined ? 'all' : (group.partitions ?? []));
+    const { layout } = leaders;
+    await identity.check(layout, windows).catch((error: unknown) => {
+      // The loop retries a failed list, but a retry cannot fix this error.
+      if (error instanceof IsthmusError && error.code === 'invalidLayout') reporter.fail(error);
+      throw error;
+    });
+    checkOpen();
+    if (!identity.hasPassed(layout)) return partitions.list(layout, []);
+    if (group === undefined) return partitions.list(layout, 'all');
+    group.start();
+    return partitions.list(layout, [...new Set([...(group.partitions ?? []), ...(watch?.adopted ?? [])])]);
   }
 
   async function onStored(stored: readonly StoredSource[]): Promise<void> {
-    const { topicId } = leaders.layout;
-    const start = settings.fromOffsets.size > 0 ? '. The offsets of `from` now apply to the new topic' : '';
-    for (const formerId of formerTopicIds(stored, topicId)) {
-      // Several topics can share a destination.
-      if (!(await cluster.isDeleted(formerId))) continue;
-      const problem = `its id ${topicId} is new to the destination, which has records of a deleted topic`;
-      reporter.report(`${problem}. ${unreadText(stored, formerId)}${start}`, { code: 'recreated' });
-    }
-    reporter.rethrow();
+    identity.takeStored(stored);
+    for (const { source, position } of stored) storedAtStart.set(source, position);
+  }
+
+  async function watchGroup(): Promise<void> {
+    const { layout } = leaders;
+    if (group?.partitions !== undefined && identity.hasPassed(layout))
+      await watch?.check(layout, group.partitions, windows);
+  }
+
+  function statusOf(all: readonly ShardStatus[]): KafkaPartitionStatus[] {
+    const { layout } = leaders;
+    if (identity.hasPassed(layout)) return partitions.statusOf(all);
+    const stop = identity.stopOf(layout);
+    if (stop === undefined && group !== undefined) return [];
+    const state = stop === undefined ? 'starting' : 'stopped';
+    return layout.leaders.map((_, partition) => ({ partition, state, nextOffset: undefined, lag: undefined, stop }));
   }
 
   function takeStatus(all: readonly ShardStatus[], onStatus: KafkaForwardOptions['onStatus']): void {
-    const status = partitions.statusOf(all);
-    const offsets = new Map<number, bigint>();
-    for (const { partition, nextOffset } of status) if (nextOffset !== undefined) offsets.set(partition, nextOffset);
-    group?.confirm(offsets);
-    onStatus?.(status);
+    group?.confirm(all);
+    onStatus?.(statusOf(all));
+  }
+
+  function takeReport(ofLoop: ForwardingReport): void {
+    const report = inOffsets(settings.topic, ofLoop);
+    if (report !== undefined && !partitions.isWaitForTransaction(report)) reporter.pass(report);
   }
 
   async function forwardTo(
@@ -131,10 +154,13 @@ function topicOf(codecs: BatchCodecs, settings: Settings, kafka: Connected): Kaf
     signal?.addEventListener('abort', close);
     try {
       if (signal?.aborted) return;
+      windows = windowsOf(destination, closing.signal);
+      void repeat(RENEW_MARKS_EVERY_MS, () => identity.renew(windows), reporter, closing.signal);
+      void repeat(WATCH_GROUP_EVERY_MS, watchGroup, reporter, closing.signal);
       await forwardTopic(shards, destination, {
         wait,
         signal: closing.signal,
-        onError: (report) => reporter.pass(inOffsets(settings.topic, report)),
+        onError: takeReport,
         onStatus: group === undefined && onStatus === undefined ? undefined : (all) => takeStatus(all, onStatus),
         maxBytesInFlight: options.maxBytesInFlight ?? MAX_BYTES_IN_FLIGHT,
         maxJoinedBytes: options.maxJoinedBytes ?? MAX_JOINED_BYTES,

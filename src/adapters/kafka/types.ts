@@ -46,6 +46,23 @@ export interface KafkaSaslOptions {
   readonly username?: string | (() => string | Promise<string>) | undefined;
   readonly password?: string | (() => string | Promise<string>) | undefined;
   readonly token?: string | (() => string | Promise<string>) | undefined;
+  /** The extensions that are sent with an OAUTHBEARER token. */
+  readonly oauthBearerExtensions?:
+    | Record<string, string>
+    | (() => Record<string, string> | Promise<Record<string, string>>)
+    | undefined;
+  /** Replaces the exchange with the broker, as GSSAPI requires. Give it the client's type `SASLCustomAuthenticator`. */
+  readonly authenticate?: ((...parameters: never[]) => void) | undefined;
+  /** Checks the last response of the broker. By default, a refused OAUTHBEARER token fails. */
+  readonly authBytesValidator?:
+    | ((authBytes: Buffer, callback: (error: Error | null, authBytes?: Buffer) => void) => void)
+    | undefined;
+  /** The part of a session after which a connection authenticates again. Default 0.8. */
+  readonly reauthFraction?: number | undefined;
+  /** A connection authenticates again at least so many milliseconds before its session ends. */
+  readonly reauthLeadTime?: number | undefined;
+  /** If true, an idle connection authenticates again only before its next request. */
+  readonly lazyReauthentication?: boolean | undefined;
 }
 
 /**
@@ -78,8 +95,12 @@ export interface KafkaTopicOptions {
 
 /** An `Error` that says in partitions and offsets what has happened. */
 export interface KafkaReport extends Error {
-  /** `recreated` means that the topic has a new id. Unread records of the old topic are lost. */
-  readonly code: ForwardingReport['code'] | 'recreated';
+  /**
+   * - `recreated`: the topic has a new id in the same cluster. Unread records of the old topic are lost.
+   * - `otherCluster`: the topic may be a mirror of stored records. All partitions stop until `restartAt` names them.
+   * - `sharedGroup`: a member of the group has another destination. This process copies its partitions too.
+   */
+  readonly code: ForwardingReport['code'] | 'recreated' | 'otherCluster' | 'sharedGroup';
   /** It is undefined if a report is about several partitions, as for a failed transaction. The message still names a rejected record. */
   readonly partition?: number | undefined;
   /** The segment of the destination. For PostgreSQL, it is the index of the pool. */
@@ -95,7 +116,7 @@ export interface KafkaPartitionStatus {
   readonly state: ShardStatus['state'];
   /** The destination has all records before this offset. */
   readonly nextOffset: bigint | undefined;
-  /** The number of offsets from `nextOffset` to the end of the committed records. */
+  /** The number of offsets from `nextOffset` to the end of the partition, also past an open transaction. */
   readonly lag: number | undefined;
   /** Why the partition is stopped. */
   readonly stop: KafkaReport | undefined;
@@ -127,7 +148,10 @@ export interface KafkaTopic {
   readonly hashOf: (record: KafkaRecord) => number;
   /** Such as `partition 3, offset 4999`. */
   readonly describe: (record: KafkaRecord) => string;
-  /** Takes all sources that the destination knows at the start. It reports a topic that was recreated while no process ran. */
+  /**
+   * Takes all sources that the destination knows, before the copy starts. They show what a recreated topic has lost,
+   * and whether a topic with a new name may be a mirror.
+   */
   readonly onStored: (stored: readonly { readonly source: string; readonly position: bigint }[]) => Promise<void>;
   /** Ends the reads, leaves the group, and closes the connections. It waits for brokers for at most a second. */
   close(): Promise<void>;

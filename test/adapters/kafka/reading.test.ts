@@ -50,6 +50,27 @@ describe('the committed records of a fetch', () => {
     expect(records.length).toBeLessThan(CONSUMED.length);
   });
 
+  it("leave out an aborted transaction that goes on after another producer's marker", () => {
+    const steps = [
+      ['transactional', 1n],
+      ['transactional', 2n],
+      ['marker', 2n],
+      ['transactional', 1n],
+      ['marker', 1n],
+      ['transactional', 1n],
+    ] as const;
+    const batches = steps.map(([kind, producerId], index) => {
+      const bytes = Buffer.from(BATCHES.find((batch) => batch.kind === kind)?.bytes ?? '');
+      bytes.writeBigInt64BE(100n * BigInt(index), 0);
+      bytes.writeBigInt64BE(producerId, 43);
+      bytes.writeUInt32BE(CODECS.crc32c(bytes.subarray(21)), 17);
+      return bytes;
+    });
+    const fetched = { log: Buffer.concat(batches), aborted: [{ producerId: 1n, firstOffset: 0n }] };
+    const read = committedIn(fetched, { ...ID, after: -1n, offset: 0n, maxBytes: 1e6 }, CODECS);
+    expect(read !== 'wentBack' && new Set(read.records.map(({ offset }) => offset / 100n))).toEqual(new Set([1n, 5n]));
+  });
+
   it('end before a damaged batch', () => {
     expect(readFrom(0n, 1e6, (log) => log.fill(99, log.length - 1)).upTo).toBe(LAST - 1n);
   });
@@ -107,10 +128,16 @@ describe('a read of a partition', () => {
 
   it.each<[string, LogResponse[]]>([
     ['new records have positions that were read', [diverged, inEpoch(2)]],
-    ['an earlier epoch goes on beyond the offset', [{ ...diverged, divergesAt: 9_000n }]],
+    ['an earlier epoch goes on beyond the offset', [{ ...diverged, divergesAt: 9_000n }, inEpoch(1)]],
     ['the offset is out of range although it has not expired', ['outOfRange']],
   ])('says wentBack if %s', async (_, responses) => {
     expect((await readAfter(positionAt(2, 999n), responses, true)).read).toHaveProperty('wentBack', true);
+  });
+
+  it('goes on at its offset if compaction has removed its epoch', async () => {
+    const { read, places } = await readAfter(positionAt(2, 0n), [{ ...diverged, divergesAt: 20n }, inEpoch(3)]);
+    expect(places[1]).toMatchObject({ fetchOffset: 1n, lastFetchedEpoch: -1 });
+    expect(read).toHaveProperty('records.0.position', positionAt(3, 1n));
   });
 
   it('has the size of each record', async () => {
@@ -130,6 +157,13 @@ describe('a read of a partition', () => {
       skipped: [400n, 999n],
     });
   });
+});
+
+it('the last position of a partition includes the records after an open transaction', async () => {
+  const options = { codecs: CODECS, acceptLoss: false, onSkipped: () => undefined };
+  expect(await shardOf(LOG, { source: SOURCE, after: 'earliest' }, options).lastPosition?.()).toBe(
+    positionAt(7, 4_999n),
+  );
 });
 
 describe('the start of a partition', () => {

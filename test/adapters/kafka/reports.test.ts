@@ -1,5 +1,6 @@
 import type { ForwardingReport } from 'isthmus/forwarding';
 import { expect, it } from 'vitest';
+import { OpenTransaction } from '../../../src/adapters/kafka/decide/open-transaction.js';
 import { formerTopicIds, unreadText } from '../../../src/adapters/kafka/decide/orphans.js';
 import { positionAt } from '../../../src/adapters/kafka/decide/positions.js';
 import { inOffsets, Repetitions, statusOf } from '../../../src/adapters/kafka/decide/reports.js';
@@ -84,4 +85,20 @@ it('the windows of another topic id are orphans until the present id has a windo
   expect(formerTopicIds(stored, present)).toEqual([ID.topicId]);
   expect(unreadText(stored, ID.topicId)).toMatch(/from offset 5000 of partition 3$/);
   expect(formerTopicIds([...stored, { source: `${present}/0@7`, position: 6n }], present)).toEqual([]);
+});
+
+it.each<[string, (second: bigint) => [next: bigint, stable: bigint, end: bigint], bigint[]]>([
+  ['once if it blocks the copy for a minute', (second) => [5n, 5n, 9n + second], [60n]],
+  ['if the copy starts within it', () => [7n, 5n, 9n], [60n]],
+  ['never if each one is short', (second) => [second, second, second + 9n], []],
+  ['never while the copy is before it', () => [4n, 5n, 9n], []],
+  ['never if the copy is at the end', () => [9n, 5n, 9n], []],
+])('an open transaction is reported %s', (_, offsetsAt, expected) => {
+  const transaction = new OpenTransaction();
+  const seconds = Array.from({ length: 20 }, (_, check) => 10n * BigInt(check));
+  const reported = seconds.filter((second) => {
+    const [next, stableOffset, offset] = offsetsAt(second);
+    return transaction.check({ epoch: 0, offset, stableOffset }, next, 1_000 * Number(second));
+  });
+  expect(reported).toEqual(expected);
 });

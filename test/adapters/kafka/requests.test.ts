@@ -2,7 +2,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { describe, expect, it } from 'vitest';
 import { assign } from '../../../src/adapters/kafka/decide/assignment.js';
 import { changesOf, NO_SESSION, sessionAfter } from '../../../src/adapters/kafka/decide/fetch-session.js';
-import { newerOf } from '../../../src/adapters/kafka/decide/layout.js';
+import { newerOf, type TopicLayout } from '../../../src/adapters/kafka/decide/layout.js';
 import { firstResponse } from '../../../src/adapters/kafka/wire/first-response.js';
 import { Poller } from '../../../src/adapters/kafka/wire/poller.js';
 
@@ -25,13 +25,20 @@ it('a fetch names only the partitions that have changed, unless the broker keeps
   expect(changesOf(sessionAfter(NO_SESSION, before, 0), now)).toEqual({ changed: [...now.values()], forgotten: [] });
 });
 
+it('a fetch names a partition again when only the epoch of its leader has changed', () => {
+  const elected = { ...at(0, 5n), currentLeaderEpoch: 1 };
+  expect(changesOf(sessionAfter(NO_SESSION, requestsOf(at(0, 5n)), 77), requestsOf(elected)).changed).toEqual([
+    elected,
+  ]);
+});
+
 describe('the reads of one broker', () => {
   /** The broker responds with the offset that was asked for, and knows a session for only one fetch. */
   const newPoller = () =>
     new Poller(async (session, requests) => {
       await nextTurn();
       if (session.id !== 0) return { errorCode: 70, sessionId: 0, partitions: [] };
-      const rest = { errorCode: 0, aborted: [], divergesAt: undefined };
+      const rest = { errorCode: 0, stableOffset: 0n, aborted: [], divergesAt: undefined };
       const partitions = Array.from(requests.values(), ({ partition, fetchOffset }) => ({
         ...rest,
         partition,
@@ -43,6 +50,27 @@ describe('the reads of one broker', () => {
   it('go on when the broker evicts their session', async () => {
     const poller = newPoller();
     for (const offset of [1n, 2n]) expect(`${(await poller.read(at(0, offset)))?.log}`).toBe(`${offset}`);
+  });
+
+  it.each([
+    [undefined, 2_000],
+    [1_000, 500],
+  ])('give tiered storage time during a backlog, within the timeout %s', async (timeoutMs, waitMs) => {
+    const waits: number[] = [];
+    const response = {
+      partition: 0,
+      errorCode: 0,
+      stableOffset: 9n,
+      aborted: [],
+      divergesAt: undefined,
+      log: Buffer.from('a'),
+    };
+    const poller = new Poller(async (_session, _requests, ms) => {
+      waits.push(ms);
+      return { errorCode: 0, sessionId: 0, partitions: [response] };
+    }, timeoutMs);
+    for (const offset of [0n, 8n, 9n]) await poller.read(at(0, offset));
+    expect(waits).toEqual([10, waitMs, 10]);
   });
 
   it('never get the response to a fetch of another offset', async () => {
@@ -63,13 +91,28 @@ it('a request for any broker passes a hung and a failing broker, and rejects onl
   await expect(firstResponse([failing('first'), failing('second')])).rejects.toThrow('first');
 });
 
+const layout = (topicId: string, ...epochs: number[]): TopicLayout => ({
+  clusterId: 'east',
+  topicId,
+  leaders: epochs.map((epoch) => ({ epoch, address: { host: 'broker', port: epoch } })),
+});
+
 it('old metadata neither brings back a former leader nor removes a partition, but a new topic id replaces all', () => {
-  const layout = (topicId: string, ...epochs: number[]) => ({
-    topicId,
-    leaders: epochs.map((epoch) => ({ epoch, address: { host: 'broker', port: epoch } })),
-  });
-  expect(newerOf(layout('a', 4, 4, 0), layout('a', 3, 5))).toEqual(layout('a', 4, 5, 0));
-  expect(newerOf(layout('a', 4, 4), layout('b', 0))).toEqual(layout('b', 0));
+  expect(newerOf(layout('a', 4, 4, 0), layout('a', 3, 5), 0)).toMatchObject(layout('a', 4, 5, 0));
+  expect(newerOf(layout('a', 4, 4), layout('b', 0), 0)).toEqual(layout('b', 0));
+});
+
+it.each([
+  ['wins if it lasts', [3, 3, 3, 3, 3], 5_000, 3],
+  ['loses if it is brief', [3, 3, 3, 3, 3, 3], 250, 4],
+  ['loses if few responses have it', [3, 3], 60_000, 4],
+  ['loses while any broker has the higher one', [3, 3, 3, 4, 3, 3, 3], 10_000, 4],
+])('a lower epoch %s', (_, epochs, everyMs, expected) => {
+  const last = epochs.reduce(
+    (known, epoch, turn) => newerOf(known, layout('a', epoch), turn * everyMs),
+    layout('a', 4),
+  );
+  expect(last).toMatchObject(layout('a', expected));
 });
 
 it('a group assigns each partition that any member has seen to exactly one member', () => {

@@ -30,7 +30,7 @@ export const LOG: PartitionLog = {
   id: ID,
   fetch: async () => undefined,
   startOffset: async () => 1_000n,
-  end: async () => ({ epoch: 7, offset: 5_000n }),
+  end: async () => ({ epoch: 7, offset: 5_000n, stableOffset: 4_500n }),
   offsetAt: async (timeMs) => (timeMs < 5_000 ? BigInt(Math.max(1_000, timeMs)) : undefined),
   endOfEpoch: async (epoch) => [1_000n, 1_000n, 3_000n, 3_000n, 3_000n][epoch] ?? 5_000n,
 };

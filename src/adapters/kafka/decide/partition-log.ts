@@ -14,8 +14,10 @@ export type LogResponse = (Fetched & { readonly divergesAt: bigint | undefined }
 export interface LogEnd {
   /** The epoch of the leader. The last record can have an earlier one. */
   readonly epoch: number;
-  /** The first offset that cannot be read yet. */
+  /** The high watermark: the offset after the last replicated record. */
   readonly offset: bigint;
+  /** The first offset that cannot be read yet. It is before `offset` while a transaction is open. */
+  readonly stableOffset: bigint;
 }
 
 export interface PartitionLog {
@@ -23,7 +25,7 @@ export interface PartitionLog {
   fetch(place: LogPlace): Promise<LogResponse>;
   startOffset(): Promise<bigint>;
   end(): Promise<LogEnd>;
-  /** The first readable offset with this time or a later one, if there is one. */
+  /** The first offset with this time or a later one, if there is one. */
   offsetAt(timeMs: number): Promise<bigint | undefined>;
   /** The offset at which the first epoch after this one begins. It is never before the start of the log. */
   endOfEpoch(epoch: number): Promise<bigint>;

@@ -25,6 +25,11 @@ export function sourceOf({ topicId, partition }: PartitionId, restartedAt?: bigi
   return `${topicId}/${partition}${restartedAt === undefined ? '' : `@${restartedAt}`}`;
 }
 
+/** The source under which a process with this `restartAt` copies the partition. */
+export function currentSourceOf(id: PartitionId, restartAt: ReadonlyMap<string, bigint>): string {
+  return sourceOf(id, restartAt.get(sourceOf(id)));
+}
+
 /** Returns undefined for a source that is not a partition of Kafka. */
 export function parseSource(source: string): PartitionId | undefined {
   const [, topicId, partition] = /^([\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12})\/(\d+)(?:@\d+)?$/.exec(source) ?? [];

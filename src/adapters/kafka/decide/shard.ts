@@ -3,7 +3,7 @@ import type { TopicShard } from '../../../modules/forwarding/index.js';
 import type { KafkaRecord } from '../types.js';
 import type { BatchCodecs } from './batches.js';
 import { committedIn, fetchSizeFor, type Sizes, sizeOf } from './committed.js';
-import type { PartitionLog } from './partition-log.js';
+import type { LogEnd, PartitionLog } from './partition-log.js';
 import { epochOf, offsetOf, positionAt } from './positions.js';
 import type { Start } from './start.js';
 
@@ -18,19 +18,25 @@ export interface ShardOptions {
   readonly acceptLoss: boolean;
   /** Gets each loss that is accepted. */
   readonly onSkipped: (firstOffset: bigint, lastOffset: bigint) => void;
+  /** Gets each end of the log that the loop looks up after its first read, and the offset of the latest read. */
+  readonly onEnd?: (end: LogEnd, nextOffset: bigint) => void;
 }
 
 export function shardOf(log: PartitionLog, start: Start, options: ShardOptions): TopicShard<KafkaRecord> {
   let lastSizes: Sizes | undefined;
+  let nextOffset: bigint | undefined;
 
   async function read(after: bigint, maxBytes: number, offset: bigint, lastFetchedEpoch: number): Read {
+    nextOffset = offset;
     const partitionMaxBytes = fetchSizeFor(maxBytes, lastSizes);
     const response = await log.fetch({ fetchOffset: offset, lastFetchedEpoch, partitionMaxBytes });
     if (response === undefined) return NOTHING;
     if (response === 'outOfRange') return outOfRange(after, offset);
     const { divergesAt } = response;
     // After an unclean election, the new records begin at an offset that was already read.
-    if (divergesAt !== undefined) return divergesAt > offset ? WENT_BACK : read(after, maxBytes, divergesAt, ANY_EPOCH);
+    // A later offset proves no loss, because a new replica knows only the epochs that compaction has left. The epoch of
+    // the next batch then shows whether the log went back.
+    if (divergesAt !== undefined) return read(after, maxBytes, divergesAt < offset ? divergesAt : offset, ANY_EPOCH);
 
     const committed = committedIn(response, { ...log.id, after, offset, maxBytes }, options.codecs);
     if (committed === 'wentBack') return WENT_BACK;
@@ -55,8 +61,9 @@ export function shardOf(log: PartitionLog, start: Start, options: ShardOptions):
     // The lowest and the highest possible epoch stand in for those of the first and the last record.
     ...(start.after === 'earliest' && { firstPosition: async () => positionAt(0, await log.startOffset()) }),
     async lastPosition() {
-      const { epoch, offset } = await log.end();
-      return positionAt(epoch, offset - 1n);
+      const end = await log.end();
+      if (nextOffset !== undefined) options.onEnd?.(end, nextOffset);
+      return positionAt(end.epoch, end.offset - 1n);
     },
   };
 }

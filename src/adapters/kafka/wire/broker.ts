@@ -4,8 +4,9 @@ import type { PartitionRequest } from '../decide/fetch-session.js';
 import type { Address } from '../decide/layout.js';
 import { CODES, Refusal } from './codes.js';
 import type { Connections } from './connections.js';
-import { fetchFrom, type PartitionResponse, READ_COMMITTED } from './fetch.js';
+import { fetchFrom, type PartitionResponse, READ_UNCOMMITTED } from './fetch.js';
 import { Poller } from './poller.js';
+import { TOPIC_REQUESTS } from './requests.js';
 
 /** The replica id of a consumer. */
 const CONSUMER = -1;
@@ -20,8 +21,8 @@ type Offsets = ReadonlyMap<number, { readonly errorCode: number; readonly offset
 
 export class Broker {
   readonly #poller: Poller;
-  /** By timestamp, the lookups of this turn. They share a request. */
-  readonly #lookups = new Map<bigint, { readonly partitions: Map<number, Led>; readonly offsets: Promise<Offsets> }>();
+  /** By timestamp and isolation level, the lookups of this turn. They share a request. */
+  readonly #lookups = new Map<string, { readonly partitions: Map<number, Led>; readonly offsets: Promise<Offsets> }>();
 
   constructor(
     private readonly address: Address,
@@ -29,7 +30,7 @@ export class Broker {
     private readonly connections: Connections,
     forFetches: Connections,
   ) {
-    this.#poller = new Poller(fetchFrom(forFetches, address, topic.id));
+    this.#poller = new Poller(fetchFrom(forFetches, address, topic.id), forFetches.requestTimeoutMs);
   }
 
   /** Returns undefined if no record has come for a few seconds. */
@@ -39,12 +40,17 @@ export class Broker {
     return response && this.#checked(response);
   }
 
-  async offsetAt(partition: Led, timestamp: bigint): Promise<bigint> {
-    let lookup = this.#lookups.get(timestamp);
+  async offsetAt(partition: Led, timestamp: bigint, isolation = READ_UNCOMMITTED): Promise<bigint> {
+    const key = `${timestamp} ${isolation}`;
+    let lookup = this.#lookups.get(key);
     if (lookup === undefined) {
       const partitions = new Map<number, Led>();
-      lookup = { partitions, offsets: this.#listOffsets(partitions, timestamp) };
-      this.#lookups.set(timestamp, lookup);
+      const offsets = nextTurn().then(() => {
+        this.#lookups.delete(key);
+        return this.#listOffsets(partitions, timestamp, isolation);
+      });
+      lookup = { partitions, offsets };
+      this.#lookups.set(key, lookup);
     }
     lookup.partitions.set(partition.partitionIndex, partition);
     return this.#checked((await lookup.offsets).get(partition.partitionIndex)).offset;
@@ -52,22 +58,18 @@ export class Broker {
 
   /** The offset at which the first epoch after this one begins. */
   async endOfEpoch(partition: Led, leaderEpoch: number): Promise<bigint> {
-    const { api } = this.connections.client.offsetForLeaderEpochV4;
+    const { api } = this.connections.client[TOPIC_REQUESTS.OffsetForLeaderEpoch];
     const request = [{ name: this.topic.name, partitions: [{ ...partition, leaderEpoch }] }];
     const { topics } = await this.connections.send(this.address, (to) => api.async(to, CONSUMER, request));
     return this.#checked(topics[0]?.partitions[0]).endOffset;
   }
 
-  async #listOffsets(partitions: ReadonlyMap<number, Led>, timestamp: bigint): Promise<Offsets> {
-    await nextTurn();
-    this.#lookups.delete(timestamp);
-    const { api } = this.connections.client.listOffsetsV7;
+  async #listOffsets(partitions: ReadonlyMap<number, Led>, timestamp: bigint, isolation: number): Promise<Offsets> {
+    const { api } = this.connections.client[TOPIC_REQUESTS.ListOffsets];
     const request = [
       { name: this.topic.name, partitions: Array.from(partitions.values(), (one) => ({ ...one, timestamp })) },
     ];
-    const { topics } = await this.connections.send(this.address, (to) =>
-      api.async(to, CONSUMER, READ_COMMITTED, request),
-    );
+    const { topics } = await this.connections.send(this.address, (to) => api.async(to, CONSUMER, isolation, request));
     return new Map(topics[0]?.partitions.map((one) => [one.partitionIndex, one]));
   }
 

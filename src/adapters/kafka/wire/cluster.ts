@@ -5,8 +5,10 @@ import type { Client } from './client.js';
 import { CODES, Refusal } from './codes.js';
 import type { Connections, Request } from './connections.js';
 import { firstResponse } from './first-response.js';
+import { checkVersions, GROUP_REQUESTS, TOPIC_REQUESTS } from './requests.js';
 
 const GROUP_KEY_TYPE = 0;
+const NO_TOPIC_ID = '00000000-0000-0000-0000-000000000000';
 
 export class Cluster {
   readonly #client: Client;
@@ -22,38 +24,41 @@ export class Cluster {
     this.#bootstrap = options.bootstrapBrokers.map((broker) => this.#client.parseBroker(broker));
   }
 
-  /** Throws unless the brokers fetch by topic id. That is the newest request of the adapter. */
-  async checkVersion(): Promise<void> {
-    const { apiVersionsV1, fetchV13 } = this.#client;
-    const { apiKeys } = await this.#askAny((to) => apiVersionsV1.api.async(to, '', ''));
-    const highest = apiKeys.find(({ apiKey }) => apiKey === fetchV13.api.key)?.maxVersion ?? 0;
-    if (highest < fetchV13.api.version)
-      throw new Error(`the broker has Fetch up to version ${highest}: it needs version 13, as in Kafka 3.1 or later`);
+  async checkVersions(hasGroup: boolean): Promise<void> {
+    const { errorCode, apiKeys } = await this.#askAny((to) => this.#client.apiVersionsV0.api.async(to, '', ''));
+    if (errorCode !== CODES.none) throw new Refusal(this.#client, errorCode);
+    checkVersions(this.#client, apiKeys, hasGroup);
   }
 
   /** It never creates the topic. */
   async describe(topic: string): Promise<TopicLayout> {
-    const { brokers, topics } = await this.#askAny((to) =>
-      this.#client.metadataV12.api.async(to, [topic], false, false),
+    const { clusterId, brokers, topics } = await this.#askAny((to) =>
+      this.#client[TOPIC_REQUESTS.Metadata].api.async(to, [topic], false, false),
     );
     const addresses = new Map(brokers.map(({ nodeId, host, port }) => [nodeId, { host, port }]));
     this.#discovered = [...addresses.values()];
     const [found] = topics;
     if (found?.errorCode !== CODES.none) throw new Refusal(this.#client, found?.errorCode ?? CODES.unknownTopic);
+    const { topicId } = found;
+    if (topicId === NO_TOPIC_ID)
+      throw new Error('the topic has no id: the brokers need an inter.broker.protocol.version of 2.8 or later');
     const leaders = found.partitions
       .toSorted((a, b) => a.partitionIndex - b.partitionIndex)
       .map(({ leaderId, leaderEpoch }) => ({ address: addresses.get(leaderId), epoch: leaderEpoch }));
-    return { topicId: found.topicId, leaders };
+    // If a service names no cluster, each new topic id counts as another cluster.
+    return { clusterId: clusterId || topicId, topicId, leaders };
   }
 
-  async isDeleted(topicId: string): Promise<boolean> {
-    const { topics } = await this.#askAny((to) => this.#client.metadataV12.api.async(to, [{ topicId }], false, false));
+  async isAbsent(topicId: string): Promise<boolean> {
+    const { topics } = await this.#askAny((to) =>
+      this.#client[TOPIC_REQUESTS.Metadata].api.async(to, [{ topicId }], false, false),
+    );
     return topics[0]?.errorCode === CODES.unknownTopicId;
   }
 
   async coordinatorOf(groupId: string): Promise<Address> {
     const { coordinators } = await this.#askAny((to) =>
-      this.#client.findCoordinatorV4.api.async(to, GROUP_KEY_TYPE, [groupId]),
+      this.#client[GROUP_REQUESTS.FindCoordinator].api.async(to, GROUP_KEY_TYPE, [groupId]),
     );
     const [found] = coordinators;
     if (found?.errorCode !== CODES.none)

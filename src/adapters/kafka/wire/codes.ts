@@ -10,9 +10,11 @@ export const CODES = {
   notCoordinator: 16,
   illegalGeneration: 22,
   unknownMember: 25,
+  invalidSessionTimeout: 26,
   rebalanceInProgress: 27,
   topicNotAuthorized: 29,
   groupNotAuthorized: 30,
+  illegalSaslState: 34,
   memberIdRequired: 79,
   unknownTopicId: 100,
 } as const;
@@ -22,6 +24,8 @@ const MEANINGS: Readonly<Record<number, string>> = {
   [CODES.unknownTopicId]: 'the topic does not exist',
   [CODES.topicNotAuthorized]: 'the user needs the privilege READ on the topic',
   [CODES.groupNotAuthorized]: 'the user needs the privilege READ on the group',
+  [CODES.illegalSaslState]: 'SASL authentication failed: the credentials may be wrong or expired',
+  [CODES.invalidSessionTimeout]: 'the broker refuses each session timeout: lower its group.min.session.timeout.ms',
 };
 
 /** A broker has responded with an error code. */

@@ -5,7 +5,7 @@ import { Broker } from './broker.js';
 import type { Client } from './client.js';
 import { Cluster } from './cluster.js';
 import { Connections } from './connections.js';
-import { Coordinator, SESSION_MS } from './coordinator.js';
+import { Coordinator, REBALANCE_MS } from './coordinator.js';
 import { Leaders } from './leaders.js';
 
 export interface Connected {
@@ -18,11 +18,11 @@ export interface Connected {
 export async function connect(client: Client, { topic, groupId, client: options }: Settings): Promise<Connected> {
   const forLookups = new Connections(client, options);
   const forFetches = new Connections(client, options);
-  const forGroup = new Connections(client, { ...options, requestTimeout: SESSION_MS + 5_000 });
+  const forGroup = new Connections(client, { ...options, requestTimeout: REBALANCE_MS + 5_000 });
   const close = (): Promise<unknown> => Promise.all([forLookups, forFetches, forGroup].map((one) => one.close()));
   const cluster = new Cluster(forLookups, options);
   try {
-    await cluster.checkVersion();
+    await cluster.checkVersions(groupId !== undefined);
     const leaders = new Leaders(
       await cluster.describe(topic),
       () => cluster.describe(topic),

@@ -1,19 +1,33 @@
 /** One connection to each broker. A broker serves the requests of a connection in order, so long requests need their own set. */
-import type { Connection, ConnectionOptions, ConnectionPool } from '@platformatic/kafka';
+import type { Connection, ConnectionPool } from '@platformatic/kafka';
 import { type Address, nameOf } from '../decide/layout.js';
 import type { KafkaClientOptions } from '../types.js';
 import { type Client, reasonOf } from './client.js';
+import { withoutSecrets, withTokenCheck } from './credentials.js';
 
 export type Request<Response> = (connection: Connection) => Promise<Response>;
 
 export class Connections {
   readonly #pool: ConnectionPool;
+  readonly #options: KafkaClientOptions;
 
   constructor(
     readonly client: Client,
     options: KafkaClientOptions,
   ) {
-    this.#pool = new client.ConnectionPool(options.clientId ?? 'isthmus', options as ConnectionOptions);
+    const checked: object = { ...options, sasl: withTokenCheck(options.sasl) };
+    this.#options = options;
+    this.#pool = new client.ConnectionPool(options.clientId ?? 'isthmus', checked);
+    // The pool forgets a connection that has ended or failed. Its timer for the next authentication, or its half-closed
+    // socket, would keep the process alive.
+    this.#pool.on('connecting', ({ connection }) => {
+      connection.once('close', () => connection.close(() => undefined));
+      connection.once('error', () => connection.socket?.destroy());
+    });
+  }
+
+  get requestTimeoutMs(): number | undefined {
+    return this.#options.requestTimeout ?? undefined;
   }
 
   /** Returns the response, also if it has error codes, because an error of one partition says nothing about the others. */
@@ -23,7 +37,7 @@ export class Connections {
     } catch (error) {
       if (error instanceof this.client.ResponseError) return error.response as Response;
       // The client's error is no `cause`, because it can hold the bytes of an authentication.
-      throw new Error(`broker ${nameOf(address)}: ${reasonOf(error)}`);
+      throw new Error(`broker ${nameOf(address)}: ${withoutSecrets(reasonOf(error), this.#options)}`);
     }
   }
 

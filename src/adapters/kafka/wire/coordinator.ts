@@ -4,17 +4,34 @@ import type { Address } from '../decide/layout.js';
 import type { Client } from './client.js';
 import { CODES, Refusal } from './codes.js';
 import type { Connections, Request } from './connections.js';
+import { GROUP_REQUESTS } from './requests.js';
 
-/** A member that is silent for so long loses its partitions. A join can take as long. */
-export const SESSION_MS = 10_000;
+/** A join can take so long. */
+export const REBALANCE_MS = 10_000;
+/**
+ * A member that is silent for a session loses its partitions. A broker refuses a session outside its limits, and tells
+ * them only to administrators. So a member tries these in turn.
+ */
+const SESSIONS_MS = [
+  10_000, 15_000, 20_000, 30_000, 45_000, 60_000, 120_000, 300_000, 1_800_000, 6_000, 3_000,
+] as const;
 /** With this type, Kafka's tools show the members and their partitions. */
 const PROTOCOL_TYPE = 'consumer';
+
+export interface Commit {
+  readonly partition: number;
+  /** It is -1 if the group has none. */
+  readonly offset: bigint;
+  /** The source of the window that has reached the offset. Kafka keeps it as the metadata of the commit. */
+  readonly source: string;
+}
 
 export class Coordinator {
   readonly #client: Client;
   #address: Address | undefined;
   #memberId = '';
   #generation = -1;
+  #refusedSessions = 0;
 
   constructor(
     readonly groupId: string,
@@ -37,8 +54,10 @@ export class Coordinator {
     // The names `a.b` and `c` give the same group id as `a` and `b.c`. Kafka refuses a member with another assignor.
     const assignor = `isthmus:${topic}`;
     const protocols = [{ name: assignor, metadata }];
+    const sessionMs = SESSIONS_MS[this.#refusedSessions % SESSIONS_MS.length] ?? SESSIONS_MS[0];
+    const { api } = client[GROUP_REQUESTS.JoinGroup];
     const joined = await this.#send((to) =>
-      client.joinGroupV7.api.async(to, groupId, SESSION_MS, SESSION_MS, this.#memberId, null, PROTOCOL_TYPE, protocols),
+      api.async(to, groupId, sessionMs, REBALANCE_MS, this.#memberId, null, PROTOCOL_TYPE, protocols),
     );
     this.#memberId = joined.memberId || this.#memberId;
     this.#check(joined.errorCode);
@@ -56,7 +75,7 @@ export class Coordinator {
       assignment: client.encodeConsumerProtocolAssignment({ version: 0, assignedPartitions: [{ topic, partitions }] }),
     }));
     const synced = await this.#send((to) =>
-      client.syncGroupV5.api.async(
+      client[GROUP_REQUESTS.SyncGroup].api.async(
         to,
         groupId,
         this.#generation,
@@ -72,16 +91,17 @@ export class Coordinator {
   }
 
   async heartbeat(): Promise<void> {
-    const { api } = this.#client.heartbeatV4;
+    const { api } = this.#client[GROUP_REQUESTS.Heartbeat];
     const { errorCode } = await this.#send((to) => api.async(to, this.groupId, this.#generation, this.#memberId, null));
     this.#check(errorCode);
   }
 
-  async commit(offsets: readonly (readonly [partition: number, offset: bigint])[]): Promise<void> {
-    const { api } = this.#client.offsetCommitV8;
-    const partitions = offsets.map(([partitionIndex, committedOffset]) => ({
-      partitionIndex,
-      committedOffset,
+  async commit(commits: readonly Commit[]): Promise<void> {
+    const { api } = this.#client[GROUP_REQUESTS.OffsetCommit];
+    const partitions = commits.map(({ partition, offset, source }) => ({
+      partitionIndex: partition,
+      committedOffset: offset,
+      committedMetadata: source,
       committedLeaderEpoch: -1,
     }));
     const request = [{ name: this.topic, partitions }];
@@ -91,10 +111,20 @@ export class Coordinator {
     for (const { errorCode } of topics[0]?.partitions ?? []) this.#check(errorCode);
   }
 
+  async committed(partitionIndexes: number[]): Promise<Commit[]> {
+    const { api } = this.#client[GROUP_REQUESTS.OffsetFetch];
+    const request = [{ groupId: this.groupId, topics: [{ name: this.topic, partitionIndexes }] }];
+    const { topics } = await this.#send((to) => api.async(to, request, false));
+    return (topics[0]?.partitions ?? []).map(({ errorCode, partitionIndex, committedOffset, metadata }) => {
+      this.#check(errorCode);
+      return { partition: partitionIndex, offset: committedOffset, source: metadata ?? '' };
+    });
+  }
+
   async leave(): Promise<void> {
     const memberId = this.#memberId;
     if (memberId !== '')
-      await this.#send((to) => this.#client.leaveGroupV4.api.async(to, this.groupId, [{ memberId }]));
+      await this.#send((to) => this.#client[GROUP_REQUESTS.LeaveGroup].api.async(to, this.groupId, [{ memberId }]));
   }
 
   async #send<Response>(request: Request<Response>): Promise<Response> {
@@ -109,6 +139,7 @@ export class Coordinator {
 
   #check(errorCode: number): void {
     if (errorCode === CODES.none) return;
+    if (errorCode === CODES.invalidSessionTimeout) this.#refusedSessions++;
     if (errorCode === CODES.unknownMember) this.#memberId = '';
     if (errorCode === CODES.notCoordinator || errorCode === CODES.coordinatorNotAvailable) this.#address = undefined;
     throw new Refusal(this.#client, errorCode);

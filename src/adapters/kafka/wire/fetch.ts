@@ -5,7 +5,9 @@ import { changesOf, type FetchSession, type Requests } from '../decide/fetch-ses
 import type { Address } from '../decide/layout.js';
 import type { Client } from './client.js';
 import type { Connections } from './connections.js';
+import { TOPIC_REQUESTS } from './requests.js';
 
+export const READ_UNCOMMITTED = 0;
 export const READ_COMMITTED = 1;
 const MIN_BYTES = 1;
 const MAX_BYTES = 8 * 2 ** 20;
@@ -15,6 +17,8 @@ const DIVERGING_EPOCH_TAG = 0;
 export interface PartitionResponse extends Fetched {
   readonly partition: number;
   readonly errorCode: number;
+  /** The first offset that cannot be read yet. */
+  readonly stableOffset: bigint;
   /** It is defined if the leader lacks the end of `lastFetchedEpoch`. The records of later epochs begin at this offset. */
   readonly divergesAt: bigint | undefined;
 }
@@ -29,11 +33,12 @@ export type Fetch = (session: FetchSession, requests: Requests, waitMs: number) 
 
 export function fetchFrom(connections: Connections, address: Address, topicId: string): Fetch {
   const { client } = connections;
-  const { key, version } = client.fetchV13.api;
+  const request = client[TOPIC_REQUESTS.Fetch];
+  const { key, version } = request.api;
   const api = client.createAPI<fetchV13.FetchRequest, FetchResponse>(
     key,
     version,
-    client.fetchV13.createRequest,
+    request.createRequest,
     (_id, _key, _version, reader) => parseResponse(client, reader),
   );
   const ofTopic = <Item>(partitions: Item[]): { topicId: string; partitions: Item[] }[] =>
@@ -71,7 +76,9 @@ function parseResponse(client: Client, reader: Reader): FetchResponse {
 function parsePartition(client: Client, reader: Reader): PartitionResponse {
   const partition = reader.readInt32();
   const errorCode = reader.readInt16();
-  reader.skip(3 * 8); // The high watermark, the last stable offset and the start of the log.
+  reader.skip(8); // The high watermark.
+  const stableOffset = reader.readInt64();
+  reader.skip(8); // The start of the log.
   const aborted = reader.readArray(() => ({ producerId: reader.readInt64(), firstOffset: reader.readInt64() }));
   reader.skip(4); // The preferred replica.
   const log = reader.readBytes();
@@ -82,5 +89,5 @@ function parsePartition(client: Client, reader: Reader): PartitionResponse {
       if (endOffset >= 0n) divergesAt = endOffset;
     },
   });
-  return { partition, errorCode, aborted, log, divergesAt };
+  return { partition, errorCode, stableOffset, aborted, log, divergesAt };
 }

@@ -63,7 +63,7 @@ export class Leaders {
   }
 
   #leaderOf({ topicId, partition }: PartitionId): [Broker, Led] {
-    if (topicId !== this.#layout.topicId) throw new Error('the topic was deleted');
+    if (topicId !== this.#layout.topicId) throw new Error('the topic has another id now');
     const { address, epoch = -1 } = this.#layout.leaders[partition] ?? {};
     if (address === undefined) throw new Error(`partition ${partition} has no leader`);
     const broker = getOrCreate(this.#brokers, nameOf(address), () => this.brokerAt(address, topicId));
@@ -75,7 +75,7 @@ export class Leaders {
     this.#askedAtMs = performance.now();
     const found = await this.describe();
     if (found.topicId !== this.#layout.topicId) this.#brokers.clear();
-    this.#layout = newerOf(this.#layout, found);
+    this.#layout = newerOf(this.#layout, found, performance.now());
     for (const { partition, reject } of this.#pending) {
       const { epoch } = this.#layout.leaders[partition.partitionIndex] ?? {};
       if (epoch !== partition.currentLeaderEpoch) reject(new Error('the leader has changed'));

@@ -6,6 +6,11 @@ import type { Fetch, PartitionResponse } from './fetch.js';
 
 /** A new read waits for the fetch under way. So fetches are short while records come, and grow while the partitions are idle. */
 const WAIT_MS = { least: 10, most: 500 };
+/**
+ * Before Kafka 3.8, the wait is also the deadline of a read from tiered storage. A broker responds as soon as it has
+ * records, so a long wait costs nothing while a partition has a backlog.
+ */
+const BACKLOG_WAIT_MS = 2_000;
 /** Idle reads end so often, because the loop cannot cancel a read. Only a response ends them, so a hung broker never looks idle. */
 const RELEASE_EVERY_MS = 5_000;
 
@@ -17,10 +22,17 @@ interface Read {
 
 export class Poller {
   readonly #reads = new Map<number, Read>();
+  readonly #stableOffsets = new Map<number, bigint>();
+  readonly #backlogWaitMs: number;
   #session = NO_SESSION;
   #isPolling = false;
 
-  constructor(private readonly fetch: Fetch) {}
+  constructor(
+    private readonly fetch: Fetch,
+    requestTimeoutMs = Number.POSITIVE_INFINITY,
+  ) {
+    this.#backlogWaitMs = Math.min(BACKLOG_WAIT_MS, Math.floor(requestTimeoutMs / 2));
+  }
 
   /** Resolves with records, an error code or a divergence, or with undefined after a few seconds. */
   read(request: PartitionRequest): Promise<PartitionResponse | undefined> {
@@ -38,7 +50,7 @@ export class Poller {
     // The turn lets the partitions of the last response ask again, so they stay in the session.
     for (await nextTurn(); this.#reads.size > 0; await nextTurn()) {
       try {
-        const hasNews = await this.#fetchOnce(waitMs);
+        const hasNews = await this.#fetchOnce(this.#hasBacklog() ? this.#backlogWaitMs : waitMs);
         waitMs = hasNews ? WAIT_MS.least : Math.min(2 * waitMs, WAIT_MS.most);
         if (performance.now() - releasedAtMs < RELEASE_EVERY_MS) continue;
         releasedAtMs = performance.now();
@@ -49,6 +61,12 @@ export class Poller {
       }
     }
     this.#isPolling = false;
+  }
+
+  #hasBacklog(): boolean {
+    for (const { request } of this.#reads.values())
+      if (request.fetchOffset < (this.#stableOffsets.get(request.partition) ?? 0n)) return true;
+    return false;
   }
 
   /** Returns true if a read has ended. */
@@ -64,6 +82,7 @@ export class Poller {
       return false;
     }
     this.#session = sessionAfter(session, requests, sessionId);
+    for (const { partition, stableOffset } of partitions) this.#stableOffsets.set(partition, stableOffset);
     const news = partitions.filter(
       (one) => one.log.length > 0 || one.errorCode !== CODES.none || one.divergesAt !== undefined,
     );

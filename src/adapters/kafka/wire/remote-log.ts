@@ -2,6 +2,7 @@
 
 import type { LogEnd, LogPlace, LogResponse, PartitionLog } from '../decide/partition-log.js';
 import type { PartitionId } from '../decide/positions.js';
+import { READ_COMMITTED } from './fetch.js';
 import type { LeaderRequest, Leaders } from './leaders.js';
 
 /** The timestamps that stand for the ends of a log. */
@@ -40,10 +41,13 @@ export class RemoteLog implements PartitionLog {
 
   async end(): Promise<LogEnd> {
     const ask = (): Promise<LogEnd> =>
-      this.#ask('lookup', async (broker, partition) => ({
-        epoch: partition.currentLeaderEpoch,
-        offset: await broker.offsetAt(partition, LATEST),
-      }));
+      this.#ask('lookup', async (broker, partition) => {
+        const [stableOffset, offset] = await Promise.all([
+          broker.offsetAt(partition, LATEST, READ_COMMITTED),
+          broker.offsetAt(partition, LATEST),
+        ]);
+        return { epoch: partition.currentLeaderEpoch, offset, stableOffset };
+      });
     let end = await ask();
     // A lookup names no topic id. So a log that has shrunk can be that of a recreated topic, which fresh metadata shows.
     if (end.offset < this.#endOffset) end = await this.leaders.refresh().then(ask);

@@ -1,0 +1,91 @@
+/** Compares each id of the topic with the destination, before any of its partitions is copied. */
+import {
+  type IdentityFacts,
+  idMarkOf,
+  judgeIdentity,
+  nameMarkOf,
+  type Positions,
+  type TopicIdentity,
+} from './decide/identity.js';
+import type { TopicLayout } from './decide/layout.js';
+import type { Settings } from './decide/options.js';
+import { formerTopicIds, type StoredSource, unreadText } from './decide/orphans.js';
+import { currentSourceOf } from './decide/positions.js';
+import { reportOf } from './decide/reports.js';
+import type { Reporter } from './reporter.js';
+import type { KafkaReport } from './types.js';
+import type { Windows } from './windows.js';
+
+export class IdentityCheck {
+  #stored: readonly StoredSource[] = [];
+  #passed: (TopicIdentity & { readonly marks: Positions }) | undefined;
+  #refused: (TopicIdentity & { readonly stop: KafkaReport }) | undefined;
+
+  constructor(
+    private readonly settings: Settings,
+    private readonly isAbsent: (topicId: string) => Promise<boolean>,
+    private readonly reporter: Reporter,
+  ) {}
+
+  takeStored(stored: readonly StoredSource[]): void {
+    this.#stored = stored;
+  }
+
+  hasPassed(identity: TopicIdentity): boolean {
+    return isSame(identity, this.#passed);
+  }
+
+  stopOf(identity: TopicIdentity): KafkaReport | undefined {
+    return isSame(identity, this.#refused) ? this.#refused?.stop : undefined;
+  }
+
+  async check(layout: TopicLayout, windows: Windows): Promise<void> {
+    if (this.hasPassed(layout) || this.stopOf(layout) !== undefined) return;
+    const facts = await this.#factsOf(layout, windows);
+    const verdict = judgeIdentity(this.settings, facts);
+    if (verdict.type === 'stop') {
+      this.#refused = { ...layout, stop: reportOf(this.settings.topic, verdict.problem, { code: 'otherCluster' }) };
+      return this.reporter.pass(this.#refused.stop);
+    }
+    // The report comes first, because the marks make the id a known one.
+    const loss = this.#lossOf(facts, verdict.isRecreated);
+    if (loss !== undefined) this.reporter.report(loss, { code: 'recreated' });
+    await windows.raise(verdict.marks);
+    this.#passed = { ...layout, marks: verdict.marks };
+  }
+
+  /** A restore can remove the marks, and a store may delete windows that get no offers. */
+  async renew(windows: Windows): Promise<void> {
+    if (this.#passed !== undefined) await windows.raise(this.#passed.marks);
+  }
+
+  async #factsOf(layout: TopicLayout, windows: Windows): Promise<IdentityFacts> {
+    const { topic, restartAt } = this.settings;
+    const { clusterId, topicId } = layout;
+    const absentIds: string[] = [];
+    // Several topics can share a destination.
+    for (const id of formerTopicIds(this.#stored, topicId)) if (await this.isAbsent(id)) absentIds.push(id);
+    const sources = layout.leaders.map((_, partition) => currentSourceOf({ topicId, partition }, restartAt));
+    const hasWindows = (await windows.read(sources)).size > 0;
+    const idMarks = [topicId, ...absentIds].map((id) => idMarkOf({ clusterId, topicId: id }));
+    const marks = await windows.read([nameMarkOf(topic), ...idMarks]);
+    return { layout, marks, hasWindows, absentIds, previous: this.#passed };
+  }
+
+  #lossOf({ layout, previous, absentIds, marks }: IdentityFacts, isRecreated: boolean): string | undefined {
+    const { clusterId, topicId } = layout;
+    if (previous?.clusterId === clusterId)
+      return `it was recreated with the id ${topicId}. Unread records of ${previous.topicId} are lost`;
+    if (!isRecreated) return undefined;
+    const deletedIds = absentIds.filter((id) => marks.has(idMarkOf({ clusterId, topicId: id })));
+    return [
+      `its id ${topicId} is new to the destination, which has records of a deleted topic`,
+      ...deletedIds.map((id) => unreadText(this.#stored, id)),
+      ...(this.settings.fromOffsets.size > 0 ? ['The offsets of `from` now apply to the new topic'] : []),
+    ].join('. ');
+  }
+}
+
+function isSame(one: TopicIdentity, other: TopicIdentity | undefined): boolean {
+  return one.topicId === other?.topicId && one.clusterId === other.clusterId;
+}

@@ -1,0 +1,103 @@
+import { expect, it, vi } from 'vitest';
+import { settingsOf } from '../../../src/adapters/kafka/decide/options.js';
+import { currentSourceOf } from '../../../src/adapters/kafka/decide/positions.js';
+import { IdentityCheck } from '../../../src/adapters/kafka/identity-check.js';
+import { type Windows, windowsIn } from '../../../src/adapters/kafka/windows.js';
+import { newReporter, newStore } from './store.js';
+
+const idOf = (id: number) => `0000000${id}-0000-4000-8000-000000000000`;
+const consent = (id: number) => ({ restartAt: { [`${idOf(id)}/0`]: 7, [`${idOf(id)}/1`]: 7 } });
+
+/** Starts a process. `meet` returns its reports about a topic, and stores a window if the topic may be copied. */
+async function start(store: ReturnType<typeof newStore>, options = {}, windows: Windows = store.windows) {
+  const client = { bootstrapBrokers: ['127.0.0.1'] };
+  const settings = settingsOf({ topic: 'orders', client, onError: () => undefined, ...options }, 0);
+  const { reports, reporter } = newReporter();
+  // Only the topic with id 9 is never deleted.
+  const identity = new IdentityCheck(settings, async (topicId) => topicId !== idOf(9), reporter);
+  identity.takeStored(Array.from(store.segments[0].keys(), (source) => ({ source, position: 99n })));
+  async function meet(clusterId: string, id: number, partitions = 2): Promise<string> {
+    const layout = { clusterId, topicId: idOf(id), leaders: Array(partitions).fill({ epoch: 0 }) };
+    await identity.check(layout, windows);
+    const codes: string[] = reports.splice(0).map(({ code }) => code);
+    if (!identity.hasPassed(layout)) return codes.join();
+    await windows.raise(new Map([[currentSourceOf({ ...layout, partition: 0 }, settings.restartAt), 99n]]));
+    return [...codes, 'copy'].join();
+  }
+  return { identity, meet };
+}
+
+type Run = [cluster: string, id: number, outcome: string, options?: object, partitions?: number];
+const MOVED: Run = ['west', 2, 'copy', consent(2)];
+
+it.each<[string, ...Run[]]>([
+  ['a known id passes in any cluster', ['east', 1, 'copy'], ['west', 1, 'copy']],
+  ['a new id in the same cluster is reported once', ['east', 2, 'recreated,copy'], ['east', 2, 'copy']],
+  ['a new id in another cluster stops each time', ['west', 2, 'otherCluster'], ['west', 2, 'otherCluster']],
+  ['a mirror with another name stops', ['west', 2, 'otherCluster', { topic: 'east.orders' }]],
+  ['another topic of the same cluster passes', ['east', 2, 'copy', { topic: 'refunds' }]],
+  ['from is no consent', ['west', 2, 'otherCluster', { from: [7, 7] }]],
+  ['offsets for another id are no consent', ['west', 2, 'otherCluster', consent(3)]],
+  ['offsets for some partitions are no consent', ['west', 2, 'otherCluster', consent(2), 3]],
+  ['a process without the offsets stops after a migration', MOVED, ['west', 2, 'otherCluster']],
+  ['a partition that is added after a migration needs no offset', MOVED, ['west', 2, 'copy', consent(2), 3]],
+  ['the new cluster can recreate the topic', MOVED, ['west', 3, 'recreated,copy']],
+  ['a new mirror in the former cluster stops', MOVED, ['east', 3, 'otherCluster']],
+])('at a start, %s', async (_, ...runs) => {
+  const store = newStore();
+  expect(await (await start(store)).meet('east', 1)).toBe('copy');
+  for (const [cluster, id, outcome, options, partitions] of runs)
+    expect(await (await start(store, options)).meet(cluster, id, partitions)).toBe(outcome);
+});
+
+it.each([
+  ['this topic continue', 1, 'copy'],
+  ['another topic of the cluster stop nothing', 9, 'copy'],
+  ['an absent topic stop the copy, because their cluster is unknown', 2, 'otherCluster'],
+])('without marks, the windows of %s', async (_, storedId, outcome) => {
+  const store = newStore();
+  await store.windows.raise(new Map([[`${idOf(storedId)}/1`, 99n]]));
+  expect(await (await start(store)).meet('east', 1)).toBe(outcome);
+});
+
+it('another cluster is found without onStored, and after the restore of one segment', async () => {
+  const store = newStore();
+  await (await start(store)).meet('east', 1);
+  store.segments[0].clear();
+  expect(await (await start(store)).meet('west', 2)).toBe('otherCluster');
+});
+
+it.each([
+  ['with a destination', undefined],
+  ["in the user's own loop", windowsIn(new Map())],
+])('a running process %s reports another cluster once, and goes on when its own returns', async (_, windows) => {
+  const store = newStore();
+  const { meet } = await start(store, {}, windows);
+  await meet('east', 1);
+  for (const segment of store.segments) segment.clear();
+  expect([await meet('west', 2), await meet('west', 2)]).toEqual(['otherCluster', '']);
+  expect([await meet('east', 1), await meet('east', 3)]).toEqual(['copy', 'recreated,copy']);
+});
+
+it('marks keep their stored form, and return after a restore', async () => {
+  const store = newStore();
+  const { meet, identity } = await start(store);
+  // MurmurHash3 of "hello" is 613153351.
+  await meet('hello', 1);
+  store.segments[0].clear();
+  await identity.renew(store.windows);
+  expect([...store.segments[0].values()]).toMatchObject([
+    { source: 'kafka:orders', floors: '[2,[0,0,"613153351",2]]' },
+    { source: `kafka:${idOf(1)}/613153351`, floors: '[2,[0,0,"0",2]]' },
+  ]);
+});
+
+it('no topic passes before its marks are stored, and a seal only delays them', async () => {
+  const store = newStore();
+  const { meet } = await start(store);
+  vi.spyOn(store.windows, 'raise').mockRejectedValueOnce(new Error('no space'));
+  await expect(meet('east', 1)).rejects.toThrow('no space');
+  vi.spyOn(store.destination, 'storeSpans').mockResolvedValueOnce('sealed');
+  expect(await meet('east', 1)).toBe('copy');
+  expect(store.segments.map((segment) => segment.has('kafka:orders'))).toEqual([true, true]);
+});
