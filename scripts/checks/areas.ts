@@ -56,14 +56,15 @@ const TABLE = {
   production: onBrokers('production', 12, "all jobs in one story, with Pulsar's features switched on"),
   adapter: onBrokers('adapter', 6, 'each port of the Pulsar adapter'),
   kafka: {
-    about: 'from Kafka to PostgreSQL: elections, hung brokers, long locks, lost hosts, stops, TLS and SASL',
-    minutes: 12,
+    about:
+      'from Kafka to PostgreSQL: elections, hung brokers, long locks, lost hosts, stops, SASL, and Java as the judge',
+    minutes: 30,
     tools: ['kafka', 'postgres'],
     steps: [project('kafkaLong')],
   },
   destination: {
     about: 'the PostgreSQL destination under slow faults',
-    minutes: 5,
+    minutes: 10,
     tools: ['postgres'],
     steps: [project('destination')],
   },
@@ -164,7 +165,7 @@ export function stepsOf({ steps, minutes }: Area): readonly Step[] {
  * and the mutants beside them use one core.
  */
 export const OF_RELEASE: readonly (readonly Step[])[] = [
-  [TABLE.production, TABLE.faults],
+  [TABLE.production, TABLE.faults, TABLE.kafka],
   [TABLE.mutants],
   [TABLE.seeds],
   [TABLE.sweep],

@@ -32,16 +32,15 @@ const JAVA: readonly Need[] = [
   program('mvn', 'maven'),
 ];
 
+const PIP: Need = {
+  what: 'pip for Python 3',
+  isThere: () => runs('python3', '-m', 'pip', '--version'),
+  debianPackage: 'python3-pip',
+};
+
 const TOOLS = {
-  kafka: JAVA,
-  pulsar: [
-    ...JAVA,
-    {
-      what: 'pip for Python 3',
-      isThere: () => runs('python3', '-m', 'pip', '--version'),
-      debianPackage: 'python3-pip',
-    },
-  ],
+  kafka: [...JAVA, PIP],
+  pulsar: [...JAVA, PIP],
   postgres: [
     { what: 'a PostgreSQL server', isThere: () => findPostgres() !== undefined, debianPackage: 'postgresql' },
     program('pgbouncer', 'pgbouncer'),

@@ -10,6 +10,7 @@ import org.apache.kafka.clients.consumer.*;
 import org.apache.kafka.clients.producer.*;
 import org.apache.kafka.common.*;
 import org.apache.kafka.common.acl.*;
+import org.apache.kafka.common.config.ConfigResource;
 import org.apache.kafka.common.resource.*;
 import org.apache.kafka.common.serialization.*;
 
@@ -19,6 +20,7 @@ public class Client {
   static Admin admin;
   /** By topic and kind. A producer knows the partitions that its topic had at the first send. */
   static final Map<String, KafkaProducer<String, byte[]>> producers = new HashMap<>();
+  static final Set<KafkaProducer<String, byte[]>> inTransaction = new HashSet<>();
 
   public static void main(String[] args) throws Exception {
     brokers = args[0];
@@ -38,7 +40,7 @@ public class Client {
   }
 
   static Object run(String command, String topic, Map<String, String> options) throws Exception {
-    var first = new TopicPartition(topic, 0);
+    var chosen = new TopicPartition(topic, Integer.parseInt(options.getOrDefault("partition", "0")));
     switch (command) {
       case "create" -> create(topic, options);
       case "grow" -> {
@@ -49,18 +51,29 @@ public class Client {
       case "expire" -> {
         // An administrator remembers the leader of a partition, and waits for it even if it is dead.
         try (var fresh = Admin.create(Map.of("bootstrap.servers", brokers))) {
-          fresh.deleteRecords(Map.of(first, RecordsToDelete.beforeOffset(number(options, "before")))).all().get();
+          fresh.deleteRecords(Map.of(chosen, RecordsToDelete.beforeOffset(number(options, "before")))).all().get();
         }
       }
-      case "elect" -> admin.electLeaders(ElectionType.valueOf(options.get("type")), Set.of(first)).all().get();
+      case "elect" -> admin.electLeaders(ElectionType.valueOf(options.get("type")), Set.of(chosen)).all().get();
       case "leader" -> {
-        var partition = admin.describeTopics(List.of(topic)).allTopicNames().get().get(topic).partitions().get(0);
+        var partition = admin.describeTopics(List.of(topic)).allTopicNames().get().get(topic).partitions().get(chosen.partition());
         return (partition.leader() == null ? -1 : partition.leader().id()) + " " + partition.isr().size();
       }
-      case "commit" -> producerOf(topic, true, "none").commitTransaction();
+      case "move" -> {
+        var replicas = Arrays.stream(options.get("to").split(",")).map(Integer::valueOf).toList();
+        var move = Optional.of(new NewPartitionReassignment(replicas));
+        admin.alterPartitionReassignments(Map.of(chosen, move)).all().get();
+        while (!admin.listPartitionReassignments(Set.of(chosen)).reassignments().get().isEmpty()) Thread.sleep(100);
+      }
+      case "configure" -> {
+        var changes = new ArrayList<AlterConfigOp>();
+        options.forEach((key, to) -> changes.add(new AlterConfigOp(new ConfigEntry(key, to), AlterConfigOp.OpType.SET)));
+        admin.incrementalAlterConfigs(Map.of(new ConfigResource(ConfigResource.Type.TOPIC, topic), changes)).all().get();
+      }
+      case "commit", "abort" -> endTransaction(producerOf(topic, true, options), command);
       case "send" -> send(topic, options);
       case "consume" -> {
-        return consume(first);
+        return consume(chosen);
       }
       case "committed" -> {
         var offsets = admin.listConsumerGroupOffsets(options.get("group")).partitionsToOffsetAndMetadata().get();
@@ -97,8 +110,8 @@ public class Client {
 
   static void send(String topic, Map<String, String> options) throws Exception {
     var transaction = options.get("transaction");
-    var producer = producerOf(topic, transaction != null, options.getOrDefault("codec", "none"));
-    if (transaction != null) producer.beginTransaction();
+    var producer = producerOf(topic, transaction != null, options);
+    if (transaction != null && inTransaction.add(producer)) producer.beginTransaction();
     var format = options.getOrDefault("format", "text");
     int firstId = number(options, "first"), count = number(options, "count"), keys = number(options, "keys");
     long gapNs = options.containsKey("rate") ? 1_000_000_000L / number(options, "rate") : 0, startNs = System.nanoTime();
@@ -115,8 +128,13 @@ public class Client {
     }
     producer.flush();
     for (var one : sent) one.get();
-    if ("commit".equals(transaction)) producer.commitTransaction();
-    if ("abort".equals(transaction)) producer.abortTransaction();
+    if (transaction != null && !transaction.equals("open")) endTransaction(producer, transaction);
+  }
+
+  static void endTransaction(KafkaProducer<String, byte[]> producer, String how) {
+    if (!inTransaction.remove(producer)) return;
+    if (how.equals("commit")) producer.commitTransaction();
+    else producer.abortTransaction();
   }
 
   /** A text has the id, the time of the send in microseconds, and padding up to so many bytes. */
@@ -157,11 +175,13 @@ public class Client {
     return bytes == null ? "null" : HexFormat.of().formatHex(bytes);
   }
 
-  static KafkaProducer<String, byte[]> producerOf(String topic, boolean hasTransactions, String codec) {
-    return producers.computeIfAbsent(topic + " " + hasTransactions + " " + codec, name -> {
+  static KafkaProducer<String, byte[]> producerOf(String topic, boolean hasTransactions, Map<String, String> options) {
+    var codec = options.getOrDefault("codec", "none");
+    var id = topic + " " + options.getOrDefault("producer", "first");
+    return producers.computeIfAbsent(id + " " + hasTransactions + " " + codec, name -> {
       var settings = new HashMap<String, Object>(Map.of("bootstrap.servers", brokers, "buffer.memory", 128 << 20));
       settings.putAll(Map.of("compression.type", codec, "max.request.size", 16 << 20));
-      if (hasTransactions) settings.put("transactional.id", topic);
+      if (hasTransactions) settings.putAll(Map.of("transactional.id", id, "transaction.timeout.ms", 900_000));
       var producer = new KafkaProducer<>(settings, new StringSerializer(), new ByteArraySerializer());
       if (hasTransactions) producer.initTransactions();
       return producer;

@@ -9,7 +9,7 @@ import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { freePorts } from '../real-brokers/ports.js';
-import { kafkaTools } from './tools.js';
+import { classPathOf, KAFKA_RELEASES, type KafkaRelease, kafkaTools } from './tools.js';
 
 export interface Broker {
   readonly address: string;
@@ -54,8 +54,7 @@ export async function until(what: string | (() => string), isTrue: () => Promise
   }
 }
 
-const SETTINGS = `controller.listener.names=CONTROLLER
-listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,SASL_SSL:SASL_SSL
+const SETTINGS = `listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,SASL_SSL:SASL_SSL,SASL:SASL_PLAINTEXT
 auto.create.topics.enable=false
 offsets.topic.replication.factor=1
 offsets.topic.num.partitions=1
@@ -67,15 +66,24 @@ broker.session.timeout.ms=20000
 log.cleaner.dedupe.buffer.size=8000000
 log.index.size.max.bytes=100000`;
 
-/** What broker 1 has beside its plain listener. */
+/** How a cluster differs from the usual one. */
 export interface Extras {
-  readonly listeners: readonly string[];
-  readonly settings: readonly string[];
+  /** What broker 1 has beside its plain listener. */
+  readonly listeners?: readonly string[];
+  readonly settings?: readonly string[];
+  /** The oldest release runs with ZooKeeper, as it did in production. */
+  readonly release?: KafkaRelease;
+  /** The port of broker 1. */
+  readonly port?: number;
 }
 
-export async function startKafka(extras: Extras = { listeners: [], settings: [] }): Promise<Kafka> {
-  const { java, classPath, node } = await kafkaTools();
-  const jvm = ['-XX:TieredStopAtLevel=1', '-XX:+UseSerialGC', '-Xmx1g', '-cp', classPath];
+const jvmOf = (classPath: string) => ['-XX:TieredStopAtLevel=1', '-XX:+UseSerialGC', '-Xmx1g', '-cp', classPath];
+
+export async function startKafka(extras: Extras = {}): Promise<Kafka> {
+  const tools = await kafkaTools();
+  const { java, classPath, node } = tools;
+  const jvm = jvmOf(extras.release === undefined ? classPath : await classPathOf(tools, extras.release));
+  const hasZooKeeper = extras.release === KAFKA_RELEASES.oldest;
   const folder = mkdtempSync(join(tmpdir(), 'isthmus-kafka-'));
   const removeFolder = () => rmSync(folder, { recursive: true, force: true, maxRetries: 10 });
   process.once('exit', removeFolder);
@@ -83,30 +91,54 @@ export async function startKafka(extras: Extras = { listeners: [], settings: [] 
   const ports = await freePorts('first', 'controller');
   const started: ChildProcess[] = [];
 
-  async function addBroker(id: number): Promise<Broker> {
-    const port = id === 1 ? ports.first : (await freePorts('port')).port;
-    const [file, log] = [join(folder, `${id}.properties`), join(folder, `${id}.log`)];
-    const listeners = [`PLAINTEXT://127.0.0.1:${port}`, ...(id === 1 ? extras.listeners : [])].join();
-    const lines = [
+  function startZooKeeper(): void {
+    const file = join(folder, 'zookeeper.properties');
+    const address = ['clientPortAddress=127.0.0.1', `clientPort=${ports.controller}`];
+    writeFileSync(file, [...address, `dataDir=${join(folder, 'zookeeper')}`, 'admin.enableServer=false'].join('\n'));
+    const main = 'org.apache.zookeeper.server.ZooKeeperServerMain';
+    started.push(own(spawn(java, [...jvm, main, file], { stdio: 'ignore' })));
+  }
+
+  function rolesOf(id: number, listeners: string): string[] {
+    const controller = `127.0.0.1:${ports.controller}`;
+    if (hasZooKeeper)
+      return [
+        `broker.id=${id}`,
+        `zookeeper.connect=${controller}`,
+        'zookeeper.connection.timeout.ms=120000',
+        `listeners=${listeners}`,
+      ];
+    return [
       `node.id=${id}`,
       `process.roles=broker${id === 1 ? ',controller' : ''}`,
-      `controller.quorum.voters=1@127.0.0.1:${ports.controller}`,
-      `listeners=${listeners}${id === 1 ? `,CONTROLLER://127.0.0.1:${ports.controller}` : ''}`,
-      `advertised.listeners=${listeners}`,
-      `log.dirs=${join(folder, `${id}`)}`,
+      'controller.listener.names=CONTROLLER',
+      `controller.quorum.voters=1@${controller}`,
+      `listeners=${listeners}${id === 1 ? `,CONTROLLER://${controller}` : ''}`,
     ];
-    writeFileSync(file, [...lines, SETTINGS, ...extras.settings].join('\n'));
-    await promisify(execFile)(java, [...jvm, 'kafka.tools.StorageTool', 'format', '-t', clusterId, '-c', file]);
+  }
+
+  async function addBroker(id: number): Promise<Broker> {
+    const port = id === 1 ? (extras.port ?? ports.first) : (await freePorts('port')).port;
+    const [file, log] = [join(folder, `${id}.properties`), join(folder, `${id}.log`)];
+    const listeners = [`PLAINTEXT://127.0.0.1:${port}`, ...(id === 1 ? (extras.listeners ?? []) : [])].join();
+    const lines = [...rolesOf(id, listeners), `advertised.listeners=${listeners}`, `log.dirs=${join(folder, `${id}`)}`];
+    writeFileSync(file, [...lines, SETTINGS, ...(extras.settings ?? [])].join('\n'));
+    if (!hasZooKeeper)
+      await promisify(execFile)(java, [...jvm, 'kafka.tools.StorageTool', 'format', '-t', clusterId, '-c', file]);
     let server: ChildProcess;
     const start = async () => {
       const output = openSync(log, 'w');
       server = own(spawn(java, [...jvm, 'kafka.Kafka', file], { stdio: ['ignore', output, output] }));
       started.push(server);
-      await until(`the start of broker ${id}`, () => {
-        const text = readFileSync(log, 'utf8');
-        if (server.exitCode !== null) throw new Error(`broker ${id} has ended at its start:\n${text.slice(-3_000)}`);
-        return text.includes('Kafka Server started');
-      });
+      await until(
+        `the start of broker ${id}`,
+        () => {
+          const text = readFileSync(log, 'utf8');
+          if (server.exitCode !== null) throw new Error(`broker ${id} has ended at its start:\n${text.slice(-3_000)}`);
+          return /Kafka Server started|\[KafkaServer id=\d+\] started/.test(text);
+        },
+        240,
+      );
     };
     await start();
     return {
@@ -117,9 +149,10 @@ export async function startKafka(extras: Extras = { listeners: [], settings: [] 
     };
   }
 
+  if (hasZooKeeper) startZooKeeper();
   const first = await addBroker(1);
   const { address } = first;
-  const client = own(spawn(java, [...jvm, 'Client', address], { stdio: ['pipe', 'pipe', 'ignore'] }));
+  const client = own(spawn(java, [...jvmOf(classPath), 'Client', address], { stdio: ['pipe', 'pipe', 'ignore'] }));
   started.push(client);
   const answers = createInterface(client.stdout)[Symbol.asyncIterator]();
   return {

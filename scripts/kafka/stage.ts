@@ -6,6 +6,8 @@ import { poolOf, type Servers } from './servers.js';
 
 export interface Sending {
   readonly transaction?: 'commit' | 'abort' | 'open';
+  /** Producers with different names can have open transactions at the same time. */
+  readonly producer?: string;
   /** See `valueOf` in Client.java. */
   readonly format?: 'text' | 'registry' | 'incompressible' | 'varied';
   readonly codec?: 'none' | 'gzip' | 'snappy' | 'lz4' | 'zstd';

@@ -1,6 +1,7 @@
 /** Fetches and builds what the runs on Kafka need: its jars, the Java client, and a Node that the adapter's client supports. */
 import { execFileSync } from 'node:child_process';
-import { existsSync, mkdirSync, statSync } from 'node:fs';
+import { createHash } from 'node:crypto';
+import { existsSync, mkdirSync, mkdtempSync, renameSync, statSync } from 'node:fs';
 import { basename, delimiter, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { supportsClient } from '../../src/adapters/kafka/wire/client.js';
@@ -9,8 +10,15 @@ import { findJava, MIN_JAVA } from '../real-brokers/java-home.js';
 
 export const pathOf = (relative: string) => fileURLToPath(new URL(`../../${relative}`, import.meta.url));
 const CACHE = pathOf('node_modules/.cache/isthmus-kafka');
-const CLASSES = join(CACHE, 'classes');
+/** Checkouts can share the cache, so each has a folder for what it builds. */
+const BUILT = join(CACHE, createHash('sha256').update(pathOf('')).digest('hex').slice(0, 8));
+const CLASSES = join(BUILT, 'classes');
 const NODE = '22.24.0';
+const CONFLUENT_KAFKA = '2.16.2';
+
+/** The ends of the supported range, and the last release whose tiered storage depends on the wait of a fetch. */
+export const KAFKA_RELEASES = { oldest: '3.1.2', earlyTiers: '3.7.2', newest: '4.4.0' } as const;
+export type KafkaRelease = (typeof KAFKA_RELEASES)[keyof typeof KAFKA_RELEASES];
 
 export interface KafkaTools {
   readonly java: string;
@@ -27,6 +35,24 @@ export async function kafkaTools(): Promise<KafkaTools> {
   const tools = { java, classPath: [CLASSES, jars].join(delimiter), node: newNode() };
   compile(tools, 'scripts/kafka/Client.java');
   return tools;
+}
+
+/** The class path of a broker of that release. */
+export async function classPathOf(tools: KafkaTools, release: KafkaRelease): Promise<string> {
+  const jars = await jarsOf(tools, '../../scripts/kafka/releases', `kafka-${release}`, [`-Dkafka.version=${release}`]);
+  return [CLASSES, join(jars, '*')].join(delimiter);
+}
+
+/** Returns the folder with the Python client of librdkafka. Installs it the first time. */
+export function librdkafka(): string {
+  const python = execFileSync('python3', ['--version'], { encoding: 'utf8' }).replace(/\s/g, '');
+  const folder = join(CACHE, `confluent-kafka-${CONFLUENT_KAFKA}-${python}`);
+  if (existsSync(folder)) return folder;
+  const draft = mkdtempSync(`${folder}-`);
+  const install = ['install', '--quiet', '--target', draft, `confluent-kafka==${CONFLUENT_KAFKA}`];
+  execFileSync('python3', ['-m', 'pip', ...install], { stdio: 'pipe' });
+  renameSync(draft, folder);
+  return folder;
 }
 
 /** Puts a class of this repository on the class path. */
@@ -55,7 +81,7 @@ function newNode(): string {
 /** Bundles a program of this repository, which then starts without a compiler. Returns its path. */
 export async function bundle(file: string, alias: Record<string, string> = {}): Promise<string> {
   const { build } = await import('esbuild');
-  const outfile = join(CACHE, 'programs', file.replace(/\.ts$/, '.mjs'));
+  const outfile = join(BUILT, 'programs', file.replace(/\.ts$/, '.mjs'));
   const external = ['pg', '@platformatic/kafka'];
   await build({ entryPoints: [pathOf(file)], outfile, bundle: true, format: 'esm', platform: 'node', external, alias });
   return outfile;

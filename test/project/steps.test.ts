@@ -65,6 +65,6 @@ it('no two steps of a release share a name, because one would count as passed fo
 
   expect(names).toEqual([...new Set(names)]);
   expect(names).toEqual(
-    expect.arrayContaining(['brokers', 'heavy', 'mutants:all', 'sweep', 'production', 'seeds', 'faults']),
+    expect.arrayContaining(['brokers', 'heavy', 'mutants:all', 'sweep', 'production', 'seeds', 'faults', 'kafkaLong']),
   );
 });

@@ -1,9 +1,12 @@
 /** A stage for one test, on which copier.ts runs. */
+import { join } from 'node:path';
+import { build } from 'esbuild';
 import { onTestFinished } from 'vitest';
 import type { Running } from '../../../scripts/kafka/processes.js';
 import type { Servers } from '../../../scripts/kafka/servers.js';
 import { Stage } from '../../../scripts/kafka/stage.js';
-import { bundle } from '../../../scripts/kafka/tools.js';
+import { bundle, pathOf } from '../../../scripts/kafka/tools.js';
+import { installRelease, type Release } from '../../../scripts/releases.js';
 import { connect, createTables, type Transact, transactionsOf } from '../../support/sharded-table/table.js';
 import type { CopierOptions } from './copier.js';
 
@@ -11,6 +14,18 @@ const COPIER = await bundle('test/servers/kafka/copier.ts');
 const TABLES = `
   create table records (id bigserial, topic_id uuid, kafka_partition int, kafka_offset int8, key bytea, value bytea, time_ms int8, headers text);
   create table rejected (kafka_partition int, kafka_offset int8, reason text)`;
+
+/** The form in which the command `consume` prints records. */
+const AS_CONSUMED = `select concat_ws(',', kafka_offset, time_ms, coalesce(encode(key, 'hex'), 'null'),
+  coalesce(encode(value, 'hex'), 'null')) || headers as line from records where kafka_partition = $1 order by id`;
+
+/** The same program on an earlier release of isthmus. */
+export async function copierOf(release: Release): Promise<string> {
+  const outfile = join(await installRelease(release), 'kafka-copier.mjs');
+  const entryPoints = [pathOf('test/servers/kafka/copier.ts')];
+  await build({ entryPoints, outfile, bundle: true, format: 'esm', platform: 'node', external: ['pg', 'isthmus'] });
+  return outfile;
+}
 
 export class CopyStage extends Stage {
   /** Creates a database. With options it also creates a topic of that name, and with a stage it shares that stage's topic. */
@@ -37,7 +52,7 @@ export class CopyStage extends Stage {
     return transact;
   }
 
-  copy(options: Partial<CopierOptions> = {}): Running {
+  copy(options: Partial<CopierOptions> = {}, program = COPIER): Running {
     const { node, address } = this.servers.kafka;
     const all: CopierOptions = {
       url: this.url,
@@ -45,7 +60,17 @@ export class CopyStage extends Stage {
       client: { bootstrapBrokers: [address] },
       ...options,
     };
-    return this.start(node, [COPIER, JSON.stringify(all)]);
+    return this.start(node, [program, JSON.stringify(all)]);
+  }
+
+  /** The records that Kafka's Java consumer reads. */
+  async consumed(partition = 0): Promise<string[]> {
+    return (await this.call('consume', { partition })).split(' ');
+  }
+
+  /** The rows of the table, in the form of `consumed`. */
+  async stored(partition = 0): Promise<string[]> {
+    return (await this.query<{ line: string }>(AS_CONSUMED, partition)).map(({ line }) => line);
   }
 
   /** Waits until the latest status of each process has so many partitions that are being copied. */

@@ -1,6 +1,6 @@
 /** The Kafka adapter on a listener with TLS, SASL and access control. The Java client uses the plain listener, as a superuser. */
 import { execFileSync } from 'node:child_process';
-import { randomUUID } from 'node:crypto';
+import { generateKeyPairSync, randomUUID } from 'node:crypto';
 import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -10,7 +10,7 @@ import type { KafkaClientOptions } from 'isthmus/adapters/kafka';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { type Servers, startServers } from '../../../../scripts/kafka/servers.js';
 import { EXACT } from '../../../../scripts/kafka/stage.js';
-import { kafkaTools } from '../../../../scripts/kafka/tools.js';
+import { bundle, kafkaTools } from '../../../../scripts/kafka/tools.js';
 import { freePorts } from '../../../../scripts/real-brokers/ports.js';
 import { CopyStage, reportsOf, statusOf } from '../copy-stage.js';
 
@@ -99,4 +99,31 @@ it('a missing READ on the group and on the topic is reported once each, and the 
   expect(await stage.verdict()).toEqual(EXACT);
   expect(reportsOf(copier)).toHaveLength(2);
   expect(copier.lines.join()).not.toContain(password);
+});
+
+it('no object, report or error shows a password, a token or a key', async () => {
+  const inspector = await bundle('test/servers/kafka/inspector.ts');
+  const stage = await CopyStage.open(servers, 'inspected', { partitions: 1 });
+  await stage.call('allow', { user, to: 'DESCRIBE' });
+  const key = `${generateKeyPairSync('ed25519').privateKey.export({ type: 'pkcs8', format: 'pem' })}`;
+  const token = randomUUID();
+  const passphrase = 918_273_645;
+  const tls = { ...client.tls, key };
+  const cases: [changes: object, labels: string[]][] = [
+    [{}, ['topic', 'read', 'report', 'status']],
+    [{ sasl: { ...sasl, username: 'stranger' } }, ['error']],
+    [{ sasl: { mechanism: 'OAUTHBEARER', token } }, ['error']],
+    [{ tls: { ...tls, key: key.slice(5) } }, ['error']],
+    [{ tls: { ...tls, passphrase } }, ['error']],
+  ];
+  for (const [changes, labels] of cases) {
+    const { child, lines } = stage.copy(
+      { client: { ...client, tls, sasl: { ...sasl, token }, ...changes } },
+      inspector,
+    );
+    expect(await once(child, 'close'), lines.join('\n')).toEqual([0, null]);
+    expect(new Set(lines.flatMap((line) => /^\w+(?=:)/.exec(line) ?? []))).toEqual(new Set(labels));
+    for (const secret of [password, token, key.split('\n')[1], passphrase])
+      expect(lines.join()).not.toContain(`${secret}`);
+  }
 });

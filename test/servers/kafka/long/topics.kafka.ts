@@ -8,23 +8,19 @@ import { type Servers, startServers } from '../../../../scripts/kafka/servers.js
 import { EXACT } from '../../../../scripts/kafka/stage.js';
 import { bundle, pathOf } from '../../../../scripts/kafka/tools.js';
 import { checkOut } from '../../../../scripts/releases.js';
-import { CopyStage, reportsOf } from '../copy-stage.js';
+import { CopyStage, copierOf, reportsOf } from '../copy-stage.js';
 import { logSetup } from '../log-setup.js';
 
 let servers: Servers;
 beforeAll(async () => {
-  servers = await startServers({}, { listeners: [], settings: ['log.cleaner.backoff.ms=500'] });
+  servers = await startServers({}, { settings: ['log.cleaner.backoff.ms=500'] });
 });
 afterAll(() => servers?.stop());
 
-/** The form in which the command `consume` prints records. */
-const AS_CONSUMED = `select concat_ws(',', kafka_offset, time_ms, coalesce(encode(key, 'hex'), 'null'),
-  coalesce(encode(value, 'hex'), 'null')) || headers as line from records order by id`;
-
 async function compareWithJava(stage: CopyStage): Promise<number> {
-  const consumed = (await stage.call('consume')).split(' ');
+  const consumed = await stage.consumed();
   await stage.prints(stage.copy(), /copying at \d+ lag 0/);
-  expect((await stage.query(AS_CONSUMED)).map(({ line }) => line)).toEqual(consumed);
+  expect(await stage.stored()).toEqual(consumed);
   return consumed.length;
 }
 
@@ -161,6 +157,30 @@ it('the adapter continues from the windows of the example of 0.8.0, also while t
   expect(reportsOf(copier)).toEqual([]);
 });
 
+it('the windows of 0.9.0 continue, its processes share a group with new ones, and a rollback ignores the marks', async () => {
+  const released = await copierOf('e716e5da');
+  const stage = await CopyStage.open(servers, 'upgraded', { partitions: 4 });
+  const marks = () => stage.query("select from isthmus_windows where source like 'kafka:%'");
+  let leader = stage.copy({ group: 'shop' }, released);
+  await stage.send(1_000, { transaction: 'commit' });
+  expect(await stage.verdict()).toEqual(EXACT);
+  expect(await marks()).toHaveLength(0);
+
+  // Each release leads the group once, for longer than a member needs to suspect another destination.
+  for (const program of [undefined, released]) {
+    const next = stage.copy({ group: 'shop' }, program);
+    await stage.copies(2, leader, next);
+    await stage.send(1_500, { rate: 50 });
+    expect(await stage.verdict()).toEqual(EXACT);
+    await stage.copies(2, leader, next);
+    expect([leader, next].flatMap(reportsOf)).toEqual([]);
+    await end(leader.child, 'SIGTERM');
+    await stage.copies(4, next);
+    leader = next;
+  }
+  expect(await marks()).toHaveLength(2);
+});
+
 async function whileStopped(work: () => void): Promise<void> {
   await servers.kafka.first.stop('SIGTERM');
   work();
@@ -208,4 +228,18 @@ it('a restore of the whole cluster stops a partition as ahead, and the option in
   const restartAt = JSON.parse(advice.replace('FIRST_NEW_OFFSET', '300'));
   for (const _ of [1, 2]) await stage.prints(stage.copy({ restartAt }), /0 copying at 400 lag 0/);
   expect(await stage.verdict()).toEqual(EXACT);
+});
+
+it('a running copy goes on after a restore of the cluster that has lost no record, but has lowered the epoch', async () => {
+  const { dataFolder } = servers.kafka;
+  const stage = await CopyStage.open(servers, 'lowered', { partitions: 1 });
+  await stage.send(100);
+  await whileStopped(() => cpSync(dataFolder, `${dataFolder}-early`, { recursive: true }));
+  await whileStopped(() => undefined);
+  const copier = stage.copy();
+  expect(await stage.verdict()).toEqual(EXACT);
+  await whileStopped(() => replace(dataFolder, `${dataFolder}-early`));
+  await stage.send(100, { codec: 'gzip' });
+  expect(await stage.verdict()).toEqual(EXACT);
+  expect(reportsOf(copier).filter((line) => line.startsWith('ahead'))).toEqual([]);
 });
