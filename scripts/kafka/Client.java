@@ -56,7 +56,8 @@ public class Client {
       }
       case "elect" -> admin.electLeaders(ElectionType.valueOf(options.get("type")), Set.of(chosen)).all().get();
       case "leader" -> {
-        var partition = admin.describeTopics(List.of(topic)).allTopicNames().get().get(topic).partitions().get(chosen.partition());
+        var partitions = admin.describeTopics(List.of(topic)).allTopicNames().get().get(topic).partitions();
+        var partition = partitions.get(chosen.partition());
         return (partition.leader() == null ? -1 : partition.leader().id()) + " " + partition.isr().size();
       }
       case "move" -> {
@@ -67,8 +68,10 @@ public class Client {
       }
       case "configure" -> {
         var changes = new ArrayList<AlterConfigOp>();
-        options.forEach((key, to) -> changes.add(new AlterConfigOp(new ConfigEntry(key, to), AlterConfigOp.OpType.SET)));
-        admin.incrementalAlterConfigs(Map.of(new ConfigResource(ConfigResource.Type.TOPIC, topic), changes)).all().get();
+        options.forEach((key, to) ->
+            changes.add(new AlterConfigOp(new ConfigEntry(key, to), AlterConfigOp.OpType.SET)));
+        var resource = new ConfigResource(ConfigResource.Type.TOPIC, topic);
+        admin.incrementalAlterConfigs(Map.of(resource, changes)).all().get();
       }
       case "commit", "abort" -> endTransaction(producerOf(topic, true, options), command);
       case "send" -> send(topic, options);

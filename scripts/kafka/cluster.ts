@@ -54,7 +54,8 @@ export async function until(what: string | (() => string), isTrue: () => Promise
   }
 }
 
-const SETTINGS = `listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,SASL_SSL:SASL_SSL,SASL:SASL_PLAINTEXT
+const SETTINGS = `
+listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,SASL_SSL:SASL_SSL,SASL:SASL_PLAINTEXT
 auto.create.topics.enable=false
 offsets.topic.replication.factor=1
 offsets.topic.num.partitions=1

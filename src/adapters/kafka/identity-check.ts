@@ -31,6 +31,12 @@ export class IdentityCheck {
     this.#stored = stored;
   }
 
+  /** Drops the verdicts that were reached without the destination. */
+  reset(): void {
+    this.#passed = undefined;
+    this.#refused = undefined;
+  }
+
   hasPassed(identity: TopicIdentity): boolean {
     return isSame(identity, this.#passed);
   }
@@ -50,13 +56,13 @@ export class IdentityCheck {
     // The report comes first, because the marks make the id a known one.
     const loss = this.#lossOf(facts, verdict.isRecreated);
     if (loss !== undefined) this.reporter.report(loss, { code: 'recreated' });
-    await windows.raise(verdict.marks);
+    await storeInOrder(verdict.marks, windows);
     this.#passed = { ...layout, marks: verdict.marks };
   }
 
   /** A restore can remove the marks, and a store may delete windows that get no offers. */
   async renew(windows: Windows): Promise<void> {
-    if (this.#passed !== undefined) await windows.raise(this.#passed.marks);
+    if (this.#passed !== undefined) await storeInOrder(this.#passed.marks, windows);
   }
 
   async #factsOf(layout: TopicLayout, windows: Windows): Promise<IdentityFacts> {
@@ -68,7 +74,9 @@ export class IdentityCheck {
     const sources = layout.leaders.map((_, partition) => currentSourceOf({ topicId, partition }, restartAt));
     const hasWindows = (await windows.read(sources)).size > 0;
     const idMarks = [topicId, ...absentIds].map((id) => idMarkOf({ clusterId, topicId: id }));
-    const marks = await windows.read([nameMarkOf(topic), ...idMarks]);
+    // Another process may be storing the marks, so they are read in the opposite order.
+    const nameMark = await windows.read([nameMarkOf(topic)]);
+    const marks = new Map([...nameMark, ...(await windows.read(idMarks))]);
     return { layout, marks, hasWindows, absentIds, previous: this.#passed };
   }
 
@@ -84,6 +92,11 @@ export class IdentityCheck {
       ...(this.settings.fromOffsets.size > 0 ? ['The offsets of `from` now apply to the new topic'] : []),
     ].join('. ');
   }
+}
+
+/** A destination with several connections can store only a part of one call. */
+async function storeInOrder(marks: Positions, windows: Windows): Promise<void> {
+  for (const mark of marks) await windows.raise(new Map([mark]));
 }
 
 function isSame(one: TopicIdentity, other: TopicIdentity | undefined): boolean {

@@ -155,6 +155,7 @@ function topicOf(codecs: BatchCodecs, settings: Settings, kafka: Connected): Kaf
     try {
       if (signal?.aborted) return;
       windows = windowsOf(destination, closing.signal);
+      identity.reset();
       void repeat(RENEW_MARKS_EVERY_MS, () => identity.renew(windows), reporter, closing.signal);
       void repeat(WATCH_GROUP_EVERY_MS, watchGroup, reporter, closing.signal);
       await forwardTopic(shards, destination, {

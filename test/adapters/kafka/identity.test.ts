@@ -87,8 +87,8 @@ it('marks keep their stored form, and return after a restore', async () => {
   store.segments[0].clear();
   await identity.renew(store.windows);
   expect([...store.segments[0].values()]).toMatchObject([
-    { source: 'kafka:orders', floors: '[2,[0,0,"613153351",2]]' },
     { source: `kafka:${idOf(1)}/613153351`, floors: '[2,[0,0,"0",2]]' },
+    { source: 'kafka:orders', floors: '[2,[0,0,"613153351",2]]' },
   ]);
 });
 
@@ -100,4 +100,17 @@ it('no topic passes before its marks are stored, and a seal only delays them', a
   vi.spyOn(store.destination, 'storeSpans').mockResolvedValueOnce('sealed');
   expect(await meet('east', 1)).toBe('copy');
   expect(store.segments.map((segment) => segment.has('kafka:orders'))).toEqual([true, true]);
+});
+
+it.each(['kafka:orders', `kafka:${idOf(2)}`])('a migration that fails to store %s gives no consent', async (mark) => {
+  const store = newStore();
+  await (await start(store)).meet('east', 1);
+  const raise: Windows['raise'] = async (all) => {
+    const others = new Map([...all].filter(([source]) => !source.startsWith(mark)));
+    await store.windows.raise(others);
+    if (others.size < all.size) throw new Error('no connection');
+  };
+  const moving = await start(store, consent(2), { ...store.windows, raise });
+  await expect(moving.meet('west', 2)).rejects.toThrow('no connection');
+  expect(await (await start(store)).meet('west', 2)).toBe('otherCluster');
 });

@@ -40,7 +40,7 @@ export interface IdentityFacts {
 }
 
 export type Verdict =
-  /** The marks must be stored before the first record. */
+  /** The marks are stored in their order, before the first record. The name's mark alone would mean `recreated`. */
   | { readonly type: 'copy'; readonly marks: Positions; readonly isRecreated: boolean }
   | { readonly type: 'stop'; readonly problem: string };
 
@@ -56,8 +56,8 @@ export function judgeIdentity({ topic, restartAt }: IdentitySettings, facts: Ide
   const missing = keys.filter((key) => !restartAt.has(key));
   if (missing.length > 0) return { type: 'stop', problem: stopText(layout, missing) };
   const next = new Map([
-    [nameMarkOf(topic), pointedAt(layout.clusterId, nameMark)],
     [idMarkOf(layout), needed],
+    [nameMarkOf(topic), pointedAt(layout.clusterId, nameMark)],
   ]);
   return { type: 'copy', marks: next, isRecreated: origin === 'recreated' };
 }

@@ -16,7 +16,7 @@ async function start(extras: Extras): Promise<Servers> {
   return servers;
 }
 
-it('a mirror in another cluster stops running and new processes, and the option in the report continues exactly', async () => {
+it('a mirror stops running and new processes, and the option in the report continues exactly', async () => {
   const { port } = await freePorts('port');
   const servers = await start({ port });
   const stage = await CopyStage.open(servers, 'orders', { partitions: 2 });
@@ -57,7 +57,7 @@ function tokenUntil(endMs: number): string {
   return `${encode({ alg: 'none' })}.${encode({ sub: 'copier', exp: Math.floor(endMs / 1_000) })}.`;
 }
 
-it('with OAUTHBEARER, an expired token is named, and a process exits although a restart has cut its sessions', async () => {
+it('an expired token is named, and a process exits although a restart has cut its SASL sessions', async () => {
   const address = `127.0.0.1:${(await freePorts('port')).port}`;
   const module = 'org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule';
   const servers = await start({

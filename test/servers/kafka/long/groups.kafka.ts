@@ -11,7 +11,7 @@ beforeAll(async () => {
 });
 afterAll(() => servers?.stop());
 
-it('two destinations in one group each get all records and a report, and a restored destination gets no such report', async () => {
+it('two destinations in one group each get all records and a report, which a restore does not raise', async () => {
   const healthy = await CopyStage.open(servers, 'healthy', { partitions: 4 });
   const members = [healthy.copy({ group: 'shop' }), healthy.copy({ group: 'shop' })];
   await healthy.copies(2, ...members);
@@ -38,7 +38,7 @@ it('two destinations in one group each get all records and a report, and a resto
   await healthy.copies(2, ...members);
 });
 
-it('an open transaction counts in the lag and is named, starts after it wait, and short ones raise no report', async () => {
+it('an open transaction counts in the lag, delays a start within it, and is reported only if it lasts', async () => {
   const stage = await CopyStage.open(servers, 'hanging', { partitions: 2 });
   const copier = stage.copy();
   await stage.send(100, { partition: 0 });

@@ -157,7 +157,7 @@ it('the adapter continues from the windows of the example of 0.8.0, also while t
   expect(reportsOf(copier)).toEqual([]);
 });
 
-it('the windows of 0.9.0 continue, its processes share a group with new ones, and a rollback ignores the marks', async () => {
+it('processes of 0.9.0 share their windows and their group with new ones, also after a rollback', async () => {
   const released = await copierOf('e716e5da');
   const stage = await CopyStage.open(servers, 'upgraded', { partitions: 4 });
   const marks = () => stage.query("select from isthmus_windows where source like 'kafka:%'");
@@ -230,7 +230,7 @@ it('a restore of the whole cluster stops a partition as ahead, and the option in
   expect(await stage.verdict()).toEqual(EXACT);
 });
 
-it('a running copy goes on after a restore of the cluster that has lost no record, but has lowered the epoch', async () => {
+it('a running copy goes on after a restore that has lost no record, but has lowered the epoch', async () => {
   const { dataFolder } = servers.kafka;
   const stage = await CopyStage.open(servers, 'lowered', { partitions: 1 });
   await stage.send(100);
