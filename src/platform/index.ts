@@ -18,6 +18,7 @@ export * from './promises.js';
 export * from './random-id.js';
 export * from './retry.js';
 export * from './scratch-file.js';
+export * from './secrets.js';
 export * from './similar.js';
 export * from './split-hosts.js';
 export * from './tasks.js';

@@ -33,7 +33,7 @@ export function kindOf(path: string): RequestKind {
 export class TargetBroker {
   readonly settings: TargetSettings = { ...DEFAULT_SETTINGS };
   readonly topics = new Map<string, TargetTopic>();
-  readonly users = new Map<string, TargetUser>();
+  readonly #users = new Map<string, TargetUser>();
   /** The server's clock, in milliseconds. Replace it to move the time of delays and of the login throttle. */
   now: () => number = () => Date.now();
   private readonly logs = new Map<string, SentMessage[]>();
@@ -45,9 +45,14 @@ export class TargetBroker {
     readonly messages: readonly SentMessage[];
   }[] = [];
   private batches = 0;
-  private readonly throttles = new Map<string, LoginThrottle>();
+  readonly #throttles = new Map<string, LoginThrottle>();
 
   constructor(private readonly openZstd: OpenZstd) {}
+
+  /** The users by name, with their passwords. */
+  get users(): Map<string, TargetUser> {
+    return this.#users;
+  }
 
   /** The messages that have reached a topic, in the order in which a consumer would read them. */
   stored(topic: string): readonly SentMessage[] {
@@ -82,15 +87,15 @@ export class TargetBroker {
     if (!this.settings.isSecure) return ANYBODY;
     const [, encoded = ''] = /^basic +(\S+)$/i.exec(headers.authorization ?? '') ?? [];
     const [, name = '', password = ''] = /^([^:]*):(.*)$/s.exec(Buffer.from(encoded, 'base64').toString()) ?? [];
-    const user = this.users.get(name);
+    const user = this.#users.get(name);
     if (user === undefined) return 'refused';
-    const throttle = getOrCreate(this.throttles, name, () => new LoginThrottle(user.password));
+    const throttle = getOrCreate(this.#throttles, name, () => new LoginThrottle(user.password));
     const login = throttle.judge(password, user.password, this.now());
     return login === 'accepted' ? user : login;
   }
 
   private listUsers({ isAdmin }: TargetUser): TargetAnswer {
-    return isAdmin ? jsonAnswer(200, { users: [...this.users.keys()] }) : errorAnswer(403, 'not allowed');
+    return isAdmin ? jsonAnswer(200, { users: [...this.#users.keys()] }) : errorAnswer(403, 'not allowed');
   }
 
   private describe(name: string, isListing: boolean, { isAdmin, mayProduce }: TargetUser): TargetAnswer {

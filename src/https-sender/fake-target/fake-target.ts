@@ -95,16 +95,16 @@ export class FakeTarget {
   /** Decides how each request is answered from now on. If undefined, the server answers without faults. */
   respond: Responder | undefined;
   private readonly authority = createAuthority();
-  private readonly certificate: ServerCertificate;
+  readonly #certificate: ServerCertificate;
   private port = 0;
-  private running: Listening | undefined;
+  #running: Listening | undefined;
 
   constructor(
     /** The fake server's settings, topics, users and stored messages. Tests may change them while the server runs. */
     readonly broker: TargetBroker,
     names?: readonly string[],
   ) {
-    this.certificate = this.authority.issue(names && { names });
+    this.#certificate = this.authority.issue(names && { names });
   }
 
   get caPem(): string {
@@ -134,9 +134,9 @@ export class FakeTarget {
 
   /** Stops listening and resets all connections. Requests in progress are lost. */
   async down(): Promise<void> {
-    const { running } = this;
+    const running = this.#running;
     if (running === undefined) return;
-    this.running = undefined;
+    this.#running = undefined;
     const closed = new Promise((resolve) => running.server.close(resolve));
     // Also close connections during their TLS handshake, which the HTTPS server does not know yet.
     for (const socket of running.sockets) socket.destroy();
@@ -144,8 +144,8 @@ export class FakeTarget {
   }
 
   /** Starts to listen again, with another certificate if one is given. */
-  async up({ certificatePem: cert, keyPem: key }: ServerCertificate = this.certificate): Promise<void> {
-    if (this.running !== undefined) return;
+  async up({ certificatePem: cert, keyPem: key }: ServerCertificate = this.#certificate): Promise<void> {
+    if (this.#running !== undefined) return;
     const sockets = new Set<Duplex>();
     // Leave closing idle connections to the sender. A close by the server could race with a new request.
     const options = {
@@ -166,7 +166,7 @@ export class FakeTarget {
     server.listen(this.port, '127.0.0.1');
     await once(server, 'listening');
     this.port = (server.address() as AddressInfo).port;
-    this.running = { server, sockets };
+    this.#running = { server, sockets };
   }
 
   private async serve(request: IncomingMessage, response: ServerResponse, server: Server): Promise<void> {
@@ -175,7 +175,7 @@ export class FakeTarget {
     const headers = request.headers as Record<string, string | undefined>;
     const seen = this.note(method, path, headers, body);
     const handle = () => {
-      if (this.running?.server !== server) throw new Error('the server went down before it handled the request');
+      if (this.#running?.server !== server) throw new Error('the server went down before it handled the request');
       return this.broker.handle({ method, path, headers }, body);
     };
     const answer = await (this.respond ?? ((_, answered) => answered()))(seen, handle);

@@ -81,7 +81,10 @@ class FolderSender implements HttpsSender {
   private lastStatus: HttpsSenderStatus | undefined;
   private refusal: LinkRefusal | undefined;
 
-  constructor(private readonly options: Required<HttpsSenderOptions>) {
+  readonly #options: Required<HttpsSenderOptions>;
+
+  constructor(options: Required<HttpsSenderOptions>) {
+    this.#options = options;
     const { folder, remote, queues, onRefused } = options;
     // Without a folder, the records would be only in memory, and lost with the process.
     if (typeof folder !== 'string' || folder === '') {
@@ -193,7 +196,7 @@ class FolderSender implements HttpsSender {
   }
 
   private log(level: 'error' | 'warn', message: string, fields: Readonly<Record<string, string>>): void {
-    callHost('logger', () => this.options.logger[level](message, fields));
+    callHost('logger', () => this.#options.logger[level](message, fields));
   }
 
   private warn(warnings: readonly CheckWarning[]): void {
@@ -201,8 +204,8 @@ class FolderSender implements HttpsSender {
   }
 
   private async open(keys: CredentialKeys, remote: StoredRemote): Promise<Running> {
-    const store = await openSenderStore(this.options.folder);
-    const { remote: to, queues, logger, onRefused } = this.options;
+    const store = await openSenderStore(this.#options.folder);
+    const { remote: to, queues, logger, onRefused } = this.#options;
     try {
       await store.topics.create(OUTBOX);
       const before = store.registry.current.remotes[0]?.binding ?? remote.binding;
@@ -234,7 +237,7 @@ class FolderSender implements HttpsSender {
 
   /** Starts to send. For a new link, URL or user, it first repeats the checks of the target server until they pass. */
   private async attach({ store, sender }: Running): Promise<void> {
-    const { remote, queues } = this.options;
+    const { remote, queues } = this.#options;
     const { signal } = this.stopping;
     const link = { parent: OUTBOX, child: OUTBOX, remote: REMOTE, topic: remote.topic, queues };
     const isAttached = () => store.registry.current.links.length > 0;

@@ -31,6 +31,7 @@ export type AdminReply<T> = Promise<AdminResult<T>>;
 
 /** A client for the parts of Pulsar's admin REST that replication needs. */
 export class PulsarAdmin {
+  readonly #options: AdminOptions;
   private readonly http: AdminHttp;
   /** @internal */
   readonly idle = new IdleWatch(() => this.topicActivity());
@@ -45,7 +46,8 @@ export class PulsarAdmin {
   });
 
   /** Throws `invalidArgument` for invalid options. */
-  constructor(private readonly options: AdminOptions) {
+  constructor(options: AdminOptions) {
+    this.#options = options;
     this.http = new AdminHttp(options);
   }
 
@@ -235,7 +237,7 @@ export class PulsarAdmin {
 
   /** @internal Asks each known broker about all topics that it serves, and omits brokers that fail. Needs a super-user. */
   async topicActivity(): Promise<ReadonlyMap<string, TopicActivity>> {
-    const brokers = this.http.urls.map((url) => new PulsarAdmin({ ...this.options, urls: [url] }));
+    const brokers = this.http.urls.map((url) => new PulsarAdmin({ ...this.#options, urls: [url] }));
     const reports = await Promise.all(
       brokers.map((one) => one.read('broker-stats/topics', activityOf, undefined, 'layout')),
     );

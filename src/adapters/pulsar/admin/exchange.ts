@@ -3,7 +3,7 @@ import { request as httpRequest, type IncomingMessage } from 'node:http';
 import { request as httpsRequest } from 'node:https';
 import { gunzipSync } from 'node:zlib';
 import { messageOf } from '../../../modules/errors.js';
-import { callHost, systemTimer } from '../../../platform/index.js';
+import { callHost, systemTimer, withoutSecrets } from '../../../platform/index.js';
 import type { AdminCall, AdminOptions } from './types.js';
 
 export interface Answer {
@@ -41,7 +41,8 @@ export async function exchange(options: AdminOptions, url: URL, call: AdminCall,
   if (bearer !== undefined && answer.status === 401 && !answer.text.includes('"reason"')) {
     callHost('onRefused', () => provider?.onRefused?.(bearer));
   }
-  return answer;
+  if (bearer === undefined || answer.status < 400) return answer;
+  return { ...answer, text: withoutSecrets(answer.text, bearer.trim()) };
 }
 
 function send(

@@ -8,6 +8,7 @@ import {
   parseUrl,
   splitHosts,
   systemTimer,
+  withoutLogin,
 } from '../../../platform/index.js';
 import type { Answer } from './exchange.js';
 import { FOREIGN_404, isOfPulsar } from './not-found.js';
@@ -23,6 +24,7 @@ const MAX_TURN_MS = 1_000;
 const MAX_ATTEMPTS = 6;
 
 export class AdminHttp {
+  readonly #options: AdminOptions;
   private readonly origins: readonly URL[];
   private readonly redirects: Redirects;
   private readonly pace: RequestPace;
@@ -32,7 +34,8 @@ export class AdminHttp {
   private readonly queued = new Map<string, Promise<AdminAnswer>>();
 
   /** Throws `invalidArgument` for invalid options. */
-  constructor(private readonly options: AdminOptions) {
+  constructor(options: AdminOptions) {
+    this.#options = options;
     const { urls, timeoutMs = 20_000 } = options;
     if (urls.length === 0) throw new IsthmusError('invalidArgument', 'urls is empty: at least one is needed');
     checkInteger('timeoutMs', timeoutMs, 1);
@@ -97,7 +100,7 @@ export class AdminHttp {
   }
 
   private async sendNow(call: AdminCall): Promise<AdminAnswer> {
-    const { timeoutMs = 20_000 } = this.options;
+    const { timeoutMs = 20_000 } = this.#options;
     let last: AdminAnswer = { type: 'unanswered', reason: '', isLate: false };
     const origins = [...this.origins.slice(this.first), ...this.origins.slice(0, this.first)];
     for (const origin of origins) {
@@ -111,7 +114,7 @@ export class AdminHttp {
         const result = resultOf({ status, text });
         const missing = result.type === 'unauthorized' && (await this.missingNamespace(call));
         if (missing) return missing;
-        const reason = result.type === 'unauthorized' && (await this.options.explainRefusal?.(call, result.reason));
+        const reason = result.type === 'unauthorized' && (await this.#options.explainRefusal?.(call, result.reason));
         return { type: 'answered', status, text: reason ? JSON.stringify({ reason }) : text };
       } catch (error) {
         if (call.signal?.aborted) throw error;
@@ -127,7 +130,7 @@ export class AdminHttp {
   /** Brokers tell only a tenant admin that a namespace is missing. They refuse any other role, as if it lacked a right. */
   private async missingNamespace(refused: AdminCall): Promise<AdminAnswer | undefined> {
     const [, namespace] = /^(?:namespaces|persistent|scalable)\/([^/?]+\/[^/?]+)/.exec(refused.path) ?? [];
-    const canAsk = refused.method === 'GET' && refused.as !== 'layout' && this.options.layoutToken !== undefined;
+    const canAsk = refused.method === 'GET' && refused.as !== 'layout' && this.#options.layoutToken !== undefined;
     if (namespace === undefined || !canAsk) return undefined;
     const answer = await this.sendNow({ ...refused, path: `namespaces/${namespace}`, as: 'layout' });
     return answer.type === 'answered' && saidIn(answer.text) === 'Namespace does not exist' ? answer : undefined;
@@ -194,6 +197,6 @@ function baseOf(text: string): URL {
   if (isForm && url !== undefined) return url;
   throw new IsthmusError(
     'invalidArgument',
-    `admin URL ${show(text.replace(/\/\/[^/@]*@/, '//...@'))}: http(s)://host[:port][/prefix] without a query or credentials is needed`,
+    `admin URL ${show(withoutLogin(text))}: http(s)://host[:port][/prefix] without a query or credentials is needed`,
   );
 }

@@ -26,12 +26,15 @@ type Route =
   | { readonly type: 'detour'; readonly obstacle: string; readonly untilMs: number };
 
 export class Redirects {
+  readonly #options: AdminOptions;
   private readonly routes = new Map<string, Route>();
 
   constructor(
-    private readonly options: AdminOptions,
+    options: AdminOptions,
     private readonly origins: readonly URL[],
-  ) {}
+  ) {
+    this.#options = options;
+  }
 
   /** The configured URLs, and those of the brokers that have answered after a redirect. */
   get reachable(): readonly string[] {
@@ -42,7 +45,7 @@ export class Redirects {
   /** Sends a call to one of the configured origins, and returns the answer that is not a redirect. Rejects if there is none. */
   async follow(start: URL, call: AdminCall, limit: AbortSignal): Promise<Answer> {
     let at = below(start, `${API_PATH}${call.path}`);
-    let answer = await exchange(this.options, at, call, { limit });
+    let answer = await exchange(this.#options, at, call, { limit });
     /** Why this call cannot go to a broker directly, by origin. */
     const obstacles = new Map<string, string>();
     for (let redirects = 0, detours = 0; isRedirect(answer); ) {
@@ -82,7 +85,7 @@ export class Redirects {
   ): Promise<Answer | string> {
     if (from.protocol === 'https:' && target.protocol !== 'https:') return 'which would leave TLS';
     if (this.origins.some(({ origin }) => origin === target.origin))
-      return exchange(this.options, target, call, { limit });
+      return exchange(this.#options, target, call, { limit });
     const obstacle = this.avoided(target);
     if (obstacle !== undefined) return obstacle;
     if (this.routes.get(target.origin)?.type !== 'direct' && !(await this.isBroker(start, target, call, limit))) {
@@ -103,7 +106,7 @@ export class Redirects {
    */
   private async isBroker(start: URL, target: URL, call: AdminCall, limit: AbortSignal): Promise<boolean> {
     const list = { ...call, method: 'GET', body: undefined } as const;
-    const { status, text } = await exchange(this.options, below(start, `${API_PATH}brokers`), list, { limit });
+    const { status, text } = await exchange(this.#options, below(start, `${API_PATH}brokers`), list, { limit });
     if (status !== 200) return status === 401 || status === 403;
     // The id of a broker is its host and its port without TLS. With TLS, the certificate proves the rest.
     const id = target.protocol === 'https:' ? `"${target.hostname}:` : `"${target.hostname}:${target.port || 80}"`;
@@ -112,7 +115,7 @@ export class Redirects {
 
   private async connected(url: URL, call: AdminCall, attempt: Attempt): Promise<Answer | NotConnected> {
     try {
-      return await exchange(this.options, url, call, attempt);
+      return await exchange(this.#options, url, call, attempt);
     } catch (error) {
       if (error instanceof NotConnected) return error;
       throw error;

@@ -3,7 +3,7 @@ import { connect as connectTcp, isIP, type OnReadOpts, type Socket } from 'node:
 import { type ConnectionOptions, checkServerIdentity, connect as connectTls } from 'node:tls';
 import type { EntryBuffers } from '../../../modules/entry/index.js';
 import { messageOf } from '../../../modules/errors.js';
-import { after, onNextTurn, timeOfDay } from '../../../platform/index.js';
+import { after, onNextTurn, timeOfDay, withoutSecrets } from '../../../platform/index.js';
 import { type BaseCommand, type Command, decodeCommand, encodeCommand } from './commands.js';
 import type { SendFlag } from './entry-commands.js';
 import { EntryCommandReader } from './entry-commands.js';
@@ -35,12 +35,13 @@ export class BrokerSocket {
   confirmedAtMs = 0;
   /** The unanswered pings, oldest first. A pong does not name its ping. */
   private readonly pings: { readonly atMs: number; readonly onEnd: (() => void) | undefined }[] = [];
-  /** The token that was last sent on this socket. */
-  token: string | undefined;
-  private readonly socket: Socket;
+  // Users log producers and consumers, which refer to this object. Fields with `#` are never printed. The socket has
+  // the private key, and the frames have the token.
+  #token: string | undefined;
+  readonly #socket: Socket;
   private readonly decoder: FrameDecoder;
   private readonly entryCommand = new EntryCommandReader();
-  private readonly frames = new FrameWriter();
+  readonly #frames = new FrameWriter();
   private willWrite = false;
   private hasEnded = false;
   private cancelTick = () => {};
@@ -62,12 +63,21 @@ export class BrokerSocket {
         return true;
       },
     };
-    this.socket = url.tls ? dialTls(url, settings, onread) : connectTcp({ host: url.host, port: url.port, onread });
-    this.socket.setNoDelay(true);
+    this.#socket = url.tls ? dialTls(url, settings, onread) : connectTcp({ host: url.host, port: url.port, onread });
+    this.#socket.setNoDelay(true);
     settings.closing.addEventListener('abort', this.onClosing);
-    this.socket.once(url.tls ? 'secureConnect' : 'connect', () => this.handler.onUp());
-    this.socket.on('error', (error) => this.end('lost', messageOf(error)));
-    this.socket.on('close', () => this.end('lost', this.decoder.end() ?? 'closed by the other side'));
+    this.#socket.once(url.tls ? 'secureConnect' : 'connect', () => this.handler.onUp());
+    this.#socket.on('error', (error) => this.end('lost', messageOf(error)));
+    this.#socket.on('close', () => this.end('lost', this.decoder.end() ?? 'closed by the other side'));
+  }
+
+  /** The token that was last sent on this socket. */
+  get token(): string | undefined {
+    return this.#token;
+  }
+
+  set token(token: string) {
+    this.#token = token;
   }
 
   /**
@@ -79,12 +89,12 @@ export class BrokerSocket {
   }
 
   send(command: Command): void {
-    this.frames.add(encodeCommand(command));
+    this.#frames.add(encodeCommand(command));
     this.writeSoon();
   }
 
   sendEntry(producerId: bigint, sequenceId: bigint, messages: number, entry: EntryBuffers, flag?: SendFlag): void {
-    this.frames.addSend(producerId, sequenceId, messages, entry, flag);
+    this.#frames.addSend(producerId, sequenceId, messages, entry, flag);
     this.writeSoon();
   }
 
@@ -94,11 +104,11 @@ export class BrokerSocket {
     this.willWrite = true;
     onNextTurn(() => {
       this.willWrite = false;
-      const pieces = this.frames.take();
+      const pieces = this.#frames.take();
       if (this.hasEnded) return;
-      this.socket.cork();
-      for (const piece of pieces) this.socket.write(piece);
-      this.socket.uncork();
+      this.#socket.cork();
+      for (const piece of pieces) this.#socket.write(piece);
+      this.#socket.uncork();
     });
   }
 
@@ -145,7 +155,7 @@ export class BrokerSocket {
     this.hasEnded = true;
     this.cancelTick();
     this.settings.closing.removeEventListener('abort', this.onClosing);
-    this.socket.destroy();
+    this.#socket.destroy();
     this.handler.onEnd({ cause, reason });
     for (const { onEnd } of this.pings.splice(0)) onEnd?.();
   }
@@ -179,7 +189,13 @@ export class BrokerSocket {
     else if (type === 'sendReceipt') handler.onReceipt?.(endpointId, sequenceId, position);
     else if (command?.ping !== undefined) this.send({ pong: {} });
     else if (command?.pong !== undefined) this.takePong();
-    else if (command !== undefined) handler.onCommand(command);
+    else if (command !== undefined) handler.onCommand(this.withoutToken(command));
+  }
+
+  private withoutToken(command: BaseCommand): BaseCommand {
+    const { error } = command;
+    if (error === undefined || this.#token === undefined) return command;
+    return { ...command, error: { ...error, message: withoutSecrets(error.message, this.#token) } };
   }
 }
 

@@ -1,7 +1,7 @@
 /** Gets tokens from an OAuth2 server with the client credentials grant, as Pulsar's own clients do. */
 
 import { messageOf } from '../../../modules/errors.js';
-import { parseUrl, systemClock } from '../../../platform/index.js';
+import { parseUrl, systemClock, withoutLogin, withoutSecrets } from '../../../platform/index.js';
 import type { Clock } from '../../../ports/index.js';
 import type { TokenProvider } from './types.js';
 
@@ -53,7 +53,7 @@ export function oauth2Token(options: OAuth2Options): TokenProvider & (() => Prom
       return token;
     } catch (error) {
       last.renewAtMs = clock.now() + MIN_INTERVAL_MS;
-      throw new Error(`no token from ${options.issuerUrl}: ${messageOf(error)}`);
+      throw new Error(`no token from ${withoutLogin(options.issuerUrl)}: ${messageOf(error)}`);
     }
   }
 
@@ -81,9 +81,14 @@ type Json = Readonly<Record<string, unknown>>;
 class Refused extends Error {}
 
 async function requestToken({ issuerUrl, credentials, audience, scope }: OAuth2Options) {
+  const issuer = parseUrl(issuerUrl);
+  // `fetch` refuses these URLs too, but its error quotes the password.
+  if (issuer === undefined || issuer.username !== '' || issuer.password !== '') {
+    throw new Error('issuerUrl must be a URL without a user and a password');
+  }
   const description = await ask(`${issuerUrl.replace(/\/+$/, '')}/.well-known/openid-configuration`);
   const endpoint = String(description.token_endpoint);
-  if (parseUrl(endpoint)?.protocol !== new URL(issuerUrl).protocol) {
+  if (parseUrl(endpoint)?.protocol !== issuer.protocol) {
     throw new Error(`its token_endpoint is ${endpoint}: a URL with the protocol of the issuer is needed`);
   }
   const { clientId, clientSecret } = await credentials();
@@ -95,16 +100,21 @@ async function requestToken({ issuerUrl, credentials, audience, scope }: OAuth2O
   const inForm = () => ask(endpoint, { ...grant, client_id: clientId, client_secret: clientSecret });
   // RFC 6749, 2.3.1: both parts are URL-encoded before they are joined.
   const pair = `${encodeURIComponent(clientId)}:${encodeURIComponent(clientSecret)}`;
-  const asBasic = () => ask(endpoint, grant, { authorization: `Basic ${Buffer.from(pair).toString('base64')}` });
+  const login = Buffer.from(pair).toString('base64');
+  const asBasic = () => ask(endpoint, grant, { authorization: `Basic ${login}` });
   // A server may offer both methods, and still allow each client only one of them.
   const offered = description.token_endpoint_auth_methods_supported;
   const isBasicFirst = Array.isArray(offered) && !offered.includes('client_secret_post');
   const [first, second] = isBasicFirst ? [asBasic, inForm] : [inForm, asBasic];
-  const { access_token: token, expires_in: seconds } = await first().catch(async (error: unknown) => {
+  const granted = first().catch(async (error: unknown) => {
     if (!(error instanceof Refused)) throw error;
     return second().catch((other: unknown) => {
       throw messageOf(other) === error.message ? error : new Error(`${error.message}; then ${messageOf(other)}`);
     });
+  });
+  const { access_token: token, expires_in: seconds } = await granted.catch((error: unknown) => {
+    const asInForm = new URLSearchParams({ '': clientSecret }).toString().slice('='.length);
+    throw new Error(withoutSecrets(messageOf(error), login, asInForm, `${clientSecret}`));
   });
   if (typeof token !== 'string' || token === '') throw new Error(`${endpoint} answered without an access_token`);
   const lifetimeMs = Number(seconds) * 1_000;

@@ -1,7 +1,7 @@
 /** Addresses of brokers: `pulsar://host[:port]`, or `pulsar+ssl://host[:port]` for TLS. */
 
 import { IsthmusError, show } from '../../../modules/errors.js';
-import { parseUrl, splitHosts } from '../../../platform/index.js';
+import { parseUrl, splitHosts, withoutLogin } from '../../../platform/index.js';
 
 export interface ServiceUrl {
   readonly tls: boolean;
@@ -52,7 +52,7 @@ export function checkServiceUrls(texts: readonly string[]): readonly ServiceUrl[
     if (url !== undefined) return url;
     throw new IsthmusError(
       'invalidArgument',
-      `service URL ${show(text)}: expected pulsar://host:port or pulsar+ssl://host:port without a path`,
+      `service URL ${show(withoutLogin(text))}: expected pulsar://host:port or pulsar+ssl://host:port without a path`,
     );
   });
   const schemes = new Set(urls.map(({ tls }) => tls));

@@ -1,6 +1,6 @@
 /** Checks the options of a client and fills in the defaults. */
 import { checkInteger, IsthmusError, show } from '../../../modules/errors.js';
-import { systemClock } from '../../../platform/index.js';
+import { systemClock, withoutLogin } from '../../../platform/index.js';
 import type { Clock } from '../../../ports/index.js';
 import { RepeatedFailures } from './repeated-failures.js';
 import { checkServiceUrls, parseServiceUrl, type ServiceUrl } from './service-url.js';
@@ -62,6 +62,6 @@ function checkSniProxy(text: string, isTls: boolean): ServiceUrl {
   if (url?.tls && isTls) return url;
   throw new IsthmusError(
     'invalidArgument',
-    `sniProxyUrl ${show(text)}: it and the service URLs must be pulsar+ssl://host:port`,
+    `sniProxyUrl ${show(withoutLogin(text))}: it and the service URLs must be pulsar+ssl://host:port`,
   );
 }
