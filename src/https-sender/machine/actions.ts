@@ -1,6 +1,6 @@
 /** Decides how a send queue continues after an answer: for example, it retries, sends smaller requests or waits. */
 
-import { childrenListing, isBodyTooLarge, listingRequest } from './answers.js';
+import { childrenListing, isBodyTooLarge, listingRequest, mayBeRateLimit } from './answers.js';
 import { DEFAULT_CAPABILITIES, emptyBatchClass, emptyBatchRequest } from './capabilities.js';
 import { count } from './counters.js';
 import { goesRaw } from './encode.js';
@@ -15,6 +15,11 @@ const BLOCKED_RETRY_MS = 30_000;
 
 /** After this many consecutive error responses, requests are bisected to find out whether one record causes the errors. */
 const SUSPECT_AFTER = 5;
+/**
+ * A rate limit often refuses five requests of a queue in a row, and smaller batches would need more requests. But a
+ * proxy can also respond with 503 when a record crashes the server.
+ */
+const SUSPECT_AFTER_503 = 40;
 
 /** The verdict on a request, with the number of its records. `isCurrent` is false if its credential has since been replaced. */
 interface Result extends Verdict {
@@ -58,7 +63,8 @@ function retry(queue: KeyQueue, result: Result): void {
   if (result.shrinks) queue.cap.shrink();
   if (result.ambiguous) queue.remote.counters.remoteResentRecordsTotal += result.records;
   queue.condition = { state: 'unavailable', status };
-  if (status === undefined || ++queue.suspicions < SUSPECT_AFTER) return backOff(queue, result);
+  const suspectAfter = mayBeRateLimit(result.outcome) ? SUSPECT_AFTER_503 : SUSPECT_AFTER;
+  if (status === undefined || ++queue.suspicions < suspectAfter) return backOff(queue, result);
   // Send an empty batch as a test. If it fails too, the errors come from a server problem and not from a poison record.
   ask(queue, emptyBatchRequest, (outcome) => {
     if (emptyBatchClass(outcome) === undefined) suspect(queue, result);

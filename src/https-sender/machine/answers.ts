@@ -40,6 +40,11 @@ export function isBodyTooLarge(outcome: HttpOutcome): boolean {
   return outcome.type === 'answer' && outcome.status === 413 && errorText(outcome) === 'request body too large';
 }
 
+/** True for the responses of a rate limit: 429, and 503, which nginx uses by default. */
+export function mayBeRateLimit(outcome: HttpOutcome): boolean {
+  return outcome.type === 'answer' && (outcome.status === 429 || outcome.status === 503);
+}
+
 export function isGoNotFound({ status, contentType, body }: HttpAnswer): boolean {
   return (
     status === 404 &&

@@ -14,7 +14,7 @@ export interface Capabilities {
 export const DEFAULT_CAPABILITIES: Capabilities = Object.freeze({ maxMessages: 100, zstd: false });
 
 /** The maximum messages per request for target servers that support large batches. Other servers are limited to 100. */
-const LARGE_BATCH = 1_000;
+export const LARGE_BATCH = 1_000;
 
 const encoder = new TextEncoder();
 const EMPTY_BATCH = encoder.encode('{"messages":[]}');

@@ -1,9 +1,11 @@
 /** The state that all partitions of a node share for one remote: health, request limit, capabilities and counters. */
+import { mayBeRateLimit } from './answers.js';
 import {
   type Capabilities,
   DEFAULT_CAPABILITIES,
   decodesZstd,
   emptyBatchRequest,
+  LARGE_BATCH,
   maxMessagesOf,
   overfullBatchRequest,
 } from './capabilities.js';
@@ -24,9 +26,9 @@ export class SharedRemote {
   readonly health: RemoteHealth;
   announcedState: RemoteFailure | undefined;
   readonly slots = new Slots();
-  /** The target server's batch size limit and support for compression. They are detected again periodically. */
-  capabilities = DEFAULT_CAPABILITIES;
   readonly counters = new RemoteCounters();
+  private known: Capabilities | undefined;
+  private wasLimited = false;
   private probeAtMs = 0;
   /** A token for the capability discovery in progress, used to ignore the results of outdated discoveries. */
   private probing: symbol | undefined;
@@ -36,6 +38,13 @@ export class SharedRemote {
     private readonly hub: Hub,
   ) {
     this.health = new RemoteHealth(hub.random);
+  }
+
+  /** The target server's batch size limit and support for compression. They are detected again periodically. */
+  get capabilities(): Capabilities {
+    // Under a rate limit, the probe may never pass, and small batches hurt most. A server refuses a batch that is too
+    // large without storing it, which shows the limit too.
+    return this.known ?? (this.wasLimited ? { maxMessages: LARGE_BATCH, zstd: false } : DEFAULT_CAPABILITIES);
   }
 
   /** Applies new settings of the remote. A new ID or credential version resets its circuit breaker and cached capabilities. */
@@ -51,7 +60,7 @@ export class SharedRemote {
     if (credential === this.credential) return;
     this.credential = credential;
     this.health.reset();
-    this.know(DEFAULT_CAPABILITIES, 0);
+    this.know(undefined, 0);
   }
 
   /** Sends a request with the current credential. `isCurrent` is false if the credential changed before the answer arrived. */
@@ -61,6 +70,7 @@ export class SharedRemote {
     this.hub.request({ remote: this.name, credential, request, timeoutMs, waitedMs }, (outcome) => {
       const code = outcome.type === 'answer' ? String(outcome.status) : 'error';
       if (outcome.type !== 'notSent') count(this.counters.remoteRequestsTotal, code);
+      this.wasLimited ||= mayBeRateLimit(outcome);
       answered(outcome, credential === this.credential);
     });
   }
@@ -75,7 +85,7 @@ export class SharedRemote {
     this.probing = probing;
     const found = (capabilities: Capabilities | undefined) => {
       const afterMs = capabilities === undefined ? INCONCLUSIVE_RETRY_MS : this.limits.checkIntervalMs;
-      if (this.probing === probing) this.know(capabilities ?? DEFAULT_CAPABILITIES, afterMs);
+      if (this.probing === probing) this.know(capabilities ?? this.known, afterMs);
       then();
     };
     const wantsZstd = this.limits.compression === 'zstd';
@@ -96,8 +106,8 @@ export class SharedRemote {
     this.know({ ...this.capabilities, ...to }, this.limits.checkIntervalMs);
   }
 
-  private know(capabilities: Capabilities, forMs: number): void {
-    this.capabilities = capabilities;
+  private know(capabilities: Capabilities | undefined, forMs: number): void {
+    this.known = capabilities;
     this.probing = undefined;
     this.probeAtMs = this.hub.nowMs + forMs;
   }

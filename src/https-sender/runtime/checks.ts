@@ -9,6 +9,7 @@ import {
   type HttpOutcome,
   type MemberCheck,
   type MemberReport,
+  mayBeRateLimit,
   type RemoteLookup,
   type SenderRequest,
 } from '../machine/index.js';
@@ -69,7 +70,7 @@ export class Checks {
     const backoff = new Backoff(clock, THROTTLED_BACKOFF);
     for (;;) {
       const outcome = await transport.send(remote, credential, request, Math.max(1, endMs - clock.now()));
-      if (outcome.type !== 'answer' || outcome.status !== 429) return outcome;
+      if (outcome.type !== 'answer' || !mayBeRateLimit(outcome)) return outcome;
       const waitMs = outcome.retryAfterMs || backoff.nextMs();
       if (clock.now() + waitMs + LEAST_ANSWER_MS >= endMs) return outcome;
       await sleepOrAbort(clock, waitMs, signal);

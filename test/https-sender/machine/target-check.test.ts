@@ -444,7 +444,8 @@ describe('the capabilities of a target server', () => {
   it.each<[string, 'none' | 'zstd', readonly HttpOutcome[], typeof UNKNOWN]>([
     ['refuses 101 messages because of the first one', 'none', [large], { maxMessages: 1_000, zstd: false }],
     ['answers "too many messages"', 'none', [small], UNKNOWN],
-    ['fails otherwise', 'none', [failure(503, 'x')], UNKNOWN],
+    ['fails otherwise', 'none', [failure(500, 'x')], UNKNOWN],
+    ['has a rate limit', 'none', [failure(503, 'x')], { maxMessages: 1_000, zstd: false }],
     ['is a proxy', 'none', [edge(400)], UNKNOWN],
     ['decodes a compressed request', 'zstd', [large, emptyBatch], { maxMessages: 1_000, zstd: true }],
     ['answers 415 to a compressed request', 'zstd', [large, edge(415)], { maxMessages: 1_000, zstd: false }],
@@ -470,10 +471,10 @@ describe('the capabilities of a target server', () => {
       [1, 1_000],
       [0, 1_000],
     ]);
-    // A proxy error says nothing about the target server's capabilities, so the sender asks for them again after 30 s.
+    // A proxy error says nothing about the capabilities, so the sender keeps them, and asks again after 30 s.
     expect([askedAt(60_000, edge(500)), askedAt(89_999, large), askedAt(90_000, large)]).toEqual([
-      [1, 100],
-      [0, 100],
+      [1, 1_000],
+      [0, 1_000],
       [1, 1_000],
     ]);
     share.lower({ maxMessages: 100 });

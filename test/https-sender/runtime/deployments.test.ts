@@ -46,6 +46,15 @@ it('with a rate limit of one request per second without burst, the sender starts
   expect(target.requests.some(({ status }) => status === 429)).toBe(true);
 }, 120_000);
 
+it('a new sender starts although a rate limit refuses every third request with 503', async () => {
+  const { target, start, stored } = await program();
+  target.respond = (_, handle) => (target.requests.length % 3 === 0 ? edgeAnswer(503) : handle());
+  const sender = start();
+  await sender.send({ payload: '1' });
+  await sender.flush();
+  expect(stored()).toEqual(['1']);
+});
+
 it('a certificate that is not trusted is named in the status and in the log', async () => {
   const { target, start, lines } = await program();
   await target.down();
