@@ -1,4 +1,5 @@
 /** Checks the folder of a store before LMDB opens it, because lmdb-js crashes the process when LMDB refuses a file. */
+import { randomUUID } from 'node:crypto';
 import {
   accessSync,
   closeSync,
@@ -10,6 +11,8 @@ import {
   openSync,
   readSync,
   realpathSync,
+  rmSync,
+  writeFileSync,
 } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { IsthmusError, messageOf, show } from '../modules/errors.js';
@@ -20,6 +23,9 @@ const MAGIC_WITHIN = 64;
 const VERSION = 2;
 /** The smallest possible file: LMDB needs two pages, and lmdb-js makes each page at least 4096 bytes large. */
 const LEAST_BYTES = 2 * 4096;
+const FILES = ['data.mdb', 'lock.mdb'];
+/** Room for the lock file and the first pages. */
+const NEW_FOLDER_BYTES = 64 * 1024;
 
 /** Creates the folder if needed, and returns its real path. Throws `invalidArgument` if it cannot be used for a store. */
 export function preparedFolder(path: string): string {
@@ -28,10 +34,10 @@ export function preparedFolder(path: string): string {
     mkdirSync(path, { recursive: true });
     folder = realpathSync(path);
     accessSync(folder, constants.R_OK | constants.W_OK);
-    for (const file of ['data.mdb', 'lock.mdb'].map((name) => join(folder, name))) {
-      if (existsSync(file)) accessSync(file, constants.R_OK | constants.W_OK);
-    }
+    const files = FILES.map((name) => join(folder, name)).filter((file) => existsSync(file));
+    for (const file of files) accessSync(file, constants.R_OK | constants.W_OK);
     checkFile(join(folder, 'data.mdb'));
+    if (files.length < FILES.length) checkRoom(folder);
   } catch (error) {
     if (error instanceof IsthmusError) throw error;
     // Report file system errors, such as missing permissions, as an invalid store path.
@@ -59,6 +65,19 @@ function checkFile(path: string): void {
     if (size < LEAST_BYTES) refuse('file', path, `it is truncated after ${size} bytes`);
   } finally {
     closeSync(file);
+  }
+}
+
+/** On a full disk, LMDB ends the process with SIGBUS when it first writes to the memory map of a new lock file. */
+function checkRoom(folder: string): void {
+  const probe = join(folder, `room-${randomUUID()}`);
+  try {
+    writeFileSync(probe, Buffer.alloc(NEW_FOLDER_BYTES));
+  } catch (cause) {
+    const { code } = cause as NodeJS.ErrnoException;
+    refuse('store', folder, `its disk must have room for ${NEW_FOLDER_BYTES} bytes: ${code}`, { cause });
+  } finally {
+    rmSync(probe, { force: true });
   }
 }
 
