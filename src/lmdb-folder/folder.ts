@@ -22,10 +22,21 @@ export interface FolderPlan<Tables> {
   ): Tables;
 }
 
+/** The size of a page, and the number of pages that the root table fills. */
+export interface PageUsage {
+  readonly pageBytes: number;
+  readonly usedPages: number;
+}
+
+type Statistics = Record<'pageSize' | 'treeBranchPageCount' | 'treeLeafPageCount' | 'overflowPages', number>;
+
 export interface Folder<Tables> {
   readonly tables: Tables;
   /** Makes later reads see the commits of other processes. lmdb-js otherwise keeps one snapshot for a turn of the event loop. */
   refresh(): void;
+  usage(): PageUsage;
+  /** The ids of the processes that have read the folder, and still have it open. */
+  processes(): readonly number[];
   /**
    * Runs work in one transaction, after that of earlier calls, and resolves once it is on disk. The work may run again, and only
    * its last run counts. If it throws, nothing is stored, and the promise rejects with that error. Rejects with `CommitFailure`
@@ -77,6 +88,15 @@ export async function openFolder<Tables>(plan: FolderPlan<Tables>): Promise<Fold
   return {
     tables,
     refresh,
+    usage() {
+      const { pageSize, treeBranchPageCount, treeLeafPageCount, overflowPages } = root.getStats() as Statistics;
+      return { pageBytes: pageSize, usedPages: treeBranchPageCount + treeLeafPageCount + overflowPages };
+    },
+    processes() {
+      // Each reader has a file lock, which the system releases when the process ends. The check removes the others.
+      root.readerCheck();
+      return Array.from(root.readerList().matchAll(/^ *(\d+) /gm), ([, id]) => Number(id));
+    },
     transact: (work) =>
       closing === undefined ? writes.transact(work) : Promise.reject(new Error(`the folder ${show(path)} is closed`)),
     close() {

@@ -29,10 +29,10 @@ const UNSENT = Array.from({ length: 60 }, (_, n) => `k${(40 + n) % 7}=${40 + n}`
 
 const sample = (path: string) => readFileSync(new URL(`../fixtures/https-sender/${path}`, import.meta.url));
 
-function folderWith(name?: 'program' | 'store'): string {
+function folderWith(name?: 'program' | 'store' | 'unlinked', release = 'a25858d3'): string {
   const folder = mkdtempSync(join(tmpdir(), 'isthmus-sender-'));
   onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
-  if (name !== undefined) writeFileSync(join(folder, 'data.mdb'), gunzipSync(sample(`a25858d3/${name}/data.mdb.gz`)));
+  if (name !== undefined) writeFileSync(join(folder, 'data.mdb'), gunzipSync(sample(`${release}/${name}/data.mdb.gz`)));
   return folder;
 }
 
@@ -117,6 +117,25 @@ describe('what earlier releases stored', () => {
     await sender.stop();
     expect(arrived(target)).toEqual([...UNSENT, 'k2=100']);
     expect(await withDatabase(folder, (database) => database.get('format'))).toBe(1);
+  });
+
+  it.each(['program', 'unlinked'] as const)('the folder %s of e716e5da sends its whole backlog once', async (name) => {
+    const target = await fakeTarget();
+    const remote = { url: target.url, caPem: target.caPem, topic: 'orders', ...target.credential };
+    const sender = createHttpsSender({ folder: folderWith(name, 'e716e5da'), remote });
+    await sender.send({ key: 'k2', payload: '100' });
+    await sender.flush();
+    await sender.stop();
+    expect(arrived(target)).toEqual([...UNSENT, 'k2=100']);
+  });
+
+  it('the backlog in a folder of e716e5da does not go to another topic without consent', async () => {
+    const { url, caPem, credential } = await fakeTarget();
+    const folder = folderWith('program', 'e716e5da');
+    const sender = createHttpsSender({ folder, remote: { url, caPem, topic: 'bills', ...credential } });
+    onTestFinished(() => sender.stop());
+    await eventually(() => sender.status().state !== 'unknown');
+    expect(sender.status()).toMatchObject({ state: 'target_replaced', unsent: 60 });
   });
 });
 

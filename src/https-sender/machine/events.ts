@@ -20,6 +20,8 @@ export type SenderInput =
       readonly child: string;
       readonly partition: number;
       readonly offset: number;
+      /** The offsets that the effect `detached` of the previous partition sender had. They are not sent again. */
+      readonly sentAhead?: readonly number[];
     }
   /** This node no longer owns the partition. The effect `detached` follows once none of the partition's requests is in flight. */
   | { readonly type: 'detach'; readonly sender: string }
@@ -55,7 +57,12 @@ export type SenderEffect =
   | { readonly type: 'wake'; readonly atMs: number }
   | { readonly type: 'log'; readonly entry: SenderLog }
   /** The partition sender has ended, after `detach` or because its replication link was deleted. */
-  | { readonly type: 'detached'; readonly sender: string };
+  | {
+      readonly type: 'detached';
+      readonly sender: string;
+      /** The offsets from the stored offset on whose records were sent or skipped. */
+      readonly sentAhead: readonly number[];
+    };
 
 export interface PartitionPlace {
   readonly sender: string;

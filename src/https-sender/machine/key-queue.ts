@@ -44,8 +44,6 @@ export class KeyQueue implements CheckAsker {
   suspicions = 0;
   /** The timestamp at which a suspected poison record first failed in a request of its own. */
   suspectedMs: number | undefined;
-  /** The highest offset that this queue has sent or skipped. Prevents duplicates when the source partition is reread. */
-  mark: number | undefined;
   isBusy = false;
   isAtRest = true;
   private items: SendItem[] = [];
@@ -133,7 +131,6 @@ export class KeyQueue implements CheckAsker {
   }
 
   private advance(count: number): void {
-    this.mark = this.items[this.head + count - 1]?.record.offset;
     this.head += count;
     this.plan = without(this.plan, count);
     if (this.plan.length === 0) this.suspicions = 0;

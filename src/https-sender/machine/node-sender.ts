@@ -148,13 +148,14 @@ export class NodeSender {
     for (const sender of link?.senders ?? []) sender.detach();
   }
 
-  private attach({ sender: name, child, partition, offset }: Extract<SenderEvent, { readonly type: 'attach' }>): void {
+  private attach(event: Extract<SenderEvent, { readonly type: 'attach' }>): void {
+    const { sender: name, child, partition, offset, sentAhead = [] } = event;
     const link = this.links.get(child);
     if (link === undefined) throw refused('child', child, 'send its `link` event before the first sender');
     if (this.senders.has(name)) throw refused('sender', name, 'it is attached already');
     checkInteger('partition', partition);
     checkInteger('offset', offset);
-    const sender = new PartitionSender(name, link, partition, offset, this.hub);
+    const sender = new PartitionSender(name, link, partition, offset, new Set(sentAhead), this.hub);
     this.senders.set(name, sender);
     this.hub.run(sender);
   }

@@ -39,7 +39,8 @@ export class PartitionSender implements QueueOwner, LinkSender, CheckAsker {
   private phase: 'idle' | 'reading' | 'sending' | 'writing' | 'unwritten' | 'gone' = 'idle';
   /** The offset to persist once all records from the latest read of the source partition are delivered. */
   private nextOffset: number | undefined;
-  private slabRecords = 0;
+  /** The offsets of the records that the queues got from the latest read. */
+  private loaded: readonly number[] = [];
   private readonly losses = new LossCounter();
   isEnding = false;
   private isDetached = false;
@@ -54,6 +55,8 @@ export class PartitionSender implements QueueOwner, LinkSender, CheckAsker {
     readonly link: Link,
     readonly partition: number,
     public offset: number,
+    /** The offsets from `offset` on whose records were sent or skipped before the latest read. */
+    private readonly sentEarlier: Set<number>,
     readonly hub: Hub,
   ) {
     this.startedMs = hub.nowMs;
@@ -73,8 +76,9 @@ export class PartitionSender implements QueueOwner, LinkSender, CheckAsker {
   }
 
   get sentAhead(): number {
-    if (this.nextOffset === undefined) return 0;
-    return this.slabRecords - this.queues.reduce((sum, queue) => sum + queue.unsent.length, 0);
+    if (this.nextOffset === undefined) return this.sentEarlier.size;
+    const unsent = this.queues.reduce((sum, queue) => sum + queue.unsent.length, 0);
+    return this.sentEarlier.size + this.loaded.length - unsent;
   }
 
   get condition(): Condition {
@@ -129,7 +133,6 @@ export class PartitionSender implements QueueOwner, LinkSender, CheckAsker {
     if (this.isDetached) return this.gone();
     this.hasSourceFailed = false;
     this.nextOffset = slab.nextOffset;
-    this.slabRecords = slab.records.length;
     if (slab.lost !== undefined) this.losses.missed(slab.lost);
     this.isEnding = false;
     this.distribute(slab.records);
@@ -152,6 +155,7 @@ export class PartitionSender implements QueueOwner, LinkSender, CheckAsker {
       this.log.log({ type: 'lost', level: 'error', ...lost });
     }
     this.offset = this.nextOffset;
+    for (const sent of this.sentEarlier) if (sent < this.offset) this.sentEarlier.delete(sent);
     this.nextOffset = undefined;
     this.log.advanced();
     this.continue();
@@ -233,10 +237,9 @@ export class PartitionSender implements QueueOwner, LinkSender, CheckAsker {
   private distribute(records: readonly SourceRecord[]): void {
     const { queues } = this;
     const portions: SourceRecord[][] = queues.map(() => []);
-    for (const record of records) {
-      const index = queueOf(record, queues.length);
-      if (record.offset > (queues[index]?.mark ?? -1)) portions[index]?.push(record);
-    }
+    const unsent = records.filter(({ offset }) => !this.sentEarlier.has(offset));
+    this.loaded = unsent.map(({ offset }) => offset);
+    for (const record of unsent) portions[queueOf(record, queues.length)]?.push(record);
     for (const [index, queue] of queues.entries()) queue.load(portions[index] ?? []);
   }
 
@@ -278,6 +281,8 @@ export class PartitionSender implements QueueOwner, LinkSender, CheckAsker {
   private breakOff(): void {
     const unsent = this.queues.flatMap((queue) => queue.unsent.map(({ record }) => record.offset));
     this.losses.gaveUp(unsent, this.nextOffset ?? this.offset);
+    for (const offset of this.loaded) this.sentEarlier.add(offset);
+    for (const offset of unsent) this.sentEarlier.delete(offset);
     for (const queue of this.queues) queue.unload();
     this.nextOffset = undefined;
     this.continue(this.notBeforeMs);
@@ -292,7 +297,7 @@ export class PartitionSender implements QueueOwner, LinkSender, CheckAsker {
     this.hub.agenda.delete(this.log);
     this.link.senders.delete(this);
     this.hub.agenda.delete(this);
-    this.hub.emit({ type: 'detached', sender: this.name });
+    this.hub.emit({ type: 'detached', sender: this.name, sentAhead: [...this.sentEarlier] });
   }
 
   holdsProbe(): boolean {

@@ -4,4 +4,9 @@ export interface LinkCursors {
   read(child: string, attachEpoch: number, partition: number): Promise<number | undefined>;
   /** The offset must be durable when this resolves. If it rejects, the sender writes again. */
   write(child: string, attachEpoch: number, partition: number, offset: number): Promise<void>;
+  /** Keeps the offsets after the cursor that were sent or skipped when a partition stopped. @internal */
+  readonly sentAhead?: {
+    read(child: string, attachEpoch: number, partition: number): readonly number[];
+    write(child: string, attachEpoch: number, partition: number, offsets: readonly number[]): Promise<void>;
+  };
 }

@@ -16,7 +16,7 @@ export interface HttpsRemote extends Omit<RemoteDraft, 'name' | 'password'> {
 
 /** The options of `createHttpsSender`. */
 export interface HttpsSenderOptions {
-  /** The folder that keeps the records until the target server has them. Only one process may use it. */
+  /** The folder that keeps the records until the target server has them. The last process to open it owns it. */
   readonly folder: string;
   readonly remote: HttpsRemote;
   /** How many requests may be sent at the same time, 1 to 8; default 4. The records of a key are sent one after the other. */
@@ -38,8 +38,8 @@ export interface HttpsSenderStatus {
   /** The HTTP status of the answer that caused the state. */
   readonly status?: number;
   /**
-   * The target server's explanation why it refuses the blocked record, the code of a TLS error, or that another process uses the
-   * folder. It can quote the payload.
+   * The target server's explanation why it refuses the blocked record, the code of a TLS error, or the problem of the
+   * folder: a failed start, a full disk, another process, or records for another topic. It can quote the payload.
    */
   readonly reason?: string;
   /** The number of stored records that the target server does not have yet; undefined until the folder is open. */
@@ -67,7 +67,10 @@ export interface HttpsSender {
   blockedRecord(): RefusedRecord | undefined;
   /** Skips the record that blocks sending, so that later records are sent. Rejects if `offset` is not that record's offset. */
   skip(offset: number): Promise<void>;
-  /** Resumes a sender that stopped because the target topic was deleted and recreated (state `target_replaced`). */
+  /**
+   * Ends the state `target_replaced`: sends the waiting records to the configured topic, although that topic was
+   * deleted and recreated, or the records were stored for another topic.
+   */
   acceptTarget(): Promise<void>;
   /**
    * Returns the ports with which `createReplicator` copies a topic into this sender. Stop the replicator before the sender.
@@ -76,7 +79,7 @@ export interface HttpsSender {
   replicatorPorts(options: SenderReplicationOptions): SenderReplicationPorts;
   /**
    * Stops sending, after at most 3 s of waiting for requests in flight. Unsent records stay in the folder, and the next sender
-   * continues with them.
+   * continues with them. It repeats only the requests that got no response.
    */
   stop(): Promise<void>;
 }

@@ -38,7 +38,7 @@ export class MachineRun {
   constructor(
     private readonly parts: SenderParts,
     options: NodeSenderOptions,
-    private readonly detached: (sender: string) => void,
+    private readonly detached: (sender: string, sentAhead: readonly number[]) => void,
     private readonly onRefused?: RefusalHandler<RefusedRecord & PartitionName>,
   ) {
     this.machine = new NodeSender({ ...options, asksAboutRefusals: onRefused !== undefined });
@@ -86,7 +86,7 @@ export class MachineRun {
       case 'log':
         return this.parts.log.tell(effect.entry);
       case 'detached':
-        return this.detached(effect.sender);
+        return this.detached(effect.sender, effect.sentAhead);
     }
   }
 

@@ -70,7 +70,9 @@ export class PartitionSenders {
     }
   }
 
-  detached(sender: string): void {
+  async detached(sender: string, sentAhead: readonly number[]): Promise<void> {
+    const place = this.places.get(sender);
+    if (place !== undefined && sentAhead.length > 0) await this.keepProgress(place, sentAhead);
     this.places.delete(sender);
     this.left.wake();
     // Defer restarting the partition sender, so that pending changes to replication links are applied first.
@@ -88,6 +90,15 @@ export class PartitionSenders {
     });
     // If the number of unsent records cannot be read for a partition, its last known number is kept.
     await Promise.allSettled(asked);
+  }
+
+  /** Does not retry, because a stop must end. After a failure, the records are sent again. */
+  private async keepProgress({ link, partition }: Place, sentAhead: readonly number[]): Promise<void> {
+    const { cursors, log } = this.parts;
+    const { child, parent, attachEpoch } = link;
+    await cursors.sentAhead?.write(child, attachEpoch, partition, sentAhead).catch((error: unknown) => {
+      log.repeat({ type: 'cursorUnwritten', level: 'error', parent, partition, child, reason: messageOf(error) });
+    });
   }
 
   private isWanted({ link, partition }: Place): boolean {
@@ -113,7 +124,8 @@ export class PartitionSenders {
         if (!this.places.has(sender)) return;
         // A partition that was added after the replication link was created starts at offset 0.
         const offset = written ?? link.startOffsets[partition] ?? 0;
-        this.machine.tell({ type: 'attach', sender, child, partition, offset });
+        const sentAhead = cursors.sentAhead?.read(child, attachEpoch, partition) ?? [];
+        this.machine.tell({ type: 'attach', sender, child, partition, offset, sentAhead });
         place.state = 'attached';
         return;
       } catch (error) {

@@ -160,7 +160,7 @@ export function createRemoteSender(ports: RemoteSenderPorts, options: RemoteSend
   const machine: MachineRun = new MachineRun(
     parts,
     { random, compress, ...(maxHeldBytes !== undefined && { maxHeldBytes }) },
-    (sender) => places.detached(sender),
+    (sender, sentAhead) => void places.detached(sender, sentAhead),
     options.onRefused,
   );
   const follower = new RegistryFollower(parts, (input) => machine.tell(input), canCompress);

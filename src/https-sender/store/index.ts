@@ -1,3 +1,3 @@
 /** Storage for a single-node HTTPS sender: keeps source topics, replication links and offsets in memory or on disk. */
-export { openSenderStore, SenderStore, type StoredRegistry } from './sender-store.js';
+export { openSenderStore, SenderStore, type StoredRegistry, takeSenderStore } from './sender-store.js';
 export { checkRecord, type StoredTopics, type TopicRecord } from './topics.js';

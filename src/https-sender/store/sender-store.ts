@@ -34,6 +34,19 @@ export async function openSenderStore(folder?: string): Promise<SenderStore> {
   }
 }
 
+/** Opens the store, and fences other processes at once. */
+export async function takeSenderStore(folder: string): Promise<SenderStore> {
+  const { tables } = await openSenderStore(folder);
+  try {
+    await tables.write(new Map());
+    // Read the registry again, because the previous owner could change it until now.
+    return new SenderStore(tables);
+  } catch (error) {
+    await tables.close();
+    throw error;
+  }
+}
+
 /** The topics, the registry and the cursors of a sender in one folder. `openSenderStore` returns it. */
 export class SenderStore {
   readonly topics: StoredTopics;
@@ -50,7 +63,19 @@ export class SenderStore {
     this.cursors = {
       read: async (...place) => tables.get(cursorKey(...place)) as number | undefined,
       write: (...place) => this.writeCursor(...place),
+      sentAhead: {
+        read: (...place) => this.sentAhead(...place),
+        write: (child, attachEpoch, partition, offsets) =>
+          tables.write(new Map([[sentAheadKey(child, attachEpoch, partition), offsets]])),
+      },
     };
+  }
+
+  /** The offsets from the cursor on whose records were sent or skipped before the last stop. @internal */
+  sentAhead(...place: Parameters<LinkCursors['read']>): readonly number[] {
+    const cursor = (this.tables.get(cursorKey(...place)) as number | undefined) ?? 0;
+    const offsets = (this.tables.get(sentAheadKey(...place)) as readonly number[] | undefined) ?? [];
+    return offsets.filter((offset) => offset >= cursor);
   }
 
   async close(): Promise<void> {
@@ -69,12 +94,18 @@ export class SenderStore {
       return stored ?? link.startOffsets[partition] ?? 0;
     });
     const trimmed = own && this.topics.trimmed(own.parent, partition, Math.min(offset, ...needed));
-    await this.tables.write(new Map([...(trimmed ?? []), cursor]));
+    const changes = new Map([...(trimmed ?? []), cursor]);
+    if (this.sentAhead(child, attachEpoch, partition).every((sent) => sent < offset)) {
+      changes.set(sentAheadKey(child, attachEpoch, partition), undefined);
+    }
+    await this.tables.write(changes);
   }
 }
 
 const cursorKey = (child: string, attachEpoch: number, partition: number) =>
   `cursor/${child}/${attachEpoch}/${partition}`;
+const sentAheadKey = (child: string, attachEpoch: number, partition: number) =>
+  `ahead/${child}/${attachEpoch}/${partition}`;
 
 /** The remotes and replication links in the folder of a `SenderStore`. */
 export class StoredRegistry implements RemoteRegistry, CredentialStore {
@@ -118,9 +149,9 @@ export class StoredRegistry implements RemoteRegistry, CredentialStore {
     return type === 'written' ? 'replaced' : 'changed';
   }
 
-  /** Sets the number of send queues of all replication links. @internal */
-  async setQueues(queues: number): Promise<void> {
-    await this.change(({ links }) => ({ links: links.map((link) => ({ ...link, queues })) }));
+  /** Changes all replication links, which keep their cursors. @internal */
+  async changeLinks(settings: Partial<Pick<StoredLink, 'queues' | 'topic' | 'targetId'>>): Promise<void> {
+    await this.change(({ links }) => ({ links: links.map((link) => ({ ...link, ...settings })) }));
   }
 
   async detach(child: string): Promise<void> {

@@ -1,12 +1,20 @@
 /** A key-value store, in memory or on disk with LMDB. */
 
-import { openFolder, preparedFolder, type Table } from '../../lmdb-folder/index.js';
-import { IsthmusError, show } from '../../modules/errors.js';
+import { CommitFailure, type Folder, openFolder, preparedFolder, type Table } from '../../lmdb-folder/index.js';
+import { IsthmusError, messageOf, show } from '../../modules/errors.js';
+import { Room } from './room.js';
 
 export interface Tables {
   get(key: string): unknown;
-  /** Stores all values or none; undefined removes a key. On disk, the values are safe once it resolves. */
-  write(changes: ReadonlyMap<string, unknown>): Promise<void>;
+  /**
+   * Stores all values or none; undefined removes a key. On disk, the values are safe once it resolves. `recordSizes`
+   * has the bytes of each new record. Records are refused unless they leave room to delete records.
+   */
+  write(changes: ReadonlyMap<string, unknown>, recordSizes?: readonly number[]): Promise<void>;
+  /** Why the disk has refused a write; undefined once records were stored or deleted again. @internal */
+  failure(): string | undefined;
+  /** True while the process that wrote last has the folder open. @internal */
+  isOwnerPresent(): boolean;
   /** True once another process has written to the folder. All later writes of this one are refused. */
   isTaken(): boolean;
   close(): Promise<void>;
@@ -22,6 +30,8 @@ export function memoryTables(): Tables {
         else values.set(key, value);
       }
     },
+    failure: () => undefined,
+    isOwnerPresent: () => true,
     isTaken: () => false,
     close: async () => undefined,
   };
@@ -31,6 +41,7 @@ type Database = Table<unknown, string>;
 
 /** The key that identifies the newest writer process. All older writers are fenced. */
 const OWNER = 'owner';
+const NO_OWNER = 'none';
 
 /** The key of the folder's format number. A folder that has an owner and no number is of format 1. */
 const FORMAT_KEY = 'format';
@@ -73,32 +84,86 @@ export async function lmdbTables(folder: string): Promise<Tables> {
     OPEN_FOLDERS.delete(path);
     throw error;
   });
-  const database = opened.tables;
-  const owner = `${process.pid} ${performance.timeOrigin} ${Math.random()}`;
-  let hasWritten = false;
-  const isTaken = () => hasWritten && database.get(OWNER) !== owner;
-  return {
-    get: (key) => database.get(key),
-    isTaken,
-    async write(changes) {
-      await opened.transact(() => {
-        if (!hasWritten) {
-          // Check again, because a newer version may have converted the folder since this process opened it.
-          checkFormat(folder, database);
-          database.put(OWNER, owner);
-          database.put(FORMAT_KEY, FORMAT);
-        } else if (isTaken()) {
-          throw new IsthmusError('invalidArgument', `folder ${show(folder)}: another process uses it now`);
-        }
-        for (const [key, value] of changes) database.put(key, value);
-      });
-      hasWritten = true;
-    },
-    async close() {
-      await opened.close();
-      OPEN_FOLDERS.delete(path);
-    },
-  };
+  return new FolderTables(folder, path, opened);
+}
+
+class FolderTables implements Tables {
+  /** Every version begins the owner with its process id. */
+  private readonly owner = `${process.pid} ${performance.timeOrigin} ${Math.random()}`;
+  private readonly room: Room;
+  private hasWritten = false;
+  private lastFailure: string | undefined;
+
+  /** `folder` is the path as the user wrote it, for messages. */
+  constructor(
+    private readonly folder: string,
+    private readonly path: string,
+    private readonly opened: Folder<Database>,
+  ) {
+    this.room = new Room(path);
+  }
+
+  get(key: string): unknown {
+    return this.opened.tables.get(key);
+  }
+
+  isTaken(): boolean {
+    return this.hasWritten && this.get(OWNER) !== this.owner;
+  }
+
+  isOwnerPresent(): boolean {
+    return this.opened.processes().includes(Number.parseInt(String(this.get(OWNER)), 10));
+  }
+
+  failure(): string | undefined {
+    return this.lastFailure;
+  }
+
+  async write(changes: ReadonlyMap<string, unknown>, recordSizes: readonly number[] = []): Promise<void> {
+    const hasRecords = recordSizes.length > 0;
+    if (hasRecords) {
+      await this.room.make(this.opened.usage(), recordSizes).catch((error: unknown) => this.failOnDisk(error));
+    }
+    try {
+      await this.commit(changes);
+    } catch (error) {
+      if (!(error instanceof CommitFailure)) throw error;
+      // The pages that a commit frees are usable only after one more commit. Without it, each retry could fail.
+      if (hasRecords) await this.commit(new Map([[OWNER, this.owner]])).catch(() => undefined);
+      this.failOnDisk(error.cause);
+    }
+    if (hasRecords || [...changes.values()].includes(undefined)) this.lastFailure = undefined;
+  }
+
+  async close(): Promise<void> {
+    // A fenced thread of this process cannot tell by the process id that the owner has left.
+    if (this.hasWritten) await this.commit(new Map([[OWNER, NO_OWNER]])).catch(() => undefined);
+    await this.opened.close();
+    OPEN_FOLDERS.delete(this.path);
+  }
+
+  private async commit(changes: ReadonlyMap<string, unknown>): Promise<void> {
+    const database = this.opened.tables;
+    await this.opened.transact(() => {
+      if (!this.hasWritten) {
+        // Check again, because a newer version may have converted the folder since this process opened it.
+        checkFormat(this.folder, database);
+        database.put(OWNER, this.owner);
+        database.put(FORMAT_KEY, FORMAT);
+      } else if (this.isTaken()) {
+        throw new IsthmusError('invalidArgument', `folder ${show(this.folder)}: another process uses it now`);
+      }
+      for (const [key, value] of changes) database.put(key, value);
+    });
+    this.hasWritten = true;
+  }
+
+  private failOnDisk(cause: unknown): never {
+    // After the colon, LMDB has numbers that differ with each retry.
+    const [reason] = messageOf(cause).split(': Attempting');
+    this.lastFailure = `the disk of the folder ${show(this.folder)} is full or faulty: ${reason}`;
+    throw new CommitFailure(`the commit failed: ${this.lastFailure}`, { cause });
+  }
 }
 
 /** Throws unless the database is empty, or was written by a sender in the format that this version reads. */

@@ -120,6 +120,11 @@ export class StoredTopics implements ParentTopics {
     return { records, nextOffset: start + records.length, ...lost };
   }
 
+  /** The offset of the oldest record that is kept. @internal */
+  first(topic: string, partition: number): number {
+    return this.offset(firstKey, logKey(topic, partition));
+  }
+
   next(topic: string, partition: number): number {
     return this.offset(nextKey, logKey(topic, partition));
   }
@@ -170,8 +175,9 @@ export class StoredTopics implements ParentTopics {
         changes.set(nextKey(log), offset + records.length);
         return offset;
       });
+      const sizes = appends.flatMap(({ records }) => records.map(({ key, payload }) => key.length + payload.length));
       try {
-        await this.tables.write(changes);
+        await this.tables.write(changes, sizes);
         for (const [at, { resolve }] of appends.entries()) resolve(offsets[at] ?? 0);
         this.appended.wake();
       } catch (error) {

@@ -1,6 +1,4 @@
 /** Tests `createHttpsSender`, which stores the records of one program in a folder until they are sent. */
-import { execFile } from 'node:child_process';
-import { promisify } from 'node:util';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { refusal } from '../../support/expect.js';
 import { until } from '../../support/until.js';
@@ -65,34 +63,6 @@ it('the status names a record that the target server refuses, and later records 
   await sender.skip(1);
   await sender.flush();
   expect(stored()).toEqual(['1', '3']);
-});
-
-it('after a restart with a different target topic, the unsent records go to the new topic', async () => {
-  const { target, start, stored } = await program({ topics: { orders: {}, bills: { id: '00000000000000ab' } } });
-  const first = start();
-  await first.send({ payload: '1' });
-  await first.flush();
-  await target.down();
-  await first.send({ payload: '2' });
-  await first.stop();
-  await target.up();
-  const { url, caPem, credential } = target;
-  const second = start({ remote: { url, caPem, topic: 'bills', ...credential } });
-  await second.flush();
-  expect([stored(), stored('bills')]).toEqual([['1'], ['2']]);
-});
-
-it('when a second process opens the storage folder of a sender, the first process can no longer store records', async () => {
-  const { start, folder } = await program();
-  const first = start();
-  await first.send({ payload: '1' });
-  const code = `
-    import { openSenderStore } from 'isthmus/https-sender';
-    const store = await openSenderStore(process.argv[1]);
-    await store.registry.detach('none');`;
-  const options = ['--conditions', 'development', '--import', 'tsx', '--input-type', 'module', '--eval', code];
-  await promisify(execFile)(process.execPath, [...options, folder]);
-  await expect(first.send({ payload: '3' })).rejects.toThrow(/another process uses it now/);
 });
 
 it('two senders in one process cannot use the same storage folder at the same time', async () => {

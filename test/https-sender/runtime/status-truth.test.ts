@@ -1,6 +1,4 @@
 /** The status of `createHttpsSender` names what keeps it from sending, and its checks do not lock the user out. */
-import { execFile } from 'node:child_process';
-import { promisify } from 'node:util';
 import { startFakeTarget } from 'isthmus/https-sender/testing';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { systemClock } from '../../../src/platform/index.js';
@@ -52,18 +50,6 @@ it('a changed URL is checked, and a topic with another ID there gets records onl
   await next.acceptTarget();
   await next.flush();
   expect(other.stored()).toHaveLength(1);
-});
-
-it('a sender whose folder another process has taken says so', async () => {
-  const { start, folder } = await program();
-  const sender = start();
-  await sender.send({ payload: '1' });
-  await sender.flush();
-  const code = `
-    import { openSenderStore } from './src/https-sender/store/index.ts';
-    await (await openSenderStore(process.argv[1])).registry.detach('none');`;
-  await promisify(execFile)(process.execPath, ['--import', 'tsx', '--input-type', 'module', '--eval', code, folder]);
-  expect(sender.status()).toEqual({ state: 'unavailable', reason: 'another process uses the folder now', unsent: 0 });
 });
 
 it('after the first check has passed, its earlier failure is not shown', async () => {
