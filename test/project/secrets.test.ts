@@ -111,7 +111,7 @@ it('the objects of the HTTP adapter and their errors show no token', async () =>
   const channel = http.createHttpPeerChannel({ cluster: 'a', peers: { b: peer } });
   const remote = http.createHttpRemoteTopic({ cluster: 'b', topic: 'orders', peer });
   const handlerFor = (credentials: Record<string, string>) =>
-    http.createHttpExchangeHandler({ cluster: 'b', handler: recordingHandler('b'), credentials });
+    http.createHttpExchangeHandler({ cluster: 'b', handler: recordingHandler(), credentials });
   const { signal } = new AbortController();
   const wrongs = [{ token: `${SECRET}\n` }, { url: peer.url.replace('//', `//a:${SECRET}@`) }];
   expectHidden({
