@@ -3,6 +3,7 @@ import type * as Lmdb from 'lmdb';
 import { IsthmusError, messageOf, show } from '../modules/errors.js';
 import { blockingWriter } from './blocking-writer.js';
 import { syncFolder } from './files.js';
+import { checkProcessId, readerIds } from './readers.js';
 import { type AnyTable, Table, type TableContext, type TableOptions } from './table.js';
 import { startThread } from './thread.js';
 import { WriteLoop } from './write-loop.js';
@@ -35,8 +36,8 @@ export interface Folder<Tables> {
   /** Makes later reads see the commits of other processes. lmdb-js otherwise keeps one snapshot for a turn of the event loop. */
   refresh(): void;
   usage(): PageUsage;
-  /** The ids of the processes that have read the folder, and still have it open. */
-  processes(): readonly number[];
+  /** The process id of each user that has read the folder, and still has it open. */
+  readers(): readonly number[];
   /**
    * Runs work in one transaction, after that of earlier calls, and resolves once it is on disk. The work may run again, and only
    * its last run counts. If it throws, nothing is stored, and the promise rejects with that error. Rejects with `CommitFailure`
@@ -63,6 +64,7 @@ export async function openFolder<Tables>(plan: FolderPlan<Tables>): Promise<Fold
   const all: AnyTable[] = [];
   let tables: Tables;
   try {
+    if (readerIds(root).includes(process.pid)) await checkProcessId(lmdb, () => openRoot(plan));
     tables = plan.tables(root, <V, K extends Lmdb.Key>(name?: string, options: TableOptions = {}) => {
       const stored = name === undefined ? root : root.openDB(name, { ...options });
       const table = new Table(name, options, stored as Lmdb.Database<V, K>, context);
@@ -92,11 +94,7 @@ export async function openFolder<Tables>(plan: FolderPlan<Tables>): Promise<Fold
       const { pageSize, treeBranchPageCount, treeLeafPageCount, overflowPages } = root.getStats() as Statistics;
       return { pageBytes: pageSize, usedPages: treeBranchPageCount + treeLeafPageCount + overflowPages };
     },
-    processes() {
-      // Each reader has a file lock, which the system releases when the process ends. The check removes the others.
-      root.readerCheck();
-      return Array.from(root.readerList().matchAll(/^ *(\d+) /gm), ([, id]) => Number(id));
-    },
+    readers: () => readerIds(root),
     transact: (work) =>
       closing === undefined ? writes.transact(work) : Promise.reject(new Error(`the folder ${show(path)} is closed`)),
     close() {

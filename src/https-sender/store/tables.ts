@@ -13,7 +13,7 @@ export interface Tables {
   write(changes: ReadonlyMap<string, unknown>, recordSizes?: readonly number[]): Promise<void>;
   /** Why the disk has refused a write; undefined once records were stored or deleted again. @internal */
   failure(): string | undefined;
-  /** True while the process that wrote last has the folder open. @internal */
+  /** True while the process or thread that has taken the folder has it open. @internal */
   isOwnerPresent(): boolean;
   /** True once another process has written to the folder. All later writes of this one are refused. */
   isTaken(): boolean;
@@ -112,7 +112,9 @@ class FolderTables implements Tables {
   }
 
   isOwnerPresent(): boolean {
-    return this.opened.processes().includes(Number.parseInt(String(this.get(OWNER)), 10));
+    const owner = Number.parseInt(String(this.get(OWNER)), 10);
+    // If the owner is another thread of this process, one reader with its id is this thread.
+    return this.opened.readers().filter((id) => id === owner).length > (owner === process.pid ? 1 : 0);
   }
 
   failure(): string | undefined {
@@ -136,7 +138,7 @@ class FolderTables implements Tables {
   }
 
   async close(): Promise<void> {
-    // A fenced thread of this process cannot tell by the process id that the owner has left.
+    // Several fenced threads of this process cannot tell by the process id that the owner has left.
     if (this.hasWritten) await this.commit(new Map([[OWNER, NO_OWNER]])).catch(() => undefined);
     await this.opened.close();
     OPEN_FOLDERS.delete(this.path);

@@ -1,9 +1,12 @@
 /** `createHttpsSender` recovers by itself from a full disk, a failed start, and another process in its folder. */
+
+import { once } from 'node:events';
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { describe, expect, it } from 'vitest';
+import { Worker } from 'node:worker_threads';
+import { describe, expect, it, onTestFinished } from 'vitest';
 import { eventually } from '../wait.js';
-import { otherProcess } from './other-process.js';
+import { hasContainers, otherProcess } from './other-process.js';
 import { program } from './program.js';
 
 const isWindows = process.platform === 'win32';
@@ -13,7 +16,7 @@ describe.skipIf(isWindows)('a full disk', () => {
 
   it('a backlog that fills the disk drains after each outage, also after a kill, and then `send` works', async () => {
     const { target, folder, stored } = await program();
-    let app = await otherProcess(target, folder, 2_048);
+    let app = await otherProcess(target, folder, { diskKiB: 2_048 });
     const accepted = ['first'];
     await app.send('first');
     await app.flush();
@@ -38,7 +41,7 @@ describe.skipIf(isWindows)('a full disk', () => {
       expect(accepted.slice(before).join('').length).toBeGreaterThan(1_000_000);
       if (isKilled) {
         await app.kill();
-        app = await otherProcess(target, folder, 2_048);
+        app = await otherProcess(target, folder, { diskKiB: 2_048 });
       }
       endOutage();
       expect(await app.flush()).toEqual({ status: { state: 'running', unsent: 0 } });
@@ -48,7 +51,7 @@ describe.skipIf(isWindows)('a full disk', () => {
 
   it('without room for a new folder, `send` rejects, and the process keeps running', async () => {
     const { target, folder } = await program();
-    const app = await otherProcess(target, folder, 4);
+    const app = await otherProcess(target, folder, { diskKiB: 4 });
     const reason = expect.stringContaining('its disk');
     expect(await app.send('1')).toEqual({ error: reason, status: { state: 'unavailable', reason } });
   });
@@ -140,5 +143,47 @@ describe.skipIf(isWindows)('another process in the folder', () => {
     await eventually(async () => (await frozen.send('4')).error === undefined);
     await frozen.flush();
     expect([...new Set(stored())]).toEqual(['1', '2', '3', '4']);
+  });
+
+  it.runIf(hasContainers())('a successor with the same process id says so, and starts after the first', async () => {
+    const { target, folder, stored } = await program();
+    const first = await otherProcess(target, folder, { isInContainer: true });
+    await first.send('1');
+    const successor = await otherProcess(target, folder, { isInContainer: true });
+    const reason = expect.stringContaining('another process with the same id, 1,');
+    expect(await successor.send('refused')).toEqual({ error: reason, status: { state: 'unavailable', reason } });
+    await first.send('2');
+    await first.flush();
+    await first.kill();
+    await eventually(async () => (await successor.send('3')).error === undefined);
+    await successor.flush();
+    expect(stored()).toEqual(['1', '2', '3']);
+  });
+
+  it('a sender waits for another thread of its process, and continues after that thread was terminated', async () => {
+    const { target, start, folder, stored, lines } = await program();
+    const first = start();
+    await first.flush();
+    const source = `
+      const { parentPort, workerData: { entry, options } } = require('node:worker_threads');
+      import('tsx/esm/api').then(({ tsImport }) => tsImport(entry, entry)).then(({ createHttpsSender }) => {
+        const sender = createHttpsSender(options);
+        parentPort.on('message', (payload) => sender.send({ payload }).then(() => parentPort.postMessage('stored')));
+      });`;
+    const entry = new URL('../../../src/https-sender/index.ts', import.meta.url).href;
+    const remote = { url: target.url, caPem: target.caPem, topic: 'orders', ...target.credential };
+    const workerData = { entry, options: { folder, remote } };
+    const worker = new Worker(source, { eval: true, execArgv: [], stderr: true, workerData });
+    onTestFinished(async () => void (await worker.terminate()));
+    worker.postMessage('1');
+    await once(worker, 'message');
+    await eventually(() => lines.join().includes('another process uses the folder'));
+    worker.postMessage('2');
+    await once(worker, 'message');
+    expect(first.status()).toMatchObject(TAKEN);
+    await worker.terminate();
+    await eventually(() => first.status().state === 'running');
+    await first.flush();
+    expect(new Set(stored())).toEqual(new Set(['1', '2']));
   });
 });
