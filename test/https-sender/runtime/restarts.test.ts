@@ -91,6 +91,19 @@ describe('a start with another topic', () => {
     expect([stored(), stored('bills')]).toEqual([['order'], ['bill']]);
   });
 
+  it('consent to a replaced topic does not include later records for another topic', async () => {
+    const { target, start, startBills, stored } = await withBacklog(true);
+    const bills = startBills();
+    await bills.send({ payload: 'bill' });
+    await bills.stop();
+    Object.assign(target.broker.topics.get('orders') ?? {}, { id: '00000000000000bb' });
+    const orders = start();
+    await eventually(() => orders.status().state === 'target_replaced');
+    await orders.acceptTarget();
+    await eventually(() => orders.status().reason?.includes('for the topic "bills"') === true);
+    expect(stored()).toEqual(['order']);
+  });
+
   it('a folder without a backlog needs no consent', async () => {
     const { start, startBills, stored } = await withBacklog(true);
     const orders = start();
