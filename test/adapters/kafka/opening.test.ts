@@ -5,7 +5,7 @@ import type { KafkaSaslOptions } from 'isthmus/adapters/kafka';
 import { expect, expectTypeOf, it, vi } from 'vitest';
 import type { Client } from '../../../src/adapters/kafka/wire/client.js';
 import { Connections } from '../../../src/adapters/kafka/wire/connections.js';
-import { withTokenCheck } from '../../../src/adapters/kafka/wire/credentials.js';
+import { withoutSecrets, withTokenCheck } from '../../../src/adapters/kafka/wire/credentials.js';
 import { checkVersions, GROUP_REQUESTS, TOPIC_REQUESTS } from '../../../src/adapters/kafka/wire/requests.js';
 
 it('the opening names each missing request, and needs those of groups only with a group', () => {
@@ -72,4 +72,16 @@ it('a connection that fails or that the broker ends is closed, so that it cannot
   expect(connection.socket.destroy).toHaveBeenCalledOnce();
   connection.emit('close');
   expect(connection.close).toHaveBeenCalledOnce();
+});
+
+it.each([
+  ['e', 'Connection closed', 'Connection closed'],
+  ['1', 'connect ECONNREFUSED 127.0.0.1:9091', 'connect ECONNREFUSED 127.0.0.1:9091'],
+  ['kafka', 'getaddrinfo ENOTFOUND kafka-0.kafka', 'getaddrinfo ENOTFOUND kafka-0.kafka'],
+  ['e', 'refused "e", password=e.', 'refused "[hidden]", password=[hidden].'],
+  ['a+(', 'refused a+(', 'refused [hidden]'],
+  ['abc', JSON.stringify('\0user\0abc'), JSON.stringify('\0user\0[hidden]')],
+  ['long-secret', 'refused userlong-secret1', 'refused user[hidden]1'],
+])('with the password %s, `%s` is shown as `%s`', (password, message, shown) => {
+  expect(withoutSecrets(message, { bootstrapBrokers: [], sasl: { mechanism: 'PLAIN', password } })).toBe(shown);
 });
