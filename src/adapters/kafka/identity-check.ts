@@ -9,7 +9,7 @@ import {
 } from './decide/identity.js';
 import type { TopicLayout } from './decide/layout.js';
 import type { Settings } from './decide/options.js';
-import { formerTopicIds, type StoredSource, unreadText } from './decide/orphans.js';
+import { formerTopicIds, keysBegunAtOffset, type StoredSource, unreadText } from './decide/orphans.js';
 import { currentSourceOf } from './decide/positions.js';
 import { reportOf } from './decide/reports.js';
 import type { Reporter } from './reporter.js';
@@ -77,7 +77,8 @@ export class IdentityCheck {
     // Another process may be storing the marks, so they are read in the opposite order.
     const nameMark = await windows.read([nameMarkOf(topic)]);
     const marks = new Map([...nameMark, ...(await windows.read(idMarks))]);
-    return { layout, marks, hasWindows, absentIds, previous: this.#passed };
+    const begunAtOffset = keysBegunAtOffset(this.#stored, topicId);
+    return { layout, marks, hasWindows, begunAtOffset, absentIds, previous: this.#passed };
   }
 
   #lossOf({ layout, previous, absentIds, marks }: IdentityFacts, isRecreated: boolean): string | undefined {

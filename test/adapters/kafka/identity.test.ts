@@ -114,3 +114,21 @@ it.each(['kafka:orders', `kafka:${idOf(2)}`])('a migration that fails to store %
   await expect(moving.meet('west', 2)).rejects.toThrow('no connection');
   expect(await (await start(store)).meet('west', 2)).toBe('otherCluster');
 });
+
+it.each([
+  ['no offsets', {}, 'otherCluster'],
+  ['the offset of one partition', { restartAt: { [`${idOf(2)}/0`]: 7 } }, 'otherCluster'],
+  ['all offsets', consent(2), 'copy'],
+])("after a migration in the user's own loop, a process with %s", async (_, options, outcome) => {
+  const stored = new Map([`${idOf(1)}/0`, `${idOf(2)}/0@7`, `${idOf(2)}/1@7`].map((source) => [source, 99n]));
+  const store = newStore();
+  await store.windows.raise(stored);
+  expect(await (await start(store, options, windowsIn(stored))).meet('west', 2)).toBe(outcome);
+});
+
+it('a restart after a restore of Kafka is no migration', async () => {
+  const store = newStore();
+  await (await start(store)).meet('east', 1);
+  await (await start(store, consent(1))).meet('east', 1);
+  expect(await (await start(store)).meet('east', 1)).toBe('copy');
+});

@@ -33,6 +33,8 @@ export interface IdentityFacts {
   readonly marks: Positions;
   /** True if the destination has the window of a partition with the present id. */
   readonly hasWindows: boolean;
+  /** The keys of `restartAt` with which partitions have begun. In the user's own loop, no mark shows a migration. */
+  readonly begunAtOffset: readonly string[];
   /** The ids of which the destination has records, and which the present cluster does not have. */
   readonly absentIds: readonly string[];
   /** The topic that this process has copied before. A restore of the destination can have removed its marks. */
@@ -53,7 +55,7 @@ export function judgeIdentity({ topic, restartAt }: IdentitySettings, facts: Ide
   // Without the stored number, a process that lacks `restartAt` would copy the mirror after another had begun with it.
   const needed = marks.get(idMarkOf(layout)) ?? BigInt(origin === 'elsewhere' ? layout.leaders.length : 0);
   const keys = Array.from({ length: Number(needed) }, (_, partition) => sourceOf({ ...layout, partition }));
-  const missing = keys.filter((key) => !restartAt.has(key));
+  const missing = [...new Set([...keys, ...facts.begunAtOffset])].filter((key) => !restartAt.has(key));
   if (missing.length > 0) return { type: 'stop', problem: stopText(layout, missing) };
   const next = new Map([
     [idMarkOf(layout), needed],

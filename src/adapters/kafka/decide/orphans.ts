@@ -1,5 +1,5 @@
 /** Finds the traces of a topic that was recreated while no process ran. */
-import { offsetOf, parseSource } from './positions.js';
+import { offsetOf, parseSource, sourceOf } from './positions.js';
 
 const MOST_SHOWN = 20;
 
@@ -12,6 +12,16 @@ export interface StoredSource {
 export function formerTopicIds(stored: readonly StoredSource[], topicId: string): string[] {
   const ids = new Set(stored.flatMap(({ source }) => parseSource(source)?.topicId ?? []));
   return ids.has(topicId) ? [] : [...ids];
+}
+
+/** The partitions of this id that the destination has only from an offset of `restartAt` on, as keys of that option. */
+export function keysBegunAtOffset(stored: readonly StoredSource[], topicId: string): string[] {
+  const sources = new Set(stored.map(({ source }) => source));
+  const ids = stored.flatMap(({ source }) => parseSource(source) ?? []).filter((id) => id.topicId === topicId);
+  return ids
+    .sort((a, b) => a.partition - b.partition)
+    .map((id) => sourceOf(id))
+    .filter((key) => !sources.has(key));
 }
 
 /** Says from which offsets on the destination lacks the records of that topic. */
