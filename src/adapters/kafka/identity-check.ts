@@ -3,6 +3,7 @@ import {
   type IdentityFacts,
   idMarkOf,
   judgeIdentity,
+  MOVE_MARK,
   nameMarkOf,
   type Positions,
   type TopicIdentity,
@@ -75,8 +76,8 @@ export class IdentityCheck {
     const hasWindows = (await windows.read(sources)).size > 0;
     const idMarks = [topicId, ...absentIds].map((id) => idMarkOf({ clusterId, topicId: id }));
     // Another process may be storing the marks, so they are read in the opposite order.
-    const nameMark = await windows.read([nameMarkOf(topic)]);
-    const marks = new Map([...nameMark, ...(await windows.read(idMarks))]);
+    const pointers = await windows.read([nameMarkOf(topic), MOVE_MARK]);
+    const marks = new Map([...pointers, ...(await windows.read(idMarks))]);
     const begunAtOffset = keysBegunAtOffset(this.#stored, topicId);
     return { layout, marks, hasWindows, begunAtOffset, absentIds, previous: this.#passed };
   }

@@ -29,6 +29,7 @@ async function start(store: ReturnType<typeof newStore>, options = {}, windows: 
 
 type Run = [cluster: string, id: number, outcome: string, options?: object, partitions?: number];
 const MOVED: Run = ['west', 2, 'copy', consent(2)];
+const RENAMED: Run = ['west', 2, 'copy', { ...consent(2), topic: 'east.orders' }];
 
 it.each<[string, ...Run[]]>([
   ['a known id passes in any cluster', ['east', 1, 'copy'], ['west', 1, 'copy']],
@@ -43,6 +44,13 @@ it.each<[string, ...Run[]]>([
   ['a partition that is added after a migration needs no offset', MOVED, ['west', 2, 'copy', consent(2), 3]],
   ['the new cluster can recreate the topic', MOVED, ['west', 3, 'recreated,copy']],
   ['a new mirror in the former cluster stops', MOVED, ['east', 3, 'otherCluster']],
+  ['a new mirror with the former name stops', RENAMED, ['east', 3, 'otherCluster']],
+  [
+    'a topic can be recreated after its return',
+    RENAMED,
+    ['east', 3, 'copy', consent(3)],
+    ['east', 4, 'recreated,copy'],
+  ],
 ])('at a start, %s', async (_, ...runs) => {
   const store = newStore();
   expect(await (await start(store)).meet('east', 1)).toBe('copy');
@@ -131,4 +139,19 @@ it('a restart after a restore of Kafka is no migration', async () => {
   await (await start(store)).meet('east', 1);
   await (await start(store, consent(1))).meet('east', 1);
   expect(await (await start(store)).meet('east', 1)).toBe('copy');
+});
+
+it('the next start completes the marks of an interrupted migration', async () => {
+  const store = newStore();
+  await store.windows.raise(new Map([[`kafka:${idOf(2)}/613153351`, 2n]]));
+  await (await start(store, consent(2))).meet('hello', 2);
+  expect([...(await store.windows.read(['kafka:/moved'])).values()]).toEqual([613153351n]);
+});
+
+it('a running process follows its recreated topic, although another topic comes from another cluster', async () => {
+  const store = newStore();
+  const { meet } = await start(store);
+  await meet('east', 1);
+  await (await start(store, { ...consent(2), topic: 'refunds' })).meet('west', 2);
+  expect(await meet('east', 3)).toBe('recreated,copy');
 });

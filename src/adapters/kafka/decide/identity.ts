@@ -2,7 +2,7 @@
  * Tells a recreated topic from the mirror of a topic in another cluster. Both have a new id, but the destination
  * already has the records of a mirror.
  *
- * A destination remembers clusters in two marks. A mark is a window without records, so each destination can store it,
+ * A destination remembers clusters in marks. A mark is a window without records, so each destination can store it,
  * each backup has it, and earlier releases ignore it. The names and the positions of marks may never change.
  */
 import { hashKey } from '../../../modules/forwarding/index.js';
@@ -27,9 +27,15 @@ export function idMarkOf({ topicId, clusterId }: TopicIdentity): string {
   return `kafka:${topicId}/${hashKey(clusterId)}`;
 }
 
+/**
+ * Like the mark of a name, it points at a cluster: that of the latest migration. After a move to a mirror with another
+ * name, the mark of the former name still points at the former cluster.
+ */
+export const MOVE_MARK = 'kafka:/moved';
+
 export interface IdentityFacts {
   readonly layout: TopicLayout;
-  /** The marks of the name, of the present id, and of `absentIds` in the present cluster. */
+  /** The marks of the latest move, of the name, of the present id, and of `absentIds` in the present cluster. */
   readonly marks: Positions;
   /** True if the destination has the window of a partition with the present id. */
   readonly hasWindows: boolean;
@@ -57,8 +63,12 @@ export function judgeIdentity({ topic, restartAt }: IdentitySettings, facts: Ide
   const keys = Array.from({ length: Number(needed) }, (_, partition) => sourceOf({ ...layout, partition }));
   const missing = [...new Set([...keys, ...facts.begunAtOffset])].filter((key) => !restartAt.has(key));
   if (missing.length > 0) return { type: 'stop', problem: stopText(layout, missing) };
+  // The name's mark comes last, so a migration without it was interrupted.
+  const isMoving = origin === 'elsewhere' || (needed > 0n && nameMark === undefined);
+  const move = [MOVE_MARK, pointedAt(layout.clusterId, marks.get(MOVE_MARK))] as const;
   const next = new Map([
     [idMarkOf(layout), needed],
+    ...(isMoving ? [move] : []),
     [nameMarkOf(topic), pointedAt(layout.clusterId, nameMark)],
   ]);
   return { type: 'copy', marks: next, isRecreated: origin === 'recreated' };
@@ -69,7 +79,9 @@ function originOf(nameMark: bigint | undefined, facts: IdentityFacts): 'known' |
   const { clusterId } = layout;
   if (facts.hasWindows || marks.has(idMarkOf(layout)) || previous?.topicId === layout.topicId) return 'known';
   if (previous !== undefined && previous.clusterId !== clusterId) return 'elsewhere';
-  if (nameMark !== undefined) return pointsAt(clusterId, nameMark) ? 'recreated' : 'elsewhere';
+  const moveMark = marks.get(MOVE_MARK);
+  const hasLeft = previous === undefined && moveMark !== undefined && !pointsAt(clusterId, moveMark);
+  if (nameMark !== undefined) return pointsAt(clusterId, nameMark) && !hasLeft ? 'recreated' : 'elsewhere';
   if (previous !== undefined) return 'recreated';
   // A mirror can have another name, and earlier releases stored no marks. So each absent id can be the original.
   return facts.absentIds.every((topicId) => marks.has(idMarkOf({ topicId, clusterId }))) ? 'new' : 'elsewhere';
