@@ -26,7 +26,7 @@ it.each([
 });
 
 /** The group advances partition 3 under this source. `storedAs` is the window that follows it here. */
-function setUp(source: string, storedAs?: string) {
+function setUp(source: string, storedAs?: string, lastCommit = 1_000n) {
   const { windows } = newStore();
   const { reports, reporter } = newReporter();
   const layout = { clusterId: 'east', topicId: ID.topicId, leaders: Array(4).fill({ epoch: 2 }) };
@@ -35,7 +35,7 @@ function setUp(source: string, storedAs?: string) {
   const watch = new GroupWatch({ groupId: 'shop.orders', committed }, new Map(), reporter);
   async function check(times: number, assigned: readonly number[]) {
     for (let done = 0; done < times; done++) {
-      offset += 10n;
+      if (offset < lastCommit) offset += 10n;
       if (storedAs !== undefined) await windows.raise(new Map([[storedAs, positionAt(2, offset - 1n)]]));
       await watch.check(layout, assigned, windows);
     }
@@ -70,4 +70,13 @@ it('a failure of the destination ends a suspicion', async () => {
   vi.spyOn(windows, 'read').mockRejectedValueOnce(new Error('shutting down'));
   await expect(check(1, [0])).rejects.toThrow('shutting down');
   expect(await check(4, [0])).toEqual([]);
+});
+
+it.each([
+  [8n, [3]],
+  [9n, []],
+])('with 10 committed and the last stored offset %s, the process adopts %j', async (offset, adopted) => {
+  const { check, windows } = setUp(SOURCE, undefined, 10n);
+  await windows.raise(new Map([[SOURCE, positionAt(2, offset)]]));
+  expect(await check(6, [0])).toEqual(adopted);
 });

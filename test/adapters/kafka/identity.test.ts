@@ -155,3 +155,20 @@ it('a running process follows its recreated topic, although another topic comes 
   await (await start(store, { ...consent(2), topic: 'refunds' })).meet('west', 2);
   expect(await meet('east', 3)).toBe('recreated,copy');
 });
+
+it('a mirror stops if only some of the absent ids are from its cluster', async () => {
+  const store = newStore();
+  await (await start(store)).meet('east', 1);
+  await (await start(store, consent(2))).meet('west', 2);
+  expect(await (await start(store, { topic: 'west.orders' })).meet('east', 3)).toBe('otherCluster');
+});
+
+it('a read has each of many windows, from the segment that is furthest', async () => {
+  const { windows, segments } = newStore();
+  const allAt = (position: bigint) => new Map(Array.from({ length: 1_001 }, (_, index) => [`s${index}`, position]));
+  await windows.raise(allAt(1n));
+  const backup = [...segments[1]];
+  await windows.raise(allAt(2n));
+  for (const [source, window] of backup) segments[1].set(source, window);
+  expect(await windows.read([...allAt(2n).keys()])).toEqual(allAt(2n));
+});
