@@ -1,15 +1,18 @@
 /** After a restore of the source, a cursor names copies under the first producer name. Release 0.9.0 dropped them. */
 import { join } from 'node:path';
 import type { createReplicator } from 'isthmus';
-import { beforeAll, expect, it } from 'vitest';
+import { formatCursor, parseCursor } from 'isthmus/core';
+import { assert, beforeAll, expect, it } from 'vitest';
 import { installRelease } from '../../scripts/releases.js';
 import { backUpBoth, HIGH, LOW, RestoreStage } from '../runtime/step-backs/restore-stage.js';
 
 let released: typeof createReplicator;
+let releasedParse: typeof parseCursor;
 
 beforeAll(async () => {
   const home = join(await installRelease('e716e5da'), 'node_modules/isthmus');
   released = (await import(join(home, 'dist/index.js'))).createReplicator;
+  releasedParse = (await import(join(home, 'dist/core/index.js'))).parseCursor;
 }, 300_000);
 
 async function afterRestoreOfSource(create?: typeof createReplicator) {
@@ -75,4 +78,48 @@ it('a cursor of 0.9.0 gets its dropped copies back, so a later restore of the de
   restoreRemote();
   await stage.settle();
   expect(stage.copies).toEqual([0, 1, 2, 3]);
+});
+
+/** Only a floor of the merged segment shows the copy of message 2. */
+async function withFloorsInCursor() {
+  const stage = new RestoreStage();
+  stage.start();
+  await stage.write(HIGH, LOW);
+  await stage.stop();
+  const restoreRemote = stage.backUp('remote');
+  await stage.write(LOW);
+  await stage.copyLast(0);
+  stage.merge(0, 1);
+  stage.prune();
+  stage.start();
+  await stage.settle();
+  await stage.stop();
+  const record = (await stage.keeper.cursors('b').load()).get(0);
+  assert(record?.floors !== undefined);
+  return { stage, record, restoreRemote };
+}
+
+it('0.9.0 parses all other fields of a cursor with floors', async () => {
+  const { record } = await withFloorsInCursor();
+  const stored = formatCursor(record);
+  const { floors, ...others } = parseCursor(stored);
+  expect(floors).toHaveLength(1);
+  expect(releasedParse(stored)).toEqual(others);
+});
+
+it.each([
+  ['healthy', []],
+  ['restored', ['remote']],
+])('a rollback and an upgrade with floors give a %s destination each message once', async (state, reports) => {
+  const { stage, restoreRemote } = await withFloorsInCursor();
+  if (state === 'restored') restoreRemote();
+  stage.start({}, released);
+  await stage.write(LOW, HIGH);
+  await stage.settle();
+  await stage.stop();
+  expect(stage.copies).toEqual([0, 1, 2, 3, 4]);
+  stage.start();
+  await stage.write(LOW, HIGH);
+  await stage.settle();
+  expect([stage.copies, stage.reports, stage.losses]).toEqual([[0, 1, 2, 3, 4, 5, 6], reports, []]);
 });
