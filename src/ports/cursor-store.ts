@@ -14,6 +14,9 @@ export interface CursorStore {
   /**
    * True if a restore of the remote takes these cursors back too, because its backups contain them. Otherwise a remote without floors
    * must keep a sealed segment until the replicator has checked it, or the replicator reports a possible loss.
+   *
+   * After a lost connection, such a store should reject the next write of each segment once. The replicator then checks
+   * that no restore has removed the copies which that cursor passes.
    */
   readonly isOnRemote?: boolean | undefined;
   /**

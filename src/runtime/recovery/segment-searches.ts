@@ -25,7 +25,7 @@ import type {
 } from '../../ports/index.js';
 import type { Source } from '../source.js';
 import type { StepBackChecker } from '../step-backs/checker.js';
-import { type KnownWindow, upToRenaming } from '../step-backs/producer-names.js';
+import { type KnownWindow, knownOf, upToRenaming } from '../step-backs/producer-names.js';
 import { EarlySearches } from './early-searches.js';
 import { type ReadBackRequest, type ReadBackResult, readBackSegment } from './search.js';
 
@@ -173,6 +173,7 @@ export class SegmentSearches {
     if (isFirst && isEvidence) return { ...(openedAt && { watermark: openedAt }) };
     const result = await this.underPresentName(segmentId);
     const known = knownOf(result, segmentId);
+    this.owner.checker.evidence.openedHeir(segmentId, openedAt, known);
     // The lane must see a watermark after the end of the source, because replication has to stop then.
     const keepsOpenedAt = result.type === 'unsupported' || !hasReached(lastPosition, openedAt);
     const watermark = keepsOpenedAt ? openedAt : earliest(openedAt, known.watermark);
@@ -274,11 +275,4 @@ export class SegmentSearches {
       return { type: 'failed', reason: messageOf(error) };
     }
   }
-}
-
-/** Throws if the remote has not answered. */
-function knownOf(result: WatermarkResult, segmentId: number): KnownWindow {
-  if (result.type === 'known') return result;
-  if (result.type === 'pruned' || result.type === 'unsupported') return { type: 'known' };
-  throw new Error(`the watermark of segment ${segmentId}: ${result.reason}`);
 }

@@ -9,6 +9,7 @@ import {
   type FoundAncestor,
   type FoundLastCopies,
   type FoundSubscription,
+  hasCopy,
   isCopyLost,
   notedEntry,
   noteFact,
@@ -30,6 +31,7 @@ import { currentLayout } from '../current-layout.js';
 import type { SegmentEvidence } from './evidence.js';
 import { Copies, type CopyPorts, LAYOUT_WAIT_MS, ONE_ENTRY } from './lost-copies.js';
 import { hasNewerEntry } from './newer-entries.js';
+import { firstNameCopies, hidesLostCopy, withNextName } from './producer-names.js';
 import { sharedPosition } from './shared-notes.js';
 
 export interface CheckPorts extends CopyPorts {
@@ -55,6 +57,8 @@ interface Looked {
 
 export class StepBackCheck {
   private hasNote = false;
+  /** The number of checks that have found a lost copy, and still search for the position to go back to. */
+  private searching = 0;
 
   constructor(
     private readonly ports: CheckPorts,
@@ -74,6 +78,10 @@ export class StepBackCheck {
   async run(withRemote: boolean, withSource: boolean, isSent = false): Promise<Rewinds> {
     const { segmentId } = this.segment;
     const storedBefore = this.record();
+    for (const copy of withRemote ? firstNameCopies(storedBefore) : []) {
+      if (await hidesLostCopy(this.ports.remote, segmentId, storedBefore, copy))
+        return new Map([[segmentId, withNextName(storedBefore, this.nowMs)]]);
+    }
     const noting = withSource ? this.note() : undefined;
     const [noted, entry] = await Promise.all([noting, noting && this.sourceEntry(noting)]);
     // The last acknowledgement of a drained segment can come after its end, when nothing can be read any more.
@@ -105,6 +113,8 @@ export class StepBackCheck {
       found = { ...found, ...(await this.find(result, looked)) };
       result = decide(found);
     }
+    // A pruning can hide the loss from this check. If it passed, a lane would send newer entries before the lost ones.
+    if (withRemote && result.cursors.size === 0 && this.searching > 0) throw new Error('a cluster was restored');
     const rewound = result.cursors.get(segmentId);
     if (result.shownBy && rewound) this.onFound(result.shownBy, rewound);
     if (withRemote && layout && result.cursors.size === 0 && !this.ports.areCursorsOnRemote)
@@ -133,11 +143,20 @@ export class StepBackCheck {
       case 'copies':
         return { copies: await this.lastCopies(looked) };
       case 'complete':
-        return { complete: { upTo: await this.copiesOf(need.record).completeUpTo(need.lost) } };
+        return { complete: { upTo: await this.completeUpTo(need.record, need.lost) } };
       case 'strangeWatermark':
         return { strangeWatermark: { position: await this.strangeWatermark(need.record) } };
       case 'ancestors':
         return { ancestors: await this.ancestors(this.segment.segmentId, [this.evidence.seals.latest], looked) };
+    }
+  }
+
+  private async completeUpTo(record: CursorRecord, lost: ReadonlySet<number>): Promise<SourcePosition | undefined> {
+    this.searching++;
+    try {
+      return await this.copiesOf(record).completeUpTo(lost);
+    } finally {
+      this.searching--;
     }
   }
 
@@ -253,6 +272,8 @@ export class StepBackCheck {
     const { shownBy, heirs = [] } = (await copies.inheritance(copy)) ?? {};
     if (shownBy === 'floors') return;
     if (segment === 'same') return shownBy === 'watermarks' ? undefined : evidence.distrustHeirs(segmentId);
+    // If the write of its cursor fails, the check before the next attempt needs the copy.
+    if (ports.areCursorsOnRemote && ports.remote.pin && 'position' in copy && !hasCopy(this.record(), copy)) return;
     // The seal check shows a later restore only while the cursor names a pruned segment.
     const standsIn = (other: CopyPlace) =>
       other.segmentId > segmentId &&

@@ -1,12 +1,13 @@
 /** Decides when one source segment looks for a step back of its clusters, and ends its replication if there is one. */
 
 import { type ContinuityFacts, hasCopy, type LastCopy, type Rewinds } from '../../core/replication/index.js';
-import { earliest } from '../../modules/entry/index.js';
+import { earliest, isAfter } from '../../modules/entry/index.js';
 import type { SourceSegment } from '../../modules/fit-checks/index.js';
 import { after, deferred, orAborted } from '../../platform/index.js';
 import type { CursorRecord } from '../../ports/index.js';
 import { type CheckPorts, StepBackCheck } from './check.js';
 import { SegmentEvidence } from './evidence.js';
+import { firstNameCopies } from './producer-names.js';
 
 export interface CheckerContext extends CheckPorts {
   /** Ends the replication of a segment at once, stores the records, and begins a new run of the replicator. */
@@ -61,7 +62,33 @@ export class StepBackChecker {
   /** Call this before a failed cursor write is repeated, because the remote may have lost the copies that it would confirm. */
   async checkUnstored(): Promise<void> {
     const isUnstored = (copy: LastCopy) => !hasCopy(this.record(), copy);
-    if (this.context.remote.stateOf && this.evidence.lastCopies.some(isUnstored)) await this.checkBoth(false);
+    const { remote, areCursorsOnRemote } = this.context;
+    const isNeeded = remote.stateOf !== undefined || (areCursorsOnRemote && remote.supports.dedup === 'readBack');
+    const unstored = this.evidence.lastCopies.filter(isUnstored);
+    if (!isNeeded || unstored.length === 0) return;
+    await this.checkBoth(false);
+    const pruned = unstored.filter(({ segmentId }) => this.context.remoteLayout()?.segments.has(segmentId) === false);
+    if (pruned.length > 0 && remote.pin !== undefined) await this.checkPruned(pruned);
+  }
+
+  /** The pin keeps a segment that has a copy after its stored checkpoint. If it is pruned, it had lost that copy. */
+  private async checkPruned(copies: readonly LastCopy[]): Promise<void> {
+    const { segmentId } = this.segment;
+    // The failed write may have been stored, and have let the pin move.
+    const stored = (await this.context.cursors.load()).get(segmentId);
+    if (stored?.session !== this.record().session || stored.readBack === 'nothing') return;
+    const isPinned = (copy: LastCopy) => {
+      const checkpoint = stored.checkpoints.get(copy.segmentId);
+      return checkpoint !== undefined && isAfter(copy.position, checkpoint) && !hasCopy(stored, copy);
+    };
+    if (copies.some(isPinned)) this.act(new Map([[segmentId, stored]]));
+  }
+
+  /** True if a cursor replaces a copy under the first producer name. No check after its write looks for that copy. */
+  dropsFirstName({ lastCopies = [], renamed }: CursorRecord): boolean {
+    return firstNameCopies(this.record()).some(({ segmentId }) =>
+      lastCopies.some((copy) => copy.segmentId === segmentId && isAfter(copy.position, renamed?.after)),
+    );
   }
 
   /** Checks in the background. Only this finds a step back while nothing is read or sent. */

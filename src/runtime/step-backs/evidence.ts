@@ -18,6 +18,7 @@ import {
 import { comparePositions, hasReached, isAfter, later, type SourcePosition } from '../../modules/entry/index.js';
 import { isLegacy } from '../../modules/layout/index.js';
 import type { CursorRecord, RemoteTopic, RemoteTopicLayout, Send, SendResult, StoredEntry } from '../../ports/index.js';
+import { HeldBackCopies } from './held-back-copies.js';
 import type { KnownWindow } from './producer-names.js';
 import { SealChecks } from './seal-checks.js';
 
@@ -30,6 +31,7 @@ export class SegmentEvidence {
   private readonly newest = new Map<number, { readonly at: SourcePosition; readonly send: Send }>();
   /** Only after a renaming: the last position that each remote segment has confirmed under the new producer name. */
   private readonly underNewName = new Map<number, SourcePosition>();
+  private readonly heldBack = new HeldBackCopies();
   private readonly hasWindows: boolean;
   /** The creation times of the remote segments that had floors and no watermark, by id. */
   private readonly floored: Record<number, number>;
@@ -66,6 +68,8 @@ export class SegmentEvidence {
 
   /** Call this with the result of each send. */
   answered(segmentId: number, send: Send, result: SendResult): void {
+    if (this.hasWindows && send.incomplete !== undefined && (result.type === 'stored' || result.type === 'duplicate'))
+      this.heldBack.add(this.layout()?.segments.get(segmentId), send.position);
     // A duplicate shows no watermark: its first send may have been a part of a chunked message that was given up since.
     if (result.type !== 'stored') return;
     if (this.hasWindows) {
@@ -93,6 +97,15 @@ export class SegmentEvidence {
     this.floors = floors.reduce(withFloor, this.floors);
     if (watermark !== undefined) this.saw(segmentId, { position: watermark });
     else if (floors.length > 0) this.sawFloors(segmentId);
+  }
+
+  /** Call this when a lane has opened. As evidence, a copy that it has not inherited makes the next check go back. */
+  openedHeir(segmentId: number, openedAt: SourcePosition | undefined, { floors }: KnownWindow): void {
+    const heir = this.layout()?.segments.get(segmentId);
+    if (heir === undefined || floors === undefined) return;
+    for (const copy of this.heldBack.missingIn(heir, openedAt, floors)) {
+      if (isAfter(copy.position, this.copies.get(copy.segmentId)?.position)) this.copies.set(copy.segmentId, copy);
+    }
   }
 
   /** Call this when a remote segment shows its watermark or an entry. */

@@ -1,4 +1,4 @@
-/** A source and a remote with dedup windows, in memory and in virtual time. The key of a message is its hash. */
+/** A source and a remote, in memory and in virtual time. The key of a message is its hash. */
 import { createLayout, createReplicator, type RemoteTopic, type Replicator, writeEntries } from 'isthmus';
 import { MemoryTopic } from 'isthmus/adapters/memory';
 import { encodeMessage, mergeSegments, parseEntry, pruneSegment, splitSegment } from 'isthmus/core';
@@ -20,7 +20,7 @@ const topicOf = (cluster: string, segments: number) =>
 export class RestoreStage {
   readonly source = topicOf('a', 1);
   readonly remote = topicOf('b', 2);
-  readonly port = this.remote.remote('a');
+  readonly port: RemoteTopic;
   /** The sides of the restores that any replicator has reported. */
   readonly reports: string[] = [];
   readonly keeper: MemoryTopic;
@@ -32,7 +32,8 @@ export class RestoreStage {
   replicator: Replicator | undefined;
   private written = 0;
 
-  constructor(keeper: Keeper = 'own store') {
+  constructor(keeper: Keeper = 'own store', dedup: 'window' | 'readBack' = 'window') {
+    this.port = this.remote.remote('a', { dedup });
     this.keeper = keeper === 'own store' ? topicOf('c', 1) : this[keeper];
   }
 
@@ -121,12 +122,19 @@ export class RestoreStage {
 
   /** The numbers of all messages that the remote has got, ascending. */
   get copies(): number[] {
+    return this.arrivals.sort((x, y) => x - y);
+  }
+
+  /** The same numbers by segment, each in the order of arrival. */
+  get arrivals(): number[] {
     const stored = [...this.remote.layout.segments.keys()].flatMap((id) => this.storedIn(id));
-    return [...this.consumed, ...stored].sort((x, y) => x - y);
+    return [...this.consumed, ...stored];
   }
 
   private storedIn(segmentId: number): number[] {
-    return this.remote.entries(segmentId).map(({ bytes }) => Number(Buffer.from(parseEntry(bytes).payload)));
+    const entries = this.remote.entries(segmentId).map(({ bytes }) => parseEntry(bytes));
+    const messages = entries.filter(({ metadata }) => metadata.markerType === undefined);
+    return messages.map(({ payload }) => Number(Buffer.from(payload)));
   }
 }
 

@@ -1,5 +1,5 @@
 /** The remote is restored while it has only a part of a chunked message, which its watermark does not show. */
-import { expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { LOW, RestoreStage } from './restore-stage.js';
 
 /** Entry 0 is in the backup. Entry 1 is the first of two chunks, and entry 2 is another message. */
@@ -33,4 +33,34 @@ it('a healthy remote that loses its connection between two chunks is not reporte
   await stage.writeChunk(1);
   await stage.settle();
   expect([stage.copies, stage.reports]).toEqual([[0, 1, 2, 3], []]);
+});
+
+describe.each<[string, (stage: RestoreStage) => void]>([
+  ['split', (stage) => stage.split(0)],
+  ['merged', (stage) => stage.merge(0, 1)],
+  [
+    'split twice and pruned',
+    (stage) => {
+      stage.split(0);
+      stage.split(2);
+      stage.prune();
+    },
+  ],
+])('a segment that is %s between two chunks', (_, seal) => {
+  it('gets the lost message again after a restore', async () => {
+    const { stage, restore } = await betweenChunks();
+    restore();
+    seal(stage);
+    await stage.writeChunk(1);
+    await stage.settle();
+    expect([stage.copies, stage.reports, stage.losses]).toEqual([[0, 1, 2, 3], ['remote'], []]);
+  });
+
+  it('draws no report if it is healthy, and only the first chunk is repeated', async () => {
+    const { stage } = await betweenChunks();
+    seal(stage);
+    await stage.writeChunk(1);
+    await stage.settle();
+    expect([stage.copies, stage.reports, stage.losses]).toEqual([[0, 1, 1, 2, 3], [], []]);
+  });
 });

@@ -1,0 +1,78 @@
+/** A remote without dedup windows is restored, and soon prunes the segment that has lost a copy. */
+import { type CursorStore, createReplicator } from 'isthmus';
+import { expect, it } from 'vitest';
+import { deferred } from '../../../src/platform/index.js';
+import { LOW, RestoreStage } from './restore-stage.js';
+
+it('no newer message overtakes a lost one while a check searches for the last kept copy', async () => {
+  const stage = new RestoreStage('own store', 'readBack');
+  const searched = deferred<void>();
+  let isSlow = false;
+  stage.start({
+    async *readBack(segmentId, range, signal) {
+      yield* stage.port.readBack(segmentId, range, signal);
+      if (isSlow && segmentId === 0) await searched.promise;
+    },
+  });
+  await stage.write(LOW);
+  const restore = stage.backUp('remote');
+  await stage.write(LOW);
+  isSlow = true;
+  restore();
+  await stage.settle();
+  stage.split(0);
+  stage.prune();
+  await stage.write(LOW);
+  searched.resolve();
+  await stage.settle();
+  expect([stage.arrivals, stage.reports]).toEqual([[0, 1, 2], ['remote']]);
+});
+
+it.each(['before', 'after'])(
+  'a cursor on the remote passes no lost copy if the pruning is %s its retry',
+  async (when) => {
+    const stage = new RestoreStage('remote', 'readBack');
+    const store = stage.keeper.cursors('b');
+    const outages: (() => void)[] = [];
+    const write: CursorStore['write'] = async (changes) => {
+      const outage = stage.copies.includes(1) ? outages.shift() : undefined;
+      if (outage === undefined) return store.write(changes);
+      outage();
+      throw new Error('the connection is closed');
+    };
+    const prune = () => {
+      stage.split(0);
+      stage.prune();
+    };
+    stage.start({}, (ports, options) => createReplicator({ ...ports, cursors: { ...store, write } }, options));
+    await stage.write(LOW);
+    await stage.settle();
+    const restore = stage.backUp('remote');
+    outages.push(() => {
+      restore();
+      if (when === 'before') prune();
+    });
+    await stage.write(LOW);
+    await stage.stop();
+    if (when === 'after') prune();
+    stage.start();
+    await stage.settle();
+    expect([outages, stage.arrivals]).toEqual([[], [0, 1]]);
+  },
+);
+
+it('a healthy remote gets no second copy if it stores a cursor, prunes the segment, and fails the write', async () => {
+  const stage = new RestoreStage('remote', 'readBack');
+  const store = stage.keeper.cursors('b');
+  const write: CursorStore['write'] = async (changes) => {
+    const result = await store.write(changes);
+    if (!stage.copies.includes(1) || !stage.remote.layout.segments.has(0)) return result;
+    stage.split(0);
+    stage.prune();
+    throw new Error('the connection is closed');
+  };
+  stage.start({}, (ports, options) => createReplicator({ ...ports, cursors: { ...store, write } }, options));
+  for (let i = 0; i < 3; i++) await stage.write(LOW);
+  await stage.settle();
+  expect([stage.arrivals, stage.reports, stage.losses]).toEqual([[0, 1, 2], [], []]);
+});
