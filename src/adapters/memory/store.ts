@@ -12,6 +12,8 @@ export type SubscriptionKind = 'local' | 'replication' | 'pin';
 let topics = 0;
 
 export class TopicStore {
+  /** How often a backup was restored. */
+  restores = 0;
   readonly identity = `memory ${++topics}`;
   readonly logs = new Map<number, SegmentLog>();
   readonly subscriptions = new Map<string, SubscriptionKind>();
@@ -74,6 +76,7 @@ export class TopicStore {
       );
       for (const [remote, records] of this.cursors) refill(records, cursors.get(remote) ?? []);
       refill(this.audits, audits);
+      this.restores++;
       this.layout = layout;
       this.changed.wake();
     };

@@ -76,3 +76,24 @@ it('a healthy remote gets no second copy if it stores a cursor, prunes the segme
   await stage.settle();
   expect([stage.arrivals, stage.reports, stage.losses]).toEqual([[0, 1, 2], [], []]);
 });
+
+it('a cursor that reaches a remote in memory just after its restore passes no lost copy', async () => {
+  const stage = new RestoreStage('remote', 'readBack');
+  const store = stage.keeper.cursors('b');
+  const restores: (() => void)[] = [];
+  const write: CursorStore['write'] = (changes) => {
+    if (stage.copies.includes(1)) restores.shift()?.();
+    return store.write(changes);
+  };
+  stage.start({}, (ports, options) => createReplicator({ ...ports, cursors: { ...store, write } }, options));
+  await stage.write(LOW);
+  await stage.settle();
+  restores.push(stage.backUp('remote'));
+  await stage.write(LOW);
+  await stage.stop();
+  stage.split(0);
+  stage.prune();
+  stage.start();
+  await stage.settle();
+  expect([restores, stage.arrivals]).toEqual([[], [0, 1]]);
+});
