@@ -14,3 +14,14 @@ export function withoutSecrets(text: string, ...secrets: readonly string[]): str
 export function withoutLogin(url: string): string {
   return String(url).replace(/^([a-z+]+:\/\/)?.*@/is, '$1...@');
 }
+
+const LONG_SECRET = 8;
+
+/** A short secret can be part of a word or an address by chance. Hiding it there would garble the text, and show it. */
+export function secretPattern(secret: string): string | RegExp {
+  if (secret.length >= LONG_SECRET) return secret;
+  const literal = secret.replace(/\W/g, '\\$&');
+  // SASL PLAIN puts a zero byte before the password, and a quotation escapes that byte.
+  const start = String.raw`(?:(?<!\w[.-]?)|(?<=\\u0000|\\x00))`;
+  return new RegExp(String.raw`${start}${literal}(?![.-]?\w)`, 'g');
+}

@@ -1,7 +1,6 @@
 /** Makes a refused token fail, and keeps secrets out of messages. */
+import { secretPattern } from '../../../platform/index.js';
 import type { KafkaClientOptions, KafkaSaslOptions } from '../types.js';
-
-const LONG_SECRET = 8;
 
 /** A broker refuses a token with a challenge that has a `status` (RFC 7628). The client takes that for a success. */
 export function withTokenCheck(sasl: KafkaSaslOptions | undefined): KafkaSaslOptions | undefined {
@@ -22,14 +21,5 @@ export function withoutSecrets(message: string, { sasl, tls }: KafkaClientOption
     .filter((secret) => typeof secret === 'string' || typeof secret === 'number' || Buffer.isBuffer(secret))
     .map(String)
     .filter((secret) => secret !== '')
-    .reduce((text, secret) => text.replaceAll(patternOf(secret), '[hidden]'), message);
-}
-
-/** A short secret can be part of a word or an address by chance. Hiding it there would garble the text, and show it. */
-function patternOf(secret: string): string | RegExp {
-  if (secret.length >= LONG_SECRET) return secret;
-  const literal = secret.replace(/\W/g, '\\$&');
-  // PLAIN puts a zero byte before the password, and a quotation escapes that byte.
-  const start = String.raw`(?:(?<!\w[.-]?)|(?<=\\u0000|\\x00))`;
-  return new RegExp(String.raw`${start}${literal}(?![.-]?\w)`, 'g');
+    .reduce((text, secret) => text.replaceAll(secretPattern(secret), '[hidden]'), message);
 }
