@@ -1,8 +1,10 @@
 /** Measures a broker on PostgreSQL against plain batched inserts of the same entries. Skipped if no server is installed. */
+
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { createExchangeHandler, createReplicator, joinBuffers, type MessageFields, writeEntries } from 'isthmus';
 import { createHttpExchangeHandler, createHttpRemoteTopic, nodeListener } from 'isthmus/adapters/http';
 import { openPostgresStorage } from 'isthmus/adapters/postgres';
@@ -108,10 +110,11 @@ async function replicate(source: BrokerTopic, destination: BrokerTopic, entries:
     { codecs: {} },
   );
   const arrived = destination.source('benchmark');
-  const beforeLast = { ledgerId: 0n, entryId: BigInt(entries - 2) };
+  const signal = AbortSignal.timeout(120_000);
   const ns = await timed(async () => {
     replicator.start();
-    await arrived.read(0, beforeLast, { maxEntries: 1, maxBytes: 1, signal: AbortSignal.timeout(120_000) });
+    // A read cannot wait for the last entry, because a position after the end means a restore.
+    while ((await arrived.lastPosition(0))?.entryId !== BigInt(entries - 1)) await sleep(5, undefined, { signal });
   });
   await replicator.stop();
   server.close().closeAllConnections();
