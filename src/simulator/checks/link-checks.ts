@@ -11,7 +11,7 @@ import type { SegmentLog } from '../cluster/log.js';
 import { isRecordOf } from '../cluster/topic.js';
 import { Connection } from '../link/connection.js';
 import type { Direction, DirectionChecks, ReplicatorProcess } from '../link/direction.js';
-import { Naming } from './naming.js';
+import { enterSession, Naming } from './naming.js';
 import { ReadBackChecks } from './read-back-checks.js';
 import type { Repeat, SourceEntry, Truth } from './truth.js';
 
@@ -167,6 +167,7 @@ export class LinkChecks implements DirectionChecks {
   writing(process: ReplicatorProcess, segmentId: number, record: CursorRecord): void {
     const { link } = this;
     const { settled, drained } = record;
+    enterSession(process.sentOf(segmentId), record.session);
     const log = link.source.logs.get(segmentId);
     const segment = link.source.layout.segments.get(segmentId);
     if (log === undefined || segment === undefined || !isRecordOf(segment, record)) return;

@@ -13,6 +13,8 @@ import type { SourceEntry, Truth } from './truth.js';
 
 export interface SentMessages {
   readonly segmentId: number;
+  /** The session of the last cursor that this process has written. */
+  session?: number;
   /**
    * Maps the position of each chunked message's first chunk to the remote segment that receives the message, or to `givenUp` if
    * the replicator has abandoned the message.
@@ -20,6 +22,15 @@ export interface SentMessages {
   readonly messages: Map<string, number | 'givenUp'>;
   /** The positions that this process has sent, with their parts and remote segments. */
   readonly sends: Set<string>;
+}
+
+/** After a restore, a process begins a new session. It reads the messages again that it had given up. */
+export function enterSession(sent: SentMessages, session: number): void {
+  if (sent.session !== undefined && sent.session < session) {
+    sent.messages.clear();
+    sent.sends.clear();
+  }
+  sent.session = session;
 }
 
 export class Naming {

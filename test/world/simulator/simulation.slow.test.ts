@@ -189,3 +189,36 @@ it('a replicator may acknowledge the end of a dropped backlog, also if that entr
   expect(counts.get('evicted')).toBeUndefined();
   expect(counts.get('ledgerDeleted')).toBeGreaterThan(0);
 });
+
+it('a replicator that refills a rebuilt remote may begin a chunked message again that it had given up', async () => {
+  const { counts } = await runSimulation({
+    seed: 2147483622,
+    segments: [3, 3],
+    buckets: [1, 1],
+    hosts: ['atomic', 'atomic'],
+    classic: -1,
+    remotes: 'window',
+    directions: 'first',
+    failStop: true,
+    tellsTogether: false,
+    tellsWatermarks: true,
+    processes: 1,
+    begunMs: 0,
+    delayMs: 3,
+    ttlMs: 0,
+    happenings: [
+      { type: 'chunk', at: 1, pick: 0, afterMs: 0 },
+      { type: 'ordered', at: 4, pick: 0, afterMs: 0 },
+      { type: 'batch', at: 2, pick: 5, afterMs: 0 },
+      { type: 'sealInFlight', at: 3, pick: 71, afterMs: 0 },
+      { type: 'chunk', at: 4, pick: 0, afterMs: 0 },
+      { type: 'wideBatch', at: 2, pick: 0, afterMs: 0 },
+      { type: 'leave', at: 1, pick: 0, afterMs: 313 },
+      { type: 'marker', at: 5, pick: 0, afterMs: 0 },
+      { type: 'batch', at: 2, pick: 0, afterMs: 0 },
+      { type: 'rebuild', at: 1, pick: 0, afterMs: 0 },
+    ],
+  });
+  expect(counts.get('notice wentBack')).toBe(2);
+  expect(counts.get('notice chunksGivenUp')).toBeGreaterThan(1);
+});
