@@ -34,6 +34,8 @@ interface Watched extends Waiting {
 
 export class UnattendedDirections {
   private readonly watched = new Map<string, Watched>();
+  /** Since when each watch of a sleeping direction has had `hasBacklog`. */
+  private readonly hintedAtMs = new Map<string, number>();
 
   constructor(
     private readonly context: Context,
@@ -47,6 +49,7 @@ export class UnattendedDirections {
     while (!stopping.aborted) {
       await sleepOrAbort(clock, PAUSE_MS.round, stopping);
       for (const [key, { place }] of this.watched) if (!this.isLeftToLeader(place)) this.watched.delete(key);
+      for (const key of this.hintedAtMs.keys()) if (!this.isLeftToLeader(JSON.parse(key))) this.hintedAtMs.delete(key);
       for (const { name: topic, plan } of [...this.topics.table.rows.values()]) {
         for (const [from, to] of plan.wanted) {
           if (stopping.aborted || !this.isLeftToLeader({ topic, from, to })) continue;
@@ -92,11 +95,29 @@ export class UnattendedDirections {
     if (open !== undefined) return waitingOn(open, place, topic?.direction(place.from, place.to));
     const cluster = this.context.clusters.get(place.from);
     if (cluster === undefined) return undefined;
+    if (this.topics.table.sleeps && (await this.isAtRest(cluster, place))) return undefined;
     const openAndAsk = async () => {
       const ports = await cluster.openTopic(place.topic, { signal, onRecreated: () => undefined });
       return orAborted(waitingOn(ports, place), signal).finally(() => cluster.closeTopic?.(ports));
     };
     return this.topics.table.whileAsleep(place.topic, openAndAsk) ?? 'closed';
+  }
+
+  /** Asks a short watch, because a topic at rest must stay closed. `hasBacklog` is only a hint, so it has to last. */
+  private async isAtRest(cluster: SupervisedCluster, place: DirectionPlace): Promise<boolean> {
+    const { clock, clusters } = this.context;
+    const destinations = [clusters.get(place.to) ?? { name: place.to }];
+    const found = await cluster.watchIdle?.(place.topic, { destinations, onChange: () => undefined });
+    if (found === undefined) return false;
+    const key = JSON.stringify(place);
+    if (!found.hasBacklog) this.hintedAtMs.delete(key);
+    else if (!this.hintedAtMs.has(key)) this.hintedAtMs.set(key, clock.now());
+    const isHintLasting = clock.now() - (this.hintedAtMs.get(key) ?? Number.POSITIVE_INFINITY) >= STILL_MS;
+    try {
+      return !isHintLasting && (await found.watch.isUnchanged());
+    } finally {
+      found.watch.close(false);
+    }
   }
 }
 

@@ -95,8 +95,10 @@ describe('a destination that is created again', () => {
 });
 
 it('a sleeping topic does not wake while a process that does not lead has it open to read its backlog', async () => {
-  const { storages, west, open, supervise, advance } = await replicating();
+  const { storages, west, leader, open, supervise, advance } = await replicating();
   const east = await open('east', storages.east);
+  leader.supervisor.topic('orders')?.direction('east', 'west')?.pause();
+  await produce(east, 10, 10);
   let openings = 0;
   const openTopic = (name: string) => {
     openings++;
@@ -106,6 +108,24 @@ it('a sleeping topic does not wake while a process that does not lead has it ope
   await advance(11);
   await Promise.all([supervisor.wake?.('orders'), advance(11)]);
   expect(openings).toBe(1);
+});
+
+it('a process that does not lead opens a sleeping topic only for a backlog, also one in a sealed segment', async () => {
+  const { storages, west, leader, open, supervise, advance } = await replicating(1);
+  const east = await open('east', storages.east);
+  let openings = 0;
+  const openTopic = (name: string) => {
+    openings++;
+    return east.openTopic(name);
+  };
+  const follower = supervise({ ...east, openTopic }, west, { sleepAfterMs: 10_000 });
+  await advance(120);
+  expect(openings).toBe(0);
+  leader.supervisor.topic('orders')?.direction('east', 'west')?.pause();
+  await produce(east, 10, 10);
+  await east.openTopic('orders').split(0);
+  await advance(130);
+  expect(follower.problems()).toEqual(['topicUnattended']);
 });
 
 it.each([undefined, 0])('a pause in all processes does not count as unattended; segment: %s', async (segmentId) => {
