@@ -1,5 +1,5 @@
 /** Checks and copies the values that a queue keeps, so that the host may reuse its objects. */
-import { checkPosition, formatSourcePosition, type SourcePosition } from '../entry/index.js';
+import { checkPosition, copyPosition, formatSourcePosition, type SourcePosition } from '../entry/index.js';
 import { checkList, checkObject, IsthmusError, isRecord, refuseArgument, show } from '../errors.js';
 import { checkStamp } from '../fit-checks/internal.js';
 import type { ParentQueue, QueuedBatch } from './types.js';
@@ -35,7 +35,7 @@ export function ownPosition(position: SourcePosition): SourcePosition {
     const rule = 'a batch or a cursor must have no part index';
     throw new IsthmusError('invalidPosition', `source position ${formatSourcePosition(position)}: ${rule}`);
   }
-  return Object.freeze({ ledgerId: position.ledgerId, entryId: position.entryId });
+  return Object.freeze(copyPosition(position));
 }
 
 export function checkParents(parents: readonly ParentQueue[]): void {

@@ -5,7 +5,7 @@ import { applyShape, currentShape, shapeFrom } from '../../../examples/tutorial/
 import { produce } from '../../../examples/tutorial/produce.js';
 import { receive } from '../../../examples/tutorial/receive.js';
 import { replicate } from '../../../examples/tutorial/replicate.js';
-import type { Message, Segment, Store } from '../../../examples/tutorial/store.js';
+import { type Message, memoryStore, type Store } from '../../../examples/tutorial/store.js';
 import { cases } from '../../support/cases.js';
 import { blocksOf } from '../manual.js';
 
@@ -21,18 +21,15 @@ class Crash extends Error {}
 
 /** A store that keeps only JSON between transactions. If `beforeCommit` throws, the transaction is rolled back. */
 function storeOf(cluster: string, beforeCommit: () => void): Store {
-  let json = '[]';
-  const read = (): Segment[] => JSON.parse(json);
+  const store = memoryStore(cluster);
   return {
-    cluster,
-    read,
-    transaction(work) {
-      const segments = read();
-      const result = work(segments);
-      beforeCommit();
-      json = JSON.stringify(segments);
-      return result;
-    },
+    ...store,
+    transaction: (work) =>
+      store.transaction((segments) => {
+        const result = work(segments);
+        beforeCommit();
+        return result;
+      }),
   };
 }
 

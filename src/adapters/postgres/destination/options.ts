@@ -1,6 +1,6 @@
 /** The arguments of `openPostgresDestination`, and the checks that need no server. */
 import type pg from 'pg';
-import { checkInteger, IsthmusError, show } from '../../../modules/errors.js';
+import { checkFunction, checkInteger, IsthmusError, show } from '../../../modules/errors.js';
 import { checkSchema } from '../statements.js';
 
 /** A `Pool` of the package `pg`. `Client` is its `PoolClient`. */
@@ -105,8 +105,8 @@ export function checkedSettings<Item, Client>(
     throw new IsthmusError('invalidArgument', `name is ${show(concealed(options?.name))}: ${rule}`);
   }
   const { name, source, write, onRejected, hashOf, schema } = options as PostgresDestinationOptions<Item, unknown>;
-  checkFunction('write', write);
-  checkFunction('source.positionOf', source?.positionOf);
+  checkFunction('write', concealed(write));
+  checkFunction('source.positionOf', concealed(source?.positionOf));
   const optional = {
     onRejected,
     hashOf,
@@ -114,8 +114,9 @@ export function checkedSettings<Item, Client>(
     'source.describe': source.describe,
     'source.onStored': source.onStored,
   };
-  for (const [option, value] of Object.entries(optional)) if (value !== undefined) checkFunction(option, value);
-  if (poolCount > 1) checkFunction('with several pools, hashOf or source.hashOf', hashOf ?? source.hashOf);
+  for (const [option, value] of Object.entries(optional))
+    if (value !== undefined) checkFunction(option, concealed(value));
+  if (poolCount > 1) checkFunction('with several pools, hashOf or source.hashOf', concealed(hashOf ?? source.hashOf));
   if (schema !== undefined) checkSchema(concealed(schema));
   return {
     name,
@@ -145,9 +146,4 @@ function checkedTables(given: unknown): string[] {
 function concealed(value: unknown): unknown {
   if (typeof value === 'object' && value !== null) return Array.isArray(value) ? '(a list)' : '(an object)';
   return typeof value === 'string' && value.includes('://') ? '(a URL)' : value;
-}
-
-function checkFunction(name: string, value: unknown): void {
-  if (typeof value !== 'function')
-    throw new IsthmusError('invalidArgument', `${name} is ${show(concealed(value))}: must be a function`);
 }
