@@ -69,7 +69,7 @@ log.index.size.max.bytes=100000`;
 
 /** How a cluster differs from the usual one. */
 export interface Extras {
-  /** What broker 1 has beside its plain listener. */
+  /** The setup of broker 1 beside its plain listener. */
   readonly listeners?: readonly string[];
   readonly settings?: readonly string[];
   /** The oldest release runs with ZooKeeper, as it did in production. */

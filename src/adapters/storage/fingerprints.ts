@@ -1,6 +1,6 @@
 /**
- * Remembers a hash of the last numbered sends of each producer name, to tell a retry from other messages under a used
- * number. The hashes are in a ring of small records, so that a send rewrites only one of them.
+ * Remembers a hash of the last numbered sends of each producer name, to distinguish a retry from other messages under
+ * a used number. The hashes are in a ring of small records, so that a send rewrites only one of them.
  */
 import { createHash } from 'node:crypto';
 import type { MessageFields } from '../../modules/entry/index.js';

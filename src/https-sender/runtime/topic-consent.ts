@@ -33,7 +33,7 @@ export class TopicConsent {
     return new TopicConsent(store, topic, other);
   }
 
-  /** What the user has to decide; undefined if all records are for the sender's topic. */
+  /** The decision that the user must make; undefined if all records are for the sender's topic. */
   get question(): string | undefined {
     if (this.other === undefined) return undefined;
     const remedy = `start a sender with that topic, or call acceptTarget() to send them to ${show(this.topic)}`;

@@ -138,7 +138,7 @@ class FolderTables implements Tables {
   }
 
   async close(): Promise<void> {
-    // Several fenced threads of this process cannot tell by the process id that the owner has left.
+    // Several fenced threads of this process cannot see from the process id that the owner has left.
     if (this.hasWritten) await this.commit(new Map([[OWNER, NO_OWNER]])).catch(() => undefined);
     await this.opened.close();
     OPEN_FOLDERS.delete(this.path);

@@ -69,7 +69,7 @@ it.each([[[0, 1]], [[1]]])(
   },
 );
 
-it('no shard starts anew in an added partition when the destination grows to the number of the source', async () => {
+it('no shard starts again in an added partition when the destination grows to the number of the source', async () => {
   const { start, pass, store, faults, heard, continueAsReported } = growingStage(4);
   start();
   await pass(1_000);

@@ -1,5 +1,5 @@
 /**
- * Tells a recreated topic from the mirror of a topic in another cluster. Both have a new id, but the destination
+ * Distinguishes a recreated topic from a mirror in another cluster. Both have a new id, but the destination
  * already has the records of a mirror.
  *
  * A destination remembers clusters in marks. A mark is a window without records, so each destination can store it,

@@ -9,7 +9,7 @@ import { GROUP_REQUESTS } from './requests.js';
 /** A join can take so long. */
 export const REBALANCE_MS = 10_000;
 /**
- * A member that is silent for a session loses its partitions. A broker refuses a session outside its limits, and tells
+ * A member that is silent for a session loses its partitions. A broker refuses a session outside its limits, and shows
  * them only to administrators. So a member tries these in turn.
  */
 const SESSIONS_MS = [

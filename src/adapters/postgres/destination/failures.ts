@@ -66,7 +66,7 @@ export function rejectionOf(error: unknown): ServerError | undefined {
   return /^(22|23|54)/.test(code) ? server : undefined;
 }
 
-/** True for a rejection that no other row can mend. A key or a trigger may fail only because a list was cut. */
+/** True for a rejection that no other row can fix. A key or a trigger may fail only because a list was cut. */
 export function isOfOneRow(error: unknown): boolean {
   const rejection = rejectionOf(error);
   if (rejection === undefined || rejection.routine === RAISE) return false;

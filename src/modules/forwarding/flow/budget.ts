@@ -64,7 +64,7 @@ export class Budget {
     this.limit = Math.min(limit, LARGEST_LIMIT);
   }
 
-  /** True if some other shard waits until memory is given back. */
+  /** True if some other shard waits until memory is released. */
   hasOtherWaiter(share: Share): boolean {
     return this.#queue.size > (this.#queue.has(share) ? 1 : 0);
   }
