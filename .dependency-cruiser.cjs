@@ -30,7 +30,7 @@ const CORE = {
   'core/topic-creation': [],
   'core/selection': [],
   'core/inventory': ['core/selection'],
-  'core/health': ['core/forms', 'core/selection', 'core/replication', 'core/convergence'],
+  'core/health': ['core/forms', 'core/selection', 'core/replication', 'core/convergence', 'core/subscriptions'],
   'core/recovery-point': [],
 };
 

@@ -8,6 +8,7 @@
  * - `sync`, `verify`, `repair`, `recovery-point`: the steps of each feature.
  */
 
-export { type ClassicEndStep, type ClassicRemains, classicRemains, endClassic, hasRemains } from './end-classic.js';
+export { type ClassicEndStep, endClassic } from './end-classic.js';
+export { type ClassicRemains, classicRemains, hasRemains } from './end-remains.js';
 export { classicJob } from './job.js';
 export { priceOfClassic } from './price.js';

@@ -175,7 +175,7 @@ export const STANDBY_MUTANTS: readonly TestedMutant[] = [
   {
     what: 'stories: a mirror on the cluster that the setting names gives messages up',
     file: 'classic/sync/roles.ts',
-    from: ' && !isNamed',
+    from: ' || this.options.active() === standby.cluster',
     to: '',
     test: 'classic/sync/standby-balance.slow.test.ts',
     title: 'active names the standby',
@@ -191,8 +191,8 @@ export const STANDBY_MUTANTS: readonly TestedMutant[] = [
   {
     what: 'stories: the deletion of an orphan takes the other mirrors of its topic',
     file: 'classic/sync/orphans.ts',
-    from: 'other !== name',
-    to: 'false',
+    from: 'await to.topic.remove(name);',
+    to: 'for (const one of (await to.topic.subscriptions())?.keys() ?? []) await to.topic.remove(one);',
     test: 'world/stories/classic.slow.test.ts',
     title: 'is deleted alone',
   },

@@ -1,21 +1,31 @@
 import type { GivenUp } from '../../core/health/index.js';
+import type { ClassicTopicSettings } from '../../core/selection/index.js';
 import type { ClassicTopics } from './classic-topics.js';
 import type { FollowedTopic } from './followed-topic.js';
 
+/** The setting `subscriptions` of each entry under `classicTopics` that has it. */
+export type SyncedEntries = ReadonlyMap<string, Pick<ClassicTopicSettings, 'subscriptions'>>;
+
 /** The records of a cluster about its mirrors. They outlast the mirrors and the configuration. Failures are rejections. */
 export interface MirrorStore {
-  /** The topics that have mirrors. Both queries make no request, and return what this process has read last. */
+  /** The topics that have mirrors. The queries make no request, and return what this process has read last. */
   topics(): ReadonlySet<string>;
   /** Throws if a record cannot be read. */
   givenUp(): readonly GivenUp[];
+  /** What each running process of the state namespace syncs, if it says that. Undefined while the state topic is not read. */
+  processes(): ReadonlyMap<string, SyncedEntries | undefined> | undefined;
+  /** Tells the other processes what this process syncs. */
+  announce(entries: SyncedEntries): void;
   noteTopic(topic: string, hasMirrors: boolean): Promise<void>;
-  /** Adds to a count, or takes from it. A count that reaches 0 is deleted. */
-  addGivenUp(change: GivenUp): Promise<void>;
+  /** Adds to the count of a mirror. The returned function takes these entries back. */
+  addGivenUp(loss: GivenUp): Promise<() => Promise<void>>;
 }
 
 /** A cluster of the supervisor. Only one with a replicator of its own has the optional members. */
 export interface ClassicCluster {
   readonly name: string;
+  /** Names this installation as the owner of its mirrors on the cluster. */
+  readonly stateNamespace?: string;
   /** Needed for the setting `classicTopics`. */
   readonly classicTopics?: ClassicTopics;
   /** Needed for `subscriptions` under `classicTopics`. Also called before `prepare`. */

@@ -3,7 +3,7 @@ import type { Creation, TopicShape } from '../../core/topic-creation/index.js';
 import type { SourcePosition } from '../../modules/entry/index.js';
 import type { Layout, Segment } from '../../modules/layout/index.js';
 import type { AuditedTopic, AuditStore } from '../../ports/index.js';
-import type { Evictions, ReplicatorSigns, TopicTraffic } from '../decide/index.js';
+import type { QuotaPolicies, ReplicatorSigns, TopicTraffic } from '../decide/index.js';
 
 /** A classic topic on one cluster, and how far the cluster's own replicator has come. */
 export interface Replication {
@@ -78,8 +78,7 @@ export interface ClassicTopics extends ReplicatedTopics {
   limits(topic: string): Promise<TopicLimits | undefined>;
   /** Likewise. */
   traffic(topic: string): Promise<TopicTraffic | undefined>;
-  /** A quota whose policy the role may not read counts as one that blocks producers, which is the default of Pulsar. */
-  evictions(topic: string): Promise<Evictions>;
+  quotaPolicies(topic: string): Promise<QuotaPolicies>;
   /** Undefined if the cluster lacks the partition. */
   replicatorSigns(topic: string, partition: number): Promise<ReplicatorSigns | undefined>;
   create(topic: string, creation: Creation): Promise<void>;

@@ -77,7 +77,6 @@ export class ClassicWatches {
     // Two clusters that other processes lead can replicate a topic between them.
     if ([...this.context.clusters.keys()].filter((name) => !this.leads(name)).length < 2) yield* this.unreplicated();
     yield* this.unsynced();
-    for (const topic of this.watches.keys()) yield* this.following.conditionsOn(topic);
   }
 
   /** Returns the topics of a survey that need a watch, without the idle ones. */

@@ -1,9 +1,9 @@
 /** Runs a follower for each topic of `classicTopics` that has `subscriptions`, and for each other topic with a mirror. The leader of the active cluster follows. */
 
-import type { Condition } from '../../core/health/index.js';
+import { type Condition, type GivenUp, givenUpText } from '../../core/health/index.js';
 import { classicSettingsFor, coverOf, type Selection } from '../../core/selection/index.js';
 import { ConcurrencyLimit, getOrCreate } from '../../platform/index.js';
-import { NO_EVICTIONS } from '../decide/index.js';
+import { UNKNOWN_POLICIES } from '../decide/index.js';
 import type { Context } from '../topics/index.js';
 import { ClassicFollower } from './follower.js';
 import { MirrorRecords } from './mirror-records.js';
@@ -53,8 +53,7 @@ export class ClassicFollowing {
     return views.some((from) => views.some((to) => from.sendsTo(to)));
   }
 
-  /** The problems that no line of a subscription shows. */
-  *conditionsOn(topic: string): Iterable<Condition> {
+  private *conditionsOn(topic: string): Iterable<Condition> {
     for (const { cluster, whyUnlisted } of this.of(topic)?.roles.views ?? []) {
       if (whyUnlisted === undefined || !this.leads(cluster)) continue;
       if (
@@ -71,10 +70,13 @@ export class ClassicFollowing {
     }
   }
 
-  /** The problems of mirrors that do not depend on the settings. */
+  /** The problems that no line of a subscription shows, also of topics that have left the settings. */
   *mirrorConditions(): Iterable<Condition> {
     yield* this.records.conditions();
-    for (const follower of this.followers.values()) yield* follower.unselectedConditions();
+    for (const [topic, follower] of this.followers) {
+      yield* this.conditionsOn(topic);
+      yield* follower.unselectedConditions();
+    }
   }
 
   /** See `MirrorRecords.update`. */
@@ -87,6 +89,8 @@ export class ClassicFollowing {
     const { clock, random, clusters, stopping, emit } = this.context;
     const turns = (...pair: string[]) =>
       getOrCreate(this.turns, `${pair}`, () => new ConcurrencyLimit(PARTITIONS_AT_ONCE));
+    // A process that stops has not deselected anything.
+    if (!stopping.aborted) for (const { mirrors } of clusters.values()) mirrors?.announce(classicTopics);
     const recorded = this.records.topics();
     const isLeading = [...clusters.keys()].some(this.leads);
     for (const topic of new Set([...this.followers.keys(), ...found, ...(isLeading ? recorded : [])])) {
@@ -119,20 +123,21 @@ export class ClassicFollowing {
           place: { topic },
           message: `the active cluster of the subscription ${name} is now ${cluster}`,
         });
-      const onGivenUp = (name: string, from: string, to: string, entries: number) => {
-        const message = `to stay below a backlog quota, the subscription ${name} on ${to} has given up entries that consumers on ${from} will not get: ${entries}`;
-        emit({ type: 'notice', place: { topic, from, to }, message });
+      const onGivenUp = (to: string, loss: GivenUp) => {
+        const message = `to stay below a backlog quota, the subscription ${loss.subscription} on ${to} has given up entries ${givenUpText(loss)}: ${loss.entries}`;
+        emit({ type: 'notice', place: { topic, from: loss.from, to }, message });
       };
-      const onDeleted = (name: string, from: string, to: string) => {
-        const message = `the subscription ${name} was deleted on ${from}, so its unused mirror on ${to} is deleted too`;
+      const onDeleted = (name: string, from: string, to: string, entries: number) => {
+        const message = `the subscription ${name} was deleted on ${from}, so its unused mirror on ${to} is deleted too. Entries in its backlog: ${entries}`;
         emit({ type: 'notice', place: { topic, from, to }, message });
       };
       const backlogsOf = async (cluster: string, prefix: string) =>
         (await clusters.get(cluster)?.classicTopics?.auditBacklogs(topic, prefix)) ?? [];
-      const evictionsOn = async (cluster: string) =>
-        (await clusters.get(cluster)?.classicTopics?.evictions(topic)) ?? NO_EVICTIONS;
-      const countGivenUp = async (subscription: string, from: string, to: string, entries: number) =>
-        clusters.get(to)?.mirrors?.addGivenUp({ topic, subscription, from, entries });
+      const policiesOn = async (cluster: string) =>
+        (await clusters.get(cluster)?.classicTopics?.quotaPolicies(topic)) ?? UNKNOWN_POLICIES;
+      const signsOn = async (cluster: string, partition: number) =>
+        clusters.get(cluster)?.classicTopics?.replicatorSigns(topic, partition);
+      const countGivenUp = async (to: string, loss: GivenUp) => clusters.get(to)?.mirrors?.addGivenUp(loss);
       const { leads } = this;
       const roster = new Roster(subscriptions);
       this.rosters.set(topic, roster);
@@ -154,7 +159,9 @@ export class ClassicFollowing {
           onGivenUp,
           onDeleted,
           backlogsOf,
-          evictionsOn,
+          policiesOn,
+          signsOn,
+          stateOn: (cluster) => clusters.get(cluster),
           countGivenUp,
           clock,
           random,

@@ -2,7 +2,7 @@
  * Syncs the acknowledgements of one classic topic that Pulsar's own replicator copies: every few seconds, from the active cluster of
  * each subscription to the others. Each cluster is polled separately, so that a lost one does not delay the others.
  */
-import { type Condition, unselectedMirror, unselectedNearQuota } from '../../core/health/index.js';
+import { type Condition, unselectedConditions } from '../../core/health/index.js';
 import { allEnded, type ConcurrencyLimit, sharedAbortController, sleepOrAbort } from '../../platform/index.js';
 import type { Random } from '../../ports/index.js';
 import type { FollowedSubscription } from '../../runtime/subscriptions/index.js';
@@ -95,20 +95,27 @@ export class ClassicFollower {
   /** The problems of the mirrors that the settings do not select. */
   *unselectedConditions(): Iterable<Condition> {
     const { topic, leads, unselected = [] } = this.options;
+    const { roles } = this;
     for (const subscription of unselected) {
-      const lines = this.directions
-        .flatMap((one) => one.lines.all())
-        .filter((one) => one.subscription === subscription);
-      for (const view of this.roles.views) {
+      for (const view of roles.views) {
         const { role, statistics } = view.of(subscription);
         if (role === undefined || !hasMirrorRole(statistics)) continue;
-        const place = { topic, from: role.active, to: view.cluster, subscription };
+        const active = roles.views.find(({ cluster }) => cluster === role.active);
+        const rounds = this.directions.find(({ direction }) => direction.from === active && direction.to === view);
+        const quota = rounds?.lines.of(subscription)?.quota;
         const isMirror = role.mirror !== undefined;
-        const condition = unselectedMirror(place, isMirror && role.isCreated ? 'created' : 'foreign');
-        // Consumers have used a stopped standby, so its backlog need not grow.
-        if (isMirror && leads(view.cluster)) yield condition;
-        if (lines.some(({ to, isNearQuota }) => to === view.cluster && isNearQuota))
-          yield unselectedNearQuota(condition);
+        // The leader of the active cluster measures the quota. The leader of the standby reports the mirror, also in an outage.
+        if (quota === undefined && !leads(view.cluster)) continue;
+        const conditions = unselectedConditions({
+          ...roles.signsOf(active, view, subscription),
+          place: { topic, from: role.active, to: view.cluster, subscription },
+          isScalable: false,
+          isMirror: isMirror && leads(view.cluster),
+          // An eviction from a mirror is what keeps it small.
+          threat: quota?.threat === 'evicts' && isMirror && active?.of(subscription).exists ? undefined : quota?.threat,
+          failure: quota?.failure,
+        });
+        yield* conditions;
       }
     }
   }

@@ -27,8 +27,7 @@ export class MirrorRecords {
   *conditions(): Iterable<Condition> {
     for (const [to, { mirrors }] of this.clusters) {
       try {
-        for (const { topic, from, subscription, entries } of mirrors?.givenUp() ?? [])
-          yield givenUpCondition({ topic, from, to, subscription }, entries);
+        for (const loss of mirrors?.givenUp() ?? []) yield givenUpCondition(to, loss);
       } catch (error) {
         const code = error instanceof NewerVersionError ? 'newerVersion' : 'messagesGivenUp';
         yield { code, place: { cluster: to }, cause: messageOf(error) };

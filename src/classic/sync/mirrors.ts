@@ -1,17 +1,9 @@
-/** Creates and removes the subscriptions of standbys. */
+/** Creates the subscriptions of standbys. */
 
-import { isUsed, openRuns, prefixOf } from '../../core/subscriptions/index.js';
+import { type Claim, openRuns, prefixOf } from '../../core/subscriptions/index.js';
 import type { SourcePosition } from '../../modules/entry/index.js';
 import { allEnded } from '../../platform/index.js';
-import {
-  type Activation,
-  isWorthSearching,
-  type Role,
-  startBeforeOthers,
-  startOfMirror,
-  WatchedSubscription,
-} from '../decide/index.js';
-import type { FollowedTopic } from '../ports/index.js';
+import { type Activation, isWorthSearching, type Role, startBeforeOthers, startOfMirror } from '../decide/index.js';
 import { type ClusterView, sideOf } from './cluster-view.js';
 import type { Snapshot, StandbyDirection } from './direction.js';
 import { runReadings } from './reads.js';
@@ -23,7 +15,7 @@ import { runReadings } from './reads.js';
 export async function createMissing(
   direction: StandbyDirection,
   name: string,
-  { active, term, setting, isGuess }: Activation & Pick<Role, 'isGuess'>,
+  { active, term, setting, isGuess, claim }: Activation & Pick<Role, 'isGuess'> & { readonly claim?: Claim },
   snapshot: Snapshot,
   start: 'earliest' | 'searched',
 ): Promise<boolean> {
@@ -40,7 +32,7 @@ export async function createMissing(
     const properties = from.of(name).statistics.get(id)?.properties;
     const originalAtMs = await sources.get(id)?.subscribedAtMs(name);
     await to.topic.create(name, id, after, {
-      role: { active, term, setting, mirror, isCreated, isGuess, originalAtMs },
+      role: { active, term, setting, mirror, isCreated, isGuess, originalAtMs, ...(claim ?? standby.claim) },
       marks: {},
       properties,
     });
@@ -97,20 +89,4 @@ export function storeRoles(
   model?: ClusterView,
 ) {
   return view.store(name, () => new Map(Array.from(rolesOf(), ([partition, role]) => [partition, { role }])), model);
-}
-
-/** Removes the mirrors of one cluster that isthmus has created, and that show no trace of a consumer. Returns their names. */
-export async function removeMirrors(
-  topic: FollowedTopic,
-  { isKept, isDryRun }: { readonly isKept: (name: string) => boolean; readonly isDryRun: boolean },
-): Promise<readonly string[]> {
-  const unused = [...((await topic.subscriptions()) ?? [])].filter(([name, statistics]) => {
-    const one = new WatchedSubscription(topic.cluster);
-    one.noteStatistics(statistics, 0);
-    const isOurs = one.role?.isCreated && one.role.mirror !== undefined;
-    return !isKept(name) && isOurs && !isUsed(one.facts()) && !one.hasConsumers;
-  });
-  const names = unused.map(([name]) => name).sort();
-  if (!isDryRun) await allEnded(names.map((name) => topic.remove(name)));
-  return names;
 }

@@ -1,14 +1,14 @@
 /** Deletes a mirror whose original was deleted. That only tidies up: quota-relief.ts keeps it from blocking a producer meanwhile. */
+import { judgeLoss, mirrorFactsOf } from '../../core/subscriptions/index.js';
 import { allEnded } from '../../platform/index.js';
 import type { Clock } from '../../ports/index.js';
 import { isDeletionDue, nextOriginal, type OriginalState, type TopicReading, UNEXPLAINED } from '../decide/index.js';
 import { type Partitions, sideOf } from './cluster-view.js';
 import type { StandbyDirection } from './direction.js';
-import { removeMirrors } from './mirrors.js';
 import type { Roles } from './roles.js';
 
 export interface OrphansOptions {
-  readonly onDeleted: (subscription: string, from: string, to: string) => void;
+  readonly onDeleted: (subscription: string, from: string, to: string, entries: number) => void;
   readonly clock: Clock;
 }
 
@@ -23,7 +23,8 @@ export class Orphans {
 
   willDelete(name: string): boolean {
     const { from, to } = this.direction;
-    return this.originals.get(name)?.state === 'deleted' && this.roles.isDisposable(from, to, name);
+    if (this.originals.get(name)?.state !== 'deleted') return false;
+    return judgeLoss({ type: 'deletion', ...mirrorFactsOf(this.roles.signsOf(from, to, name)) }) === 'allowed';
   }
 
   forget(name: string): void {
@@ -40,9 +41,13 @@ export class Orphans {
     const original = nextOriginal(this.originals.get(name) ?? UNEXPLAINED, reading, clock.now());
     this.originals.set(name, original);
     if (!isDeletionDue(original, clock.now()) || !this.willDelete(name)) return;
-    const removed = await removeMirrors(to.topic, { isKept: (other) => other !== name, isDryRun: false });
+    // Only the statistics show a consumer that has come since the last reading.
+    await to.readStatistics();
+    if (!this.willDelete(name)) return;
+    const { backlog } = to.of(name);
+    await to.topic.remove(name);
     this.forget(name);
-    if (removed.length > 0) onDeleted(name, from.cluster, to.cluster);
+    onDeleted(name, from.cluster, to.cluster, backlog);
   }
 }
 

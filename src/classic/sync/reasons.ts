@@ -1,4 +1,5 @@
 /** Says why a mirror is not up to date. */
+import { MAY_BLOCK, type QuotaThreat } from '../../core/health/index.js';
 import type { Planned } from './direction.js';
 
 export const LACKS_POSITIONS =
@@ -14,6 +15,7 @@ export function reasonOf(plans: readonly Planned[], partitions: number, { from, 
   return `a failover would skip messages: they are unacknowledged on ${from}, but acknowledged, deleted or missing on ${to}`;
 }
 
-export function quotaReason({ from, to }: Place): string {
-  return `the subscription on ${to} is near its backlog quota. Let the consumers on ${from} catch up, or raise the quota on ${to}`;
+export function quotaReason({ from, to }: Place, threat: QuotaThreat): string {
+  const doubt = threat === 'mayBlock' ? `, ${MAY_BLOCK}` : '';
+  return `the subscription on ${to} is near its backlog quota${doubt}. Let the consumers on ${from} catch up, or raise the quota on ${to}`;
 }

@@ -8,10 +8,10 @@ import {
   decideRoles,
   type RoleDecision,
   type RoleFacts,
+  type StandbySigns,
   type StandbyVerdict,
 } from '../../core/subscriptions/index.js';
 import { messageOf } from '../../modules/errors.js';
-import type { Clock } from '../../ports/index.js';
 import {
   type Activation,
   activationOf,
@@ -25,8 +25,9 @@ import {
 import { type ClusterView, type Partitions, sideOf } from './cluster-view.js';
 import { groupOf } from './groups.js';
 import { storeRoles } from './mirrors.js';
+import { Owners, type OwnersOptions } from './owners.js';
 
-export interface RolesOptions {
+export interface RolesOptions extends OwnersOptions {
   readonly subscriptions: readonly string[];
   /** Those of the `subscriptions` that are only watched, because they have a mirror and the settings do not select them. */
   readonly unselected?: ReadonlySet<string>;
@@ -38,7 +39,6 @@ export interface RolesOptions {
   readonly leads: (cluster: string) => boolean;
   /** Called when the active cluster of a subscription is first stored, and when it changes. */
   readonly onActive: (subscription: string, cluster: string) => void;
-  readonly clock: Clock;
 }
 
 /** The latest activation that this process has seen stored, and since when it has known its active cluster. */
@@ -53,6 +53,7 @@ type Difference = ClusterFacts['difference'];
 const PATIENCE_MS = 9_000;
 
 export class Roles {
+  readonly owners: Owners;
   /** All by cluster and subscription. */
   private readonly known = new Map<string, Known | undefined>();
   private readonly decisions = new Map<string, Decision>();
@@ -66,7 +67,9 @@ export class Roles {
   constructor(
     readonly views: readonly ClusterView[],
     private readonly options: RolesOptions,
-  ) {}
+  ) {
+    this.owners = new Owners(options, (name) => this.isSelected(name));
+  }
 
   /** Undefined until a cluster has stored a role. */
   stored(view: ClusterView, name: string): Activation | undefined {
@@ -97,14 +100,16 @@ export class Roles {
     return this.decisions.get(keyOf(a, name)) === this.decisions.get(keyOf(b, name));
   }
 
-  /** True if isthmus may give up what only this standby keeps: it has created the mirror, and nothing speaks for an application there. */
-  isDisposable(active: ClusterView, standby: ClusterView, name: string): boolean {
-    const { role, mirrorUse, hasConsumers } = standby.of(name);
-    const answers = this.isCurrent(active, name) && active.omission === undefined && this.isCurrent(standby, name);
-    const isMirror = this.stored(standby, name)?.active === active.cluster && role?.active === active.cluster;
-    const isUnused = mirrorUse === 'unused' && !hasConsumers && this.verdictOf(standby, name)?.state !== 'stopped';
-    const isNamed = this.options.active() === standby.cluster;
-    return role?.isCreated === true && isMirror && isUnused && !isNamed && answers;
+  /** What decides whether a standby may lose messages. `active` is undefined if the configuration lacks that cluster. */
+  signsOf(active: ClusterView | undefined, standby: ClusterView, name: string): StandbySigns {
+    const one = standby.of(name);
+    const isUnused = this.verdictOf(standby, name)?.state === 'stopped' ? 'no' : one.isUnused;
+    const mayHaveMoved = active === undefined || this.mayHaveMoved(active, standby, name);
+    return {
+      isCreated: one.role?.isCreated === true,
+      keeper: this.owners.keeperOf(active, standby, name),
+      isUnused: isUnused === 'yes' && mayHaveMoved ? 'unknown' : isUnused,
+    };
   }
 
   /** The activation with which a new mirror is stored. */
@@ -154,12 +159,26 @@ export class Roles {
     const key = keyOf(view, name);
     const one = view.of(name);
     const { state } = this.verdictOf(view, name) ?? {};
-    if (state === 'mirror' ? one.mirrorUse !== 'used' : state === 'waiting' && one.mirrorUse === 'unused')
-      one.confirmMirror();
+    const isUnused = state === 'mirror' ? one.mirrorUse !== 'used' : state === 'waiting' && one.mirrorUse === 'unused';
+    if (isUnused && !this.staysInDoubt(view, name)) one.confirmMirror();
+    if (state !== undefined) this.owners.noteDispute(view, name);
     one.forgetOrphans(this.adopted(view, name));
     const storing = storeRoles(view, name, () => this.newRoles(view, name), this.activeOf(view, name));
     this.failures.set(key, await storing.then(() => undefined, messageOf));
     if (this.verdictOf(view, name)?.state !== 'waiting') this.differences.delete(key);
+  }
+
+  /** Consumers on the active cluster end a doubt only about a selected name. Otherwise both regions may need every message. */
+  private staysInDoubt(view: ClusterView, name: string): boolean {
+    return !this.isSelected(name) && view.of(name).mirrorUse === 'unknown';
+  }
+
+  /** True if the application may have moved to the standby, or is about to: a cluster is silent, or a role or the setting says so. */
+  private mayHaveMoved(active: ClusterView, standby: ClusterView, name: string): boolean {
+    const answers = this.isCurrent(active, name) && active.omission === undefined && this.isCurrent(standby, name);
+    const isMirror =
+      this.stored(standby, name)?.active === active.cluster && standby.of(name).role?.active === active.cluster;
+    return !answers || !isMirror || this.options.active() === standby.cluster;
   }
 
   private newRoles(view: ClusterView, name: string): Iterable<readonly [number, Role]> {
@@ -169,6 +188,7 @@ export class Roles {
     const stored = this.stored(view, name);
     // Without the setting, no subscription becomes a mirror, and a role that `end` has removed does not return.
     if (!this.isSelected(name) && one.role?.mirror === undefined) return [];
+    if (this.owners.isForeign(view, name)) return [];
     if (stored?.active === cluster) {
       // A cluster that has always been active is written to only if another one has consumers. That one could lose its role.
       const { role } = one;
@@ -177,16 +197,19 @@ export class Roles {
       return isDue ? one.rolesFor(stored, 'active') : [];
     }
     const verdict = standbys?.get(cluster);
+    const claim = this.owners.claimOn(view, name);
     if (verdict?.state === 'stopped') {
       const mayBeFailover = verdict.reason === 'used' && this.mayBeFailover(view, name);
-      return one.rolesFor(stored ?? { active: cluster, term: 0 }, verdict.reason, { mayBeFailover });
+      return one.rolesFor(stored ?? { active: cluster, term: 0 }, verdict.reason, { mayBeFailover, claim });
     }
     if (verdict === undefined || active === undefined) return [];
     if (!this.isCurrent(view, name) || this.hasOtherWriter(view, active)) return [];
-    if (verdict.state === 'waiting') return one.role?.active === active ? one.rolesWhileWaiting() : [];
+    if (verdict.state === 'waiting' || this.staysInDoubt(view, name))
+      return one.role?.active === active ? one.rolesWhileWaiting(claim) : [];
     const adopted = this.adopted(view, name);
     const orphans = one.orphans.filter((id) => !adopted.includes(id));
-    return one.rolesFor(this.activationFor(view, name, active), verdict.isGuess ? 'guess' : 'mirror', { orphans });
+    const kind = verdict.isGuess ? 'guess' : 'mirror';
+    return one.rolesFor(this.activationFor(view, name, active), kind, { orphans, claim });
   }
 
   /** The mirrors that this process keeps for a cluster, with their partitions. */

@@ -45,7 +45,7 @@ export class Rounds {
   ) {
     this.orphans = new Orphans(direction, roles, options);
     this.lines = new StandbyLines(direction, roles, this.orphans, options);
-    this.quotas = new QuotaWatch(direction.to.cluster, new QuotaRelief(direction, roles, options), options);
+    this.quotas = new QuotaWatch(direction, new QuotaRelief(direction, roles, options), options);
   }
 
   /** A round that is due while another one runs begins after it. */
@@ -112,7 +112,8 @@ export class Rounds {
       if (to.of(name).mirrorUse === 'unknown') await roles.store(to, name);
       const work = lines.workOn(name);
       if (work !== 'acknowledge' && work !== 'keep') continue;
-      const role = { ...roles.activationFor(from, name, from.cluster), isGuess: work === 'keep' || undefined };
+      const claim = roles.owners.claimOn(to, name);
+      const role = { ...roles.activationFor(from, name, from.cluster), isGuess: work === 'keep' || undefined, claim };
       if (await createMissing(direction, name, role, snapshot, 'searched')) isCreated = true;
     }
     if (isCreated) snapshot = await direction.snapshot(roles.refresh, others);

@@ -1,4 +1,5 @@
 /** Says which subscriptions of one direction a round may work on, and keeps their lines of the status. */
+import { MAY_BLOCK } from '../../core/health/index.js';
 import { type StandbySituation, Surplus, standbyReport } from '../../core/subscriptions/index.js';
 import { getOrCreate } from '../../platform/index.js';
 import type { Clock } from '../../ports/index.js';
@@ -62,18 +63,19 @@ export class StandbyLines {
       const late = ageMs > LATE_MS ? `${to.cluster} has not caught up for more than ${LATE_MS / 1_000} s` : undefined;
       const isMirror = rest.state === 'mirror';
       const surplus = isMirror ? this.surplusOf(subscription, quota) : rest.surplus;
-      // An eviction from a mirror without a surplus takes only messages that the active cluster has too.
-      const isMild = quota?.threat === 'evicts' && isMirror && surplus === undefined;
+      // An eviction from a mirror without a surplus takes only messages that the active cluster has too. A quota that may block
+      // becomes critical when it holds the replicator.
+      const isMild = quota?.threat !== undefined && quota.threat !== 'blocks' && isMirror && surplus === undefined;
       const isNearQuota = (quota?.threat !== undefined && !isMild) || undefined;
-      const full = isMild ? quotaReason(place) : undefined;
+      const full = isMild ? quotaReason(place, quota.threat) : undefined;
       const backlog = to.failure === undefined && to.of(subscription).exists ? to.of(subscription).backlog : undefined;
       const isBeingCreated = isMirror && failure === FIRST_ROUND && !to.of(subscription).exists;
       const standby = isBeingCreated ? { state: 'waiting' as const } : { ...rest, surplus, isNearQuota, backlog };
       const line = { subscription, ...place, repeats, ageMs, ...standby };
       const unread = rest.state === 'stopped' ? undefined : (from.failure ?? from.omission);
-      return this.isWanted(subscription)
-        ? { ...line, failure: unread ?? failure ?? quota?.failure ?? full ?? late }
-        : [];
+      const reason = unread ?? failure ?? quota?.failure ?? full ?? late;
+      const doubt = isNearQuota && quota?.threat === 'mayBlock' ? `. It is near a quota, ${MAY_BLOCK}` : '';
+      return this.isWanted(subscription) ? { ...line, failure: reason && reason + doubt } : [];
     });
   }
 
@@ -116,6 +118,7 @@ export class StandbyLines {
       const deletion = 'Otherwise isthmus deletes this mirror an hour after its original';
       this.note(name, { advice: { remedy: `${advice?.remedy}. ${deletion}` } });
     }
+    if (verdict.reason === 'unobserved' && !this.roles.isSelected(name)) return undefined;
     const isCompared = ['uncompared', 'unproven', 'unobserved', 'unconfirmed'].includes(verdict.reason);
     return isCompared && failure === undefined && from.of(name).exists && to.of(name).exists ? 'compare' : undefined;
   }

@@ -21,8 +21,10 @@ export interface Unowed {
   readonly last: SourcePosition;
   /** The positions up to `last` that the mirror has not acknowledged. */
   readonly added: PositionRanges;
-  /** The number of entries that may be the only copies. Syncing would acknowledge the others too. */
-  readonly lost: number;
+  /** The number of those entries. */
+  readonly entries: number;
+  /** The part of them that may be the only copies. Consumers on the active cluster have processed the others. */
+  readonly unprocessed: number;
 }
 
 export async function oldestUnowed(direction: StandbyDirection, search: Search): Promise<Unowed | undefined> {
@@ -31,9 +33,10 @@ export async function oldestUnowed(direction: StandbyDirection, search: Search):
   const side = sideOf(to.cluster, name, snapshot.earlier.get(to.cluster)?.get(partition));
   const openUpTo = (position: SourcePosition | undefined) => commonRanges(openOn(side), upTo(position));
   const resultOf = (last: SourcePosition | undefined, processed: PositionRanges): Unowed | undefined => {
-    if (last === undefined || entriesIn(side, openUpTo(last)) === 0) return undefined;
-    const lost = entriesIn(side, withoutRanges(openUpTo(last), processed));
-    return { last, added: withoutRanges(upTo(last), side.acknowledged), lost };
+    const entries = entriesIn(side, openUpTo(last));
+    if (last === undefined || entries === 0) return undefined;
+    const unprocessed = entriesIn(side, withoutRanges(openUpTo(last), processed));
+    return { last, added: withoutRanges(upTo(last), side.acknowledged), entries, unprocessed };
   };
   const hasOriginal = snapshot.sources.get(partition)?.acknowledged.has(name);
   if (!hasOriginal) return resultOf(endOfOldest(side, openOn(side), share), []);

@@ -45,6 +45,8 @@ export * from './failover/cuts.js';
 export * from './failover/standby-position.js';
 export * from './failover/standby-tracker.js';
 export * from './history.js';
+export * from './mirror-loss.js';
+export * from './mirror-owner.js';
 export * from './plan.js';
 export {
   allButLast,

@@ -2,79 +2,14 @@
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { PulsarFollowedTopic } from '../../../src/adapters/pulsar/classic/index.js';
 import { StateMirrors } from '../../../src/adapters/pulsar/state/mirrors.js';
-import { Program } from '../../../src/cli/commands/run/program.js';
-import { runCommand } from '../../sweep/command.js';
+import { Quotas } from '../../world/broker/quotas.js';
 import { routeBetween } from '../../world/broker/replication.js';
-import { connectTo } from '../../world/stories/command-line.js';
-import { NAMESPACE, onStage, type Stage, type StageOptions, TOPIC } from '../stage.js';
-import { Site, wait } from './standby-stage.js';
+import { failRequests } from '../../world/stories/command-line.js';
+import { onStage, TOPIC } from '../stage.js';
+import { has, Scene, SYNCED, selecting, story } from './guard-scene.js';
+import { wait } from './standby-stage.js';
 
 afterEach(() => void vi.restoreAllMocks());
-
-const has = (text: string) => expect.stringContaining(text);
-const selecting = (...subscriptions: string[]) => ({
-  classicTopics: { [`${NAMESPACE}/*`]: { subscriptions, active: 'a' } },
-});
-const SYNCED = selecting('billing');
-
-/** `billing` is active on `a`, and isthmus has created its mirror on `b`. */
-class Scene {
-  readonly active: Site;
-  readonly standby: Site;
-  private file: object = SYNCED;
-  private program: Program | undefined;
-
-  constructor(readonly stage: Stage) {
-    this.active = new Site(stage.broker('a'));
-    this.standby = new Site(stage.broker('b'));
-  }
-
-  get status() {
-    return this.program?.status() ?? expect.unreachable();
-  }
-
-  get codes(): readonly string[] {
-    return this.status.problems?.map(({ code }) => code) ?? [];
-  }
-
-  async restart(file = this.file): Promise<void> {
-    await this.program?.stop();
-    const { config, clusters } = connectTo(['a', 'b'], file);
-    this.file = file;
-    this.program = new Program(config, clusters, () => undefined);
-    this.program.start();
-    await wait(25);
-  }
-
-  /** Sets the quota of the standby so that its first partition uses this fraction of it. */
-  limit(used: number, policy = 'producer_exception'): void {
-    const limitSize = Math.round(this.stage.topic('b').quotas.backlogBytes / used);
-    this.standby.setPolicies({ backlogQuota: { limitSize, limitTime: -1, policy } });
-  }
-
-  /** Leaves the mirror with the only copies of some messages in each partition. */
-  async orphan(...counts: number[]): Promise<void> {
-    for (const [partition, count] of counts.entries()) await this.stage.write('a', count, partition);
-    for (const partition of this.active.partitions) partition.unsubscribe('billing');
-  }
-
-  async isthmus(line: string): Promise<readonly [unknown, string]> {
-    const { exit, lines } = await runCommand(this.stage, { line, config: this.file });
-    return [exit, lines.join(' ')];
-  }
-}
-
-function story(title: string, options: StageOptions, script: (scene: Scene) => Promise<void>): void {
-  it(title, () =>
-    onStage(options, async (stage) => {
-      const scene = new Scene(stage);
-      scene.active.subscribe();
-      scene.standby.setPolicies({ backlogQuota: { limitSize: 1e6, limitTime: -1, policy: 'producer_exception' } });
-      await scene.restart();
-      await script(scene);
-    }),
-  );
-}
 
 describe('the guard', () => {
   story('gives up nothing in a partition that is far from the quota', { partitions: 2 }, async (scene) => {
@@ -100,7 +35,7 @@ describe('the guard', () => {
     const { addGivenUp } = StateMirrors.prototype;
     const counting = vi.spyOn(StateMirrors.prototype, 'addGivenUp');
     counting.mockImplementationOnce(async function (this: StateMirrors, change) {
-      await addGivenUp.call(this, change);
+      const takeBack = await addGivenUp.call(this, change);
       scene.standby.connect();
       // The consumer leaves after the next statistics, so its connection alone does not protect it.
       const { acknowledge } = PulsarFollowedTopic.prototype;
@@ -111,12 +46,64 @@ describe('the guard', () => {
         scene.standby.disconnect();
         return acknowledge.apply(this, all);
       });
+      return takeBack;
     });
     await scene.orphan(20);
     scene.limit(0.85);
     await wait(40);
     expect(counting).toHaveBeenCalled();
     expect([scene.standby.open.length, scene.codes]).toEqual([20, ['standbyNearQuota']]);
+  });
+
+  for (const [when, isApplied, open] of [
+    ['after', true, 15],
+    ['before', false, 20],
+  ] as const) {
+    story(
+      `counts and logs exactly what is gone if an acknowledgement fails ${when} it takes effect`,
+      {},
+      async (scene) => {
+        const { acknowledge } = PulsarFollowedTopic.prototype;
+        await scene.orphan(20);
+        await wait(20);
+        vi.spyOn(PulsarFollowedTopic.prototype, 'acknowledge').mockImplementation(async function (
+          this: PulsarFollowedTopic,
+          ...all
+        ) {
+          if (isApplied) await acknowledge.apply(this, all);
+          throw new Error('the connection has ended');
+        });
+        scene.limit(0.85);
+        await wait(42);
+        const counted = scene.status.problems?.filter(({ code }) => code === 'messagesGivenUp');
+        expect(counted).toMatchObject(isApplied ? [{ cause: has('given up 5 entries') }] : []);
+        expect([scene.standby.open.length, scene.loggedAsGivenUp]).toEqual([open, 20 - open]);
+      },
+    );
+  }
+
+  story('does not count the processed entries of a synced mirror whose rounds fail', {}, async (scene) => {
+    const { acknowledge } = PulsarFollowedTopic.prototype;
+    vi.spyOn(PulsarFollowedTopic.prototype, 'acknowledge').mockImplementation(async function (
+      this: PulsarFollowedTopic,
+      name,
+      partition,
+      given,
+      way,
+    ) {
+      const all = [...given];
+      // Only the guard acknowledges cumulatively here.
+      if (all.some(({ entries }) => entries.length > 0)) throw new Error('the connection has ended');
+      await acknowledge.call(this, name, partition, all, way);
+    });
+    scene.standby.publish('own', 4);
+    await scene.stage.write('a', 16);
+    scene.active.consume();
+    await wait(20);
+    expect(scene.standby.open).toHaveLength(20);
+    scene.limit(5);
+    await wait(30);
+    expect([scene.standby.open.length, scene.loggedAsGivenUp]).toEqual([0, 4]);
   });
 
   story('leaves a quota that only evicts to the broker', {}, async (scene) => {
@@ -174,6 +161,59 @@ describe('the guard', () => {
   });
 });
 
+describe('a quota whose policy the role may not read', () => {
+  const hidePolicies = ({ stage }: Scene) =>
+    failRequests(stage.broker('b'), (path) => /namespaces\/geo\/shop$|backlogQuota/.test(path), 403);
+
+  story('takes no message from a mirror, and the alert says that it may block', {}, async (scene) => {
+    hidePolicies(scene);
+    await scene.orphan(20);
+    scene.limit(0.85, 'consumer_backlog_eviction');
+    await wait(200);
+    expect([scene.standby.open.length, scene.codes]).toEqual([20, ['standbyNearQuota']]);
+    expect(scene.status.problems?.[0]?.cause).toContain('may block');
+  });
+
+  story('is only a warning for a consumer that rests', {}, async (scene) => {
+    hidePolicies(scene);
+    await scene.stage.write('a', 20);
+    scene.limit(0.85, 'consumer_backlog_eviction');
+    await wait(90);
+    expect(scene.status.problems).toMatchObject([{ severity: 'warning', cause: has('may block') }]);
+  });
+
+  story(
+    'is relieved once it has visibly held the replicator for longer than a check of the broker',
+    {},
+    async (scene) => {
+      hidePolicies(scene);
+      await scene.orphan(20);
+      await wait(20);
+      scene.limit(1.1);
+      await scene.stage.write('a', 1);
+      await wait(70);
+      expect([scene.standby.open.length >= 20, scene.codes]).toEqual([
+        true,
+        expect.arrayContaining(['standbyNearQuota']),
+      ]);
+      await wait(150);
+      expect([scene.stage.topic('b').isOverQuota, scene.codes]).toEqual([
+        false,
+        expect.arrayContaining(['messagesGivenUp']),
+      ]);
+    },
+  );
+
+  story('is not taken for a blocking one while it is full and the replicator is connected', {}, async (scene) => {
+    hidePolicies(scene);
+    await scene.orphan(20);
+    vi.spyOn(Quotas.prototype, 'apply').mockImplementation(() => undefined);
+    scene.limit(1.1, 'consumer_backlog_eviction');
+    await wait(240);
+    expect([scene.standby.open.length, scene.codes]).toEqual([20, ['standbyNearQuota']]);
+  });
+});
+
 story('a mirror that moves is critical before it is near its quota, and gives up nothing', {}, async (scene) => {
   const { active, standby, stage } = scene;
   const limitSize = 12_000;
@@ -211,7 +251,12 @@ describe('a mirror that is no longer selected', () => {
       await wait(20);
       expect(scene.stage.topic('b').isOverQuota).toBe(false);
       expect(standby.open).toEqual(expect.arrayContaining(active.open));
-      expect(scene.codes).not.toContain('messagesGivenUp');
+      expect(scene.status.problems?.[0]).toMatchObject({
+        code: 'messagesGivenUp',
+        cause: has(`given up ${20 - standby.open.length} entries that consumers on a have processed`),
+      });
+      expect(scene.loggedAsGivenUp).toBe(20 - standby.open.length);
+      expect(await scene.isthmus(`accept-loss ${TOPIC}`)).toEqual([0, has('accepted')]);
       if ('classicTopics' in file) expect(await scene.isthmus('check')).toEqual([0, has(`isthmus end ${TOPIC}`)]);
       expect(await scene.isthmus(`end ${TOPIC}`)).toEqual([0, has('removed the unused mirror')]);
       await wait(30);

@@ -30,11 +30,11 @@ export async function runCommand(line: string, file: object, names = ['east', 'w
   return { code, said: said.join('\n') };
 }
 
-/** A broker answers 503 to some admin requests, until the returned function is called. */
-export function failRequests(broker: Broker, fails: (path: string) => boolean): () => void {
+/** A broker fails some admin requests, until the returned function is called. */
+export function failRequests(broker: Broker, fails: (path: string) => boolean, status = 503): () => void {
   const serve = broker.serve.bind(broker);
   broker.serve = (request, process, answer) =>
-    fails(request.url.pathname) ? answer({ status: 503, text: '' }) : serve(request, process, answer);
+    fails(request.url.pathname) ? answer({ status, text: '' }) : serve(request, process, answer);
   return () => {
     broker.serve = serve;
   };

@@ -46,7 +46,7 @@ export {
   subscriptionRate,
 } from './policy-table.js';
 export { PollTurns } from './poll-turns.js';
-export { backlogsIn, evictingQuotas, quotaOf, readQuota } from './quotas.js';
+export { backlogsIn, quotaOf, readableQuotas, readQuota } from './quotas.js';
 export { dispatchRateOf, trafficIn } from './rates.js';
 export { RequestPace } from './request-pace.js';
 export { isSound, restoreAndSubscribe, restoreSegments } from './restore.js';

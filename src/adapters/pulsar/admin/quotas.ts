@@ -5,7 +5,7 @@ import { namespaceOf } from '../../../core/selection/index.js';
 import type { PulsarAdmin } from './admin.js';
 import { byName, reader, resultOf } from './answers.js';
 import { isClassic } from './classic.js';
-import { type BacklogQuota, backlogQuotasOf, EVICTION, limitsOf, readNamespace } from './limits.js';
+import { type BacklogQuota, backlogQuotasOf, limitsOf, readNamespace } from './limits.js';
 import { plainName } from './paths.js';
 import { policyNamed } from './policy-table.js';
 import { TimedCache } from './timed-cache.js';
@@ -55,17 +55,17 @@ export async function quotaOf(admin: PulsarAdmin, topic: string, statistics: unk
   return resultOf(await readQuota(admin, topic, statistics));
 }
 
-const EVICTING = new TimedCache<readonly BacklogQuota[]>(15_000);
+const READABLE = new TimedCache<readonly BacklogQuota[]>(15_000);
 
-/** The quotas of a classic topic that are known to evict. The statistics do not show that. Rejects after a failure. */
-export function evictingQuotas(admin: PulsarAdmin, topic: string): Promise<readonly BacklogQuota[]> {
-  return EVICTING.get(admin, topic, async () => {
+/** The quotas of a classic topic whose policies the role may read. The statistics show only the limits. Rejects after a failure. */
+export function readableQuotas(admin: PulsarAdmin, topic: string): Promise<readonly BacklogQuota[]> {
+  return READABLE.get(admin, topic, async () => {
     const read = await topicPolicies(admin, topic, KINDS);
     if (read.type === 'unauthorized') return [];
     const own = resultOf(read);
     const quotas = await readNamespace(admin, namespaceOf(topic), (namespace, settings) =>
       backlogQuotasOf(appliedPolicies(namespace ?? {}, own), namespace && settings),
     );
-    return resultOf(quotas).flatMap((quota) => (quota !== 'unknown' && quota.policy === EVICTION ? quota : []));
+    return resultOf(quotas).filter((quota) => quota !== 'unknown');
   });
 }

@@ -11,6 +11,7 @@ export interface ClassicConnection {
   readonly client: PulsarClient;
   readonly admin: PulsarAdmin;
   readonly state: StateTopic;
+  readonly stateNamespace: string;
   readonly subscriptionPrefix: string;
 }
 

@@ -1,7 +1,7 @@
 /** Decides what the policies and subscriptions of a classic topic mean for `verify`, the audit, syncing and `switch`. */
-import { placeText, unselectedMirror } from '../../../core/health/index.js';
+import { placeText, unselectedConditions } from '../../../core/health/index.js';
 import { type ClassicTopicSettings, coverOf } from '../../../core/selection/index.js';
-import { replicatedSubscriptionText } from '../../../core/subscriptions/index.js';
+import { isKeptByPulsar, keeperOf, replicatedSubscriptionText } from '../../../core/subscriptions/index.js';
 import type { PlacedFinding } from '../../../ports/index.js';
 import type { Site } from './classic-sites.js';
 
@@ -189,12 +189,22 @@ function* roleNotes({ use }: Site, { sites, configured }: ClassicFacts): Iterabl
   }
 }
 
-function* unselectedNotes({ cluster: to, use }: Site, { topic, settings }: ClassicFacts): Iterable<Note> {
-  for (const [subscription, { mirrorOf: from, isCreated = false }] of use?.subscriptions ?? []) {
+/** `check` reads neither the running processes nor the ledgers, so it never takes a mirror for unused. */
+function* unselectedNotes({ cluster: to, use }: Site, { topic, settings, sites }: ClassicFacts): Iterable<Note> {
+  if (use === undefined) return;
+  const installation = { stateNamespace: use.stateNamespace ?? '', selects: false, processes: new Map() };
+  for (const [subscription, { mirrorOf: from, isCreated = false, isReplicated, claim = {} }] of use.subscriptions) {
     if (from === undefined || coverOf(settings.subscriptions, subscription) === 'listed') continue;
-    const place = { topic, from, to, subscription };
-    const { code, cause, remedy, command } = unselectedMirror(place, isCreated ? 'created' : 'foreign');
-    yield { ...note('advice', code)(cause, remedy), ...(command && { command }) };
+    const original = sites.find(({ cluster }) => cluster === from)?.use?.subscriptions.get(subscription);
+    const isOfPulsar = isKeptByPulsar({
+      onStandby: isReplicated === true,
+      onActive: original?.isReplicated === true,
+      sendsBack: use.replicators.includes(from),
+    });
+    const signs = { isCreated, keeper: keeperOf(claim, installation, isOfPulsar), isUnused: 'unknown' } as const;
+    const standby = { ...signs, place: { topic, from, to, subscription }, isScalable: false, isMirror: true };
+    for (const { code, cause, remedy, command } of unselectedConditions(standby))
+      yield { ...note('advice', code)(cause, remedy), ...(command && { command }) };
   }
 }
 

@@ -1,8 +1,9 @@
 /** Reads what one cluster has of a classic topic. Each function rejects if the cluster fails. */
 
-import { isSynced } from '../../../classic/decide/index.js';
+import { claimOf, isSynced } from '../../../classic/decide/index.js';
 import type { ClassicTopics } from '../../../classic/ports/index.js';
 import { namespaceOf } from '../../../core/selection/index.js';
+import type { Claim } from '../../../core/subscriptions/index.js';
 import { getOrCreate } from '../../../platform/index.js';
 import {
   appliedPolicies,
@@ -37,6 +38,7 @@ interface SubscriptionUse {
   readonly isStopped: boolean;
   /** True if isthmus has created it. */
   readonly isCreated?: boolean | undefined;
+  readonly claim?: Claim | undefined;
   /** True if a stored role shows that isthmus syncs it. */
   readonly isSynced?: boolean | undefined;
   /** True for a replicated subscription of Pulsar. */
@@ -52,6 +54,8 @@ export interface Use {
   readonly taken: Readonly<Record<'consumers' | 'subscriptions', number>>;
   /** The clusters to which a partition has a replicator. */
   readonly replicators: readonly string[];
+  /** The name under which this installation claims its mirrors there. */
+  readonly stateNamespace?: string;
   /** Why the brokers refuse a reader. */
   readonly refusal: string | undefined;
 }
@@ -91,7 +95,7 @@ export class Sites {
 
   /** Needs only the permission to consume. */
   async use(topic: string): Promise<Use> {
-    const { name: cluster, admin, subscriptionPrefix } = this.connection;
+    const { name: cluster, admin, subscriptionPrefix, stateNamespace } = this.connection;
     const { partitions, isWhole } = resultOf(await admin.classic.statistics(`persistent://${topic}`));
     const subscriptions = new Map<string, SubscriptionUse>();
     const taken = { consumers: 0, subscriptions: 0 };
@@ -104,6 +108,7 @@ export class Sites {
           mirrorOf: role?.mirror ? role.active : known?.mirrorOf,
           isStopped: known?.isStopped || role?.stop !== undefined,
           isCreated: known?.isCreated || role?.isCreated,
+          claim: claimOf([known?.claim, role]),
           isSynced: known?.isSynced || isSynced(role),
           isReplicated: known?.isReplicated || usage.isReplicated,
           isConsumed: known?.isConsumed || usage.acknowledgedAtMs > 0,
@@ -120,7 +125,7 @@ export class Sites {
     const [first] = partitions.keys();
     const refusal =
       first === undefined ? undefined : await this.tryReader(isWhole ? topic : `${topic}-partition-${first}`);
-    return { subscriptions, taken, replicators: [...new Set(replicators)], refusal };
+    return { subscriptions, taken, replicators: [...new Set(replicators)], stateNamespace, refusal };
   }
 
   private async tryReader(partition: string): Promise<string | undefined> {

@@ -13,12 +13,13 @@ import type { AdminResult, PulsarAdmin } from '../admin/index.js';
 import {
   callFor,
   dispatchRateOf,
-  evictingQuotas,
+  EVICTION,
   isAbsent,
   namespacePath,
   partitionsIn,
   plainName,
   quotaOf,
+  readableQuotas,
   resultOf,
   SYSTEM_TOPIC,
   texts,
@@ -42,7 +43,14 @@ export function classicTopics(
   admin: PulsarAdmin,
 ): Pick<
   ClassicTopics,
-  'shapes' | 'destinations' | 'visibleDestinations' | 'limits' | 'traffic' | 'evictions' | 'replicatorSigns' | 'create'
+  | 'shapes'
+  | 'destinations'
+  | 'visibleDestinations'
+  | 'limits'
+  | 'traffic'
+  | 'quotaPolicies'
+  | 'replicatorSigns'
+  | 'create'
 > {
   return {
     shapes: (namespace, selects) => shapesOf(admin, namespace, selects),
@@ -65,9 +73,14 @@ export function classicTopics(
       };
     },
     traffic: (topic) => trafficOf(admin, topic),
-    async evictions(topic) {
-      const quotas = await evictingQuotas(admin, topic);
-      return { bySize: quotas.some(({ bytes }) => bytes > 0), byAge: quotas.some(({ seconds }) => seconds > 0) };
+    async quotaPolicies(topic) {
+      const quotas = await readableQuotas(admin, topic);
+      const blocks = (limit: 'bytes' | 'seconds') => {
+        const quota = quotas.find((one) => one[limit] > 0);
+        if (quota === undefined) return 'unknown';
+        return quota.policy === EVICTION ? 'no' : 'yes';
+      };
+      return { sizeBlocks: blocks('bytes'), ageBlocks: blocks('seconds') };
     },
     replicatorSigns: (topic, partition) => replicatorSigns(admin, topic, partition),
     async create(topic, creation) {

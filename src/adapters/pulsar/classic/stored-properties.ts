@@ -19,6 +19,8 @@ const STORED_ROLE = z.object({
   setting: z.string().optional(),
   mirror: z.object({ newestLedger: z.coerce.bigint(), departed: z.number() }).optional(),
   isCreated: z.boolean().optional(),
+  owners: z.array(z.string()).readonly().optional(),
+  selectedBy: z.array(z.string()).readonly().optional(),
   originalAtMs: z.number().optional(),
   isOrphaned: z.boolean().optional(),
   mayBeFailover: z.boolean().optional(),

@@ -1,40 +1,57 @@
 /**
- * Reports the mirrors of scalable topics on one cluster that no follower watches, because the configuration does not select them. The
+ * Reads the mirrors of scalable topics on one cluster that no follower watches, because the configuration does not select them. The
  * stored roles name them, so other topics cost no request.
  */
-import { type Condition, unselectedMirror, unselectedNearQuota } from '../../../core/health/index.js';
+import { type Condition, type ScalableStandby, unreadStandby, unselectedScalable } from '../../../core/health/index.js';
 import { coverOf, type Selection, settingsFor } from '../../../core/selection/index.js';
 import { CLUSTER_ROLES } from '../../../core/subscriptions/index.js';
-import { IsthmusError } from '../../../modules/errors.js';
-import { orUndefined, systemClock } from '../../../platform/index.js';
+import { IsthmusError, messageOf } from '../../../modules/errors.js';
+import { systemClock } from '../../../platform/index.js';
 import type { PulsarConnection } from '../connection/index.js';
 import { pulsarSubscriptions } from '../subscriptions/index.js';
 import { storeOf } from '../topic/index.js';
 
 const LOOK_MS = 25_000;
 
+type Reading = Pick<ScalableStandby, 'hasConsumers' | 'threat' | 'failure'>;
+
 export class UnselectedMirrors {
   /** By topic and subscription. */
-  private found = new Map<string, readonly Condition[]>();
+  private readings = new Map<string, Reading>();
+  private found: readonly Condition[] = [];
   /** Infinite while a look runs. */
   private dueAtMs = Number.NEGATIVE_INFINITY;
 
   constructor(private readonly connection: PulsarConnection) {}
 
   conditions(): readonly Condition[] {
-    return [...this.found.values()].flat();
+    return this.found;
   }
 
-  /** Does nothing unless a look is due. A mirror that cannot be read keeps its conditions. Never rejects. */
+  /** Does nothing unless a look is due. Never rejects. */
   async refresh(selection: Selection): Promise<void> {
-    if (systemClock.now() < this.dueAtMs || !this.connection.state.isConnected) return;
+    const { name: to, state } = this.connection;
+    if (systemClock.now() < this.dueAtMs || !state.isConnected) return;
     this.dueAtMs = Number.POSITIVE_INFINITY;
-    const found = new Map<string, readonly Condition[]>();
+    const readings = new Map<string, Reading>();
+    const found: Condition[] = [];
     for (const { topic, subscription, stored } of this.candidates(selection)) {
-      const key = JSON.stringify([topic, subscription]);
-      const conditions = await orUndefined(() => this.look(topic, subscription, stored));
-      found.set(key, conditions ?? this.found.get(key) ?? []);
+      try {
+        const roles = CLUSTER_ROLES.parse(stored);
+        const from = roles.active;
+        if (from === undefined || !roles.mirrors.includes(to)) continue;
+        const key = JSON.stringify([topic, subscription]);
+        const reading = await this.read(topic, subscription, this.readings.get(key));
+        if (reading === undefined) continue;
+        readings.set(key, reading);
+        const hasProgress = state.subscriptions(storeOf(topic, from, to)).has(subscription);
+        const place = { topic, from, to, subscription };
+        found.push(...unselectedScalable({ place, roles, hasProgress, ...reading }));
+      } catch (error) {
+        found.push(unreadStandby({ topic, cluster: to, subscription }, messageOf(error)));
+      }
     }
+    this.readings = readings;
     this.found = found;
     this.dueAtMs = systemClock.now() + LOOK_MS;
   }
@@ -50,23 +67,20 @@ export class UnselectedMirrors {
     });
   }
 
-  private async look(topic: string, subscription: string, stored: unknown): Promise<readonly Condition[]> {
-    const { name: to, client, admin, state } = this.connection;
-    const { active: from, mirrors, declaredAtMs, setting } = CLUSTER_ROLES.parse(stored);
-    if (from === undefined || !mirrors.includes(to)) return [];
-    const standby = pulsarSubscriptions({ cluster: to, client, admin, state, topic });
+  /** Undefined if the subscription or its topic is deleted. After a failure, the last reading stays. */
+  private async read(topic: string, subscription: string, last: Reading | undefined): Promise<Reading | undefined> {
+    const { name: cluster, client, admin, state } = this.connection;
+    const standby = pulsarSubscriptions({ cluster, client, admin, state, topic });
     try {
-      if ((await standby.consumers(subscription)) > 0) return [];
+      const consumers = await standby.consumers(subscription).catch((error: unknown) => {
+        if (error instanceof IsthmusError) return undefined;
+        throw error;
+      });
+      if (consumers === undefined) return undefined;
+      const threat = consumers > 0 ? undefined : await standby.roles?.nearQuota?.(subscription);
+      return { hasConsumers: consumers > 0, threat };
     } catch (error) {
-      // The subscription or its topic is deleted.
-      if (error instanceof IsthmusError) return [];
-      throw error;
+      return { hasConsumers: false, ...last, failure: messageOf(error) };
     }
-    const condition = unselectedMirror({ topic, from, to, subscription }, 'scalable');
-    const isNearQuota = (await standby.roles?.nearQuota?.(subscription)) !== undefined;
-    // A planned switch stores roles too, also for a subscription that the operator has never wanted synced.
-    const hasRecord = state.subscriptions(storeOf(topic, from, to)).has(subscription);
-    const wasSynced = declaredAtMs === 0 || setting !== undefined || hasRecord;
-    return [...(wasSynced ? [condition] : []), ...(isNearQuota ? [unselectedNearQuota(condition)] : [])];
   }
 }

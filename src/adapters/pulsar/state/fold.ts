@@ -40,8 +40,7 @@ const WRITTEN: CursorWrite = { type: 'written' };
 /** The longest interval between heartbeats that a process can have, in milliseconds. */
 const LONGEST_HEARTBEAT_MS = 60_000;
 
-export interface LiveMember
-  extends Pick<Heartbeat, 'intervalMs' | 'near' | 'divides' | 'calls' | 'readsShared' | 'followsNear' | 'leads'> {
+export interface LiveMember extends Omit<Heartbeat, 'groups' | 'refused'> {
   /** Stays the same object for as long as the heartbeats of the process are equal. */
   readonly groups: ReadonlySet<string>;
   readonly refused: ReadonlySet<string>;

@@ -6,6 +6,7 @@
 export type { Answerer } from './calls.js';
 export type { UnreadableRecord } from './fold.js';
 export type { Members, PausableMembers, ProcessPlacement } from './members.js';
+export type { AcceptableLoss } from './mirrors.js';
 export type { StateNotes } from './notes.js';
 export { answerPeers, statePeerChannel } from './peers.js';
 export {

@@ -38,6 +38,8 @@ const CUT_OFF_MS = 90_000;
 export class Presence {
   /** True while this process is the leader of the cluster. */
   leads = false;
+  /** The next heartbeat reports it. */
+  syncs: Heartbeat['syncs'];
   /** The groups that this process has joined, by store key. Each heartbeat lists these keys. */
   private readonly groups = new Map<string, Group>();
   private beating: Promise<void> | undefined;
@@ -172,7 +174,7 @@ export class Presence {
   private async beat(): Promise<void> {
     const { clock, log, process, onBeat } = this.options;
     this.beatAtMs = clock.now();
-    const { near, notice } = this;
+    const { near, notice, syncs } = this;
     const groups = [...this.groups.keys()];
     const refused: string[] = [];
     for (const [key, group] of this.groups) if (group.isRefused) refused.push(key);
@@ -185,6 +187,7 @@ export class Presence {
       ...(notice?.key !== undefined && { divides: notice.key, calls: notice.calls }),
       ...(near !== undefined && { near }),
       ...(refused.length > 0 && { refused }),
+      ...(syncs !== undefined && { syncs }),
     };
     await log.append(memberKey(process), heartbeat);
     this.storedAtMs = clock.now();

@@ -16,6 +16,7 @@ import {
   position,
   record,
   text,
+  tuple,
   type Versioned,
   versioned,
 } from '../../../core/forms/index.js';
@@ -103,6 +104,8 @@ export interface Heartbeat {
   readonly followsNear?: true;
   /** False unless the process is the leader of this cluster. Absent for the leader, and for a process of an earlier release. */
   readonly leads?: false;
+  /** The setting `subscriptions` of the entries under `classicTopics`. Absent for a process of an earlier release. */
+  readonly syncs?: readonly (readonly [entry: string, subscriptions: readonly string[]])[];
 }
 
 export function storeKey({ topic, remote }: StoreName): string {
@@ -255,6 +258,7 @@ export const { parse: parseHeartbeat } = stored<Heartbeat>('a heartbeat', {
   readsShared: plain((json) => json === true || undefined),
   followsNear: plain((json) => json === true || undefined),
   leads: plain((json) => (json === false ? json : undefined)),
+  syncs: optional(list(tuple(text, list(text)))),
 });
 
 export const { format: formatShared, parse: parseShared } = stored<{ readonly updates: ReadonlyMap<string, object> }>(

@@ -99,7 +99,6 @@ export class StateTopic {
     this.log = new StateLog<CursorWrite>({ client, topic, process, clock, timeoutMs }, this.fold);
     this.sharedWrites = new SharedWrites(this.log, this.fold, clock);
     this.figures = new StateFigures(this.log, this.fold);
-    this.mirrors = new StateMirrors(this.log, this.fold);
     const onBeat = () => {
       this.sharedWrites.sweep();
       this.calls.answerAll();
@@ -107,6 +106,7 @@ export class StateTopic {
     };
     const { log, fold } = this;
     this.presence = new Presence({ process, heartbeatMs, clock, log, fold, closing: this.closing.signal, onBeat });
+    this.mirrors = new StateMirrors(log, fold, this.presence, () => this.live());
   }
 
   /** True while this process receives the records of the state topic. */

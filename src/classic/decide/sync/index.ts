@@ -9,6 +9,7 @@ export { endOfOldest, upTo } from './balance.js';
 export * from './cursor-history.js';
 export * from './deletion.js';
 export * from './pace.js';
+export * from './quota-policies.js';
 export * from './quota-trend.js';
 export * from './roles.js';
 export * from './start.js';

@@ -7,14 +7,6 @@ export interface QuotaSample {
   readonly used: number;
 }
 
-/** For the quota by size and the quota by age: true if it only evicts, and so blocks no producer. */
-export interface Evictions {
-  readonly bySize: boolean;
-  readonly byAge: boolean;
-}
-
-export const NO_EVICTIONS: Evictions = { bySize: false, byAge: false };
-
 /** Below this fraction, growth is no threat. Otherwise each short burst would be reported. */
 export const WATCHED_FROM = 0.5;
 /** Each round takes a part of the backlog, which must not end a report that has just begun. */
@@ -30,12 +22,6 @@ export function usedOf(backlogs: readonly AuditBacklog[]): number {
     .filter(({ entries }) => entries > 0)
     .map(({ bytes, ageMs, quota }) => Math.max(fraction(bytes, quota.bytes), fraction(ageMs, quota.ageMs)));
   return Math.max(0, ...fractions);
-}
-
-/** Leaves only the quotas that can block a producer. */
-export function withBlockingQuota(backlog: AuditBacklog, { bySize, byAge }: Evictions): AuditBacklog {
-  const { bytes, ageMs } = backlog.quota;
-  return { ...backlog, quota: { bytes: bySize ? 0 : bytes, ageMs: byAge ? 0 : ageMs } };
 }
 
 export function withSample(samples: readonly QuotaSample[], sample: QuotaSample): readonly QuotaSample[] {

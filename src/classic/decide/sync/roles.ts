@@ -2,7 +2,7 @@
  * The stored roles of one subscription of a classic topic. Each standby stores its role with its subscription, so that neither a
  * restart nor a second process changes it.
  */
-import type { Stop } from '../../../core/subscriptions/index.js';
+import type { Claim, Stop } from '../../../core/subscriptions/index.js';
 import type { Usage } from './usage.js';
 
 export interface Activation {
@@ -31,7 +31,7 @@ export interface Replaced {
 }
 
 /** Stored with each partition of a subscription. The term is 0 for a stop from before any cluster was active. */
-export interface Role extends Activation {
+export interface Role extends Activation, Claim {
   /** Present on a mirror. */
   readonly mirror?: MirrorCheck | undefined;
   /** True if isthmus has created the subscription, as a mirror. Each later role keeps that. */
@@ -94,7 +94,7 @@ export function wasMirrorOf(active: string, role: Role | undefined): boolean {
   return role?.active === active && (role.mayBeFailover === true || (role.mirror !== undefined && !role.isGuess));
 }
 
-/** True for a mirror, and for a stopped standby that isthmus has created. Without syncing, the backlog of either can grow for ever. */
+/** True for a mirror, and for a stopped standby. Without syncing, the backlog of either can grow for ever. */
 export function needsWatching(role: Role | undefined): boolean {
-  return role?.mirror !== undefined || (role?.isCreated === true && role.stop !== undefined);
+  return role?.mirror !== undefined || role?.stop !== undefined;
 }

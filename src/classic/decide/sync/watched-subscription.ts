@@ -1,5 +1,5 @@
 /** All that a process knows about one subscription on one cluster: the facts for the rule, and the roles that its partitions store. */
-import type { ClusterFacts, Stop } from '../../../core/subscriptions/index.js';
+import { type Claim, type ClusterFacts, type Fact, isUsed, type Stop } from '../../../core/subscriptions/index.js';
 import { CursorHistory, type CursorReading } from './cursor-history.js';
 import {
   type Activation,
@@ -27,8 +27,9 @@ export type ClassicSubscription = ReadonlyMap<number, Stored & { readonly usage:
 /** With `Replaced`, the cluster becomes the active one in place of a lost one. */
 export type RoleKind = 'active' | 'mirror' | 'guess' | Stop | Replaced;
 
-/** See `Role`. A command stores neither. */
+/** See `Role`. A command gives none of these, and keeps the stored claim. */
 interface RoleNotes {
+  readonly claim?: Claim;
   readonly orphans?: readonly number[];
   readonly mayBeFailover?: boolean | undefined;
 }
@@ -49,6 +50,15 @@ export function isReplicatedByPulsar(subscription: ClassicSubscription | undefin
   return [...(subscription?.values() ?? [])].some(({ usage }) => usage.isReplicated);
 }
 
+/** Joins the claims of the partitions, because a write can have reached only some of them. */
+export function claimOf(roles: readonly (Claim | undefined)[]): Claim {
+  const joined = (field: keyof Claim) => {
+    const names = new Set(roles.flatMap((role) => role?.[field] ?? []));
+    return names.size > 0 ? { [field]: [...names].sort() } : {};
+  };
+  return { ...joined('owners'), ...joined('selectedBy') };
+}
+
 /** Each round asks for these many times, and they change only with the statistics. */
 function summaryOf(statistics: ClassicSubscription) {
   const usages = Array.from(statistics.values(), ({ usage }) => usage);
@@ -61,6 +71,7 @@ function summaryOf(statistics: ClassicSubscription) {
     hasAdvanced: usages.some(({ delivered, advancedAtMs }) => delivered > 0 && advancedAtMs > 0),
     isAcknowledging: usages.some(({ acknowledgedAtMs }) => acknowledgedAtMs > 0),
     isReplicated: usages.some(({ isReplicated }) => isReplicated),
+    claim: claimOf(roles),
     orphans: [...statistics].flatMap(([id, { role }]) => (role?.isOrphaned ? id : [])),
     role: roles.find((role) => role?.term === latest?.term && role?.stop !== undefined) ?? latest,
   };
@@ -116,6 +127,21 @@ export class WatchedSubscription {
   /** A new partition has the role of the others. If one partition has stored a stop, that holds for all. */
   get role(): Role | undefined {
     return this.summary.role;
+  }
+
+  get claim(): Claim {
+    return this.summary.claim;
+  }
+
+  /** True for a replicated subscription of Pulsar. */
+  get isReplicated(): boolean {
+    return this.summary.isReplicated;
+  }
+
+  /** Whether the counters rule out that an application has used this mirror. */
+  get isUnused(): Fact {
+    if (this.hasConsumers || this.mirrorUse === undefined || isUsed(this.facts())) return 'no';
+    return this.mirrorUse === 'unused' ? 'yes' : 'unknown';
   }
 
   /** Undefined unless the stored role is that of a mirror. */
@@ -253,6 +279,7 @@ export class WatchedSubscription {
   rolesFor({ active, term, setting }: Activation, kind: RoleKind, notes: RoleNotes = {}): Map<number, Role> {
     const roles = new Map<number, Role>();
     const shared = {
+      ...(notes.claim ?? this.claim),
       ...(this.role?.isCreated && { isCreated: true }),
       ...(notes.mayBeFailover && { mayBeFailover: true }),
     };
@@ -273,10 +300,10 @@ export class WatchedSubscription {
   }
 
   /** Like `rolesFor`, for a mirror that waits. It keeps its term, and gets new counters only if it is known to be unused. */
-  rolesWhileWaiting(): Map<number, Role> {
+  rolesWhileWaiting(claim = this.claim): Map<number, Role> {
     const { role, orphans } = this;
     if (role !== undefined && this.mirrorUse === 'unused')
-      return this.rolesFor(role, role.isGuess ? 'guess' : 'mirror', { orphans });
+      return this.rolesFor(role, role.isGuess ? 'guess' : 'mirror', { orphans, claim });
     const roles = new Map<number, Role>();
     for (const id of this.newOrphans) {
       const stored = this.statistics.get(id)?.role;
@@ -315,6 +342,8 @@ function isSame(a: Role, b: Role | undefined): boolean {
     a.originalAtMs === b.originalAtMs &&
     a.isOrphaned === b.isOrphaned &&
     a.mayBeFailover === b.mayBeFailover &&
+    a.owners?.join() === b.owners?.join() &&
+    a.selectedBy?.join() === b.selectedBy?.join() &&
     a.mirror?.newestLedger === b.mirror?.newestLedger &&
     a.mirror?.departed === b.mirror?.departed
   );

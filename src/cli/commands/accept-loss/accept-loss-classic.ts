@@ -1,9 +1,10 @@
 /** `accept-loss` of the classic topics that have an audit, or whose mirrors have given messages up. */
 
+import type { AcceptableLoss } from '../../../adapters/pulsar/state/index.js';
 import { AuditedGaps } from '../../../classic/repair/index.js';
 import { classicNames } from '../../../classic/topics/index.js';
 import { messagesIn } from '../../../core/comparison/index.js';
-import { type GivenUp, givenUpCondition } from '../../../core/health/index.js';
+import { givenUpCondition } from '../../../core/health/index.js';
 import { classicSettingsFor } from '../../../core/selection/index.js';
 import { messageOf } from '../../../modules/errors.js';
 import { systemClock } from '../../../platform/index.js';
@@ -14,7 +15,7 @@ import { plural } from '../../status/index.js';
 import { namedAmong } from '../../targets.js';
 import type { ClassicJobs } from '../verify/verify-classic.js';
 
-type MirrorLoss = GivenUp & { readonly to: string };
+type MirrorLoss = AcceptableLoss & { readonly to: string };
 
 export async function classicLossJobs(session: Session): Promise<ClassicJobs> {
   const entries = session.config.classicTopics ?? new Map();
@@ -24,7 +25,7 @@ export async function classicLossJobs(session: Session): Promise<ClassicJobs> {
   // The session has just read the state topics, and reports those that have not answered.
   for (const [to, { state }] of session.clusters) {
     try {
-      losses.push(...state.mirrors.givenUp().map((loss) => ({ ...loss, to })));
+      losses.push(...state.mirrors.acceptable().map((one) => ({ ...one, to })));
     } catch (error) {
       failures.set(to, messageOf(error));
     }
@@ -32,7 +33,7 @@ export async function classicLossJobs(session: Session): Promise<ClassicJobs> {
   const isAudited = (topic: string) => Boolean(classicSettingsFor(entries, topic)?.audit);
   const isSynced = (topic: string) => Boolean(classicSettingsFor(entries, topic)?.subscriptions?.length);
   const watched = listed.topics.filter((topic) => isAudited(topic) || isSynced(topic));
-  const topics = new Set([...watched, ...losses.map(({ topic }) => topic)]);
+  const topics = new Set([...watched, ...losses.map(({ loss }) => loss.topic)]);
   return {
     jobs: namedAmong(session.call, [...topics]).map((topic) => ({
       topic,
@@ -51,7 +52,7 @@ async function acceptTopic(
   const { topic } = operation;
   const isNamed = (from: string, to: string) => (operation.cluster ?? from) === from && (operation.to ?? to) === to;
   const accepted: boolean[] = [];
-  for (const loss of losses.filter((one) => one.topic === topic && isNamed(one.from, one.to))) {
+  for (const loss of losses.filter((one) => one.loss.topic === topic && isNamed(one.loss.from, one.to))) {
     await acceptGivenUp(operator, loss);
     accepted.push(true);
   }
@@ -67,16 +68,15 @@ async function acceptTopic(
   return 'unchanged';
 }
 
-/** Takes back only the number that it has shown, so entries that were given up since then stay reported. */
-async function acceptGivenUp(operator: Operator, { to, ...loss }: MirrorLoss): Promise<void> {
+async function acceptGivenUp(operator: Operator, { to, loss, accept }: MirrorLoss): Promise<void> {
   const { isDryRun, session } = operator;
-  const { topic, from, subscription, entries } = loss;
+  const { topic, from } = loss;
   const { state } = operator.cluster(to);
   if (!isDryRun) {
-    await state.mirrors.addGivenUp({ ...loss, entries: -entries });
+    await accept();
     session.announce(state, { command: 'accept-loss', topic, from, to });
   }
-  const report = givenUpCondition({ topic, from, to, subscription }, entries).cause;
+  const report = givenUpCondition(to, loss).cause;
   operator.report({ from, to }, `${isDryRun ? 'would accept' : 'accepted'}: ${report}`, { report });
 }
 

@@ -7,7 +7,9 @@ import {
   endClassic,
   hasRemains,
 } from '../../../classic/index.js';
+import { installationOf, type StateOfCluster } from '../../../classic/sync/index.js';
 import { classicNames } from '../../../classic/topics/index.js';
+import { entriesText } from '../../../core/health/index.js';
 import {
   type ClassicTopicSettings,
   classicSettingsFor,
@@ -21,11 +23,11 @@ import { STILL_SELECTED } from '../../../runtime/operations/index.js';
 import { type Job, NotApplicable } from '../../jobs.js';
 import { Operator } from '../../operate/operator.js';
 import type { Session } from '../../operate/session.js';
-import { askProcesses } from '../../processes.js';
+import { askProcesses, runningIn } from '../../processes.js';
 import type { StatusDocument } from '../../status/index.js';
 import { namedAmong, namesPattern } from '../../targets.js';
 import type { ClassicJobs } from '../verify/verify-classic.js';
-import { refusalOf } from './remains.js';
+import { hasWork, refusalOf } from './remains.js';
 
 const AT_ONCE = 8;
 const ASK_MS = 2_000;
@@ -104,18 +106,49 @@ async function untilLeft(operator: Operator, settings: ClassicTopicSettings, sta
   throw new Error(`${processes} still audits or syncs it. Give that process this configuration, or stop it`);
 }
 
+function stateOn({ clusters }: Session, cluster: string): StateOfCluster {
+  const { stateNamespace, state } = clusters.get(cluster) ?? {};
+  return { stateNamespace, mirrors: state?.mirrors };
+}
+
+/** A process that does not lead shows no subscription in its status. Its heartbeat says when it has applied the changed file. */
+async function untilDeselected(
+  operator: Operator,
+  settings: ClassicTopicSettings,
+  found: ReadonlyMap<string, ClassicRemains>,
+): Promise<void> {
+  const { topic } = operator.operation;
+  const isSelectedByProcess = (cluster: string, name: string) => {
+    const { processes = [] } = installationOf(stateOn(operator.session, cluster), { topic, name, selects: false });
+    return (
+      coverOf(settings.subscriptions, name) !== 'listed' && [...processes].some(([, selects]) => selects === 'yes')
+    );
+  };
+  const isSelected = () =>
+    [...found].some(([cluster, { subscriptions }]) =>
+      [...subscriptions.keys()].some((name) => isSelectedByProcess(cluster, name)),
+    );
+  await operator.within(LEAVE_MS, async () => !isSelected());
+}
+
 async function end(
   operator: Operator,
   found: ReadonlyMap<string, ClassicRemains>,
   { isComplete, statuses }: { readonly isComplete: boolean; readonly statuses: Statuses },
 ): ReturnType<Job['run']> {
-  const { config, isDryRun, output, operation } = operator;
+  const { config, isDryRun, output, operation, session } = operator;
   const { topic, lost, cluster: source, to: destination } = operation;
   const settings = classicSettingsFor(config.classicTopics ?? new Map(), topic) ?? {};
-  if (!isDryRun) await untilLeft(operator, settings, statuses);
+  if (!isDryRun) {
+    await untilLeft(operator, settings, statuses);
+    await untilDeselected(operator, settings, found);
+  }
+  const isRunning = runningIn(Array.from(session.clusters.values(), ({ state }) => state)).size > 0;
   const steps: ClassicEndStep[] = [];
   for await (const step of endClassic(found, {
     ...{ topic, lost, settings, isDryRun, isComplete, confirm: output.confirm },
+    isUninstalling: settings.subscriptions === undefined && !hasWork(config) && !isRunning,
+    stateOn: (cluster) => stateOn(session, cluster),
     isNamed: ({ from, to }) => (source ?? from) === from && (destination ?? to) === to,
   })) {
     steps.push(step);
@@ -126,10 +159,10 @@ async function end(
     }
   }
   const reasons = steps.map((step) => ('reason' in step ? step.reason : step.type === 'auditKept' && 'selected'));
-  if (reasons.includes('unconfirmed')) return 'failed';
+  if (reasons.includes('unconfirmed') || reasons.includes('otherProcess')) return 'failed';
   if (reasons.includes(false)) return 'done';
   // The end of a move must not fail because the topic is also under `classicTopics`.
-  if (operator.session.topics.has(topic)) return 'unchanged';
+  if (session.topics.has(topic)) return 'unchanged';
   if (steps.length === 0) throw new NotApplicable('nothing of isthmus is left in that direction');
   if (!reasons.includes('selected')) return 'unchanged';
   throw lost === undefined ? refusalOf(operation, STILL_SELECTED) : new NotApplicable(STILL_SELECTED);
@@ -143,17 +176,26 @@ function textOf(step: ClassicEndStep, { isDryRun }: Operator): string {
       ? `${removed} the subscription of the audit on ${cluster}`
       : 'the subscriptions of the audit stay, because the configuration has audit: true';
   const { subscription } = step;
-  if (type === 'mirrorRemoved') return `${removed} the unused mirror ${subscription} on ${cluster}`;
-  if (step.type !== 'mirrorKept') return `${removed} the properties of isthmus from ${subscription} on ${cluster}`;
+  if (step.type === 'roleRemoved') return `${removed} the properties of isthmus from ${subscription} on ${cluster}`;
+  const { doubt } = step;
+  const backlog = `its backlog of ${entriesText(doubt?.entries ?? 0)}`;
+  if (step.type === 'mirrorRemoved') {
+    const text = `${removed} the unused mirror ${subscription} on ${cluster}`;
+    if (doubt === undefined) return text;
+    return `${text}, with ${backlog}${isDryRun ? `. That needs a confirmation, because ${doubt.why}` : ''}`;
+  }
   // A resting application leaves no sign after an unload, so no text advises a deletion.
   const growth = 'Its backlog grows unless consumers use it there';
   const reasons = {
     selected: 'the configuration has it under subscriptions',
     used: 'consumers have used it. Its backlog grows unless they go on',
-    named: 'the setting active names that cluster',
+    named: `the setting active names that cluster. ${growth}`,
     foreign: `it may belong to an application. ${growth}`,
     activeMissing: `the topic on ${from} cannot be read, and a failover needs it. ${growth}`,
-    unconfirmed: 'the brokers no longer show whether consumers have used it. If none has, add --yes',
+    unconfirmed: `${doubt?.why}. Removing it drops ${backlog}. If nothing needs it, add --yes`,
+    pulsar: "Pulsar's replicated subscription keeps it current",
+    otherInstallation: 'an installation with another state namespace syncs it',
+    otherProcess: 'a running process still selects it. Give that process this configuration, or its own stateNamespace',
   };
   return `the subscription ${subscription} stays on ${cluster}, because ${reasons[step.reason]}`;
 }

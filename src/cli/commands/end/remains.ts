@@ -16,13 +16,17 @@ function pulsarAdmin({ clusters }: Config, cluster: string, ...words: string[]):
   return ['pulsar-admin', ...(url === undefined ? [] : ['--admin-url', url]), ...words].map(shellWord).join(' ');
 }
 
+export function hasWork({ topics, moves, classicTopics }: Config): boolean {
+  const classic = [...(classicTopics?.values() ?? [])];
+  return (
+    topics.size + (moves?.size ?? 0) > 0 ||
+    classic.some(({ audit, subscriptions, createTopics }) => audit || createTopics || subscriptions?.length)
+  );
+}
+
 /** Names the state namespaces once the configuration has no work left. Other configurations can share them, so `end` keeps them. */
 export async function stateRemains({ config, clusters }: Session, results: readonly Result[]): Promise<Closing> {
-  const classic = [...(config.classicTopics?.values() ?? [])];
-  const hasWork =
-    config.topics.size + (config.moves?.size ?? 0) > 0 ||
-    classic.some(({ audit, subscriptions, createTopics }) => audit || createTopics || subscriptions?.length);
-  if (hasWork || results.length === 0 || results.some(({ outcome }) => outcome === 'failed')) return {};
+  if (hasWork(config) || results.length === 0 || results.some(({ outcome }) => outcome === 'failed')) return {};
   const notes = Array.from(clusters.values(), async ({ name, admin, stateNamespace }) => {
     if ((await orUndefined(() => admin.persistentTopics(stateNamespace)))?.type === 'notFound') return [];
     const command = (...words: string[]) => pulsarAdmin(config, name, ...words);

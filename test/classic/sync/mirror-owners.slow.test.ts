@@ -1,0 +1,255 @@
+/** isthmus destroys only a mirror that it knows to be its own and unused, and keeps watching the others. */
+import { describe, expect } from 'vitest';
+import type { Program } from '../../../src/cli/commands/run/program.js';
+import { failRequests } from '../../world/stories/command-line.js';
+import { NAMESPACE, TOPIC } from '../stage.js';
+import { has, type Scene, SYNCED, selecting, startProgram, story } from './guard-scene.js';
+import { wait } from './standby-stage.js';
+
+const END = `end ${TOPIC}`;
+const EXCLUDED = selecting('*', '!billing');
+const UNINSTALLED = { classicTopics: { [`${NAMESPACE}/*`]: {} } };
+const BOTH_WAYS = { senders: ['a', 'b'] };
+
+const problemsOf = (program: Program) => program.status().problems ?? [];
+
+function roleOn({ stage }: Scene, cluster: string) {
+  const text = stage.topic(cluster).stored.subscriptionProperties?.get('billing')?.['isthmus.role'];
+  return text && JSON.parse(text);
+}
+
+/** The active cluster processes messages that the unsynced mirror keeps, and the standby's quota is nearly full of them. */
+async function fillWithProcessed(scene: Scene): Promise<void> {
+  await scene.stage.write('a', 20);
+  scene.active.connect();
+  scene.active.consume();
+  scene.limit(0.85);
+  await wait(60);
+}
+
+describe('a deselected mirror that a job has used while isthmus was down', () => {
+  async function useUnobserved(scene: Scene): Promise<void> {
+    await scene.stop();
+    await scene.stage.write('a', 2);
+    scene.standby.consume();
+    scene.standby.unload();
+    await scene.restart(EXCLUDED);
+  }
+
+  story('keeps its backlog near a blocking quota, although consumers run on the active cluster', {}, async (scene) => {
+    await useUnobserved(scene);
+    await fillWithProcessed(scene);
+    await scene.restart();
+    await wait(30);
+    expect([scene.standby.open.length, scene.codes]).toEqual([20, ['standbyNearQuota', 'mirrorNotSelected']]);
+    expect(scene.status.problems?.[0]?.remedy).toContain('an application may have used it');
+  });
+
+  story('is removed by `end` only after a question that names its backlog', {}, async (scene) => {
+    await useUnobserved(scene);
+    await fillWithProcessed(scene);
+    expect(await scene.isthmus(END)).toEqual([1, has('may have used it. Removing it drops its backlog of 20 entries')]);
+    expect(await scene.isthmus(`${END} --dry-run`)).toEqual([0, has('needs a confirmation')]);
+    expect(scene.standby.open).toHaveLength(20);
+    expect(await scene.isthmus(END, EXCLUDED, true)).toEqual([0, has('and its backlog of 20 entries?')]);
+    expect(scene.standby.subscriptions).toEqual([]);
+  });
+});
+
+describe('a second installation with its own state namespace', () => {
+  const AUDITING = { stateNamespace: 'public/second', classicTopics: { [`${NAMESPACE}/*`]: { audit: 'positions' } } };
+
+  story('reports nothing about a working mirror, and `end --yes` leaves the mirror and its role', {}, async (scene) => {
+    await scene.stage.write('a', 20);
+    const role = roleOn(scene, 'b');
+    const second = startProgram(AUDITING);
+    await wait(60);
+    expect(problemsOf(second)).toEqual([]);
+    expect(await scene.isthmus('check', AUDITING)).toEqual([0, expect.not.stringContaining('does not select')]);
+    await second.stop();
+    const uninstalled = { ...AUDITING, ...UNINSTALLED };
+    expect(await scene.isthmus(`${END} --yes`, uninstalled)).toEqual([0, has('another state namespace syncs it')]);
+    expect([scene.standby.open.length, roleOn(scene, 'b')]).toEqual([20, role]);
+  });
+
+  story('alerts, and takes nothing, if the mirror nears a quota while its owner is down', {}, async (scene) => {
+    await scene.stop();
+    const second = startProgram(AUDITING);
+    await wait(40);
+    await fillWithProcessed(scene);
+    expect(scene.standby.open).toHaveLength(20);
+    const [problem] = problemsOf(second);
+    expect([problem?.code, problem?.command]).toEqual(['standbyNearQuota', undefined]);
+  });
+
+  story('takes over the mirror, and guards it, when the name moves to its file', {}, async (scene) => {
+    const moved = { stateNamespace: 'public/second' };
+    const second = startProgram({ ...moved, ...SYNCED });
+    await wait(40);
+    await scene.restart(EXCLUDED);
+    expect([roleOn(scene, 'b').owners, scene.codes]).toEqual([['public/second'], []]);
+    await second.stop();
+    await scene.restart({ ...moved, ...EXCLUDED });
+    expect(scene.status.problems).toMatchObject([{ remedy: has('or remove the mirror'), command: ['end', TOPIC] }]);
+  });
+});
+
+describe('a second configuration with the same state namespace', () => {
+  const OTHER = { classicTopics: { [`${NAMESPACE}/parcels`]: { subscriptions: ['billing'] } } };
+  const adviceOf = (program: Program) => problemsOf(program).filter(({ code }) => code === 'mirrorNotSelected');
+
+  story('leaves the mirror alone while a process that does not lead selects it', {}, async (scene) => {
+    await scene.stop();
+    const second = startProgram(OTHER);
+    await wait(10);
+    await scene.restart();
+    await fillWithProcessed(scene);
+    expect(adviceOf(second)).toMatchObject([{ remedy: has('its own stateNamespace') }]);
+    expect(adviceOf(second)[0]?.command).toBeUndefined();
+    expect(await scene.isthmus(`${END} --yes`, OTHER)).toEqual([1, has('a running process still selects it')]);
+    expect(scene.standby.open).toHaveLength(20);
+  });
+
+  story('leaves the mirror alone while the process that selects it is down', {}, async (scene) => {
+    const second = startProgram(OTHER);
+    await wait(60);
+    await scene.stop();
+    await wait(30);
+    await fillWithProcessed(scene);
+    expect(adviceOf(second)).toMatchObject([{ remedy: has('another configuration') }]);
+    expect(adviceOf(second)[0]?.command).toBeUndefined();
+    expect(await scene.isthmus(END, OTHER)).toEqual([1, has('add --yes')]);
+    expect(scene.standby.open).toHaveLength(20);
+  });
+
+  story('counts as a rollout, and guards the mirror, if both have run only briefly together', {}, async (scene) => {
+    startProgram(EXCLUDED);
+    await wait(20);
+    await scene.stop();
+    await wait(30);
+    await fillWithProcessed(scene);
+    expect(scene.standby.open.length).toBeLessThan(20);
+  });
+});
+
+describe('the role of version 0.9.0, which names no owner', () => {
+  async function dropOwners(scene: Scene): Promise<void> {
+    await scene.stop();
+    const { owners, ...role } = roleOn(scene, 'b');
+    expect(owners).toEqual(['public/isthmus']);
+    scene.stage.topic('b').stored.subscriptionProperties?.set('billing', { 'isthmus.role': JSON.stringify(role) });
+  }
+
+  story('is claimed by the installation that syncs the mirror', {}, async (scene) => {
+    await dropOwners(scene);
+    await scene.restart();
+    await scene.restart(EXCLUDED);
+    expect(await scene.isthmus(END)).toEqual([0, has('removed the unused mirror')]);
+  });
+
+  story('is not claimed by an installation that only watches the mirror', {}, async (scene) => {
+    await dropOwners(scene);
+    await scene.restart(EXCLUDED);
+    await fillWithProcessed(scene);
+    expect([scene.standby.open.length, scene.codes]).toEqual([20, ['standbyNearQuota', 'mirrorNotSelected']]);
+    expect(await scene.isthmus(END)).toEqual([1, has('it has no owner')]);
+  });
+});
+
+for (const cluster of ['a', 'b']) {
+  story(
+    `a deselected mirror is left to Pulsar if the subscription on ${cluster} is replicated`,
+    BOTH_WAYS,
+    async (scene) => {
+      Object.assign(scene.stage.topic(cluster).stored, { replicated: new Set(['billing']) });
+      await scene.restart(EXCLUDED);
+      await scene.stage.write('a', 20);
+      await wait(30);
+      expect(scene.codes).toEqual([]);
+      expect(await scene.isthmus(`${END} --yes`)).toEqual([
+        0,
+        has("Pulsar's replicated subscription keeps it current"),
+      ]);
+      expect(scene.standby.open).toHaveLength(20);
+    },
+  );
+}
+
+describe('a standby that `end` leaves', () => {
+  async function switchToB(scene: Scene): Promise<void> {
+    expect(await scene.isthmus(`switch ${TOPIC} billing --from a --to b`)).toEqual([0, expect.anything()]);
+  }
+
+  const FILES = { 'is excluded': EXCLUDED, 'was the last name': selecting(), 'has left with its setting': UNINSTALLED };
+  for (const [how, file] of Object.entries(FILES)) {
+    story(`is still watched after a switch, if it ${how}`, BOTH_WAYS, async (scene) => {
+      await switchToB(scene);
+      await scene.restart(file);
+      expect(await scene.isthmus(`${END} --yes`)).toEqual([0, has('stays on a')]);
+      await scene.stage.write('b', 20);
+      const limitSize = Math.round(scene.stage.topic('a').quotas.backlogBytes / 0.85);
+      scene.active.setPolicies({ backlogQuota: { limitSize, limitTime: -1, policy: 'producer_exception' } });
+      await wait(90);
+      expect([scene.active.open.length, scene.codes]).toEqual([20, ['standbyNearQuota', 'mirrorNotSelected']]);
+    });
+  }
+
+  story('is still watched after a drill whose consumers have left', {}, async (scene) => {
+    await scene.stage.write('a', 1);
+    scene.standby.consume();
+    await wait(20);
+    await scene.restart(EXCLUDED);
+    expect(await scene.isthmus(END)).toEqual([0, has('consumers have used it')]);
+    await fillWithProcessed(scene);
+    expect(scene.codes).toEqual(['standbyNearQuota']);
+  });
+
+  story('is still watched if a forced switch has left it with its backlog', BOTH_WAYS, async (scene) => {
+    await scene.stage.drop(2);
+    expect((await scene.isthmus(`switch ${TOPIC} billing --from a --to b --force --yes`))[0]).toBe(0);
+    await scene.restart(EXCLUDED);
+    await scene.isthmus(END);
+    await scene.stage.write('b', 20);
+    const limitSize = Math.round(scene.stage.topic('a').quotas.backlogBytes / 0.85);
+    scene.active.setPolicies({ backlogQuota: { limitSize, limitTime: -1, policy: 'producer_exception' } });
+    await wait(90);
+    expect(scene.codes).toContain('standbyNearQuota');
+  });
+
+  story('loses its role while consumers are connected to it', BOTH_WAYS, async (scene) => {
+    await switchToB(scene);
+    await scene.restart(EXCLUDED);
+    scene.active.connect();
+    expect(await scene.isthmus(END)).toEqual([0, has('removed the properties')]);
+    expect([roleOn(scene, 'a'), roleOn(scene, 'b')]).toEqual([undefined, undefined]);
+  });
+
+  story('loses its role when isthmus is removed', BOTH_WAYS, async (scene) => {
+    await switchToB(scene);
+    await scene.stop();
+    expect(await scene.isthmus(END, UNINSTALLED)).toEqual([0, has('Its backlog grows')]);
+    expect([roleOn(scene, 'a'), roleOn(scene, 'b')]).toEqual([undefined, undefined]);
+  });
+});
+
+const UNREADABLE = { 'its statistics': /\/(partitioned-)?stats$/, 'the whole topic': /persistent\/geo\/shop\/orders/ };
+for (const [what, path] of Object.entries(UNREADABLE)) {
+  story(
+    `a used standby of a topic that has left the file is not green while ${what} cannot be read`,
+    {},
+    async (scene) => {
+      await scene.stage.write('a', 1);
+      scene.standby.consume();
+      await scene.stage.write('a', 20);
+      await wait(20);
+      await scene.restart({ topics: {} });
+      expect(scene.codes).toEqual([]);
+      const repair = failRequests(scene.stage.broker('b'), (one) => path.test(one));
+      await wait(180);
+      expect(scene.codes).toContain('failoverAtRisk');
+      repair();
+      await wait(90);
+      expect(scene.codes).toEqual([]);
+    },
+  );
+}
