@@ -6,6 +6,10 @@ import { parseArgs } from 'node:util';
 import { type KafkaPartitionStatus, type KafkaRecord, openKafkaTopic } from 'isthmus/adapters/kafka';
 import { binaryArray, openPostgresDestination } from 'isthmus/adapters/postgres';
 import pg from 'pg';
+import { isForShardedTable } from './sharded-table/old-calls.js';
+
+// A command line of version 0.8.0 runs the program of that version, which ends the process. Your own copy does not need this.
+if (await isForShardedTable(process.argv.slice(2))) await import('./sharded-table/main.js');
 
 const { values: flags } = parseArgs({
   options: {

@@ -1,13 +1,14 @@
 /** A stage for one test, on which copier.ts runs. */
+import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { build } from 'esbuild';
 import { onTestFinished } from 'vitest';
+import { connect, createTables, type Transact, transactionsOf } from '../../../examples/kafka/sharded-table/table.js';
 import type { Running } from '../../../scripts/kafka/processes.js';
 import type { Servers } from '../../../scripts/kafka/servers.js';
 import { Stage } from '../../../scripts/kafka/stage.js';
 import { bundle, pathOf } from '../../../scripts/kafka/tools.js';
-import { installRelease, type Release } from '../../../scripts/releases.js';
-import { connect, createTables, type Transact, transactionsOf } from '../../support/sharded-table/table.js';
+import { checkOut, installRelease, type Release } from '../../../scripts/releases.js';
 import type { CopierOptions } from './copier.js';
 
 const COPIER = await bundle('test/servers/kafka/copier.ts');
@@ -25,6 +26,16 @@ export async function copierOf(release: Release): Promise<string> {
   const entryPoints = [pathOf('test/servers/kafka/copier.ts')];
   await build({ entryPoints, outfile, bundle: true, format: 'esm', platform: 'node', external: ['pg', 'isthmus'] });
   return outfile;
+}
+
+/** The Kafka example of 0.8.0, on the forwarding of that release. */
+export async function releasedExample(): Promise<string> {
+  const folder = 'node_modules/.cache/isthmus-kafka/0.8.0';
+  rmSync(pathOf(folder), { recursive: true, force: true });
+  await checkOut('c2004bd6', pathOf(folder), 'examples/kafka', 'src/modules');
+  return bundle(`${folder}/examples/kafka/main.ts`, {
+    'isthmus/forwarding': pathOf(`${folder}/src/modules/forwarding/index.ts`),
+  });
 }
 
 export class CopyStage extends Stage {

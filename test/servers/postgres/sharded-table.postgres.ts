@@ -1,9 +1,15 @@
-/** The table that splits and merges in the tests on Kafka. */
+/** The store of examples/kafka/sharded-table. */
 import { testSpanStore } from 'isthmus/testing';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { type KafkaRecord, openStore } from '../../../examples/kafka/sharded-table/store.js';
+import {
+  connect,
+  createTables,
+  reshape,
+  type Transact,
+  transactionsOf,
+} from '../../../examples/kafka/sharded-table/table.js';
 import { type PostgresServer, startPostgres } from '../../../scripts/postgres/server.js';
-import { type KafkaRecord, openStore } from '../../support/sharded-table/store.js';
-import { connect, createTables, reshape, type Transact, transactionsOf } from '../../support/sharded-table/table.js';
 
 let server: PostgresServer;
 beforeAll(async () => {
@@ -75,10 +81,10 @@ describe('a PostgreSQL table that splits and merges', () => {
     };
   }, it);
 
-  async function offering() {
+  async function offering(options?: { setsAside: boolean }) {
     const { pool, transact } = await tableOf(2);
     onTestFinished(() => pool.end());
-    const store = openStore(transact);
+    const store = openStore(transact, options);
     const layout = await store.layout();
     const offer = (index: number, values: readonly Buffer[]) => {
       const { segmentId, range } = (Array.isArray(layout) ? layout : [])[index];
@@ -89,13 +95,20 @@ describe('a PostgreSQL table that splits and merges', () => {
     const column = async (text: string) => (await pool.query({ text, rowMode: 'array' })).rows.flat();
     return { offer, column };
   }
-  const [good, notUtf8] = [Buffer.from('grüß \\x00 "{,}"'), Buffer.from([0xff])];
+  const [good, notUtf8, withZero] = [Buffer.from('grüß \\x00 "{,}"'), Buffer.from([0xff]), Buffer.from([0])];
 
   it('does not fail a call for the poison record of another call in the same turn', async () => {
     const { offer, column } = await offering();
     const outcomes = await Promise.allSettled([offer(0, [good, notUtf8]), offer(1, [good])]);
     expect(outcomes.map(({ status }) => status)).toEqual(['rejected', 'fulfilled']);
     expect(await column('select value from records')).toEqual([`${good}`]);
+  });
+
+  it('sets exactly the rejected records aside, with their bytes, and only once', async () => {
+    const { offer, column } = await offering({ setsAside: true });
+    for (const _ of [1, 2]) expect(await offer(0, [good, notUtf8, good, good, withZero])).toEqual([{ has: '4' }]);
+    expect(await column('select kafka_offset::int from records order by id')).toEqual([0, 2, 3]);
+    expect(await column('select value from set_aside order by kafka_offset')).toEqual([notUtf8, withZero]);
   });
 
   it('refuses to merge segments that are not adjacent', async () => {

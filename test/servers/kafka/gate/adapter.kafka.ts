@@ -2,11 +2,11 @@
 import { once } from 'node:events';
 import { testSourceLog } from 'isthmus/testing';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { reshape } from '../../../../examples/kafka/sharded-table/table.js';
 import { end } from '../../../../scripts/kafka/cluster.js';
 import { type Servers, startServers } from '../../../../scripts/kafka/servers.js';
 import { EXACT } from '../../../../scripts/kafka/stage.js';
 import { tellStory } from '../../../../scripts/kafka/story.js';
-import { reshape } from '../../../support/sharded-table/table.js';
 import { CopyStage, reportsOf } from '../copy-stage.js';
 import { logSetup } from '../log-setup.js';
 

@@ -6,9 +6,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { end } from '../../../../scripts/kafka/cluster.js';
 import { type Servers, startServers } from '../../../../scripts/kafka/servers.js';
 import { EXACT } from '../../../../scripts/kafka/stage.js';
-import { bundle, pathOf } from '../../../../scripts/kafka/tools.js';
-import { checkOut } from '../../../../scripts/releases.js';
-import { CopyStage, copierOf, reportsOf } from '../copy-stage.js';
+import { CopyStage, copierOf, releasedExample, reportsOf } from '../copy-stage.js';
 import { logSetup } from '../log-setup.js';
 
 let servers: Servers;
@@ -135,12 +133,7 @@ it('a start outside the log stores nothing, and can be corrected', async () => {
 });
 
 it('the adapter continues from the windows of the example of 0.8.0, also while that example runs', async () => {
-  const folder = 'node_modules/.cache/isthmus-kafka/0.8.0';
-  rmSync(pathOf(folder), { recursive: true, force: true });
-  await checkOut('c2004bd6', pathOf(folder), 'examples/kafka', 'src/modules');
-  const example = await bundle(`${folder}/examples/kafka/main.ts`, {
-    'isthmus/forwarding': pathOf(`${folder}/src/modules/forwarding/index.ts`),
-  });
+  const example = await releasedExample();
   const stage = await CopyStage.open(servers, 'released', { partitions: 3 });
   await stage.shard();
   const { node, address } = servers.kafka;

@@ -1,6 +1,7 @@
 /** The table as the destination of `forwardTopic`. The calls of one turn share a transaction. */
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { admitSpans, hashKey, type TopicDestination } from 'isthmus/forwarding';
+import pg from 'pg';
 import { putWindows, type Query, type Transact, WINDOWS, type Window } from './table.js';
 
 export type KafkaRecord = { partition: number; position: bigint; key: Buffer | null; value: Buffer | null };
@@ -29,7 +30,21 @@ const insert = (query: Query, rows: readonly Row[]) =>
     ...columnsOf(rows),
   );
 
-async function store(query: Query, calls: readonly Call[]) {
+/** Finds by halving the records that PostgreSQL refuses for their data (class 22) or for a constraint (23). */
+async function insertOrSetAside(query: Query, rows: readonly Row[]): Promise<void> {
+  await query('savepoint attempt');
+  await insert(query, rows).catch(async (error: unknown) => {
+    if (!(error instanceof pg.DatabaseError && /^2[23]/.test(error.code ?? ''))) throw error;
+    await query('rollback to attempt');
+    if (rows.length === 1)
+      return query('insert into set_aside values ($1, $2, $3, $4, $5)', ...columnsOf(rows).flat(), error.message);
+    await insertOrSetAside(query, rows.slice(0, rows.length >> 1));
+    return insertOrSetAside(query, rows.slice(rows.length >> 1));
+  });
+  await query('release attempt');
+}
+
+async function store(query: Query, calls: readonly Call[], write: (query: Query, rows: Row[]) => Promise<unknown>) {
   const ids = calls.map(({ args: [segmentId] }) => segmentId);
   const [open, stored] = await Promise.all([
     query<{ id: number }>(
@@ -52,14 +67,15 @@ async function store(query: Query, calls: readonly Call[]) {
     for (const window of windows) changed.push({ ...window, segmentId });
     return answers;
   });
-  await Promise.all([changed.length > 0 && putWindows(query, changed), rows.length > 0 && insert(query, rows)]);
+  await Promise.all([changed.length > 0 && putWindows(query, changed), rows.length > 0 && write(query, rows)]);
   return results;
 }
 
-export function openStore(transact: Transact): TopicDestination<KafkaRecord> {
+/** With `setsAside`, a record that the table refuses goes to `set_aside`. Otherwise it blocks its partition. */
+export function openStore(transact: Transact, { setsAside = false } = {}): TopicDestination<KafkaRecord> {
   async function run(calls: readonly Call[], isRetry = false): Promise<void> {
     try {
-      const results = await transact((query) => store(query, calls));
+      const results = await transact((query) => store(query, calls, isRetry && setsAside ? insertOrSetAside : insert));
       for (const [i, answers] of results.entries()) calls[i]?.resolve(answers);
     } catch (error) {
       if (isRetry) calls[0]?.reject(error);

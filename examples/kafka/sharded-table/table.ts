@@ -12,7 +12,8 @@ const SCHEMA = `
   create table windows (segment int8 references segments on delete cascade, source text collate "C",
     floors text not null, seen_ms int8 not null, primary key (segment, source)) with (fillfactor = 70);
   create table records (id bigserial, segment int8, kafka_partition int, kafka_offset int8, key text, value text)
-    partition by list (segment)`;
+    partition by list (segment);
+  create table set_aside (kafka_partition int, kafka_offset int8, key bytea, value bytea, reason text)`;
 export const WINDOWS =
   'select segment::float8 as "segmentId", source, floors, seen_ms::float8 as "seenAtMs" from windows';
 
