@@ -1,0 +1,55 @@
+/** Keeps the changelog usable for someone who upgrades. */
+import { describe, expect, it } from 'vitest';
+import { VERSIONS } from '../../scripts/releases.js';
+import { read } from './manual.js';
+
+/** The sections whose headings begin with these marks, by their titles. */
+function sectionsOf(text: string, marks: string): Map<string, string> {
+  const sections = text.split(new RegExp(`^${marks} `, 'm')).slice(1);
+  return new Map(
+    sections.map((section) => {
+      const [title = '', ...lines] = section.split('\n');
+      return [title.replace(' (unreleased)', ''), lines.join('\n').trim()];
+    }),
+  );
+}
+
+const changelog = read('CHANGELOG.md');
+const sections = sectionsOf(changelog, '##');
+const { version: current } = JSON.parse(read('package.json')) as { version: string };
+const versions = [...new Set([...Object.values(VERSIONS), current])];
+/** Earlier versions have no heading for the rollback. */
+const upgrades = versions
+  .map((version, index) => ({ version, before: versions[index - 1] }))
+  .slice(versions.indexOf('0.8.0'));
+
+it('the changelog has each release and the version of the package, the newest first', () => {
+  expect([...sections.keys()]).toEqual(versions.toReversed());
+});
+
+describe.each(upgrades)('the changelog of $version', ({ version, before }) => {
+  const text = sections.get(version) ?? '';
+
+  it.each([
+    ['Library', `Upgrading the library from ${before}`, `Rollback of the library to ${before}`],
+    ['Program', `Upgrading from ${before}`, `Rollback to ${before}`],
+  ])('the part %s has each heading once, with a text under it', (part, upgrading, rollback) => {
+    const partText = sectionsOf(text, '###').get(part) ?? '';
+    const headings = ['Breaking', 'Data safety', 'New', 'Fixed', upgrading, rollback];
+    expect(partText.match(/(?<=^#### ).+/gm)).toEqual(headings);
+    expect(headings.filter((heading) => !sectionsOf(partText, '####').get(heading))).toEqual([]);
+  });
+
+  it('no item names a script or a folder that only maintainers use', () => {
+    expect(text.match(/npm run (?!demo)[\w:-]+|[`(](?:src|test|scripts|api|\.ci)\/[\w./-]*/g)).toBeNull();
+  });
+});
+
+it.each([
+  ['the preface of the changelog', changelog.slice(0, changelog.indexOf('\n## '))],
+  ['the page on upgrading', read('docs/operating/upgrading.md')],
+])('%s quotes only headings that the newest version has', (_, text) => {
+  const quoted = Array.from(text.matchAll(/"([A-Z][a-z ]+)"/g), ([, heading]) => heading);
+  expect(quoted).toEqual(expect.arrayContaining(['Breaking', 'Data safety', 'Upgrading', 'Rollback']));
+  expect(quoted.filter((heading) => !sections.get(current)?.includes(`#### ${heading}`))).toEqual([]);
+});
