@@ -57,8 +57,15 @@ export interface ReplicatedTopics {
   ): Promise<SourcePosition | undefined>;
   /** Removes that subscription from all partitions. Returns false if `known` does not have it. */
   release(topic: string, name: string, known: Replication | undefined): Promise<boolean>;
-  /** The subscriptions of the audit or of another prefix, on the partitions that answer. Sizes and ages are read only under a quota. */
-  auditBacklogs(topic: string, otherPrefix?: string): Promise<readonly AuditBacklog[]>;
+  /**
+   * The subscriptions of the audit or of another prefix, on the partitions that answer. `onOmitted` gets the failure of each other
+   * partition. Sizes and ages are read only under a quota.
+   */
+  auditBacklogs(
+    topic: string,
+    otherPrefix?: string,
+    onOmitted?: (reason: string) => void,
+  ): Promise<readonly AuditBacklog[]>;
   /** Moves such a subscription to the end of its partition. */
   giveWay(backlog: AuditBacklog): Promise<void>;
 }

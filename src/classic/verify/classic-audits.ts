@@ -69,7 +69,8 @@ export class ClassicAudits {
       const guard = new QuotaGuard({
         ...{ cluster, clock },
         ports: {
-          auditBacklogs: async (topic) => ((await this.idle.has(topic, [ports])) ? [] : ports.auditBacklogs(topic)),
+          auditBacklogs: async (topic, ...rest) =>
+            (await this.idle.has(topic, [ports])) ? [] : ports.auditBacklogs(topic, ...rest),
           giveWay: (backlog) => ports.giveWay(backlog),
         },
         topics: async () => (await classicNames(new Map([[cluster, ports]]), this.entries.keys())).topics,

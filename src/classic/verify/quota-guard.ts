@@ -77,7 +77,8 @@ export class QuotaGuard {
   private async look(topic: string, watched: Watched): Promise<number> {
     const { ports, clock, hurry } = this.options;
     try {
-      const backlogs = await ports.auditBacklogs(topic);
+      const omitted: string[] = [];
+      const backlogs = await ports.auditBacklogs(topic, undefined, (reason) => omitted.push(reason));
       const { seen } = watched;
       const atMs = clock.now();
       watched.seen = { atMs, bytes: new Map(backlogs.map((one) => [keyOf(one), one.bytes])) };
@@ -88,6 +89,7 @@ export class QuotaGuard {
         if (step === 'giveWay') await this.giveWay(topic, watched, backlog);
       });
       await allEnded(steps);
+      if (omitted.length > 0) throw new Error(omitted[0]);
       watched.failure = undefined;
       return nextQuotaLookMs(backlogs);
     } catch (error) {

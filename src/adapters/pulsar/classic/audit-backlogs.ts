@@ -15,6 +15,7 @@ export async function auditBacklogs(
   admin: PulsarAdmin,
   topic: string,
   prefix: string,
+  onOmitted?: (reason: string) => void,
 ): Promise<readonly AuditBacklog[]> {
   const name = `persistent://${topic}`;
   const all = await admin.classic.reportedStatistics(name);
@@ -26,7 +27,10 @@ export async function auditBacklogs(
     const partition = isWhole ? name : `${name}-partition-${index}`;
     // A broker leaves out the partitions that it could not ask. One that fails again must not hide the others.
     const alone = partitions.has(index) ? undefined : await admin.persistentStats(partition);
-    if (alone !== undefined && alone.type !== 'ok') return [];
+    if (alone !== undefined && alone.type !== 'ok') {
+      if (!isAbsent(alone)) onOmitted?.(`partition ${index} cannot be read: ${alone.reason}`);
+      return [];
+    }
     const statistics = alone?.value ?? partitions.get(index);
     let facts = backlogsIn(statistics);
     if (ownIn(facts).length === 0) return [];

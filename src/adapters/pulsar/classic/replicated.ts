@@ -64,7 +64,8 @@ export function replicatedTopics(cluster: Cluster, reads: ComparisonReads): Repl
     },
     auditStore: (topic, from) => cluster.state.audit(storeOf(`persistent://${topic}`, from, cluster.name)),
     keep: (topic, name, segment, after) => keep(cluster, segmentTopic(topic, segment), auditPrefix + name, after),
-    auditBacklogs: (topic, otherPrefix) => auditBacklogs(admin, topic, otherPrefix ?? auditPrefix),
+    auditBacklogs: (topic, otherPrefix, onOmitted) =>
+      auditBacklogs(admin, topic, otherPrefix ?? auditPrefix, onOmitted),
     giveWay: (backlog) => giveWay(admin, backlog),
     async release(topic, name, known) {
       if (!known?.subscriptions.has(auditPrefix + name)) return false;
