@@ -4,7 +4,7 @@ import { placed } from '../../../core/health/index.js';
 import { namespaceOf, type Selection, settingsFor } from '../../../core/selection/index.js';
 import { messageOf, NewerVersionError, show } from '../../../modules/errors.js';
 import type { PlacedFinding } from '../../../ports/index.js';
-import { plainName } from '../admin/index.js';
+import { isAbsent, plainName } from '../admin/index.js';
 import type { PulsarConnection } from '../connection/index.js';
 import { isConfiguredMove } from '../connection/index.js';
 import type { UnreadableRecord } from '../state/index.js';
@@ -17,7 +17,8 @@ export async function leftovers(
 ): Promise<readonly PlacedFinding[]> {
   const stateNamespace = namespaceOf(plainName(stateTopic));
   const topics = await admin.persistentTopics(stateNamespace);
-  if (topics.type === 'unavailable')
+  // Other checks report a state namespace that is missing, or that the role may not use.
+  if (topics.type !== 'ok' && topics.type !== 'unauthorized' && !isAbsent(topics))
     return [notChecked({ cluster: to, namespace: stateNamespace }, 'its records', topics.reason)];
   if (topics.type !== 'ok' || !topics.value.includes(stateTopic)) return [];
   try {

@@ -1,5 +1,6 @@
 /** Tests the checks of a cluster against a scripted broker and a scripted admin REST. */
 import { expect, it, onTestFinished } from 'vitest';
+import { leftovers } from '../../../../src/adapters/pulsar/check/leftovers.js';
 import { checkBrokersOf, checkCluster, PulsarConnection } from '../../../../src/adapters/pulsar/cluster/index.js';
 import { serve } from '../../../support/http.js';
 import { connected, lookedUp, scriptedBroker } from '../protocol/scripted-broker.js';
@@ -85,3 +86,17 @@ it.each([
   });
   expect(await checkCluster(cluster)).toEqual([finding('fault', /./, remedy)]);
 });
+
+it.each([
+  [500, 'the metadata store is closed', ['notChecked']],
+  [503, 'too busy', ['notChecked']],
+  [401, 'Unauthorized', []],
+  [404, 'Namespace does not exist', []],
+])(
+  'the check of records, if the list of the state namespace fails with %i %s, finds %j',
+  async (status, reason, codes) => {
+    const cluster = await clusterOf(() => [status, { reason }]);
+    const findings = await leftovers(cluster, {} as never);
+    expect(findings.map(({ code }) => code)).toEqual(codes);
+  },
+);
