@@ -292,7 +292,10 @@ export const PROBLEM_KINDS = Object.freeze({
   scalingChanged: warning('accept the change, or change the settings'),
   /** Only `check` reports it. isthmus will copy legacy segments that Pulsar may have replicated. */
   historyRepeated: warning('if it has, begin with startAt: latest'),
-  /** The state namespace lacks a policy or a topic, or Pulsar replicates it. Do: Follow the remedy of `isthmus check`. */
+  /**
+   * The state namespace lacks a policy or a topic, Pulsar replicates it, or requests for its replication policy keep failing.
+   * Do: Follow the remedy of `isthmus check`.
+   */
   stateNotPrepared: warning('prepare the state namespace, or name a layoutToken of a tenant admin'),
   /**
    * An operator has paused a direction or a segment. The log names who did it.
@@ -311,7 +314,8 @@ export const PROBLEM_KINDS = Object.freeze({
   }),
   /**
    * For a minute, the cursor could not be written, or the source not be acknowledged. The source keeps replicated entries.
-   * Do: Repair the state topic of the destination, or the source.
+   * Or, for 3 minutes, the subscription of isthmus on the destination could not be advanced, so the destination keeps them.
+   * Do: Repair the state topic of the destination, or the cluster that the cause names.
    */
   progressNotStored: warning('repair the state topic of the destination, or the source; the call is repeated', EFFECT),
   /**
@@ -395,7 +399,8 @@ export const PROBLEM_KINDS = Object.freeze({
   subscriptionReplicated: warning('drill with a dry run, or under another name'),
   /**
    * For a minute, the acknowledgements of a subscription under `subscriptions` have not been synced, or its standby has lacked
-   * unacknowledged messages that no replicator will send. A failover would redeliver more messages, or miss or skip some.
+   * unacknowledged messages that no replicator will send. A failover would redeliver more messages, or miss or skip some. Or, for 30 s,
+   * the standby's quota, the backlogs or the subscriptions of a scalable topic could not be read.
    * Do: Follow the remedy in the status. All clusters of the topic must answer, and the standby must be a mirror. A scalable topic must
    * be replicated in both directions; a classic topic need not. For skipped messages, run `isthmus resync TOPIC --from ACTIVE --to STANDBY`. For missing
    * ones, run `isthmus verify TOPIC --repair`. Both also end when the consumers have processed those messages.

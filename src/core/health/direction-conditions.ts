@@ -26,6 +26,9 @@ const ORDINARY_WAITS = new Set<SegmentFacts['waitingFor']['for']>([
   'cursor',
 ]);
 
+/** An idle topic retries a failed update of its pin only after a minute. */
+const PIN_MS = 180_000;
+
 /** True if a direction is behind, and none of its late segments is blocked. */
 export function isOnlySlow({ lag, isPaused, failure, segments }: DirectionFacts): boolean {
   if (lag?.state !== 'behind' || isPaused || failure !== undefined) return false;
@@ -40,7 +43,7 @@ export function isOnlySlow({ lag, isPaused, failure, segments }: DirectionFacts)
 
 /** `isMoving` is true if the direction is part of a catch-up that makes progress. */
 export function* directionConditions(direction: DirectionFacts, nowMs: number, isMoving = false): Iterable<Condition> {
-  const { topic, from, to, isPaused, failure, refusal, detour, segments } = direction;
+  const { topic, from, to, isPaused, failure, refusal, pinFailure, detour, segments } = direction;
   const place = { topic, from, to };
   yield* lossConditions(direction, nowMs);
   if (isPaused) yield { code: 'paused', place, cause: 'an operator has paused it', ...remedyForStop('paused', place) };
@@ -68,6 +71,10 @@ export function* directionConditions(direction: DirectionFacts, nowMs: number, i
     } else if (hasWork && waitingFor.for === 'source')
       yield { code: 'sourceUnreadable', place, cause: causeOf(segment) };
     else if (isRefused(segment)) yield { code: 'destinationUnwritable', place, cause: causeOf(segment) };
+  }
+  if (pinFailure !== undefined) {
+    const cause = `${to} keeps replicated entries, because the subscription of isthmus there cannot be advanced: ${pinFailure}`;
+    yield { code: 'progressNotStored', place, cause, remedy: `repair ${to}; the call is repeated`, afterMs: PIN_MS };
   }
   yield* lateness(direction, isMoving);
 }

@@ -32,6 +32,8 @@ export interface DirectionFacts {
   readonly failure?: string | undefined;
   /** Why the source refuses to let this process claim a segment. */
   readonly refusal?: string | undefined;
+  /** @internal Why the latest update of the pin has failed. */
+  readonly pinFailure?: string | undefined;
   /** Why the entries that this process replicates cross a link twice. */
   readonly detour?: string | undefined;
   /** Empty while no replicator runs. */

@@ -4,6 +4,9 @@ import type { Condition, DirectionLag, FailoverEffect } from './types.js';
 
 type Place = Pick<SubscriptionFacts, 'subscription' | 'from' | 'to'> & { readonly topic: string };
 
+/** A split or an unload fails a read for some seconds. The wait is short, because a quota can fill while it is not read. */
+const UNREAD_MS = 30_000;
+
 export function messagesText(count: number, isEstimate = false): string {
   return `${isEstimate && count > 0 ? 'about ' : ''}${count.toLocaleString('en-US')} ${count === 1 ? 'message' : 'messages'}`;
 }
@@ -39,7 +42,7 @@ export function withRecoveryPoints<Topic extends Measured>(
 export function* failoverConditions({ topic, isClassic = false, subscriptions }: TopicFacts): Iterable<Condition> {
   for (const { subscription, from, to, failure, skips = 0, isEstimate, ...standby } of subscriptions) {
     const place = { topic, from, to, subscription };
-    const { state = 'mirror', advice, surplus, isNearQuota } = standby;
+    const { state = 'mirror', advice, surplus, isNearQuota, readFailure } = standby;
     const kept = surplus && `${to} keeps ${messagesText(surplus, true)} that consumers on ${from} will not get`;
     const nearQuota = isNearQuota ? `the backlog on ${to} is near a quota: ` : '';
     if (state === 'mirror' && kept) {
@@ -52,7 +55,8 @@ export function* failoverConditions({ topic, isClassic = false, subscriptions }:
     }
     if (state !== 'mirror' && failure !== undefined) {
       const code = isNearQuota ? 'standbyNearQuota' : state === 'stopped' ? 'syncingStopped' : 'failoverAtRisk';
-      yield { code, place, cause: `${nearQuota}${failure}${kept ? `; ${kept}` : ''}`, ...advice };
+      const causes = [failure, kept, readFailure].filter(Boolean);
+      yield { code, place, cause: nearQuota + causes.join('; '), ...advice };
     } else if (standby.movedMisses) {
       yield movedCondition(place, standby.movedMisses, true);
     } else if (skips > 0) {
@@ -62,6 +66,9 @@ export function* failoverConditions({ topic, isClassic = false, subscriptions }:
       yield { code: 'failoverAtRisk', place, cause, remedy, command };
     } else if (failure !== undefined) {
       yield { code: 'failoverAtRisk', place, cause: failure, ...(isClassic ? classicRemedy(place) : SCALABLE_REMEDY) };
+    } else if (readFailure !== undefined) {
+      const remedy = 'check that the brokers answer requests for the statistics and the policies of the topic';
+      yield { code: 'failoverAtRisk', place, cause: readFailure, remedy, afterMs: UNREAD_MS };
     }
   }
 }

@@ -37,7 +37,8 @@ export function judgeHealth(before: HealthState, facts: HealthFacts, nowMs: numb
   for (const condition of [...conditionsOf(facts)].sort((a, b) => rankOf(a) - rankOf(b))) {
     const key = problemKey(condition);
     if (state.has(key)) continue;
-    const { afterMs = 0, isCause, isEffect } = PROBLEM_KINDS[condition.code];
+    const { afterMs: usualMs = 0, isCause, isEffect } = PROBLEM_KINDS[condition.code];
+    const { afterMs = usualMs } = condition;
     const known = before.get(key);
     const problem = problemOf(condition, known?.problem.sinceMs ?? facts.nowMs);
     // One unreachable cluster must not begin a problem for each of its topics.
@@ -67,7 +68,7 @@ function without(problems: readonly Problem[], others: readonly Problem[]): read
 }
 
 /** Completes a condition with the severity and the general remedy of its code. */
-export function problemOf(condition: Condition, sinceMs: number): Problem {
+export function problemOf({ afterMs: _, ...condition }: Condition, sinceMs: number): Problem {
   const { severity, remedy } = PROBLEM_KINDS[condition.code];
   return { severity, remedy, ...condition, sinceMs };
 }

@@ -21,6 +21,8 @@ export interface Condition {
   readonly remedy?: string;
   /** The arguments of an `isthmus` command that helps, not quoted, such as `['resume', 'shop/eu/orders']`. */
   readonly command?: readonly string[];
+  /** @internal How long the condition must last, in milliseconds, in place of the time of its code. */
+  readonly afterMs?: number;
   /** @internal What to say if many topics of the namespace have the condition, without the figures of this one. */
   readonly common?: { readonly cause: string; readonly remedy: string };
 }
@@ -152,6 +154,8 @@ export interface StandbyStatus {
   readonly backlog?: number | undefined;
   /** True if the backlog of the standby is near a quota. For a mirror without a `surplus`, only a quota that blocks producers counts. */
   readonly isNearQuota?: boolean | undefined;
+  /** On a scalable topic: why the latest read of the quota, the backlogs or the subscriptions has failed. A split can cause that briefly. */
+  readonly readFailure?: string | undefined;
 }
 
 /** The state of the continuous comparison of one direction. */

@@ -14,7 +14,10 @@ export interface SubscriptionRoles {
   hadConsumers(subscription: string): Promise<boolean>;
   /** Makes all messages that the cluster still has unacknowledged. */
   rewind(subscription: string): Promise<void>;
-  /** If the backlog has reached 80 % of a quota: the action of that quota. Undefined also if the cluster does not show the quota. */
+  /**
+   * If the backlog has reached 80 % of a quota: the action of that quota. Undefined also if the credentials may not read the quota.
+   * Rejects if a request fails.
+   */
   nearQuota?(subscription: string): Promise<'blocks' | 'evicts' | undefined>;
   /** Connects to an idle subscription for a moment, in a way that `hadConsumers` takes for no consumer. */
   touch?(subscription: string): Promise<void>;

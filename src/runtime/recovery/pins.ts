@@ -2,6 +2,7 @@
 
 import { isPinUnused } from '../../core/replication/index.js';
 import type { SourcePosition } from '../../modules/entry/index.js';
+import { messageOf } from '../../modules/errors.js';
 import { getOrCreate, orAborted, orUndefined, within } from '../../platform/index.js';
 import type { CursorStore, RemotePin, RemoteTopic, RemoteTopicLayout } from '../../ports/index.js';
 import type { OwnershipHost } from '../replicator/ownership.js';
@@ -14,6 +15,8 @@ export interface PinHost
   readonly remote: RemoteTopic;
   readonly isMove: boolean;
   remoteLayout(): RemoteTopicLayout | undefined;
+  /** Is called after each update of the pin, with the reason if it has failed. */
+  onUpdate(failure: string | undefined): void;
 }
 
 /** While the topic is idle, the pin moves this many times less often. */
@@ -23,11 +26,15 @@ const END_INTERVALS = 6;
 /** A stop waits this long for an update, in milliseconds. After a lost request, it would have no time left to release the pin. */
 const STOPPING_MS = 5_000;
 
-/** Runs until the signal aborts. Ignores failures: until the next attempt, the remote only keeps more entries than necessary. */
+/** Runs until the signal aborts. After a failure, until the next attempt, the remote only keeps more entries than necessary. */
 export async function keepPin(pin: RemotePin, delayMs: number, host: PinHost): Promise<void> {
   const { clock, signal } = host;
   const keeper = new PinKeeper(pin, host.cursors, pin.release && host.remote);
   let endsAtMs = 0;
+  let failure: string | undefined;
+  const noteFailure = (error: unknown) => {
+    failure = messageOf(error);
+  };
   const advance = async () => {
     if (clock.now() >= endsAtMs) {
       const ends = new Map<number, Promise<SourcePosition | undefined>>();
@@ -38,7 +45,7 @@ export async function keepPin(pin: RemotePin, delayMs: number, host: PinHost): P
       endsAtMs = clock.now() + END_INTERVALS * delayMs;
     }
     const [source, remote] = [host.sourceLayout(), host.remoteLayout()];
-    if (source !== undefined && remote !== undefined) await orUndefined(() => keeper.move(source, remote, signal));
+    if (source !== undefined && remote !== undefined) await keeper.move(source, remote, signal).catch(noteFailure);
   };
   const release = async () => {
     const source = host.sourceLayout();
@@ -62,12 +69,15 @@ export async function keepPin(pin: RemotePin, delayMs: number, host: PinHost): P
   try {
     // Advancing creates the pin, so that is left out while it is unused, unless it could not be released.
     for (let isKept = false; ; isKept = seemsUnused() && !(await releaseWhileRunning())) {
-      await host.pacing.interval(delayMs, signal, pin, IDLE_FACTOR);
+      // A failed update is retried also while the remote is idle.
+      await host.pacing.interval(delayMs, signal, failure === undefined ? pin : undefined, IDLE_FACTOR);
+      failure = undefined;
       const advancing = isKept || !seemsUnused() ? advance() : undefined;
       if (advancing) await orAborted(advancing, signal).catch(() => within(clock, STOPPING_MS, () => advancing));
       // A process without a segment may be cut off from the source, and would then hold the pin where an old layout needs it.
       if ([...host.drivers.values()].every((one) => one.isDrained)) await orUndefined(async () => pin.offer?.());
-      if (host.isMove && pin.release === undefined) await orUndefined(() => passUnused(pin, host));
+      if (host.isMove && pin.release === undefined) await passUnused(pin, host).catch(noteFailure);
+      host.onUpdate(failure);
     }
   } finally {
     if (signal.aborted && pin.release !== undefined) {

@@ -78,6 +78,7 @@ export class TopicReplicator implements Run {
   private readonly firstNew = new FirstNewSegment();
   private readonly routing: MoveRouting | undefined;
   private isStarted = false;
+  private pinFailure: string | undefined;
   private awaitsAcceptance = false;
   /** The latest error message of each call that is being retried. */
   private readonly failures = new Map<string, string>();
@@ -178,11 +179,11 @@ export class TopicReplicator implements Run {
     const { pin } = this.ports.remote;
     const { cursors, remote, remoteLayout } = this.context;
     const isMove = this.routing !== undefined;
-    if (pin)
-      this.run(
-        undefined,
-        keepPin(pin, this.options.pinDelayMs ?? 5_000, { ...this.host, cursors, remote, remoteLayout, isMove }),
-      );
+    const onUpdate = (failure: string | undefined) => {
+      this.pinFailure = failure;
+    };
+    const pinHost = { ...this.host, cursors, remote, remoteLayout, isMove, onUpdate };
+    if (pin) this.run(undefined, keepPin(pin, this.options.pinDelayMs ?? 5_000, pinHost));
   }
 
   async stop(): Promise<void> {
@@ -304,6 +305,7 @@ export class TopicReplicator implements Run {
       remote: this.ports.remote.cluster,
       state: this.tasks.signal.aborted ? 'stopped' : !this.isStarted ? 'idle' : this.isPaused() ? 'paused' : 'running',
       ...(failure === undefined ? {} : { failure }),
+      ...(this.pinFailure === undefined ? {} : { pinFailure: this.pinFailure }),
       ...(this.recreatedOn === undefined ? {} : { recreatedOn: this.recreatedOn }),
       counters: copyOfCounters(this.shared.counters),
       ...segmentsStatus(this.host, this.ownership.unclaimed, this.backlogs, hasDrained),

@@ -82,6 +82,8 @@ export interface ReplicatorStatus {
   readonly state: 'idle' | 'running' | 'paused' | 'stopped';
   /** Why the whole replicator is blocked, or why it has stopped by itself. */
   readonly failure?: string;
+  /** @internal Why the latest update of the pin has failed. */
+  readonly pinFailure?: string;
   /** The cluster on which the topic was deleted and created again, if the replicator has stopped for that reason. */
   readonly recreatedOn?: string;
   /** The segments in ascending order of their ids. */

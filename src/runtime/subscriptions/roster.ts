@@ -50,6 +50,12 @@ export class SubscriptionRoster {
     return patterns.map((subscription) => ({ subscription, from, to, repeats: undefined, ageMs: undefined, failure }));
   }
 
+  /** Why `unlisted` may lack subscriptions of a cluster. Undefined with a pattern, because `lines` reports the failure then. */
+  failureOn(cluster: string): string | undefined {
+    const reason = hasSubscriptionPattern(this.entries) ? undefined : this.failures.get(cluster);
+    return reason && `the subscriptions of ${cluster} cannot be listed, so some may not be covered: ${reason}`;
+  }
+
   isByPattern(name: string): boolean {
     return !this.entries.includes(name);
   }

@@ -86,6 +86,7 @@ export class Direction implements DirectionControl {
       },
       isByPattern: (subscription) => this.roster.isByPattern(subscription),
       unresolved: () => this.roster.lines(place),
+      listingFailure: () => this.roster.failureOn(place.from),
       onFailure: (subscription, reason) => context.emit({ type: 'failoverAtRisk', ...place, subscription, reason }),
     });
     this.roster = new SubscriptionRoster(

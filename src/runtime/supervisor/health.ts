@@ -225,6 +225,7 @@ export class HealthMonitor {
         },
         failure,
         refusal,
+        pinFailure: status?.pinFailure,
         detour: topic?.detour(from, to),
         segments,
         losses: status?.losses,

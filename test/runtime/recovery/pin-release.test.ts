@@ -30,7 +30,7 @@ function keeperOf(own: readonly number[]) {
   const searches = { followEnds: () => new Promise(() => undefined) };
   void keepPin(pin as never, DELAY_MS, {
     ...{ clock, records, signal: stopping.signal, pacing: new Pacing(clock, () => false) },
-    ...{ cursors: { load: async () => records }, sourceLayout: () => layout, isMove: false },
+    ...{ cursors: { load: async () => records }, sourceLayout: () => layout, isMove: false, onUpdate: () => undefined },
     drivers: new Map(own.map((id) => [id, { isDrained: false, searches }])),
   } as never).catch((error: unknown) => expect(error).toBe(stopping.signal.reason));
   const wait = async () => {

@@ -1,5 +1,6 @@
 /** Finds out why the state namespace of a cluster does not serve. It asks in the background, and only once while all is well. */
 import { type Condition, conditionOf } from '../../../core/health/index.js';
+import { messageOf } from '../../../modules/errors.js';
 import { systemClock } from '../../../platform/index.js';
 import type { Finding } from '../../../ports/index.js';
 import { checkAnswers, checkStateIsLocal, type PulsarConnection } from '../connection/index.js';
@@ -9,10 +10,14 @@ const TAKEOVER_MS = 90_000;
 /** An answer counts for this time, because a cluster that hangs makes the next request wait. */
 const ANSWER_MS = 35_000;
 const ASK_MS = { brokers: 4_000, policy: 30_000 };
+/** Three requests for the policy fail in this time. */
+const UNREAD_MS = 80_000;
 
 /** A check that runs at most once at a time, and with pauses. */
 class Probe {
+  /** The latest answer. It stays after a failure. */
   findings: readonly Finding[] | undefined;
+  failure: string | undefined;
   answeredAtMs = Number.NEGATIVE_INFINITY;
   private isRunning = false;
 
@@ -21,10 +26,19 @@ class Probe {
     private readonly pauseMs: number,
   ) {}
 
+  get hasPassed(): boolean {
+    return this.failure === undefined && this.findings?.length === 0;
+  }
+
   async renew(): Promise<void> {
     if (this.isRunning || systemClock.now() - this.answeredAtMs < this.pauseMs) return;
     this.isRunning = true;
-    this.findings = await this.ask().catch(() => undefined);
+    try {
+      this.findings = await this.ask();
+      this.failure = undefined;
+    } catch (error) {
+      this.failure = messageOf(error);
+    }
     this.answeredAtMs = systemClock.now();
     this.isRunning = false;
   }
@@ -45,7 +59,7 @@ export class StateWatch {
     if (this.disconnected === undefined) return false;
     const { sinceMs, brokers } = this.disconnected;
     const nowMs = systemClock.now();
-    return nowMs - sinceMs < TAKEOVER_MS && brokers.findings?.length === 0 && nowMs - brokers.answeredAtMs < ANSWER_MS;
+    return nowMs - sinceMs < TAKEOVER_MS && brokers.hasPassed && nowMs - brokers.answeredAtMs < ANSWER_MS;
   }
 
   refresh(): void {
@@ -55,7 +69,7 @@ export class StateWatch {
     state.connectSoon();
     if (state.isConnected) {
       this.disconnected = undefined;
-      if (state.lacksLeader || policy.findings?.length !== 0) void policy.renew();
+      if (state.lacksLeader || !policy.hasPassed) void policy.renew();
       return;
     }
     const nowMs = systemClock.now();
@@ -68,6 +82,11 @@ export class StateWatch {
     const place = { cluster };
     const [replicated] = this.policy.findings ?? [];
     if (replicated !== undefined) yield conditionOf({ ...replicated, code: 'stateNotPrepared', place });
+    else if (state.isConnected && this.policy.failure !== undefined) {
+      const cause = `it is not known whether Pulsar replicates the state namespace: ${this.policy.failure}`;
+      const remedy = 'check that the admin REST of the cluster answers';
+      yield { code: 'stateNotPrepared', place, cause, remedy, afterMs: UNREAD_MS };
+    }
     if (!state.isConnected || !state.lacksLeader) return;
     const why = replicated?.what ?? this.lockFailure ?? 'another producer is connected to it';
     const cause = `no process is its leader, because none gets the lock ${lockTopic}: ${why}`;

@@ -3,9 +3,9 @@
  * only when each connected consumer last acknowledged, and the type of the last consumer since the segment was loaded.
  */
 import { namespaceOf } from '../../../core/selection/index.js';
-import { allEnded } from '../../../platform/index.js';
+import { allEnded, orUndefined } from '../../../platform/index.js';
 import type { SubscriptionRoles } from '../../../ports/private/index.js';
-import { EVICTION, type NamespaceLimits, type PulsarAdmin, plainName } from '../admin/index.js';
+import { EVICTION, plainName } from '../admin/index.js';
 import { CLIENT_VERSION, isTaken, reasonOf } from '../protocol/index.js';
 import { askConsumer } from '../reading/index.js';
 import type { StateTopic } from '../state/index.js';
@@ -25,6 +25,7 @@ export function scalableRoles(
   const topic = plainName(options.topic);
   const segments = (subscription: string, ids: Iterable<number>) =>
     Promise.all(Array.from(ids, (segmentId) => segmentStatistics({ ...options, subscription }, segmentId)));
+  const limits = () => recentLimits(options.admin, namespaceOf(topic), POLICIES_MS);
   return {
     load: async (subscription) => (await state.loadRoles(topic)).get(subscription),
     write: (subscription, roles) => state.writeRoles(topic, subscription, roles),
@@ -49,21 +50,23 @@ export function scalableRoles(
       return (await segments(subscription, backlogs.keys())).some((one) => CONSUMER_TYPES.includes(one?.type));
     },
     async nearQuota(subscription) {
-      const quota = (await limitsIn(options.admin, namespaceOf(topic)))?.backlogQuota;
+      const { backlogQuota: quota } = await limits();
       if (quota === undefined || quota === 'unknown') return undefined;
       const isNear = (value: unknown, limit: number) => limit > 0 && Number(value) >= NEAR_QUOTA * limit;
-      const { backlogs } = await statisticsOf({ ...options, subscription });
+      const { backlogs, unavailable } = await statisticsOf({ ...options, subscription });
       const withBacklog = [...backlogs].flatMap(([segmentId, entries]) => (entries > 0 ? segmentId : []));
       const found = await segments(subscription, withBacklog);
-      if (!found.some((one) => isNear(one?.bytes, quota.bytes) || isNear(one?.ageSeconds, quota.seconds)))
+      if (!found.some((one) => isNear(one?.bytes, quota.bytes) || isNear(one?.ageSeconds, quota.seconds))) {
+        if (unavailable.length > 0) throw new Error(`${options.cluster} does not report segment ${unavailable[0]}`);
         return undefined;
+      }
       // The limits show one action for both kinds of quota, and the other kind may block.
       const isOneKind = quota.bytes === 0 || quota.seconds === 0;
       return isOneKind && quota.policy === EVICTION ? 'evicts' : 'blocks';
     },
     touch: async (subscription) => void (await touch({ ...options, subscription })),
     async keep(subscription) {
-      const minutes = (await limitsIn(options.admin, namespaceOf(topic)))?.subscriptionExpirationMinutes ?? 'unknown';
+      const minutes = (await orUndefined(limits))?.subscriptionExpirationMinutes ?? 'unknown';
       if (minutes === 0) return;
       const [lacking] = (await touch({ ...options, subscription })).uncovered;
       if (lacking === undefined || minutes === 'unknown') return;
@@ -85,9 +88,4 @@ async function touch(options: PulsarSubscriptionOptions) {
   });
   await allEnded(touches);
   return statistics;
-}
-
-/** Undefined if the brokers do not answer. */
-function limitsIn(admin: PulsarAdmin, namespace: string): Promise<NamespaceLimits | undefined> {
-  return recentLimits(admin, namespace, POLICIES_MS).catch(() => undefined);
 }

@@ -4,6 +4,7 @@ import type { FailoverEffect } from '../../../core/health/index.js';
 import { BacklogBalance, type Backlogs, totalOf } from '../../../core/recovery-point/index.js';
 import { Surplus } from '../../../core/subscriptions/index.js';
 import { countMessages } from '../../../modules/entry/index.js';
+import { messageOf } from '../../../modules/errors.js';
 import { orUndefined, withTimeLimit } from '../../../platform/index.js';
 import type { Clock, StoredEntry, SubscriptionCluster } from '../../../ports/index.js';
 import { clusterOf, type SubscriptionTopic } from '../arrival.js';
@@ -26,6 +27,8 @@ const SAMPLE = { entries: 20, keptMs: 600_000, limitMs: 5_000 };
 const MAX_ENTRY_ID = 2n ** 32n;
 
 export class BacklogGauge {
+  /** Why the latest measurement has failed, or lacks the standby. */
+  failure: string | undefined;
   private balance = new BacklogBalance();
   private readonly moved: MovedBacklog;
   /** The messages that the last advance of the mirror has left, although the consumers have passed them. */
@@ -68,8 +71,17 @@ export class BacklogGauge {
     }
   }
 
-  /** `isActive` is false while the consumers belong on another cluster. */
+  /** `isActive` is false while the consumers belong on another cluster. Never rejects. */
   async measure(isActive: boolean): Promise<void> {
+    let failure: string | undefined;
+    const onFailure = (error: unknown): undefined => {
+      failure ??= `it is not known what a failover would miss or skip: ${messageOf(error)}`;
+    };
+    await this.compare(isActive, onFailure).catch(onFailure);
+    this.failure = failure;
+  }
+
+  private async compare(isActive: boolean, onStandbyFailure: (error: unknown) => undefined): Promise<void> {
     const { topic, from, to, clock, unreplicated } = this.options;
     if (unreplicated === undefined) return;
     if (!isActive || (await clusterOf(topic, to).failoversFrom(from).isWriter?.()) === false) {
@@ -84,7 +96,7 @@ export class BacklogGauge {
     const active = await backlogsOn(source, this.subscription);
     const isEmpty = totalOf(active) === 0;
     const waiting = isEmpty ? active : await unreplicated();
-    const readStandby = () => orUndefined(() => backlogsOn(clusterOf(topic, to), this.subscription));
+    const readStandby = () => backlogsOn(clusterOf(topic, to), this.subscription).catch(onStandbyFailure);
     const standby = isEmpty ? active : await readStandby();
     // Without new messages, no advance would show that an operator has cleared them.
     const there = isEmpty && this.left > 0 ? await readStandby() : standby;

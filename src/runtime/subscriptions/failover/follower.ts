@@ -33,6 +33,8 @@ export interface SubscriptionFollowerOptions {
   readonly isByPattern?: (subscription: string) => boolean;
   /** @internal The lines of the patterns that cannot be resolved now. */
   readonly unresolved?: () => readonly FollowedSubscription[];
+  /** @internal Why the subscriptions of `from` cannot be listed now. */
+  readonly listingFailure?: () => string | undefined;
   /** @internal Called when the active cluster of a subscription has changed. */
   readonly onActive?: (subscription: string, cluster: string) => void;
   /** @internal The entries that each segment of `from` keeps for `to`. Without it, only the repeats are measured. */
@@ -129,6 +131,7 @@ export class SubscriptionFollower {
       const repeats = record?.evidence === undefined ? undefined : record.repeats;
       const ageMs = record && (this.clock.timeOfDay?.() ?? this.clock.now()) - record.atMs;
       const surplus = standby.state === 'mirror' ? gauge.surplus : undefined;
+      const readFailure = watch.quotaFailure ?? gauge.failure ?? this.options.listingFailure?.();
       return {
         subscription,
         from,
@@ -139,6 +142,7 @@ export class SubscriptionFollower {
         failure,
         ...gauge.effect,
         ...(surplus && { surplus }),
+        ...(readFailure && { readFailure }),
       };
     });
     // In an outage, the subscriptions report the cause themselves.
@@ -153,7 +157,6 @@ export class SubscriptionFollower {
       : active === from;
   }
 
-  /** After a failure, the figures become unknown. The other steps ask the same clusters, and report the reason. */
   private async measure(watch: RoleWatch, signal: AbortSignal): Promise<void> {
     while (this.options.unreplicated !== undefined && !signal.aborted) {
       await orUndefined(() => orAborted(watch.gauge.measure(this.isActive(watch)), signal));

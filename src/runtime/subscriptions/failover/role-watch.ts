@@ -42,6 +42,8 @@ export class RoleWatch {
   standby: (StandbyReport & { readonly isNearQuota?: boolean }) | undefined;
   /** The stop of `from`, if consumers have used it while `to` is active, and no direction from `to` can report that. */
   reverseStop: StandbyReport | undefined;
+  /** Why the latest read of the standby's quota has failed. */
+  quotaFailure: string | undefined;
   readonly gauge: BacklogGauge;
   private roles: ClusterRoles | undefined;
   private survey: RoleSurvey | undefined;
@@ -84,19 +86,28 @@ export class RoleWatch {
     const failure = await this.applyRule().then(() => undefined, messageOf);
     if (setting && withoutRoles) return `the setting active has no effect, because ${withoutRoles} stores no roles`;
     const isOwn = withoutRoles ? standby.roles && (await source.consumers(subscription)) > 0 : this.standby;
-    if (!isOwn) return undefined;
+    if (!isOwn) {
+      this.quotaFailure = undefined;
+      return undefined;
+    }
     if (clock.now() - this.keptAtMs >= KEEP_MS) {
       // The connection of `keep` would erase the trace for which a standby waits.
       const isVisited = this.survey?.consumerReports.some((one) => one.cluster === to && one.hadConsumers);
       if (!isVisited) await standby.roles?.keep?.(subscription);
-      this.nearQuota = await standby.roles?.nearQuota?.(subscription).catch((error: unknown) => {
-        // A split can fail this reading, and that puts no failover to a mirror at risk.
-        if (this.allows.advance) return this.nearQuota;
-        throw error;
-      });
+      await this.readQuota(standby);
       this.keptAtMs = clock.now();
-    }
+    } else if (this.quotaFailure !== undefined) await this.readQuota(standby);
     return failure;
+  }
+
+  /** A split can fail this read, so a failure stops no step. The last result stays, and the next look retries. */
+  private async readQuota(standby: SubscriptionCluster): Promise<void> {
+    try {
+      this.nearQuota = await standby.roles?.nearQuota?.(this.subscription);
+      this.quotaFailure = undefined;
+    } catch (error) {
+      this.quotaFailure = `the backlog quota on ${standby.cluster} cannot be watched: ${messageOf(error)}`;
+    }
   }
 
   private get pair(): readonly [SubscriptionCluster, SubscriptionCluster] {
@@ -144,6 +155,7 @@ export class RoleWatch {
     const verdict = role === 'mirror' ? { state: role } : role && ({ state: 'stopped', reason: role } as const);
     this.survey = undefined;
     this.nearQuota = undefined;
+    this.quotaFailure = undefined;
     this.noteStatus(roles, roles.active, roles.active === undefined ? undefined : verdict);
   }
 
