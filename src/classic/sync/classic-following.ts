@@ -75,6 +75,7 @@ export class ClassicFollowing {
     yield* this.records.conditions();
     for (const [topic, follower] of this.followers) {
       yield* this.conditionsOn(topic);
+      yield* follower.expiryConditions();
       yield* follower.unselectedConditions();
     }
   }
@@ -131,8 +132,8 @@ export class ClassicFollowing {
         const message = `the subscription ${name} was deleted on ${from}, so its unused mirror on ${to} is deleted too. Entries in its backlog: ${entries}`;
         emit({ type: 'notice', place: { topic, from, to }, message });
       };
-      const backlogsOf = async (cluster: string, prefix: string) =>
-        (await clusters.get(cluster)?.classicTopics?.auditBacklogs(topic, prefix)) ?? [];
+      const backlogsOf = async (cluster: string, prefix: string, onOmitted: (reason: string) => void) =>
+        (await clusters.get(cluster)?.classicTopics?.auditBacklogs(topic, prefix, onOmitted)) ?? [];
       const policiesOn = async (cluster: string) =>
         (await clusters.get(cluster)?.classicTopics?.quotaPolicies(topic)) ?? UNKNOWN_POLICIES;
       const signsOn = async (cluster: string, partition: number) =>

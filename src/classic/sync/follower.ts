@@ -3,6 +3,7 @@
  * each subscription to the others. Each cluster is polled separately, so that a lost one does not delay the others.
  */
 import { type Condition, unselectedConditions } from '../../core/health/index.js';
+import { messageOf } from '../../modules/errors.js';
 import { allEnded, type ConcurrencyLimit, sharedAbortController, sleepOrAbort } from '../../platform/index.js';
 import type { Random } from '../../ports/index.js';
 import type { FollowedSubscription } from '../../runtime/subscriptions/index.js';
@@ -44,6 +45,8 @@ export class ClassicFollower {
   private readonly createdAtMs: number;
   /** Those of the stored roles, which each command raises. */
   private terms = '';
+  /** By cluster: why its idle subscriptions could not be kept from expiring. */
+  private readonly expiryFailures = new Map<string, string | undefined>();
   private readonly stopping = sharedAbortController();
 
   constructor(private readonly options: ClassicFollowerOptions) {
@@ -90,6 +93,19 @@ export class ClassicFollower {
     if (view === undefined) return false;
     if (this.options.subscriptions.some((name) => hasMirrorRole(view.of(name).statistics))) return true;
     return view.partitions === undefined || (view.failure ?? view.omission) !== undefined ? undefined : false;
+  }
+
+  *expiryConditions(): Iterable<Condition> {
+    for (const [cluster, failure] of this.expiryFailures) {
+      if (failure === undefined) continue;
+      const cause = `an idle subscription may expire, because isthmus cannot connect to it or read its policy: ${failure}`;
+      yield {
+        code: 'failoverAtRisk',
+        place: { topic: this.options.topic, cluster },
+        cause,
+        remedy: 'remove the cause',
+      };
+    }
   }
 
   /** The problems of the mirrors that the settings do not select. */
@@ -208,7 +224,8 @@ export class ClassicFollower {
         leads(view.cluster) && view.failure === undefined
           ? subscriptions.filter((name) => this.roles.isSelected(name) && (isIdleStandby(name) || isDeserted(name)))
           : [];
-      if (names.length > 0) await touch(names).catch(ignore);
+      const failure = names.length > 0 ? await touch(names).then(ignore, messageOf) : undefined;
+      this.expiryFailures.set(view.cluster, failure);
     }
   }
 }

@@ -1,7 +1,7 @@
 /** Keeps the stored list of the topics that have mirrors, so that a topic is still watched after it has left the configuration. */
 import { type Condition, givenUpCondition } from '../../core/health/index.js';
 import { messageOf, NewerVersionError } from '../../modules/errors.js';
-import { ConcurrencyLimit, orUndefined } from '../../platform/index.js';
+import { ConcurrencyLimit } from '../../platform/index.js';
 import { hasMirrorRole } from '../decide/index.js';
 import type { ClassicCluster } from '../ports/index.js';
 import type { ClassicFollower } from './follower.js';
@@ -13,6 +13,8 @@ export class MirrorRecords {
   private readonly searched = new Set<string>();
   /** The clusters with a running update. A silent cluster must not delay the others. */
   private readonly updating = new Set<string>();
+  /** By cluster and topic: the failures of the last update. */
+  private readonly failures = new Map<string, ReadonlyMap<string, string>>();
 
   constructor(
     private readonly clusters: ReadonlyMap<string, ClassicCluster>,
@@ -31,6 +33,10 @@ export class MirrorRecords {
       } catch (error) {
         const code = error instanceof NewerVersionError ? 'newerVersion' : 'messagesGivenUp';
         yield { code, place: { cluster: to }, cause: messageOf(error) };
+      }
+      for (const [topic, failure] of this.leads(to) ? (this.failures.get(to) ?? []) : []) {
+        const cause = `a mirror that is not selected may go unwatched, because the mirrors cannot be listed or recorded: ${failure}`;
+        yield { code: 'failoverAtRisk', place: { topic, cluster: to }, cause, remedy: 'remove the cause' };
       }
     }
   }
@@ -52,9 +58,15 @@ export class MirrorRecords {
       };
       const turns = new ConcurrencyLimit(AT_ONCE);
       const topics = new Set([...followers.keys(), ...replicated]);
-      const updates = Array.from(topics, (topic) => turns.run(() => orUndefined(() => updateTopic(topic))));
+      const failures = new Map<string, string>();
+      const updates = Array.from(topics, (topic) =>
+        turns.run(() => updateTopic(topic).catch((error: unknown) => void failures.set(topic, messageOf(error)))),
+      );
       this.updating.add(name);
-      void Promise.all(updates).then(() => this.updating.delete(name));
+      void Promise.all(updates).then(() => {
+        this.failures.set(name, failures);
+        this.updating.delete(name);
+      });
     }
   }
 

@@ -23,7 +23,11 @@ import type { NearPartitions, QuotaRelief } from './quota-relief.js';
 
 export interface QuotaOptions {
   /** The backlogs of the subscriptions whose names begin with `prefix`. */
-  readonly backlogsOf: (cluster: string, prefix: string) => Promise<readonly AuditBacklog[]>;
+  readonly backlogsOf: (
+    cluster: string,
+    prefix: string,
+    onOmitted: (reason: string) => void,
+  ) => Promise<readonly AuditBacklog[]>;
   readonly policiesOn: (cluster: string) => Promise<QuotaPolicies>;
   readonly signsOn: (cluster: string, partition: number) => Promise<ReplicatorSigns | undefined>;
   readonly clock: Clock;
@@ -33,7 +37,7 @@ export interface QuotaState {
   /** Present if the backlog is near a quota: what that quota does when it is full. */
   readonly threat: QuotaThreat | undefined;
   /** Why the quota could not be read or relieved. */
-  readonly failure?: string;
+  readonly failure?: string | undefined;
 }
 
 interface Look extends Pick<QuotaState, 'threat'> {
@@ -93,8 +97,9 @@ export class QuotaWatch {
     if (last !== undefined && !isDue(last, isStill, atMs)) return undefined;
     const earlier = last?.samples ?? [];
     let threat = last?.threat;
+    const omitted: string[] = [];
     try {
-      let backlogs = await this.backlogsOf(name);
+      let backlogs = await this.backlogsOf(name, omitted);
       const isNear = nearTest(backlogs, last, atMs);
       // A failure of the next steps must not hide a full quota.
       if (backlogs.some(isNear)) threat ??= 'mayBlock';
@@ -111,7 +116,7 @@ export class QuotaWatch {
       // A later entry replaces an earlier one, so a quota that is known to block decides.
       const near = (): NearPartitions => new Map([...nearUnder('unknown'), ...nearUnder('yes')]);
       const measure = async () => {
-        backlogs = await this.backlogsOf(name);
+        backlogs = await this.backlogsOf(name, omitted);
         return near();
       };
       if (isStill) await this.relief.relieve(name, near(), measure);
@@ -121,9 +126,11 @@ export class QuotaWatch {
       if (isBlocking) threat = 'blocks';
       else if (near().size > 0 || isFilling(samples)) threat = used.unknown > used.blocking ? 'mayBlock' : 'blocks';
       else threat = backlogs.some(isNear) ? 'evicts' : undefined;
+      // The partition that does not answer may be the full one.
+      if (omitted.length > 0) threat ??= last?.threat;
       const bytes = new Map(backlogs.map((one) => [one.partition, one.bytes]));
       this.looks.set(name, { atMs, pauseMs: nextQuotaLookMs(backlogs), bytes, samples, holds, threat });
-      return { threat };
+      return { threat, failure: omitted[0] };
     } catch (error) {
       const pauseMs = threat === undefined ? QUOTA_LOOK_MS.withQuota : QUOTA_LOOK_MS.withBacklog;
       this.looks.set(name, { atMs, pauseMs, bytes: new Map(), samples: earlier, holds: new Map(), threat });
@@ -151,8 +158,8 @@ export class QuotaWatch {
     return holds;
   }
 
-  private async backlogsOf(name: string): Promise<readonly AuditBacklog[]> {
-    const all = await this.options.backlogsOf(this.direction.to.cluster, name);
+  private async backlogsOf(name: string, omitted: string[]): Promise<readonly AuditBacklog[]> {
+    const all = await this.options.backlogsOf(this.direction.to.cluster, name, (reason) => omitted.push(reason));
     return all.filter(({ subscription }) => subscription === name);
   }
 }

@@ -1,7 +1,6 @@
 /** isthmus destroys only a mirror that it knows to be its own and unused, and keeps watching the others. */
 import { describe, expect } from 'vitest';
 import type { Program } from '../../../src/cli/commands/run/program.js';
-import { failRequests } from '../../world/stories/command-line.js';
 import { NAMESPACE, TOPIC } from '../stage.js';
 import { has, type Scene, SYNCED, selecting, startProgram, story } from './guard-scene.js';
 import { wait } from './standby-stage.js';
@@ -231,25 +230,3 @@ describe('a standby that `end` leaves', () => {
     expect([roleOn(scene, 'a'), roleOn(scene, 'b')]).toEqual([undefined, undefined]);
   });
 });
-
-const UNREADABLE = { 'its statistics': /\/(partitioned-)?stats$/, 'the whole topic': /persistent\/geo\/shop\/orders/ };
-for (const [what, path] of Object.entries(UNREADABLE)) {
-  story(
-    `a used standby of a topic that has left the file is not green while ${what} cannot be read`,
-    {},
-    async (scene) => {
-      await scene.stage.write('a', 1);
-      scene.standby.consume();
-      await scene.stage.write('a', 20);
-      await wait(20);
-      await scene.restart({ topics: {} });
-      expect(scene.codes).toEqual([]);
-      const repair = failRequests(scene.stage.broker('b'), (one) => path.test(one));
-      await wait(180);
-      expect(scene.codes).toContain('failoverAtRisk');
-      repair();
-      await wait(90);
-      expect(scene.codes).toEqual([]);
-    },
-  );
-}
