@@ -127,6 +127,12 @@ export class PulsarAdmin {
     return this.changeTopic('DELETE', topic, `/subscriptions/${encodeURIComponent(subscription)}`, { as: 'data' });
   }
 
+  /** @internal Sets a subscription back to the first entry of each segment, and closes its consumers. */
+  async rewindSubscription(topic: string, subscription: string): AdminReply<void> {
+    const path = `/subscriptions/${encodeURIComponent(subscription)}/seek?timestamp=0`;
+    return this.changeTopic('POST', topic, path, { as: 'data' });
+  }
+
   /** Also for a classic topic with `persistent://`. */
   async subscriptions(topic: string, signal?: AbortSignal): AdminReply<ReadonlyMap<string, TopicSubscription>> {
     if (isClassic(topic)) return this.classic.subscriptions(topic);

@@ -220,6 +220,12 @@ export class ClassicAdmin {
     return this.requests.change({ method: 'PUT', path, body: { ...EARLIEST, properties }, as: 'data' });
   }
 
+  /** Sets a subscription back to the first entry of one partition, and closes its consumers. */
+  rewind(partition: string, subscription: string): Reply<void> {
+    const path = `${persistentPath(partition)}/subscription/${subscriptionInPath(subscription)}/resetcursor`;
+    return this.requests.change({ method: 'POST', path, body: EARLIEST, as: 'data' });
+  }
+
   /** Starts a compaction, and does not wait for it. */
   compact(topic: string): Reply<void> {
     return this.requests.change({ method: 'PUT', path: `${persistentPath(topic)}/compaction`, as: 'layout' });

@@ -1,7 +1,7 @@
 /** Resets or removes the subscriptions, cursors and pauses of one direction of a topic. */
 
 import { resetChanges } from '../../../core/replication/index.js';
-import { orUndefined, systemTimer } from '../../../platform/index.js';
+import { RETRY, retry, systemTimer } from '../../../platform/index.js';
 import type { CursorRecord } from '../../../ports/index.js';
 import type { KeptBacklog } from '../../../ports/private/index.js';
 import type { PulsarAdmin } from '../admin/index.js';
@@ -9,12 +9,12 @@ import { isClassic, nameObstacle } from '../admin/index.js';
 import type { PulsarConnection } from '../connection/index.js';
 import { ClassicLayouts, PulsarLayouts } from '../layout/index.js';
 import { findTopic, MoveRecords, quotaFaults, setProducing } from '../move/index.js';
-import { type Consumer, reasonOf } from '../protocol/index.js';
+import { type Consumer, isTaken, type PulsarClient, reasonOf } from '../protocol/index.js';
 import { entryAt, lastEntryOf } from '../reading/index.js';
 import { pulsarSource } from '../source/index.js';
 import type { StoreName } from '../state/index.js';
 import { segmentTopicsOf } from '../subscriptions/index.js';
-import { directionNames, keeperOf, required, topicRequests } from '../topic/index.js';
+import { directionNames, keeperOf, required, rewindSubscription, topicRequests } from '../topic/index.js';
 
 type End = Pick<PulsarConnection, 'admin' | 'client' | 'state'>;
 type TopicNames = { readonly source: string; readonly destination: string };
@@ -38,6 +38,10 @@ function removals(records: ReadonlyMap<number, CursorRecord>): ReadonlyMap<numbe
   return new Map(Array.from(records.keys(), (segmentId) => [segmentId, undefined]));
 }
 
+function isBusy(result: Awaited<ReturnType<PulsarClient['subscribe']>>): boolean {
+  return result.type !== 'subscribed' && isTaken(result);
+}
+
 /** No process may replicate the direction while it is reset or removed. Both are safe to repeat after a failure. */
 export class DirectionRecords {
   private readonly source: End | undefined;
@@ -45,11 +49,8 @@ export class DirectionRecords {
   private readonly subscription: string;
   private readonly pin: string;
   private readonly store: StoreName;
-  /**
-   * The subscription that keeps the source's entries while the replicator's own is deleted and created again. It has the name of
-   * the source's start mark, so the next replicator deletes it if a crash leaves it without consumers.
-   */
-  private readonly keeper: string;
+  /** The temporary subscription that an interrupted start at the end leaves, and so does an interrupted reset of version 0.9.0. */
+  private readonly startMark: string;
 
   constructor(private readonly options: DirectionRecordsOptions) {
     const { from, to, subscriptionPrefix, clusters } = options;
@@ -59,7 +60,7 @@ export class DirectionRecords {
     this.destination = clusters.get(to);
     this.subscription = subscription;
     this.pin = pinSubscription;
-    this.keeper = `${subscription}.starting`;
+    this.startMark = `${subscription}.starting`;
   }
 
   /** The number of entries that the source keeps for this direction; `none` if it has no subscription for it. */
@@ -86,20 +87,32 @@ export class DirectionRecords {
       await this.unsubscribeAll(topics, []);
       return this.forget(resetChanges);
     }
-    if (start === 'earliest' && this.options.as !== undefined) await this.checkQuota(source);
-    const replace = async () => {
+    if (start === 'earliest') await this.resetToStart(source, topics);
+    else {
       await this.unsubscribeAll(topics, [this.subscription]);
-      await this.forget((records) => resetChanges(records, start === 'latest'));
-      await (start === 'earliest' ? this.subscribeAtStart(source, this.subscription) : this.subscribeAtEnd(source));
-    };
-    // A broker may delete the entries of a segment as soon as no subscription needs them.
-    await (start === 'earliest' ? this.subscribeAtStart(source, this.keeper, replace) : replace());
-    await this.unsubscribe(source.admin, topics.source, this.keeper);
+      await this.forget((records) => resetChanges(records, true));
+      await this.subscribeAtEnd(source);
+    }
+    await this.unsubscribe(source.admin, topics.source, this.startMark);
+  }
+
+  /**
+   * Rewinds the subscription, and never deletes it: a broker may delete the entries of a segment as soon as no subscription needs
+   * them. A temporary subscription could not keep them, because a process or another reset may delete that at any moment.
+   */
+  private async resetToStart(source: End, topics: TopicNames): Promise<void> {
+    if (this.options.as !== undefined) await this.checkQuota(source);
+    await this.whileSubscribed(source, topics.source, async () => {
+      await this.unsubscribeAll(topics, []);
+      await this.forget(resetChanges);
+      // This closes the consumers, so it comes last. A process that reads afterwards finds no old cursor.
+      await rewindSubscription(source.admin, topics.source, this.subscription);
+    });
   }
 
   async remove(only?: 'subscriptions'): Promise<void> {
     const topics = await this.topics();
-    const unsubscribe = () => this.unsubscribeAll(topics, [this.subscription, this.keeper]);
+    const unsubscribe = () => this.unsubscribeAll(topics, [this.subscription, this.startMark]);
     await unsubscribe();
     // A segment that is being created has inherited the subscriptions. A deletion reaches it only when the layout names it.
     await new Promise<void>((end) => systemTimer(LAYOUT_CHANGE_MS, end));
@@ -192,34 +205,30 @@ export class DirectionRecords {
   }
 
   /**
-   * The admin REST API subscribes only to active segments. A consumer creates the subscription on each of the others. The consumers
-   * stay while `work` runs, and come first where the broker allows it, so that no process finds the subscription without them.
+   * Runs `work` as the only consumer of the subscription, so that no process reads or acknowledges meanwhile. The consumers also
+   * create the subscription on the sealed segments that lack it, because the admin REST API reaches only the active ones.
    */
-  private async subscribeAtStart(
-    { admin, client }: End,
-    subscription: string,
-    work?: () => Promise<void>,
-  ): Promise<void> {
-    const { source: topic } = await this.topics();
+  private async whileSubscribed({ admin, client }: End, topic: string, work: () => Promise<void>): Promise<void> {
+    const { subscription } = this;
     const requests = topicRequests(admin, topic);
-    const consumers = new Map<number, Consumer>();
-    const connect = async (mustSucceed: boolean) => {
-      for (const [segmentId, name] of await segmentTopicsOf({ admin, client, topic })) {
-        if (consumers.has(segmentId)) continue;
-        const events = { onEntry: () => undefined, onClosed: () => undefined };
-        const startsAtEnd = (await requests.isSealedEmpty?.(segmentId, subscription)) === true;
-        const result = await client.subscribe({ topic: name, subscription, durable: true, startsAtEnd }, events);
-        if (result.type === 'subscribed') consumers.set(segmentId, result.consumer);
-        else if (mustSucceed) throw new Error(`segment ${segmentId}: ${reasonOf(result)}`);
-      }
-    };
+    const events = { onEntry: () => undefined, onClosed: () => undefined };
+    const consumers: Consumer[] = [];
+    await requests.ensureSubscription(subscription);
     try {
-      if (work !== undefined) await orUndefined(() => connect(false));
-      await requests.ensureSubscription(subscription);
-      await connect(true);
-      await work?.();
+      for (const [segmentId, name] of await segmentTopicsOf({ admin, client, topic })) {
+        const startsAtEnd = (await requests.isSealedEmpty?.(segmentId, subscription)) === true;
+        const subscribe = () => client.subscribe({ topic: name, subscription, durable: true, startsAtEnd }, events);
+        const result = await retry(subscribe, RETRY.moment, { isFailure: isBusy });
+        if (isBusy(result)) {
+          const what = `a consumer is still connected to subscription ${subscription} on segment ${segmentId}`;
+          throw new Error(`${what}. End its process, and try again`);
+        }
+        if (result.type !== 'subscribed') throw new Error(`segment ${segmentId}: ${reasonOf(result)}`);
+        consumers.push(result.consumer);
+      }
+      await work();
     } finally {
-      await Promise.all(Array.from(consumers.values(), (consumer) => consumer.close()));
+      await Promise.all(consumers.map((consumer) => consumer.close()));
     }
   }
 

@@ -29,8 +29,7 @@ export function scalableRoles(
     load: async (subscription) => (await state.loadRoles(topic)).get(subscription),
     write: (subscription, roles) => state.writeRoles(topic, subscription, roles),
     async rewind(subscription) {
-      const path = `/subscriptions/${encodeURIComponent(subscription)}/seek?timestamp=0`;
-      const answer = await options.admin.changeTopic('POST', topic, path, { as: 'data' });
+      const answer = await options.admin.rewindSubscription(topic, subscription);
       if (answer.type !== 'ok') throw new Error(`${options.cluster} has not rewound ${subscription}: ${answer.reason}`);
     },
     provenance: async () => ({ isProcessed: false, isRewound: false }),

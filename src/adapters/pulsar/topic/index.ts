@@ -12,6 +12,7 @@ export {
 } from './direction-names.js';
 export { recentLimits } from './recent-limits.js';
 export { RequestError, required, type TopicRequests, topicRequests } from './requests.js';
+export { rewindSubscription } from './rewind.js';
 export {
   newerSchemas,
   numberedSchemas,
