@@ -39,8 +39,12 @@ export interface ReplicatedTopics {
   brokers(): Promise<{ readonly version: string | undefined; readonly clusters: readonly string[] | undefined }>;
   /** True if the brokers drop repeated messages in any partition. Undefined if they do not say. */
   deduplicates?(topic: string): Promise<boolean | undefined>;
-  /** With `isFrugal`, a read fetches next to nothing beyond its range, and takes more round trips for that. */
-  audited(topic: string, options?: { readonly isFrugal: boolean }): AuditedTopic;
+  /**
+   * With `isFrugal`, a read fetches next to nothing beyond its range, and takes more round trips for that. With `ignoresRetention`,
+   * `deletedUpTo` says what the partition stores, even if its present retention would delete nothing. The audit needs that,
+   * because the retention may have been raised since its last comparison.
+   */
+  audited(topic: string, options?: { readonly isFrugal?: boolean; readonly ignoresRetention?: boolean }): AuditedTopic;
   /** Like `audited`, but reads the result of the last compaction before the log. */
   compactedView(topic: string): AuditedTopic;
   /** Keeps the progress of the audit of the direction from the cluster `from` to this one. */

@@ -28,7 +28,7 @@ export async function classicAuditPorts(
     ['destination', copy.layout],
   ]);
   const topicOn = (side: 'source' | 'destination'): AuditedTopic => {
-    const audited = direction[side].audited(topic, { isFrugal: true });
+    const audited = direction[side].audited(topic, { isFrugal: true, ignoresRetention: true });
     const layout = async () => {
       const known = layouts.get(side) ?? (await audited.layout());
       layouts.set(side, known);

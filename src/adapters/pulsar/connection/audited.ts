@@ -28,6 +28,8 @@ export interface AuditOptions {
   readonly name: string;
   /** If true, a read fetches next to nothing beyond its range. */
   readonly isFrugal?: boolean;
+  /** @internal If true, the present retention does not rule a deletion out, because it may have been raised. */
+  readonly ignoresRetention?: boolean;
 }
 
 export interface AuditedCluster {
@@ -75,7 +77,8 @@ async function layoutOf({ admin }: AuditedCluster, topic: string): Promise<Layou
   return layout.value;
 }
 
-export function auditedTopic(cluster: AuditedCluster, { topic: given, name, isFrugal }: AuditOptions): AuditedTopic {
+export function auditedTopic(cluster: AuditedCluster, options: AuditOptions): AuditedTopic {
+  const { topic: given, name, isFrugal, ignoresRetention } = options;
   const topic = plainName(given);
   const { client } = cluster;
   let retentionMs: Promise<number> | undefined;
@@ -89,7 +92,7 @@ export function auditedTopic(cluster: AuditedCluster, { topic: given, name, isFr
     end: async (segment) => boundAt(await lastPositionOf(client, segmentTopic(topic, segment), name)),
     async deletedUpTo(segment) {
       // A broker does not report whether a segment had earlier ledgers than its oldest one. Only the retention policy rules that out.
-      retentionMs ??= retentionOf(cluster, topic);
+      retentionMs ??= ignoresRetention ? Promise.resolve(0) : retentionOf(cluster, topic);
       // The partitions of a migrated topic have no real creation time.
       const isKept =
         (isClassic(given) || !isLegacy(segment)) &&
