@@ -53,3 +53,21 @@ export function isProcessed({ messages, publishedAtMs, hasGaps }: Unsynced, usag
 export function hasAcknowledgedBetween(before: Usage, now: Usage): boolean {
   return now.departed > before.departed && now.advancedAtMs > before.advancedAtMs && now.expired === before.expired;
 }
+
+/** True if the position has moved since the load, and consumers have got messages. They may have acknowledged those. */
+export function looksConsumed({ delivered, advancedAtMs }: Usage): boolean {
+  return delivered > 0 && advancedAtMs > 0;
+}
+
+/**
+ * True if the readings show no acknowledgement of a consumer since the load. A time to live moves the position too, and only two
+ * readings can tell it from a consumer that has left. Pass `before` only if this function was true for it.
+ */
+export function isUnconsumed(now: Usage, before: Usage | undefined): boolean {
+  if (now.acknowledgedAtMs > 0) return false;
+  if (!looksConsumed(now)) return true;
+  // A lower count of messages shows another load.
+  if (before === undefined || now.expired === 0 || now.published < before.published) return false;
+  const hasOnlyExpired = now.expired > before.expired && now.departed === before.departed;
+  return now.advancedAtMs === before.advancedAtMs || hasOnlyExpired;
+}

@@ -11,7 +11,7 @@ import {
   type Role,
 } from './roles.js';
 import type { ClassicSide, ClassicSource, Marks } from './twins.js';
-import { hasAcknowledgedBetween, type Usage } from './usage.js';
+import { hasAcknowledgedBetween, isUnconsumed, looksConsumed, type Usage } from './usage.js';
 
 /** What is stored with a subscription in one partition. */
 export interface Stored {
@@ -60,7 +60,10 @@ export function claimOf(roles: readonly (Claim | undefined)[]): Claim {
 }
 
 /** Each round asks for these many times, and they change only with the statistics. */
-function summaryOf(statistics: ClassicSubscription) {
+function summaryOf(statistics: ClassicSubscription, unconsumedBefore?: ReadonlyMap<number, Usage>) {
+  const unconsumed = new Map<number, Usage>();
+  for (const [id, { usage }] of statistics)
+    if (isUnconsumed(usage, unconsumedBefore?.get(id))) unconsumed.set(id, usage);
   const usages = Array.from(statistics.values(), ({ usage }) => usage);
   const roles = Array.from(statistics.values(), ({ role }) => role);
   const latest = latestOf(roles);
@@ -68,7 +71,8 @@ function summaryOf(statistics: ClassicSubscription) {
     statistics,
     hasConsumers: hasConsumers(statistics),
     hasDelivered: usages.some(({ delivered }) => delivered > 0),
-    hasAdvanced: usages.some(({ delivered, advancedAtMs }) => delivered > 0 && advancedAtMs > 0),
+    unconsumed,
+    hasAdvanced: [...statistics].some(([id, { usage }]) => looksConsumed(usage) && !unconsumed.has(id)),
     isAcknowledging: usages.some(({ acknowledgedAtMs }) => acknowledgedAtMs > 0),
     isReplicated: usages.some(({ isReplicated }) => isReplicated),
     claim: claimOf(roles),
@@ -97,7 +101,7 @@ export class WatchedSubscription {
 
   set statistics(statistics: ClassicSubscription) {
     const term = this.role?.term;
-    this.summary = summaryOf(statistics);
+    this.summary = summaryOf(statistics, this.summary.unconsumed);
     for (const id of this.newOrphans) {
       const role = statistics.get(id)?.role;
       if (role === undefined || role.isOrphaned || this.role?.term !== term) this.newOrphans.delete(id);
