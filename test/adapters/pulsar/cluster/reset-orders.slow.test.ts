@@ -83,7 +83,7 @@ it.each(CASES)(
       onModel(async (broker) => {
         await fill(broker, before);
         // The check after each step also covers a crash of both at that step.
-        const [ofReset] = await interleave([reset, OTHERS[other]], (steps) => {
+        const [, ofReset] = await interleave([OTHERS[other], reset], (steps) => {
           keepHouse(broker);
           const [sealed] = broker.controller.segmentsOf(NAME);
           expect(sealed?.ledgers.entries.length, steps.join('\n')).toBe(ENTRIES);
