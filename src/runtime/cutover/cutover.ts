@@ -91,6 +91,8 @@ async function prepare(group: GroupRun): Promise<void> {
   await group.enter('preparing');
   group.warn(await onAll(group.all, async ({ ports }) => (await ports.warnings?.()) ?? [], PREPARED_AT_ONCE));
   await onAll(group.all, check, PREPARED_AT_ONCE);
+  // The operator can still act on these warnings. A dry run has them in its result.
+  if (!isDryRun) group.warnOfLeftBehind();
   if (group.pending.length > 0) group.report('comparing the source with the destination');
   await onAll(group.all, read, PREPARED_AT_ONCE);
 }
@@ -125,6 +127,7 @@ async function stopAndCommit(group: GroupRun): Promise<number> {
         allEnded([checkNoLateSubscription(one), one.run.checkInventory(), treatment.checkNoneIsEarly(one)]),
       );
     });
+    group.warnOfLeftBehind();
     await group.enter('committing');
     group.report('releasing the destination');
     group.mayBeDecided = true;

@@ -1,5 +1,5 @@
 /** The state that the phases of a group share. */
-import type { InventoryItem } from '../../core/inventory/index.js';
+import { type InventoryItem, leftBehindLines } from '../../core/inventory/index.js';
 import { withSignals } from '../../platform/index.js';
 import type { Clock } from '../../ports/index.js';
 import type { GroupRecord } from '../../ports/private/index.js';
@@ -31,6 +31,8 @@ export class GroupRun {
   /** When the latest comparison of `catchUp` began. */
   comparedAtMs: number | undefined;
   private step = '';
+  /** By member: the lines that `warnOfLeftBehind` has reported. */
+  private readonly warned = new Map<MemberRun, readonly string[]>();
 
   constructor(
     members: readonly LoadedMember[],
@@ -70,6 +72,17 @@ export class GroupRun {
         topics.length > 1 && topics.length === this.all.length ? undefined : listed(topics),
       );
     }
+  }
+
+  /** Reports what the latest inventories leave behind without an acceptance, unless an earlier call has reported it. */
+  warnOfLeftBehind(): void {
+    const fresh = this.all.map((one) => {
+      const before = this.warned.get(one) ?? [];
+      const lines = leftBehindLines(one.run.leftBehind?.filter(({ isAccepted }) => !isAccepted));
+      this.warned.set(one, [...before, ...lines]);
+      return lines.filter((line) => !before.includes(line));
+    });
+    this.warn(fresh);
   }
 
   /**
