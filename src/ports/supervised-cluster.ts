@@ -189,6 +189,8 @@ export interface MoveContext {
   readonly moves?: () => Moves;
   /** @internal */
   readonly selection?: () => Selection;
+  /** Returns another cluster of the supervisor, if it can be used now. @internal */
+  readonly readyCluster?: (name: string) => SupervisedCluster | undefined;
   /** True while this process is the leader of the source's cluster. */
   readonly isLeader: () => boolean;
   /** Call this when a topic was deleted, or has another number of partitions. The move is closed, and opened again. */

@@ -158,7 +158,7 @@ export const PROBLEM_KINDS = Object.freeze({
   ),
   /**
    * Pulsar's replicator of a classic topic has a backlog, and has sent nothing for about a minute. `check` reports one that cannot connect.
-   * The destination of a move is watched too, until its source is terminated.
+   * The destination of a move is watched too, while the move is configured.
    * Do: The cause says whether it is connected, and names a full quota, a missing topic or an open transaction. Other errors are only
    * in the log of the source's broker. If it does not continue when the cause is removed, unload the topic on the source.
    */

@@ -139,6 +139,7 @@ export class MovedTopic implements RunningTopic {
       notify: (message) => context.emit({ type: 'notice', place, message }),
       moves: owner.moves,
       selection: owner.selection,
+      readyCluster: (name) => owner.ready.get(name),
       isLeader: () => owner.leadership(place.from)?.holds() === true,
       onStage: () => this.reconcile(),
       onFenceLifted: (stage) => this.reportLiftedFence(stage),

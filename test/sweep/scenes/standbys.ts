@@ -3,7 +3,18 @@ import { NAMESPACE, TOPIC } from '../../classic/stage.js';
 import { routeBetween } from '../../world/broker/replication.js';
 import { type Step, scenesOf } from '../scene.js';
 import { after, COPYING, CUTOVER, moveWith, partitioned } from './move-steps.js';
-import { deleted, halfConsumed, namespaceHas, on, producing, running, SYNCED, topicHas, wait } from './steps.js';
+import {
+  addSchema,
+  deleted,
+  halfConsumed,
+  namespaceHas,
+  on,
+  producing,
+  running,
+  SYNCED,
+  topicHas,
+  wait,
+} from './steps.js';
 
 const ACCEPTING = moveWith({ accept: ['standby'] });
 const DRY_RUN = `${CUTOVER} --dry-run`;
@@ -21,6 +32,11 @@ const replicated = (first: Step, ...later: Step[]) => ({
   ),
   names: ['a', 'b', 'c'],
 });
+/** `c` has the default strategy, under which a field cannot change from a number to a text. */
+const conflicting: Step = (stage) => {
+  for (const type of ['int', 'string'])
+    addSchema(stage, 'a', JSON.stringify({ type: 'record', name: 'Order', fields: [{ name: 'id', type }] }));
+};
 const blocked =
   (from: string, to: string): Step =>
   (stage) => {
@@ -38,6 +54,12 @@ export const STANDBY_SCENES = [
     [CUTOVER, 1, 'partitions is 2 on c'],
   ),
   scenesOf('a replicator that cannot connect', replicated(blocked('b', 'c')), [CUTOVER, 1, 'standby:replicator']),
+  scenesOf(
+    'schemas that conflict on the standby',
+    replicated(conflicting),
+    [DRY_RUN, 1, 'standby:schemas'],
+    [CUTOVER, 1, 'standby:schemas'],
+  ),
   scenesOf(
     'a silent standby',
     replicated([], (stage) => stage.broker('c').end('killed')),

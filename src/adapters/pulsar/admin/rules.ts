@@ -85,7 +85,7 @@ export function rulesOf(own: Values, settings: Values | undefined): NamespaceRul
 }
 
 /** The older policy applies only if the newer one is not set. Its values are those of the newer one in other words. */
-function strategyOf(own: Values, defaults: Values): string {
+export function strategyOf(own: Values, defaults: Values): string {
   const older = String(own.schema_auto_update_compatibility_strategy ?? '')
     .replace('AutoUpdateDisabled', 'AlwaysIncompatible')
     .replace(/(?<=.)[A-Z]/g, '_$&')

@@ -1,5 +1,5 @@
-/** Finds the replicators of a classic topic that have a backlog and do not move, whatever the cause is. It asks only their own cluster. */
-import { ReplicatorMeter, stallReason } from '../../../classic/decide/index.js';
+/** Finds the replicators of a classic topic that have a backlog and do not move, whatever the cause is. Their own cluster shows that. */
+import { ReplicatorMeter, type StallReason, stallReason } from '../../../classic/decide/index.js';
 import type { Condition } from '../../../core/health/index.js';
 import { allEnded, getOrCreate, systemClock, timeOfDay } from '../../../platform/index.js';
 import { type PulsarAdmin, persistentPath, resultOf, valuesOf } from '../admin/index.js';
@@ -8,8 +8,16 @@ import { replicatorSigns } from './replicator-signs.js';
 
 /** The pauses between the readings of `stallsNow`. Together, they exceed the time after which the meter reports a stall. */
 const PAUSES_MS = [250, 750, 2_000, 4_000, 8_000, 11_000];
-/** The signs of a destination that was not asked. */
+/** The signs of a destination that was not asked, or has not answered. */
 const NO_SIGNS = { connectedTo: [], isQuotaFull: false, hasTransactions: false };
+
+/** The clusters to which the replicators send. They are asked only for the cause of a stall. */
+interface Receivers {
+  /** Undefined if isthmus is not connected to the cluster. */
+  adminOf(cluster: string): PulsarAdmin | undefined;
+  /** Undefined if no reason is known why the cluster would reject a copy. */
+  rejectionRemedy(cluster: string): Promise<string | undefined>;
+}
 
 export class ReplicatorDrain {
   /** By destination. */
@@ -19,6 +27,7 @@ export class ReplicatorDrain {
   constructor(
     private readonly admin: PulsarAdmin,
     private readonly place: { readonly topic: string; readonly from: string },
+    private readonly receivers: Receivers,
   ) {}
 
   /** Takes one more reading, and judges all so far. Rejects if the cluster fails. */
@@ -64,11 +73,23 @@ export class ReplicatorDrain {
     for (const meter of this.meters.values()) {
       const [id] = meter.late;
       if (id === undefined) continue;
-      const signs = await replicatorSigns(this.admin, this.place.topic, id);
-      meter.reason = signs && stallReason(meter.place, signs, NO_SIGNS);
+      meter.reason = await this.reasonOf(meter.place, id);
       found.push(...meter.judge(undefined).conditions.filter(({ code }) => code === 'replicatorStalled'));
     }
     return found;
+  }
+
+  /** A stall is reported also if its cause cannot be read. */
+  private async reasonOf(place: ReplicatorMeter['place'], partition: number): Promise<StallReason | undefined> {
+    const { topic, to } = place;
+    const signs = await replicatorSigns(this.admin, topic, partition);
+    if (signs === undefined) return undefined;
+    const admin = this.receivers.adminOf(to);
+    const there = admin ? await replicatorSigns(admin, topic, partition).catch(() => NO_SIGNS) : NO_SIGNS;
+    const reason = stallReason(place, signs, there);
+    if (!reason.isConnected || signs.hasTransactions || there === undefined) return reason;
+    const remedy = await this.receivers.rejectionRemedy(to).catch(() => undefined);
+    return { ...reason, remedy: remedy ?? reason.remedy };
   }
 }
 

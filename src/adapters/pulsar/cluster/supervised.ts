@@ -104,7 +104,10 @@ export function supervisedCluster(connection: PulsarConnection, caps: Caps = DEF
     async openMove(move, destination, context) {
       const to = CONNECTIONS.get(destination);
       if (to === undefined) throw new Error('a topic of a Pulsar cluster is moved only to a Pulsar cluster');
-      return openMove(detached(move), connection, to, context);
+      return openMove(detached(move), connection, to, context, (other) => {
+        const cluster = context.readyCluster?.(other);
+        return cluster && CONNECTIONS.get(cluster);
+      });
     },
     operations(clusters) {
       const connections = new Map(clusters.flatMap((one) => CONNECTIONS.get(one) ?? []).map((one) => [one.name, one]));

@@ -59,6 +59,7 @@ export async function checkMoves(
   const { wanted, findings, patterns } = await selectMoves(moves, clusters, group && new Set(group));
   const turns = new ConcurrencyLimit(AT_ONCE);
   const stalls: Promise<readonly PlacedFinding[]>[] = [];
+  const clusterNamed = (name: string) => clusters.get(name);
   const checks = wanted.map((move) =>
     turns.run(async () => {
       const [from, to] = [clusters.get(move.from), clusters.get(move.to)];
@@ -75,7 +76,7 @@ export async function checkMoves(
       // Detecting a stall takes half a minute, so the check of the next move does not wait for the result.
       if (checked.mayStall) {
         const unread = (error: unknown) => placed('notChecked', place, [{ ...fault, ...failureOf(messageOf(error)) }]);
-        stalls.push(stallFindings(move, to.admin, sharedAbortController().signal).catch(unread));
+        stalls.push(stallFindings({ move, to, clusterNamed }, sharedAbortController().signal).catch(unread));
       }
       return checked.planned ?? [];
     }),
@@ -87,7 +88,7 @@ export async function checkMoves(
 interface Checked {
   readonly findings: readonly Finding[];
   readonly planned?: PlannedMove;
-  /** True between the cut-over and the termination, if Pulsar replicates the destination. */
+  /** True after the cut-over, if Pulsar replicates the destination. */
   readonly mayStall?: boolean;
 }
 
@@ -118,16 +119,19 @@ async function checkMove(
     source: { cluster: from, topic: source.topic, partitions: partitionsOf(source) },
     destination: { cluster: to, topic, partitions, isMissing: destination === undefined },
   };
+  const records = new MoveRecords(to.state, storeOf(move.topic, move.from, move.to, move.as));
   const [facts, ofClients, cutover, unfenceable, hidden] = await Promise.all([
     new Survey({ ...ends, move, moves: () => moves, selection: () => selection, subscriptionPrefix, hasBegun }).read(0),
     ends.source.partitions === undefined ? undefined : clientFacts(ends.source, ends.destination, subscriptionPrefix),
-    hasBegun ? new MoveRecords(to.state, storeOf(move.topic, move.from, move.to, move.as)).cutover() : undefined,
+    hasBegun ? records.cutover() : undefined,
     fenceRights(move, from, source),
     hasBegun ? [] : hiddenVersion(move, from),
   ]);
   const isOpen = (cutover?.stage ?? 'fencing') === 'fencing';
   const standbyGaps = isOpen ? await plannedGaps(facts, { ...ends, subscriptionPrefix }, clusters) : [];
-  const inventory = takeInventory({ ...facts, standbyGaps }).map(itemOf);
+  const isStopping =
+    hasBegun && standbyGaps.length > 0 && (cutover !== undefined || (await records.group())?.phase === 'stopping');
+  const inventory = takeInventory({ ...facts, standbyGaps, isStopping }).map(itemOf);
   const dropping = isOpen ? deduplicationFault(facts) : undefined;
   const [count, unit] =
     'segments' in shape ? [shape.segments, 'segment'] : [Math.max(1, shape.partitions), 'partition'];
@@ -140,7 +144,7 @@ async function checkMove(
       ...moveAdvice(facts),
       ...inventory.flatMap((item) => leftBehind(move, item)),
     ],
-    mayStall: cutover?.stage === 'done' && facts.destination.replicators.length > 0,
+    mayStall: !isOpen && facts.destination.replicators.length > 0,
     planned: {
       ...{ topic: move.topic, from: move.from, to: move.to, as: move.as },
       source: describeTopic(source.layout),

@@ -173,7 +173,8 @@ function messagePorts(ends: MoveEnds, begun: Begun): Omit<CutoverPorts, 'createS
     warnings: () => warningsOf(fenced, records),
     whyUnready: () => whyUnready(ends, begun),
     async whyNotTerminate(signal) {
-      const stall = isClassic(destination) ? (await stallFindings(move, to.admin, signal)).find(isFault) : undefined;
+      const watched = { move, to, clusterNamed: (name: string) => ends.clusters?.get(name) };
+      const stall = isClassic(destination) ? (await stallFindings(watched, signal)).find(isFault) : undefined;
       return stall && `${stall.what}. Remedy: ${stall.remedy}`;
     },
     whyUnfenceable: () => whyUnfenceable(fenced),

@@ -16,12 +16,13 @@ import { createByConsumer, MoveInventory } from './inventory/index.js';
 import { type Begun, isSameTopic, MoveRecords, markOf } from './record.js';
 import { describeTopic, type FoundTopic, findTopic } from './topics.js';
 
-/** See `SupervisedCluster.openMove`. */
+/** See `SupervisedCluster.openMove`. `clusterNamed` finds the standbys of the destination. */
 export async function openMove(
   move: Move,
   from: PulsarConnection,
   to: PulsarConnection,
   context: MoveContext,
+  clusterNamed: (name: string) => PulsarConnection | undefined = () => undefined,
 ): Promise<OpenedMove | readonly Finding[]> {
   const { subscriptionPrefix } = from;
   const names = directionNames(subscriptionPrefix, move);
@@ -69,8 +70,8 @@ export async function openMove(
   const closing = new AbortController();
   const mayRepair = () => context.isLeader() && (fence.stage ?? 'fencing') === 'fencing';
   void keepWritable(to, destination.topic, mayRepair, { notify: context.notify, signal: closing.signal });
-  const stalls = new StallWatch(move, to.admin);
-  const isWatched = () => context.isLeader() && fence.stage !== 'terminated' && inventory.isDestinationReplicated;
+  const stalls = new StallWatch({ move, to, clusterNamed });
+  const isWatched = () => context.isLeader() && inventory.isDestinationReplicated;
   if (isClassic(destination.topic)) void stalls.run(isWatched, closing.signal);
   return {
     source: Object.assign(statusOf(origin), {

@@ -19,6 +19,7 @@ export async function applicationLines(
   const starts: Readonly<Record<StandbyGap['kind'], string>> = {
     shape: `${standby.name} does not get the messages`,
     replicator: `${standby.name} does not get the messages`,
+    schemas: `${standby.name} can refuse the applications`,
     exclusiveProducers: `${active.name} can refuse the applications`,
     refusal: `${standby.name} can refuse the applications`,
     policy: `${standby.name} differs for the applications`,

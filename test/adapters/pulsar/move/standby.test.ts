@@ -204,8 +204,10 @@ it.each<[string, string[], Side, boolean]>([
     { ...schemas(order('long')), ...strategy('ALWAYS_INCOMPATIBLE') },
     true,
   ],
-  ['a field that converts', ['int'], schemas(order('long')), false],
-  ['a union', ['int'], schemas(order(['string', 'int'])), false],
+  ['a field that converts', ['int'], { ...schemas(order('long')), ...strategy('FORWARD') }, false],
+  ['a field that converts in only one of both directions', ['int'], schemas(order('long')), true],
+  ['a union', ['int'], { ...schemas(order(['string', 'int'])), ...strategy('FORWARD') }, false],
+  ['a union that the new version cannot read', ['int'], schemas(order(['string', 'int'])), true],
   ['one version that fits', ['string', 'int'], schemas(order('bytes')), false],
   ['the same schema as an older version', ['int'], schemas(order('int'), order('string')), false],
   ['a strategy that allows all', ['int'], { ...schemas(order('string')), ...strategy('ALWAYS_COMPATIBLE') }, false],
@@ -214,6 +216,65 @@ it.each<[string, string[], Side, boolean]>([
 ])('a standby with %s is said to reject the copies only if that is proven', (_, types, standby, isProven) => {
   const gaps = gapsOf({ ...SENDING, ...schemas(...types.map(order)) }, standby);
   expect(gaps.some(({ kind }) => kind === 'replicator')).toBe(isProven);
+});
+
+const history = (...types: unknown[]) => schemas(...types.map(order));
+const CONFLICTING = history('int', 'string');
+const olderPolicy = (name: string) => ({
+  ...having({ schema_auto_update_compatibility_strategy: name }),
+  broker: undefined,
+});
+
+it.each<[string, Side, Side, 'stops' | 'warns' | 'passes']>([
+  ['one schema', history('int'), {}, 'passes'],
+  ['versions that read each other', history('string', 'bytes'), {}, 'passes'],
+  ['a conflict under the default strategy', CONFLICTING, {}, 'stops'],
+  ['a conflict on a scalable topic', { ...CONFLICTING, partitions: undefined }, {}, 'stops'],
+  ['a conflict on a topic that is not replicated', { ...CONFLICTING, replication: [] }, {}, 'passes'],
+  ['a strategy that allows all', CONFLICTING, strategy('ALWAYS_COMPATIBLE'), 'passes'],
+  ['brokers that allow all', CONFLICTING, { broker: { schemaCompatibilityStrategy: 'ALWAYS_COMPATIBLE' } }, 'passes'],
+  ['an older policy that allows all', CONFLICTING, olderPolicy('AlwaysCompatible'), 'passes'],
+  ['an older policy that does not', CONFLICTING, olderPolicy('Full'), 'stops'],
+  ['a standby that has both versions', CONFLICTING, history('string', 'int'), 'passes'],
+  ['a standby that has only the first version', CONFLICTING, history('int'), 'stops'],
+  ['a standby that has only the last version', CONFLICTING, history('string'), 'stops'],
+  ['a backward evolution under the default strategy', history('int', 'long'), {}, 'stops'],
+  ['a backward evolution under its own strategy', history('int', 'long'), strategy('BACKWARD'), 'warns'],
+  ['a conflict that skips a version', history('int', 'Unknown', 'string'), {}, 'warns'],
+  ['that under a transitive strategy', history('int', 'Unknown', 'string'), strategy('FULL_TRANSITIVE'), 'stops'],
+  ['definitions of another form', schemas('1', '2'), {}, 'warns'],
+  ['a hidden default', CONFLICTING, { broker: undefined }, 'warns'],
+  ['hidden policies', CONFLICTING, { namespace: 'unreadable' }, 'warns'],
+  [
+    'hidden policies and versions that read each other',
+    history('string', 'bytes'),
+    { policies: 'unreadable' },
+    'passes',
+  ],
+  ['an unread standby', CONFLICTING, UNREAD, 'warns'],
+])("the comparison of a topic's own schemas judges %s", (_, active, standby, expected) => {
+  const gaps = gapsOf({ ...SENDING, ...active }, standby).filter(({ what }) => what.includes('schema of the topic'));
+  const found = gaps.map(({ kind, mayRejectCopies }) => (kind === 'schemas' ? 'stops' : mayRejectCopies && 'warns'));
+  expect(found).toEqual(expected === 'passes' ? [] : [expected]);
+});
+
+const failing = (connected: boolean, message: string): Side => ({
+  replication: [{ b: { connected, replicationBacklog: 3, replicatorHealth: { healthy: false, message } } }],
+});
+
+it.each<[string, Side, Side, RegExp]>([
+  ['a rejected schema', failing(true, 'Incompatible schema'), {}, /^let b accept the schema/],
+  ['schemas that conflict', { ...failing(true, 'Rejected'), ...CONFLICTING }, {}, /^set the .* ALWAYS_COMPATIBLE/],
+  [
+    'a smaller limit for messages',
+    failing(true, 'Rejected'),
+    { policies: new Map([['maxMessageSize', 9]]) },
+    /^change that on b.*maxMessageSize is 9/,
+  ],
+  ['no connection to equal partitions', { ...failing(false, 'Refused'), ...CONFLICTING }, {}, /^remove the cause/],
+  ['no connection to an unread standby', failing(false, 'Refused'), UNREAD, /^give the topic the same partitions/],
+])('the remedy for a failing replicator fits %s', (_, active, standby, remedy) => {
+  expect(gapsOf(active, standby)[0]).toMatchObject({ kind: 'replicator', remedy: expect.stringMatching(remedy) });
 });
 
 it('a connected replicator fails if it has a backlog, and the broker calls it unhealthy', () => {

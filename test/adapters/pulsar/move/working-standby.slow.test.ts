@@ -1,5 +1,7 @@
 /** `check`, the plan of a cut-over and a drill say whether a topic works on its standby, on the simulated Pulsar. */
 import { expect, it } from 'vitest';
+import { MoveRecords } from '../../../../src/adapters/pulsar/move/record.js';
+import { storeOf } from '../../../../src/adapters/pulsar/topic/index.js';
 import { onStage, pass, TOPIC } from '../../../classic/stage.js';
 import { globalKey } from '../../../world/broker/disk.js';
 import { routeBetween } from '../../../world/broker/replication.js';
@@ -161,4 +163,68 @@ it('the dry run refuses a standby whose schema rejects each copy that the move w
     expect(await said(move, `${CUTOVER} --dry-run`)).toEqual([1, has('west rejects the copies')]);
     stage.broker('west').disk.schemas.set(DESTINATION, schemaOf('int'));
     expect((await move.call(`${CUTOVER} --dry-run`))[0]).toBe(0);
+  }));
+
+function giveConflictingSchemas({ stage }: Move): void {
+  const versions = ['int', 'string'].map((type) => ({
+    type: 4,
+    definition: JSON.stringify({ type: 'record', name: 'Order', fields: [{ name: 'id', type }] }),
+  }));
+  stage.broker('old').disk.schemas.set(SOURCE, versions);
+}
+
+const CONFLICT = 'the 1st and 2nd schema of the topic conflict under the strategy FULL of west';
+
+it('schemas that conflict on the standby stop the cut-over before the fence, until the standby allows them', () =>
+  onReplicated(async (move) => {
+    giveConflictingSchemas(move);
+    move.settings.accept = ['standby', 'standby:replicator'];
+    await move.start();
+    for (const line of [`${CUTOVER} --dry-run`, CUTOVER, `${CUTOVER} --force`]) {
+      const [code, text] = await said(move, line);
+      expect([code, text, text], line).toEqual([1, has(CONFLICT), has('accept: [standby:schemas]')]);
+      expect(text).not.toContain('stopping the producers');
+    }
+    move.stage.broker('west').createClassic(DESTINATION, 0);
+    move.stage.broker('west').disk.topicPolicies.set(DESTINATION, { schemaCompatibilityStrategy: 'ALWAYS_COMPATIBLE' });
+    expect(await said(move, CUTOVER)).toEqual([0, expect.not.stringContaining('conflict')]);
+  }));
+
+it('a cut-over whose fence is set already finishes although the schemas conflict, and warns of them', () =>
+  onReplicated(async (move) => {
+    giveConflictingSchemas(move);
+    await move.start();
+    const store = storeOf(SOURCE, 'old', 'east', DESTINATION);
+    const records = new MoveRecords(move.stage.connect('earlier', 'east').state, store);
+    await records.setCutover({ stage: 'fencing', marks: { source: new Map(), destination: new Map() }, rights: [] });
+    expect(await said(move, 'check')).toEqual([0, expect.not.stringContaining('standby:schemas')]);
+    expect(await said(move, CUTOVER)).toEqual([0, expect.stringMatching(`warning: .*${CONFLICT}.*start producers`)]);
+  }));
+
+it('after --terminate, the status and check name a stalled replicator with the remedy for accepted schemas', () =>
+  onReplicated(async (move) => {
+    giveConflictingSchemas(move);
+    move.settings.accept = ['standby', 'standby:schemas'];
+    await move.start();
+    expect(await said(move, `${CUTOVER} --terminate`)).toEqual([0, has('terminated the source')]);
+    // The replicator stays connected, and gets no copy confirmed.
+    const unblock = routeBetween(move.stage.network, 'east', 'west').block();
+    move.write('east', 2);
+    await pass(90_000);
+    const stall = expect.stringMatching(/is not replicated to west.*on west to ALWAYS_COMPATIBLE/);
+    expect(await said(move, 'status')).toEqual([0, stall]);
+    expect(await said(move, 'check')).toEqual([1, stall]);
+    unblock();
+    await pass(60_000);
+    expect(await said(move, 'status')).toEqual([0, has('no problems')]);
+  }));
+
+it('a warning about the standby comes once before the cut-over stops the applications', () =>
+  onReplicated(async (move) => {
+    move.stage.broker('west').createClassic(DESTINATION, 0);
+    move.stage.broker('west').disk.topicPolicies.set(DESTINATION, { maxMessageSize: 9_000 });
+    await move.start();
+    const [, text] = await move.call(CUTOVER);
+    const steps = text.match(/warning: .*maxMessageSize is 9000|stopping the producers|start producers/g);
+    expect(steps).toEqual([has('warning'), 'stopping the producers', 'start producers']);
   }));

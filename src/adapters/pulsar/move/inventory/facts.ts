@@ -73,6 +73,8 @@ export interface Facts {
   readonly standbys?: readonly string[];
   /** Why the destination would not work with its standbys. */
   readonly standbyGaps?: readonly StandbyGap[];
+  /** True if a cut-over has begun to stop the applications. */
+  readonly isStopping?: boolean;
   /** The last sequence id of each producer, if the source deduplicates. */
   readonly sequenceIds: ReadonlyMap<string, bigint>;
   /** True if the move has begun without the compacted view of its source. */
@@ -95,15 +97,27 @@ export interface StandbyGap {
   /**
    * - `shape`: the standby lacks the namespace, or has other partitions.
    * - `replicator`: Pulsar's replicator fails, or the standby does not answer or must reject its copies.
+   * - `schemas`: the versions of the topic's own schema conflict under the standby's strategy.
    * - `exclusiveProducers`: the standby's replicator locks a producer out of the active cluster.
    * - `refusal`: the standby can refuse a client that the active cluster accepts.
    * - `policy`: the standby keeps or delivers messages in another way.
    * - `quota`: a backlog that the active cluster allows blocks the producers of the standby.
    * - `hidden`: the policies were not compared. `doubt`: something else was not compared.
    */
-  readonly kind: 'shape' | 'replicator' | 'exclusiveProducers' | 'refusal' | 'policy' | 'quota' | 'hidden' | 'doubt';
+  readonly kind:
+    | 'shape'
+    | 'replicator'
+    | 'schemas'
+    | 'exclusiveProducers'
+    | 'refusal'
+    | 'policy'
+    | 'quota'
+    | 'hidden'
+    | 'doubt';
   /** True for a `refusal` that can hit Pulsar's replicator too, which is a producer. */
   readonly mayRejectCopies?: boolean;
+  /** True if the definitions of the schemas prove that the standby rejects a version. */
+  readonly rejectsSchema?: boolean;
   readonly standby: string;
   readonly what: string;
   readonly remedy: string;

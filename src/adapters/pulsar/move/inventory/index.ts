@@ -9,6 +9,6 @@ export type { End } from './read.js';
 export { retryTopicsOf } from './retry-topics.js';
 export { schemaNumbers } from './schema-numbers.js';
 export { plannedGaps } from './standby-plan.js';
-export { standbyComparison } from './standby-read.js';
+export { readRejectionRemedy, standbyComparison } from './standby-read.js';
 export { createByConsumer } from './subscriptions.js';
 export { Survey, topicsOf } from './survey.js';

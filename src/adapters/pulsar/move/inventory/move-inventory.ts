@@ -222,9 +222,10 @@ export class MoveInventory {
   /** Once the applications are stopped, the last result holds. A short outage of a standby must not undo the cut-over then. */
   private async withStandbyGaps(facts: Facts, survey: Survey, isFenced: boolean): Promise<Facts> {
     if (standbysOfDestination(facts).length === 0) return facts;
-    if (this.standbyGaps === undefined || !(isFenced || (await this.records.group())?.phase === 'stopping'))
+    const isStopping = isFenced || (await this.records.group())?.phase === 'stopping';
+    if (this.standbyGaps === undefined || !isStopping)
       this.standbyGaps = await plannedGaps(facts, survey.of, this.ends.clusters);
-    return { ...facts, standbyGaps: this.standbyGaps };
+    return { ...facts, standbyGaps: this.standbyGaps, isStopping };
   }
 
   private async withBegunRetryTopics(facts: Facts): Promise<Facts> {

@@ -40,11 +40,12 @@ export function standbysOfDestination({ move, destination, standbys = [] }: Fact
 const STOPPING: Partial<Record<StandbyGap['kind'], string>> = {
   shape: 'replicator',
   replicator: 'replicator',
+  schemas: 'schemas',
   exclusiveProducers: 'exclusiveProducers',
 };
 
-export function* standbyGapEntries({ standbyGaps = [] }: Facts): Iterable<Entry> {
-  for (const { kind, standby, what, remedy, mayRejectCopies } of standbyGaps) {
+export function* standbyGapEntries({ standbyGaps = [], isStopping }: Facts): Iterable<Entry> {
+  for (const { kind, standby, what, remedy, mayRejectCopies, rejectsSchema } of standbyGaps) {
     if (mayRejectCopies) {
       // The name keeps the obligatory `accept: [standby]` from hiding this warning.
       const why = `${what}. One rejected copy stops Pulsar's replicator, whose backlog can then block the producers`;
@@ -55,6 +56,7 @@ export function* standbyGapEntries({ standbyGaps = [] }: Facts): Iterable<Entry>
     const lost = {
       shape: `the replication to ${standby}`,
       replicator: `the replication to ${standby}`,
+      schemas: `the replication of all schemas to ${standby}`,
       exclusiveProducers: 'the exclusive producers',
       refusal: `the access of clients to ${standby}`,
       policy: `the same policies on ${standby}`,
@@ -62,7 +64,9 @@ export function* standbyGapEntries({ standbyGaps = [] }: Facts): Iterable<Entry>
       hidden: `what was not compared with ${standby}`,
       doubt: `what was not compared with ${standby}`,
     }[kind];
-    yield { ...left('standby', lost, what, remedy, name !== undefined), ...(name !== undefined && { name }) };
+    // Earlier releases found fewer conflicts of schemas, and a cut-over that one of them has begun must finish.
+    const stops = name !== undefined && !(rejectsSchema && isStopping);
+    yield { ...left('standby', lost, what, remedy, stops), ...(name !== undefined && { name }) };
   }
 }
 

@@ -8,6 +8,10 @@ import { levelsOf } from './policies.js';
 
 export type Side = Attributes & { readonly cluster: string };
 
+export function isReadable({ namespace, policies }: Attributes): boolean {
+  return namespace !== 'unreadable' && policies !== 'unreadable';
+}
+
 interface Rule {
   /** The setting of the brokers that applies without the policy. */
   readonly setting?: string;

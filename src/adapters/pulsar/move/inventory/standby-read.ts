@@ -5,7 +5,7 @@ import type { AuditedCluster } from '../../connection/index.js';
 import { required } from '../../topic/index.js';
 import type { StandbyGap } from './facts.js';
 import { clientsIn, type End, readAttributes, readClients } from './read.js';
-import { type Active, COMPARED_POLICIES, compareStandby, replicatorFailure } from './standby.js';
+import { type Active, COMPARED_POLICIES, compareStandby, rejectionRemedy, replicatorFailure } from './standby.js';
 import type { Side } from './standby-clients.js';
 
 export interface ComparedTopic {
@@ -28,6 +28,22 @@ export function standbyComparison({ topic, isClassic, subscriptionPrefix, names 
     const active = await settled({ ...side, ...clients }, to.name, end, subscriptionPrefix);
     return compareStandby(active, standby, names);
   };
+}
+
+/** See `rejectionRemedy`. For a classic topic that Pulsar replicates to `to`, which is only a name if isthmus is not connected to it. */
+export async function readRejectionRemedy(
+  topic: string,
+  from: AuditedCluster,
+  to: AuditedCluster | string,
+): Promise<string | undefined> {
+  const unread = { cluster: typeof to === 'string' ? to : to.name, unread: 'it was not read' };
+  const [active, standby] = await Promise.all([
+    readSide(from, topic, true),
+    typeof to === 'string' ? unread : readSide(to, topic, true).catch(() => unread),
+  ]);
+  // The replicator is known to run, also if the policies that name its cluster are unreadable.
+  const sending: Side & Partial<Active> = { ...active, replication: [{ [unread.cluster]: {} }] };
+  return rejectionRemedy(sending, standby);
 }
 
 /** Does not load the topic. */

@@ -1,19 +1,20 @@
 /** Says whether a topic works on a standby. `check`, the plan of a cut-over and the dry run of `switch` all use this comparison. */
 import { EVICTION, policyNamed, valuesOf } from '../../admin/index.js';
 import { describeValue } from './attributes.js';
-import type { Attributes, Clients, StandbyGap } from './facts.js';
+import type { Clients, StandbyGap } from './facts.js';
 import { getsGlobalPolicies, KEEPING, keepsLess, levelsOf, listedIn } from './policies.js';
 import {
   appliedOn,
   clientDoubts,
   clientRefusals,
   forbids,
+  isReadable,
   producerRefusals,
   REFUSING,
   type Side,
   schemaRefusals,
 } from './standby-clients.js';
-import { schemaRejection } from './standby-schemas.js';
+import { schemaConflict, schemaRejection } from './standby-schemas.js';
 
 export type Active = Side & Pick<Clients, 'hasExclusiveProducer' | 'replication'>;
 
@@ -41,11 +42,30 @@ export function compareStandby(
   const shape = 'unread' in standby ? [] : [...shapeGaps(active, standby)];
   const gaps = [
     // A wrong shape explains a replicator that cannot connect.
-    ...(shape.length > 0 ? shape : replicatorGaps(active, standby.cluster)),
+    ...(shape.length > 0 ? shape : replicatorGaps(active, standby)),
     ...exclusiveGaps(active, standby),
-    ...('unread' in standby ? [unreadGap(active, standby)] : attributeGaps(active, standby, subscriptions)),
+    ...otherGaps(active, standby, subscriptions),
   ];
   return gaps.map((gap) => ({ ...gap, standby: standby.cluster }));
+}
+
+function otherGaps(active: Side, standby: Side | Unread, subscriptions: readonly string[]): readonly Gap[] {
+  if (!('unread' in standby)) return [...attributeGaps(active, standby, subscriptions)];
+  const conflict = isCopied(active, standby.cluster) ? schemaConflict(active, standby.cluster) : undefined;
+  return [...(conflict ? [conflict] : []), unreadGap(active, standby)];
+}
+
+/**
+ * Returns the remedy for a replicator that is connected and gets no copy confirmed, if the comparison shows why the standby may reject
+ * a copy. A broker writes the real cause only into its log.
+ */
+export function rejectionRemedy(active: Side, standby: Side | Unread): string | undefined {
+  const gaps = otherGaps(active, standby, []);
+  const proven = gaps.filter(({ rejectsSchema }) => rejectsSchema);
+  const suspects = proven.length > 0 ? proven : gaps.filter(({ mayRejectCopies }) => mayRejectCopies);
+  if (suspects.length === 0) return undefined;
+  const steps = suspects.map(({ what, remedy }) => `${remedy} (${what.split('. ')[0]})`);
+  return `${steps.join('; ')}. Then unload the topic on ${active.cluster}`;
 }
 
 function* shapeGaps(active: Side, standby: Side): Iterable<Gap> {
@@ -68,6 +88,14 @@ function sendsTo(side: Side & Partial<Active>, cluster: string): boolean {
   return side.partitions !== undefined && (isRunning || listedIn('replication', side).includes(cluster));
 }
 
+/** isthmus itself replicates a scalable topic. */
+function isCopied(active: Side, to: string): boolean {
+  return active.partitions === undefined || sendsTo(active, to);
+}
+
+/** How the failure of a connected replicator begins. */
+const REFUSED = 'has a backlog, and fails';
+
 /**
  * Brokers disconnect an idle replicator until it has a backlog, so only one with a backlog fails. Since Pulsar 5.0.2, they also
  * report a failed start, and a copy that is refused.
@@ -78,7 +106,7 @@ export function replicatorFailure(active: Active, to: string): string | undefine
     const { connected, replicationBacklog, replicatorHealth } = valuesOf(replicators[to]);
     const { healthy, message } = valuesOf(replicatorHealth);
     if (connected === true && healthy === false && Number(replicationBacklog) > 0)
-      return `has a backlog, and fails (${String(message).split('. ')[0]})`;
+      return `${REFUSED} (${String(message).split('. ')[0]})`;
     if (connected === true) continue;
     if (healthy === false) return `cannot connect (${String(message).split('. ')[0]})`;
     if (Number(replicationBacklog) > 0) return 'has a backlog, and is not connected';
@@ -86,14 +114,28 @@ export function replicatorFailure(active: Active, to: string): string | undefine
   return undefined;
 }
 
-function* replicatorGaps(active: Active, to: string): Iterable<Gap> {
+function* replicatorGaps(active: Active, standby: Side | Unread): Iterable<Gap> {
+  const to = standby.cluster;
   const failure = replicatorFailure(active, to);
   if (failure === undefined) return;
   yield {
     kind: 'replicator',
     what: `Pulsar's replicator from ${active.cluster} to ${to} ${failure}`,
-    remedy: `give the topic the same partitions on ${to}, or remove the cause in the log of the broker on ${active.cluster}. Then unload the topic there`,
+    remedy: failureRemedy(active, standby, failure),
   };
+}
+
+function failureRemedy(active: Side, standby: Side | Unread, failure: string): string {
+  const to = standby.cluster;
+  const unload = `Then unload the topic on ${active.cluster}`;
+  const isOfSchema = /schema/i.test(failure);
+  const suspected = isOfSchema || failure.startsWith(REFUSED) ? rejectionRemedy(active, standby) : undefined;
+  if (suspected !== undefined) return suspected;
+  if (isOfSchema)
+    return `let ${to} accept the schema: check its schemaCompatibilityStrategy and isAllowAutoUpdateSchema. ${unload}`;
+  // The partitions of a standby that was read are equal here.
+  const partitions = 'unread' in standby && !failure.startsWith(REFUSED);
+  return `${partitions ? `give the topic the same partitions on ${to}, or ` : ''}remove the cause that the log of the broker on ${active.cluster} names. ${unload}`;
 }
 
 /** A replicator is a producer too. One that is idle now connects later, so only the standby's policy shows that there is none. */
@@ -114,10 +156,6 @@ function* exclusiveGaps(active: Active, standby: Side | Unread): Iterable<Gap> {
     what: `an exclusive producer cannot open on ${cluster} while the replicator of ${active.cluster} is connected`,
     remedy: 'end that replication in a failover',
   };
-}
-
-function isReadable({ namespace, policies }: Attributes): boolean {
-  return namespace !== 'unreadable' && policies !== 'unreadable';
 }
 
 /** Names the policies that a new namespace would lack, unless Pulsar brings them there. */
@@ -145,11 +183,12 @@ function* attributeGaps(active: Side, standby: Side, subscriptions: readonly str
   if (standby.namespace === 'missing') return;
   const hidden = [active, standby].flatMap((side) => (isReadable(side) ? [] : side.cluster));
   const refusals = hidden.length > 0 ? [] : clientRefusals(active, standby, subscriptions);
-  const isCopied = sendsTo(active, standby.cluster);
-  const rejection = isCopied && isReadable(standby) ? schemaRejection(active, standby) : undefined;
-  if (rejection !== undefined) yield { kind: 'replicator', ...rejection };
+  const isSent = sendsTo(active, standby.cluster);
+  const rejection = isSent ? schemaRejection(active, standby) : undefined;
+  const ofVersions = rejection ?? (isCopied(active, standby.cluster) ? schemaConflict(active, standby) : undefined);
+  if (ofVersions !== undefined) yield ofVersions;
   const ofSchemas = rejection === undefined ? [...schemaRefusals(active, standby)] : [];
-  const ofReplicator = isCopied ? [...producerRefusals(active, standby), ...ofSchemas] : [];
+  const ofReplicator = isSent ? [...producerRefusals(active, standby), ...ofSchemas] : [];
   for (const what of [...refusals, ...ofSchemas]) {
     const remedy = `change that on ${standby.cluster}, unless it is intended`;
     yield { kind: 'refusal', what, remedy, ...(ofReplicator.includes(what) && { mayRejectCopies: true }) };
