@@ -125,8 +125,10 @@ async function look(standby: Standby, ending: ClassicEnding): Promise<Look> {
   const { followed } = remains;
   const mirror = watched(followed, (await followed.subscriptions())?.get(name));
   // The counters that would show a consumer begin anew when a broker loads the topic, and that begins a ledger.
-  for (const [id, partition] of await followed.partitions())
-    mirror.add(id, { newestLedger: partition.newestLedger, departed: 0, ...sideOf(followed.cluster, name, partition) });
+  for (const [id, partition] of await followed.partitions()) {
+    const { newestLedger, added } = partition;
+    mirror.add(id, { newestLedger, added, departed: 0, ...sideOf(followed.cluster, name, partition) });
+  }
   const isNamed = ending.settings.active === followed.cluster;
   const signs: StandbySigns = {
     isCreated: mirror.role?.isCreated === true,

@@ -31,7 +31,7 @@ function hideSegment(broker: Broker): void {
   broker.serve = (request, process, answer) =>
     serve(request, process, (given) =>
       answer(
-        request.url.pathname.endsWith(`${TOPIC}/stats`)
+        given && request.url.pathname.endsWith(`${TOPIC}/stats`)
           ? { ...given, text: given.text.replaceAll('ownerBroker', 'unknown') }
           : given,
       ),

@@ -233,10 +233,10 @@ export class ClusterView {
     const moved = subscriptions.filter((name) => this.hasMoved(name, partitions));
     if (moved.some((name) => needs(name) || this.isOutdated(name, partitions))) await this.readStatistics();
     for (const [id, partition] of partitions) {
-      const { newestLedger } = partition;
+      const { newestLedger, added } = partition;
       for (const name of subscriptions) {
         const departed = before.get(name)?.get(id)?.usage.departed ?? 0;
-        const cursor = { newestLedger, departed, ...sideOf(this.cluster, name, partition) };
+        const cursor = { newestLedger, added, departed, ...sideOf(this.cluster, name, partition) };
         this.of(name).add(id, partition.acknowledged.has(name) ? cursor : undefined);
       }
     }

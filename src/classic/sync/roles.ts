@@ -159,7 +159,7 @@ export class Roles {
     const key = keyOf(view, name);
     const one = view.of(name);
     const { state } = this.verdictOf(view, name) ?? {};
-    const isUnused = state === 'mirror' ? one.mirrorUse !== 'used' : state === 'waiting' && one.mirrorUse === 'unused';
+    const isUnused = state === 'mirror' ? one.mirrorUse !== 'used' : state !== 'stopped' && one.mirrorUse === 'unused';
     if (isUnused && !this.staysInDoubt(view, name)) one.confirmMirror();
     if (state !== undefined) this.owners.noteDispute(view, name);
     one.forgetOrphans(this.adopted(view, name));

@@ -13,7 +13,7 @@ const BOTH_WAYS = { senders: ['a', 'b'] };
 const problemsOf = (program: Program) => program.status().problems ?? [];
 
 function roleOn({ stage }: Scene, cluster: string) {
-  const text = stage.topic(cluster).stored.subscriptionProperties?.get('billing')?.['isthmus.role'];
+  const text = Reflect.get(stage.topic(cluster).stored.subscriptionProperties?.get('billing') ?? {}, 'isthmus.role');
   return text && JSON.parse(text);
 }
 
@@ -54,6 +54,20 @@ describe('a deselected mirror that a job has used while isthmus was down', () =>
     expect(scene.standby.subscriptions).toEqual([]);
   });
 });
+
+story(
+  'a deselected mirror is still guarded if its ledger has only rolled over while isthmus was down',
+  {},
+  async (scene) => {
+    await scene.stop();
+    await scene.stage.write('a', 2);
+    scene.stage.roll('b');
+    await scene.stage.write('a', 2);
+    await scene.restart(EXCLUDED);
+    await fillWithProcessed(scene);
+    expect(scene.standby.open.length).toBeLessThan(24);
+  },
+);
 
 describe('a second installation with its own state namespace', () => {
   const AUDITING = { stateNamespace: 'public/second', classicTopics: { [`${NAMESPACE}/*`]: { audit: 'positions' } } };

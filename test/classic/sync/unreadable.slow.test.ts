@@ -46,7 +46,7 @@ describe('the status warns', () => {
     vi.spyOn(PulsarAdmin.prototype, 'read').mockImplementation(async function (this: PulsarAdmin, path, ...rest) {
       const answer = await read.call(this, path, ...rest);
       // A broker leaves out the partitions that it could not ask.
-      if (path.includes('partitioned-stats') && answer.type === 'ok') answer.value.partitions?.delete(1);
+      if (path.includes('partitioned-stats') && answer.type === 'ok') Object(answer.value).partitions?.delete(1);
       return answer;
     });
     const repair = failRequests(scene.stage.broker('b'), (path) => path.endsWith('partition-1/stats'));

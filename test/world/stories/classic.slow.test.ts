@@ -370,7 +370,13 @@ describe.each([[['west', 'north']], [['east', 'west', 'north']]])(
       }
       const steps: object[] = [];
       const ending = { topic: TOPIC, settings: {}, lost: undefined, isDryRun: true, isComplete: true };
-      for await (const step of endClassic(found, { ...ending, isNamed: () => true, confirm: async () => false }))
+      const installation = { isUninstalling: false, stateOn: () => ({}) };
+      for await (const step of endClassic(found, {
+        ...ending,
+        ...installation,
+        isNamed: () => true,
+        confirm: async () => false,
+      }))
         steps.push(step);
       expect(steps).toContainEqual(expect.objectContaining({ cluster: 'north', reason: 'used' }));
     });

@@ -5,8 +5,20 @@ import { allOf, type ClassicSide, entriesIn, keepsLedgers } from './twins.js';
 export interface CursorReading extends ClassicSide {
   /** A broker begins a new ledger when it loads a topic. */
   readonly newestLedger: bigint;
+  /** The entries that the partition has stored since then. Absent or infinite if the broker does not say that. */
+  readonly added?: number;
   /** The counter `departed`, from before the cursor was read. */
   readonly departed: number;
+}
+
+/** True if the broker has not loaded the topic again since a ledger was the newest. Its counters then cover all that time. */
+export function isLoadedSince(ledgerId: bigint, { newestLedger, ledgers, added = 0 }: CursorReading): boolean {
+  if (ledgerId === newestLedger) return true;
+  // A broker deletes the oldest ledgers first, so all later ledgers are listed if this one is.
+  if (!Number.isFinite(added) || !ledgers.some((end) => end.ledgerId === ledgerId)) return false;
+  const later = ledgers.filter((end) => end.ledgerId > ledgerId);
+  // A broker counts an entry just before it lists that entry.
+  return added > 1 + later.reduce((sum, { entryId }) => sum + Number(entryId) + 1, 0);
 }
 
 export class CursorHistory {

@@ -3,6 +3,7 @@
  * restart nor a second process changes it.
  */
 import type { Claim, Stop } from '../../../core/subscriptions/index.js';
+import { type CursorReading, isLoadedSince } from './cursor-history.js';
 import type { Usage } from './usage.js';
 
 export interface Activation {
@@ -77,11 +78,12 @@ export type MirrorUse = 'unused' | 'unknown' | 'used';
 /** Judges a partition of a mirror. `isDisturbed` is false if only this process has acknowledged since the last check. */
 export function mirrorUseOf(
   checked: MirrorCheck | undefined,
-  now: Pick<Usage, 'departed'> & { readonly newestLedger: bigint | undefined; readonly isDisturbed: boolean },
+  now: Pick<Usage, 'departed'> & { readonly cursor: CursorReading | undefined; readonly isDisturbed: boolean },
 ): MirrorUse {
   if (!now.isDisturbed) return 'unused';
   if (now.departed > 0 && now.departed !== checked?.departed) return 'used';
-  return checked !== undefined && checked.newestLedger === now.newestLedger ? 'unused' : 'unknown';
+  if (checked === undefined || now.cursor === undefined) return 'unknown';
+  return isLoadedSince(checked.newestLedger, now.cursor) ? 'unused' : 'unknown';
 }
 
 /** True if a role shows that the subscription is synced. A pattern then selects it, whichever cluster has it. */

@@ -154,7 +154,7 @@ export class WatchedSubscription {
     let worst: MirrorUse = 'unused';
     for (const [partition, { role, usage }] of this.statistics) {
       const { isDisturbed = true, last } = this.histories.get(partition) ?? {};
-      const now = { departed: usage.departed, isDisturbed, newestLedger: last?.newestLedger };
+      const now = { departed: usage.departed, isDisturbed, cursor: last };
       const mirrorUse = mirrorUseOf(role?.mirror, now);
       if (mirrorUse === 'used') return mirrorUse;
       if (mirrorUse === 'unknown') worst = mirrorUse;
