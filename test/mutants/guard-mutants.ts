@@ -167,7 +167,7 @@ export const GUARD_MUTANTS: readonly TestedMutant[] = [
     file: 'runtime/subscriptions/failover/role-watch.ts',
     from: "nearQuota === 'blocks'",
     to: 'false',
-    test: 'world/scalable-standby.heavy.test.ts',
+    test: 'world/scalable-standby.slow.test.ts',
     title: 'a quota that blocks',
   },
   {

@@ -1,4 +1,4 @@
-/** A slice of the sweep: some scenes without a fault, and chosen faults. `npm run sweep` has all. */
+/** A slice of the sweep: each scene without a fault, and chosen faults. `npm run sweep` has all. */
 import { expect, it } from 'vitest';
 import { COMMANDS, type CommandName, optionsOf } from '../../src/cli/command-table.js';
 import { SCENES } from './scenes/index.js';
@@ -28,14 +28,8 @@ it('no two setups have the same name', () => {
   expect(SCENES.filter(({ name, prepare }) => first(name)?.prepare !== prepare).map(({ name }) => name)).toEqual([]);
 });
 
-/** Each command succeeds once. Mutants need the scenes of the two setups. */
-const WITHOUT_FAULT = SCENES.filter((scene) => {
-  const [command] = scene.line.split(' ');
-  const firstSuccess = SCENES.find(({ line, exit }) => line.split(' ')[0] === command && exit === 0);
-  return scene === firstSuccess || /^a (scalable drill|compacted destination)/.test(scene.name);
-});
-
-for (const { title } of WITHOUT_FAULT) {
+// No scene is left out, because its exit code does not show every refusal: `end` can keep a mirror, and succeed.
+for (const { title } of SCENES) {
   it(`${title} has its expected result`, async () => {
     expect(await outcomesOf(title)).toEqual([{ fault: 'clean', violation: undefined }]);
   });

@@ -282,24 +282,6 @@ story('a standby that is no mirror becomes critical at 80 % of its quota', ACTIV
   expect(await codesAt(0.9)).toContain('standbyNearQuota');
 });
 
-story('a mirror becomes critical at 80 % of a quota that blocks, and gives up nothing', ACTIVE, async (stage) => {
-  const { east, west, lines, problems } = stage;
-  const codesAt = async (share: number, policy?: string) => {
-    west.setQuota(share, policy);
-    await wait();
-    return problems()?.map(({ code }) => code);
-  };
-  await east.consume(10);
-  await east.send(8);
-  expect(await codesAt(0.7)).toEqual([]);
-  expect(await codesAt(0.9, 'consumer_backlog_eviction')).toEqual([]);
-  expect(await codesAt(0.9)).toEqual(['standbyNearQuota']);
-  expect([lines()?.[0]?.state, west.backlog()]).toEqual(['mirror', 8]);
-  await east.consume(8);
-  await wait();
-  expect(problems()).toEqual([]);
-});
-
 describe('a mirror that is no longer selected', () => {
   const place = { topic: TOPIC, from: 'east', to: 'west', subscription: APP };
   const remedy = expect.stringContaining(`-X DELETE "$ADMIN/admin/v2/scalable/${TOPIC}/subscriptions/${APP}"`);

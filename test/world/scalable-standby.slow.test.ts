@@ -1,4 +1,7 @@
-/** No use of the standby of a scalable topic takes messages from the primary. The heavy file beside this one has the other stories. */
+/**
+ * No use of the standby of a scalable topic takes messages from the primary, and a quota takes none from a mirror. The heavy file
+ * beside this one has the other stories.
+ */
 import { describe, expect } from 'vitest';
 import { wait } from './scalable-stage.js';
 import { ACTIVE, REFUSAL, story } from './scalable-story.js';
@@ -56,4 +59,22 @@ describe.each([{}, ACTIVE])('with the settings %j', (settings) => {
       expect(west.backlog()).toBe(10);
     },
   );
+});
+
+story('a mirror becomes critical at 80 % of a quota that blocks, and gives up nothing', ACTIVE, async (stage) => {
+  const { east, west, lines, problems } = stage;
+  const codesAt = async (share: number, policy?: string) => {
+    west.setQuota(share, policy);
+    await wait();
+    return problems()?.map(({ code }) => code);
+  };
+  await east.consume(10);
+  await east.send(8);
+  expect(await codesAt(0.7)).toEqual([]);
+  expect(await codesAt(0.9, 'consumer_backlog_eviction')).toEqual([]);
+  expect(await codesAt(0.9)).toEqual(['standbyNearQuota']);
+  expect([lines()?.[0]?.state, west.backlog()]).toEqual(['mirror', 8]);
+  await east.consume(8);
+  await wait();
+  expect(problems()).toEqual([]);
 });
