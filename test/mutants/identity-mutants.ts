@@ -25,7 +25,7 @@ export const IDENTITY_MUTANTS: readonly TestedMutant[] = [
   },
   {
     what: 'identity: a recreated destination gets no earlier copies',
-    file: 'runtime/step-backs/lost-copies.ts',
+    file: 'runtime/restores/lost-copies.ts',
     from: 'return !hasPrunedFirst(layout) && isRemoteReplaced(layout, this.record);',
     to: 'return false;',
     test: 'adapters/storage/identities.test.ts',

@@ -15,7 +15,7 @@ export const SIMULATED_LOSS_MUTANTS: readonly Mutant[] = [
   },
   {
     what: 'every deleted ledger is reported as a certain loss',
-    file: 'runtime/step-backs/gaps.ts',
+    file: 'runtime/restores/gaps.ts',
     from: "answer === 'lost' ? 'certain' : 'possible'",
     to: "'certain'",
     breaks: ['reports'],
@@ -50,7 +50,7 @@ export const TESTED_LOSS_MUTANTS: readonly TestedMutant[] = [
   ),
   {
     what: 'the notes do not show that a restored destination lacks a deleted ledger',
-    file: 'runtime/step-backs/gaps.ts',
+    file: 'runtime/restores/gaps.ts',
     from: '!first || !isAfter(last, from) || !hasReached(upTo, first)',
     to: 'true',
     test: 'adapters/pulsar/source/ledgers.slow.test.ts',

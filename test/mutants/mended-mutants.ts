@@ -7,7 +7,7 @@ export const MENDED_MUTANTS: readonly TestedMutant[] = [
     file: 'runtime/layout-controller.ts',
     from: "=== 'wentBack') await this.reload();",
     to: "=== 'wentBack') this.takeLayout(layout, false);",
-    test: 'runtime/step-backs/back-in-time.test.ts',
+    test: 'runtime/restores/back-in-time.test.ts',
     title: 'that its leader outlasts',
   },
   {
@@ -268,10 +268,10 @@ export const MENDED_MUTANTS: readonly TestedMutant[] = [
   },
   {
     what: 'mended: limits are not read again after their outage',
-    file: 'runtime/step-backs/gaps.ts',
+    file: 'runtime/restores/gaps.ts',
     from: 'limit?.hasFailed',
     to: 'false',
-    test: 'runtime/step-backs/gaps.test.ts',
+    test: 'runtime/restores/gaps.test.ts',
     title: 'if the outage ends',
   },
   {
@@ -284,7 +284,7 @@ export const MENDED_MUTANTS: readonly TestedMutant[] = [
   },
   {
     what: 'mended: a drained segment ends at its first deleted ledger',
-    file: 'runtime/step-backs/check.ts',
+    file: 'runtime/restores/check.ts',
     from: 'endsAfter(gap.upTo, signal)',
     to: 'true',
     test: 'world/mended.slow.test.ts',
@@ -292,10 +292,10 @@ export const MENDED_MUTANTS: readonly TestedMutant[] = [
   },
   {
     what: 'mended: a segment does not wait for an ancestor without a cursor',
-    file: 'runtime/step-backs/check.ts',
+    file: 'runtime/restores/check.ts',
     from: 'if (record?.drained !== true) throw',
     to: 'if (record === undefined) continue; if (!record.drained) throw',
-    test: 'runtime/step-backs/back-in-time.test.ts',
+    test: 'runtime/restores/back-in-time.test.ts',
     title: 'waits for its grandparent',
   },
   {
@@ -316,7 +316,7 @@ export const MENDED_MUTANTS: readonly TestedMutant[] = [
   },
   {
     what: 'mended: a restored source ignores an earlier restore of the destination',
-    file: 'core/replication/cursor/step-backs.ts',
+    file: 'core/replication/cursor/restores.ts',
     from: 'wasSentAgain && !hasWindows',
     to: 'false',
     test: 'core/replication/restored-cursors.test.ts',
@@ -343,7 +343,7 @@ export const MENDED_MUTANTS: readonly TestedMutant[] = [
     file: 'runtime/replicator/topic-replicator.ts',
     from: " && record.stepBack?.side !== 'remote'",
     to: '',
-    test: 'runtime/step-backs/back-in-time.test.ts',
+    test: 'runtime/restores/back-in-time.test.ts',
     title: 'only what its restored cursor lacks',
   },
   {
@@ -599,7 +599,7 @@ export const MENDED_MUTANTS: readonly TestedMutant[] = [
     file: 'runtime/segment/driver.ts',
     from: 'if (this.context.ownFences.has(session)) this.abandon();',
     to: '',
-    test: 'runtime/step-backs/back-in-time.test.ts',
+    test: 'runtime/restores/back-in-time.test.ts',
     title: 'its own fence',
   },
   {
@@ -607,7 +607,7 @@ export const MENDED_MUTANTS: readonly TestedMutant[] = [
     file: 'runtime/replicator/topic-replicator.ts',
     from: 'driver.leaveTo(result.session);',
     to: 'driver.abandon();',
-    test: 'runtime/step-backs/back-in-time.test.ts',
+    test: 'runtime/restores/back-in-time.test.ts',
     title: 'a takeover during the step back',
   },
   {

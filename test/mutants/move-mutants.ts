@@ -73,7 +73,7 @@ const OF_MOVES: readonly Change[] = [
   },
   {
     what: 'a partition whose entries are all deleted waits for a new one before it starts',
-    file: 'runtime/step-backs/lost-copies.ts',
+    file: 'runtime/restores/lost-copies.ts',
     from: 'reportsGaps: true };',
     to: 'reportsGaps: false };',
     breaks: ['reports'],

@@ -1,12 +1,12 @@
 /** A mutant for each way in which a replicator notices that a cluster has gone back in time. */
 import type { Mutant, SourceChange, TestedMutant } from './mutants.js';
 
-const CHECK = 'runtime/step-backs/check.ts';
+const CHECK = 'runtime/restores/check.ts';
 const REWINDS = 'core/replication/continuity/rewinds.ts';
-const NEWER = 'runtime/step-backs/newer-entries.ts';
-const BACK_IN_TIME = 'runtime/step-backs/back-in-time.test.ts';
-const BOTH_RESTORED = 'runtime/step-backs/both-restored.test.ts';
-const AT_START = 'runtime/step-backs/restored-at-start.test.ts';
+const NEWER = 'runtime/restores/newer-entries.ts';
+const BACK_IN_TIME = 'runtime/restores/back-in-time.test.ts';
+const BOTH_RESTORED = 'runtime/restores/both-restored.test.ts';
+const AT_START = 'runtime/restores/restored-at-start.test.ts';
 
 const withRestores = (remotes: 'window' | 'readBack', change: SourceChange): Mutant => ({
   ...change,
@@ -24,7 +24,7 @@ export const RESTORE_MUTANTS: readonly Mutant[] = [
   }),
   withRestores('readBack', {
     what: 'restore: the evidence of the source is only a position, which a grown log has again',
-    file: 'runtime/step-backs/evidence.ts',
+    file: 'runtime/restores/evidence.ts',
     from: 'checksum: entryChecksum(last.bytes), publishedUpToMs',
     to: 'publishedUpToMs',
   }),
@@ -42,19 +42,19 @@ export const RESTORE_MUTANTS: readonly Mutant[] = [
   }),
   withRestores('readBack', {
     what: 'restore: nobody asks whether a remote that is read back still has its last copy',
-    file: 'runtime/step-backs/lost-copies.ts',
+    file: 'runtime/restores/lost-copies.ts',
     from: '(await remote.holds?.(copy.segmentId, copy)) === false',
     to: 'false',
   }),
   withRestores('window', {
     what: 'restore: a watermark before the last confirmed copy is not noticed',
-    file: 'runtime/step-backs/lost-copies.ts',
+    file: 'runtime/restores/lost-copies.ts',
     from: 'hasReached(window.watermark, copy.position)',
     to: 'true',
   }),
   withRestores('window', {
     what: 'restore: a segment that the remote has pruned counts as intact',
-    file: 'runtime/step-backs/lost-copies.ts',
+    file: 'runtime/restores/lost-copies.ts',
     from: "shownBy === 'less' ? 'gone' : 'same'",
     to: "'same'",
   }),
@@ -121,10 +121,10 @@ export const TESTED_RESTORE_MUTANTS: readonly TestedMutant[] = [
   },
   {
     what: 'restore: a segment that has lost no copy keeps a checkpoint that the remote has forgotten',
-    file: 'runtime/step-backs/stale-checkpoints.ts',
+    file: 'runtime/restores/stale-checkpoints.ts',
     from: 'if (changes.size > 0)',
     to: 'if (false)',
-    test: 'runtime/step-backs/stale-checkpoints.test.ts',
+    test: 'runtime/restores/stale-checkpoints.test.ts',
   },
   {
     what: 'restore: a fact that was not fetched speaks for "continues"',
@@ -191,7 +191,7 @@ export const TESTED_RESTORE_MUTANTS: readonly TestedMutant[] = [
   },
   {
     what: 'restore: a process does not notice that the cursors of other processes have gone back',
-    file: 'runtime/step-backs/watched-cursors.ts',
+    file: 'runtime/restores/watched-cursors.ts',
     from: ' || [...loaded].some(hasLostSession)',
     to: '',
     test: BACK_IN_TIME,
@@ -233,42 +233,42 @@ export const TESTED_RESTORE_MUTANTS: readonly TestedMutant[] = [
   },
   {
     what: 'restore: a lane sends past a gap after a copy that the remote had confirmed',
-    file: 'runtime/step-backs/witnessed-producers.ts',
+    file: 'runtime/restores/witnessed-producers.ts',
     from: '? LOST : answer',
     to: '? answer : answer',
-    test: 'runtime/step-backs/witnessed-producers.test.ts',
+    test: 'runtime/restores/witnessed-producers.test.ts',
   },
   {
     what: 'restore: a chunk takes the watermark back before a confirmed copy',
-    file: 'runtime/step-backs/witnessed-producers.ts',
+    file: 'runtime/restores/witnessed-producers.ts',
     from: 'return lowersWatermark ?',
     to: 'return false ?',
-    test: 'runtime/step-backs/witnessed-producers.test.ts',
+    test: 'runtime/restores/witnessed-producers.test.ts',
   },
   {
     what: 'restore: a gap at the start of the entries that are sent again is no certain loss',
-    file: 'runtime/step-backs/gaps.ts',
+    file: 'runtime/restores/gaps.ts',
     from: 'isResent || isOwed(place)',
     to: 'isOwed(place)',
-    test: 'runtime/step-backs/gaps.test.ts',
+    test: 'runtime/restores/gaps.test.ts',
   },
   {
     what: 'restore: a new producer name drops the last copies',
-    file: 'core/replication/cursor/step-backs.ts',
+    file: 'core/replication/cursor/restores.ts',
     from: '...(copies && { lastCopies: copies }),',
     to: '',
     test: BOTH_RESTORED,
   },
   {
     what: 'restore: a cursor forgets its floors together with its checkpoints',
-    file: 'core/replication/cursor/step-backs.ts',
+    file: 'core/replication/cursor/restores.ts',
     from: 'floored.length > 0',
     to: 'false',
     test: BOTH_RESTORED,
   },
   {
     what: 'restore: a check looks for old copies only under the new producer name',
-    file: 'runtime/step-backs/producer-names.ts',
+    file: 'runtime/restores/producer-names.ts',
     from: '? present : older',
     to: '? present : present',
     test: BOTH_RESTORED,
@@ -296,23 +296,23 @@ export const TESTED_RESTORE_MUTANTS: readonly TestedMutant[] = [
   },
   {
     what: 'restore: the cursor passes a duplicate without evidence',
-    file: 'runtime/step-backs/witnessed-producers.ts',
+    file: 'runtime/restores/witnessed-producers.ts',
     from: 'return UNEXPLAINED;',
     to: 'return answer;',
     test: AT_START,
   },
   {
     what: 'restore: a check does not look for the floors of a pruned segment',
-    file: 'runtime/step-backs/lost-copies.ts',
+    file: 'runtime/restores/lost-copies.ts',
     from: 'lostFloors.length > 0',
     to: 'false',
-    test: 'runtime/step-backs/restored-floors.test.ts',
+    test: 'runtime/restores/restored-floors.test.ts',
   },
   {
     what: 'restore: a lost chunk does not become evidence',
-    file: 'runtime/step-backs/witnessed-producers.ts',
+    file: 'runtime/restores/witnessed-producers.ts',
     from: 'isLost && answers === 1',
     to: 'false',
-    test: 'runtime/step-backs/restored-chunks.test.ts',
+    test: 'runtime/restores/restored-chunks.test.ts',
   },
 ];

@@ -4,7 +4,7 @@ import type { createReplicator } from 'isthmus';
 import { formatCursor, parseCursor } from 'isthmus/core';
 import { assert, beforeAll, expect, it } from 'vitest';
 import { installRelease } from '../../scripts/releases.js';
-import { backUpBoth, HIGH, LOW, RestoreStage } from '../runtime/step-backs/restore-stage.js';
+import { backUpBoth, HIGH, LOW, RestoreStage } from '../runtime/restores/restore-stage.js';
 
 let released: typeof createReplicator;
 let releasedParse: typeof parseCursor;

@@ -12,7 +12,7 @@ const MARKS: Marks = {
   'core/replication/continuity/rewinds.ts': {
     'a source has gone back in time': 'when.entry',
   },
-  'runtime/step-backs/watched-cursors.ts': {
+  'runtime/restores/watched-cursors.ts': {
     'a cursor is lost': 'before.some(isLost) || [...loaded].some(hasLostSession)',
   },
   'runtime/segment/driver.ts': { 'a later process has fenced a segment': 'session > this.record.session' },

@@ -23,9 +23,9 @@ import type {
   StoredEntry,
   WatermarkResult,
 } from '../../ports/index.js';
+import type { StepBackChecker } from '../restores/checker.js';
+import { type KnownWindow, knownOf, upToRenaming } from '../restores/producer-names.js';
 import type { Source } from '../source.js';
-import type { StepBackChecker } from '../step-backs/checker.js';
-import { type KnownWindow, knownOf, upToRenaming } from '../step-backs/producer-names.js';
 import { EarlySearches } from './early-searches.js';
 import { type ReadBackRequest, type ReadBackResult, readBackSegment } from './search.js';
 

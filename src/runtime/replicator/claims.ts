@@ -29,9 +29,9 @@ import {
 } from '../../platform/index.js';
 import type { Clock, CursorRecord, CursorStore, Random, SegmentClaim } from '../../ports/index.js';
 import { loadAsWritten, storeClaim } from '../recovery/sessions.js';
+import { lossIn } from '../restores/gaps.js';
 import type { SegmentDriver } from '../segment/driver.js';
 import type { Source } from '../source.js';
-import { lossIn } from '../step-backs/gaps.js';
 
 export interface ClaimHost {
   readonly source: Source;

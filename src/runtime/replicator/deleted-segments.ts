@@ -22,7 +22,7 @@ import type { Layout } from '../../modules/layout/index.js';
 import { timeOfDay } from '../../platform/index.js';
 import type { CursorRecord, CursorStore } from '../../ports/index.js';
 import { claimIdOf, loadAsWritten } from '../recovery/sessions.js';
-import { type GapPorts, judgeGap } from '../step-backs/gaps.js';
+import { type GapPorts, judgeGap } from '../restores/gaps.js';
 import type { Ownership, OwnershipHost } from './ownership.js';
 
 export class DeletedSegments {

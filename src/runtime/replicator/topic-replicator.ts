@@ -32,11 +32,11 @@ import {
 import type { Clock, CursorRecord, RemoteTopicLayout } from '../../ports/index.js';
 import { keepPin } from '../recovery/pins.js';
 import { laterSessionOf } from '../recovery/sessions.js';
+import { POLL_MS } from '../restores/checker.js';
+import { dropCheckpoints } from '../restores/stale-checkpoints.js';
+import { WatchedCursors } from '../restores/watched-cursors.js';
 import { type SegmentContext, SegmentDriver } from '../segment/driver.js';
 import type { Source } from '../source.js';
-import { POLL_MS } from '../step-backs/checker.js';
-import { dropCheckpoints } from '../step-backs/stale-checkpoints.js';
-import { WatchedCursors } from '../step-backs/watched-cursors.js';
 import { BacklogPolls } from './backlog-polls.js';
 import { DeletedSegments } from './deleted-segments.js';
 import { MoveRouting } from './move-routing.js';

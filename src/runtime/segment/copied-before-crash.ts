@@ -5,7 +5,7 @@ import { hasReached, isAfter, isSameEntry, type SourcePosition } from '../../mod
 import type { SourceSegment } from '../../modules/fit-checks/index.js';
 import { orUndefined, sleepOrAbort } from '../../platform/index.js';
 import type { CursorRecord } from '../../ports/index.js';
-import { Copies, type CopyPorts } from '../step-backs/lost-copies.js';
+import { Copies, type CopyPorts } from '../restores/lost-copies.js';
 
 /** The search must not hold up replication. */
 const SEARCH_MS = 10_000;

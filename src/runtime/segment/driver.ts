@@ -36,10 +36,10 @@ import {
 import type { CursorRecord, Random, RemoteTopic, SchemaTranslator } from '../../ports/index.js';
 import { type SearchContext, SegmentSearches } from '../recovery/segment-searches.js';
 import { ConfirmedCursors } from '../recovery/sessions.js';
+import { type CheckerContext, StepBackChecker } from '../restores/checker.js';
+import { sharedPosition } from '../restores/shared-notes.js';
+import { witnessedOpen } from '../restores/witnessed-producers.js';
 import type { SharedLimit } from '../shared-limit.js';
-import { type CheckerContext, StepBackChecker } from '../step-backs/checker.js';
-import { sharedPosition } from '../step-backs/shared-notes.js';
-import { witnessedOpen } from '../step-backs/witnessed-producers.js';
 import { type BacklogStatus, BacklogWatch, publishedAtMs } from './backlog.js';
 import type { ChunkTurns } from './chunk-turns.js';
 import { lastLostIn, wasCopied } from './copied-before-crash.js';

@@ -11,9 +11,9 @@ import { countMessages, type SourcePosition } from '../../modules/entry/index.js
 import { messageOf } from '../../modules/errors.js';
 import { ABORTED } from '../../platform/index.js';
 import type { CursorRecord, EntryRead, StoredEntry } from '../../ports/index.js';
+import type { StepBackChecker } from '../restores/checker.js';
+import { type GapPorts, lossIn } from '../restores/gaps.js';
 import type { SharedLimit } from '../shared-limit.js';
-import type { StepBackChecker } from '../step-backs/checker.js';
-import { type GapPorts, lossIn } from '../step-backs/gaps.js';
 import type { BacklogWatch } from './backlog.js';
 
 interface ReadOwner {

@@ -1,8 +1,8 @@
 import type { Fact } from '../../core/replication/index.js';
 import { hasReached, isSameEntry, parseEntry, positionBefore, type SourcePosition } from '../../modules/entry/index.js';
 import type { CursorRecord, EntryRead, StoredEntry } from '../../ports/index.js';
+import { ONE_ENTRY } from '../restores/lost-copies.js';
 import type { Source } from '../source.js';
-import { ONE_ENTRY } from '../step-backs/lost-copies.js';
 
 const PAGE = { maxEntries: 500, maxBytes: 1024 * 1024, reportsGaps: true };
 

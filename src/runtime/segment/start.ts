@@ -6,8 +6,8 @@ import type { SourceSegment } from '../../modules/fit-checks/index.js';
 import { isLegacy, type Layout } from '../../modules/layout/index.js';
 import { orUndefined } from '../../platform/index.js';
 import type { CursorRecord, CursorStore } from '../../ports/index.js';
-import { ask } from '../step-backs/ask.js';
-import { type GapPorts, limitAt, lossIn } from '../step-backs/gaps.js';
+import { ask } from '../restores/ask.js';
+import { type GapPorts, limitAt, lossIn } from '../restores/gaps.js';
 import { entryAtCursor, nextEntry } from './rebuilt-source.js';
 
 export interface SegmentStart {

@@ -21,7 +21,7 @@ import { hasReached } from '../../modules/entry/index.js';
 import type { Layout } from '../../modules/layout/index.js';
 import { allEnded } from '../../platform/index.js';
 import type { SubscriptionCluster } from '../../ports/index.js';
-import { askUnderBothNames } from '../step-backs/producer-names.js';
+import { askUnderBothNames } from '../restores/producer-names.js';
 import { layoutOf } from './layout.js';
 import { cursorsOf } from './stale-cursors.js';
 

@@ -13,7 +13,7 @@ import {
 import { hasReached, positionBefore, type SourcePosition } from '../../modules/entry/index.js';
 import { allEnded } from '../../platform/index.js';
 import type { CursorRecord, SubscriptionCluster } from '../../ports/index.js';
-import { ask } from '../step-backs/ask.js';
+import { ask } from '../restores/ask.js';
 import { firstEntryOn } from './first-entry.js';
 
 /** Loads the cursors of the replication between two clusters, from the one that stores them. */

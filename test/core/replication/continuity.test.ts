@@ -12,7 +12,7 @@ import {
   withLimits,
 } from '../../../src/core/replication/index.js';
 import { createLayout, type Layout, pruneSegment, splitSegment } from '../../../src/modules/layout/index.js';
-import { ask, type FactSources } from '../../../src/runtime/step-backs/ask.js';
+import { ask, type FactSources } from '../../../src/runtime/restores/ask.js';
 
 const VALUES = {
   segment: ['same', 'pruned', 'reopened', 'undone', 'replaced', 'untimed'],

@@ -3,8 +3,8 @@ import { parseSourcePosition } from 'isthmus/core';
 import { expect, it } from 'vitest';
 import { RESTORED_REMOTE } from '../../../src/core/replication/index.js';
 import { systemClock } from '../../../src/platform/index.js';
+import { type GapPorts, lossIn } from '../../../src/runtime/restores/gaps.js';
 import { withCapabilities } from '../../../src/runtime/source.js';
-import { type GapPorts, lossIn } from '../../../src/runtime/step-backs/gaps.js';
 
 const [first, from, last, upTo] = ['1:0', '1:1', '1:2', '1:9'].map(parseSourcePosition);
 

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { dropCheckpoints } from '../../../src/runtime/step-backs/stale-checkpoints.js';
+import { dropCheckpoints } from '../../../src/runtime/restores/stale-checkpoints.js';
 import { cursorSetup } from '../../support/memory-suites.js';
 
 it('after a restore of the remote, an abandoned segment loses its checkpoints, and its late writes are fenced', async () => {

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { sessionRecord, TOPIC_ID } from '../../../src/core/replication/index.js';
 import type { CursorRecord, CursorStore } from '../../../src/ports/index.js';
 import { claimIdOf } from '../../../src/runtime/recovery/sessions.js';
-import { WatchedCursors } from '../../../src/runtime/step-backs/watched-cursors.js';
+import { WatchedCursors } from '../../../src/runtime/restores/watched-cursors.js';
 
 const at = (entryId: bigint): Map<number, CursorRecord> =>
   new Map([

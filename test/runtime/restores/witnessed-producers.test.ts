@@ -9,8 +9,8 @@ import {
 } from 'isthmus';
 import { MemoryTopic } from 'isthmus/adapters/memory';
 import { describe, expect, it } from 'vitest';
-import { SegmentEvidence } from '../../../src/runtime/step-backs/evidence.js';
-import { witnessedOpen } from '../../../src/runtime/step-backs/witnessed-producers.js';
+import { SegmentEvidence } from '../../../src/runtime/restores/evidence.js';
+import { witnessedOpen } from '../../../src/runtime/restores/witnessed-producers.js';
 
 const SOURCE = { segmentId: 0, createdAtMs: 1 };
 const at = (entryId: bigint) => ({ ledgerId: 7n, entryId });

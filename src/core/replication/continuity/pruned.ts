@@ -5,7 +5,7 @@ import type { Layout } from '../../../modules/layout/index.js';
 import { recordOf } from '../cursor/cursor.js';
 import type { CursorRecord } from '../cursor/cursor-record.js';
 import { sessionRecord } from '../cursor/reset.js';
-import { KEPT_PRUNED } from '../cursor/step-backs.js';
+import { KEPT_PRUNED } from '../cursor/restores.js';
 import { continuity } from './decision.js';
 import { noteFact, noteOf, type SourceNotes, segmentFact } from './facts.js';
 

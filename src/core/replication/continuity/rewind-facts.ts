@@ -5,7 +5,7 @@
 import type { SourcePosition } from '../../../modules/entry/index.js';
 import type { Layout } from '../../../modules/layout/index.js';
 import type { CursorRecord } from '../cursor/cursor-record.js';
-import type { CopyPlace } from '../cursor/step-backs.js';
+import type { CopyPlace } from '../cursor/restores.js';
 import type { FactsFor } from './decision.js';
 
 /** The facts that each check has. */

@@ -12,7 +12,7 @@ import {
   stepBack,
   withoutCheckpoints,
   withStepBack,
-} from '../cursor/step-backs.js';
+} from '../cursor/restores.js';
 import { type ContinuityFacts, decided, type FactsFor } from './decision.js';
 import type { FoundLastCopies, RewindFacts, RewindFindings, RewindNeed } from './rewind-facts.js';
 
