@@ -1,40 +1,24 @@
 /**
- * Each test file belongs to a project. `npm test` runs `quick`. The gate adds `slow`, `postgres` and `brokers`, and
- * `npm run test:long` has the others.
+ * The suffix or the folder of a test file selects its project; do not name single files here. `npm test` runs `quick`. The gate adds
+ * `slow`, `postgres`, `kafka` and `brokers`, and `npm run test:long` has the others.
  */
 import { defineConfig, type TestProjectInlineConfiguration } from 'vitest/config';
 import { ENTRY_ALIASES } from './test/support/entry-aliases.js';
-import { longFirst } from './test/support/long-first.js';
+import { LongFirst } from './test/support/long-first.js';
 
 type Options = NonNullable<TestProjectInlineConfiguration['test']>;
 
 const { ISTHMUS_TEST_JSON: report, ISTHMUS_ROOM: mutatedFolder } = process.env;
 
-/** Tests that need no server, and are not in `npm test`. A new test that takes seconds gets a name that ends in `.slow.test.ts`. */
-const SLOW = [
-  'test/**/*.slow.test.ts',
-  // The manual, the examples, the scripts, the releases and the HTTPS sender.
-  'test/{project,upgrades,https-sender}/**/*.test.ts',
-  'examples/small-host/*.test.ts',
-  // Our own suites and generators.
-  'test/**/{broken-*,arbitraries}.test.ts',
-  // Tests with child processes, disks or real time.
-  'test/adapters/{lmdb/*,http/listener,http/slow-link}.test.ts',
-  'test/cli/{commands,heap,commands/run/reload}.test.ts',
-  // Commands on whole simulated clusters.
-  'test/cli/{health,suggested,commands/{operate,switch/switch,verify/verify}}.test.ts',
-  // Tests with very many cases, messages or topics.
-  'test/**/{fuzz,many-topics,comparison,host-conventions}.test.ts',
-  'test/adapters/pulsar/layout/layouts.test.ts',
-  'test/runtime/replicator/{rebuilt-source,claims,replicator-gates}.test.ts',
-  'test/core/replication/fingerprint.test.ts',
-];
+/** Tests that need no server, and take seconds. In the three folders, nearly all do. */
+const SLOW = ['test/**/*.slow.test.ts', '{test/project,test/upgrades,examples/small-host}/**/*.test.ts'];
 /** Tests that need no server, and take too long for the gate. */
 const HEAVY = 'test/**/*.heavy.test.ts';
-/** A mock reaches only the modules that are loaded after it, so this test shares none with others. */
-const MOCKED = 'test/testing/asked-calls.heavy.test.ts';
-const MUTANTS = 'test/mutants/mutants.test.ts';
+/** A mock reaches only the modules that are loaded after it, so these tests share none with others. */
+const MOCKED = 'test/**/*.mocked.test.ts';
+const MUTANTS = 'test/**/*.mutants.test.ts';
 const COMPILED = 'test/**/*.compiled.test.ts';
+const LONG_RUN = [HEAVY, MOCKED, MUTANTS, COMPILED];
 
 const IN_PROCESS: Options = {
   // A property that shrinks, or a real file on a slow disk, may take its time; a test that hangs must still end.
@@ -61,11 +45,11 @@ const PROJECTS: Readonly<Record<string, Options>> = {
   quick: {
     ...IN_PROCESS,
     include: ['test/**/*.test.ts'],
-    exclude: [...SLOW, HEAVY, MUTANTS, COMPILED, 'test/**/*.pulsar.test.ts'],
+    exclude: [...SLOW, ...LONG_RUN, 'test/**/*.pulsar.test.ts'],
   },
   // Many of these mostly wait for timers or disks.
-  slow: { ...IN_PROCESS, include: SLOW, exclude: [HEAVY, COMPILED], maxWorkers: 3 },
-  heavy: { ...IN_PROCESS, include: [HEAVY], exclude: [MOCKED] },
+  slow: { ...IN_PROCESS, include: SLOW, exclude: LONG_RUN, maxWorkers: 3 },
+  heavy: { ...IN_PROCESS, include: [HEAVY] },
   mocked: { ...IN_PROCESS, include: [MOCKED], isolate: true },
   postgres: { ...ON_POSTGRES, include: ['test/servers/postgres/**/*.postgres.ts'] },
   destination: { ...ON_POSTGRES, include: ['test/servers/postgres/long/*.long.ts'] },
@@ -75,11 +59,7 @@ const PROJECTS: Readonly<Record<string, Options>> = {
   // These tests wait more than they work; but brokers and clients share the machine with them.
   pulsar: { ...ON_BROKERS, include: ['test/servers/pulsar/long/*.pulsar.test.ts'], maxWorkers: 3 },
   mutants: { ...IN_PROCESS, include: [MUTANTS] },
-  compiled: {
-    ...IN_PROCESS,
-    include: [COMPILED, 'test/modules/entry/{codecs,batch}.test.ts'],
-    env: { ISTHMUS_TEST_COMPILED: 'zstd-napi' },
-  },
+  compiled: { ...IN_PROCESS, include: [COMPILED], env: { ISTHMUS_TEST_COMPILED: 'zstd-napi' } },
   browser: { include: ['test/servers/browser/**/*.browser.ts'], maxWorkers: 1, testTimeout: 60_000 },
   deploy: { include: ['test/servers/deploy/**/*.deploy.ts'], testTimeout: 600_000 },
 };
@@ -90,7 +70,7 @@ const OF_MUTATION: Options = {
   include: [`test/${mutatedFolder}/**/*.test.ts`],
   exclude: [
     ...SLOW,
-    HEAVY,
+    ...LONG_RUN,
     'test/core/convergence/convergence.test.ts',
     'test/core/layout-changes/model.test.ts',
     'test/core/subscriptions/cuts.test.ts',
@@ -101,13 +81,6 @@ const OF_MUTATION: Options = {
   execArgv: [],
   maxWorkers: 1,
 };
-
-/** The files that take longest. Those that start brokers of their own are spread out, because together they overload two cores. */
-const LONG = [
-  'sweep simulator/simulation worlds scalable-standby standby/standby switching stories',
-  'gate/verify deployments limits takeovers losses moves gate/upgrades gate/back-in-time gate/move-replicated gate/repair',
-  'scenarios switch messages recreated outages policies mesh older-releases',
-].flatMap((names) => names.split(' '));
 
 export default defineConfig({
   resolve: { alias: ENTRY_ALIASES },
@@ -120,7 +93,7 @@ export default defineConfig({
     ),
     // By default, `expect.poll` waits for 1 s, which a busy machine can exceed.
     expect: { poll: { timeout: 30_000 } },
-    sequence: { sequencer: longFirst(LONG) },
+    sequence: { sequencer: LongFirst },
     experimental: { fsModuleCache: true },
     // This reporter prints only failures and the totals.
     reporters: report === undefined ? ['minimal'] : ['minimal', ['json', { outputFile: report }]],

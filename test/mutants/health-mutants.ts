@@ -54,7 +54,7 @@ const CHANGES: readonly (readonly [what: string, file: string, from: string, to:
     'runtime/replicator/backlog-polls.ts',
     'nowMs - this.begunAtMs > OVERDUE_MS',
     'false',
-    'cli/health.test.ts',
+    'cli/health.slow.test.ts',
   ],
   [
     'a backlog without a known cause is no problem',

@@ -423,7 +423,7 @@ export const MENDED_MUTANTS: readonly TestedMutant[] = [
     file: 'runtime/replicator/claims.ts',
     from: '!host.stopping.aborted',
     to: 'false',
-    test: 'runtime/replicator/claims.test.ts',
+    test: 'runtime/replicator/claims.slow.test.ts',
     title: 'a release that fails while',
   },
   {
@@ -559,7 +559,7 @@ export const MENDED_MUTANTS: readonly TestedMutant[] = [
     file: 'runtime/segment/backlog.ts',
     from: 'if (this.isAbandoned) return;',
     to: '',
-    test: 'runtime/replicator/rebuilt-source.test.ts',
+    test: 'runtime/replicator/rebuilt-source.slow.test.ts',
     title: 'waits for its check',
   },
   {

@@ -788,14 +788,14 @@ export const TESTED_MUTANTS: readonly TestedMutant[] = [
     file: 'runtime/replicator/topic-replicator.ts',
     from: "if (answer !== 'new') return answer === 'continues';",
     to: "return answer !== 'wentBack';",
-    test: 'runtime/replicator/rebuilt-source.test.ts',
+    test: 'runtime/replicator/rebuilt-source.slow.test.ts',
   },
   {
     what: 'the metrics show a direction of unknown lag as up to date',
     file: 'runtime/health-metrics.ts',
     from: "state === 'upToDate'",
     to: "state !== 'behind'",
-    test: 'cli/health.test.ts',
+    test: 'cli/health.slow.test.ts',
   },
   {
     what: 'chunked messages of different source segments are mixed in a remote segment',

@@ -7,7 +7,7 @@ export const SUITE_MUTANTS: readonly TestedMutant[] = [
     file: 'testing/forwarding/topic-tests.ts',
     from: 'trial.expectInAnyOrder(',
     to: 'trial.expect(',
-    test: 'testing/broken-forwarding.test.ts',
+    test: 'testing/broken-forwarding.slow.test.ts',
     title: 'the later of two overlapping',
   },
   {
@@ -23,7 +23,7 @@ export const SUITE_MUTANTS: readonly TestedMutant[] = [
     file: 'testing/forwarding/log-loss-tests.ts',
     from: 'trim(await endOf(made, ids))',
     to: 'trim(reading.position)',
-    test: 'testing/broken-readers.test.ts',
+    test: 'testing/broken-readers.slow.test.ts',
     title: 'only when it seeks fails',
   },
   {
@@ -31,7 +31,7 @@ export const SUITE_MUTANTS: readonly TestedMutant[] = [
     file: 'testing/forwarding/log-setup.ts',
     from: 'BEYOND_A_PAGE = 1_100',
     to: 'BEYOND_A_PAGE = 250',
-    test: 'testing/broken-readers.test.ts',
+    test: 'testing/broken-readers.slow.test.ts',
     title: 'a page of 1,000',
   },
   {
@@ -39,7 +39,7 @@ export const SUITE_MUTANTS: readonly TestedMutant[] = [
     file: 'testing/forwarding/log-loss-tests.ts',
     from: 'let isCommitted = false',
     to: 'let isCommitted = true',
-    test: 'testing/broken-readers.test.ts',
+    test: 'testing/broken-readers.slow.test.ts',
     title: 'passes an open transaction',
   },
   {
@@ -47,7 +47,7 @@ export const SUITE_MUTANTS: readonly TestedMutant[] = [
     file: 'testing/forwarding/log-reading.ts',
     from: 'if (missed === undefined) return',
     to: 'return',
-    test: 'testing/broken-readers.test.ts',
+    test: 'testing/broken-readers.slow.test.ts',
     title: 'the first failure of a reader that asks',
   },
   {
@@ -55,7 +55,7 @@ export const SUITE_MUTANTS: readonly TestedMutant[] = [
     file: 'testing/forwarding/repeated-write-tests.ts',
     from: 'offerOfOneKey(count)',
     to: 'offerOfOneKey(96)',
-    test: 'testing/broken-forwarding.test.ts',
+    test: 'testing/broken-forwarding.slow.test.ts',
     title: 'of spans that commits every 500',
   },
   {
@@ -63,7 +63,7 @@ export const SUITE_MUTANTS: readonly TestedMutant[] = [
     file: 'testing/forwarding/repeated-write-tests.ts',
     from: "'interceptCommit'",
     to: "'intercept'",
-    test: 'testing/broken-forwarding.test.ts',
+    test: 'testing/broken-forwarding.slow.test.ts',
     title: 'of spans that repeats its writes',
   },
   {
@@ -71,7 +71,7 @@ export const SUITE_MUTANTS: readonly TestedMutant[] = [
     file: 'testing/forwarding/repeated-write-tests.ts',
     from: 'await finishSplit(segmentId);',
     to: '',
-    test: 'testing/broken-forwarding.test.ts',
+    test: 'testing/broken-forwarding.slow.test.ts',
     title: 'of spans that inherits again when',
   },
   {
@@ -79,7 +79,7 @@ export const SUITE_MUTANTS: readonly TestedMutant[] = [
     file: 'simulator/host/seal-tests.ts',
     from: 'Promise.all([call(), rival()])',
     to: 'call().then(async (first) => [first, await rival()])',
-    test: 'testing/broken-seals.test.ts',
+    test: 'testing/broken-seals.slow.test.ts',
     title: 'whose append checks the seal',
   },
   {
@@ -87,7 +87,7 @@ export const SUITE_MUTANTS: readonly TestedMutant[] = [
     file: 'simulator/host/seal-tests.ts',
     from: 'await checkInheritedWindows(',
     to: 'void (',
-    test: 'testing/broken-seals.test.ts',
+    test: 'testing/broken-seals.slow.test.ts',
     title: 'inherits only from the first',
   },
   {

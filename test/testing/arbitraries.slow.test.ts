@@ -85,7 +85,7 @@ it.each(ROWS)(
   },
 );
 
-it('each arbitrary that isthmus publishes is tested in arbitraries.test.ts', () => {
+it('each arbitrary that isthmus publishes is tested in arbitraries.slow.test.ts', () => {
   const exported = Object.keys(testing).filter((name) => name.startsWith('arb'));
   expect(exported.sort()).toEqual(ROWS.map(({ name }) => name).sort());
 });

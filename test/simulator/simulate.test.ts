@@ -1,0 +1,10 @@
+/** One short simulation, through the published entry point. test/world/simulator has the longer ones. */
+import { simulate } from 'isthmus/simulator';
+import { expect, it } from 'vitest';
+
+it('a short simulation stores copies, and breaks no invariant', async () => {
+  const lines: string[] = [];
+  const { failure, schedules } = await simulate({ seeds: 1, steps: 10, onTrace: (line) => lines.push(line) });
+  expect({ failure, schedules }).toEqual({ failure: undefined, schedules: 1 });
+  expect(lines).toContainEqual(expect.stringMatching(/^\d+ \S+ stores \d+:\d+/));
+});
