@@ -1,5 +1,5 @@
 /**
- * The structure of src, checked by `npm run layers`: which folder may import which others, only through their index.ts, and
+ * The structure of src, checked by `npm run check -- layers`: which folder may import which others, only through their index.ts, and
  * never in a circle. A new folder needs a line in the table.
  */
 const VALUES = ['modules/ring', 'modules/entry', 'modules/layout'];

@@ -1,5 +1,5 @@
 /**
- * `npm run mutants`: injects known bugs, one at a time, into a copy of the sources, and simulates until an invariant breaks.
+ * `npm run test:more -- mutants`: injects known bugs, one at a time, into a copy of the sources, and simulates until an invariant breaks.
  * Prints the invariant and the seed. `-- TEXT` selects bugs by description or file.
  * For a bug in code that the simulator does not run, it runs a test file and prints the test that fails.
  */

@@ -1,6 +1,6 @@
 /**
- * `npm run test:random`: runs the test files that have random cases, with their full numbers, and each simulated world. Each run has a
- * new seed. `npm run test:random -- SEED` repeats a run.
+ * `npm run test:more -- random`: runs the test files that have random cases, with their full numbers, and each simulated world. Each run has a
+ * new seed. `npm run test:more -- random SEED` repeats a run.
  */
 import { spawnSync } from 'node:child_process';
 import { randomInt } from 'node:crypto';
@@ -32,7 +32,9 @@ const isGood = [
   run('npx', ['tsx', 'test/world/main.ts', '--seeds', '300', '--first', seed, '--all']),
   run('npx', ['tsx', 'test/world/main.ts', '--standby', '--seeds', '100', '--first', seed, '--all']),
 ].every(Boolean);
-console.log(isGood ? `no violation with seed ${seed}` : `VIOLATION with seed ${seed}: npm run test:random -- ${seed}`);
+console.log(
+  isGood ? `no violation with seed ${seed}` : `VIOLATION with seed ${seed}: npm run test:more -- random ${seed}`,
+);
 process.exitCode = isGood ? 0 : 1;
 
 function randomTests(folder) {

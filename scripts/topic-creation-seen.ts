@@ -1,6 +1,6 @@
 /**
  * What unmodified Pulsar 5.0.1 brokers do if a topic exists on only one of two clusters, or differs between them, with classic
- * geo-replication from one to the other. `npm run topic-creation` compares this with isthmus.
+ * geo-replication from one to the other. `npm run write -- topic-creation` compares this with isthmus.
  */
 import type { CreationPhase, LocalKind, RemoteKind } from '../src/core/topic-creation/index.js';
 

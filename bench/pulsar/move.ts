@@ -1,6 +1,6 @@
 /**
  * Measures moves between two real brokers: the rate of a move that re-batches, beside that of a verbatim one, and how long a
- * cut-over stops the producers. `npm run bench:move -- 200000` uses a smaller backlog.
+ * cut-over stops the producers. `npm run measure -- move 200000` uses a smaller backlog.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { classicApplications } from '../../scripts/real-brokers/applications.js';

@@ -1,4 +1,4 @@
-/** Reads the command line of `npm run bench:pulsar`. */
+/** Reads the command line of `npm run measure -- pulsar`. */
 import { existsSync } from 'node:fs';
 import { parseArgs } from 'node:util';
 import type { CatchUpLoad } from './catch-up.js';

@@ -1,6 +1,6 @@
 /** The areas of `npm run test:long`. Together they have every test that the gate does not run. */
 import { readdirSync } from 'node:fs';
-import { project, script } from './common.js';
+import { choice, project, script } from './common.js';
 import type { Tool } from './provide.js';
 import type { Step } from './steps.js';
 
@@ -88,24 +88,25 @@ const TABLE = {
         command: 'vitest run --project postgres killed',
         env: { ISTHMUS_CASES: 'all' },
       },
-      ...['types', 'docs', 'demo:remote', 'demo:redis'].map(script),
+      choice('check', 'types'),
+      ...['docs', 'demo:remote', 'demo:redis'].map(script),
     ],
   },
   seeds: {
     about: 'all random cases and each simulated world, with a new seed',
     minutes: 45,
     tools: ['redis'],
-    steps: [{ name: 'seeds', command: 'npm run --silent test:random', hasTests: true }],
+    steps: [{ name: 'seeds', command: 'npm run --silent test:more -- random', hasTests: true }],
   },
   world: {
     about: 'the simulated Pulsar agrees with a real broker, reaches its marks, and finds past faults',
     minutes: 20,
     tools: ['pulsar'],
     steps: [
-      script('world:traits'),
+      choice('test:more', 'traits'),
       { name: 'world:marks', command: 'npm run --silent world -- --first 100400 --seeds 300 --marks' },
       { name: 'world:standby-marks', command: 'npm run --silent world -- --standby --seeds 120 --marks' },
-      script('world:past'),
+      choice('test:more', 'past-faults'),
     ],
   },
   mutants: {
@@ -113,19 +114,19 @@ const TABLE = {
     minutes: 100,
     steps: [
       project('mutants'),
-      { name: 'mutants:all', command: 'npm run --silent mutants' },
+      { name: 'mutants:all', command: 'npm run --silent test:more -- mutants' },
       { name: 'mutants:laws', command: 'npm run --silent mutation -- laws' },
     ],
   },
   sweep: {
     about: 'each request of each command fails in turn, and the command is killed after each write',
     minutes: 40,
-    steps: [script('sweep')],
+    steps: [choice('test:more', 'sweep')],
   },
   installs: {
     about: 'installations from a git URL and from a tarball',
     minutes: 3,
-    steps: [{ name: 'installs', command: 'node scripts/check-installs.mjs' }],
+    steps: [choice('check', 'installs')],
   },
   compiled: {
     about: 'packages that are compiled when they are installed: zstd-napi and SQLite',

@@ -1,5 +1,6 @@
 /** The steps that both the gate and the long run have. */
 import { join } from 'node:path';
+import type { GROUPS, Group } from '../groups/choices.js';
 import type { Tool } from './provide.js';
 import type { Step } from './steps.js';
 
@@ -13,6 +14,11 @@ export function provide(...tools: readonly Tool[]): Step {
 
 export function script(name: string): Step {
   return { name, command: `npm run --silent ${name}` };
+}
+
+/** Runs one choice of a group of scripts. */
+export function choice<Name extends Group>(group: Name, name: keyof (typeof GROUPS)[Name] & string): Step {
+  return { name, command: `npm run --silent ${group} -- ${name}` };
 }
 
 /** Runs one project of vitest.config.ts. */

@@ -2,7 +2,7 @@
  * The checks that a change must pass. They are laid out for two cores. Tests often wait for timers and disks, so other steps run
  * beside them. Short steps come last, and fill the core that is free first. All seeds are fixed.
  */
-import { build, project, provide, script } from './common.js';
+import { build, choice, project, provide, script } from './common.js';
 import type { Steps } from './steps.js';
 
 /** The tests that the gate runs after `npm test`. */
@@ -14,22 +14,28 @@ export const TESTS = {
 } as const;
 
 /** These need no tool, so they fill the core that would wait for the downloads. In both lists, the longest come first. */
-const EARLY_SCRIPTS = ['types:src', 'surface', 'lint', 'portable'];
-const LATE_SCRIPTS = ['packages', 'old-programs', 'demo', 'demo:nats', 'layers'];
+const EARLY_SCRIPTS = [
+  choice('check', 'src-types'),
+  script('surface'),
+  choice('check', 'lint'),
+  choice('check', 'portable'),
+];
+const LATE_SCRIPTS = [
+  script('packages'),
+  choice('check', 'old-programs'),
+  script('demo'),
+  script('demo:nats'),
+  choice('check', 'layers'),
+];
 
 export async function runGate(steps: Steps): Promise<void> {
   await steps.runInPairs([
     [{ name: 'npm test', command: 'npm test', hasTests: true }],
     [provide('pulsar', 'kafka', 'postgres', 'nats', 'redis')],
     [build(steps.scratch)],
-    ...EARLY_SCRIPTS.map((name) => [script(name)]),
+    ...EARLY_SCRIPTS.map((step) => [step]),
   ]);
-  await steps.runInPairs([
-    [TESTS.slow],
-    [TESTS.postgres],
-    [TESTS.kafka],
-    ...LATE_SCRIPTS.map((name) => [script(name)]),
-  ]);
+  await steps.runInPairs([[TESTS.slow], [TESTS.postgres], [TESTS.kafka], ...LATE_SCRIPTS.map((step) => [step])]);
   // Brokers miss their timeouts if other work runs beside them.
   await steps.run(TESTS.brokers);
 }

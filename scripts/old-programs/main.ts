@@ -1,5 +1,5 @@
 /**
- * `npm run old-programs`, after `npm run build`: compiles the unchanged examples of each release against the packed package, and
+ * `npm run check -- old-programs`, after `npm run build`: compiles the unchanged examples of each release against the packed package, and
  * runs those of the first release. Also checks that a program without deprecated names gets none of their code in its bundle.
  */
 import { execFileSync } from 'node:child_process';

@@ -1,4 +1,4 @@
-/** `npm run vectors` writes the files in test/vectors anew. Read the diff: other implementations rely on these results. */
+/** `npm run write -- vectors` writes the files in test/vectors anew. Read the diff: other implementations rely on these results. */
 import { writeFileSync } from 'node:fs';
 import { FILES, FOLDER } from './files.js';
 import { vectorsOf } from './operations.js';

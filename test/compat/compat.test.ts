@@ -1,4 +1,4 @@
-/** The adapters in src/compat. `npm run old-programs` runs the examples of the first release on them. */
+/** The adapters in src/compat. `npm run check -- old-programs` runs the examples of the first release on them. */
 import { randomBytes } from 'node:crypto';
 import { inspect } from 'node:util';
 import { CredentialKeys, policyFromConfig, Secret } from 'isthmus';

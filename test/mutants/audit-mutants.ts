@@ -1,4 +1,4 @@
-/** Deliberate errors in the comparison of two clusters. `npm run mutants -- audit:` runs them. */
+/** Deliberate errors in the comparison of two clusters. `npm run test:more -- mutants audit:` runs them. */
 import type { TestedMutant } from './mutants.js';
 
 const MARKS = 'core/comparison/copy-marks.ts';

@@ -1,4 +1,4 @@
-/** Deliberate errors where a move meets a feature of Pulsar, or another job. `npm run mutants -- bystander:` runs them. */
+/** Deliberate errors where a move meets a feature of Pulsar, or another job. `npm run test:more -- mutants bystander:` runs them. */
 import type { TestedMutant } from './mutants.js';
 
 export const BYSTANDER_MUTANTS: readonly TestedMutant[] = [

@@ -1,4 +1,4 @@
-/** Deliberate errors in the guards of mirrors and of unfinished migrations. `npm run mutants -- guard:` runs them. */
+/** Deliberate errors in the guards of mirrors and of unfinished migrations. `npm run test:more -- mutants guard:` runs them. */
 import type { TestedMutant } from './mutants.js';
 
 export const GUARD_MUTANTS: readonly TestedMutant[] = [

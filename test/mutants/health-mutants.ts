@@ -1,4 +1,4 @@
-/** Mutants that make the status lie. `npm run mutants -- health:` runs them. */
+/** Mutants that make the status lie. `npm run test:more -- mutants health:` runs them. */
 import type { TestedMutant } from './mutants.js';
 
 const CHANGES: readonly (readonly [what: string, file: string, from: string, to: string, test?: string])[] = [

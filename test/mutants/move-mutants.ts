@@ -1,4 +1,4 @@
-/** Deliberate errors in moves and their cut-over. `npm run mutants -- move:` and `npm run mutants -- cut-over:` run them. */
+/** Deliberate errors in moves and their cut-over. `npm run test:more -- mutants move:` and `npm run test:more -- mutants cut-over:` run them. */
 import type { Mutant, TestedMutant } from './mutants.js';
 
 type Change = Omit<Mutant, 'seeds' | 'options'>;

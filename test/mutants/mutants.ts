@@ -1,5 +1,5 @@
 /**
- * Mutants: copies of the sources with one deliberate error each. They prove that the simulator finds errors. `npm run mutants`
+ * Mutants: copies of the sources with one deliberate error each. They prove that the simulator finds errors. `npm run test:more -- mutants`
  * runs all of them, and prints which invariant has caught each one, and at which seed.
  */
 

@@ -1,4 +1,4 @@
-/** Deliberate errors in what a cut-over prepares. `npm run mutants -- prepared:` runs them. */
+/** Deliberate errors in what a cut-over prepares. `npm run test:more -- mutants prepared:` runs them. */
 import type { Mutant } from './mutants.js';
 
 const POSITION = 'core/subscriptions/cutover/moved-position.ts';

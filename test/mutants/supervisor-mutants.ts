@@ -1,4 +1,4 @@
-/** One mutant for each decision of the supervisor. `npm run mutants -- supervisor` runs them. */
+/** One mutant for each decision of the supervisor. `npm run test:more -- mutants supervisor` runs them. */
 import type { Mutant, TestedMutant } from './mutants.js';
 
 type Change = readonly [what: string, file: string, from: string, to: string];

@@ -1,4 +1,4 @@
-/** Deliberate errors where a request fails, or a consent is needed. `npm run mutants -- sweep:` runs them. */
+/** Deliberate errors where a request fails, or a consent is needed. `npm run test:more -- mutants sweep:` runs them. */
 import type { TestedMutant } from './mutants.js';
 
 const test = 'sweep/sweep.slow.test.ts';

@@ -1,4 +1,4 @@
-/** The lint of the import rules must report every kind of violation. `npm run layers` runs this lint on the project. */
+/** The lint of the import rules must report every kind of violation. `npm run check -- layers` runs this lint on the project. */
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';

@@ -2,6 +2,7 @@
 import { existsSync, readdirSync } from 'node:fs';
 import { join, posix } from 'node:path';
 import { describe, expect, it } from 'vitest';
+import { choicesOf } from '../../scripts/groups/choices.js';
 import { parseCall } from '../../src/cli/arguments.js';
 import { parseConfig } from '../../src/cli/config/index.js';
 import { anchorsOf, blocksOf, DOCS, NOTES, PAGES, proseOf, read, root } from './manual.js';
@@ -42,6 +43,9 @@ describe.each([...PAGES, ...NOTES])('%s', (page) => {
   it('each npm script, command line and configuration is valid', () => {
     const named = Array.from(read(page).matchAll(/\bnpm run ([\w:-]+)/g), ([, name = '']) => name);
     expect(named.filter((name) => !(name in scripts))).toEqual([]);
+    for (const [call, name = '', choice = ''] of read(page).matchAll(/\bnpm run ([\w:-]+) -- ([a-z][\w-]*)/g)) {
+      expect(choicesOf(name)?.has(choice), call).not.toBe(false);
+    }
     for (const { place, text } of blocksOf(page, 'sh')) {
       expect(text, `${place}: isthmus is on no registry`).not.toMatch(/npm install (-g )?isthmus\s/);
       for (const [, call = ''] of text.matchAll(/^(?:npx )?isthmus ([^#|>&\n]+)/gm)) {

@@ -1,5 +1,5 @@
 /**
- * Gives all property tests of `npm test` the same seed, so that each run tests the same cases. `npm run test:random` sets another
+ * Gives all property tests of `npm test` the same seed, so that each run tests the same cases. `npm run test:more -- random` sets another
  * seed.
  */
 import fc from 'fast-check';

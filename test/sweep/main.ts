@@ -1,4 +1,4 @@
-/** `npm run sweep -- [SCENES [FAULTS]]` runs the sweep. Both are regular expressions, for the titles and the names that it prints. */
+/** `npm run test:more -- sweep [SCENES [FAULTS]]` runs the sweep. Both are regular expressions, for the titles and the names that it prints. */
 import { buildModule } from '../mutants/mutated.js';
 
 // One bundle runs faster than the modules that tsx compiles. Its folder is one level deeper than src/cli.

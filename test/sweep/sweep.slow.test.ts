@@ -1,4 +1,4 @@
-/** A slice of the sweep: each scene without a fault, and chosen faults. `npm run sweep` has all. */
+/** A slice of the sweep: each scene without a fault, and chosen faults. `npm run test:more -- sweep` has all. */
 import { expect, it } from 'vitest';
 import { COMMANDS, type CommandName, optionsOf } from '../../src/cli/command-table.js';
 import { SCENES } from './scenes/index.js';

@@ -1,4 +1,4 @@
-/** Runs the programs that the manual of a release shows on today's forwarding. `npm run old-programs` compiles all its examples. */
+/** Runs the programs that the manual of a release shows on today's forwarding. `npm run check -- old-programs` compiles all its examples. */
 import { execFile } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';

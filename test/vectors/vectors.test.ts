@@ -9,9 +9,12 @@ const vectorsIn = (file: string) => Object.values<Vector[]>(JSON.parse(read(file
 const missingIn = (page: string, names: readonly string[]) =>
   names.filter((name) => !read(page).includes(`\`${name}\``));
 
-it.each(Object.entries(FILES))('%s has the present cases; `npm run vectors` writes it anew', (file, inputs) => {
-  expect(JSON.parse(read(file))).toEqual(vectorsOf(inputs));
-});
+it.each(Object.entries(FILES))(
+  '%s has the present cases; `npm run write -- vectors` writes it anew',
+  (file, inputs) => {
+    expect(JSON.parse(read(file))).toEqual(vectorsOf(inputs));
+  },
+);
 
 it('each case of refusals.json is refused', () => {
   expect(vectorsIn('refusals.json').filter(({ expected }) => !Object.hasOwn(Object(expected), 'error'))).toEqual([]);

@@ -1,5 +1,5 @@
 /**
- * `npm run world:past -- [TEXT]`: takes the fix of each past fault out, or plants a fault, and runs random seeds until a judge
+ * `npm run test:more -- past-faults [TEXT]`: takes the fix of each past fault out, or plants a fault, and runs random seeds until a judge
  * objects. The seed must pass without the fault. `--first N` and `--seeds N` choose the seeds.
  */
 import { parseArgs } from 'node:util';

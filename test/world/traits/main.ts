@@ -1,5 +1,5 @@
 /**
- * `npm run world:traits -- [TEXT...]`: starts real brokers, runs the script of each trait on them and on the model, and prints where
+ * `npm run test:more -- traits [TEXT...]`: starts real brokers, runs the script of each trait on them and on the model, and prints where
  * they differ. TEXT chooses the traits whose titles contain it. With `--record`, it also stores the observations of the real
  * brokers, with which the quick tests compare the model.
  */

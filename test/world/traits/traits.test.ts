@@ -1,4 +1,4 @@
-/** Compares the model with what a real broker has shown. `npm run world:traits -- --record` asks a real broker again. */
+/** Compares the model with what a real broker has shown. `npm run test:more -- traits --record` asks a real broker again. */
 import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
 import { OBSERVED, observeModel, TRAITS } from './traits.js';
