@@ -1,4 +1,4 @@
-/** The records in `api/VERSION`: one report of signatures for each entry point of a release. They never change. */
+/** The records in `api/VERSION`: one report of signatures for each entry point of the last release. They never change. */
 import { execFileSync } from 'node:child_process';
 import {
   existsSync,
@@ -41,7 +41,9 @@ export function recordsFolder(release: Release): string {
 /** Returns the declarations that a release had, by the name of the entry point. */
 export function readRecords(release: Release): ReadonlyMap<string, string> {
   const folder = recordsFolder(release);
-  const reports = readdirSync(folder).filter((file) => file.endsWith('.api.md'));
+  const reports = existsSync(folder) ? readdirSync(folder).filter((file) => file.endsWith('.api.md')) : [];
+  if (reports.length === 0)
+    throw new Error(`${folder} has no declarations: run npm run surface -- --record ${release}`);
   return new Map(
     reports.map((file) => [
       file.replace('.api.md', '').replaceAll('.', '/'),

@@ -5,7 +5,6 @@ import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { loadExports, type PublishedName, withTheirTypes } from '../../scripts/reference/exports.js';
 import { unnamedTypes } from '../../scripts/reference/unnamed-types.js';
-import { readRecords } from '../../scripts/surface/records.js';
 import { DOCS, read, root } from './manual.js';
 
 const published = loadExports((module) => join(root, 'src', `${module}.ts`));
@@ -13,12 +12,7 @@ const { checker, shown } = published;
 const textOf = ({ entryPoint, name }: PublishedName) => `${name} of ${entryPoint}`;
 
 /** This release was the last that published names without a page. They stay, so the rule cannot apply to them. */
-const EXEMPT = new Set(
-  [...readRecords('851e82d6')].flatMap(([entryPoint, record]) => {
-    const exports = record.matchAll(/^export (?:.* (\w+) }$|(?:type )?{ (\w+) };$|(?:abstract )?\w+ (\w+))/gm);
-    return Array.from(exports, ([, ...names]) => `${names.join('')} of ${entryPoint}`);
-  }),
-);
+const EXEMPT = new Set(read('api/0.2.0/names.txt').split('\n'));
 
 /** The new names that no code on these pages mentions. A type counts as mentioned with a name whose signature has it. */
 function unmentioned(pages: readonly string[]): string[] {

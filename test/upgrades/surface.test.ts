@@ -1,8 +1,10 @@
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, it } from 'vitest';
+import { LAST_RELEASE } from '../../scripts/releases.js';
 import { breaksOf } from '../../scripts/surface/breaks.js';
+import { ROOT, readRecords } from '../../scripts/surface/records.js';
 
 const RELEASED = `
 export interface Options { readonly name: string; readonly mode?: 'fast' | 'safe'; }
@@ -124,4 +126,12 @@ describe('the comparison with the surface of a release', () => {
   it.each(CASES.map(([change, , , findings], i) => [change, findings, i] as const))('%s gives %j', (_, findings, i) => {
     expect(found.get(`case${i}`)?.map((finding) => finding.replace(/^case\d+/, 'case'))).toEqual(findings);
   });
+});
+
+it('the record of the last release reports the removal of each name of 0.2.0', () => {
+  const names = readFileSync(join(ROOT, 'api/0.2.0/names.txt'), 'utf8').trimEnd().split('\n');
+  const withoutEntryPoints = breaksOf(new Map([['last', readRecords(LAST_RELEASE)]]), new Map());
+  const reported = new Set(withoutEntryPoints.get('last'));
+  expect(names).toContain('createLayout of isthmus');
+  expect(names.filter((name) => !reported.has(name.replace(/(.+) of (.+)/, '$2: $1 is gone')))).toEqual([]);
 });
