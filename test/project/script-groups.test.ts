@@ -31,6 +31,9 @@ it('a choice gets the arguments of the call unchanged, and its exit code is that
   onTestFinished(() => rmSync(folder, { recursive: true }));
   writeFileSync(join(folder, 'tsc'), '#!/bin/sh\nprintf "%s\\n" "$@"\nexit 7\n', { mode: 0o755 });
   const args = ['a drill', "^kill|it's $HOME *", ''];
-  const { status, stdout } = call(['check', 'types', ...args], { ...process.env, PATH: `${folder}${delimiter}${process.env.PATH}` });
+  const { status, stdout } = call(['check', 'types', ...args], {
+    ...process.env,
+    PATH: `${folder}${delimiter}${process.env.PATH}`,
+  });
   expect([status, stdout]).toEqual([7, `${['--noEmit', ...args].join('\n')}\n`]);
 });
