@@ -1,5 +1,6 @@
 /** One kind of request keeps failing, while all others work. The status must say so, but not for a failure that passes. */
-import { expect } from 'vitest';
+import { expect, onTestFinished, vi } from 'vitest';
+import { StepBackCheck } from '../../src/runtime/restores/check.js';
 import type { Broker } from './broker/broker.js';
 import type { Scalable } from './broker/disk.js';
 import { NAMESPACE } from './plan/mix.js';
@@ -142,6 +143,22 @@ onMirror('a direction warns if its pin cannot be advanced for 3 minutes', async 
   const cause = expect.stringMatching(/^west keeps replicated entries.*the cursor is broken/);
   expect(problems()).toMatchObject([{ code: 'progressNotStored', place: { from: 'east', to: 'west' }, cause }]);
   pin.acknowledgeUpTo = acknowledge;
+  await publishFor(30);
+  expect(problems()).toEqual([]);
+});
+
+onMirror('a direction is not green if its check for a restore fails for 3 minutes', async ({ east, problems }) => {
+  const publishFor = async (seconds: number) => {
+    for (let second = 0; second < seconds; second += 10) await east.send(1, { seconds: 10 });
+  };
+  const check = vi.spyOn(StepBackCheck.prototype, 'run').mockRejectedValue(new Error('too many consumers'));
+  onTestFinished(() => check.mockRestore());
+  await publishFor(150);
+  expect(problems()).toEqual([]);
+  await publishFor(120);
+  const cause = expect.stringMatching(/^a restore of east or west would go unnoticed.*too many consumers/);
+  expect(problems()).toMatchObject([{ code: 'lagUnknown', place: { from: 'east', to: 'west' }, cause }]);
+  check.mockRestore();
   await publishFor(30);
   expect(problems()).toEqual([]);
 });

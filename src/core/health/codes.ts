@@ -230,7 +230,8 @@ export const PROBLEM_KINDS = Object.freeze({
     { afterMs: 30_000, isEffect: true },
   ),
   /**
-   * For a minute, nothing has shown how far the direction is behind. It may have stopped.
+   * For a minute, nothing has shown how far the direction is behind. It may have stopped. Or, for 3 minutes, the check for a restore
+   * has failed, so the destination may lack messages that count as replicated.
    * Do: Check that the admin REST of the source answers, and that the role may read the statistics of the topic.
    */
   lagUnknown: critical('check that the source answers requests for the statistics of the topic', EFFECT),

@@ -26,8 +26,8 @@ const ORDINARY_WAITS = new Set<SegmentFacts['waitingFor']['for']>([
   'cursor',
 ]);
 
-/** An idle topic retries a failed update of its pin only after a minute. */
-const PIN_MS = 180_000;
+/** An idle topic retries a failed update of its pin, or a check for a restore, only after a minute. */
+const RETRIED_MS = 180_000;
 
 /** True if a direction is behind, and none of its late segments is blocked. */
 export function isOnlySlow({ lag, isPaused, failure, segments }: DirectionFacts): boolean {
@@ -43,7 +43,7 @@ export function isOnlySlow({ lag, isPaused, failure, segments }: DirectionFacts)
 
 /** `isMoving` is true if the direction is part of a catch-up that makes progress. */
 export function* directionConditions(direction: DirectionFacts, nowMs: number, isMoving = false): Iterable<Condition> {
-  const { topic, from, to, isPaused, failure, refusal, pinFailure, detour, segments } = direction;
+  const { topic, from, to, isPaused, failure, refusal, pinFailure, checkFailure, detour, segments } = direction;
   const place = { topic, from, to };
   yield* lossConditions(direction, nowMs);
   if (isPaused) yield { code: 'paused', place, cause: 'an operator has paused it', ...remedyForStop('paused', place) };
@@ -74,9 +74,19 @@ export function* directionConditions(direction: DirectionFacts, nowMs: number, i
   }
   if (pinFailure !== undefined) {
     const cause = `${to} keeps replicated entries, because the subscription of isthmus there cannot be advanced: ${pinFailure}`;
-    yield { code: 'progressNotStored', place, cause, remedy: `repair ${to}; the call is repeated`, afterMs: PIN_MS };
+    yield {
+      code: 'progressNotStored',
+      place,
+      cause,
+      remedy: `repair ${to}; the call is repeated`,
+      afterMs: RETRIED_MS,
+    };
   }
   yield* lateness(direction, isMoving);
+  if (checkFailure !== undefined && !isPaused) {
+    const cause = `a restore of ${from} or ${to} would go unnoticed, because the check for it fails: ${checkFailure}`;
+    yield { code: 'lagUnknown', place, cause, remedy: 'remove the cause; the check is repeated', afterMs: RETRIED_MS };
+  }
 }
 
 /** These conditions rest on the figures of the source alone. So they also cover causes that no other condition knows. */

@@ -34,6 +34,8 @@ export interface DirectionFacts {
   readonly refusal?: string | undefined;
   /** @internal Why the latest update of the pin has failed. */
   readonly pinFailure?: string | undefined;
+  /** @internal Why the latest check for a restore has failed. */
+  readonly checkFailure?: string | undefined;
   /** Why the entries that this process replicates cross a link twice. */
   readonly detour?: string | undefined;
   /** Empty while no replicator runs. */

@@ -300,12 +300,14 @@ export class TopicReplicator implements Run {
   status(): ReplicatorStatus {
     const [firstFailure] = this.failures.values();
     const failure = this.refusal ?? firstFailure;
+    const checkFailure = [...this.segments.values()].find(({ checker }) => checker.failure)?.checker.failure;
     const hasDrained = (segmentId: number) => this.hasDrained(segmentId);
     return {
       remote: this.ports.remote.cluster,
       state: this.tasks.signal.aborted ? 'stopped' : !this.isStarted ? 'idle' : this.isPaused() ? 'paused' : 'running',
       ...(failure === undefined ? {} : { failure }),
       ...(this.pinFailure === undefined ? {} : { pinFailure: this.pinFailure }),
+      ...(checkFailure === undefined ? {} : { checkFailure }),
       ...(this.recreatedOn === undefined ? {} : { recreatedOn: this.recreatedOn }),
       counters: copyOfCounters(this.shared.counters),
       ...segmentsStatus(this.host, this.ownership.unclaimed, this.backlogs, hasDrained),

@@ -84,6 +84,8 @@ export interface ReplicatorStatus {
   readonly failure?: string;
   /** @internal Why the latest update of the pin has failed. */
   readonly pinFailure?: string;
+  /** @internal Why the latest check for a restore has failed. */
+  readonly checkFailure?: string;
   /** The cluster on which the topic was deleted and created again, if the replicator has stopped for that reason. */
   readonly recreatedOn?: string;
   /** The segments in ascending order of their ids. */

@@ -2,6 +2,7 @@
 
 import { type ContinuityFacts, hasCopy, type LastCopy, type Rewinds } from '../../core/replication/index.js';
 import { earliest, isAfter } from '../../modules/entry/index.js';
+import { messageOf } from '../../modules/errors.js';
 import type { SourceSegment } from '../../modules/fit-checks/index.js';
 import { after, deferred, orAborted } from '../../platform/index.js';
 import type { CursorRecord } from '../../ports/index.js';
@@ -18,11 +19,14 @@ export interface CheckerContext extends CheckPorts {
 export const POLL_MS = { window: 10_000, readBack: 60_000 };
 
 const NOTE_MS = 2_000;
+/** An idle source suspends the polls, and nothing would end the report of the last failure. */
+const FAILURE_MS = 90_000;
 
 export class StepBackChecker {
   readonly evidence: SegmentEvidence;
   private readonly check: StepBackCheck;
   private isPolling = false;
+  private failed: { readonly reason: string; readonly atMs: number } | undefined;
   private remoteAskedAtMs = Number.NEGATIVE_INFINITY;
 
   constructor(
@@ -36,6 +40,12 @@ export class StepBackChecker {
   ) {
     this.evidence = new SegmentEvidence(record(), context.remote, context.remoteLayout, store);
     this.check = new StepBackCheck(context, segment, this.evidence, record, ending, onFound);
+  }
+
+  /** Why the latest poll has failed, if that was recent. */
+  get failure(): string | undefined {
+    const { failed, context } = this;
+    return failed !== undefined && context.clock.now() - failed.atMs < FAILURE_MS ? failed.reason : undefined;
   }
 
   /** Rejects if the source has gone back in time, or does not answer. */
@@ -99,8 +109,9 @@ export class StepBackChecker {
     if (!isDue && !asksSource) return;
     this.isPolling = true;
     void (isDue ? this.checkBoth(asksSource) : this.checkSource())
-      .catch(() => undefined)
-      .then(() => {
+      .then(() => undefined, messageOf)
+      .then((reason) => {
+        this.failed = reason === undefined ? undefined : { reason, atMs: clock.now() };
         this.isPolling = false;
       });
   }

@@ -226,6 +226,7 @@ export class HealthMonitor {
         failure,
         refusal,
         pinFailure: status?.pinFailure,
+        checkFailure: status?.checkFailure,
         detour: topic?.detour(from, to),
         segments,
         losses: status?.losses,
