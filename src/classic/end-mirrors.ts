@@ -14,6 +14,7 @@ import {
   type ClassicSubscription,
   claimOf,
   hasConsumers,
+  hasMirrorRole,
   isReplicatedByPulsar,
   WatchedSubscription,
 } from './decide/index.js';
@@ -42,7 +43,8 @@ type Outcome =
   | { readonly type: 'mirrorKept'; readonly reason: KeptReason; readonly doubt?: Doubt };
 
 export type MirrorStep = Readonly<Record<'from' | 'to' | 'cluster' | 'subscription', string>> &
-  (Outcome | { readonly type: 'roleRemoved' });
+  /** `isWatched`: the standby is no longer synced, and keeps its role. */
+  ((Outcome & { readonly isWatched?: true }) | { readonly type: 'roleRemoved' });
 
 /** One subscription on a standby, and its active cluster. */
 interface Standby {
@@ -73,8 +75,10 @@ export async function* endSubscription(
     const standby = { name, remains, active: clusters.get(from) };
     const outcome = isSelected ? kept('selected') : await endMirror(standby, ending);
     if (outcome.type === 'mirrorRemoved') left.delete(cluster);
-    else keepsRoles ||= needsRole(standby, outcome.reason, ending);
-    yield { ...outcome, ...place };
+    const keepsRole = outcome.type === 'mirrorKept' && needsRole(standby, outcome.reason, ending);
+    keepsRoles ||= keepsRole;
+    const isWatched = keepsRole && !isSelected && hasMirrorRole(remains.subscriptions.get(name) ?? new Map());
+    yield { ...outcome, ...place, ...(isWatched && { isWatched }) };
   }
   for (const [cluster, { followed, subscriptions }] of keepsRoles ? [] : left) {
     const from = roleOf(subscriptions.get(name))?.active;

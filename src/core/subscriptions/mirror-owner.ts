@@ -39,9 +39,9 @@ export interface StandbySigns {
 /** Whether a subscription is a replicated one of Pulsar on each cluster, and whether the standby replicates to the active cluster. */
 export type PulsarSigns = Readonly<Record<'onStandby' | 'onActive' | 'sendsBack', boolean>>;
 
-/** Pulsar also acknowledges on a subscription that lacks its flag. It needs the standby's answers for that. */
+/** Pulsar also acknowledges on a subscription that lacks its flag. Without the standby's answers, it acknowledges nothing. */
 export function isKeptByPulsar({ onStandby, onActive, sendsBack }: PulsarSigns): boolean {
-  return onStandby || (onActive && sendsBack);
+  return (onStandby || onActive) && sendsBack;
 }
 
 export function keeperOf(claim: Claim, installation: Installation, isOfPulsar: boolean): Keeper {

@@ -207,6 +207,13 @@ describe('a standby that `end` leaves', () => {
     });
   }
 
+  story('does not fail the command while another subscription is still selected', BOTH_WAYS, async (scene) => {
+    scene.stage.topic('a').subscribe('shipping', 'earliest');
+    await switchToB(scene);
+    await scene.restart(EXCLUDED);
+    expect(await scene.isthmus(END)).toEqual([0, expect.stringMatching(/billing stays on a.*shipping stays on b/)]);
+  });
+
   story('is still watched after a drill whose consumers have left', {}, async (scene) => {
     await scene.stage.write('a', 1);
     scene.standby.consume();

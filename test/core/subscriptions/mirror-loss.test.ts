@@ -92,7 +92,8 @@ describe('doubtsAbout', () => {
 
 describe('isKeptByPulsar', () => {
   it.each([
-    [true, false, false, true],
+    [true, false, true, true],
+    [true, true, false, false],
     [false, true, true, true],
     [false, true, false, false],
     [false, false, true, false],

@@ -164,7 +164,7 @@ async function end(
   // The end of a move must not fail because the topic is also under `classicTopics`.
   if (session.topics.has(topic)) return 'unchanged';
   if (steps.length === 0) throw new NotApplicable('nothing of isthmus is left in that direction');
-  if (!reasons.includes('selected')) return 'unchanged';
+  if (!reasons.includes('selected') || steps.some((step) => 'isWatched' in step)) return 'unchanged';
   throw lost === undefined ? refusalOf(operation, STILL_SELECTED) : new NotApplicable(STILL_SELECTED);
 }
 
