@@ -3,6 +3,7 @@ import { parseArgs } from 'node:util';
 import { buildStandbyWorlds, buildWorlds, integer, mutantNamed, type Worlds } from './command-line.js';
 import { countMarks, MARK_CHANGES, STANDBY_MARK_CHANGES } from './marks.js';
 import { FIRST_SHRINKING_SEED } from './plan/shrinking.js';
+import { SITUATIONS } from './standby/situations.js';
 import { drawThresholds, THRESHOLD_CHANGES, useThresholds } from './thresholds.js';
 
 const [text, flag] = [{ type: 'string' }, { type: 'boolean' }] as const;
@@ -54,6 +55,9 @@ const { user, system } = process.cpuUsage(start);
 for (const [event, count] of [...totals].sort()) {
   if (values.counts || event.startsWith('known fault')) console.log(`${String(count).padStart(6)} worlds: ${event}`);
 }
+const situations = values.marks && values.standby ? SITUATIONS : [];
+for (const event of situations) console.log(`${String(totals.get(event) ?? 'NEVER').padStart(6)} worlds: ${event}`);
 for (const [what, count] of marks) console.log(`${String(count || 'NEVER').padStart(6)} times: ${what}`);
 console.log(`${failed} of ${ran} worlds have failed; ${Math.round((ran * 6e7) / (user + system))} in a minute of CPU`);
-process.exitCode = failed > 0 || [...marks.values()].includes(0) ? 1 : 0;
+const hasMissed = [...marks.values()].includes(0) || situations.some((event) => !totals.has(event));
+process.exitCode = failed > 0 || hasMissed ? 1 : 0;

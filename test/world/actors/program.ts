@@ -1,5 +1,6 @@
 /** One instance of `isthmus run`, under a service manager that starts it again. */
 import { answerOperators } from '../../../src/cli/operator-requests.js';
+import type { StatusDocument } from '../../../src/cli/status/index.js';
 import type { Supervisor, SupervisorSettings, SupervisorStatus } from '../../../src/index.js';
 import { type Loop, Process } from '../machine/loop.js';
 import type { Connections, Product } from './product.js';
@@ -21,6 +22,7 @@ export class Program {
     private readonly loop: Loop,
     private readonly product: Pick<Product, 'connect' | 'supervisor'> & {
       settings(process: string): SupervisorSettings;
+      statusOf?(process: string, supervisor: Supervisor): StatusDocument;
     },
     readonly name: string,
   ) {}
@@ -87,7 +89,8 @@ export class Program {
   private async follow(supervisor: Supervisor, connections: Connections): Promise<void> {
     const topics = { get: (name: string) => supervisor.topic(name), wake: (name: string) => supervisor.wake(name) };
     const status = () => {
-      throw new Error('no command of a world asks for the status');
+      if (this.product.statusOf === undefined) throw new Error('no command of this world asks for the status');
+      return this.product.statusOf(this.name, supervisor);
     };
     for await (const event of supervisor) {
       this.loop.trace(() => `${this.name} logs ${show(event)}`);

@@ -72,7 +72,11 @@ function obey(
 
 /** Only the consumers of the application must fail over. */
 function cover({ product }: World, name: string, sentence: string): void {
-  const exclusion = /must fail over, and otherwise exclude .* '(.+)'/.exec(sentence)?.[1];
   if (name === BILLING) product.isByPattern = false;
-  else product.added.push(exclusion ?? name);
+  else product.added.push(exclusionIn(sentence) ?? name);
+}
+
+/** The entry with which a remedy advises to leave a subscription out. */
+export function exclusionIn(remedy: string): string | undefined {
+  return /must fail over, and otherwise exclude .* '(.+)'/.exec(remedy)?.[1];
 }

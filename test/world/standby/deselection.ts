@@ -3,7 +3,8 @@ import type { SupervisorStatus } from '../../../src/index.js';
 import { BILLING } from '../plan/mix.js';
 import { messagesOn, partitionsOf } from './disks.js';
 import { NOTICE_MS } from './judge-harm.js';
-import type { Deselection } from './plan.js';
+import { isKeptByPulsar, mirrorsIn } from './last-act/judge-mirrors.js';
+import type { Deselection } from './last-act/plan.js';
 import type { SubscriptionRecord } from './record.js';
 import type { World } from './world.js';
 
@@ -11,21 +12,17 @@ const SECONDS = 100;
 /** A new process has become the leader and read the topics by then. */
 const REPORT_SECONDS = 45;
 
-/** Each mirror must stay and be reported. One that isthmus has created must block no producer with messages that are processed. */
+/**
+ * Each mirror must stay. Unless Pulsar keeps it current, it must be reported, and one that isthmus has created must block no producer with
+ * messages that are processed.
+ */
 export async function deselect(
   world: World,
   how: Deselection,
   tick: () => Promise<readonly SupervisorStatus[]>,
 ): Promise<void> {
   const { product, mix } = world;
-  const topics = (await tick()).flatMap((status) => status.topics);
-  const mirrors = topics.flatMap(({ topic, subscriptions }) =>
-    subscriptions
-      .filter(
-        ({ subscription, state, failure }) => subscription === BILLING && state === 'mirror' && failure === undefined,
-      )
-      .map(({ to }) => world.record(world.broker(to), topic)),
-  );
+  const mirrors = mirrorsIn(world, await tick(), BILLING);
   const backlogQuota = { limitSize: 3_000, limitTime: -1, policy: 'producer_exception' };
   for (const broker of world.brokers.slice(1)) world.setPolicies(broker, { backlogQuota });
   product.deselection = how;
@@ -40,6 +37,11 @@ export async function deselect(
     for (const record of second < REPORT_SECONDS ? [] : mirrors) {
       const { topic, broker } = record;
       const what = `the mirror of ${topic} on ${broker.name}, which is ${how} in the file`;
+      if (isKeptByPulsar(world)) {
+        if (partitionsOf(broker, topic).some(({ subscriptions }) => !subscriptions.has(BILLING)))
+          world.report('harm: message', `isthmus has deleted ${what}`);
+        continue;
+      }
       if (
         problems.some(
           ({ code, place }) => code === 'mirrorNotSelected' && place.topic === topic && place.to === broker.name,

@@ -25,6 +25,7 @@ export function judgeAuthority(world: World, record: SubscriptionRecord, payload
   if (!givesWay(record, payload)) return world.report('consumers: unprocessed', what);
   world.count('excused:quota');
   record.gaveUpAtMs ??= world.loop.nowMs;
+  record.givenUp.add(payload);
 }
 
 /** A restored cluster has forgotten the original, and has deleted its ledgers beyond that position. Nothing shows the restore. */

@@ -7,10 +7,8 @@ import type { Happening } from '../plan/happening.js';
 import { NAMESPACE } from '../plan/mix.js';
 import { isShrinking } from '../plan/shrinking.js';
 import { KINDS, SETBACKS } from './kinds.js';
+import { DESELECTIONS, type Deselection, drawLastAct, type LastAct } from './last-act/plan.js';
 import { drawLimit } from './policies.js';
-
-const DESELECTIONS = ['excluded', 'emptied', 'removed'] as const;
-export type Deselection = (typeof DESELECTIONS)[number];
 
 export interface Mix {
   readonly clusters: readonly string[];
@@ -36,6 +34,8 @@ export interface Mix {
   readonly lastDeletion?: number | undefined;
   /** Otherwise, the operator may take the subscription or its topics out of the file at the end. */
   readonly lastDeselection?: Deselection | undefined;
+  /** What happens at the end of a world that has none of the other endings. */
+  readonly lastAct?: LastAct | undefined;
   readonly type: SubscriptionType;
   readonly isCumulative: boolean;
   /** How many messages a consumer gets before it processes them. */
@@ -77,7 +77,7 @@ export function drawPlan(seed: number): Plan {
   const active = drawn.follows && file.chance(0.35) ? file.pick(['a', 'a', 'b']) : drawn.active;
   const audit = drawn.audit && new Dice(seed, 'standby audit').pick([true, 'positions'] as const);
   const roles = new Dice(seed, 'standby roles');
-  const mix = {
+  const usual = {
     ...drawn,
     active,
     audit,
@@ -88,6 +88,9 @@ export function drawPlan(seed: number): Plan {
     lastDeletion: roles.chance(0.2) ? roles.int(0, 3) : undefined,
     lastDeselection: roles.chance(0.25) ? roles.pick(DESELECTIONS) : undefined,
   };
+  const hasEnding = (usual.lastDeletion ?? usual.lastDeselection) !== undefined || (audit && usual.hasLastOutage);
+  const lastAct = usual.follows && !hasEnding ? drawLastAct(new Dice(seed, 'standby last act'), usual) : undefined;
+  const mix = { ...usual, lastAct };
   const manner = new Dice(seed, 'standby manner');
   const [lengthMs, unrest] = [manner.span(40_000, 240_000), manner.pick([0.25, 1])];
   const happenings = Object.entries(KINDS).flatMap(([kind, { share, most = 3, ms, disturbs, isSudden, fits }]) => {

@@ -1,16 +1,58 @@
 /** Builds the product's objects for a world whose topics Pulsar replicates. */
 import { PulsarConnection, supervisedCluster } from '../../../src/adapters/pulsar/cluster/index.js';
+import { type StatusDocument, statusDocument } from '../../../src/cli/status/index.js';
 import { createSupervisor, type Supervisor, type SupervisorSettings } from '../../../src/index.js';
 import { adminUrlOf, CODECS, type Connections } from '../actors/product.js';
 import { ADMIN, tokenOf } from '../broker/access.js';
 import { serviceUrlOf } from '../broker/connection.js';
 import { BILLING, NAMESPACE } from '../plan/mix.js';
-import type { Deselection, Mix } from './plan.js';
+import type { Deselection } from './last-act/plan.js';
+import type { Mix } from './plan.js';
 
 /** The role of `verify` and `switch`. It may only consume. */
 export const READER = 'reader';
 
-export class Product {
+export const STATE_NAMESPACE = 'public/isthmus';
+
+/** The processes and commands that use one configuration. */
+export abstract class Installation {
+  /** The role of a process, from its next start on. */
+  role = ADMIN;
+
+  constructor(
+    protected readonly mix: Mix,
+    readonly stateNamespace = STATE_NAMESPACE,
+  ) {}
+
+  abstract settings(process?: string): SupervisorSettings;
+
+  connect(process: string, role = this.role): Connections {
+    const { clusters, broker } = this.mix;
+    const token = broker.hasTokens && { token: () => tokenOf({ role, expiresAtMs: Number.MAX_SAFE_INTEGER }) };
+    const optionsOf = (name: string) => ({
+      name,
+      process,
+      stateNamespace: this.stateNamespace,
+      serviceUrls: [serviceUrlOf(name)],
+      adminUrls: [adminUrlOf(name)],
+    });
+    return new Map(clusters.map((name) => [name, new PulsarConnection({ ...optionsOf(name), ...token })]));
+  }
+
+  supervisor(process: string, connections = this.connect(process)): Supervisor {
+    const clusters = Array.from(connections.values(), (one) => supervisedCluster(one));
+    return createSupervisor({ clusters }, { codecs: CODECS, ...this.settings(process) });
+  }
+
+  /** What a process tells a command. `end` asks which topics it syncs. */
+  statusOf(process: string, supervisor: Supervisor): StatusDocument {
+    const budget = { bytesPerSecond: 0, slots: 0, ...supervisor.slowPath.report() };
+    return statusDocument({ ...supervisor.status(), process, atMs: Date.now(), uptimeMs: 0, members: [], budget });
+  }
+}
+
+/** The installation that syncs the application's subscription. */
+export class Product extends Installation {
   /** The clusters that the setting `active` of any file has named. */
   readonly named = new Set<string | undefined>();
   /** By process: the setting `active`, if its file is not the first one. */
@@ -21,7 +63,8 @@ export class Product {
   readonly added: string[] = [];
   deselection: Deselection | undefined;
 
-  constructor(private readonly mix: Mix) {
+  constructor(mix: Mix) {
+    super(mix);
     this.isByPattern = mix.isByPattern === true;
     this.named.add(mix.active);
   }
@@ -34,23 +77,6 @@ export class Product {
   editFile(process: string, active: string | undefined): void {
     this.files.set(process, active);
     this.named.add(active);
-  }
-
-  connect(process: string, role = ADMIN): Connections {
-    const { clusters, broker } = this.mix;
-    const token = broker.hasTokens && { token: () => tokenOf({ role, expiresAtMs: Number.MAX_SAFE_INTEGER }) };
-    const optionsOf = (name: string) => ({
-      name,
-      process,
-      serviceUrls: [serviceUrlOf(name)],
-      adminUrls: [adminUrlOf(name)],
-    });
-    return new Map(clusters.map((name) => [name, new PulsarConnection({ ...optionsOf(name), ...token })]));
-  }
-
-  supervisor(process: string, connections = this.connect(process)): Supervisor {
-    const clusters = Array.from(connections.values(), (one) => supervisedCluster(one));
-    return createSupervisor({ clusters }, { codecs: CODECS, ...this.settings(process) });
   }
 
   settings(process = ''): SupervisorSettings {

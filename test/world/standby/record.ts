@@ -57,6 +57,8 @@ export class SubscriptionRecord {
   regions = 0;
   /** When isthmus has first given up a message here for a quota. */
   gaveUpAtMs: number | undefined;
+  /** The messages that it has given up. While the subscription is synced, a processed message is not among them. */
+  readonly givenUp = new Set<string>();
   /** By partition: when the backlog was last near a quota that blocks producers. */
   private readonly nearQuotaAtMs = new Map<number, number>();
 

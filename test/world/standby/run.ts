@@ -4,6 +4,8 @@ import { Loop } from '../machine/loop.js';
 import { type Outcome, runGuarded } from '../run.js';
 import { adviceIn, follow } from './advice.js';
 import { deselect } from './deselection.js';
+import { runLastAct } from './last-act/course.js';
+import { SecondInstallation } from './last-act/second-installation.js';
 import { addLocalJob } from './local-job.js';
 import type { Plan } from './plan.js';
 import { NO_LIMITS } from './policies.js';
@@ -36,7 +38,9 @@ async function live(world: World, { mix, happenings }: Plan): Promise<void> {
     while (!isOver() && world.violations.size === 0) await observe(world);
   };
   const pass = (ms: number, endMs = loop.nowMs + ms) => until(() => loop.nowMs >= endMs);
+  const second = mix.lastAct?.second && new SecondInstallation(world, mix.lastAct.second);
   for (const program of world.programs) program.start();
+  if (second?.plan.comesEarly) second.start();
   for (const happening of happenings) loop.after(happening.atMs, () => world.happen(happening));
   await pass((happenings.at(-1)?.atMs ?? 0) + 10_000);
   world.waiting = [];
@@ -86,6 +90,8 @@ async function live(world: World, { mix, happenings }: Plan): Promise<void> {
   operator.check();
   await until(() => operator.running === 0);
   if (world.violations.size === 0) await addLocalJob(world, (ms) => pass(ms).then(() => observe(world)));
+  if (mix.lastAct !== undefined && world.violations.size === 0)
+    return runLastAct(world, mix.lastAct, second, () => tick(world));
   if (mix.follows && mix.lastDeletion !== undefined) {
     const place = { topic: mix.topics[0] ?? '', cluster: 'a', process: '', atMs: 0 };
     const backlogQuota = { limitSize: 3_000, limitTime: -1, policy: 'producer_exception' };

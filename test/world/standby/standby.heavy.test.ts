@@ -27,7 +27,7 @@ function planOf(seed: number) {
   const others = happenings.filter(({ kind }) => kind !== 'deleteOriginal');
   return {
     seed,
-    mix: { ...mix, isReplicated: false, lastDeletion: undefined, lastDeselection: undefined },
+    mix: { ...mix, isReplicated: false, lastDeletion: undefined, lastDeselection: undefined, lastAct: undefined },
     happenings: others,
   };
 }
@@ -50,7 +50,7 @@ it('no judge objects to a one-way world whose replicator stands still for long',
   const place = { cluster: 'a', topic: mix.topics[0] ?? '', process: 'p1', choice: 0 };
   const { violations, counts } = await runWorld({
     seed: 25,
-    mix: { ...mix, isOneWay: true, follows: true, limits: {} },
+    mix: { ...mix, isOneWay: true, follows: true, limits: {}, lastAct: undefined },
     happenings: [
       { ...place, kind: 'stallReplicator', atMs: 30_000, ms: 150_000 },
       { ...place, kind: 'pauseConsumers', atMs: 30_000, ms: 150_000 },

@@ -1,38 +1,10 @@
 /** Worlds whose plans are written down, so that no change of the dice takes their events away. */
 import { expect, it, vi } from 'vitest';
-import { NAMESPACE } from '../plan/mix.js';
+import { PLAIN, TOPIC } from './plain.js';
 import type { Mix } from './plan.js';
 import { runWorld } from './run.js';
 
 vi.setConfig({ testTimeout: 120_000 });
-
-const TOPIC = `${NAMESPACE}/orders`;
-const PLAIN: Mix = {
-  clusters: ['a', 'b'],
-  isOneWay: false,
-  topics: [TOPIC],
-  partitions: 0,
-  processes: ['p1'],
-  follows: true,
-  audit: false,
-  active: 'a',
-  type: 'Shared',
-  isCumulative: false,
-  receiverQueue: 1_000,
-  isPrepared: false,
-  hasMarkers: false,
-  writesEverywhere: false,
-  failsOverMs: 5_000,
-  comesBackMs: undefined,
-  retentionMinutes: -1,
-  limits: {},
-  deduplication: false,
-  olderVersions: {},
-  broker: { entriesPerLedger: 500, checkMs: 5_000, workMs: 2, hasSuperUser: true },
-  latencyMs: 1,
-  lastTrap: undefined,
-  hasLastOutage: false,
-};
 
 type Step = readonly [atSeconds: number, kind: string, seconds?: number, cluster?: string];
 
