@@ -43,7 +43,7 @@ export interface LastAct {
 
 export function drawLastAct(dice: Dice, { isReplicated, isOneWay, isPrepared, broker }: Mix): LastAct {
   // A job is most at risk on a mirror that isthmus has created.
-  const likely = isPrepared ? (['second', 'end'] as const) : (['job', 'job', 'loss'] as const);
+  const likely = isPrepared ? (['second', 'end', 'end'] as const) : (['job', 'job', 'loss'] as const);
   const theme = dice.pick(['second', 'job', 'end', 'loss', ...likely] as const);
   const hasLeastToken = dice.chance(0.7) && broker.hasTokens === true;
   const deselection = dice.pick(['excluded', ...DESELECTIONS] as const);
@@ -55,14 +55,16 @@ export function drawLastAct(dice: Dice, { isReplicated, isOneWay, isPrepared, br
   } as const;
   const second = drawSecond(dice);
   const job = dice.pick(['before', 'meanwhile', 'advised'] as const);
+  const fills = { second: [0.85, 1.2], job: [0.3, 0.85, 0.85, 1.2], end: [1.2], loss: [0.85, 1.2, 1.2] };
+  const evicts = dice.chance(hasLeastToken ? 0.5 : 0.15);
   return {
-    policy: dice.pick(['producer_exception', 'producer_request_hold', EVICTION, ...(hasLeastToken ? [EVICTION] : [])]),
-    fill: dice.pick(theme === 'job' ? [0.3, 0.85, 0.85, 1.2] : [0.85, 1.2, 1.2]),
+    policy: evicts ? EVICTION : dice.pick(['producer_exception', 'producer_request_hold']),
+    fill: dice.pick(fills[theme]),
     hasLeastToken,
-    isSwitched: dice.chance(theme === 'end' ? 0.6 : 0.2) && !isOneWay,
+    isSwitched: dice.chance(theme === 'end' ? 0.6 : 0.15) && !isOneWay,
     second: dice.chance(0.1) || theme === 'second' ? second : undefined,
     change: changes[theme],
-    endsAtOnce: dice.chance(0.6),
+    endsAtOnce: dice.chance(theme === 'end' ? 0.75 : 0.4),
     // Pulsar itself would take the backlog of a job on a replicated subscription.
     job: theme === 'job' && !isReplicated ? job : undefined,
     consumersRest: dice.chance(theme === 'second' ? 0.5 : 0.15),
