@@ -34,7 +34,7 @@ export interface Mix {
   readonly lastDeletion?: number | undefined;
   /** Otherwise, the operator may take the subscription or its topics out of the file at the end. */
   readonly lastDeselection?: Deselection | undefined;
-  /** What happens at the end of a world that has none of the other endings. */
+  /** Only a world that has none of the other endings gets one. */
   readonly lastAct?: LastAct | undefined;
   readonly type: SubscriptionType;
   readonly isCumulative: boolean;

@@ -44,7 +44,7 @@ export abstract class Installation {
     return createSupervisor({ clusters }, { codecs: CODECS, ...this.settings(process) });
   }
 
-  /** What a process tells a command. `end` asks which topics it syncs. */
+  /** The status that a process sends to a command. `end` reads from it which topics the process syncs. */
   statusOf(process: string, supervisor: Supervisor): StatusDocument {
     const budget = { bytesPerSecond: 0, slots: 0, ...supervisor.slowPath.report() };
     return statusDocument({ ...supervisor.status(), process, atMs: Date.now(), uptimeMs: 0, members: [], budget });

@@ -1,4 +1,4 @@
-/** The operator does what the status of each installation says about mirrors. A script runs the commands, so nobody answers a question. */
+/** The operator does what the status of each installation says about mirrors. A script runs the commands, so each question stays without an answer. */
 import { parseCall } from '../../../../src/cli/arguments.js';
 import { operate } from '../../../../src/cli/commands/operate.js';
 import { parseConfig } from '../../../../src/cli/config/index.js';

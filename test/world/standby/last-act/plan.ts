@@ -37,7 +37,7 @@ export interface LastAct {
   readonly job?: JobPlan | undefined;
   /** If true, the application processes none of the traffic. */
   readonly consumersRest?: boolean;
-  /** If true, the standbys load the topics anew before the traffic. */
+  /** If true, the standbys load the topics again before the traffic. */
   readonly reloads?: boolean;
 }
 

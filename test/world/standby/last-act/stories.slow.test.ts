@@ -47,7 +47,7 @@ it('after a switch and `end`, the former mirror fills no quota in silence', asyn
   expect(events).toContain('end:after a switch');
 });
 
-it('the advice for a mirror that nobody needs removes it', async () => {
+it('the advice for an unused mirror removes it', async () => {
   expect(await eventsOf({ change: 'excluded' })).toEqual(
     expect.arrayContaining(['advice:end', 'mirror:a former one is gone']),
   );
