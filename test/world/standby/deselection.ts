@@ -11,7 +11,6 @@ import type { World } from './world.js';
 const SECONDS = 100;
 /** A new process has become the leader and read the topics by then. */
 const REPORT_SECONDS = 45;
-const RESTART_SECONDS = 15;
 
 /**
  * Each mirror must stay. Unless Pulsar keeps it current, it must be reported, and one that isthmus has created must block no producer with
@@ -31,8 +30,6 @@ export async function deselect(
     if (how === 'removed') program.restart('stopped', 1_000);
     else program.reload();
   }
-  // A ledger that begins while no process watches may come from an unload, which would hide a job. The last act has that case.
-  for (let second = 0; how === 'removed' && second < RESTART_SECONDS; second++) await tick();
   for (const application of world.applications) application.produce(SECONDS * 1_000);
   const freeAt = new Map<SubscriptionRecord, number>();
   for (let second = 0; second < SECONDS && world.violations.size === 0; second++) {

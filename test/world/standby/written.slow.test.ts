@@ -79,3 +79,8 @@ it('a subscription that Pulsar replicates too fails over and returns', async () 
   const mix = { isReplicated: true, isByPattern: true, comesBackMs: 30_000 };
   expect(await eventsOf(mix, [1, 'traffic', 100], [40, 'loseCluster', 30])).toContain('application:comes back');
 });
+
+it('an excluded mirror blocks no producer, although a ledger begins while the new file is applied', async () => {
+  const mix = { lastDeselection: 'excluded', broker: { ...PLAIN.broker, entriesPerLedger: 1 } } as const;
+  expect(await eventsOf(mix)).toContain('deselection:guarded');
+});
