@@ -6,6 +6,9 @@ import { historyOf, partitionsOf } from '../disks.js';
 import type { SubscriptionRecord } from '../record.js';
 import type { World } from '../world.js';
 
+/** A backlog need not empty, because a broker can keep a marker or a delayed message in it. */
+const RUN_MS = 60_000;
+
 export class RestingJob {
   /** The number of entries that the standby had got before the job's rest. Undefined until the job has processed a message. */
   private before: number | undefined;
@@ -50,10 +53,11 @@ export class RestingJob {
     const clients = partitionsOf(record.broker, record.topic).flatMap(
       (partition) => Client.connect(world, partition, BILLING, 'latest') ?? [],
     );
+    const endMs = world.loop.nowMs + RUN_MS;
     do {
       await world.loop.run(100);
       for (const client of clients) client.consume(Number.POSITIVE_INFINITY);
-    } while (clients.some(({ subscription }) => subscription.backlog > 0));
+    } while (world.loop.nowMs < endMs && clients.some(({ subscription }) => subscription.backlog > 0));
     for (const client of clients) client.close();
   }
 }
