@@ -1,38 +1,10 @@
 /** Worlds whose plans are written down, so that no change of the dice takes their events away. */
 import { expect, it, vi } from 'vitest';
-import { NAMESPACE } from '../plan/mix.js';
+import { PLAIN, TOPIC } from './plain.js';
 import type { Mix } from './plan.js';
 import { runWorld } from './run.js';
 
 vi.setConfig({ testTimeout: 120_000 });
-
-const TOPIC = `${NAMESPACE}/orders`;
-const PLAIN: Mix = {
-  clusters: ['a', 'b'],
-  isOneWay: false,
-  topics: [TOPIC],
-  partitions: 0,
-  processes: ['p1'],
-  follows: true,
-  audit: false,
-  active: 'a',
-  type: 'Shared',
-  isCumulative: false,
-  receiverQueue: 1_000,
-  isPrepared: false,
-  hasMarkers: false,
-  writesEverywhere: false,
-  failsOverMs: 5_000,
-  comesBackMs: undefined,
-  retentionMinutes: -1,
-  limits: {},
-  deduplication: false,
-  olderVersions: {},
-  broker: { entriesPerLedger: 500, checkMs: 5_000, workMs: 2, hasSuperUser: true },
-  latencyMs: 1,
-  lastTrap: undefined,
-  hasLastOutage: false,
-};
 
 type Step = readonly [atSeconds: number, kind: string, seconds?: number, cluster?: string];
 
@@ -106,4 +78,9 @@ it('a subscription that returns at once takes nothing from its mirror', async ()
 it('a subscription that Pulsar replicates too fails over and returns', async () => {
   const mix = { isReplicated: true, isByPattern: true, comesBackMs: 30_000 };
   expect(await eventsOf(mix, [1, 'traffic', 100], [40, 'loseCluster', 30])).toContain('application:comes back');
+});
+
+it('an excluded mirror blocks no producer, although a ledger begins while the new file is applied', async () => {
+  const mix = { lastDeselection: 'excluded', broker: { ...PLAIN.broker, entriesPerLedger: 1 } } as const;
+  expect(await eventsOf(mix)).toContain('deselection:guarded');
 });
