@@ -151,13 +151,21 @@ onMirror('a direction is not green if its check for a restore fails for 3 minute
   const publishFor = async (seconds: number) => {
     for (let second = 0; second < seconds; second += 10) await east.send(1, { seconds: 10 });
   };
-  const check = vi.spyOn(StepBackCheck.prototype, 'run').mockRejectedValue(new Error('too many consumers'));
+  await publishFor(20);
+  const { run } = StepBackCheck.prototype;
+  const check = vi.spyOn(StepBackCheck.prototype, 'run').mockImplementation(function (
+    this: StepBackCheck,
+    withRemote,
+    ...rest
+  ) {
+    return withRemote ? Promise.reject(new Error('too many consumers')) : run.call(this, withRemote, ...rest);
+  });
   onTestFinished(() => check.mockRestore());
   await publishFor(150);
   expect(problems()).toEqual([]);
   await publishFor(120);
-  const cause = expect.stringMatching(/^a restore of east or west would go unnoticed.*too many consumers/);
-  expect(problems()).toMatchObject([{ code: 'lagUnknown', place: { from: 'east', to: 'west' }, cause }]);
+  const cause = expect.stringMatching(/^a restore of .* would go unnoticed.*too many consumers/);
+  expect(problems()).toMatchObject(['west', 'east'].map((from) => ({ code: 'lagUnknown', place: { from }, cause })));
   check.mockRestore();
   await publishFor(30);
   expect(problems()).toEqual([]);
