@@ -139,6 +139,14 @@ export const GUARD_MUTANTS: readonly TestedMutant[] = [
     title: 'only after a question',
   },
   {
+    what: 'guard: end does not look again after its question',
+    file: 'classic/end-mirrors.ts',
+    from: "after.verdict === 'refused'",
+    to: 'false',
+    test: 'classic/sync/mirror-owners.slow.test.ts',
+    title: 'runs again while',
+  },
+  {
     what: 'guard: a mirror that moves is not watched',
     file: 'classic/sync/rounds.ts',
     from: 'direction.to.hasBacklog(name)',

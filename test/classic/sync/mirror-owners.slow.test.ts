@@ -1,6 +1,7 @@
 /** isthmus destroys only a mirror that it knows to be its own and unused, and keeps watching the others. */
 import { describe, expect } from 'vitest';
 import type { Program } from '../../../src/cli/commands/run/program.js';
+import { runCommand } from '../../sweep/command.js';
 import { NAMESPACE, TOPIC } from '../stage.js';
 import { has, type Scene, SYNCED, selecting, startProgram, story } from './guard-scene.js';
 import { wait } from './standby-stage.js';
@@ -52,6 +53,16 @@ describe('a deselected mirror that a job has used while isthmus was down', () =>
     expect(scene.standby.open).toHaveLength(20);
     expect(await scene.isthmus(END, EXCLUDED, true)).toEqual([0, has('and its backlog of 20 entries?')]);
     expect(scene.standby.subscriptions).toEqual([]);
+  });
+
+  story('stays if the job runs again while the question of `end` waits', {}, async (scene) => {
+    await useUnobserved(scene);
+    await fillWithProcessed(scene);
+    const command = { line: END, config: EXCLUDED, answer: true };
+    const { lines } = await runCommand(scene.stage, command, undefined, (text) => {
+      if (text.endsWith('entries?')) scene.standby.consume(...scene.standby.open.slice(1));
+    });
+    expect([lines.at(-1), scene.standby.open.length]).toEqual([has('consumers have used it'), 19]);
   });
 });
 
