@@ -1,8 +1,8 @@
 /**
  * Mutation testing: changes the code in many places and reports the changes that no test notices. `npm run mutation -- modules/ring`
- * tests a folder, `npm run mutation -- modules/layout/mutate` a single file. It runs the tests of that folder.
- * Code that has not changed since the last run is not tested again. `npm run mutation -- modules` tests the five modules with
- * their vectors alone, and `npm run mutation -- laws` measures the published laws.
+ * tests a folder, `npm run mutation -- modules/layout/mutate` a single file. It runs the tests of that folder, or of the nearest
+ * folder above it that has tests. Code that has not changed since the last run is not tested again. `npm run mutation -- modules`
+ * tests the five modules with their vectors alone, and `npm run mutation -- laws` measures the published laws.
  */
 import { spawnSync } from 'node:child_process';
 import { existsSync, statSync } from 'node:fs';
@@ -19,8 +19,9 @@ if (target === 'laws')
   process.exit(spawnSync('npx', ['tsx', 'scripts/laws/main.ts', ...options], { stdio: 'inherit' }).status ?? 1);
 const path = `src/${target}`;
 const isFolder = target !== '' && existsSync(path) && statSync(path).isDirectory();
-const folder = isFolder ? target : dirname(target);
-if (!(isFolder || existsSync(`${path}.ts`)) || !existsSync(`test/${folder}`)) {
+let folder = isFolder ? target : dirname(target);
+while (!existsSync(`test/${folder}`)) folder = dirname(folder);
+if (!(isFolder || existsSync(`${path}.ts`)) || folder === '.') {
   console.error(
     `expected modules, laws, a folder of src that has tests, such as modules/ring, or a file in one, such as modules/ring/hash; found ${target || 'nothing'}`,
   );
