@@ -335,3 +335,21 @@ it('a window forgets one producer on request, and then accepts its entries again
   expect(window.snapshot()).toEqual({ producers: { other: '7:2' } });
   expect([offer(window, '7:2'), offer(window, '7:2', 'other')]).toEqual(['accept', 'duplicate']);
 });
+
+it('the snapshot of one producer has no other producer, and is empty for an unknown one', () => {
+  const window = DedupWindow.restore({ producers: { a: '0:1', b: '0:2' } });
+  expect([window.snapshot('b'), window.snapshot('c')]).toEqual([{ producers: { b: '0:2' } }, { producers: {} }]);
+});
+
+it('an entry that was accepted before its producer was forgotten still counts when it is committed', () => {
+  const window = DedupWindow.restore({ producers: { a: '0:1' } });
+  const answer = window.offer('a', { position: { ledgerId: 0n, entryId: 2n } });
+  window.forget('a');
+  if (answer.type === 'accept') answer.commit();
+  expect(window.snapshot()).toEqual({ producers: { a: '0:2' } });
+});
+
+it.each(['previous', 'completeTo'])('an offer whose %s is a text is refused', (field) => {
+  const offer = { position: { ledgerId: 0n, entryId: 2n }, [field]: '0:1' };
+  expect(() => new DedupWindow().offer('a', offer)).toThrow('parseSourcePosition reads a text');
+});

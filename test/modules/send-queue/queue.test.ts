@@ -81,6 +81,18 @@ describe('the copies of a send queue', () => {
     expect(queue.take()).toMatchObject([{ messages: [high] }, { kind: 'verbatim' }]);
   });
 
+  it('the rest of a batch is sent if the destination has only its first part', () => {
+    const queue = started([[low, high]], [target(0, ALL, '0:0:9')]);
+    expect(queue.take()).toMatchObject([{ kind: 'part', messages: [high] }]);
+    expect(queue.cursor).toBeUndefined();
+  });
+
+  it('a batch of bytes that fits is passed on as the same object', () => {
+    const data = Uint8Array.of(1, 2);
+    const [copy] = started([untyped(data)]).take();
+    expect(copy?.kind === 'verbatim' && copy.data).toBe(data);
+  });
+
   it('a batch with mustRebatch is divided by size although it fits', () => {
     const queue = started([], [target(0)], { isPartTooLarge: (messages) => messages.length > 1 });
     queue.add({ position: at('0:0'), data: [high, low], mustRebatch: true });
