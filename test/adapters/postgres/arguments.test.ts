@@ -1,5 +1,6 @@
 import { binaryArray, openPostgresDestination } from 'isthmus/adapters/postgres';
 import { expect, it } from 'vitest';
+import { checkedSettings } from '../../../src/adapters/postgres/destination/options.js';
 
 const pool = { totalCount: 0, connect: () => expect.unreachable() };
 const valid = { name: 'orders', source: { positionOf: Number }, write: async () => undefined };
@@ -9,9 +10,11 @@ const refusal = (message: string): unknown =>
 it.each<[string, unknown, object]>([
   ['the number of pools is 0', [], {}],
   ['pool 0 must be a Pool', 'a URL', {}],
+  ['pool 0 must be a Pool', { connect: pool.connect }, {}],
   ['pool 1 has the database of an earlier pool', [pool, pool], {}],
   ['with several pools, hashOf or source.hashOf is undefined', [pool, { ...pool }], {}],
   ['name is ""', pool, { name: '' }],
+  ['name is undefined', pool, { name: undefined }],
   ['source.positionOf is undefined', pool, { source: undefined }],
   ['write is "insert"', pool, { write: 'insert' }],
   ['onRejected is true', pool, { onRejected: true }],
@@ -24,6 +27,12 @@ it.each<[string, unknown, object]>([
   ['timeoutMs is 30', pool, { timeoutMs: 30 }],
 ])('openPostgresDestination rejects before it connects: %s', async (message, pools, options) => {
   await expect(openPostgresDestination(pools as never, { ...valid, ...options })).rejects.toEqual(refusal(message));
+});
+
+it("with several pools, the option hashOf places a record, and otherwise the source's hashOf", () => {
+  const options = { ...valid, source: { ...valid.source, hashOf: () => 1 } };
+  expect(checkedSettings(options, 2).hashOf(0)).toBe(1);
+  expect(checkedSettings({ ...options, hashOf: () => 2 }, 2).hashOf(0)).toBe(2);
 });
 
 it.each<[string, string, unknown]>([

@@ -5,13 +5,18 @@ import { describe, expect, it } from 'vitest';
 import { DivisionWatch } from '../../../src/adapters/postgres/destination/division-watch.js';
 import {
   Disconnected,
+  explained,
+  GUARD,
+  isOfOneRow,
+  isTooSlow,
   keepsConnection,
   rejectionOf,
   Timeout,
 } from '../../../src/adapters/postgres/destination/failures.js';
 import { Lanes } from '../../../src/adapters/postgres/destination/lanes.js';
+import { explainMissingTable } from '../../../src/adapters/postgres/destination/lost-progress.js';
 import { Parts } from '../../../src/adapters/postgres/destination/parts.js';
-import { areSame, expectedChanges, planOf } from '../../../src/adapters/postgres/destination/plan.js';
+import { areSame, expectedChanges, planOf, sourcesOf } from '../../../src/adapters/postgres/destination/plan.js';
 import { isSwapped, type SwappedRow } from '../../../src/adapters/postgres/destination/rows.js';
 import { HOST, ONLY_POOL, rowsAt, serverError, spanOf } from './offers.js';
 
@@ -41,6 +46,30 @@ describe('a swap', () => {
     const { changes: needed } = planOf(offers, rowsAt(positions), ONLY_POOL, HOST);
     expect(areSame(needed, expectedChanges(offers, HOST))).toBe(isRight);
   });
+
+  it('that was sent ahead does not count if it has moved a window past a gap between two offers', () => {
+    const sent = expectedChanges([spanOf('a', 4, 9)], HOST);
+    const { changes: needed } = planOf([spanOf('a', 4, 6), spanOf('a', 7, 9)], rowsAt({ a: 4 }), ONLY_POOL, HOST);
+    expect(areSame(needed, sent)).toBe(false);
+  });
+});
+
+describe('the plan of a transaction', () => {
+  it('reads the place of the database, and the windows of each shard and of its parents', () => {
+    const child = { ...spanOf('b', 0, 1), parents: [{ source: 'parent', range: { start: 0, end: 0 } }] };
+    expect(sourcesOf([spanOf('a', 0, 1), child, spanOf('a', 1, 2)])).toEqual(['', 'a', 'b', 'parent']);
+  });
+
+  it('is refused if the database was first used at another place among the pools', () => {
+    expect(() => planOf([spanOf('a', 0, 1)], rowsAt({ a: 0 }), { index: 1, count: 2 }, HOST)).toThrow(
+      'the database of pool 1 of 2 was first used as "pool 0 of 1"',
+    );
+  });
+
+  it('writes no row, and so no place, for a shard that the database does not know', () => {
+    const plan = planOf([spanOf('a', 0, 1)], [], ONLY_POOL, HOST);
+    expect(plan).toEqual({ batches: [], changes: [], answers: ['unknownSource'] });
+  });
 });
 
 describe('a failure', () => {
@@ -56,6 +85,7 @@ describe('a failure', () => {
     ['a check in a trigger', serverError('23514', { routine: 'exec_stmt_raise' }), '23514'],
     ['a missing partition', serverError('23514', { routine: 'ExecFindPartition' }), undefined],
     ['an exhausted sequence', serverError('2200H'), undefined],
+    ['a code that only contains the class of a rejection', serverError('42622'), undefined],
     ['a missing table', serverError('42P01'), undefined],
     ['a wrapped foreign key', new Error('query failed', { cause: serverError('23503') }), '23503'],
     ['a fraction', errorOf('int8', [12.5]), '22P02'],
@@ -65,6 +95,33 @@ describe('a failure', () => {
     ['a value of the wrong type', errorOf('int8', ['12']), undefined],
   ])('sets a record aside only for its data: %s', (_, error, code) => {
     expect(rejectionOf(error)?.code).toBe(code);
+  });
+
+  it.each<[string, unknown, boolean]>([
+    ['invalid text', serverError('22P02'), true],
+    ['a missing value', serverError('23502'), true],
+    ['a check constraint', serverError('23514', { constraint: 'picky' }), true],
+    ['a foreign key', serverError('23503'), false],
+    ['a check in a trigger', serverError('23514', { routine: 'exec_stmt_raise' }), false],
+    ['a missing table', serverError('42P01'), false],
+  ])('is blamed on one row only if no other row can fix it: %s', (_, error, isBlamed) => {
+    expect(isOfOneRow(error)).toBe(isBlamed);
+  });
+
+  it('shortens the lists after a timeout of a statement or an idle transaction, but not of a lock', () => {
+    expect(['57014', '25P03', '55P03'].map((code) => isTooSlow(serverError(code)))).toEqual([true, true, false]);
+  });
+
+  it.each([
+    ['must not swallow the error of a query', serverError('25P02')],
+    ['must not commit or roll back', serverError('34000', { message: `cursor "${GUARD}" does not exist` })],
+  ])('that follows from a broken rule says that write %s', (rule, error) => {
+    expect(explained(error)).toMatchObject({ code: 'invalidOperation', message: expect.stringContaining(rule) });
+  });
+
+  it('counts as lost progress only if the table of windows is missing', () => {
+    expect(explainMissingTable(serverError('42P01'))).toMatchObject({ code: 'invalidState' });
+    for (const other of [serverError('42501'), new Timeout()]) expect(explainMissingTable(other)).toBe(other);
   });
 
   it('keeps the connection only if it is about the records or a lock', () => {
@@ -83,17 +140,32 @@ describe('the parts of an offer', () => {
     expect(parts.next(2)).toMatchObject([{ after: '3', upTo: '9', isFirst: false, ended: true, records: [4, 5] }]);
   });
 
-  it.each<SpanAnswer>(['unknownSource', { has: '2' }, { has: '-1', lacks: 'parents' }])(
-    'end at the answer %o',
-    (answer) => {
-      const parts = new Parts([spanOf('a', 4, 9)], Number);
-      parts.settle(parts.next(2), [answer]);
-      expect(parts).toMatchObject({ isDone: true, answers: [answer] });
-    },
-  );
+  it.each<SpanAnswer>([
+    'unknownSource',
+    { has: '2' },
+    { has: '-1', lacks: 'parents' },
+    { has: '7', lacks: 'partitions', partitions: 2 },
+  ])('end at the answer %o', (answer) => {
+    const parts = new Parts([spanOf('a', 4, 9)], Number);
+    parts.settle(parts.next(2), [answer]);
+    expect(parts).toMatchObject({ isDone: true, answers: [answer] });
+  });
 
-  it('are refused if the positions do not rise', () => {
-    expect(() => new Parts([spanOf('a', -1, 9)], () => 9).next(2)).toThrow('must rise');
+  it.each([
+    ['7', '7'],
+    ['20', '9'],
+  ])('have no more records if the database has all up to %s', (has, after) => {
+    const parts = new Parts([{ ...spanOf('a', -1, 5), upTo: '9' }], Number);
+    parts.settle(parts.next(2), [{ has }]);
+    expect(parts.next(2)).toMatchObject([{ after, upTo: '9', records: [] }]);
+  });
+
+  it.each([
+    [7, 7],
+    [4, 5],
+    [9, 10],
+  ])('are refused if the positions %i and %i do not rise within the span after 4 and up to 9', (...records) => {
+    expect(() => new Parts([{ ...spanOf('a', 4, 9), records }], Number).next(1)).toThrow('must rise');
   });
 });
 
@@ -133,6 +205,38 @@ describe('lanes', () => {
     for (const call of calls) call.end();
     expect(await first).toEqual([{ has: '1' }, { has: '2' }, { has: '3' }]);
     expect(await started()).toEqual(['0: a1,a3', '1: b2', '0: a4']);
+  });
+
+  it('keep a shard in its lane until its last offer is answered, although another lane is free', async () => {
+    const { lanes, calls, started } = lanesOf(2);
+    void lanes.store([spanOf('a', 0, 1)]);
+    void lanes.store([spanOf('a', 1, 2)]);
+    await started();
+    calls[0]?.end();
+    await started();
+    void lanes.store([spanOf('a', 2, 3)]);
+    expect(await started()).toEqual(['0: a1', '0: a2']);
+  });
+
+  it('give a shard without unanswered offers the lane with the fewest records', async () => {
+    const { lanes, calls, started } = lanesOf(2);
+    void lanes.store([spanOf('a', 0, 5)]);
+    await started();
+    calls[0]?.end();
+    await started();
+    void lanes.store([spanOf('b', 0, 1), spanOf('a', 5, 6)]);
+    expect(await started()).toEqual(['0: a5', '0: b1', '1: a6']);
+  });
+
+  it.each([
+    ['fail the queued calls after an outage', new Disconnected(), ['0: a1']],
+    ['go on with the queued calls after a bad record', serverError('22P02'), ['0: a1', '0: b1']],
+  ])('%s', async (_, error, expected) => {
+    const { lanes, calls, started } = lanesOf(1);
+    void Promise.allSettled([lanes.store([spanOf('a', 0, 1)]), lanes.store([spanOf('b', 0, 1)])]);
+    await started();
+    calls[0]?.end(error);
+    expect(await started()).toEqual(expected);
   });
 
   it('check all idle shards in one transaction', async () => {

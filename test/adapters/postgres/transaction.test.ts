@@ -4,6 +4,7 @@ import pg from 'pg';
 import { expect, it, vi } from 'vitest';
 import { Database } from '../../../src/adapters/postgres/destination/database.js';
 import type { ServerError } from '../../../src/adapters/postgres/destination/failures.js';
+import { checkProgress } from '../../../src/adapters/postgres/destination/lost-progress.js';
 import { checkedSettings } from '../../../src/adapters/postgres/destination/options.js';
 import type { Row } from '../../../src/adapters/postgres/destination/rows.js';
 import { Statements } from '../../../src/adapters/postgres/destination/statements.js';
@@ -31,6 +32,16 @@ it('the record after a rejected one goes to write if another process has stored 
 
 it('rows without progress are refused', async () => {
   await expect(stageOf([]).database.transact([spanOf('a', 0, 1)], 0, undefined)).rejects.toThrow('has no progress');
+});
+
+it('a database without progress may start only if the tables of startsEmpty can be read and have no rows', async () => {
+  const settings = { name: 'n', startsEmpty: ['orders'], schema: undefined, timeoutMs: 100 };
+  const query = vi.fn();
+  const check = () => checkProgress({ query }, new Statements(settings, pg.escapeLiteral), settings, ONLY_POOL);
+  query.mockResolvedValueOnce([{ quoted: 'orders' }]).mockResolvedValueOnce([]);
+  await expect(check()).resolves.toBeUndefined();
+  query.mockRejectedValueOnce(serverError('42501'));
+  await expect(check()).rejects.toThrow('cannot read the table "orders"');
 });
 
 it('a read-only error closes the connection, and a bad record does not', async () => {

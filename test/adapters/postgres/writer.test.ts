@@ -1,6 +1,6 @@
 /** How the destination divides lists, on windows in memory. */
 import fc from 'fast-check';
-import { expect, it } from 'vitest';
+import { expect, it, vi } from 'vitest';
 import type { Database } from '../../../src/adapters/postgres/destination/database.js';
 import { Timeout } from '../../../src/adapters/postgres/destination/failures.js';
 import { checkedSettings } from '../../../src/adapters/postgres/destination/options.js';
@@ -75,6 +75,35 @@ it('the records before a blocked record are stored, and ever more retries write 
   await writer.store([offer], 0);
   await writer.store([spanOf('a', 999, 1_999)], 0);
   expect(sizes).toEqual([1, 2, 4, 8, 16, 32, 64, 128, 145, 1_000]);
+});
+
+it.each([
+  ["an error of the host's code", new Error('a bug')],
+  ['an exception of a trigger', serverError('P0001')],
+])('a record that fails with %s blocks its shard, and does not go to onRejected', async (_, error) => {
+  const { writer, stored } = stageOf(
+    (records) => (records.includes(2) ? error : 0),
+    () => undefined,
+  );
+  await expect(writer.store([spanOf('a', -1, 3)], 0)).rejects.toThrow('write has failed for the record at position 2');
+  expect(stored).toEqual([0, 1]);
+});
+
+it.each([
+  ['a rejection', serverError('22P02')],
+  ['a timeout', new Timeout()],
+])('a record blocks its shard if onRejected fails with %s', async (_, cause) => {
+  const failed = { type: 'failed', count: 1, first: 0, shard: 'a' } as const;
+  const transact = vi
+    .fn<Database<number>['transact']>()
+    .mockResolvedValueOnce({ ...failed, name: 'write', cause: serverError('22P02') })
+    .mockResolvedValueOnce({ ...failed, name: 'onRejected', cause });
+  const settings = checkedSettings<number, unknown>(
+    { name: 'n', source: HOST, write: vi.fn(), onRejected: vi.fn() },
+    1,
+  );
+  const storing = new Writer({ transact }, settings, { now: () => 0 }).store([spanOf('a', -1, 0)], 0);
+  await expect(storing).rejects.toThrow('onRejected has failed for the record at position 0');
 });
 
 it('lists shrink after a timeout, stay short while write is slow, and then grow back', async () => {
