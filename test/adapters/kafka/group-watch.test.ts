@@ -13,6 +13,7 @@ it.each([
   ['rising commits and no window', '0/1 0/2 0/3 0/4 0/5', 'served hidden'],
   ['a restore that its owner heals', '5/5 1/6 1/6 1/6 6/6 6/6', 'served'],
   ['a restore that its owner does not heal', '5/5 1/6 1/6 1/6 1/6 1/6 3/6 6/6', 'served lacking served'],
+  ['a gap that closes slowly', '1/6 1/6 1/6 1/6 1/6 3/6', 'served lacking'],
   ['a gap from before the start', '1/6 1/6 1/6 1/6 1/6', 'served lacking'],
 ])('with %s (%s), the states of a partition are: %s', (_, sightings, expected) => {
   const states: string[] = [];

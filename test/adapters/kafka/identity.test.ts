@@ -148,6 +148,15 @@ it('the next start completes the marks of an interrupted migration', async () =>
   expect([...(await store.windows.read(['kafka:/moved'])).values()]).toEqual([613153351n]);
 });
 
+it('a restart with the offsets of an earlier migration does not undo the mark of a later one', async () => {
+  const store = newStore();
+  await (await start(store)).meet('east', 1);
+  await (await start(store, consent(2))).meet('west', 2);
+  await (await start(store, { ...consent(3), topic: 'west.orders' })).meet('north', 3);
+  await (await start(store, consent(2))).meet('west', 2);
+  expect(await (await start(store)).meet('west', 4)).toBe('otherCluster');
+});
+
 it('a running process follows its recreated topic, although another topic comes from another cluster', async () => {
   const store = newStore();
   const { meet } = await start(store);

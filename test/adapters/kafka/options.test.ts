@@ -25,14 +25,34 @@ it.each<[object, string | RegExp]>([
   [{ from: new Map([[0, 5]]) }, 'offsets such as { 0: 4900 }'],
   [{ from: new Date(NOW_MS + 1) }, 'between 1970 and now'],
   [{ from: new Date('soon') }, 'must be a valid time'],
+  [{ from: new Date(-1) }, 'between 1970 and now'],
+  [{ from: { p1: 5 } }, 'a key of from is "p1"'],
+  [{ from: { '1st': 5 } }, 'a key of from is "1st"'],
   [{ from: { first: 5 } }, 'a key of from is "first"'],
   [{ from: { 0: -1 } }, 'from[0] is -1: must be an offset'],
   [{ from: { 0: 2n ** 65n } }, 'must be an offset'],
   [{ acceptLoss: 'false' }, 'acceptLoss is "false": must be true or false'],
   [{ restartAt: { 3: 5 } }, 'must be TOPIC_ID/PARTITION'],
+  [{ restartAt: { [`${SOURCE}@5`]: 7 } }, 'must be TOPIC_ID/PARTITION'],
   [{ restartAt: { [SOURCE]: '5' } }, 'must be an offset'],
 ])('the options %o are refused', (changes, message) => {
   expect(() => settingsOf({ ...VALID, ...changes }, NOW_MS)).toThrow(message);
+});
+
+it.each<[KafkaTopicOptions['from'], number | undefined, [number, bigint][]]>([
+  ['earliest', undefined, []],
+  [new Date(0), 0, []],
+  [new Date(NOW_MS), NOW_MS, []],
+  [
+    { 0: 0, 12: 4_900n },
+    undefined,
+    [
+      [0, 0n],
+      [12, 4_900n],
+    ],
+  ],
+])('the option from: %o gives the partitions their start', (from, fromTimeMs, offsets) => {
+  expect(settingsOf({ ...VALID, from }, NOW_MS)).toMatchObject({ fromTimeMs, fromOffsets: new Map(offsets) });
 });
 
 it('openKafkaTopic checks its options before it loads the client', async () => {

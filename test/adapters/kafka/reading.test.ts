@@ -1,9 +1,9 @@
 import type { KafkaRecord } from 'isthmus/adapters/kafka';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { batchesIn } from '../../../src/adapters/kafka/decide/batches.js';
-import { committedIn, fetchSizeFor } from '../../../src/adapters/kafka/decide/committed.js';
+import { committedIn, type Fetched, fetchSizeFor, sizeOf } from '../../../src/adapters/kafka/decide/committed.js';
 import type { LogPlace, LogResponse } from '../../../src/adapters/kafka/decide/partition-log.js';
-import { epochOf, hashOf, offsetOf, positionAt } from '../../../src/adapters/kafka/decide/positions.js';
+import { epochOf, hashOf, offsetOf, parseSource, positionAt } from '../../../src/adapters/kafka/decide/positions.js';
 import { shardOf } from '../../../src/adapters/kafka/decide/shard.js';
 import { type StartSettings, startOf } from '../../../src/adapters/kafka/decide/start.js';
 import { CODECS, CONSUMED, ID, LOG, SEGMENT, SOURCE } from './sample.js';
@@ -25,6 +25,31 @@ function readFrom(offset: bigint, maxBytes = 1e6, change = (log: Buffer) => log)
   );
   if (read === 'wentBack') throw new Error('the log has not gone back');
   return read;
+}
+
+const ATTRIBUTES = { plain: 0, transactional: 0x10, marker: 0x30 };
+type Step = [kind: keyof typeof ATTRIBUTES, producerId: bigint];
+
+function withChecksum(batch: Buffer): Buffer {
+  batch.writeUInt32BE(CODECS.crc32c(batch.subarray(21)), 17);
+  return batch;
+}
+
+/** A batch of epoch 0 with one record, which has no key. `value` begins with its length. */
+function batchOf([kind, producerId]: Step, offset: number, value = Buffer.of(0)): Buffer {
+  const batch = Buffer.concat([Buffer.alloc(61), Buffer.of(0, 0, 0, 0, 1), value, Buffer.of(0)]);
+  batch.writeBigInt64BE(BigInt(offset), 0);
+  batch.writeUInt32BE(batch.length - 12, 8);
+  batch.writeUInt8(2, 16);
+  batch.writeInt16BE(ATTRIBUTES[kind], 21);
+  batch.writeBigInt64BE(producerId, 43);
+  batch.writeInt32BE(1, 57);
+  return withChecksum(batch);
+}
+
+function offsetsIn(log: Buffer, aborted: Fetched['aborted'] = []) {
+  const read = committedIn({ log, aborted }, { ...ID, after: -1n, offset: 0n, maxBytes: 1e6 }, CODECS);
+  return read === 'wentBack' ? read : read.records.map(({ offset }) => Number(offset));
 }
 
 describe('the committed records of a fetch', () => {
@@ -50,25 +75,86 @@ describe('the committed records of a fetch', () => {
     expect(records.length).toBeLessThan(CONSUMED.length);
   });
 
-  it("leave out an aborted transaction that goes on after another producer's marker", () => {
-    const steps = [
-      ['transactional', 1n],
-      ['transactional', 2n],
-      ['marker', 2n],
-      ['transactional', 1n],
-      ['marker', 1n],
-      ['transactional', 1n],
-    ] as const;
-    const batches = steps.map(([kind, producerId], index) => {
-      const bytes = Buffer.from(BATCHES.find((batch) => batch.kind === kind)?.bytes ?? '');
-      bytes.writeBigInt64BE(100n * BigInt(index), 0);
-      bytes.writeBigInt64BE(producerId, 43);
-      bytes.writeUInt32BE(CODECS.crc32c(bytes.subarray(21)), 17);
-      return bytes;
-    });
-    const fetched = { log: Buffer.concat(batches), aborted: [{ producerId: 1n, firstOffset: 0n }] };
-    const read = committedIn(fetched, { ...ID, after: -1n, offset: 0n, maxBytes: 1e6 }, CODECS);
-    expect(read !== 'wentBack' && new Set(read.records.map(({ offset }) => offset / 100n))).toEqual(new Set([1n, 5n]));
+  it.each<[string, Step[], abortedSteps: number[], committedSteps: number[]]>([
+    [
+      "leave out an aborted transaction that goes on after another producer's marker",
+      [
+        ['transactional', 1n],
+        ['transactional', 2n],
+        ['marker', 2n],
+        ['transactional', 1n],
+        ['marker', 1n],
+        ['transactional', 1n],
+      ],
+      [0],
+      [1, 5],
+    ],
+    [
+      'leave out aborted transactions of one record, in whatever order the broker lists them',
+      [
+        ['transactional', 1n],
+        ['transactional', 2n],
+        ['transactional', 3n],
+      ],
+      [2, 0],
+      [1],
+    ],
+    [
+      'include a plain batch of a producer whose transaction is aborted',
+      [
+        ['transactional', 1n],
+        ['plain', 1n],
+      ],
+      [0],
+      [1],
+    ],
+  ])('%s', (_, steps, abortedSteps, committedSteps) => {
+    const log = Buffer.concat(steps.map((step, offset) => batchOf(step, offset)));
+    const aborted = abortedSteps.map((at) => ({ producerId: steps[at]?.[1] ?? -1n, firstOffset: BigInt(at) }));
+    expect(offsetsIn(log, aborted)).toEqual(committedSteps);
+  });
+
+  it('leave out each aborted transaction that has begun before the first batch', () => {
+    const log = Buffer.concat([batchOf(['transactional', 2n], 5), batchOf(['transactional', 1n], 6)]);
+    const aborted = [1n, 2n].map((producerId) => ({ producerId, firstOffset: producerId }));
+    expect(offsetsIn(log, aborted)).toEqual([]);
+  });
+
+  it('include a record without a key, whose size is that of its objects and its value', () => {
+    const log = batchOf(['plain', 1n], 0, Buffer.of(2, 7));
+    const read = committedIn({ log, aborted: [] }, { ...ID, after: -1n, offset: 0n, maxBytes: 1e6 }, CODECS);
+    expect(read !== 'wentBack' && read.records.map(sizeOf)).toEqual([65]);
+  });
+
+  it('are refused with wentBack if the first of them has the last position that was read', () => {
+    const fetched = { log: batchOf(['plain', 1n], 5), aborted: [] };
+    expect(committedIn(fetched, { ...ID, after: 5n, offset: 5n, maxBytes: 1e6 }, CODECS)).toBe('wentBack');
+  });
+
+  it('are none if the response ends within its first batch', () => {
+    expect(readFrom(0n, 1e6, (log) => log.subarray(0, 70))).toMatchObject({ records: [], upTo: -1n });
+  });
+
+  it('pass a compressed batch that compaction has emptied', () => {
+    const empty = Buffer.from(batchOf(['plain', 1n], 0).subarray(0, 61));
+    empty.writeUInt32BE(empty.length - 12, 8);
+    empty.writeInt16BE(1, 21);
+    empty.writeInt32BE(0, 57);
+    expect(offsetsIn(Buffer.concat([withChecksum(empty), batchOf(['plain', 1n], 1)]))).toEqual([1]);
+  });
+
+  it('keep a value whose length has a byte without bits in its varint', () => {
+    // As a zigzag varint, 64 is 0x80 0x01.
+    const value = Buffer.alloc(64, 7);
+    const log = batchOf(['plain', 1n], 0, Buffer.concat([Buffer.of(0x80, 0x01), value]));
+    const read = committedIn({ log, aborted: [] }, { ...ID, after: -1n, offset: 0n, maxBytes: 1e6 }, CODECS);
+    expect(read).toMatchObject({ records: [{ key: null, value, headers: [] }] });
+  });
+
+  it('are refused if a batch has fewer records than its header says', () => {
+    const batch = batchOf(['plain', 1n], 0);
+    batch.writeInt32BE(2, 57);
+    expect(() => offsetsIn(withChecksum(batch))).toThrow('a batch ends within a record');
   });
 
   it('end before a damaged batch', () => {
@@ -96,6 +182,15 @@ it('positions and hashes keep the values that destinations have stored', () => {
   // MurmurHash3 of "hello" is 0x248bfa47.
   expect(hashOf({ key: Buffer.from('hello'), partition: 7 })).toBe(0x248b);
   expect(hashOf({ key: null, partition: 7 })).toBe(hashOf({ key: Buffer.from('7'), partition: 0 }));
+});
+
+it.each([
+  [`${ID.topicId}/12`, { topicId: ID.topicId, partition: 12 }],
+  [`${SOURCE}@4900`, ID],
+  [`${SOURCE}/copy`, undefined],
+  [`kafka:${SOURCE}`, undefined],
+])('the stored source %s belongs to the partition %o', (source, id) => {
+  expect(parseSource(source)).toEqual(id);
 });
 
 describe('a read of a partition', () => {
@@ -140,6 +235,15 @@ describe('a read of a partition', () => {
     expect(read).toHaveProperty('records.0.position', positionAt(3, 1n));
   });
 
+  it('passes no position if no record has come', async () => {
+    expect((await readAfter(positionAt(2, 50n), [undefined])).read).toEqual({ records: [], bytes: 0 });
+  });
+
+  it('does not move back if the records after a divergence have expired, and the loss is accepted', async () => {
+    const { read } = await readAfter(positionAt(2, 1_500n), [diverged, 'outOfRange'], true);
+    expect(read).toEqual({ records: [], bytes: 0 });
+  });
+
   it('has the size of each record', async () => {
     const { read } = await readAfter(-1n, [inEpoch(0)]);
     const sizes = readFrom(0n, 1).records.map(({ key, value, headers }) => {
@@ -165,6 +269,17 @@ it('the last position of a partition includes the records after an open transact
     positionAt(7, 4_999n),
   );
 });
+
+it.each<[bigint | 'earliest', bigint | number, bigint | undefined]>([
+  ['earliest', -1, 1_000n],
+  [9n, 9n, undefined],
+])(
+  'a shard with the start %s begins after %s, and only with earliest may it skip expired records',
+  async (after, startAfter, first) => {
+    const shard = shardOf(LOG, { source: SOURCE, after }, { codecs: CODECS, acceptLoss: false, onSkipped: vi.fn() });
+    expect([shard.cursor, await shard.firstPosition?.()]).toEqual([{ startAfter }, first]);
+  },
+);
 
 describe('the start of a partition', () => {
   const NONE = { fromTimeMs: undefined, fromOffsets: new Map(), restartAt: new Map() };

@@ -32,6 +32,10 @@ it('an election without new records is no stall', () => {
   expect(inOffsets('orders', reportOf('stalled', { upTo: after }))?.code).toBe('stalled');
 });
 
+it('a restore is reported also if its lost records are those of a new leader that has reused offsets', () => {
+  expect(inOffsets('orders', reportOf('restored', { upTo: positionAt(3, 3_999n) }))?.code).toBe('restored');
+});
+
 it.each([
   ['counts offsets across epochs', { last: positionAt(9, 4_999n) }, true, 1_000],
   ['is 0 after a leader has lost stored records', { last: positionAt(3, 100n) }, true, 0],

@@ -25,11 +25,18 @@ it('a fetch names only the partitions that have changed, unless the broker keeps
   expect(changesOf(sessionAfter(NO_SESSION, before, 0), now)).toEqual({ changed: [...now.values()], forgotten: [] });
 });
 
-it('a fetch names a partition again when only the epoch of its leader has changed', () => {
-  const elected = { ...at(0, 5n), currentLeaderEpoch: 1 };
-  expect(changesOf(sessionAfter(NO_SESSION, requestsOf(at(0, 5n)), 77), requestsOf(elected)).changed).toEqual([
-    elected,
-  ]);
+it.each(['currentLeaderEpoch', 'lastFetchedEpoch', 'partitionMaxBytes'])(
+  'a fetch names a partition again when only its %s has changed',
+  (field) => {
+    const request = { ...at(0, 5n), [field]: 1 };
+    const session = sessionAfter(NO_SESSION, requestsOf(at(0, 5n)), 77);
+    expect(changesOf(session, requestsOf(request)).changed).toEqual([request]);
+  },
+);
+
+it('the fetches of a session are numbered from 1, and again after the largest number', () => {
+  const nextOf = (epoch: number) => sessionAfter({ ...NO_SESSION, epoch }, requestsOf(), 77).epoch;
+  expect([0, 1, 2 ** 31 - 1].map(nextOf)).toEqual([1, 2, 1]);
 });
 
 describe('the reads of one broker', () => {
@@ -102,6 +109,12 @@ it('old metadata neither brings back a former leader nor removes a partition, bu
   expect(newerOf(layout('a', 4, 4), layout('b', 0), 0)).toEqual(layout('b', 0));
 });
 
+it('new metadata adds a partition, and that of another cluster replaces all although the topic id is the same', () => {
+  expect(newerOf(layout('a', 4), layout('a', 4, 0), 0)).toEqual(layout('a', 4, 0));
+  const mirror = { ...layout('a', 0), clusterId: 'west' };
+  expect(newerOf(layout('a', 4, 4), mirror, 0)).toEqual(mirror);
+});
+
 it.each([
   ['wins if it lasts', [3, 3, 3, 3, 3], 5_000, 3],
   ['loses if it is brief', [3, 3, 3, 3, 3, 3], 250, 4],
@@ -109,7 +122,7 @@ it.each([
   ['loses while any broker has the higher one', [3, 3, 3, 4, 3, 3, 3], 10_000, 4],
 ])('a lower epoch %s', (_, epochs, everyMs, expected) => {
   const last = epochs.reduce(
-    (known, epoch, turn) => newerOf(known, layout('a', epoch), turn * everyMs),
+    (known, epoch, turn) => newerOf(known, layout('a', epoch), 60_000 + turn * everyMs),
     layout('a', 4),
   );
   expect(last).toMatchObject(layout('a', expected));
