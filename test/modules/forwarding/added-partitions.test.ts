@@ -1,5 +1,5 @@
 /** The destination gets more partitions while a process with the old number still runs. */
-import type { SpanOffer } from 'isthmus/forwarding';
+import type { SpanAnswer, SpanOffer } from 'isthmus/forwarding';
 import { expect, it, vi } from 'vitest';
 import { repairOf } from '../../../src/modules/forwarding/starting/mixed-counts.js';
 import { runGrowingWorld } from './growing-world.js';
@@ -9,7 +9,7 @@ import { EXACT, type Row, shardOf, stageOf } from './stage.js';
 function growingStage(shards: number, delayOf: (offer: SpanOffer<Row>) => number = () => 0) {
   const stage = stageOf(shards, 2);
   const { topic, store, time, reports, start, pass } = stage;
-  vi.spyOn(store, 'storeSpans').mockImplementation(async (...given) => {
+  const storeSpans = vi.spyOn(store, 'storeSpans').mockImplementation(async (...given) => {
     await time.wait(Math.max(...given[1].map(delayOf)));
     return store.write(...given);
   });
@@ -21,7 +21,16 @@ function growingStage(shards: number, delayOf: (offer: SpanOffer<Row>) => number
     start(() => topic.logs.map((log) => shardOf(log, { cursor: { startAfter: startOf(log.source) } })));
     await pass(5_000);
   }
-  return { ...stage, continueAsReported };
+  /** Lets each opening so far arrive once more, and returns those that change a window. */
+  function repeatOpenings() {
+    const openings = storeSpans.mock.calls.filter(([, offers]) => offers.some(({ isFirst }) => isFirst));
+    return openings.filter((opening) => {
+      const { writtenWindows } = store;
+      store.write(...opening);
+      return store.writtenWindows > writtenWindows;
+    });
+  }
+  return { ...stage, continueAsReported, repeatOpenings };
 }
 
 it('a late opening with the old number does not replace windows that have records', async () => {
@@ -49,25 +58,47 @@ it('a process whose windows open after the growth sends nothing with the old num
   expect(faults()).toEqual(EXACT);
 });
 
-it.each([[[0, 1]], [[1]]])(
-  'if records reach the old partitions %j before the new opening, the named start is exact',
-  async (overtaken) => {
+it.each([
+  [[0, 1], 1],
+  [[1], 1],
+  [[0], 2],
+])(
+  'if records reach the old partitions %j before the new opening, and the source then has %i, the named start is exact and late openings change no window',
+  async (overtaken, sourcePartitions) => {
     const stage = growingStage(1, ({ partitions, isFirst, segmentId, records }) => {
       if (partitions === 2) return records.length > 0 ? 1_000 : 0;
       return isFirst && overtaken.includes(segmentId) ? 1_000 : 0;
     });
-    const { start, pass, store, faults, heard, continueAsReported } = stage;
+    const { log, start, pass, store, faults, heard, continueAsReported, repeatOpenings } = stage;
     const first = start();
     await pass(500);
     first.signal.aborted = true;
+    // No other shard gets records, because the source itself keeps no order for a key that moves.
+    log(0).sourcePartitions = sourcePartitions;
     store.partitions = 3;
     start();
     await pass(5_000);
     expect(heard()).toEqual(['repartitioned s0']);
     await continueAsReported();
     expect(faults()).toEqual(EXACT);
+    expect(repeatOpenings()).toEqual([]);
   },
 );
+
+it('an opening that has healed a restore changes no window if it arrives again after partitions were added', async () => {
+  const { start, pass, store, faults, continueAsReported, repeatOpenings } = growingStage(1);
+  const restore = store.backUp();
+  const first = start();
+  await pass(1_000);
+  first.signal.aborted = true;
+  restore(0);
+  start(undefined, { checkEveryMs: 1_000 });
+  await pass(1_000);
+  store.partitions = 3;
+  await pass(2_000);
+  await continueAsReported();
+  expect([faults(), repeatOpenings()]).toEqual([EXACT, []]);
+});
 
 it('no shard starts again in an added partition when the destination grows to the number of the source', async () => {
   const { start, pass, store, faults, heard, continueAsReported } = growingStage(4);
@@ -115,4 +146,15 @@ it('a repair gives the old number back only to windows without records', () => {
   const old = { has: '9', lacks: 'partitions', partitions: 2 } as const;
   expect(repairOf([old, { has: '-1' }, { has: '-1' }], -1n)).toEqual({ type: 'revert', partitions: 2, after: -1n });
   expect(repairOf([old, { has: '4' }, { has: '-1' }], -1n)).toBeUndefined();
+});
+
+const ofCount = (partitions: number) => ({ has: '9', lacks: 'partitions', partitions }) as const;
+
+it.each<[string, SpanAnswer[]]>([
+  ['a window has a larger number than the present one', [ofCount(3), { has: '-1' }]],
+  ['the windows have two other numbers', [ofCount(2), ofCount(1), { has: '-1' }]],
+  ['one of two replaced windows has records', [ofCount(3), { has: '-1' }, { has: '4' }, { has: '-1' }]],
+  ['no window of the present number is open', [ofCount(2), { ...ofCount(2), has: '5' }, 'unknownSource']],
+])('there is no repair if %s', (_, answers) => {
+  expect(repairOf(answers, -1n)).toBeUndefined();
 });

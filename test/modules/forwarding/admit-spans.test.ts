@@ -47,6 +47,52 @@ it('a merge keeps where a parent has ended, and a child opens only there', () =>
   expect(admitSpans([LOW, HIGH, range].map(childOf), windows, host).answers).toEqual([{ has: '-1' }, lacking, lacking]);
 });
 
+it('the child of a merge waits until each of its parents has ended', () => {
+  const parents = [
+    { source: 'low', range: LOW },
+    { source: 'high', range: HIGH },
+  ];
+  const windows = [windowOf('low', '[3,[0,9,"3 ended"]]'), windowOf('high', '[2,[10,19,"3"]]')];
+  expect(admitSpans([offerOf('child', { parents })], windows, host).answers).toEqual([{ has: '-1', lacks: 'parents' }]);
+});
+
+it('a child that lacks its window in two places waits for a parent that is open in only one of them', () => {
+  const offer = offerOf('child', { parents: [{ source: 'parent', range: LOW }] });
+  const { answers } = admitSpans([offer], [windowOf('child', '[2,[5,14,"3"]]')], host);
+  expect(answers).toEqual([{ has: '-1', lacks: 'parents' }]);
+});
+
+it.each([
+  ['has', '[2,[0,9,"3"],[30,39,"1"]]'],
+  ['lacks', '[2,[30,39,"1"]]'],
+])('an offer for a range that a window %s neither waits for nor moves the rest of that window', (_, floors) => {
+  const offer = offerOf('a', { range: LOW, after: '3', upTo: '4', records: [4] });
+  expect(admitSpan(offer, windowOf('a', floors), host)).toEqual({
+    records: [4],
+    window: windowOf('a', '[2,[30,39,"1"],[0,9,"4"]]'),
+    answer: { has: '4' },
+  });
+});
+
+it('the records of a span that a segment has in full are not opened', () => {
+  const records = { [Symbol.iterator]: () => expect.unreachable() };
+  const offer = { ...offerOf('a', { upTo: '3' }), records };
+  const admitted = admitSpan<number, Iterable<number>>(offer, windowOf('a', '[2,[0,19,"3"]]'), host);
+  expect([admitted.records, admitted.answer]).toEqual([undefined, { has: '3' }]);
+});
+
+it('a segment that has a window for only a part of its range does not know the source', () => {
+  const question = offerOf('a', { isFirst: false, isQuestion: true });
+  expect(admitSpans([question], [windowOf('a', '[2,[0,9,"3"]]')], host).answers).toEqual(['unknownSource']);
+});
+
+it('a question at the position of a window learns that the source is placed by key', () => {
+  const place = { range: { start: 0, end: 0 }, partitions: 6, isByKey: true };
+  const question = offerOf('a', { ...place, after: '7', upTo: '7', isFirst: false, isQuestion: true });
+  const { answers } = admitSpans([question], [windowOf('a', '[2,[0,0,"7",6,1]]')], host);
+  expect(answers).toEqual([{ has: '7', isByKey: true }]);
+});
+
 it.each([
   ['keeps its end through an old offer', '2', '[3,[0,19,"3 ended"]]'],
   ['loses its end if the log goes on', '4', '[2,[0,19,"4"]]'],
@@ -77,8 +123,12 @@ it.each<[RegExp, unknown, unknown]>([
   [/offers is undefined: must be a list/, undefined, []],
   [/windows is undefined: must be a list/, [], undefined],
   [/all must be for one segment/, [offerOf('a'), offerOf('b', { segmentId: 1 })], []],
+  [/isFirst is "false": must be true or false/, [offerOf('a', { isFirst: 'false' as never })], []],
+  [/the partition of an offer is 2/, [offerOf('a', { range: { start: 2, end: 2 }, partitions: 2 })], []],
   [/the range of a parent is undefined/, [offerOf('a', { parents: [{ source: 'b' } as never] })], []],
   [/must be as admitOffer has returned it/, [offerOf('a')], [windowOf('a', '[2,[0,19,"3 ended"]]')]],
+  [/must be as admitOffer has returned it/, [offerOf('a')], [windowOf('a', '[2,7]')]],
+  [/must be as admitOffer has returned it/, [offerOf('a')], [windowOf('a', '[1,[0,19,-5]]')]],
 ])('admitSpans throws %s', (message, offers, windows) => {
   expect(() => admitSpans(offers as never, windows as never, host)).toThrow(message);
 });

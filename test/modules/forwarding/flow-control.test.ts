@@ -160,6 +160,21 @@ it('the saved cursor does not pass the window of an idle segment that cannot fol
   expect([sender.status[0]?.confirmed, saveCursor.mock.lastCall]).toEqual([39n, [9n]]);
 });
 
+it('the cursor that all segments have reached is saved, although an idle segment then cannot follow', async () => {
+  const { topic, start, pass, store, log } = stageOf(1, [0x8000]);
+  const saved: bigint[] = [];
+  start(() => [shardOf(log(0), { saveCursor: (cursor) => saved.push(cursor) })]);
+  await pass(1_100);
+  topic.produce(10);
+  await pass(300);
+  vi.spyOn(store, 'storeSpans').mockImplementation(async (...given) =>
+    given[0] === 1 ? Promise.reject(new Error('down')) : store.write(...given),
+  );
+  topic.produceKeys(10, LOW_KEYS);
+  await pass(2_000);
+  expect(saved).toEqual([-1n, 9n]);
+});
+
 it('a small offer does not pass an earlier offer of its own shard', async () => {
   const { topic, start, pass, store } = stageOf(1, 1);
   const storeSpans = vi.spyOn(store, 'storeSpans');

@@ -10,7 +10,7 @@ import {
 } from '../../../src/modules/forwarding/starting/start.js';
 
 const origin = { source: 'a', sourceRange: { start: 0, end: 0 }, sourcePartitions: 3 };
-const routeTo = (partitions: number) => routeOf(origin, targetsOf({ partitions }));
+const routeTo = (partitions: number, isByKey = false) => routeOf(origin, targetsOf({ partitions }), isByKey);
 const decide = (memory: StartMemory, facts: Partial<StartFacts>) =>
   decideStart(memory, { origin, savesCursors: false, route: routeTo(2), answers: [NONE, NONE], ...facts });
 
@@ -88,6 +88,42 @@ describe('decideStart', () => {
       { step: { type: 'level', positions: [5n, 9n] }, memory: SAVED },
     ],
     [
+      'a host that saves cursors keeps its start while old partitions are levelled',
+      NEW,
+      { route: routeTo(4), answers: [ofTwo(5), ofTwo(9), NONE, NONE], savesCursors: true },
+      { step: { type: 'level', positions: [5n, 9n] }, memory: settled(-1n) },
+    ],
+    [
+      'old partitions that have overtaken an opening are levelled',
+      NEW,
+      { route: routeTo(4), answers: [ofTwo(5), ofTwo(9), unmarked(-1), NONE] },
+      { step: { type: 'level', positions: [5n, 9n] }, memory: settled(-1n) },
+    ],
+    [
+      'the windows of added partitions pass the records that the old partitions have',
+      NEW,
+      { route: routeTo(4), answers: [ofTwo(9), ofTwo(9), unmarked(-1), NONE] },
+      { step: { type: 'pass', after: -1n, upTo: 9n }, memory: NEW },
+    ],
+    [
+      'an old partition is not levelled with one that has records of the new number',
+      firstMemory(5n),
+      { route: routeTo(4), answers: [ofTwo(5), unmarked(9), NONE, NONE] },
+      opens(5n),
+    ],
+    [
+      'a source with fewer partitions than the destination heals missing windows',
+      NEW,
+      { route: routeTo(4), answers: [unmarked(9), NONE, NONE, NONE] },
+      opens(-1n),
+    ],
+    [
+      'a shard with a window outside its own partition heals a missing window',
+      NEW,
+      { route: routeTo(3, true), answers: [unmarked(9), unmarked(9), NONE] },
+      opens(-1n),
+    ],
+    [
       'a new shard passes verbatim to as many partitions',
       NEW,
       { route: routeTo(3), answers: [NONE], neighbour: NONE },
@@ -98,6 +134,18 @@ describe('decideStart', () => {
       NEW,
       { route: routeTo(3), answers: [marked(5)], neighbour: NONE },
       BY_KEY,
+    ],
+    [
+      'one marked window among the answers keeps a shard placed by key',
+      NEW,
+      { answers: [marked(5), NONE], neighbour: NONE },
+      BY_KEY,
+    ],
+    [
+      'a child without a start remembers, while it waits, that it is placed by key',
+      { ...SAVED, isByKey: true },
+      { answers: [WAITS, NONE] },
+      { step: { type: 'wait' }, memory: { ...SAVED, isByKey: true } },
     ],
     [
       'a window in another partition keeps a shard placed by key',
@@ -138,6 +186,12 @@ describe('decideStart', () => {
       'a source with more partitions',
       NEW,
       { answers: [unmarked(9), NONE] },
+      { type: 'unknownSource', segmentId: 1, cause: 'repartitioned', startAfter: 9n },
+    ],
+    [
+      'a shard that has passed verbatim, and is now placed by key,',
+      NEW,
+      { route: routeTo(3, true), answers: [unmarked(9), NONE, NONE] },
       { type: 'unknownSource', segmentId: 1, cause: 'repartitioned', startAfter: 9n },
     ],
     [
