@@ -5,9 +5,8 @@ import { segmentIdentity } from '../../../src/modules/dedup-keys/producer-key.js
 
 it.each<[string, unknown, string]>([
   ['a number', 5, 'pulsar.repl.east.5'],
-  ['the result of segmentIdentity', segmentIdentity(5, 70), 'pulsar.repl.east.5@70'],
   ['a bigint as its id', { segmentId: 5n, createdAtMs: 70 }, 'pulsar.repl.east.5@70'],
-  ['an id with a text of its own', { segmentId: segmentIdentity(5, 1), createdAtMs: 70 }, 'pulsar.repl.east.5@70'],
+  ['an id with a text of its own', { segmentId: { toString: () => '5' }, createdAtMs: 70 }, 'pulsar.repl.east.5@70'],
 ])('a source segment that is given with %s has its id and its creation time in its key', (_, source, key) => {
   expect(producerKey('east', source as never)).toBe(key);
 });
@@ -19,6 +18,7 @@ it.each([
   expect(() => producerKey('east', { segmentId, createdAtMs: 70 })).toThrow('must be a number, or have a `segmentId`');
 });
 
-it('the result of segmentIdentity counts as the number of its segment', () => {
-  expect(Number(segmentIdentity(5, 70))).toBe(5);
+it('the result of segmentIdentity has the creation time for its key, and otherwise counts as its id', () => {
+  const identity = segmentIdentity(5, 70);
+  expect([producerKey('east', identity), identity.valueOf(), `${identity}`]).toEqual(['pulsar.repl.east.5@70', 5, '5']);
 });
