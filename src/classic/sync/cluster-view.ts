@@ -236,7 +236,7 @@ export class ClusterView {
       const { newestLedger, added } = partition;
       for (const name of subscriptions) {
         const departed = before.get(name)?.get(id)?.usage.departed ?? 0;
-        const cursor = { newestLedger, added, departed, ...sideOf(this.cluster, name, partition) };
+        const cursor = { newestLedger, added, atMs, departed, ...sideOf(this.cluster, name, partition) };
         this.of(name).add(id, partition.acknowledged.has(name) ? cursor : undefined);
       }
     }

@@ -2,7 +2,7 @@
  * Syncs the acknowledgements of one classic topic that Pulsar's own replicator copies: every few seconds, from the active cluster of
  * each subscription to the others. Each cluster is polled separately, so that a lost one does not delay the others.
  */
-import { type Condition, unselectedConditions } from '../../core/health/index.js';
+import { type Condition, type UnselectedStandby, unselectedConditions } from '../../core/health/index.js';
 import { messageOf } from '../../modules/errors.js';
 import { allEnded, type ConcurrencyLimit, sharedAbortController, sleepOrAbort } from '../../platform/index.js';
 import type { Random } from '../../ports/index.js';
@@ -37,6 +37,13 @@ const TOUCH = { shortestMs: 25_000, longestMs: 600_000, shareOfExpiry: 0.4 };
 
 /** The view or the line of the status keeps the failure, and the next round tries again. */
 const ignore = () => undefined;
+
+/** The cursors of the standby show whether Pulsar can replicate the subscription, so they count too. */
+function activeStateOf(active: ClusterView | undefined, standby: ClusterView): UnselectedStandby['active'] {
+  if (active === undefined) return 'unlisted';
+  const isRead = active.hasTopic !== undefined && active.failure === undefined && standby.partitions !== undefined;
+  return isRead ? undefined : 'unread';
+}
 
 export class ClassicFollower {
   readonly roles: Roles;
@@ -110,22 +117,26 @@ export class ClassicFollower {
 
   /** The problems of the mirrors that the settings do not select. */
   *unselectedConditions(): Iterable<Condition> {
-    const { topic, leads, unselected = [] } = this.options;
+    const { topic, leads, clock, unselected = [] } = this.options;
     const { roles } = this;
+    const isStarting = clock.now() - this.createdAtMs < START_MS + SLOW_ROUND_MS;
     for (const subscription of unselected) {
       for (const view of roles.views) {
-        const { role, statistics } = view.of(subscription);
-        if (role === undefined || !hasMirrorRole(statistics)) continue;
-        const active = roles.views.find(({ cluster }) => cluster === role.active);
+        const from = roles.stored(view, subscription)?.active ?? view.of(subscription).role?.active;
+        const active = roles.views.find(({ cluster }) => cluster === from);
+        const { role } = view.of(subscription).facts(active?.of(subscription));
+        const activeState = activeStateOf(active, view);
+        if (from === undefined || role === undefined || (activeState === 'unread' && isStarting)) continue;
         const rounds = this.directions.find(({ direction }) => direction.from === active && direction.to === view);
         const quota = rounds?.lines.of(subscription)?.quota;
-        const isMirror = role.mirror !== undefined;
+        const isMirror = role === 'mirror' && roles.verdictOf(view, subscription)?.state !== 'stopped';
         // The leader of the active cluster measures the quota. The leader of the standby reports the mirror, also in an outage.
         if (quota === undefined && !leads(view.cluster)) continue;
         const conditions = unselectedConditions({
           ...roles.signsOf(active, view, subscription),
-          place: { topic, from: role.active, to: view.cluster, subscription },
+          place: { topic, from, to: view.cluster, subscription },
           isScalable: false,
+          active: activeState,
           isMirror: isMirror && leads(view.cluster),
           // An eviction from a mirror is what keeps it small.
           threat: quota?.threat === 'evicts' && isMirror && active?.of(subscription).exists ? undefined : quota?.threat,

@@ -100,6 +100,12 @@ export class Roles {
     return this.decisions.get(keyOf(a, name)) === this.decisions.get(keyOf(b, name));
   }
 
+  /** True if nothing can end the doubt about a mirror. Its name is deselected, so both regions may need every message. */
+  staysInDoubt(view: ClusterView, name: string): boolean {
+    const one = view.of(name);
+    return !this.isSelected(name) && one.mirrorUse === 'unknown' && !one.wasWatched;
+  }
+
   /** What decides whether a standby may lose messages. `active` is undefined if the configuration lacks that cluster. */
   signsOf(active: ClusterView | undefined, standby: ClusterView, name: string): StandbySigns {
     const one = standby.of(name);
@@ -166,11 +172,6 @@ export class Roles {
     const storing = storeRoles(view, name, () => this.newRoles(view, name), this.activeOf(view, name));
     this.failures.set(key, await storing.then(() => undefined, messageOf));
     if (this.verdictOf(view, name)?.state !== 'waiting') this.differences.delete(key);
-  }
-
-  /** Consumers on the active cluster end a doubt only about a selected name. Otherwise both regions may need every message. */
-  private staysInDoubt(view: ClusterView, name: string): boolean {
-    return !this.isSelected(name) && view.of(name).mirrorUse === 'unknown';
   }
 
   /** True if the application may have moved to the standby, or is about to: a cluster is silent, or a role or the setting says so. */

@@ -118,7 +118,7 @@ export class StandbyLines {
       const deletion = 'Otherwise isthmus deletes this mirror an hour after its original';
       this.note(name, { advice: { remedy: `${advice?.remedy}. ${deletion}` } });
     }
-    if (verdict.reason === 'unobserved' && !this.roles.isSelected(name)) return undefined;
+    if (verdict.reason === 'unobserved' && this.roles.staysInDoubt(to, name)) return undefined;
     const isCompared = ['uncompared', 'unproven', 'unobserved', 'unconfirmed'].includes(verdict.reason);
     return isCompared && failure === undefined && from.of(name).exists && to.of(name).exists ? 'compare' : undefined;
   }

@@ -16,6 +16,8 @@ export interface GivenUp extends Omit<Place, 'to'> {
 export interface UnselectedStandby extends StandbySigns {
   readonly place: Place;
   readonly isScalable: boolean;
+  /** `unlisted`: the configuration lacks the active cluster. `end` removes nothing without that cluster. */
+  readonly active?: 'unread' | 'unlisted' | undefined;
   /** False if consumers have stopped the syncing, or if it was never wanted. Then only a threat to the quota is reported. */
   readonly isMirror: boolean;
   /** Present if the backlog is near a quota: what that quota does when it is full. */
@@ -79,10 +81,15 @@ const SEPARATE = 'give all processes the same file, or give each file its own st
 function removalOf(standby: UnselectedStandby): Omit<Advice, 'cause'> {
   const { place, keeper, isScalable } = standby;
   const { topic, to, subscription } = place;
-  const verdict = judgeLoss({ type: 'deletion', ...mirrorFactsOf(standby) });
+  if (standby.active === 'unread') return { remedy: `${SELECT}, or check that ${place.from} answers` };
+  const verdict =
+    standby.active === 'unlisted' ? 'refused' : judgeLoss({ type: 'deletion', ...mirrorFactsOf(standby) });
   if (verdict === 'allowed') return { remedy: `${SELECT}, or remove the mirror`, command: ['end', topic] };
   const doubts = doubtsAbout(standby);
-  if (keeper === 'maybeOtherProcess') return { remedy: `${doubts}. If so, ${SEPARATE}. Otherwise ${SELECT}` };
+  if (keeper === 'maybeOtherProcess') {
+    const otherwise = `If there is only one configuration, ${SELECT}, or run isthmus end, which says what it would drop and asks`;
+    return { remedy: `${doubts}. If so, ${SEPARATE}. ${otherwise}` };
+  }
   if (verdict === 'unproven') {
     const remedy = `${SELECT}, or run its consumers on ${to}. isthmus takes nothing from it, because ${doubts}. If you can rule that out, remove the mirror. The command asks first`;
     return { remedy, command: ['end', topic] };

@@ -94,12 +94,15 @@ export function nextClaim(stored: Claim, installation: Installation, hasLastingD
   };
 }
 
-/** An installation that stops syncing leaves the mirror to the other owners. The last owner stays. */
+/**
+ * Nothing shows whether another owner still exists. So an installation that stops syncing a shared mirror clears its owners, and each
+ * installation that still syncs the mirror claims it again. A sole owner stays.
+ */
 function nextOwners(owners: readonly string[], { stateNamespace, selects }: Installation): Claim['owners'] {
   const others = owners.filter((owner) => owner !== stateNamespace);
   if (selects) return [...others, stateNamespace].sort();
-  if (others.length > 0) return others;
-  return owners.length > 0 ? owners : undefined;
+  const isShared = others.length > 0 && owners.includes(stateNamespace);
+  return isShared || owners.length === 0 ? undefined : owners;
 }
 
 function selecting({ processes = new Map() }: Installation): readonly string[] {

@@ -1,7 +1,9 @@
 /** isthmus destroys only a mirror that it knows to be its own and unused, and keeps watching the others. */
-import { describe, expect } from 'vitest';
+import { describe, expect, onTestFinished, vi } from 'vitest';
+import { PulsarFollowedTopic } from '../../../src/adapters/pulsar/classic/index.js';
 import type { Program } from '../../../src/cli/commands/run/program.js';
 import { runCommand } from '../../sweep/command.js';
+import { failRequests } from '../../world/stories/command-line.js';
 import { NAMESPACE, TOPIC } from '../stage.js';
 import { has, type Scene, SYNCED, selecting, startProgram, story } from './guard-scene.js';
 import { wait } from './standby-stage.js';
@@ -80,6 +82,55 @@ story(
   },
 );
 
+describe('a deselected mirror without a backlog, whose broker replaces the ledger', () => {
+  const WITHOUT_RETENTION = { retaining: ['a'] };
+
+  async function drainAndExclude(scene: Scene): Promise<void> {
+    await scene.stage.write('a', 2);
+    scene.active.consume();
+    await wait(20);
+    await scene.restart(EXCLUDED);
+  }
+
+  story('is still guarded if isthmus has watched it all the time', WITHOUT_RETENTION, async (scene) => {
+    await drainAndExclude(scene);
+    scene.standby.unload();
+    await wait(60);
+    await fillWithProcessed(scene);
+    expect(scene.standby.open.length).toBeLessThan(20);
+  });
+
+  story(
+    'keeps its messages if a job may have drained it while its statistics failed',
+    WITHOUT_RETENTION,
+    async (scene) => {
+      await drainAndExclude(scene);
+      const repair = failRequests(scene.stage.broker('b'), (path) => path.includes(TOPIC));
+      await scene.stage.write('a', 2);
+      scene.standby.consume();
+      scene.standby.unload();
+      await wait(60);
+      repair();
+      await wait(30);
+      await fillWithProcessed(scene);
+      expect(scene.standby.open).toHaveLength(20);
+    },
+  );
+});
+
+story(
+  'a mirror warns, and `end` asks, if it is deselected after a change of the state namespace',
+  {},
+  async (scene) => {
+    const renamed = { stateNamespace: 'public/renamed' };
+    await scene.restart({ ...renamed, ...SYNCED });
+    await scene.restart({ ...renamed, ...EXCLUDED });
+    expect(scene.codes).toEqual(['mirrorNotSelected']);
+    expect(await scene.isthmus(END)).toEqual([1, has('add --yes')]);
+    expect(await scene.isthmus(`${END} --yes`)).toEqual([0, has('removed the unused mirror')]);
+  },
+);
+
 describe('a second installation with its own state namespace', () => {
   const AUDITING = { stateNamespace: 'public/second', classicTopics: { [`${NAMESPACE}/*`]: { audit: 'positions' } } };
 
@@ -111,6 +162,7 @@ describe('a second installation with its own state namespace', () => {
     const second = startProgram({ ...moved, ...SYNCED });
     await wait(40);
     await scene.restart(EXCLUDED);
+    await wait(20);
     expect([roleOn(scene, 'b').owners, scene.codes]).toEqual([['public/second'], []]);
     await second.stop();
     await scene.restart({ ...moved, ...EXCLUDED });
@@ -199,9 +251,43 @@ for (const cluster of ['a', 'b']) {
   );
 }
 
+describe('a new process that finds a mirror of a replicated subscription', () => {
+  async function problemsWithin(scene: Scene, delaySeconds: number) {
+    Object.assign(scene.stage.topic('a').stored, { replicated: new Set(['billing']) });
+    await scene.stop();
+    const { subscriptions } = PulsarFollowedTopic.prototype;
+    const slowed = vi.spyOn(PulsarFollowedTopic.prototype, 'subscriptions');
+    onTestFinished(() => slowed.mockRestore());
+    slowed.mockImplementation(async function (this: PulsarFollowedTopic, ...all) {
+      if (this.cluster === 'a') await wait(delaySeconds);
+      return subscriptions.apply(this, all);
+    });
+    const program = startProgram(EXCLUDED);
+    const seen = [];
+    for (let second = 0; second < 60; second++, await wait(1)) seen.push(...problemsOf(program));
+    return seen.filter(({ code }) => code === 'mirrorNotSelected');
+  }
+
+  story('reports nothing before the active cluster has answered', BOTH_WAYS, async (scene) => {
+    expect(await problemsWithin(scene, 5)).toEqual([]);
+  });
+
+  story('advises no removal while the active cluster is too slow', BOTH_WAYS, async (scene) => {
+    const remedies = (await problemsWithin(scene, 50)).map(({ remedy }) => remedy);
+    expect(new Set(remedies)).toEqual(new Set([has('check that a answers')]));
+  });
+});
+
 describe('a standby that `end` leaves', () => {
   async function switchToB(scene: Scene): Promise<void> {
     expect(await scene.isthmus(`switch ${TOPIC} billing --from a --to b`)).toEqual([0, expect.anything()]);
+  }
+
+  async function fillFormerActive(scene: Scene): Promise<void> {
+    await scene.stage.write('b', 20);
+    const limitSize = Math.round(scene.stage.topic('a').quotas.backlogBytes / 0.85);
+    scene.active.setPolicies({ backlogQuota: { limitSize, limitTime: -1, policy: 'producer_exception' } });
+    await wait(90);
   }
 
   const FILES = { 'is excluded': EXCLUDED, 'was the last name': selecting(), 'has left with its setting': UNINSTALLED };
@@ -210,13 +296,19 @@ describe('a standby that `end` leaves', () => {
       await switchToB(scene);
       await scene.restart(file);
       expect(await scene.isthmus(`${END} --yes`)).toEqual([0, has('stays on a')]);
-      await scene.stage.write('b', 20);
-      const limitSize = Math.round(scene.stage.topic('a').quotas.backlogBytes / 0.85);
-      scene.active.setPolicies({ backlogQuota: { limitSize, limitTime: -1, policy: 'producer_exception' } });
-      await wait(90);
+      await fillFormerActive(scene);
       expect([scene.active.open.length, scene.codes]).toEqual([20, ['standbyNearQuota', 'mirrorNotSelected']]);
     });
   }
+
+  story('is watched if it was deselected while its cluster was lost', BOTH_WAYS, async (scene) => {
+    await scene.stop();
+    expect((await scene.isthmus(`switch ${TOPIC} billing --lost a --to b`))[0]).toBe(0);
+    await scene.restart(EXCLUDED);
+    expect(await scene.isthmus(END)).toEqual([0, has('stays on a')]);
+    await fillFormerActive(scene);
+    expect([scene.active.open.length, scene.codes]).toEqual([20, ['standbyNearQuota', 'mirrorNotSelected']]);
+  });
 
   story('does not fail the command while another subscription is still selected', BOTH_WAYS, async (scene) => {
     scene.stage.topic('a').subscribe('shipping', 'earliest');
@@ -240,10 +332,7 @@ describe('a standby that `end` leaves', () => {
     expect((await scene.isthmus(`switch ${TOPIC} billing --from a --to b --force --yes`))[0]).toBe(0);
     await scene.restart(EXCLUDED);
     await scene.isthmus(END);
-    await scene.stage.write('b', 20);
-    const limitSize = Math.round(scene.stage.topic('a').quotas.backlogBytes / 0.85);
-    scene.active.setPolicies({ backlogQuota: { limitSize, limitTime: -1, policy: 'producer_exception' } });
-    await wait(90);
+    await fillFormerActive(scene);
     expect(scene.codes).toContain('standbyNearQuota');
   });
 

@@ -7,9 +7,14 @@ export interface CursorReading extends ClassicSide {
   readonly newestLedger: bigint;
   /** The entries that the partition has stored since then. Absent or infinite if the broker does not say that. */
   readonly added?: number;
+  /** When the cursor was read, in milliseconds. */
+  readonly atMs?: number;
   /** The counter `departed`, from before the cursor was read. */
   readonly departed: number;
 }
+
+/** A calm topic is read more often than this, also if a broker moves it meanwhile. */
+const WATCHED_MS = 45_000;
 
 /** True if the broker has not loaded the topic again since a ledger was the newest. Its counters then cover all that time. */
 export function isLoadedSince(ledgerId: bigint, { newestLedger, ledgers, added = 0 }: CursorReading): boolean {
@@ -24,6 +29,11 @@ export function isLoadedSince(ledgerId: bigint, { newestLedger, ledgers, added =
 export class CursorHistory {
   /** True if others than this process may have acknowledged since the last check of the role. */
   isDisturbed = true;
+  /**
+   * True if the readings since that check have had no long pause, and show no entry that others have acknowledged. A cursor without
+   * a backlog also moves when a broker replaces its ledger.
+   */
+  wasWatched = false;
   /** The last reading, with our acknowledgements since. */
   private known: PositionRanges;
 
@@ -42,9 +52,25 @@ export class CursorHistory {
   }
 
   add(now: CursorReading): void {
-    this.isDisturbed ||= this.hasAdvanced(now);
+    if (this.hasAdvanced(now)) {
+      this.isDisturbed = true;
+      this.wasWatched &&= this.hasPassedNoEntry(now);
+    }
     this.known = now.acknowledged;
     this.last = now;
+  }
+
+  /** Notes that no consumer has acknowledged up to the last reading. */
+  confirm(): void {
+    this.isDisturbed = false;
+    this.wasWatched = true;
+  }
+
+  private hasPassedNoEntry(now: CursorReading): boolean {
+    const pauseMs = (now.atMs ?? Number.POSITIVE_INFINITY) - (this.last.atMs ?? 0);
+    if (pauseMs > WATCHED_MS || !keepsLedgers(this.last, now)) return false;
+    const fresh = withoutRanges(now.acknowledged, this.known);
+    return entriesIn(this.last, fresh) === 0 && entriesIn(now, fresh) === 0;
   }
 
   private hasAdvanced(now: ClassicSide): boolean {

@@ -96,7 +96,11 @@ export function wasMirrorOf(active: string, role: Role | undefined): boolean {
   return role?.active === active && (role.mayBeFailover === true || (role.mirror !== undefined && !role.isGuess));
 }
 
-/** True for a mirror, and for a stopped standby. Without syncing, the backlog of either can grow for ever. */
+/**
+ * True for a mirror, and for a stopped standby. Without syncing, the backlog of either can grow for ever. Also true after a failover,
+ * because the lost cluster returns as a standby that has no role yet.
+ */
 export function needsWatching(role: Role | undefined): boolean {
-  return role?.mirror !== undefined || role?.stop !== undefined;
+  const hasReplaced = role?.replaced !== undefined && isSynced(role);
+  return role?.mirror !== undefined || role?.stop !== undefined || hasReplaced;
 }

@@ -162,6 +162,11 @@ export class WatchedSubscription {
     return worst;
   }
 
+  /** See `CursorHistory.wasWatched`. */
+  get wasWatched(): boolean {
+    return [...this.statistics.keys()].every((id) => this.histories.get(id)?.wasWatched);
+  }
+
   /** The partitions of this mirror whose original was seen absent or replaced. */
   get orphans(): readonly number[] {
     const stored = this.summary.orphans;
@@ -229,7 +234,7 @@ export class WatchedSubscription {
 
   /** Notes that no consumer has acknowledged up to the last readings. */
   confirmMirror(): void {
-    for (const history of this.histories.values()) history.isDisturbed = false;
+    for (const history of this.histories.values()) history.confirm();
   }
 
   /**

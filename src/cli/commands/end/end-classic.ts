@@ -180,9 +180,10 @@ function textOf(step: ClassicEndStep, { isDryRun }: Operator): string {
   const { doubt } = step;
   const backlog = `its backlog of ${entriesText(doubt?.entries ?? 0)}`;
   if (step.type === 'mirrorRemoved') {
-    const text = `${removed} the unused mirror ${subscription} on ${cluster}`;
-    if (doubt === undefined) return text;
-    return `${text}, with ${backlog}${isDryRun ? `. That needs a confirmation, because ${doubt.why}` : ''}`;
+    const mirror = `mirror ${subscription} on ${cluster}`;
+    if (doubt === undefined) return `${removed} the unused ${mirror}`;
+    if (!isDryRun) return `removed the unused ${mirror}, with ${backlog}`;
+    return `would remove the ${mirror}, with ${backlog}. That needs a confirmation, because ${doubt.why}`;
   }
   // A resting application leaves no sign after an unload, so no text advises a deletion.
   const growth = 'Its backlog grows unless consumers use it there';
@@ -194,7 +195,8 @@ function textOf(step: ClassicEndStep, { isDryRun }: Operator): string {
     activeMissing: `the topic on ${from} cannot be read, and a failover needs it. ${growth}`,
     unconfirmed: `${doubt?.why}. Removing it drops ${backlog}. If nothing needs it, add --yes`,
     pulsar: "Pulsar's replicated subscription keeps it current",
-    otherInstallation: 'an installation with another state namespace syncs it',
+    otherInstallation:
+      'an installation with another state namespace syncs it. If that installation is gone, run the command with its stateNamespace',
     otherProcess: 'a running process still selects it. Give that process this configuration, or its own stateNamespace',
   };
   return `the subscription ${subscription} stays on ${cluster}, because ${reasons[step.reason]}`;
