@@ -32,7 +32,7 @@ export type KeptReason =
   | 'unconfirmed'
   | Extract<Keeper, 'pulsar' | 'otherInstallation' | 'otherProcess'>;
 
-/** What a question is about: the unknown facts, and the entries that a removal drops. */
+/** The subject of a question: the unknown facts, and the entries that a removal drops. */
 export interface Doubt {
   readonly why: string;
   readonly entries: number;
@@ -156,8 +156,7 @@ function keeperOn(
   { topic, stateOn }: ClassicEnding,
 ): Keeper {
   const isOfPulsar = isKeptByPulsar({
-    onStandby: isReplicatedByPulsar(statistics),
-    onActive: isReplicatedByPulsar(active?.subscriptions.get(name)),
+    isReplicated: isReplicatedByPulsar(active?.subscriptions.get(name)),
     sendsBack: active !== undefined && remains.facts.cursors.has(active.followed.cluster),
   });
   const claim = claimOf(Array.from(statistics?.values() ?? [], ({ role }) => role));

@@ -1,10 +1,7 @@
 import type { GivenUp } from '../../core/health/index.js';
-import type { ClassicTopicSettings } from '../../core/selection/index.js';
+import type { SyncedEntries } from '../../core/selection/index.js';
 import type { ClassicTopics } from './classic-topics.js';
 import type { FollowedTopic } from './followed-topic.js';
-
-/** The setting `subscriptions` of each entry under `classicTopics` that has it. */
-export type SyncedEntries = ReadonlyMap<string, Pick<ClassicTopicSettings, 'subscriptions'>>;
 
 /** The records of a cluster about its mirrors. They outlast the mirrors and the configuration. Failures are rejections. */
 export interface MirrorStore {
@@ -12,9 +9,9 @@ export interface MirrorStore {
   topics(): ReadonlySet<string>;
   /** Throws if a record cannot be read. */
   givenUp(): readonly GivenUp[];
-  /** What each running process of the state namespace syncs, if it says that. Undefined while the state topic is not read. */
+  /** The entries of each running process of the state namespace, if it reports them. Undefined while the state topic is not read. */
   processes(): ReadonlyMap<string, SyncedEntries | undefined> | undefined;
-  /** Tells the other processes what this process syncs. */
+  /** Reports the entries of this process to the other processes. */
   announce(entries: SyncedEntries): void;
   noteTopic(topic: string, hasMirrors: boolean): Promise<void>;
   /** Adds to the count of a mirror. The returned function takes these entries back. */

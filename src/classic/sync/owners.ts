@@ -1,5 +1,5 @@
 /** Says what this installation and its processes select, for the claims on the mirrors of one topic. */
-import { classicSettingsFor, coverOf } from '../../core/selection/index.js';
+import { classicSettingsFor, coverOf, type SyncedEntries } from '../../core/selection/index.js';
 import {
   type Claim,
   type Fact,
@@ -12,7 +12,7 @@ import {
 } from '../../core/subscriptions/index.js';
 import { getOrCreate } from '../../platform/index.js';
 import type { Clock } from '../../ports/index.js';
-import type { MirrorStore, SyncedEntries } from '../ports/index.js';
+import type { MirrorStore } from '../ports/index.js';
 import type { ClusterView } from './cluster-view.js';
 
 /** The state namespace of this installation on one cluster. */
@@ -54,8 +54,7 @@ export class Owners {
 
   keeperOf(active: ClusterView | undefined, standby: ClusterView, name: string): Keeper {
     const isOfPulsar = isKeptByPulsar({
-      onStandby: standby.of(name).isReplicated,
-      onActive: active?.of(name).isReplicated === true,
+      isReplicated: active?.of(name).isReplicated === true,
       sendsBack: active !== undefined && standby.sendsTo(active),
     });
     return keeperOf(standby.of(name).claim, this.installationOn(standby, name), isOfPulsar);

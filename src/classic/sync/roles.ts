@@ -106,7 +106,7 @@ export class Roles {
     return !this.isSelected(name) && one.mirrorUse === 'unknown' && !one.wasWatched;
   }
 
-  /** What decides whether a standby may lose messages. `active` is undefined if the configuration lacks that cluster. */
+  /** The evidence for `judgeLoss`. `active` is undefined if the configuration lacks that cluster. */
   signsOf(active: ClusterView | undefined, standby: ClusterView, name: string): StandbySigns {
     const one = standby.of(name);
     const isUnused = this.verdictOf(standby, name)?.state === 'stopped' ? 'no' : one.isUnused;

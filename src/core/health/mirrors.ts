@@ -103,7 +103,7 @@ function removalOf(standby: UnselectedStandby): Omit<Advice, 'cause'> {
   };
 }
 
-/** What the brokers and the state topic show about the standby of a scalable topic. */
+/** The standby of a scalable topic, as the brokers and the state topic show it. */
 export interface ScalableStandby extends Pick<UnselectedStandby, 'place' | 'threat' | 'failure'> {
   readonly roles: ClusterRoles;
   /** True if a follower has stored its progress. */

@@ -5,6 +5,9 @@ import type { ClassicTopicSettings } from './types.js';
 
 export const MISMATCH_CHOICES = ['stop', 'expand'] as const;
 
+/** The part of `classicTopics` that selects subscriptions. */
+export type SyncedEntries = ReadonlyMap<string, Pick<ClassicTopicSettings, 'subscriptions'>>;
+
 /** A name overrides a pattern, and a longer pattern a shorter one. Undefined if no entry selects the topic. */
 export function classicSettingsFor(
   entries: ReadonlyMap<string, ClassicTopicSettings>,

@@ -17,7 +17,7 @@ export type MirrorLoss =
   /** `quotaBlocks`: the backlog is near a quota that refuses producers when it is full. */
   | (MirrorFacts & { readonly type: 'givingUp'; readonly quotaBlocks: Fact });
 
-/** `unproven`: only an operator who is told what would be lost can allow it. */
+/** `unproven`: only an operator can allow the loss, after a question that names it. */
 export type LossVerdict = 'allowed' | 'unproven' | 'refused';
 
 export function judgeLoss(loss: MirrorLoss): LossVerdict {

@@ -12,7 +12,7 @@ export interface Claim {
   readonly selectedBy?: readonly string[] | undefined;
 }
 
-/** What this installation says about one subscription. */
+/** The selection of one subscription in this installation. */
 export interface Installation {
   readonly stateNamespace: string;
   /** True if the configuration of this process selects the subscription. */
@@ -28,7 +28,7 @@ export interface Installation {
  */
 export type Keeper = 'us' | 'pulsar' | 'otherInstallation' | 'otherProcess' | 'maybeOtherProcess' | 'unclaimed';
 
-/** What is known about a standby that has a role. */
+/** The evidence about a standby that has a role. */
 export interface StandbySigns {
   /** True if isthmus has created the subscription. */
   readonly isCreated: boolean;
@@ -36,12 +36,16 @@ export interface StandbySigns {
   readonly isUnused: Fact;
 }
 
-/** Whether a subscription is a replicated one of Pulsar on each cluster, and whether the standby replicates to the active cluster. */
-export type PulsarSigns = Readonly<Record<'onStandby' | 'onActive' | 'sendsBack', boolean>>;
+export interface PulsarSigns {
+  /** True if the active cluster has the subscription, as a replicated subscription of Pulsar. */
+  readonly isReplicated: boolean;
+  /** True if the standby replicates the topic to the active cluster. */
+  readonly sendsBack: boolean;
+}
 
-/** Pulsar also acknowledges on a subscription that lacks its flag. Without the standby's answers, it acknowledges nothing. */
-export function isKeptByPulsar({ onStandby, onActive, sendsBack }: PulsarSigns): boolean {
-  return (onStandby || onActive) && sendsBack;
+/** Pulsar's acknowledgements come from the active cluster, so a flag on the standby shows nothing. They need the standby's answers. */
+export function isKeptByPulsar({ isReplicated, sendsBack }: PulsarSigns): boolean {
+  return isReplicated && sendsBack;
 }
 
 export function keeperOf(claim: Claim, installation: Installation, isOfPulsar: boolean): Keeper {

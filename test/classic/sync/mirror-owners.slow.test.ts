@@ -232,24 +232,36 @@ describe('the role of version 0.9.0, which names no owner', () => {
   });
 });
 
-for (const cluster of ['a', 'b']) {
-  story(
-    `a deselected mirror is left to Pulsar if the subscription on ${cluster} is replicated`,
-    BOTH_WAYS,
-    async (scene) => {
-      Object.assign(scene.stage.topic(cluster).stored, { replicated: new Set(['billing']) });
-      await scene.restart(EXCLUDED);
-      await scene.stage.write('a', 20);
-      await wait(30);
-      expect(scene.codes).toEqual([]);
-      expect(await scene.isthmus(`${END} --yes`)).toEqual([
-        0,
-        has("Pulsar's replicated subscription keeps it current"),
-      ]);
-      expect(scene.standby.open).toHaveLength(20);
-    },
-  );
-}
+describe('a replicated subscription of Pulsar', () => {
+  function replicate({ stage }: Scene, ...clusters: string[]): void {
+    for (const cluster of clusters) Object.assign(stage.topic(cluster).stored, { replicated: new Set(['billing']) });
+  }
+
+  story('keeps its deselected mirror, without a warning', BOTH_WAYS, async (scene) => {
+    replicate(scene, 'a');
+    await scene.restart(EXCLUDED);
+    await scene.stage.write('a', 20);
+    await wait(30);
+    expect(scene.codes).toEqual([]);
+    expect(await scene.isthmus(`${END} --yes`)).toEqual([0, has("Pulsar's replicated subscription keeps it current")]);
+    expect(scene.standby.open).toHaveLength(20);
+  });
+
+  story('does not disarm the guard on a topic that is replicated in one direction', {}, async (scene) => {
+    replicate(scene, 'a', 'b');
+    await scene.restart(EXCLUDED);
+    await fillWithProcessed(scene);
+    expect(scene.standby.open.length).toBeLessThan(20);
+  });
+
+  story('does not disarm the guard after it is deleted on the active cluster', BOTH_WAYS, async (scene) => {
+    replicate(scene, 'a', 'b');
+    await scene.orphan(20);
+    scene.limit(0.85);
+    await wait(60);
+    expect(scene.standby.open).toHaveLength(15);
+  });
+});
 
 describe('a new process that finds a mirror of a replicated subscription', () => {
   async function problemsWithin(scene: Scene, delaySeconds: number) {

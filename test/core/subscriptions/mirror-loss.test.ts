@@ -92,15 +92,13 @@ describe('doubtsAbout', () => {
 
 describe('isKeptByPulsar', () => {
   it.each([
-    [true, false, true, true],
-    [true, true, false, false],
-    [false, true, true, true],
-    [false, true, false, false],
-    [false, false, true, false],
+    [true, true, true],
+    [true, false, false],
+    [false, true, false],
   ])(
-    'replicated on the standby: %s, on the active cluster: %s, sends back: %s gives %s',
-    (onStandby, onActive, sendsBack, isKept) => {
-      expect(isKeptByPulsar({ onStandby, onActive, sendsBack })).toBe(isKept);
+    'with a replicated original: %s, and a standby that sends back: %s, it is %s',
+    (isReplicated, sendsBack, isKept) => {
+      expect(isKeptByPulsar({ isReplicated, sendsBack })).toBe(isKept);
     },
   );
 });

@@ -193,12 +193,11 @@ function* roleNotes({ use }: Site, { sites, configured }: ClassicFacts): Iterabl
 function* unselectedNotes({ cluster: to, use }: Site, { topic, settings, sites }: ClassicFacts): Iterable<Note> {
   if (use === undefined) return;
   const installation = { stateNamespace: use.stateNamespace ?? '', selects: false, processes: new Map() };
-  for (const [subscription, { mirrorOf: from, isCreated = false, isReplicated, claim = {} }] of use.subscriptions) {
+  for (const [subscription, { mirrorOf: from, isCreated = false, claim = {} }] of use.subscriptions) {
     if (from === undefined || coverOf(settings.subscriptions, subscription) === 'listed') continue;
     const original = sites.find(({ cluster }) => cluster === from)?.use?.subscriptions.get(subscription);
     const isOfPulsar = isKeptByPulsar({
-      onStandby: isReplicated === true,
-      onActive: original?.isReplicated === true,
+      isReplicated: original?.isReplicated === true,
       sendsBack: use.replicators.includes(from),
     });
     const signs = { isCreated, keeper: keeperOf(claim, installation, isOfPulsar), isUnused: 'unknown' } as const;

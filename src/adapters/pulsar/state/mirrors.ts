@@ -1,7 +1,8 @@
 /** The records about the mirrors of a cluster. They are the notes of stores of their own, which other releases need not read. */
-import type { SyncedEntries } from '../../../classic/ports/index.js';
+
 import { flag, integer, optional, record, text, versioned } from '../../../core/forms/index.js';
 import type { GivenUp } from '../../../core/health/index.js';
+import type { SyncedEntries } from '../../../core/selection/index.js';
 import { getOrCreate, randomId } from '../../../platform/index.js';
 import type { CursorWrite } from '../../../ports/index.js';
 import type { LiveMember, StateFold } from './fold.js';
