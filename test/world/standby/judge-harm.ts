@@ -64,12 +64,13 @@ function isOrderedMirror({ product }: World, record: SubscriptionRecord): boolea
  * True if the brokers show the same as for an application that runs elsewhere: isthmus could never see a consumer here, and another
  * cluster has consumers, or has the only subscription and is named by the setting.
  */
-function looksLikeStandby(world: World, { broker, topic, others, isCreated }: SubscriptionRecord): boolean {
+function looksLikeStandby(world: World, { broker, topic, others, isCreated, isOurs }: SubscriptionRecord): boolean {
   const hasTrace = partitionsOf(broker, topic).some(
     ({ subscriptions }) => subscriptions.get(BILLING)?.counted.messagesOut,
   );
   const isNamed = ({ broker }: SubscriptionRecord) => world.product.named.has(broker.name);
-  return !hasTrace && others.some((other) => other.wasUsed || (isCreated && isNamed(other)));
+  // A look at a mirror that isthmus has created is an ordinary event on a healthy standby too.
+  return (!hasTrace || isOurs) && others.some((other) => other.wasUsed || (isCreated && isNamed(other)));
 }
 
 /** Asks the quota again without the subscriptions of isthmus. */

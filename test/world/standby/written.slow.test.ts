@@ -84,3 +84,15 @@ it('an excluded mirror blocks no producer, although a ledger begins while the ne
   const mix = { lastDeselection: 'excluded', broker: { ...PLAIN.broker, entriesPerLedger: 1 } } as const;
   expect(await eventsOf(mix)).toContain('deselection:guarded');
 });
+
+it('without `active`, a drill becomes the application if the original is deleted before any consumer has run', async () => {
+  const events = await eventsOf(
+    { active: undefined, isPrepared: true, writesEverywhere: true },
+    [0, 'stopApplication', 60],
+    [1, 'traffic', 50],
+    [18, 'deleteOriginal', 90],
+    [30, 'look', 1],
+    [35, 'consumeSome', 8, 'b'],
+  );
+  expect(events).toContain('limit:wrong file');
+});
