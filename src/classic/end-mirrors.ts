@@ -75,7 +75,7 @@ export async function* endSubscription(
     const standby = { name, remains, active: clusters.get(from) };
     const outcome = isSelected ? kept('selected') : await endMirror(standby, ending);
     if (outcome.type === 'mirrorRemoved') left.delete(cluster);
-    const keepsRole = outcome.type === 'mirrorKept' && needsRole(standby, outcome.reason, ending);
+    const keepsRole = outcome.type === 'mirrorKept' && (await needsRole(standby, outcome.reason, ending));
     keepsRoles ||= keepsRole;
     const isWatched = keepsRole && !isSelected && hasMirrorRole(remains.subscriptions.get(name) ?? new Map());
     yield { ...outcome, ...place, ...(isWatched && { isWatched }) };
@@ -91,9 +91,17 @@ export async function* endSubscription(
 const kept = (reason: KeptReason): Outcome => ({ type: 'mirrorKept', reason });
 
 /** Only its role makes the status watch a standby that no consumer drains. */
-function needsRole({ name, remains, active }: Standby, reason: KeptReason, ending: ClassicEnding): boolean {
+async function needsRole(
+  { name, remains, active }: Standby,
+  reason: KeptReason,
+  ending: ClassicEnding,
+): Promise<boolean> {
   if (reason === 'unconfirmed' || active === undefined) return true;
-  return !ending.isUninstalling && !hasConsumers(remains.subscriptions.get(name));
+  const subscription = remains.subscriptions.get(name);
+  if (hasConsumers(subscription)) return false;
+  // Without any role, nothing is removed, and the command need not wait for a process.
+  const hasRole = (roleOf(subscription) ?? roleOf(active.subscriptions.get(name))) !== undefined;
+  return hasRole && !(await ending.isUninstalling());
 }
 
 async function endMirror(standby: Standby, ending: ClassicEnding): Promise<Outcome> {

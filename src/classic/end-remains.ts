@@ -24,7 +24,7 @@ export interface ClassicEnding {
   /** False if a cluster is lost or has not answered. */
   readonly isComplete: boolean;
   /** True if no process runs, and the configuration has no work left. Nothing would watch a standby that stays. */
-  readonly isUninstalling: boolean;
+  isUninstalling(): Promise<boolean>;
   stateOn(cluster: string): StateOfCluster;
   isNamed(direction: { readonly from: string; readonly to: string }): boolean;
   confirm(question: string): Promise<boolean>;

@@ -125,7 +125,7 @@ export const GUARD_MUTANTS: readonly TestedMutant[] = [
   {
     what: 'guard: end removes the role of a standby that grows',
     file: 'classic/end-mirrors.ts',
-    from: 'return !ending.isUninstalling &&',
+    from: 'return hasRole &&',
     to: 'return false &&',
     test: 'classic/sync/mirror-owners.slow.test.ts',
     title: 'still watched after a switch',

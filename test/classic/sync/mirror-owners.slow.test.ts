@@ -356,6 +356,15 @@ describe('a standby that `end` leaves', () => {
     expect([roleOn(scene, 'a'), roleOn(scene, 'b')]).toEqual([undefined, undefined]);
   });
 
+  story('keeps its role if a process without work is just starting', BOTH_WAYS, async (scene) => {
+    await switchToB(scene);
+    await scene.stop();
+    const ending = scene.isthmus(END, UNINSTALLED);
+    await wait(2);
+    startProgram(UNINSTALLED);
+    expect([(await ending)[0], roleOn(scene, 'a')?.active]).toEqual([0, 'b']);
+  });
+
   story('loses its role when isthmus is removed', BOTH_WAYS, async (scene) => {
     await switchToB(scene);
     await scene.stop();

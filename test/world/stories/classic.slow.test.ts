@@ -370,7 +370,7 @@ describe.each([[['west', 'north']], [['east', 'west', 'north']]])(
       }
       const steps: object[] = [];
       const ending = { topic: TOPIC, settings: {}, lost: undefined, isDryRun: true, isComplete: true };
-      const installation = { isUninstalling: false, stateOn: () => ({}) };
+      const installation = { isUninstalling: async () => false, stateOn: () => ({}) };
       for await (const step of endClassic(found, {
         ...ending,
         ...installation,

@@ -34,6 +34,8 @@ const ASK_MS = 2_000;
 const ANSWER_MS = 10_000;
 /** How long a running process may take to apply a changed file. */
 const LEAVE_MS = 15_000;
+/** A process that is starting has written its first heartbeat after this time. */
+const START_MS = 5_000;
 
 /** Finds the named topics on which isthmus has left something, or may have. */
 export async function classicEndJobs(session: Session): Promise<ClassicJobs> {
@@ -143,11 +145,12 @@ async function end(
     await untilLeft(operator, settings, statuses);
     await untilDeselected(operator, settings, found);
   }
-  const isRunning = runningIn(Array.from(session.clusters.values(), ({ state }) => state)).size > 0;
+  const isRunning = async () => runningIn(Array.from(session.clusters.values(), ({ state }) => state)).size > 0;
+  const isIdle = settings.subscriptions === undefined && !hasWork(config);
   const steps: ClassicEndStep[] = [];
   for await (const step of endClassic(found, {
     ...{ topic, lost, settings, isDryRun, isComplete, confirm: output.confirm },
-    isUninstalling: settings.subscriptions === undefined && !hasWork(config) && !isRunning,
+    isUninstalling: async () => isIdle && !(await operator.within(START_MS, isRunning)),
     stateOn: (cluster) => stateOn(session, cluster),
     isNamed: ({ from, to }) => (source ?? from) === from && (destination ?? to) === to,
   })) {
