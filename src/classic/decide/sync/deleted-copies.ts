@@ -124,6 +124,8 @@ export class DeletedCopies {
     );
     const isNewer = this.deletable?.has(cluster) && isAfter(position, this.deletable.get(cluster));
     const isJudged = isNewer || hasReached(this.judged.get(cluster), position);
+    // A copy without a source position is not recognised, so the source may still have the copies around this one.
+    if (source.oldClusters?.has(cluster)) return otherwise;
     if (isPlaceKept || isJudged || publishTimeMs + DISORDER_MS < source.createdAtMs) return otherwise;
     // After a restore of its origin, a newer message can have a lower position.
     if (first !== undefined && publishTimeMs <= first.publishTimeMs) return 'deleted';

@@ -181,6 +181,20 @@ describe('a follower of twins', () => {
     expect(await round()).toMatchObject({ messages: 5, unproven: 0 });
   });
 
+  it('takes no copy for deleted if its origin writes no source positions', async () => {
+    const [east, west] = threeLogs();
+    west.isOld = true;
+    const round = follower(east, west);
+    west.publish(5);
+    west.send(east);
+    await round();
+    east.consume(east.open);
+    east.roll();
+    east.trim();
+    west.publish(2);
+    expect(await round()).toMatchObject({ messages: 0 });
+  });
+
   it('finds deleted copies although the source begins with late copies of a third cluster', async () => {
     const [east, west, north] = threeLogs();
     north.publish(150, 1_000);
