@@ -111,7 +111,13 @@ export class ConsumerJudge {
         statuses.some(({ problems }) =>
           problems.some((one) => one.code === 'syncingStopped' && one.place.topic === topic),
         );
-      const isUndecided = own.length === 0 && (world.active(topic) === undefined || looksUsed);
+      // While a new setting `active` reaches the processes in turn, one has lines, and another still reports that all clusters have stopped.
+      const isStoppedOnAll = statuses.some(({ problems }) =>
+        problems.some(
+          ({ code, place }) => code === 'syncingStopped' && place.topic === topic && place.to === undefined,
+        ),
+      );
+      const isUndecided = isStoppedOnAll || (own.length === 0 && (world.active(topic) === undefined || looksUsed));
       if (line?.failure !== undefined || isElsewhere || isUndecided) world.count('status:failure');
       else if (skips > 0)
         world.report('truth: green', `a failover of ${place} would skip ${skips}, and no line says so`);
