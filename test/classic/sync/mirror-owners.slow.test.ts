@@ -371,4 +371,19 @@ describe('a standby that `end` leaves', () => {
     expect(await scene.isthmus(END, UNINSTALLED)).toEqual([0, has('Its backlog grows')]);
     expect([roleOn(scene, 'a'), roleOn(scene, 'b')]).toEqual([undefined, undefined]);
   });
+
+  story('does not make the command wait again for a starting process', BOTH_WAYS, async (scene) => {
+    const names = ['mail', 'search', 'shipping', 'stock'];
+    for (const name of names) scene.stage.topic('a').subscribe(name, 'earliest');
+    await scene.restart(selecting(...names));
+    for (const name of names) await scene.isthmus(`switch ${TOPIC} ${name} --from a --to b`);
+    await scene.stop();
+    const printedAtMs: number[] = [];
+    const { exit } = await runCommand(scene.stage, { line: END, config: UNINSTALLED }, undefined, (text) => {
+      if (/subscription \w+ stays on a/.test(text)) printedAtMs.push(Date.now());
+    });
+    expect([exit, printedAtMs.length]).toEqual([0, names.length]);
+    // The clock is simulated, and one wait takes 5 s.
+    expect(Math.max(...printedAtMs) - Math.min(...printedAtMs)).toBeLessThan(5_000);
+  });
 });

@@ -47,6 +47,7 @@ export async function classicEndJobs(session: Session): Promise<ClassicJobs> {
   const listed = namesPattern(call) ? await classicNames(classicClusters, patterns) : undefined;
   const failures = new Map(listed?.failures);
   const statuses = recentStatuses(session);
+  const startedByMs = systemClock.now() + START_MS;
   const jobOf = async (topic: string): Promise<Job | []> => {
     // Only a move can have a classic source.
     if (session.topics.get(topic)?.every(({ as }) => as === undefined)) return [];
@@ -66,7 +67,8 @@ export async function classicEndJobs(session: Session): Promise<ClassicJobs> {
       }
     }
     if (!hasRemains(found)) return [];
-    return { topic, run: (report) => end(new Operator(session, topic, report), found, { isComplete, statuses }) };
+    const surroundings = { isComplete, statuses, startedByMs };
+    return { topic, run: (report) => end(new Operator(session, topic, report), found, surroundings) };
   };
   const turns = new ConcurrencyLimit(AT_ONCE);
   const jobs = await Promise.all(
@@ -133,10 +135,17 @@ async function untilDeselected(
   await operator.within(LEAVE_MS, async () => !isSelected());
 }
 
+interface Surroundings {
+  readonly isComplete: boolean;
+  readonly statuses: Statuses;
+  /** A process that started with the command is visible by this time. All jobs share it, so the command waits only once. */
+  readonly startedByMs: number;
+}
+
 async function end(
   operator: Operator,
   found: ReadonlyMap<string, ClassicRemains>,
-  { isComplete, statuses }: { readonly isComplete: boolean; readonly statuses: Statuses },
+  { isComplete, statuses, startedByMs }: Surroundings,
 ): ReturnType<Job['run']> {
   const { config, isDryRun, output, operation, session } = operator;
   const { topic, lost, cluster: source, to: destination } = operation;
@@ -150,7 +159,7 @@ async function end(
   const steps: ClassicEndStep[] = [];
   for await (const step of endClassic(found, {
     ...{ topic, lost, settings, isDryRun, isComplete, confirm: output.confirm },
-    isUninstalling: async () => isIdle && !(await operator.within(START_MS, isRunning)),
+    isUninstalling: async () => isIdle && !(await operator.within(startedByMs - systemClock.now(), isRunning)),
     stateOn: (cluster) => stateOn(session, cluster),
     isNamed: ({ from, to }) => (source ?? from) === from && (destination ?? to) === to,
   })) {
