@@ -47,6 +47,12 @@ it('a merge keeps where a parent has ended, and a child opens only there', () =>
   expect(admitSpans([LOW, HIGH, range].map(childOf), windows, host).answers).toEqual([{ has: '-1' }, lacking, lacking]);
 });
 
+it('a merge does not take a single hash for stored because both of its neighbours are', () => {
+  const windows = inheritWindows([windowOf('a', '[2,[0,8,"12"]]'), windowOf('a', '[2,[10,19,"12"]]')], range);
+  const offer = offerOf('a', { upTo: '12', records: [8, 9, 10] });
+  expect(admitSpans([offer], windows, host).batches).toEqual([{ source: 'a', records: [9] }]);
+});
+
 it('the child of a merge waits until each of its parents has ended', () => {
   const parents = [
     { source: 'low', range: LOW },

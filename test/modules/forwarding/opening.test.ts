@@ -77,6 +77,23 @@ it('a new process stops at once for a log that has lost its end, before that log
   expect(heard()).toEqual(['ahead s0']);
 });
 
+it.each([0, 1])('a log that has lost its end stops also if segment %i was restored to before that end', async (id) => {
+  const { topic, start, pass, store, log, heard } = stageOf([], [0x8000]);
+  topic.produce(10);
+  const first = start();
+  await pass(2_000);
+  const restore = store.backUp();
+  topic.produce(20);
+  await pass(2_000);
+  first.signal.aborted = true;
+  await pass(500);
+  restore(id);
+  log(0).rows.length = 20;
+  start();
+  await pass(300);
+  expect(heard()).toEqual(['ahead s0']);
+});
+
 it('a shard whose first read says that the log went back stops, and opens no window', async () => {
   const { start, pass, store, log, reports } = stageOf(1, 1);
   start(() => [shardOf(log(0), { read: async () => ({ records: [], bytes: 0, wentBack: true }) })]);

@@ -184,6 +184,11 @@ describe('the cursor of a send queue', () => {
     expect(child.take()).toHaveLength(1);
   });
 
+  it.each([0, 1, 2])('the child of three segments waits for parent %i, although the others are drained', (open) => {
+    const parents = [0, 1, 2].map((i) => ({ isDrained: i !== open }));
+    expect(started([[low]], halves(), { parents }).take()).toEqual([]);
+  });
+
   it('a segment after 100 splits and merges is drained without a visit to each path of ancestors', () => {
     const ended = (...parents: { isDrained: boolean }[]) => {
       const queue = queueOf([], { parents });
