@@ -1,6 +1,6 @@
 /** Copies a Kafka topic to a sharded PostgreSQL table. It can be killed at any time, and several can run at once. */
 import { setTimeout as wait } from 'node:timers/promises';
-import { parseArgs } from 'node:util';
+import { inspect, parseArgs } from 'node:util';
 import {
   type KafkaPartitionStatus,
   type KafkaTopic,
@@ -32,17 +32,19 @@ const { values: flags } = parseArgs({
 });
 if (!flags.postgres) fail(USAGE);
 const transact = transactionsOf(connect(flags.postgres));
+// If a host has several addresses and all fail, the error has no message.
+const failWith = (error: Error) => fail(error.message || inspect(error));
 
 // A split needs only the database. Running processes find the new segments by themselves.
 if (flags.split) {
   if (!/^\d+$/.test(flags.split)) fail(`--split ${flags.split}: must be an id in the table segments`);
-  await transact((query) => reshape(query, [Number(flags.split)], 2));
+  await transact((query) => reshape(query, [Number(flags.split)], 2)).catch(failWith);
   process.exit();
 }
 
 // 1. Create the tables, unless they exist, and open the topic.
 if (!flags.brokers || !flags.topic) fail(USAGE);
-await transact((query) => createTables(query, Number(flags.segments)));
+await transact((query) => createTables(query, Number(flags.segments))).catch(failWith);
 const topic = await openWhenReady({
   topic: flags.topic,
   client: { bootstrapBrokers: flags.brokers.split(',') },

@@ -53,6 +53,10 @@ it('the example waits for its topic, creates the table of --segments, follows a 
 
   const refused = await resultOf(start(stage, EXAMPLE, '--split', 'first'));
   expect(refused).toEqual({ code: 1, output: '--split first: must be an id in the table segments' });
+  expect(await resultOf(start(stage, EXAMPLE, '--split', '7'))).toEqual({
+    code: 1,
+    output: 'cannot replace 7: segments must exist, be adjacent, and not be sealed',
+  });
   expect(await resultOf(start(stage, EXAMPLE, `--split=${before[0]?.id}`))).toEqual({ code: 0, output: '' });
   await stage.send(500);
   expect(await stage.verdict()).toEqual(EXACT);
@@ -87,11 +91,11 @@ it('the example continues in the tables of 0.8.0, where a rejected record waits 
   expect(await stage.query('select reason from set_aside')).toEqual([{ reason: expect.stringContaining('unwanted') }]);
 });
 
-it('without a flag of 0.8.0, the example names the table that an empty database lacks, and creates no sharded table', async () => {
+it('without a flag of 0.8.0, the example names both remedies for an empty database, and creates no sharded table', async () => {
   const stage = await openStage('empty');
   expect(await resultOf(copy(stage, EXAMPLE))).toEqual({
     code: 1,
-    output: expect.stringMatching(/the table .orders./),
+    output: expect.stringMatching(/^[^\n]*the table .orders.[^\n]*tables\.sql[^\n]*\n[^\n]*--segments 4$/),
   });
   expect(await stage.query("select where to_regclass('segments') is not null")).toEqual([]);
 });
