@@ -32,9 +32,9 @@ it('the gate or an area of the long run has each test file', () => {
     .map(({ file }) => file);
   const all = readdirSync('test', { recursive: true, encoding: 'utf8' });
 
-  expect(all.filter((file) => /\.(test|postgres|kafka|browser|deploy)\.ts$/.test(file) && !run.includes(file))).toEqual(
-    [],
-  );
+  expect(
+    all.filter((file) => /\.(test|long|postgres|kafka|browser|deploy)\.ts$/.test(file) && !run.includes(file)),
+  ).toEqual([]);
   expect(run).toContain('project/test-files.test.ts');
 });
 
