@@ -63,11 +63,16 @@ export function testCursorStore(setup: CursorStoreFactory, test: RegisterTest): 
   it('a store keeps the optional fields of a record too', async ({ store, reopen }) => {
     const range = { start: 0, end: 0x7fff };
     const lastCopies = (FULL_RECORD.lastCopies ?? []).map((copy) => ({ ...copy, range }));
-    await write(store, { 1: { ...FULL_RECORD, lastCopies } });
+    const floors = [{ range: { start: 0x8000, end: 0xffff }, watermark: at('7:11') }];
+    await write(store, { 1: { ...FULL_RECORD, lastCopies, floors } });
     const stored = (await (await reopen()).load()).get(1);
     const hasRange = stored?.lastCopies?.every((copy) => sameValue(copy.range, range)) ?? true;
-    const leftOut = [...leftOutIn(stored), ...(hasRange ? [] : ['the `range` of `lastCopies`'])];
-    if (leftOut.length > 0) skip(`the store leaves out ${leftOut.join(', ')}; see \`CursorRecord\` for the effects`);
+    const leftOut = [
+      ...leftOutIn(stored),
+      ...(hasRange ? [] : ['the `range` of `lastCopies`']),
+      ...(textOf(stored?.floors) === textOf(floors) ? [] : ['floors']),
+    ];
+    if (leftOut.length > 0) skip(`the store leaves out ${leftOut.join(', ')}; ${EFFECTS}`);
   });
 
   it('a write changes only the segments that it names', async ({ store, reopen }) => {
@@ -235,6 +240,9 @@ const OPTIONAL_FIELDS: readonly string[] = [
   ...['emptyUpTo', 'caughtUpAtMs', 'losses', 'searchedTo', 'readBack', 'firstNewSegmentId', 'copyRun'],
   ...['lastRead', 'lastCopies', 'sealCheck', 'renamed', 'stepBack', 'earlierStepBacks', 'acceptedUpToMs'],
 ];
+
+const EFFECTS =
+  'see `CursorRecord` for the effects, such as a restore that goes unnoticed. `formatCursor` and `parseCursor` keep all fields';
 
 const RECORDS: Changes = {
   0: { session: 1, drained: false, skipped: [], checkpoints: new Map() },
