@@ -20,6 +20,7 @@ import { isLegacy } from '../../modules/layout/index.js';
 import type { CursorRecord, RemoteTopic, RemoteTopicLayout, Send, SendResult, StoredEntry } from '../../ports/index.js';
 import { HeldBackCopies } from './held-back-copies.js';
 import type { KnownWindow } from './producer-names.js';
+import { ReplacedFloors } from './replaced-floors.js';
 import { SealChecks } from './seal-checks.js';
 
 export class SegmentEvidence {
@@ -32,6 +33,7 @@ export class SegmentEvidence {
   /** Only after a renaming: the last position that each remote segment has confirmed under the new producer name. */
   private readonly underNewName = new Map<number, SourcePosition>();
   private readonly heldBack = new HeldBackCopies();
+  private readonly replaced = new ReplacedFloors();
   private readonly hasWindows: boolean;
   /** The creation times of the remote segments that had floors and no watermark, by id. */
   private readonly floored: Record<number, number>;
@@ -68,8 +70,10 @@ export class SegmentEvidence {
 
   /** Call this with the result of each send. */
   answered(segmentId: number, send: Send, result: SendResult): void {
-    if (this.hasWindows && send.incomplete !== undefined && (result.type === 'stored' || result.type === 'duplicate'))
-      this.heldBack.add(this.layout()?.segments.get(segmentId), send.position);
+    if (this.hasWindows && (result.type === 'stored' || result.type === 'duplicate')) {
+      if (send.incomplete !== undefined) this.heldBack.add(this.layout()?.segments.get(segmentId), send.position);
+      if (send.completeTo !== undefined) this.lowerHidden(segmentId, send);
+    }
     // A duplicate shows no watermark: its first send may have been a part of a chunked message that was given up since.
     if (result.type !== 'stored') return;
     if (this.hasWindows) {
@@ -78,6 +82,20 @@ export class SegmentEvidence {
     } else if (result.at !== undefined && this.remote.holds !== undefined) {
       this.newest.set(segmentId, { at: result.at, send });
     }
+  }
+
+  /** Takes the copies that a send has hidden back to the position that its segment still shows. */
+  private lowerHidden(segmentId: number, send: Send): void {
+    const { completeTo } = send;
+    for (const [id, copy] of this.copies) {
+      if (copy.range === undefined || !this.replaced.hides(segmentId, send, copy.range, copy.position)) continue;
+      if (completeTo) this.copies.set(id, { ...copy, position: completeTo });
+      else this.copies.delete(id);
+    }
+    this.floors = this.floors.flatMap((floor) => {
+      if (!this.replaced.hides(segmentId, send, floor.range, floor.watermark)) return floor;
+      return completeTo ? { ...floor, watermark: completeTo } : [];
+    });
   }
 
   /** Call this with the last entry of each piece of a read-back. The copies that were found are kept as long as this entry is. */
@@ -94,7 +112,8 @@ export class SegmentEvidence {
 
   /** Call this with the response of a dedup window, under either producer name. */
   sawWindow(segmentId: number, { watermark, floors = [] }: KnownWindow): void {
-    this.floors = floors.reduce(withFloor, this.floors);
+    // The chunks of an incomplete message are sent again. That replaces their floor, even if the message never becomes whole.
+    this.floors = floors.filter(({ incomplete }) => incomplete === undefined).reduce(withFloor, this.floors);
     if (watermark !== undefined) this.saw(segmentId, { position: watermark });
     else if (floors.length > 0) this.sawFloors(segmentId);
   }
@@ -103,6 +122,7 @@ export class SegmentEvidence {
   openedHeir(segmentId: number, openedAt: SourcePosition | undefined, { floors }: KnownWindow): void {
     const heir = this.layout()?.segments.get(segmentId);
     if (heir === undefined || floors === undefined) return;
+    this.replaced.opened(segmentId, floors);
     for (const copy of this.heldBack.missingIn(heir, openedAt, floors)) {
       if (isAfter(copy.position, this.copies.get(copy.segmentId)?.position)) this.copies.set(copy.segmentId, copy);
     }

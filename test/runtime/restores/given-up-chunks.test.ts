@@ -1,0 +1,67 @@
+/** A chunked message that is never completed keeps the watermark of a healthy remote below the floors that its copy has replaced. */
+import { describe, expect, it } from 'vitest';
+import { HIGH, LOW, RestoreStage } from './restore-stage.js';
+
+const STEPS: Record<string, (stage: RestoreStage) => unknown> = {
+  chunk: (stage) => stage.writeChunk(0),
+  low: (stage) => stage.write(LOW),
+  high: (stage) => stage.write(HIGH),
+  split: (stage) => stage.split(0),
+  merge: (stage) => stage.merge(0, 1),
+  prune: (stage) => stage.prune(),
+  wait: (stage) => stage.write(),
+  settle: (stage) => stage.settle(),
+  stop: (stage) => stage.stop(),
+  start: (stage) => stage.start(),
+  giveUp: async (stage) => {
+    while (stage.replicator?.status().counters.chunksGivenUp === 0) await stage.settle();
+  },
+};
+
+async function play(stage: RestoreStage, history: string): Promise<void> {
+  for (const step of history.split(' ')) await (STEPS[step] ?? expect.unreachable())(stage);
+}
+
+describe.each(['own store', 'remote'] as const)('with the cursors on: %s', (keeper) => {
+  it.each([
+    'chunk split wait giveUp prune',
+    'chunk split wait giveUp stop prune start',
+    'chunk split wait prune giveUp stop start',
+    'chunk stop split start wait giveUp stop prune start',
+    'low chunk low split wait giveUp stop prune start',
+    'chunk merge wait giveUp stop prune start',
+    'chunk high merge wait low giveUp prune',
+    'chunk high merge wait low giveUp stop prune start',
+    'chunk high merge wait low prune giveUp stop start',
+    'chunk high merge wait low stop prune start giveUp',
+    'chunk high stop merge prune start wait low giveUp stop start',
+    'chunk high merge wait low prune',
+    'chunk high merge wait high prune',
+    'low chunk high merge wait low prune',
+    'chunk high merge wait prune settle low',
+    'chunk high merge wait prune settle low giveUp stop start',
+    'low chunk high merge wait low stop prune start',
+  ])('a healthy remote draws no report after: %s', async (history) => {
+    const stage = new RestoreStage(keeper);
+    stage.start();
+    await play(stage, `${history} settle`);
+    expect([stage.reports, stage.losses]).toEqual([[], []]);
+  });
+});
+
+it.each([
+  'merge wait low prune',
+  'merge prune wait low',
+  'merge wait low giveUp prune',
+  'stop merge prune start wait low giveUp',
+])('a copy that a merged segment has not inherited is sent again after a restore and: %s', async (history) => {
+  const stage = new RestoreStage();
+  stage.start();
+  await play(stage, 'low high chunk');
+  const restore = stage.backUp('remote');
+  await play(stage, 'high');
+  restore();
+  await play(stage, `${history} settle`);
+  expect([[...new Set(stage.copies)], stage.losses]).toEqual([[0, 1, 2, 3, 4], []]);
+  expect(stage.copies.filter((copy) => copy !== 2)).toEqual([0, 1, 3, 4]);
+});
