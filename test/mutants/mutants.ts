@@ -271,7 +271,7 @@ export const MUTANTS: readonly Mutant[] = [
     to: 'positions.includes(undefined) ? undefined : positions.reduce(later,',
     breaks: ['cursor', 'order', 'loss'],
     seeds: 600,
-    options: { ...WINDOW, hosts: 'none' },
+    options: { ...WINDOW, hosts: 'none', faults: ['stall', 'tear', 'crash'] },
   },
   {
     what: 'a merged segment ignores parents without a stored position (R13, inherited dedup)',
