@@ -13,6 +13,7 @@ import {
   segmentFact,
   uncoveredFloors,
   withFloor,
+  withHeldFloor,
   withStepBack,
 } from '../../core/replication/index.js';
 import { comparePositions, hasReached, isAfter, later, type SourcePosition } from '../../modules/entry/index.js';
@@ -71,8 +72,8 @@ export class SegmentEvidence {
   /** Call this with the result of each send. */
   answered(segmentId: number, send: Send, result: SendResult): void {
     if (this.hasWindows && (result.type === 'stored' || result.type === 'duplicate')) {
-      if (send.incomplete !== undefined) this.heldBack.add(this.layout()?.segments.get(segmentId), send.position);
       if (send.completeTo !== undefined) this.lowerHidden(segmentId, send);
+      if (send.incomplete !== undefined) this.heldIn(segmentId, send.position);
     }
     // A duplicate shows no watermark: its first send may have been a part of a chunked message that was given up since.
     if (result.type !== 'stored') return;
@@ -82,6 +83,15 @@ export class SegmentEvidence {
     } else if (result.at !== undefined && this.remote.holds !== undefined) {
       this.newest.set(segmentId, { at: result.at, send });
     }
+  }
+
+  /** If the chunked message is given up, the cursor passes this copy, although no watermark shows it. */
+  private heldIn(segmentId: number, position: SourcePosition): void {
+    const segment = this.layout()?.segments.get(segmentId);
+    if (segment === undefined || isLegacy(segment)) return;
+    this.heldBack.add(segment, position);
+    this.floors = withHeldFloor(this.floors, { range: segment.range, watermark: position, heldIn: segmentId });
+    this.sawFloors(segmentId);
   }
 
   /** Takes the copies that a send has hidden back to the position that its segment still shows. */

@@ -4,15 +4,14 @@
  */
 import { createdAtMsOf, type LastCopy, type SeenFloor } from '../../core/replication/index.js';
 import { hasReached, type SourcePosition } from '../../modules/entry/index.js';
-import { isLegacy, type Segment } from '../../modules/layout/index.js';
+import type { Segment } from '../../modules/layout/index.js';
 import { type HashRange, overlaps } from '../../modules/ring/index.js';
 
 export class HeldBackCopies {
   /** The last such copy of each remote segment. */
   private readonly copies = new Map<number, LastCopy & { readonly range: HashRange }>();
 
-  add(segment: Segment | undefined, position: SourcePosition): void {
-    if (segment === undefined || isLegacy(segment)) return;
+  add(segment: Segment, position: SourcePosition): void {
     const { segmentId, range } = segment;
     if (hasReached(this.copies.get(segmentId)?.position, position)) return;
     this.copies.set(segmentId, { segmentId, createdAtMs: createdAtMsOf(segment), range, position });

@@ -7,7 +7,7 @@ import {
   type Fact,
   type FactsFor,
   type FoundCopy,
-  floorsUpTo,
+  floorsDueAfter,
   type Heir,
   hasPrunedFirst,
   inheritanceOf,
@@ -198,11 +198,13 @@ export class Copies {
    * reuse the id of the segment that had them, and prune it. Only these floors show the restore then.
    */
   private async lostFloors({ segmentId, createdAtMs }: CopyPlace): Promise<readonly CopyPlace[]> {
-    // After the cursor, an incomplete chunked message can keep a healthy watermark below a floor that it has replaced.
-    const passed = floorsUpTo(this.record, this.record.settled);
-    const copies = passed.map(({ range, watermark }) => ({ segmentId, createdAtMs, range, position: watermark }));
+    const due = floorsDueAfter(this.record, segmentId);
+    const copies = due.map(({ range, watermark }) => ({ segmentId, createdAtMs, range, position: watermark }));
     const found = await Promise.all(copies.map((copy) => this.inheritance(copy)));
-    return copies.filter((_, i) => found[i]?.shownBy === 'less');
+    // Heirs without floors begin before an incomplete chunked message, although their parent has the later copies.
+    const canShow = (i: number) =>
+      due[i]?.heldIn === undefined || found[i]?.heirs.every(({ floors }) => floors !== undefined);
+    return copies.filter((_, i) => found[i]?.shownBy === 'less' && canShow(i));
   }
 
   private async factsOfPruned(copy: CopyPlace): Promise<FactsFor<'position'>> {

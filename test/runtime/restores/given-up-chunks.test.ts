@@ -65,3 +65,25 @@ it.each([
   expect([[...new Set(stage.copies)], stage.losses]).toEqual([[0, 1, 2, 3, 4], []]);
   expect(stage.copies.filter((copy) => copy !== 2)).toEqual([0, 1, 3, 4]);
 });
+
+it.each([
+  ['chunk', 'high merge low'],
+  ['chunk', 'low'],
+  ['', 'chunk low split'],
+  ['', 'chunk merge low'],
+])(
+  'copies after a chunk that is given up are sent again, although their segment id is reused: %s | %s',
+  async (kept, lost) => {
+    const stage = new RestoreStage();
+    stage.start();
+    await play(stage, `wait ${kept}`.trim());
+    const restore = stage.backUp('remote');
+    await play(stage, `${lost} giveUp`);
+    const all = [...new Set(stage.copies)];
+    restore();
+    stage.split(0);
+    stage.merge(2, 3);
+    await play(stage, 'prune settle');
+    expect([[...new Set(stage.copies)], stage.reports]).toEqual([all, ['remote']]);
+  },
+);

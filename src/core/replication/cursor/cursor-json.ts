@@ -14,7 +14,7 @@ import {
   record,
   versioned,
 } from '../../forms/index.js';
-import type { CopyRun, CursorRecord, SealCheck, StepBack } from './cursor-record.js';
+import type { CopyRun, CursorRecord, SealCheck, SeenFloor, StepBack } from './cursor-record.js';
 import type { SourceLoss } from './losses.js';
 import type { CursorProgress } from './sharing.js';
 
@@ -81,7 +81,7 @@ const CURSOR = versioned(
     noted: PROGRESS.noted,
     beganAtMs: optional(integer),
     lastCopies: PROGRESS.lastCopies,
-    floors: optional(list(record({ range, watermark: position }))),
+    floors: optional(list(record<SeenFloor>({ range, watermark: position, heldIn: optional(integer) }))),
     sealCheck: optional(record<SealCheck>({ segmentId: integer, createdAtMs: integer, sealed: list(integer) })),
     copyRun: PROGRESS.copyRun,
     renamed: optional(record<NonNullable<CursorRecord['renamed']>>({ atMs: integer, after: optional(position) })),

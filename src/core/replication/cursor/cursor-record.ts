@@ -23,6 +23,11 @@ export interface LastCopy extends Evidence {
 export interface SeenFloor {
   readonly range: HashRange;
   readonly watermark: SourcePosition;
+  /**
+   * Present if this remote segment has stored the copy within an incomplete chunked message. Its watermark does not show the
+   * copy, but the floors of its heirs do.
+   */
+  readonly heldIn?: number | undefined;
 }
 
 /** @internal */

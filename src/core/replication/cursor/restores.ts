@@ -2,9 +2,9 @@
  * A cluster makes a step back when it forgets entries that it had confirmed: after a restored backup, a failover to a replica that
  * lags, or a power failure. These functions return the cursor record from which replication then continues.
  */
-import { earliest, hasReached, type SourcePosition } from '../../../modules/entry/index.js';
+import { earliest, hasReached, isAfter, type SourcePosition } from '../../../modules/entry/index.js';
 import type { Layout } from '../../../modules/layout/index.js';
-import { coverTogether, equalRanges } from '../../../modules/ring/index.js';
+import { coverTogether, equalRanges, overlaps } from '../../../modules/ring/index.js';
 import type { CursorRecord, LastCopy, SeenFloor, StepBack } from './cursor-record.js';
 
 export function stepBack(
@@ -77,9 +77,30 @@ export function copyPlacesOf(
 
 /** Keeps the highest floor of each range. */
 export function withFloor(floors: readonly SeenFloor[], { range, watermark }: SeenFloor): readonly SeenFloor[] {
-  const known = floors.find((floor) => equalRanges(floor.range, range));
+  const known = floors.find((floor) => floor.heldIn === undefined && equalRanges(floor.range, range));
   if (hasReached(known?.watermark, watermark)) return floors;
   return [...floors.filter((floor) => floor !== known), { range, watermark }];
+}
+
+/** Adds a copy within an incomplete chunked message. It stands in for the earlier ones of its keys, whose floors its send replaces. */
+export function withHeldFloor(floors: readonly SeenFloor[], held: SeenFloor): readonly SeenFloor[] {
+  const isLater = (floor: SeenFloor) => floor.heldIn === held.heldIn && isAfter(floor.watermark, held.watermark);
+  if (floors.some(isLater)) return floors;
+  const isReplaced = ({ heldIn, range, watermark }: SeenFloor) =>
+    heldIn !== undefined && overlaps(range, held.range) && hasReached(held.watermark, watermark);
+  return [...floors.filter((floor) => !isReplaced(floor)), held];
+}
+
+/**
+ * The floors that the active segments of a healthy remote show when this segment is pruned. After the cursor, an incomplete
+ * chunked message can keep a watermark below a floor that it has replaced.
+ */
+export function floorsDueAfter(record: CursorRecord, prunedId: number): readonly SeenFloor[] {
+  const { floors = [], settled } = record;
+  const due = floors.filter(
+    ({ heldIn, watermark }) => heldIn === undefined || (heldIn === prunedId && hasReached(settled, watermark)),
+  );
+  return floorsUpTo({ ...record, floors: due }, settled);
 }
 
 /** The floors that show more than the last copies do. */
