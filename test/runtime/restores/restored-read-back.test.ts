@@ -1,5 +1,5 @@
 /** A remote without dedup windows is restored, and soon prunes the segment that has lost a copy. */
-import { type CursorStore, createReplicator } from 'isthmus';
+import { type CursorStore, createReplicator, type RemoteTopic } from 'isthmus';
 import { expect, it } from 'vitest';
 import { deferred } from '../../../src/platform/index.js';
 import { LOW, RestoreStage } from './restore-stage.js';
@@ -96,4 +96,40 @@ it('a cursor that reaches a remote in memory just after its restore passes no lo
   stage.start();
   await stage.settle();
   expect([restores, stage.arrivals]).toEqual([[], [0, 1]]);
+});
+
+it('a copy is not repeated after a crash if the restore has removed only the checkpoint of its cursor', async () => {
+  const stage = new RestoreStage('remote', 'readBack');
+  const store = stage.keeper.cursors('b');
+  let restore: (() => void) | undefined;
+  let isCutOff = false;
+  const write: CursorStore['write'] = async (changes) => {
+    // The process dies between its copy and the cursor that covers it.
+    if (isCutOff && changes.get(1)?.settled !== undefined) throw new Error('the process is gone');
+    if (changes.get(1)?.checkpoints.size) restore ??= stage.backUp('remote');
+    return store.write(changes);
+  };
+  const open: RemoteTopic['open'] = async (...call) => {
+    const opened = await stage.port.open(...call);
+    if (opened.type !== 'opened') return opened;
+    const { producer } = opened;
+    const send: typeof producer.send = (entry) => {
+      if (!isCutOff) restore?.();
+      isCutOff = true;
+      producer.send(entry);
+    };
+    return { ...opened, producer: { send, barrier: () => producer.barrier(), close: () => producer.close() } };
+  };
+  stage.start({ open }, (ports, options) => createReplicator({ ...ports, cursors: { ...store, write } }, options));
+  await stage.write();
+  // The first cursor of a new segment says that no remote segment must be searched.
+  stage.split(0, 'source');
+  await stage.write(LOW);
+  await stage.write();
+  expect([isCutOff, stage.arrivals]).toEqual([true, [0]]);
+  void stage.replicator?.stop();
+  await stage.settle();
+  stage.start();
+  await stage.settle();
+  expect(stage.arrivals).toEqual([0]);
 });

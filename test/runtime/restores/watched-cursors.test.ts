@@ -1,5 +1,6 @@
-import { expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { sessionRecord, TOPIC_ID } from '../../../src/core/replication/index.js';
+import { deferred } from '../../../src/platform/index.js';
 import type { CursorRecord, CursorStore } from '../../../src/ports/index.js';
 import { claimIdOf } from '../../../src/runtime/recovery/sessions.js';
 import { WatchedCursors } from '../../../src/runtime/restores/watched-cursors.js';
@@ -55,4 +56,46 @@ it.each([
   stored = at(2n);
   await cursors.load();
   expect(stepBacks).toBe(expected);
+});
+
+describe('a cursor with a checkpoint', () => {
+  const cursor = (readBack: CursorRecord['readBack'], ...remoteIds: number[]) => {
+    const checkpoints = new Map(remoteIds.map((id) => [id, { ledgerId: 1n, entryId: 1n }]));
+    return new Map([[0, { ...sessionRecord(1), readBack, checkpoints }]]);
+  };
+
+  /** `meanwhile` is written while a load is on its way, and that load returns `loaded`. */
+  async function stepBacksAt(loaded: Map<number, CursorRecord>, ...meanwhile: Map<number, CursorRecord>[]) {
+    let stepBacks = 0;
+    const answer = deferred<typeof loaded>();
+    const store: CursorStore = { load: () => answer.promise, write: async () => ({ type: 'written' }) };
+    const cursors = new WatchedCursors(
+      store,
+      () => true,
+      () => stepBacks++,
+    );
+    await cursors.write(cursor('checkpoints', 4));
+    const loading = cursors.load();
+    for (const changes of meanwhile) await cursors.write(changes);
+    answer.resolve(loaded);
+    await loading;
+    return stepBacks;
+  }
+
+  it.each([
+    ['lacks it', cursor('checkpoints', 5), 1],
+    ['says that nothing must be searched', cursor('nothing', 4), 1],
+    ['has it', cursor('checkpoints', 4), 0],
+    ['lacks it, and lets all be searched', cursor(undefined), 0],
+  ])('is compared with a stored cursor that %s', async (_, loaded, expected) => {
+    expect(await stepBacksAt(loaded)).toBe(expected);
+  });
+
+  it('has not gone back if the process has dropped that checkpoint during the load, and stored it again', async () => {
+    expect(await stepBacksAt(cursor('nothing', 4), cursor('nothing', 4), cursor('checkpoints', 4))).toBe(0);
+  });
+
+  it('has not gone back if a load lacks a checkpoint that was stored after the load began', async () => {
+    expect(await stepBacksAt(cursor('checkpoints', 4), cursor('checkpoints', 4, 5))).toBe(0);
+  });
 });

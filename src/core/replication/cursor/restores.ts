@@ -53,6 +53,14 @@ export function isEarlierRecord(stored: CursorRecord | undefined, confirmed: Cur
   return !hasReached(stored.settled, confirmed.settled) || (confirmed.drained && !stored.drained);
 }
 
+/** True if a process that loads this record searches a remote segment for copies. */
+export function isSearched(
+  { readBack, checkpoints }: Pick<CursorRecord, 'readBack' | 'checkpoints'>,
+  segmentId: number,
+): boolean {
+  return readBack === undefined || (readBack === 'checkpoints' && checkpoints.has(segmentId));
+}
+
 /** True if a cursor record contains this copy, or a later one in its remote segment. */
 export function hasCopy({ lastCopies = [] }: CursorRecord, { segmentId, position }: LastCopy): boolean {
   return lastCopies.some((one) => one.segmentId === segmentId && hasReached(one.position, position));

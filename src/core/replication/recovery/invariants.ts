@@ -8,9 +8,11 @@
  *    has no copy of an unsettled entry, and is not searched.
  * 4. An unused remote segment has no copy of an unsettled entry, and this process sends there only after another cursor write.
  */
+
 import { hasReached, type SourcePosition } from '../../../modules/entry/index.js';
 import { show } from '../../../modules/errors.js';
 import type { Checkpoints } from '../cursor/cursor.js';
+import { isSearched } from '../cursor/restores.js';
 
 /** Invariant 1, for two records of one process. */
 export function assertForward(before: ReadonlyMap<number, SourcePosition>, { checkpoints }: Checkpoints): void {
@@ -28,10 +30,8 @@ export function assertBefore({ checkpoints }: Checkpoints, segmentId: number, co
 }
 
 /** Invariants 3 and 4: a successor that loads the record searches a segment to which this process sends. */
-export function assertSearched({ readBack, checkpoints }: Checkpoints, segmentId: number): void {
-  if (readBack === 'nothing' || (readBack === 'checkpoints' && !checkpoints.has(segmentId))) {
-    broken(segmentId, 'is not stored, although a lane sends there');
-  }
+export function assertSearched(record: Checkpoints, segmentId: number): void {
+  if (!isSearched(record, segmentId)) broken(segmentId, 'is not stored, although a lane sends there');
 }
 
 function broken(segmentId: number, what: string): never {
