@@ -89,8 +89,7 @@ export const STANDBY_MUTANTS: readonly TestedMutant[] = [
     file: 'classic/sync/rounds.ts',
     from: 'await roles.store(to, name);',
     to: ';',
-    test: written,
-    title: 'the active cluster has deleted',
+    test: 'classic/sync/mirror-doubt.slow.test.ts',
   },
   {
     what: 'disaster screen: a new process overlooks a failover',
