@@ -154,7 +154,7 @@ export class StepBackCheck {
   private async completeUpTo(record: CursorRecord, lost: ReadonlySet<number>): Promise<SourcePosition | undefined> {
     this.searching++;
     try {
-      return await this.copiesOf(record).completeUpTo(lost);
+      return await this.copiesOf(record).completeUpTo(lost, this.record());
     } finally {
       this.searching--;
     }

@@ -4,6 +4,7 @@ import {
   type CopyPlace,
   copyPlacesOf,
   type Decoding,
+  entryChecksum,
   type Fact,
   type FactsFor,
   type FoundCopy,
@@ -24,13 +25,21 @@ import {
   comparePositions,
   earliest,
   hasReached,
+  isSameEntry,
   positionBefore,
   type SourcePosition,
 } from '../../modules/entry/index.js';
 import { isLegacy, type Segment } from '../../modules/layout/index.js';
 import { overlaps } from '../../modules/ring/index.js';
 import { getOrCreate } from '../../platform/index.js';
-import type { Clock, CursorRecord, RemoteTopic, RemoteTopicLayout, WatermarkResult } from '../../ports/index.js';
+import type {
+  Clock,
+  CursorRecord,
+  RemoteTopic,
+  RemoteTopicLayout,
+  StoredEntry,
+  WatermarkResult,
+} from '../../ports/index.js';
 import type { Source } from '../source.js';
 import { askUnderBothNames } from './producer-names.js';
 
@@ -219,8 +228,11 @@ export class Copies {
     return { segment, entry: shownBy === 'less' ? 'gone' : 'same' };
   }
 
-  /** Returns the source position up to which the remote still has all copies; undefined if that is none. */
-  async completeUpTo(lost: ReadonlySet<number>): Promise<SourcePosition | undefined> {
+  /**
+   * Returns the source position up to which the remote still has all copies; undefined if that is none. `stored` is the last
+   * stored cursor, which may lack the newest evidence.
+   */
+  async completeUpTo(lost: ReadonlySet<number>, stored: CursorRecord): Promise<SourcePosition | undefined> {
     const { record, touched } = this;
     const isUndone = this.places.some((copy) => this.segmentFact(copy) === 'undone');
     const pruned = this.places.filter((copy) => lost.has(copy.segmentId) && this.segmentFact(copy) === 'pruned');
@@ -232,7 +244,8 @@ export class Copies {
     )) {
       const last = await (this.ports.remote.supports.dedup === 'window'
         ? this.lastInWindow(segmentId)
-        : this.lastReadBack(segmentId));
+        : // The cursor may have passed copies in undone successors, which the entries of this segment cannot vouch for.
+          this.lastReadBack(segmentId, isUndone ? undefined : stored));
       upTo = earliest(upTo, last);
     }
     // Entries before the start of replication were never meant to be sent.
@@ -244,15 +257,22 @@ export class Copies {
     return watermark && lastWhole(watermark);
   }
 
-  /** Searches a whole remote segment for the last copy of this source segment. Returns the position before its original. */
-  private async lastReadBack(segmentId: number): Promise<SourcePosition | undefined> {
+  /**
+   * Searches a whole remote segment for the last copy of this source segment. Returns the position before its original. If the
+   * segment still has the last copy that `cursor` names, it lacks nothing up to that cursor.
+   */
+  private async lastReadBack(segmentId: number, cursor: CursorRecord | undefined): Promise<SourcePosition | undefined> {
     const { source, remote, options, remoteLayout } = this.ports;
     const { signal } = this;
     const segment = remoteLayout()?.segments.get(segmentId);
     const through = segment?.state === 'sealed' ? 'end' : await remote.pin?.end(segmentId);
     if (segment === undefined || through === undefined) return undefined;
+    const named = cursor?.lastCopies?.find((copy) => copy.segmentId === segmentId);
+    const isNamed = ({ position, bytes }: StoredEntry) =>
+      named !== undefined && isSameEntry(position, named.position) && entryChecksum(bytes) === named.checksum;
     let copies: FoundCopy[] = [];
     for await (const stored of remote.readBack(segmentId, { after: undefined, through }, signal)) {
+      if (stored.some(isNamed)) return cursor?.settled;
       const found = stored.flatMap((entry) => readCopy(entry, segment, source.cluster, options) ?? []);
       const settled = found.filter(({ position, chunk }) => !chunk && hasReached(this.record.settled, position));
       copies = [...copies, ...settled].slice(-COMPARED_COPIES);

@@ -70,6 +70,15 @@ export class RestoreStage {
     await this.timeline.advance(3_000);
   }
 
+  /** Writes one entry with a message for each key. `arrivals` cannot read its copies. */
+  async writeBatch(...keys: number[]): Promise<void> {
+    const messages = keys.map((key) => ({ partitionKey: String(key), payload: Buffer.from(String(this.written++)) }));
+    const options = { producerName: 'p', publishTimeMs: this.clock.now(), segmentHash };
+    for (const { segmentId, buffers } of writeEntries(this.source.layout, messages, options))
+      this.source.append(segmentId, buffers);
+    await this.write();
+  }
+
   /** Writes one of the two chunks of a message with the key `LOW`. Each chunk gets a number of its own. */
   async writeChunk(chunkId: 0 | 1): Promise<void> {
     const chunk = { uuid: 'large', chunkId, numChunks: 2, totalSize: 2 };

@@ -1,8 +1,9 @@
 /** A remote without dedup windows is restored, and soon prunes the segment that has lost a copy. */
 import { type CursorStore, createReplicator, type RemoteTopic } from 'isthmus';
+import { parseEntry } from 'isthmus/core';
 import { expect, it } from 'vitest';
 import { deferred } from '../../../src/platform/index.js';
-import { LOW, RestoreStage } from './restore-stage.js';
+import { HIGH, LOW, RestoreStage } from './restore-stage.js';
 
 it('no newer message overtakes a lost one while a check searches for the last kept copy', async () => {
   const stage = new RestoreStage('own store', 'readBack');
@@ -133,3 +134,34 @@ it('a copy is not repeated after a crash if the restore has removed only the che
   await stage.settle();
   expect(stage.arrivals).toEqual([0]);
 });
+
+it.each([
+  ['has the batch', false, [2, 0]],
+  ['lacks the batch', true, [2, 1]],
+])(
+  'a batch with a part in a pruned segment is sent again only if needed: the backup %s',
+  async (_, isEarly, copies) => {
+    const stage = new RestoreStage('remote', 'readBack');
+    const store = stage.keeper.cursors('b');
+    const copiesIn = (...ids: number[]) =>
+      ids.flatMap((id) => stage.remote.entries(id)).filter(({ bytes }) => !parseEntry(bytes).metadata.markerType)
+        .length;
+    let restore: (() => void) | undefined;
+    const write: CursorStore['write'] = async (changes) => {
+      if (restore === undefined || copiesIn(0) < 2) return store.write(changes);
+      restore();
+      restore = undefined;
+      stage.split(1);
+      stage.prune();
+      throw new Error('the connection is closed');
+    };
+    stage.start({}, (ports, options) => createReplicator({ ...ports, cursors: { ...store, write } }, options));
+    await stage.settle();
+    const early = stage.backUp('remote');
+    await stage.writeBatch(LOW, HIGH);
+    restore = isEarly ? early : stage.backUp('remote');
+    await stage.write(LOW);
+    await stage.settle();
+    expect([restore, copiesIn(0), copiesIn(2, 3)]).toEqual([undefined, ...copies]);
+  },
+);
