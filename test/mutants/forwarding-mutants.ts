@@ -520,7 +520,7 @@ export const FORWARDING_MUTANTS: readonly TestedMutant[] = [
     from: 'facts.neighbour = ofOldest[0];',
     to: '',
     test: 'modules/forwarding/added-partitions.test.ts',
-    title: 'starts anew',
+    title: 'starts again',
   },
   {
     what: 'forwarding: a failed joined offer does not pause the guessing of sizes',

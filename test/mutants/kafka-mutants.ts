@@ -80,7 +80,7 @@ export const KAFKA_MUTANTS: readonly TestedMutant[] = [
     from: 'a.currentLeaderEpoch === b.currentLeaderEpoch',
     to: 'true',
     test: 'adapters/kafka/requests.test.ts',
-    title: 'only the epoch',
+    title: 'only its currentLeaderEpoch',
   },
   {
     what: 'kafka: a mirror counts as a recreated topic',

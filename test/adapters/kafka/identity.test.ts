@@ -134,6 +134,14 @@ it.each([
   expect(await (await start(store, options, windowsIn(stored))).meet('west', 2)).toBe(outcome);
 });
 
+it('a process without the offsets stops, although the migration has not stored a record yet', async () => {
+  const store = newStore();
+  await (await start(store)).meet('east', 1);
+  const layout = { clusterId: 'west', topicId: idOf(2), leaders: Array(2).fill({ epoch: 0 }) };
+  await (await start(store, consent(2))).identity.check(layout, store.windows);
+  expect(await (await start(store)).meet('west', 2)).toBe('otherCluster');
+});
+
 it('a restart after a restore of Kafka is no migration', async () => {
   const store = newStore();
   await (await start(store)).meet('east', 1);
