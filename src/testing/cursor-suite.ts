@@ -63,7 +63,8 @@ export function testCursorStore(setup: CursorStoreFactory, test: RegisterTest): 
   it('a store keeps the optional fields of a record too', async ({ store, reopen }) => {
     const range = { start: 0, end: 0x7fff };
     const lastCopies = (FULL_RECORD.lastCopies ?? []).map((copy) => ({ ...copy, range }));
-    const floors = [{ range: { start: 0x8000, end: 0xffff }, watermark: at('7:11'), heldIn: 12 }];
+    const heldIn = { segmentId: 12, createdAtMs: 1_700_000_000_001 };
+    const floors = [{ range: { start: 0x8000, end: 0xffff }, watermark: at('7:11'), heldIn }];
     await write(store, { 1: { ...FULL_RECORD, lastCopies, floors } });
     const stored = (await (await reopen()).load()).get(1);
     const hasRange = stored?.lastCopies?.every((copy) => sameValue(copy.range, range)) ?? true;

@@ -1,5 +1,5 @@
 /** A store that drops an optional field passes the suite, so the suite must say what the store drops. */
-import type { CursorRecord } from 'isthmus';
+import { type CursorRecord, formatCursor, parseCursor } from 'isthmus';
 import { testCursorStore } from 'isthmus/testing';
 import { expect, it } from 'vitest';
 import { cursorSetup } from '../support/memory-suites.js';
@@ -23,6 +23,10 @@ async function notesOn(kept: (record: CursorRecord) => CursorRecord): Promise<re
 
 it('the suite has no remark on a store that keeps every field', async () => {
   expect(await notesOn((record) => record)).toEqual([]);
+});
+
+it('the suite has no remark on a store that uses `formatCursor` and `parseCursor`', async () => {
+  expect(await notesOn((record) => parseCursor(JSON.parse(JSON.stringify(formatCursor(record)))))).toEqual([]);
 });
 
 it.each(['floors', 'lastRead', 'copyRun'])('the suite names the field %s if a store drops it', async (field) => {

@@ -154,7 +154,9 @@ export class StepBackCheck {
   private async completeUpTo(record: CursorRecord, lost: ReadonlySet<number>): Promise<SourcePosition | undefined> {
     this.searching++;
     try {
-      return await this.copiesOf(record).completeUpTo(lost, this.record());
+      // A cursor that is kept elsewhere can have passed copies that a pruned segment had lost.
+      const restoredToo = this.ports.areCursorsOnRemote ? this.record() : undefined;
+      return await this.copiesOf(record).completeUpTo(lost, restoredToo);
     } finally {
       this.searching--;
     }

@@ -6,6 +6,7 @@ import {
   deletedAt,
   type Evidence,
   entryChecksum,
+  holdersOf,
   type LastCopy,
   publishTimeOf,
   type SeenFloor,
@@ -90,8 +91,10 @@ export class SegmentEvidence {
     const segment = this.layout()?.segments.get(segmentId);
     if (segment === undefined || isLegacy(segment)) return;
     this.heldBack.add(segment, position);
-    this.floors = withHeldFloor(this.floors, { range: segment.range, watermark: position, heldIn: segmentId });
-    this.sawFloors(segmentId);
+    // A floor in an undone segment must stay until its check.
+    if (this.hasUndoneCopy) return;
+    const heldIn = { segmentId, createdAtMs: createdAtMsOf(segment) };
+    this.floors = withHeldFloor(this.floors, { range: segment.range, watermark: position, heldIn });
   }
 
   /** Takes the copies that a send has hidden back to the position that its segment still shows. */
@@ -174,6 +177,7 @@ export class SegmentEvidence {
   forget(segmentId: number): void {
     if (!this.record.checkpoints.has(segmentId)) delete this.floored[segmentId];
     this.copies.delete(segmentId);
+    this.floors = this.floors.filter(({ heldIn }) => heldIn?.segmentId !== segmentId);
     this.underNewName.delete(segmentId);
   }
 
@@ -188,7 +192,8 @@ export class SegmentEvidence {
   get hasUndoneCopy(): boolean {
     const layout = this.layout();
     if (!this.hasWindows || layout === undefined) return false;
-    return [...this.copies.values()].some((copy) => segmentFact(layout, copy.segmentId, copy.createdAtMs) === 'undone');
+    const places = [...this.copies.values(), ...holdersOf(this.floors)];
+    return places.some((copy) => segmentFact(layout, copy.segmentId, copy.createdAtMs) === 'undone');
   }
 
   get lastCopies(): readonly LastCopy[] {

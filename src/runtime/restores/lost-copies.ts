@@ -207,7 +207,7 @@ export class Copies {
    * reuse the id of the segment that had them, and prune it. Only these floors show the restore then.
    */
   private async lostFloors({ segmentId, createdAtMs }: CopyPlace): Promise<readonly CopyPlace[]> {
-    const due = floorsDueAfter(this.record, segmentId);
+    const due = floorsDueAfter(this.record, { segmentId, createdAtMs });
     const copies = due.map(({ range, watermark }) => ({ segmentId, createdAtMs, range, position: watermark }));
     const found = await Promise.all(copies.map((copy) => this.inheritance(copy)));
     // Heirs without floors begin before an incomplete chunked message, although their parent has the later copies.
@@ -230,9 +230,9 @@ export class Copies {
 
   /**
    * Returns the source position up to which the remote still has all copies; undefined if that is none. `stored` is the last
-   * stored cursor, which may lack the newest evidence.
+   * cursor that the remote itself has stored, which may lack the newest evidence.
    */
-  async completeUpTo(lost: ReadonlySet<number>, stored: CursorRecord): Promise<SourcePosition | undefined> {
+  async completeUpTo(lost: ReadonlySet<number>, stored?: CursorRecord): Promise<SourcePosition | undefined> {
     const { record, touched } = this;
     const isUndone = this.places.some((copy) => this.segmentFact(copy) === 'undone');
     const pruned = this.places.filter((copy) => lost.has(copy.segmentId) && this.segmentFact(copy) === 'pruned');

@@ -1,4 +1,5 @@
 /** A chunked message that is never completed keeps the watermark of a healthy remote below the floors that its copy has replaced. */
+import type { RemoteTopic } from 'isthmus';
 import { describe, expect, it } from 'vitest';
 import { HIGH, LOW, RestoreStage } from './restore-stage.js';
 
@@ -49,6 +50,19 @@ describe.each(['own store', 'remote'] as const)('with the cursors on: %s', (keep
   });
 });
 
+it('a healthy remote without floors draws no report, although its heirs begin before the chunk', async () => {
+  const stage = new RestoreStage();
+  const watermark: RemoteTopic['watermark'] = async (...call) => {
+    const answer = await stage.port.watermark(...call);
+    return answer.type === 'known' ? { ...answer, floors: undefined } : answer;
+  };
+  stage.start({ watermark });
+  await play(stage, 'chunk merge giveUp');
+  stage.split(2);
+  await play(stage, 'prune settle');
+  expect([stage.reports, stage.losses]).toEqual([[], []]);
+});
+
 it.each([
   'merge wait low prune',
   'merge prune wait low',
@@ -87,3 +101,11 @@ it.each([
     expect([[...new Set(stage.copies)], stage.reports]).toEqual([all, ['remote']]);
   },
 );
+
+it('a copy within a chunked message adds no `remoteCreatedAtMs`, for which 0.9.0 would report a possible loss', async () => {
+  const stage = new RestoreStage();
+  stage.start();
+  await play(stage, 'chunk giveUp stop');
+  const record = (await stage.keeper.cursors('b').load()).get(0);
+  expect([record?.floors?.length, record?.remoteCreatedAtMs]).toEqual([1, undefined]);
+});

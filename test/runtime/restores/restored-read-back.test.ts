@@ -1,7 +1,7 @@
 /** A remote without dedup windows is restored, and soon prunes the segment that has lost a copy. */
 import { type CursorStore, createReplicator, type RemoteTopic } from 'isthmus';
-import { parseEntry } from 'isthmus/core';
-import { expect, it } from 'vitest';
+import { encodeMessage, parseEntry } from 'isthmus/core';
+import { describe, expect, it } from 'vitest';
 import { deferred } from '../../../src/platform/index.js';
 import { HIGH, LOW, RestoreStage } from './restore-stage.js';
 
@@ -165,3 +165,68 @@ it.each([
     expect([restore, copiesIn(0), copiesIn(2, 3)]).toEqual([undefined, ...copies]);
   },
 );
+
+/** Replicates with an own store. `restoreAfter` sends a message, and restores the remote before its cursor is stored. */
+function startWithOwnStore(isOnRemote: boolean) {
+  const stage = new RestoreStage('own store', 'readBack');
+  const store = stage.keeper.cursors('b');
+  let instead: (() => void) | undefined;
+  const write: CursorStore['write'] = async (changes) => {
+    if (instead === undefined || !stage.copies.includes(stage.source.entries(0).length - 1))
+      return store.write(changes);
+    instead();
+    instead = undefined;
+    throw new Error('the connection is closed');
+  };
+  const start = () =>
+    stage.start({}, (ports, options) =>
+      createReplicator({ ...ports, cursors: { ...store, write, isOnRemote } }, options),
+    );
+  start();
+  async function restoreAfter(key: number, restore: () => void): Promise<void> {
+    instead = restore;
+    await stage.write(key);
+    await stage.settle();
+    expect(instead).toBeUndefined();
+  }
+  return { stage, start, restoreAfter };
+}
+
+it('a cursor that is kept elsewhere does not vouch for the copies of a pruned segment', async () => {
+  const { stage, restoreAfter } = startWithOwnStore(false);
+  await stage.write(LOW);
+  const restore = stage.backUp('remote');
+  await stage.write(HIGH, HIGH);
+  await restoreAfter(LOW, () => {
+    restore();
+    stage.split(1);
+    stage.prune();
+  });
+  expect(stage.copies).toEqual([0, 1, 2, 3]);
+});
+
+describe('a restore leaves out the cursors of the remote', () => {
+  it('the copies of an undone segment are sent again', async () => {
+    const { stage, restoreAfter } = startWithOwnStore(true);
+    await stage.write(LOW, HIGH);
+    const restore = stage.backUp('remote');
+    stage.split(1);
+    await stage.write(HIGH);
+    await restoreAfter(LOW, restore);
+    expect(stage.copies).toEqual([0, 1, 2, 3]);
+  });
+
+  it('another entry in the place of the last copy does not count as that copy', async () => {
+    const { stage, start } = startWithOwnStore(true);
+    await stage.write(LOW);
+    const restore = stage.backUp('remote');
+    await stage.write(LOW);
+    await stage.stop();
+    restore();
+    const outer = { producerName: 'local', publishTimeMs: 5, sequenceId: 0n, partitionKey: `${LOW}` };
+    for (const text of ['7', '8', '9']) stage.remote.append(0, encodeMessage(Buffer.from(text), { outer }));
+    start();
+    await stage.settle();
+    expect(stage.copies).toEqual([0, 1, 7, 8, 9]);
+  });
+});

@@ -4,6 +4,7 @@ import { hasReached, isAfter, isSameEntry, type SourcePosition } from '../../../
 import { isLegacy, type Layout, type Segment } from '../../../modules/layout/index.js';
 import type { CursorRecord } from '../cursor/cursor-record.js';
 import { type Evidence, entryChecksum } from '../cursor/evidence.js';
+import { holdersOf } from '../cursor/restores.js';
 import type { StoredEntry } from '../remote-values.js';
 import { type ContinuityFacts, continuity, type Verdict } from './decision.js';
 
@@ -68,15 +69,16 @@ function layoutFact(layout: Segments, before: Segments): Fact<'segment'> {
   return [...layout.segments.keys()].some((id) => id < lastId && !before.segments.has(id)) ? 'undone' : 'same';
 }
 
-type RemoteEvidence = Pick<CursorRecord, 'remoteCreatedAtMs' | 'lastCopies'>;
+type RemoteEvidence = Pick<CursorRecord, 'remoteCreatedAtMs' | 'lastCopies' | 'floors'>;
 
 /** The remote segments that a cursor record names. */
 export function remoteSegmentsOf(
   record: RemoteEvidence,
 ): readonly (readonly [segmentId: number, createdAtMs: number])[] {
+  const withCopies = [...(record.lastCopies ?? []), ...holdersOf(record.floors)];
   return [
     ...Object.entries(record.remoteCreatedAtMs ?? {}).map(([id, createdAtMs]) => [Number(id), createdAtMs] as const),
-    ...(record.lastCopies ?? []).map(({ segmentId, createdAtMs }) => [segmentId, createdAtMs] as const),
+    ...withCopies.map(({ segmentId, createdAtMs }) => [segmentId, createdAtMs] as const),
   ];
 }
 

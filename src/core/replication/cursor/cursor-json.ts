@@ -14,7 +14,7 @@ import {
   record,
   versioned,
 } from '../../forms/index.js';
-import type { CopyRun, CursorRecord, SealCheck, SeenFloor, StepBack } from './cursor-record.js';
+import type { CopyRun, CursorRecord, RemoteSegmentId, SealCheck, SeenFloor, StepBack } from './cursor-record.js';
 import type { SourceLoss } from './losses.js';
 import type { CursorProgress } from './sharing.js';
 
@@ -49,6 +49,8 @@ const PROGRESS: Members<CursorProgress> = {
 /** @internal */
 export const CURSOR_PROGRESS = record(PROGRESS);
 
+const remoteSegmentId = record<RemoteSegmentId>({ segmentId: integer, createdAtMs: integer });
+
 const CURSOR = versioned(
   'a stored cursor',
   VERSION,
@@ -81,7 +83,7 @@ const CURSOR = versioned(
     noted: PROGRESS.noted,
     beganAtMs: optional(integer),
     lastCopies: PROGRESS.lastCopies,
-    floors: optional(list(record<SeenFloor>({ range, watermark: position, heldIn: optional(integer) }))),
+    floors: optional(list(record<SeenFloor>({ range, watermark: position, heldIn: optional(remoteSegmentId) }))),
     sealCheck: optional(record<SealCheck>({ segmentId: integer, createdAtMs: integer, sealed: list(integer) })),
     copyRun: PROGRESS.copyRun,
     renamed: optional(record<NonNullable<CursorRecord['renamed']>>({ atMs: integer, after: optional(position) })),

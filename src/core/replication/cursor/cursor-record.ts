@@ -19,6 +19,9 @@ export interface LastCopy extends Evidence {
   readonly range?: HashRange | undefined;
 }
 
+/** After a restore, another segment can have the id, so the creation time is a part of it. @internal */
+export type RemoteSegmentId = Pick<LastCopy, 'segmentId' | 'createdAtMs'>;
+
 /** The remote has shown that it has the messages of a hash range up to a source position. @internal */
 export interface SeenFloor {
   readonly range: HashRange;
@@ -27,7 +30,7 @@ export interface SeenFloor {
    * Present if this remote segment has stored the copy within an incomplete chunked message. Its watermark does not show the
    * copy, but the floors of its heirs do.
    */
-  readonly heldIn?: number | undefined;
+  readonly heldIn?: RemoteSegmentId | undefined;
 }
 
 /** @internal */

@@ -5,7 +5,7 @@
 import { earliest, hasReached, isAfter, type SourcePosition } from '../../../modules/entry/index.js';
 import type { Layout } from '../../../modules/layout/index.js';
 import { coverTogether, equalRanges, overlaps } from '../../../modules/ring/index.js';
-import type { CursorRecord, LastCopy, SeenFloor, StepBack } from './cursor-record.js';
+import type { CursorRecord, LastCopy, RemoteSegmentId, SeenFloor, StepBack } from './cursor-record.js';
 
 export function stepBack(
   side: StepBack['side'],
@@ -67,20 +67,28 @@ export function hasCopy({ lastCopies = [] }: CursorRecord, { segmentId, position
 }
 
 /** A remote segment that shows copies: by the last one, or only by its floors. */
-export type CopyPlace = LastCopy | Pick<LastCopy, 'segmentId' | 'createdAtMs'>;
+export type CopyPlace = LastCopy | RemoteSegmentId;
+
+function isSameSegment(one: RemoteSegmentId | undefined, other: RemoteSegmentId | undefined): boolean {
+  return one?.segmentId === other?.segmentId && one?.createdAtMs === other?.createdAtMs;
+}
+
+/** The remote segments that have stored a copy within an incomplete chunked message. */
+export function holdersOf(floors: readonly SeenFloor[] = []): readonly RemoteSegmentId[] {
+  return floors.flatMap(({ heldIn }) => heldIn ?? []);
+}
 
 /** The remote segments on which a cursor relies. With dedup windows, `remoteCreatedAtMs` has those that have only floors. */
 export function copyPlacesOf(
-  { lastCopies = [], remoteCreatedAtMs = {} }: CursorRecord,
+  { lastCopies = [], remoteCreatedAtMs = {}, floors }: CursorRecord,
   hasWindows: boolean,
 ): readonly CopyPlace[] {
   const others = Object.entries(hasWindows ? remoteCreatedAtMs : {}).map(([id, createdAtMs]) => ({
     segmentId: Number(id),
     createdAtMs,
   }));
-  const hasLastCopy = ({ segmentId, createdAtMs }: CopyPlace) =>
-    lastCopies.some((copy) => copy.segmentId === segmentId && copy.createdAtMs === createdAtMs);
-  return [...lastCopies, ...others.filter((place) => !hasLastCopy(place))];
+  const all = [...lastCopies, ...others, ...holdersOf(floors)];
+  return all.filter((place) => all.find((first) => isSameSegment(first, place)) === place);
 }
 
 /** Keeps the highest floor of each range. */
@@ -92,7 +100,8 @@ export function withFloor(floors: readonly SeenFloor[], { range, watermark }: Se
 
 /** Adds a copy within an incomplete chunked message. It stands in for the earlier ones of its keys, whose floors its send replaces. */
 export function withHeldFloor(floors: readonly SeenFloor[], held: SeenFloor): readonly SeenFloor[] {
-  const isLater = (floor: SeenFloor) => floor.heldIn === held.heldIn && isAfter(floor.watermark, held.watermark);
+  const isLater = (floor: SeenFloor) =>
+    isSameSegment(floor.heldIn, held.heldIn) && isAfter(floor.watermark, held.watermark);
   if (floors.some(isLater)) return floors;
   const isReplaced = ({ heldIn, range, watermark }: SeenFloor) =>
     heldIn !== undefined && overlaps(range, held.range) && hasReached(held.watermark, watermark);
@@ -103,10 +112,11 @@ export function withHeldFloor(floors: readonly SeenFloor[], held: SeenFloor): re
  * The floors that the active segments of a healthy remote show when this segment is pruned. After the cursor, an incomplete
  * chunked message can keep a watermark below a floor that it has replaced.
  */
-export function floorsDueAfter(record: CursorRecord, prunedId: number): readonly SeenFloor[] {
+export function floorsDueAfter(record: CursorRecord, pruned: RemoteSegmentId): readonly SeenFloor[] {
   const { floors = [], settled } = record;
   const due = floors.filter(
-    ({ heldIn, watermark }) => heldIn === undefined || (heldIn === prunedId && hasReached(settled, watermark)),
+    ({ heldIn, watermark }) =>
+      heldIn === undefined || (isSameSegment(heldIn, pruned) && hasReached(settled, watermark)),
   );
   return floorsUpTo({ ...record, floors: due }, settled);
 }
