@@ -29,6 +29,8 @@ export class SimulatedCluster {
   /** The cursors of the replication to this cluster and the failover records, both by source cluster. */
   readonly cursors = new Map<string, Map<number, CursorRecord>>();
   readonly failovers = new Map<string, Map<string, FailoverRecord>>();
+  /** The parents of each segment, also after they are pruned. */
+  readonly parentIds = new Map<number, readonly number[]>();
   attachment: Attachment | undefined;
   isLocked = false;
   isLost = false;
@@ -123,8 +125,9 @@ export class SimulatedCluster {
 
   private change(layout: Layout, isCovered = this.isInherited): void {
     this.layout = layout;
-    for (const segmentId of layout.segments.keys()) {
+    for (const { segmentId, parentIds } of layout.segments.values()) {
       if (this.segments.has(segmentId)) continue;
+      this.parentIds.set(segmentId, parentIds);
       this.segments.set(segmentId, new SimulatedSegment(segmentId, isCovered, () => ++this.ledgers));
     }
   }

@@ -5,7 +5,7 @@
 
 import { recordOf } from '../../core/replication/index.js';
 import { producerKey, type SegmentIdentity } from '../../modules/dedup-keys/index.js';
-import { joinBuffers, readEntry, type SourcePosition } from '../../modules/entry/index.js';
+import { joinBuffers, lowestPosition, readEntry, type SourcePosition } from '../../modules/entry/index.js';
 import { Notifier } from '../../platform/index.js';
 import type { Clock, CursorRecord, EntrySource, Random, RemoteTopic, Send, SendResult } from '../../ports/index.js';
 import { createReplicator, type Replicator } from '../../runtime/index.js';
@@ -152,8 +152,13 @@ export class SimulatedDirection {
   private remote(): RemoteTopic {
     const { to, watermarks } = this;
     const keyOf = (source: SegmentIdentity, segmentId: number) => `${producerKey(this.from.name, source)} ${segmentId}`;
+    /** A segment begins with the lowest watermark of its parents. With less, the pruning of a parent looks like a restore. */
+    const watermarkOf = (source: SegmentIdentity, segmentId: number): SourcePosition | undefined => {
+      const parentIds = to.parentIds.get(segmentId) ?? [];
+      return watermarks.get(keyOf(source, segmentId)) ?? lowestPosition(parentIds.map((id) => watermarkOf(source, id)));
+    };
     const known = (source: SegmentIdentity, segmentId: number) => {
-      const watermark = watermarks.get(keyOf(source, segmentId));
+      const watermark = watermarkOf(source, segmentId);
       return watermark && { watermark };
     };
     return {
