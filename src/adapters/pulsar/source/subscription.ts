@@ -99,14 +99,15 @@ export class SourceSubscription {
   /** Call this before a request that creates the subscription if it is missing, because nothing shows that afterwards. */
   async noteIfMissing(segmentId: number, storedIn: string): Promise<void> {
     const { requests, subscription, topics } = this.options;
-    const isThere = await requests.isOnSegment?.(subscription, segmentId, storedIn);
+    const isOnSegment = async () => requests.isOnSegment?.(subscription, segmentId, storedIn);
+    const isThere = await isOnSegment();
     if (isThere) return;
     const [exists, isStarting] = await this.lookUp();
     if (!exists) return this.noteMissing();
     if (isThere === undefined || isStarting) return;
     const segment = (await topics.load()).segments.get(segmentId);
-    if (segment?.state !== 'active') await this.noteExpired(segmentId);
-    else if (this.canExpire(segment)) await this.noteExpired();
+    if (segment?.state !== 'active') await this.noteExpired(segmentId, isOnSegment);
+    else if (this.canExpire(segment)) await this.noteExpired(undefined, isOnSegment);
   }
 
   /** A younger segment lacks the subscription only because its split has overlapped the registration. */
@@ -115,12 +116,14 @@ export class SourceSubscription {
   }
 
   /** Without `sealedId`, an active segment lacks the subscription. The segments that were pruned meanwhile may have lacked it too. */
-  private async noteExpired(sealedId?: number): Promise<void> {
+  private async noteExpired(sealedId?: number, isOnSegment?: () => Promise<boolean | undefined>): Promise<void> {
     const { notes, clock } = this.options;
     if (sealedId === undefined) this.expiredAtMs = timeOfDay(clock);
     // A segment that was sealed before the first start has never had the subscription.
     const hadIt = (await notes?.load())?.some(({ segmentId }) => segmentId === (sealedId ?? segmentId));
-    if (hadIt) await notes?.causes.noteExpired(sealedId === undefined ? 'active' : 'sealed', timeOfDay(clock));
+    // Since the first look, another process may have created the subscription and stored the first note. It notes an expiry itself.
+    if (!hadIt || (await isOnSegment?.())) return;
+    await notes?.causes.noteExpired(sealedId === undefined ? 'active' : 'sealed', timeOfDay(clock));
   }
 
   private async noteMissing(): Promise<void> {
