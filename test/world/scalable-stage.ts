@@ -113,6 +113,7 @@ export function stageOf(brokers: Record<'east' | 'west', Broker>) {
     lines: () => supervisor?.status().topics.flatMap(({ subscriptions }) => subscriptions),
     problems: () => supervisor?.status().problems,
     direction: () => supervisor?.topic(TOPIC)?.direction('east', 'west'),
+    supervisor: () => supervisor,
     stop: () => supervisor?.stop(),
     async start(settings: Partial<TopicSettings>) {
       const clusters = [east, west].map((site) => supervisedCluster(site.connect(`p${Date.now()}`)));

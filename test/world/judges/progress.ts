@@ -38,7 +38,8 @@ export function* unfinishedWork(world: World, statuses: readonly SupervisorStatu
   for (const { code, cause, place } of problems) {
     if (ADVICE.includes(code) || (code === 'fenceBroken' && mayHavePassedFence(world, place.topic))) continue;
     if (code === 'failoverAtRisk' && place.from === undefined && hasNoStandby(world, place.topic)) continue;
-    if (code === 'standbyKeepsMessages' && hasLostMessages(world, place)) continue;
+    if (code === 'standbyKeepsMessages' && (hasLostMessages(world, place) || hasGivenUpMessages(world, place)))
+      continue;
     // The problem of many sleeping topics has no place, and names the cluster in its cause.
     const parts = [place.cluster ?? /cannot be checked: (\w+):/.exec(cause)?.[1], place.from, place.to, place.process];
     if (STANDING.includes(code) || parts.some((part) => part !== undefined && world.broken.has(part))) continue;
@@ -53,12 +54,24 @@ function hasLostMessages(world: World, { topic = '', from = '', to = '', subscri
   if (!causes.some(({ kind, cluster }) => cluster === from && (kind === 'restore' || kind === 'recreation')))
     return false;
   const known = new Set(world.broker(from).disk.history.flatMap(({ entry }) => entry.payloads));
-  return [...world.broker(to).disk.topics].some(([name, { ledgers, cursors }]) => {
+  const backlog = backlogOf(world, to, topic, subscription);
+  return backlog.some(({ payloads }) => payloads.some((payload) => !known.has(payload)));
+}
+
+/** A reset to the end removes the cursors, so nothing proves that earlier messages have reached the active cluster. */
+function hasGivenUpMessages(world: World, { topic = '', from = '', to = '', subscription = '' }): boolean {
+  const resets = world.record.resets.filter(({ startAt }) => startAt === 'latest');
+  return backlogOf(world, to, topic, subscription).some(({ origin = to, publishedAtMs }) =>
+    resets.some((reset) => isAt(reset, { topic, from: origin, to: from }) && publishedAtMs <= reset.untilMs),
+  );
+}
+
+function backlogOf(world: World, cluster: string, topic: string, subscription: string): readonly Entry[] {
+  return [...world.broker(cluster).disk.topics].flatMap(([name, { ledgers, cursors }]) => {
     const cursor = cursors.get(subscription);
-    if (cursor === undefined || partsOf(name).topic !== topic) return false;
+    if (cursor === undefined || partsOf(name).topic !== topic) return [];
     const isOpen = ({ position }: Entry) => position > cursor.markDelete && cursor.later.get(position) !== 0n;
-    const backlog = ledgers.flatMap(({ entries }) => entries).filter(isOpen);
-    return backlog.some(({ payloads }) => payloads.some((payload) => !known.has(payload)));
+    return ledgers.flatMap(({ entries }) => entries).filter((entry) => !entry.isMarker && isOpen(entry));
   });
 }
 

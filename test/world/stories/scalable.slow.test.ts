@@ -152,6 +152,22 @@ story('a message that only the mirror has is counted after a minute, until its b
   });
 });
 
+story('a message that a reset to the end has given up stays on the mirror, and is counted', async (stage) => {
+  const { east, west } = stage;
+  await stage.start(NAMED);
+  const direction = { from: 'west', to: 'east' };
+  await stage.supervisor()?.topic(TOPIC)?.direction('west', 'east')?.pause();
+  await west.send(1);
+  expect(await stage.supervisor()?.reset(TOPIC, { ...direction, startAt: 'latest' })).toMatchObject([{ dropped: 1 }]);
+  await stage.supervisor()?.topic(TOPIC)?.direction('west', 'east')?.resume();
+  await east.send(2);
+  await east.consume(2, async () => {
+    await wait(130);
+    const cause = 'west keeps about 1 message that consumers on east will not get';
+    expect(stage.problems()).toMatchObject([{ code: 'standbyKeepsMessages', cause }]);
+  });
+});
+
 story('a subscription that was deleted and returns takes nothing from the mirror until a resync', async (stage) => {
   const { east, west } = stage;
   await stage.start(NAMED);
