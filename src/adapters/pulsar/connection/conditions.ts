@@ -20,14 +20,14 @@ const SEGMENT_TOPIC = /^segment:\/\/(.+)\/[^/]+$/;
 /** @internal */
 export function* stateConditions(
   cluster: string,
-  state: Pick<StateTopic, 'isConnected' | 'known'>,
+  state: Pick<StateTopic, 'isConnected' | 'wasJustOvertaken' | 'known'>,
   selection: Selection,
   awaitsTakeover = false,
 ): Iterable<Condition> {
   if (awaitsTakeover) {
     const cause = 'the cluster answers, but the broker of its state topic does not';
     yield { code: 'brokerUnreachable', place: { cluster }, cause };
-  } else if (!state.isConnected) {
+  } else if (!state.isConnected && !state.wasJustOvertaken) {
     yield { code: 'clusterUnreachable', place: { cluster }, cause: 'this process is not connected to its state topic' };
   }
   const known = FOUND.get(state);

@@ -52,6 +52,8 @@ export interface StateLogOptions {
 const PERMITS = 10_000;
 /** How long to retry opening the producer, in milliseconds. After a disconnect, the broker may still consider its name in use. */
 const BUSY_MS = 3_000;
+/** The time that a process has to read the topic again after a compaction, in milliseconds. Then it counts as disconnected. */
+const REREAD_MS = 2_000;
 /** Key of the dummy record that a process writes and reads back to confirm that it has read the state topic to its end. */
 const MARK = 'mark';
 
@@ -88,6 +90,12 @@ export class StateLog<Verdict> {
   /** True while the process is connected and reads new records. */
   get isFollowing(): boolean {
     return this.current?.isOpen === true;
+  }
+
+  /** True for a moment after a compaction has overtaken the reader. The state is incomplete then, but the broker has just answered. */
+  get wasJustOvertaken(): boolean {
+    const atMs = this.current?.overtakenAtMs;
+    return atMs !== undefined && this.options.clock.now() - atMs < REREAD_MS;
   }
 
   /** Resolves when this process has applied all records written before this call. Rejects if it cannot confirm that. */
@@ -156,6 +164,8 @@ interface Pending<Verdict> {
 }
 
 class LogSession<Verdict> {
+  /** When a compaction has ended this session. */
+  overtakenAtMs: number | undefined;
   /** The records that this process has sent to the state topic but not yet received from it, by sequence id. */
   private readonly pending = new Map<bigint, Pending<Verdict>>();
   /**
@@ -278,6 +288,7 @@ class LogSession<Verdict> {
   async end(reason: string | Overtaken): Promise<void> {
     if (!this.isOpen) return;
     const error = typeof reason === 'string' ? new Error(reason) : reason;
+    if (reason instanceof Overtaken) this.overtakenAtMs = this.options.clock.now();
     this.ending.abort(error);
     for (const { reject } of this.pending.values()) reject(error);
     this.pending.clear();

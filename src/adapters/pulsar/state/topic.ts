@@ -114,6 +114,11 @@ export class StateTopic {
     return this.log.isFollowing;
   }
 
+  /** @internal True for a moment after a compaction has ended the connection. That is no sign of an outage. */
+  get wasJustOvertaken(): boolean {
+    return this.log.wasJustOvertaken;
+  }
+
   /** @internal Connects in the background, unless this process is connected. */
   connectSoon(): void {
     if (!this.isConnected) this.log.sync().catch(() => undefined);

@@ -13,7 +13,7 @@ const selection: Selection = {
 const store = (topic: string) => ({ topic, remote: 'east>west' });
 
 function found(known: Partial<ReturnType<StateTopic['known']>>, isConnected = true) {
-  const state = { isConnected, known: () => ({ unreadable: [], unattended: [], ...known }) };
+  const state = { isConnected, wasJustOvertaken: false, known: () => ({ unreadable: [], unattended: [], ...known }) };
   return Array.from(stateConditions('west', state, selection), ({ code, place }) => ({ code, ...place }));
 }
 

@@ -1,7 +1,9 @@
 /** A compaction of the state topic overtakes a reader. */
 import { createPulsarClient } from 'isthmus/adapters/pulsar';
 import { expect, it } from 'vitest';
+import { stateConditions } from '../../../../src/adapters/pulsar/connection/conditions.js';
 import { StateTopic } from '../../../../src/adapters/pulsar/state/index.js';
+import { defaultSettings } from '../../../../src/core/selection/index.js';
 import { systemClock } from '../../../../src/platform/index.js';
 import type { Broker } from '../../../world/broker/broker.js';
 import type { Topic } from '../../../world/broker/topic.js';
@@ -49,6 +51,37 @@ it.each([
     expect(await slow.loadMove(STORE, 'cutover')).toBeUndefined();
   }),
 );
+
+function conditionsOf(state: StateTopic): string[] {
+  const selection = { clusters: new Map(), defaults: defaultSettings([]), topics: new Map(), policies: new Map() };
+  return Array.from(stateConditions('west', state, selection), ({ code }) => code);
+}
+
+it('a compaction makes the cluster unreachable only if the process does not read the topic again within two seconds', () =>
+  onModel(async (broker) => {
+    const topic = create(broker);
+    const [slow, other] = [connect('slow'), connect('other')];
+    await other.writeMove(STORE, 'cutover', { stage: 'done' });
+    await slow.loadMove(STORE, 'cutover');
+    await overtake(topic, () => other.writeMove(STORE, 'cutover', undefined));
+    await other.writeMove(STORE, 'cutover', { stage: 'fencing' });
+    await pause(100);
+    expect(slow.isConnected).toBe(false);
+    expect(conditionsOf(slow)).toEqual([]);
+    await pause(2_000);
+    expect(conditionsOf(slow)).toEqual(['clusterUnreachable']);
+  }));
+
+it('a connection that ends for another reason makes the cluster unreachable at once', () =>
+  onModel(async (broker) => {
+    create(broker);
+    const client = createPulsarClient({ serviceUrls: [ADDRESSES.serviceUrl] });
+    const state = new StateTopic({ client, topic: TOPIC, clock: systemClock });
+    await state.loadMove(STORE, 'cutover');
+    expect(conditionsOf(state)).toEqual([]);
+    await client.close();
+    expect(conditionsOf(state)).toEqual(['clusterUnreachable']);
+  }));
 
 it('a read succeeds although a compaction has removed the mark for which it waits', () =>
   onModel(async (broker) => {
