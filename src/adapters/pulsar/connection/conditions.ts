@@ -31,7 +31,9 @@ export function* stateConditions(
     yield { code: 'clusterUnreachable', place: { cluster }, cause: 'this process is not connected to its state topic' };
   }
   const known = FOUND.get(state);
-  if (known?.selection === selection && systemClock.now() < known.untilMs) return yield* known.conditions;
+  // Without a connection, the records may be read only in part, so the last result stands.
+  if (known?.selection === selection && (!state.isConnected || systemClock.now() < known.untilMs))
+    return yield* known.conditions;
   const records = state.known();
   const conditions = [...conditionsOf(cluster, records, selection)];
   const untilMs = systemClock.now() + (records.unattended.length - SEARCH.freeStores) * SEARCH.msPerStore;

@@ -41,3 +41,15 @@ it('cursors that no process uses are a condition only if no entry of the configu
 it('a lost connection to the state topic is a condition of the cluster', () => {
   expect(found({}, false)).toEqual([{ code: 'clusterUnreachable', cluster: 'west' }]);
 });
+
+it('an unreadable record stays a condition until the state topic has been read again', () => {
+  const unreadable = [{ key: '1', name: undefined, error: new NewerVersionError('version 9') }];
+  const state = { isConnected: true, wasJustOvertaken: false, known: () => ({ unreadable, unattended: [] }) };
+  const codes = () => Array.from(stateConditions('west', state, selection), ({ code }) => code);
+  expect(codes()).toEqual(['newerVersion']);
+  unreadable.length = 0;
+  Object.assign(state, { isConnected: false, wasJustOvertaken: true });
+  expect(codes()).toEqual(['newerVersion']);
+  state.isConnected = true;
+  expect(codes()).toEqual([]);
+});
