@@ -38,7 +38,7 @@ export function* unfinishedWork(world: World, statuses: readonly SupervisorStatu
   for (const { code, cause, place } of problems) {
     if (ADVICE.includes(code) || (code === 'fenceBroken' && mayHavePassedFence(world, place.topic))) continue;
     if (code === 'failoverAtRisk' && place.from === undefined && hasNoStandby(world, place.topic)) continue;
-    if (code === 'standbyKeepsMessages' && (hasLostMessages(world, place) || hasGivenUpMessages(world, place)))
+    if (code === 'standbyKeepsMessages' && (hasLostMessages(world, place) || isDueToReset(world, place, cause)))
       continue;
     // The problem of many sleeping topics has no place, and names the cluster in its cause.
     const parts = [place.cluster ?? /cannot be checked: (\w+):/.exec(cause)?.[1], place.from, place.to, place.process];
@@ -59,11 +59,13 @@ function hasLostMessages(world: World, { topic = '', from = '', to = '', subscri
 }
 
 /** A reset to the end removes the cursors, so nothing proves that earlier messages have reached the active cluster. */
-function hasGivenUpMessages(world: World, { topic = '', from = '', to = '', subscription = '' }): boolean {
+function isDueToReset(world: World, { topic = '', from = '', to = '', subscription = '' }, cause: string): boolean {
   const resets = world.record.resets.filter(({ startAt }) => startAt === 'latest');
-  return backlogOf(world, to, topic, subscription).some(({ origin = to, publishedAtMs }) =>
+  const earlier = backlogOf(world, to, topic, subscription).filter(({ origin = to, publishedAtMs }) =>
     resets.some((reset) => isAt(reset, { topic, from: origin, to: from }) && publishedAtMs <= reset.untilMs),
   );
+  const reported = Number(/keeps about ([\d,]+)/.exec(cause)?.[1]?.replaceAll(',', ''));
+  return reported <= earlier.flatMap(({ payloads }) => payloads).length;
 }
 
 function backlogOf(world: World, cluster: string, topic: string, subscription: string): readonly Entry[] {
