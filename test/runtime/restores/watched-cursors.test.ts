@@ -61,7 +61,7 @@ it.each([
 describe('a cursor with a checkpoint', () => {
   const cursor = (readBack: CursorRecord['readBack'], ...remoteIds: number[]) => {
     const checkpoints = new Map(remoteIds.map((id) => [id, { ledgerId: 1n, entryId: 1n }]));
-    return new Map([[0, { ...sessionRecord(1), readBack, checkpoints }]]);
+    return new Map([[0, { ...sessionRecord(1), ...(readBack && { readBack }), checkpoints }]]);
   };
 
   /** `meanwhile` is written while a load is on its way, and that load returns `loaded`. */
