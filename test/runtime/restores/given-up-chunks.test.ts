@@ -54,7 +54,9 @@ it('a healthy remote without floors draws no report, although its heirs begin be
   const stage = new RestoreStage();
   const watermark: RemoteTopic['watermark'] = async (...call) => {
     const answer = await stage.port.watermark(...call);
-    return answer.type === 'known' ? { ...answer, floors: undefined } : answer;
+    if (answer.type !== 'known') return answer;
+    const { floors: _, ...withoutFloors } = answer;
+    return withoutFloors;
   };
   stage.start({ watermark });
   await play(stage, 'chunk merge giveUp');
