@@ -59,6 +59,10 @@ it('openKafkaTopic checks its options before it loads the client', async () => {
   await expect(openKafkaTopic({} as KafkaTopicOptions)).rejects.toMatchObject({ code: 'invalidArgument' });
 });
 
+it('by default, a topic accepts no loss and joins no consumer group', () => {
+  expect(settingsOf(VALID, NOW_MS)).toMatchObject({ acceptLoss: false, groupId: undefined });
+});
+
 it('each topic gets a consumer group of its own', () => {
   expect(settingsOf({ ...VALID, group: 'shop' }, NOW_MS).groupId).toBe('shop.orders');
 });

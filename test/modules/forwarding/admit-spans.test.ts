@@ -47,6 +47,17 @@ it('a merge keeps where a parent has ended, and a child opens only there', () =>
   expect(admitSpans([LOW, HIGH, range].map(childOf), windows, host).answers).toEqual([{ has: '-1' }, lacking, lacking]);
 });
 
+it('a child opens in its own range, although its parent has not ended elsewhere', () => {
+  const windows = [windowOf('parent', '[3,[0,9,"3 ended"],[10,19,"3"]]')];
+  const offer = offerOf('child', { range: LOW, parents: [{ source: 'parent', range }] });
+  expect(admitSpans([offer], windows, host).answers).toEqual([{ has: '-1' }]);
+});
+
+it('an end before the stored position does not lower the window', () => {
+  const { window } = admitSpan(offerOf('a', { upTo: '3', ended: true }), windowOf('a', '[2,[0,19,"12"]]'), host);
+  expect(window).toEqual(windowOf('a', '[2,[0,19,"12"]]'));
+});
+
 it('a merge does not take a single hash for stored because both of its neighbours are', () => {
   const windows = inheritWindows([windowOf('a', '[2,[0,8,"12"]]'), windowOf('a', '[2,[10,19,"12"]]')], range);
   const offer = offerOf('a', { upTo: '12', records: [8, 9, 10] });
