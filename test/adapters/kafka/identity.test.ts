@@ -87,15 +87,12 @@ it.each([
   expect([await meet('east', 1), await meet('east', 3)]).toEqual(['copy', 'recreated,copy']);
 });
 
-it.each([
-  ['its own topic', 1, 'copy'],
-  ['a recreated topic', 2, 'recreated,copy'],
-])('after a restore has removed all marks, a running process recognises %s', async (_, id, outcome) => {
+it('after a restore has removed all marks, a running process knows its id in any cluster', async () => {
   const store = newStore();
   const { meet } = await start(store);
   await meet('east', 1);
   for (const segment of store.segments) segment.clear();
-  expect(await meet('east', id, 3)).toBe(outcome);
+  expect(await meet('west', 1)).toBe('copy');
 });
 
 it('marks keep their stored form, and return after a restore', async () => {

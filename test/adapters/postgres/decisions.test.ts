@@ -108,6 +108,10 @@ describe('a failure', () => {
     expect(isOfOneRow(error)).toBe(isBlamed);
   });
 
+  it('ends the connection after a shutdown of the server, whose code only contains that of a trigger', () => {
+    expect(['57P01', 'P0001'].map((code) => keepsConnection(serverError(code)))).toEqual([false, true]);
+  });
+
   it('shortens the lists after a timeout of a statement or an idle transaction, but not of a lock', () => {
     expect(['57014', '25P03', '55P03'].map((code) => isTooSlow(serverError(code)))).toEqual([true, true, false]);
   });
