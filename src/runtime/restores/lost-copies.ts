@@ -4,7 +4,7 @@ import {
   type CopyPlace,
   copyPlacesOf,
   type Decoding,
-  entryChecksum,
+  entryFact,
   type Fact,
   type FactsFor,
   type FoundCopy,
@@ -25,21 +25,13 @@ import {
   comparePositions,
   earliest,
   hasReached,
-  isSameEntry,
   positionBefore,
   type SourcePosition,
 } from '../../modules/entry/index.js';
 import { isLegacy, type Segment } from '../../modules/layout/index.js';
 import { overlaps } from '../../modules/ring/index.js';
 import { getOrCreate } from '../../platform/index.js';
-import type {
-  Clock,
-  CursorRecord,
-  RemoteTopic,
-  RemoteTopicLayout,
-  StoredEntry,
-  WatermarkResult,
-} from '../../ports/index.js';
+import type { Clock, CursorRecord, RemoteTopic, RemoteTopicLayout, WatermarkResult } from '../../ports/index.js';
 import type { Source } from '../source.js';
 import { askUnderBothNames } from './producer-names.js';
 
@@ -268,11 +260,9 @@ export class Copies {
     const through = segment?.state === 'sealed' ? 'end' : await remote.pin?.end(segmentId);
     if (segment === undefined || through === undefined) return undefined;
     const named = cursor?.lastCopies?.find((copy) => copy.segmentId === segmentId);
-    const isNamed = ({ position, bytes }: StoredEntry) =>
-      named !== undefined && isSameEntry(position, named.position) && entryChecksum(bytes) === named.checksum;
     let copies: FoundCopy[] = [];
     for await (const stored of remote.readBack(segmentId, { after: undefined, through }, signal)) {
-      if (stored.some(isNamed)) return cursor?.settled;
+      if (named !== undefined && stored.some((entry) => entryFact(named, entry) === 'same')) return cursor?.settled;
       const found = stored.flatMap((entry) => readCopy(entry, segment, source.cluster, options) ?? []);
       const settled = found.filter(({ position, chunk }) => !chunk && hasReached(this.record.settled, position));
       copies = [...copies, ...settled].slice(-COMPARED_COPIES);
