@@ -32,16 +32,24 @@ export interface PostgresServer {
   stop(): Promise<void>;
 }
 
-/** The folder that has `initdb` and `postgres`. */
-export function findPostgres(): string | undefined {
+/** The folder that has `initdb` and `postgres`, of at least this major version if one is given. */
+export function findPostgres(minVersion?: number): string | undefined {
   const versions = existsSync(DEBIAN) ? readdirSync(DEBIAN).sort((a, b) => Number(b) - Number(a)) : [];
   const folders = [...(process.env.PATH ?? '').split(delimiter), ...versions.map((name) => join(DEBIAN, name, 'bin'))];
-  return folders.find((folder) => ['initdb', 'postgres'].every((program) => existsSync(join(folder, program))));
+  return folders
+    .filter((folder) => ['initdb', 'postgres'].every((program) => existsSync(join(folder, program))))
+    .find((folder) => minVersion === undefined || versionOf(folder) >= minVersion);
 }
 
-/** `settings` are those of postgresql.conf. */
-export async function startPostgres(settings: Readonly<Record<string, string>> = {}): Promise<PostgresServer> {
-  const programs = findPostgres();
+function versionOf(programs: string): number {
+  return Number(/\d+/.exec(execFileSync(join(programs, 'postgres'), ['--version'], { encoding: 'utf8' }))?.[0]);
+}
+
+/** `settings` are those of postgresql.conf. `programs` is the folder that has `initdb` and `postgres`. */
+export async function startPostgres(
+  settings: Readonly<Record<string, string>> = {},
+  programs = findPostgres(),
+): Promise<PostgresServer> {
   if (programs === undefined) throw new Error(NOT_INSTALLED);
   const folder = mkdtempSync(join(tmpdir(), 'isthmus-postgres-'));
   // PostgreSQL refuses to run as root.

@@ -112,8 +112,9 @@ describe('a failure', () => {
     expect(['57P01', 'P0001'].map((code) => keepsConnection(serverError(code)))).toEqual([false, true]);
   });
 
-  it('shortens the lists after a timeout of a statement or an idle transaction, but not of a lock', () => {
-    expect(['57014', '25P03', '55P03'].map((code) => isTooSlow(serverError(code)))).toEqual([true, true, false]);
+  it('shortens the lists after a timeout of a statement or a transaction, but not of a lock', () => {
+    const codes = ['57014', '25P03', '25P04', '55P03'];
+    expect(codes.filter((code) => isTooSlow(serverError(code)))).toEqual(['57014', '25P03', '25P04']);
   });
 
   it.each([

@@ -1,13 +1,14 @@
 /** What one transaction of the destination decides, given the responses of the server. */
 import { EventEmitter } from 'node:events';
 import pg from 'pg';
-import { expect, it, vi } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import { Database } from '../../../src/adapters/postgres/destination/database.js';
 import type { ServerError } from '../../../src/adapters/postgres/destination/failures.js';
 import { checkProgress } from '../../../src/adapters/postgres/destination/lost-progress.js';
 import { checkedSettings } from '../../../src/adapters/postgres/destination/options.js';
 import type { Row } from '../../../src/adapters/postgres/destination/rows.js';
 import { Statements } from '../../../src/adapters/postgres/destination/statements.js';
+import { Primary } from '../../../src/adapters/postgres/primary.js';
 import { HOST, ONLY_POOL, rowsAt, serverError, spanOf } from './offers.js';
 
 /** A database with these windows, and with rows in its table. Each swap of the shard `a` succeeds. */
@@ -51,4 +52,13 @@ it('a read-only error closes the connection, and a bad record does not', async (
     await database.transact([spanOf('a', 0, 1)], 0, undefined);
   }
   expect(release.mock.calls).toEqual([[true], [false]]);
+});
+
+it('a list that fails with an unknown error keeps its connection for the search', async () => {
+  const { database, write, release } = stageOf(rowsAt({ a: 0 }));
+  const canReconnect = vi.spyOn(Primary.prototype, 'canReconnect').mockResolvedValue(true);
+  onTestFinished(() => canReconnect.mockRestore());
+  write.mockRejectedValue(serverError('XX000'));
+  for (const upTo of [2, 1]) await database.transact([spanOf('a', 0, upTo)], 0, undefined);
+  expect(release.mock.calls).toEqual([[false], [true]]);
 });

@@ -9,7 +9,7 @@ import { Writer } from '../../../src/adapters/postgres/destination/writer.js';
 import { HOST, ONLY_POOL, rowOf, rowsAt, serverError, spanOf } from './offers.js';
 
 /** `write` returns its error, or how long it has taken. */
-function stageOf(write: (records: number[]) => Error | number, onRejected?: () => void) {
+function stageOf(write: (records: number[]) => Error | number, onRejected?: () => void, serverTimeoutMs?: number) {
   const rows = new Map(rowsAt({ a: -1, b: 49 }).map((row) => [row.source, row]));
   const stored: (number | string)[] = [];
   const sizes: number[] = [];
@@ -24,11 +24,13 @@ function stageOf(write: (records: number[]) => Error | number, onRejected?: () =
       return { type: 'failed', name: 'write', cause: result, count, first, shard: `${batches[0]?.source}` };
     for (const change of changes) rows.set(change.source, rowOf(change));
     stored.push(...(rejected ? [`rejected ${rejected.record}`] : records));
-    return { type: 'committed', answers, written: count, elapsedMs: result };
+    return { type: 'committed', answers, written: count, elapsedMs: result, serverTimeoutMs };
   };
   const settings = checkedSettings<number, unknown>({ name: 'n', source: HOST, write: async () => 0, onRejected }, 1);
   return { writer: new Writer({ transact }, settings, { now: () => 0 }), stored, sizes };
 }
+
+const ROW_POLICY = serverError('42501', { routine: 'ExecWithCheckOptions' });
 
 const refusing = (bad: readonly number[]) => (records: number[]) =>
   records.some((record) => bad.includes(record)) ? serverError('22P02') : 0;
@@ -80,12 +82,20 @@ it('the records before a blocked record are stored, and ever more retries write 
 it.each([
   ["an error of the host's code", new Error('a bug')],
   ['an exception of a trigger', serverError('P0001')],
+  ['an error of an extension', serverError('XX000')],
+  ['a row policy', ROW_POLICY],
+  ['the code of a conflict from a trigger', serverError('40001', { routine: 'exec_stmt_raise' })],
+  ['a missing table that only it needs', serverError('42P01')],
+  ['an error that write swallows', serverError('25P02')],
 ])('a record that fails with %s blocks its shard, and does not go to onRejected', async (_, error) => {
   const { writer, stored } = stageOf(
     (records) => (records.includes(2) ? error : 0),
     () => undefined,
   );
-  await expect(writer.store([spanOf('a', -1, 3)], 0)).rejects.toThrow('write has failed for the record at position 2');
+  for (const _retry of [1, 2])
+    await expect(writer.store([spanOf('a', -1, 3)], 0)).rejects.toThrow(
+      'write has failed for the record at position 2',
+    );
   expect(stored).toEqual([0, 1]);
 });
 
@@ -123,8 +133,67 @@ it('a write that succeeds only in parts is reported after its records are stored
   expect(stored).toHaveLength(40);
 });
 
-it('a lock timeout neither divides nor shrinks a list', async () => {
-  const { writer, sizes } = stageOf(() => serverError('55P03'));
-  for (const _ of [1, 2]) await expect(writer.store([spanOf('a', -1, 99)], 0)).rejects.toThrow('55P03');
-  expect(sizes).toEqual([100, 100]);
+it.each(['55P03', '40P01', '40001', '25006', '53100', '57P01', '08006'])(
+  'the error %s neither divides nor shrinks a list',
+  async (code) => {
+    const { writer, sizes } = stageOf(() => serverError(code));
+    for (const _ of [1, 2]) await expect(writer.store([spanOf('a', -1, 99)], 0)).rejects.toThrow(code);
+    expect(sizes).toEqual([100, 100]);
+  },
+);
+
+it("lists grow back only to half of the server's transaction_timeout", async () => {
+  const write = ({ length }: number[]) => (length > 2_000 ? serverError('25P04') : length);
+  const { writer, sizes } = stageOf(write, undefined, 2_000);
+  await expect(writer.store([spanOf('a', -1, 3_999)], 0)).rejects.toThrow('25P04');
+  await writer.store([spanOf('a', -1, 3_999)], 0);
+  expect(sizes).toEqual([4_000, 500, 1_000, 1_000, 1_000, 500]);
+});
+
+it('a record with an unknown error is named, and exactly the records before it are stored, wherever it is', () =>
+  fc.assert(
+    fc.asyncProperty(fc.nat(99), fc.constantFrom(ROW_POLICY, serverError('42601')), async (bad, error) => {
+      const { writer, stored, sizes } = stageOf(
+        (records) => (records.includes(bad) ? error : 0),
+        () => undefined,
+      );
+      const store = () => writer.store([spanOf('a', -1, 49), spanOf('b', 49, 99)], 0);
+      await expect(store()).rejects.toThrow(`position ${bad} of`);
+      sizes.length = 0;
+      await expect(store()).rejects.toThrow(`position ${bad} of`);
+      expect(sizes.length).toBeLessThanOrEqual(2);
+      expect(stored).toEqual(spanOf('', -1, bad - 1).records);
+    }),
+  ));
+
+it.each([
+  ['a missing table', serverError('42P01')],
+  ['a missing privilege', serverError('42501', { routine: 'aclcheck_error' })],
+  ['a syntax error', serverError('42601', { position: '8' })],
+])('%s costs two writes for each retry, blames no record, and leaves lists whole after its fix', async (_, error) => {
+  let result: Error | number = error;
+  const { writer, sizes } = stageOf(() => result);
+  for (let retry = 0; retry < 3; retry++) await expect(writer.store([spanOf('a', -1, 999)], 0)).rejects.toBe(error);
+  result = 0;
+  await writer.store([spanOf('a', -1, 999)], 0);
+  expect(sizes).toEqual([1_000, 1, 1_000, 1, 1_000, 1, 1_000]);
+});
+
+it('a missing table blames no record in a shard whose bad record has since been stored', async () => {
+  const error = serverError('42P01');
+  let bad = [2];
+  const { writer } = stageOf((records) => (records.some((record) => bad.includes(record)) ? error : 0));
+  await expect(writer.store([spanOf('a', -1, 3)], 0)).rejects.toThrow('position 2');
+  bad = [4, 5];
+  await writer.store([spanOf('a', -1, 3)], 0);
+  await expect(writer.store([spanOf('a', 3, 5)], 0)).rejects.toBe(error);
+});
+
+it('the probe after a passing failure does not reject a child whose parent comes next', async () => {
+  const write = vi
+    .fn((records: number[]): Error | number => (records.length === 1 ? serverError('23503') : 0))
+    .mockReturnValueOnce(serverError('42P01'));
+  const { writer, stored } = stageOf(write, () => undefined);
+  await writer.store([spanOf('a', -1, 1)], 0);
+  expect(stored).toEqual([0, 1]);
 });

@@ -3,7 +3,14 @@ import type pg from 'pg';
 import type { SpanAnswer, SpanOffer } from '../../../modules/forwarding/index.js';
 import { systemClock } from '../../../platform/index.js';
 import { Connection } from './connection.js';
-import { isLockTimeout, isOfConnection, keepsConnection, type ServerError, textOf } from './failures.js';
+import {
+  isLockTimeout,
+  isOfConnection,
+  keepsConnection,
+  mayDependOnRecords,
+  type ServerError,
+  textOf,
+} from './failures.js';
 import { checkProgress, explainMissingTable } from './lost-progress.js';
 import type { Settings } from './options.js';
 import { areSame, expectedChanges, type Plan, planOf, sourcesOf } from './plan.js';
@@ -23,6 +30,18 @@ interface Committed {
   readonly written: number;
   /** The time for `write` and the commit. */
   readonly elapsedMs: number;
+  /** The server's `transaction_timeout`, if it has one. */
+  readonly serverTimeoutMs?: number | undefined;
+}
+
+/** An open transaction that has swapped its windows. */
+interface Begun<Item> extends Plan<Item> {
+  readonly serverTimeoutMs: number | undefined;
+}
+
+/** The value is null before PostgreSQL 17, and 0 without a timeout. */
+interface TimeoutRow {
+  readonly serverTimeoutMs: string | null;
 }
 
 /** A function of the host has failed, or the commit after it. */
@@ -58,7 +77,10 @@ export class Database<Item> {
           await this.#recover(connection, error);
           throw error;
         });
-      if (outcome.type === 'failed') await this.#recover(connection, outcome.cause);
+      if (outcome.type === 'committed') return outcome;
+      // A search keeps its connection until a record fails alone. Otherwise each of its steps could open a new connection.
+      if (outcome.count > 1 && mayDependOnRecords(outcome.cause)) await connection.rollBack();
+      else await this.#recover(connection, outcome.cause);
       return outcome;
     } finally {
       connection.release();
@@ -72,29 +94,30 @@ export class Database<Item> {
    * The expected swap travels with the read, which saves a round trip. It counts only if the rows that were read lead
    * to exactly that swap. Otherwise the transaction begins again, with the swap that those rows need.
    */
-  async #begin(connection: Connection, offers: readonly SpanOffer<Item>[], lane: number): Promise<Plan<Item>> {
+  async #begin(connection: Connection, offers: readonly SpanOffer<Item>[], lane: number): Promise<Begun<Item>> {
     const { sql, settings, place } = this;
     const host = { hashOf: settings.hashOf, positionOf: settings.positionOf, nowMs: Date.now() };
     const read = sql.beginAndRead(sourcesOf(offers), lane);
     let changes: Plan<Item>['changes'] = expectedChanges(offers, host);
     for (let start = read; ; start = `ROLLBACK; ${read}`) {
       const results = await connection
-        .queryAll<Row | SwappedRow>(changes.length === 0 ? start : `${start}; ${sql.swap(changes)}`)
+        .queryAll<Row | SwappedRow | TimeoutRow>(changes.length === 0 ? start : `${start}; ${sql.swap(changes)}`)
         .catch((error: unknown) => Promise.reject(explainMissingTable(error)));
       const rows = results.filter((row) => 'state' in row);
       const swapped = results.filter((row) => 'isNew' in row);
+      const serverTimeoutMs = Number(results.find((row) => 'serverTimeoutMs' in row)?.serverTimeoutMs) || undefined;
       // The check must not see a place that this transaction has inserted.
-      const hasPlace = results.some(({ source }) => source === PLACE);
+      const hasPlace = results.some((row) => 'source' in row && row.source === PLACE);
       if (!hasPlace) await checkProgress(connection, sql, settings, place);
       const plan = planOf(offers, rows, place, host);
-      if (areSame(plan.changes, changes) && isSwapped(changes, swapped)) return plan;
+      if (areSame(plan.changes, changes) && isSwapped(changes, swapped)) return { ...plan, serverTimeoutMs };
       changes = plan.changes;
     }
   }
 
   async #commit(
     connection: Connection,
-    { batches, changes, answers }: Plan<Item>,
+    { batches, changes, answers, serverTimeoutMs }: Begun<Item>,
     rejected: Rejected<Item> | undefined,
   ): Promise<Committed | Failed<Item>> {
     const { sql, settings } = this;
@@ -116,7 +139,8 @@ export class Database<Item> {
         isRejected ? settings.onRejected?.(client, first, rejected.error) : settings.write(client, records),
       );
       await connection.query(sql.commitSwap());
-      return { type: 'committed', answers, written: isRejected ? 0 : count, elapsedMs: systemClock.now() - beganMs };
+      const elapsedMs = systemClock.now() - beganMs;
+      return { type: 'committed', answers, written: isRejected ? 0 : count, elapsedMs, serverTimeoutMs };
     } catch (cause) {
       return { type: 'failed', name, cause, count, first, shard };
     }

@@ -6,6 +6,8 @@ export type ServerError = Error & {
   readonly code: string;
   readonly constraint?: string | undefined;
   readonly routine?: string | undefined;
+  /** Where the fault is in the text of the statement. */
+  readonly position?: string | undefined;
 };
 
 /** The client has given up waiting, and has closed the connection. */
@@ -21,12 +23,20 @@ export const KEEP_TRANSACTION = 'must not commit or roll back the transaction';
 const LOCK_TIMEOUT = '55P03';
 const STATEMENT_TIMEOUT = '57014';
 const IDLE_TIMEOUT = '25P03';
+const TRANSACTION_TIMEOUT = '25P04';
 const DEADLOCK = '40P01';
 const READ_ONLY = '25006';
 const FAILED_TRANSACTION = '25P02';
 const SEQUENCE_EXHAUSTED = '2200H';
 const NOT_NULL_VIOLATION = '23502';
 const CHECK_VIOLATION = '23514';
+const NO_PRIVILEGE = '42501';
+/** A missing table, schema, column or function, and a missing index for ON CONFLICT. */
+const MISSING_OBJECT = /^(42P01|3F000|42703|42883|42P10)$/;
+/** A broken connection, a read-only server, a conflict of transactions, a full disk, too many connections, and a shutdown. */
+const STATE_OF_SERVER = /^(08|25006|40|53100|53300|57)/;
+/** The function of the server that checks a new row against a row policy. */
+const ROW_POLICY = 'ExecWithCheckOptions';
 /** The function of the server that runs RAISE in PL/pgSQL. */
 const RAISE = 'exec_stmt_raise';
 /** The function of the server that refuses a prepared statement whose result has changed. */
@@ -45,7 +55,9 @@ export function isLockTimeout(error: unknown): boolean {
 /** True for each timeout but that of a lock. */
 export function isTooSlow(error: unknown): boolean {
   const code = serverErrorOf(error)?.code;
-  return error instanceof Timeout || code === STATEMENT_TIMEOUT || code === IDLE_TIMEOUT;
+  return (
+    error instanceof Timeout || code === STATEMENT_TIMEOUT || code === IDLE_TIMEOUT || code === TRANSACTION_TIMEOUT
+  );
 }
 
 /** True if the next call would probably wait, and then fail too. */
@@ -62,7 +74,7 @@ export function isOfConnection(error: unknown): boolean {
 /** Any other failure may belong to the session, as with a search path that has since been corrected for the role. */
 export function keepsConnection(error: unknown): boolean {
   const code = serverErrorOf(error)?.code;
-  return mayDependOnRecords(error) || code === LOCK_TIMEOUT || code === STATEMENT_TIMEOUT || code === DEADLOCK;
+  return isTypicalOfRecords(error) || code === LOCK_TIMEOUT || code === STATEMENT_TIMEOUT || code === DEADLOCK;
 }
 
 /** Returns the error of the server for invalid data, a violated constraint, and a value that is too large. */
@@ -87,10 +99,30 @@ export function isOfOneRow(error: unknown): boolean {
  * True for a rejection, an error of the host's code, a statement with too many parameters (08P01), an upsert that meets a key twice (21),
  * and an exception of a trigger (P0).
  */
-export function mayDependOnRecords(error: unknown): boolean {
+export function isTypicalOfRecords(error: unknown): boolean {
   if (isOutage(error)) return false;
   const server = serverErrorOf(error);
   return server === undefined || /^(08P01|21|22|23|54|P0)/.test(server.code);
+}
+
+/** False only if the failure is known not to depend on the records. An extension or a trigger can refuse a record with any SQLSTATE. */
+export function mayDependOnRecords(error: unknown): boolean {
+  if (isTypicalOfRecords(error)) return true;
+  const server = serverErrorOf(error);
+  if (server === undefined || isOutage(error) || isOfGuard(error)) return false;
+  return server.routine === RAISE || !(isOfConnection(error) || STATE_OF_SERVER.test(server.code));
+}
+
+/**
+ * True for a fault in the SQL, a swallowed error, and a missing table or privilege. They usually fail each record, but not always:
+ * a record can choose its table. A row policy has the code of a missing privilege, and a bad `ltree` has the code of a syntax error.
+ */
+export function isTypicalOfStatement(error: unknown): boolean {
+  const server = serverErrorOf(error);
+  if (server === undefined || server.routine === RAISE || isTypicalOfRecords(error)) return false;
+  const { code, routine, position } = server;
+  if (code === NO_PRIVILEGE) return routine !== ROW_POLICY;
+  return position !== undefined || code === FAILED_TRANSACTION || MISSING_OBJECT.test(code);
 }
 
 export function isOfGuard(error: unknown): boolean {
@@ -104,6 +136,13 @@ export function explained(cause: unknown): unknown {
   if (serverErrorOf(cause)?.code === FAILED_TRANSACTION)
     return broken('must not swallow the error of a query, because that error has aborted the transaction');
   return isOfGuard(cause) ? broken(KEEP_TRANSACTION) : cause;
+}
+
+/** Like `explained`, but the message begins with `context`. */
+export function explainedIn(context: string, cause: unknown): Error {
+  const failure = explained(cause);
+  if (failure === cause) return new Error(`${context}: ${textOf(cause)}`, { cause });
+  return new IsthmusError('invalidOperation', `${context}: ${messageOf(failure)}`, { cause });
 }
 
 /** If all addresses of a host refuse a connection, Node's error has no message of its own. */

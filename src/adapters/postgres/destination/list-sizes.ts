@@ -19,9 +19,9 @@ export class ListSizes {
     this.#limit = Math.min(this.#limit, Math.ceil(count / SHRINK));
   }
 
-  /** Lists grow back until they take half of the timeout. */
-  takeSuccess(count: number, elapsedMs: number): void {
-    const growth = Math.min(2, this.timeoutMs / 2 / elapsedMs);
+  /** Lists grow back until they take half of the timeout, or of the server's timeout if that is shorter. */
+  takeSuccess(count: number, elapsedMs: number, serverTimeoutMs = Number.POSITIVE_INFINITY): void {
+    const growth = Math.min(2, Math.min(this.timeoutMs, serverTimeoutMs) / 2 / elapsedMs);
     this.#limit = Math.max(this.#limit, Math.floor(count * growth));
   }
 

@@ -70,10 +70,12 @@ export class Statements {
     return `SELECT 1 FROM ${quotedTable} WHERE NOT EXISTS (${this.readAll()} AND source = '${PLACE}') LIMIT 1`;
   }
 
+  /** `transaction_timeout` exists from PostgreSQL 17 on. Its text, such as `2s`, is a valid interval. */
   beginAndRead(sources: readonly string[], lane: number): string {
     return `${this.#begin};
       SELECT pg_advisory_xact_lock(${this.#ownLock + BigInt(lane)}),
-        pg_advisory_xact_lock_shared(${this.#mark}, ${this.#timeoutMs});
+        pg_advisory_xact_lock_shared(${this.#mark}, ${this.#timeoutMs}),
+        extract(epoch FROM current_setting('transaction_timeout', true)::interval) * 1000 AS "serverTimeoutMs";
       ${this.readAll()} AND source IN (${sources.map(this.literal).join()})`;
   }
 
