@@ -63,9 +63,10 @@ const TABLE = {
     steps: [project('kafkaLong')],
   },
   destination: {
-    about: 'the PostgreSQL destination under slow faults',
-    minutes: 10,
-    tools: ['postgres'],
+    about:
+      'the PostgreSQL destination under slow faults and on PostgreSQL 17, and its recipes, with a schema registry for Avro',
+    minutes: 14,
+    tools: ['postgres', 'java'],
     steps: [project('destination')],
   },
   faults: {

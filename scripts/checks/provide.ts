@@ -41,6 +41,7 @@ const PIP: Need = {
 const TOOLS = {
   kafka: [...JAVA, PIP],
   pulsar: [...JAVA, PIP],
+  java: JAVA,
   postgres: [
     { what: 'a PostgreSQL server', isThere: () => findPostgres() !== undefined, debianPackage: 'postgresql' },
     program('pgbouncer', 'pgbouncer'),

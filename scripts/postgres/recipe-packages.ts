@@ -5,12 +5,12 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 
-const README = new URL('../../examples/postgres/README.md', import.meta.url);
 const FLAGS = ['--ignore-scripts', '--prefer-offline', '--no-audit', '--no-fund', '--no-update-notifier'];
 
-/** Installs the packages with this prefix, in the versions of the README. Returns a folder to delete later. */
-export async function installRecipePackages(prefix = ''): Promise<string> {
-  const all: readonly string[] = readFileSync(README, 'utf8').match(/[@\w/-]+@\d+\.\d+\.\d+/g) ?? [];
+/** Installs the packages with this prefix, in the versions of the example's README. Returns a folder to delete later. */
+export async function installRecipePackages(prefix = '', example = 'postgres'): Promise<string> {
+  const readme = new URL(`../../examples/${example}/README.md`, import.meta.url);
+  const all: readonly string[] = readFileSync(readme, 'utf8').match(/[@\w/-]+@\d+\.\d+\.\d+/g) ?? [];
   const chosen = all.filter((name) => name.startsWith(prefix));
   const folder = mkdtempSync(join(tmpdir(), 'isthmus-recipes-'));
   writeFileSync(join(folder, 'package.json'), '{ "type": "module" }');

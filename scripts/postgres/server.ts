@@ -149,7 +149,8 @@ pool_mode = transaction
 default_pool_size = 5
 `;
 
-function ready(server: ChildProcess, sign: string): Promise<void> {
+/** Resolves when the server has written `sign` to its standard error. */
+export function ready(server: ChildProcess, sign: string): Promise<void> {
   return new Promise((resolve, reject) => {
     let log = '';
     server.stderr?.on('data', (text: Buffer) => {
@@ -162,7 +163,7 @@ function ready(server: ChildProcess, sign: string): Promise<void> {
 
 const idOfNobody = (flag: string) => Number(execFileSync('id', [flag, 'nobody'], { encoding: 'utf8' }));
 
-async function freePort(): Promise<number> {
+export async function freePort(): Promise<number> {
   const probe = createServer().listen(0, '127.0.0.1');
   await once(probe, 'listening');
   const { port } = probe.address() as AddressInfo;
