@@ -1,4 +1,4 @@
-/** Fetches schemas from the registry. Whatever goes wrong there is thrown, so that the write is retried. */
+/** Fetches schemas from the registry. Each failure of the registry is thrown, so that the write is retried. */
 import {
   AvroDeserializer,
   type ClientConfig,
