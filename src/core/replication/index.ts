@@ -1,7 +1,9 @@
 /** Replicates one source segment to one remote topic, in order and without loss, with limited memory and rates. */
 export * from './continuity/decision.js';
 export * from './continuity/facts.js';
+export * from './continuity/forgotten-sources.js';
 export * from './continuity/heirs.js';
+export * from './continuity/last-copy-fate.js';
 export * from './continuity/past-limits.js';
 export * from './continuity/pruned.js';
 export * from './continuity/rewind-facts.js';

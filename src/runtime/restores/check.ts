@@ -11,6 +11,7 @@ import {
   type FoundSubscription,
   hasCopy,
   isCopyLost,
+  lastCopyFate,
   notedEntry,
   noteFact,
   type RewindFindings,
@@ -30,7 +31,7 @@ import type { CursorRecord, CursorStore, RemoteTopicLayout } from '../../ports/i
 import { currentLayout } from '../current-layout.js';
 import type { SegmentEvidence } from './evidence.js';
 import { isForgotten } from './forgotten-sources.js';
-import { Copies, type CopyPorts, LAYOUT_WAIT_MS, ONE_ENTRY } from './lost-copies.js';
+import { Copies, type CopyPorts, type Inheritance, LAYOUT_WAIT_MS, ONE_ENTRY } from './lost-copies.js';
 import { hasNewerEntry } from './newer-entries.js';
 import { firstNameCopies, hidesLostCopy, withNextName } from './producer-names.js';
 import { sharedPosition } from './shared-notes.js';
@@ -258,31 +259,36 @@ export class StepBackCheck {
     if (this.ports.remote.supports.dedup === 'readBack' && states.some(({ state }) => state.segment === 'pruned'))
       await this.ports.cursors.load();
     if (!states.some(({ state }) => isCopyLost(state)))
-      await Promise.all(states.map(({ copy, state }) => this.handOn(copies, copy, state)));
+      await Promise.all(states.map(({ copy, state }) => this.updateEvidence({ copies, copy, state })));
     return { record, states, atMs: this.nowMs, stored: this.record() };
   }
 
-  /** A backup can bring a pruned segment back without its last copy. So the copy stays evidence until a later segment has some. */
-  private async handOn(copies: Copies, copy: CopyPlace, state: FactsFor<'position'>): Promise<void> {
+  /** Collects the facts for `lastCopyFate`, and applies its answer. */
+  private async updateEvidence({ copies, copy, state }: Looked): Promise<void> {
     const { evidence, ports } = this;
     const { segmentId } = copy;
-    const { segment } = state;
-    if (!ports.areCursorsOnRemote && copies.isUnchecked(copy, state)) return;
-    if (segment === 'replaced') return evidence.forget(segmentId);
-    // Without a position, there is nothing to compare with the heirs, and so no reason to distrust them.
-    if (segment === 'same' && !('position' in copy)) return;
-    if (segment === 'same' && ports.remoteLayout()?.segments.get(segmentId)?.state !== 'sealed') return;
-    const { shownBy, heirs = [] } = (await copies.inheritance(copy)) ?? {};
-    if (shownBy === 'floors') return;
-    if (segment === 'same') return shownBy === 'watermarks' ? undefined : evidence.distrustHeirs(segmentId);
-    // If the write of its cursor fails, the check before the next attempt needs the copy.
-    if (ports.areCursorsOnRemote && ports.remote.pin && 'position' in copy && !hasCopy(this.record(), copy)) return;
-    // The seal check shows a later restore only while the cursor names a pruned segment.
-    const standsIn = (other: CopyPlace) =>
-      other.segmentId > segmentId &&
-      (ports.areCursorsOnRemote || !('position' in copy) || !ports.remoteLayout()?.segments.has(other.segmentId));
-    if (shownBy !== 'watermarks' && !copies.places.some(standsIn)) return;
-    for (const heir of heirs) if (heir.watermark) evidence.saw(heir.segmentId, { position: heir.watermark });
+    const facts = {
+      segment: state.segment,
+      isSealed: ports.remoteLayout()?.segments.get(segmentId)?.state === 'sealed',
+      hasPosition: 'position' in copy,
+      isUnchecked: copies.isUnchecked(copy, state),
+      areCursorsOnRemote: ports.areCursorsOnRemote,
+    };
+    let fate = lastCopyFate(facts);
+    let inheritance: Inheritance | undefined;
+    if (fate === 'askHeirs') {
+      inheritance = await copies.inheritance(copy);
+      const later = copies.places.filter((other) => other.segmentId > segmentId);
+      fate = lastCopyFate(facts, {
+        shownBy: inheritance?.shownBy,
+        isOnlyPinned: ports.remote.pin !== undefined && 'position' in copy && !hasCopy(this.record(), copy),
+        later: later.map((other) => (ports.remoteLayout()?.segments.has(other.segmentId) ? 'kept' : 'pruned')),
+      });
+    }
+    if (fate === 'distrustHeirs') evidence.distrustHeirs(segmentId);
+    if (fate !== 'forget') return;
+    for (const heir of inheritance?.heirs ?? [])
+      if (heir.watermark) evidence.saw(heir.segmentId, { position: heir.watermark });
     evidence.forget(segmentId);
   }
 

@@ -21,9 +21,8 @@ import { comparePositions, hasReached, isAfter, later, type SourcePosition } fro
 import { isLegacy } from '../../modules/layout/index.js';
 import type { CursorRecord, RemoteTopic, RemoteTopicLayout, Send, SendResult, StoredEntry } from '../../ports/index.js';
 import { EmptyWindows } from './empty-windows.js';
-import { HeldBackCopies } from './held-back-copies.js';
+import { HiddenCopies } from './hidden-copies.js';
 import type { KnownWindow } from './producer-names.js';
-import { ReplacedFloors } from './replaced-floors.js';
 import { SealChecks } from './seal-checks.js';
 
 export class SegmentEvidence {
@@ -31,13 +30,12 @@ export class SegmentEvidence {
   stepBack: StepBack | undefined;
   readonly seals: SealChecks;
   readonly emptyWindows: EmptyWindows;
+  readonly hidden = new HiddenCopies();
   private readonly copies: Map<number, LastCopy>;
   /** The last stored send of each remote segment that is read back. Its checksum is computed only when it is needed. */
   private readonly newest = new Map<number, { readonly at: SourcePosition; readonly send: Send }>();
   /** Only after a renaming: the last position that each remote segment has confirmed under the new producer name. */
   private readonly underNewName = new Map<number, SourcePosition>();
-  private readonly heldBack = new HeldBackCopies();
-  private readonly replaced = new ReplacedFloors();
   private readonly hasWindows: boolean;
   /** The creation times of the remote segments that had floors and no watermark, by id. */
   private readonly floored: Record<number, number>;
@@ -77,7 +75,9 @@ export class SegmentEvidence {
   answered(segmentId: number, send: Send, result: SendResult): void {
     if (this.hasWindows && (result.type === 'stored' || result.type === 'duplicate')) {
       if (send.completeTo !== undefined) this.lowerHidden(segmentId, send);
-      if (send.incomplete !== undefined) this.heldIn(segmentId, send.position);
+      const held = this.hidden.copied(segmentId, this.layout()?.segments.get(segmentId), send);
+      // A floor in an undone segment must stay until its check.
+      if (held !== undefined && !this.hasUndoneCopy) this.floors = withHeldFloor(this.floors, held);
     }
     // A duplicate shows no watermark: its first send may have been a part of a chunked message that was given up since.
     if (result.type !== 'stored') return;
@@ -89,27 +89,16 @@ export class SegmentEvidence {
     }
   }
 
-  /** If the chunked message is given up, the cursor passes this copy, although no watermark shows it. */
-  private heldIn(segmentId: number, position: SourcePosition): void {
-    const segment = this.layout()?.segments.get(segmentId);
-    if (segment === undefined || isLegacy(segment)) return;
-    this.heldBack.add(segment, position);
-    // A floor in an undone segment must stay until its check.
-    if (this.hasUndoneCopy) return;
-    const heldIn = { segmentId, createdAtMs: createdAtMsOf(segment) };
-    this.floors = withHeldFloor(this.floors, { range: segment.range, watermark: position, heldIn });
-  }
-
   /** Takes the copies that a send has hidden back to the position that its segment still shows. */
   private lowerHidden(segmentId: number, send: Send): void {
     const { completeTo } = send;
     for (const [id, copy] of this.copies) {
-      if (copy.range === undefined || !this.replaced.hides(segmentId, send, copy.range, copy.position)) continue;
+      if (copy.range === undefined || !this.hidden.hides(segmentId, send, copy.range, copy.position)) continue;
       if (completeTo) this.copies.set(id, { ...copy, position: completeTo });
       else this.copies.delete(id);
     }
     this.floors = this.floors.flatMap((floor) => {
-      if (!this.replaced.hides(segmentId, send, floor.range, floor.watermark)) return floor;
+      if (!this.hidden.hides(segmentId, send, floor.range, floor.watermark)) return floor;
       return completeTo ? { ...floor, watermark: completeTo } : [];
     });
   }
@@ -138,8 +127,7 @@ export class SegmentEvidence {
   openedHeir(segmentId: number, openedAt: SourcePosition | undefined, { floors }: KnownWindow): void {
     const heir = this.layout()?.segments.get(segmentId);
     if (heir === undefined || floors === undefined) return;
-    this.replaced.opened(segmentId, floors);
-    for (const copy of this.heldBack.missingIn(heir, openedAt, floors)) {
+    for (const copy of this.hidden.openedHeir(heir, openedAt, floors)) {
       if (isAfter(copy.position, this.copies.get(copy.segmentId)?.position)) this.copies.set(copy.segmentId, copy);
     }
   }

@@ -11,6 +11,7 @@ import {
   floorsDueAfter,
   type Heir,
   hasPrunedFirst,
+  type InheritedBy,
   inheritanceOf,
   isChecked,
   isCopyOf,
@@ -55,7 +56,7 @@ const COMPARED_COPIES = 500;
 
 /** The heirs of a remote segment, and what they have inherited of its last copy. */
 export interface Inheritance {
-  readonly shownBy: ReturnType<typeof inheritanceOf>;
+  readonly shownBy: InheritedBy;
   readonly heirs: readonly (Heir & { readonly segmentId: number })[];
 }
 

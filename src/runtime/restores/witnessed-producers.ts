@@ -13,14 +13,12 @@ const UNEXPLAINED: SendResult = { type: 'ambiguous', reason: 'the remote has a c
 export function witnessedOpen(remote: RemoteTopic, evidence: SegmentEvidence): RemoteTopic['open'] {
   /** By remote segment: the position that was confirmed when a duplicate last made its lane open again. */
   const doubts = new Map<number, { readonly confirmed: SourcePosition | undefined }>();
-  /** By remote segment: its last copy within an incomplete chunked message. No check can see that copy. */
-  const amidChunks = new Map<number, SourcePosition>();
   return async (source, segmentId, onResult) => {
     const unanswered = new Fifo<Send>();
     const earlierDoubt = doubts.get(segmentId);
     let openedAt: SourcePosition | undefined;
     let answers = 0;
-    const lastCopy = () => later(evidence.confirmedIn(segmentId), amidChunks.get(segmentId));
+    const lastCopy = () => later(evidence.confirmedIn(segmentId), evidence.hidden.lastIn(segmentId));
 
     /**
      * A send of an earlier producer can arrive after this one has opened. If the cursor passed that copy without
@@ -43,9 +41,6 @@ export function witnessedOpen(remote: RemoteTopic, evidence: SegmentEvidence): R
       if (send === undefined) return onResult(answer);
       answers++;
       evidence.answered(segmentId, send, answer);
-      const isCopied = answer.type === 'stored' || answer.type === 'duplicate';
-      if (isCopied && send.completeTo !== undefined && remote.supports.dedup === 'window')
-        amidChunks.set(segmentId, later(amidChunks.get(segmentId) ?? send.position, send.position));
       if (answer.type === 'duplicate' || answer.type === 'partial') return onResult(doubted(answer, send));
       const previous = answer.type === 'gap' ? send.previous : undefined;
       const isLost = previous !== undefined && hasReached(lastCopy(), previous);

@@ -20,11 +20,9 @@ export interface Heir {
  * - `less`: the segment lacked the copy when it was sealed;
  * - `unknown`: a merge can explain the lower watermark, because the remote keeps no floors.
  */
-export function inheritanceOf(
-  range: HashRange,
-  position: SourcePosition,
-  heirs: readonly Heir[],
-): 'watermarks' | 'floors' | 'less' | 'unknown' {
+export type InheritedBy = 'watermarks' | 'floors' | 'less' | 'unknown';
+
+export function inheritanceOf(range: HashRange, position: SourcePosition, heirs: readonly Heir[]): InheritedBy {
   const behind = heirs.filter(({ watermark }) => !hasReached(watermark, position));
   if (behind.length === 0) return 'watermarks';
   const lacking = behind.filter((heir) => {

@@ -1,5 +1,6 @@
+import { createLayout } from 'isthmus';
 import { expect, it } from 'vitest';
-import { ReplacedFloors } from '../../../src/runtime/restores/replaced-floors.js';
+import { HiddenCopies } from '../../../src/runtime/restores/hidden-copies.js';
 
 const at = (entryId: number) => ({ ledgerId: 0n, entryId: BigInt(entryId) });
 const LOW = { start: 0, end: 0x7fff };
@@ -17,8 +18,9 @@ it.each([
   ['another segment has the floor', { segmentId: 3 }, false],
 ])('whether a copy is hidden if %s', (_, change, isHidden) => {
   const { segmentId, position, completeTo, range, copy } = { ...HIDDEN, ...change };
-  const floors = new ReplacedFloors();
-  floors.opened(2, [{ range: HIGH, watermark: at(5) }]);
+  const hidden = new HiddenCopies();
+  const heir = createLayout({ segments: 3, nowMs: 1 }).segments.get(2) ?? expect.unreachable();
+  hidden.openedHeir(heir, undefined, [{ range: HIGH, watermark: at(5) }]);
   const buffers = { head: new Uint8Array(), payload: new Uint8Array() };
-  expect(floors.hides(segmentId, { position, completeTo, buffers }, range, copy)).toBe(isHidden);
+  expect(hidden.hides(segmentId, { position, completeTo, buffers }, range, copy)).toBe(isHidden);
 });
