@@ -3,7 +3,7 @@
  * and `--faults crash,cut` are the options of `simulate`. If a simulation breaks an invariant, prints a short schedule of events
  * that breaks it too. `--trace` prints each step of each simulation, after its virtual time in milliseconds.
  * `--scenario move` moves a topic instead of replicating it, and `--scenario cutover` also cuts the move over.
- * `--scenario restore` lets the source and the remote go back in time.
+ * `--scenario restore` lets the source and the remote go back in time; with `--chunks`, producers also write chunked messages.
  * `--supervisor` simulates two supervisors with several topics instead; it takes `--seeds`, `--first`, `--steps` and `--trace`.
  * With `--sleep`, their idle topics sleep.
  * `--health` takes the same options, and checks that the status and the list of problems tell the truth.
@@ -29,6 +29,7 @@ const { values } = parseArgs({
     remotes: { type: 'string', default: 'mixed' },
     scenario: { type: 'string', default: 'replication' },
     faults: { type: 'string' },
+    chunks: { type: 'boolean', default: false },
     trace: { type: 'boolean', default: false },
     health: { type: 'boolean', default: false },
     sleep: { type: 'boolean', default: false },
@@ -64,6 +65,7 @@ const report = await simulate({
   hosts: values.hosts as NonNullable<SimulateOptions['hosts']>,
   remotes: values.remotes as NonNullable<SimulateOptions['remotes']>,
   scenario: values.scenario as NonNullable<SimulateOptions['scenario']>,
+  chunks: values.chunks,
   ...(values.faults === undefined ? {} : { faults: values.faults.split(',').filter(Boolean) as SimulationFault[] }),
   ...(values.trace ? { onTrace: console.log } : {}),
   onWorld: (soFar) => show(soFar, false),

@@ -3,6 +3,7 @@ import type { MemoryTopic } from '../../adapters/memory/index.js';
 import { BrokenInvariant } from '../broken-invariant.js';
 import type { Kind } from '../worlds/replication-happenings.js';
 import type { SimulationSchedule, SimulationSettings } from '../worlds/schedule.js';
+import { CHUNK_EXPIRY_MS } from './chunks.js';
 import { APART_MS } from './judge.js';
 import { RestoreWorld } from './world.js';
 
@@ -79,6 +80,64 @@ export const PRUNING_HAPPENINGS: Readonly<Record<string, Kind<Event>>> = {
   }),
 };
 
+/** With chunks, these events are mixed into the first part. The chunks of two producers interleave. */
+export const CHUNK_HAPPENINGS: Readonly<Record<string, Kind<Event>>> = {
+  chunk: kind(10, ({ world, pick }) => world.writeChunk(pick % 2, pick >> 1)),
+  abandonChunks: kind(1, ({ world, pick }) => world.judge.chunked.abandon(pick % 2)),
+};
+
+/** With chunks, a schedule begins with these events. Any report of a restore is false until the first `restoreAmidChunks`. */
+export const AMID_CHUNKS_HAPPENINGS: Readonly<Record<string, Kind<Event>>> = {
+  reshapeAmidChunks: kind(1, async ({ world, pick }) => {
+    await beginChunks(world, pick);
+    await endChunks(world, pick, true);
+  }),
+  restoreAmidChunks: kind(2, async ({ world, pick }) => {
+    const [, remote] = world.topics;
+    await world.timeline.advance(STEP_MS);
+    while (!world.judge.isSeparate()) await world.timeline.advance(DRAIN_MS);
+    if (pick % 2 === 0) world.writeChunk(0, pick);
+    await world.timeline.advance(STEP_MS);
+    await world.backUp(remote);
+    await beginChunks(world, pick);
+    if (world.random() < 0.3) await giveUpChunks(world);
+    if (world.random() < 0.2) world.crash();
+    await world.restore(remote);
+    // The manual forbids an early pruning, and only floors make up for it.
+    await endChunks(world, pick, world.hasWindows);
+  }),
+};
+
+/** Leaves a chunked message incomplete, and lets the remote get other messages after its first chunk. */
+async function beginChunks(world: RestoreWorld, pick: number): Promise<void> {
+  world.writeChunk(1, pick);
+  world.writeAll();
+  await world.timeline.advance(STEP_MS);
+  if (world.random() < 0.3) world.reshape(world.topics[1], pick);
+  await world.timeline.advance(STEP_MS);
+}
+
+/** The remote changes its layout and prunes, while the incomplete messages get their next chunk or are given up. */
+async function endChunks(world: RestoreWorld, pick: number, mayPrune: boolean): Promise<void> {
+  const sometimes = (share: number) => world.random() < share;
+  for (let i = 0; i < 2; i++) if (sometimes(0.5)) world.reshape(world.topics[1], (pick >> 1) + i);
+  if (mayPrune && sometimes(0.4)) await world.pruneRemote();
+  world.begin();
+  await world.timeline.advance(STEP_MS);
+  if (sometimes(0.5)) world.write(pick >> 2, false);
+  if (sometimes(0.4)) await giveUpChunks(world);
+  else for (const producer of [0, 1]) world.writeChunk(producer, pick);
+  await world.timeline.advance(STEP_MS);
+  if (mayPrune && sometimes(0.5)) await world.pruneRemote();
+  await world.timeline.advance(CHECK_MS);
+  world.replaceStopped();
+}
+
+async function giveUpChunks(world: RestoreWorld): Promise<void> {
+  for (const producer of [0, 1]) world.judge.chunked.abandon(producer);
+  await world.timeline.advance(CHUNK_EXPIRY_MS + STEP_MS);
+}
+
 async function reshapeAndPrune(world: RestoreWorld, pick: number): Promise<void> {
   for (let i = 0; i <= pick % 3; i++) world.reshape(world.topics[1], (pick >> 2) + i);
   await world.pruneRemote();
@@ -100,9 +159,17 @@ async function restoreApart(world: RestoreWorld, topic: MemoryTopic, pick: numbe
   await world.restore(topic);
 }
 
-const HAPPENINGS = { ...RESTORE_HAPPENINGS, ...SLOW_RESTORE_HAPPENINGS, ...PRUNING_HAPPENINGS };
+const HAPPENINGS = {
+  ...RESTORE_HAPPENINGS,
+  ...SLOW_RESTORE_HAPPENINGS,
+  ...PRUNING_HAPPENINGS,
+  ...CHUNK_HAPPENINGS,
+  ...AMID_CHUNKS_HAPPENINGS,
+};
 const DRAIN_MS = 3_000;
 const STEP_MS = 1_000;
+/** Within this time, a replicator polls a remote with dedup windows. */
+const CHECK_MS = 13_000;
 const SETTLE_LIMIT_MS = 300_000;
 
 export async function simulateRestores(schedule: SimulationSchedule, settings: SimulationSettings) {

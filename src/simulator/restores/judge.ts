@@ -6,12 +6,15 @@ import { messageOf } from '../../modules/errors.js';
 import type { HashRange } from '../../modules/ring/index.js';
 import type { CursorRecord, CursorStore, RemoteSupport, StoredEntry } from '../../ports/index.js';
 import type { ReplicatorEvent } from '../../runtime/index.js';
-import { numbersIn, numbersOn } from './messages.js';
+import { ChunkedMessages } from './chunks.js';
+import { entriesOn, numbersIn, numbersOn } from './messages.js';
 import {
   atReusedPositions,
+  type GivenUp,
   type RemovedCopy,
   type SourceRestore,
   underDroppedName,
+  withinGivenUp,
   withSilentSuccessors,
 } from './named-losses.js';
 
@@ -27,6 +30,7 @@ interface JudgedWorld {
 export const APART_MS = 75_000;
 
 export class RestoreJudge {
+  readonly chunked = new ChunkedMessages();
   /** The key of each message, by its number. */
   private readonly keys: string[] = [];
   /** The entries that the source has deleted after they were acknowledged. */
@@ -45,10 +49,15 @@ export class RestoreJudge {
   private readonly beforeFirstStart = new Map<number, number>();
   /** The messages that followed a restore of the source, if the cursors went back to before it. A step back is their only report. */
   private readonly unknownToCursors = new Set<number>();
-  /** The messages that may be lost without a report: in any case, once deleted, or once their segment is pruned. */
-  private readonly namedLosses = { always: new Set<number>(), deleted: new Set<number>(), pruned: new Set<number>() };
+  /** The messages that may be lost without a report: in any case, once deleted, once their segment is pruned, or as hidden copies. */
+  private readonly namedLosses = { always: new Set<number>(), deleted: new Set<number>(), pruned: new Set<number>(), hidden: new Set<number>() };
+  private readonly givenUp: GivenUp[] = [];
+  /** The remote segment of each hidden copy whose chunked message was given up before the restore. Its pruning must show the loss. */
+  private readonly hiddenIn = new Map<number, number>();
   /** The copies that the latest restore of the remote has removed. */
   private removed: readonly RemovedCopy[] = [];
+  /** The number of the first message after that restore. */
+  private nextAfterRemoval = 0;
   /** The ranges of the source's segments, also of the pruned ones. */
   private readonly ranges = new Map<number, HashRange>();
   private readonly sourceRestores: SourceRestore[] = [];
@@ -68,8 +77,9 @@ export class RestoreJudge {
     private readonly dedup: RemoteSupport['dedup'],
   ) {}
 
-  newPayload(key: string): Uint8Array {
-    return new TextEncoder().encode(String(this.keys.push(key) - 1));
+  /** Returns the number of a new message. */
+  newMessage(key: string): number {
+    return this.keys.push(key) - 1;
   }
 
   /** A segment that is older than the cursors and has none starts as if for the first time. Its deleted entries need no report. */
@@ -96,6 +106,7 @@ export class RestoreJudge {
   /** Call this before the remote prunes a segment. */
   prunedOnRemote(segmentId: number): void {
     this.hasPruned = true;
+    for (const [number, holder] of this.hiddenIn) if (holder === segmentId) this.namedLosses.hidden.delete(number);
     this.consumed = new Map([...this.consumed, [segmentId, this.world.topics[1].entries(segmentId)]]);
   }
 
@@ -151,15 +162,35 @@ export class RestoreJudge {
     for (const number of numbers) this.takenBack.add(number);
     // These messages have arrived after all, so the excuse of an earlier restore no longer applies.
     for (const excused of Object.values(this.namedLosses)) for (const number of numbers) excused.delete(number);
+    this.removed = this.written().filter(({ number }) => numbers.has(number));
+    this.nextAfterRemoval = this.keys.length;
+    const holders = [...this.world.topics[1].layout.segments.keys()];
+    for (const { number } of this.givenUp.flatMap((one) => this.excuseHidden(one))) {
+      const holder = holders.find((id) => this.world.topics[1].entries(id).flatMap(numbersIn).includes(number));
+      if (holder !== undefined) this.hiddenIn.set(number, holder);
+    }
+  }
+
+  /** All messages of the source, also the deleted ones. */
+  private written(): readonly RemovedCopy[] {
     const [source] = this.world.topics;
     const kept = [...source.layout.segments.keys()].flatMap((segmentId) =>
       source.entries(segmentId).map((entry) => ({ ...entry, segmentId })),
     );
-    this.removed = [...this.deleted, ...kept].flatMap(({ segmentId, position, bytes }) =>
-      numbersIn({ position, bytes })
-        .filter((number) => numbers.has(number))
-        .map((number) => ({ number, key: this.keys[number], segmentId, position })),
+    return [...this.deleted, ...kept].flatMap(({ segmentId, position, bytes }) =>
+      numbersIn({ position, bytes }).map((number) => ({ number, key: this.keys[number], segmentId, position })),
     );
+  }
+
+  /** These copies may stay missing, or arrive late after a further restore. */
+  private excuseHidden(givenUp: GivenUp): readonly RemovedCopy[] {
+    if (this.dedup !== 'window') return [];
+    const hidden = withinGivenUp(this.removed, givenUp, this.nextAfterRemoval, this.written());
+    for (const { number } of hidden) {
+      this.namedLosses.hidden.add(number);
+      this.returned.add(number);
+    }
+    return hidden;
   }
 
   private cursorsOutlastRestore(records: ReadonlyMap<number, CursorRecord>): void {
@@ -210,6 +241,12 @@ export class RestoreJudge {
         segmentId === event.segmentId && !hasReached(event.from, position) && hasReached(event.to, position);
       for (const number of this.deleted.filter(isMeant).flatMap(numbersIn)) this.lostOnce.add(number);
     }
+    if (event.type === 'chunksGivenUp') {
+      const givenUp = { segmentId: event.segmentId, position: event.position, next: this.keys.length };
+      world.count('gave up chunks');
+      this.givenUp.push(givenUp);
+      this.excuseHidden(givenUp);
+    }
     if (event.type !== 'wentBack') return;
     world.count(`noticed ${event.side}`);
     if (this.restoredAtMs === undefined) world.broken(`reports: a step back of the ${event.side} that did not happen`);
@@ -226,11 +263,15 @@ export class RestoreJudge {
     if (isUnchecked && !cannotTell) this.world.broken('reports: a pruned segment whose copies could be checked');
     if (isUnchecked) this.world.count('reported unchecked');
     const isExcused = (number: number) =>
-      (isUnchecked && this.takenBack.has(number)) || this.namedLosses.always.has(number);
+      (isUnchecked && this.takenBack.has(number)) || this.namedLosses.always.has(number) || this.namedLosses.hidden.has(number);
     const kept = numbersOn(source).find(
       (number) => !copies.has(number) && !this.staysLost.has(number) && !isExcused(number),
     );
     if (kept !== undefined) return `loss: the remote lacks message ${kept}, which the source has`;
+    const whole = this.chunked.wholeIn(entriesOn(this.world.topics[1], this.consumed));
+    const isCut = (chunks: readonly number[]) => !chunks.some((number) => whole.includes(number) || isExcused(number));
+    const cut = this.chunked.owedBy(entriesOn(source)).find(isCut);
+    if (cut !== undefined) return `loss: no remote segment has all the chunks ${cut.join(', ')}`;
     const hasStepBack = [...records.values()].some(({ stepBack }) => stepBack !== undefined);
     const lost = this.deleted.find(({ segmentId, position, bytes }) => {
       const { losses = [] } = records.get(segmentId) ?? {};
@@ -257,7 +298,11 @@ export class RestoreJudge {
     const isSearched = this.sourceRestores.length > 0 || (this.isRemoteRestored && !this.world.cursors.isOnRemote);
     const unfindable = new Set(isSearched ? [...this.consumed.values()].flat().flatMap(numbersIn) : []);
     const repeatable = this.dedup === 'window' ? this.repeatable : unfindable;
-    for (const number of this.copies()) {
+    const segments = entriesOn(this.world.topics[1], this.consumed);
+    const whole = this.chunked.wholeIn(segments);
+    const twice = whole.find((first, i) => whole.indexOf(first) < i && !repeatable.has(first));
+    if (twice !== undefined) return `duplicates: the remote has all chunks of message ${twice} twice`;
+    for (const number of this.chunked.withoutResent(segments)) {
       if (seen.has(number)) {
         if (!repeatable.has(number)) return `duplicates: the remote has message ${number} twice`;
         this.world.count('storedTwice');

@@ -3,10 +3,20 @@ import type { MemoryTopic } from '../../adapters/memory/index.js';
 import { parseEntry, readBatch } from '../../modules/entry/index.js';
 import type { StoredEntry } from '../../ports/index.js';
 
-/** The messages of a topic, in an order in which consumers can get them: a segment has a higher id than its parents. */
-export function numbersOn(topic: MemoryTopic, pruned?: ReadonlyMap<number, readonly StoredEntry[]>): number[] {
+type Pruned = ReadonlyMap<number, readonly StoredEntry[]>;
+
+export function payloadOf(number: number): Uint8Array {
+  return new TextEncoder().encode(String(number));
+}
+
+/** The entries of each segment, in an order in which consumers can get them: a segment has a higher id than its parents. */
+export function entriesOn(topic: MemoryTopic, pruned?: Pruned): (readonly StoredEntry[])[] {
   const ids = [...topic.layout.segments.keys(), ...(pruned?.keys() ?? [])].sort((a, b) => a - b);
-  return ids.flatMap((segmentId) => (pruned?.get(segmentId) ?? topic.entries(segmentId)).flatMap(numbersIn));
+  return ids.map((segmentId) => pruned?.get(segmentId) ?? topic.entries(segmentId));
+}
+
+export function numbersOn(topic: MemoryTopic, pruned?: Pruned): number[] {
+  return entriesOn(topic, pruned).flat().flatMap(numbersIn);
 }
 
 export function numbersIn({ bytes }: StoredEntry): number[] {

@@ -74,3 +74,30 @@ export function underDroppedName(
     return !newer.some((copy) => copy.segmentId === segmentId && copy.key === key);
   });
 }
+
+/** A chunked message that a replicator has given up. */
+export interface GivenUp {
+  readonly segmentId: number;
+  /** The position of its first chunk. */
+  readonly position: SourcePosition;
+  /** The number of the first message that was written afterwards. */
+  readonly next: number;
+}
+
+/**
+ * A dedup window has stored these copies within a chunked message, which was given up before the next copy of their key.
+ * `next` is the number of the first message after the restore, and `written` has all messages of the source.
+ */
+export function withinGivenUp(
+  removed: readonly RemovedCopy[],
+  givenUp: GivenUp,
+  next: number,
+  written: readonly RemovedCopy[],
+): readonly RemovedCopy[] {
+  const firstLater = Math.min(next, givenUp.next);
+  const later = written.filter(({ number, segmentId }) => segmentId === givenUp.segmentId && number >= firstLater);
+  return removed.filter(({ number, key, segmentId, position }) => {
+    const isWithin = segmentId === givenUp.segmentId && hasReached(position, givenUp.position) && number < givenUp.next;
+    return isWithin && !later.some((one) => one.key === key);
+  });
+}

@@ -17,7 +17,9 @@ import { Countdown } from '../link/countdown.js';
 import { Process, type ProcessHost } from '../process.js';
 import { Timeline } from '../timeline.js';
 import type { SimulationSchedule, SimulationSettings } from '../worlds/schedule.js';
+import { CHUNK_EXPIRY_MS } from './chunks.js';
 import { RestoreJudge } from './judge.js';
+import { payloadOf } from './messages.js';
 import { delayedCursors, delayedRemote, delayedSource } from './ports.js';
 
 const OPTIONS = { maxReadEntries: 4, cursorEntries: 6, cursorDelayMs: 30, retryInitialMs: 8, retryMaxMs: 120 };
@@ -84,6 +86,10 @@ export class RestoreWorld implements ProcessHost {
     return this.timeline.clock;
   }
 
+  get hasWindows(): boolean {
+    return this.schedule.remotes === 'window';
+  }
+
   get cursors() {
     return this.keeper.cursors('b');
   }
@@ -128,7 +134,7 @@ export class RestoreWorld implements ProcessHost {
           clock: process.clock,
           random: { next: this.random },
         },
-        { ...OPTIONS, ...PERIODS, codecs: this.codecs },
+        { ...OPTIONS, ...PERIODS, chunkExpiryMs: CHUNK_EXPIRY_MS, codecs: this.codecs },
       );
       this.workers.push({ process, replicator });
       void this.watch(process, replicator);
@@ -173,7 +179,10 @@ export class RestoreWorld implements ProcessHost {
     const segmentOf = (key: string) => a.route(segmentHash(hashKey(key))).segmentId;
     const key = KEYS[pick % KEYS.length] as string;
     const keys = isBatch ? KEYS.filter((other) => segmentOf(other) === segmentOf(key)) : [key];
-    const messages = keys.map((partitionKey) => ({ partitionKey, payload: this.judge.newPayload(partitionKey) }));
+    const messages = keys.map((partitionKey) => ({
+      partitionKey,
+      payload: payloadOf(this.judge.newMessage(partitionKey)),
+    }));
     const outer = { producerName: 'p', sequenceId: 0n, publishTimeMs: this.nowMs(), partitionKey: keys[0] as string };
     const [only] = messages;
     const buffers =
@@ -182,6 +191,20 @@ export class RestoreWorld implements ProcessHost {
         : encodeMessage(only.payload, { outer });
     const position = a.append(segmentOf(key), buffers);
     this.trace(() => `a/${segmentOf(key)} writes ${position === 'sealed' ? position : position.entryId}`);
+  }
+
+  /** Writes the next chunk of a producer. If its segment is sealed meanwhile, the other chunks go to a child. */
+  writeChunk(producer: number, pick: number): void {
+    const [a] = this.topics;
+    const { chunked } = this.judge;
+    const message = chunked.openBy(producer, KEYS[pick % KEYS.length] as string, pick % 5 === 0 ? 3 : 2, this.nowMs());
+    const number = this.judge.newMessage(message.key);
+    const chunk = chunked.add(producer, message, number, this.nowMs());
+    const outer = { producerName: 'p', sequenceId: 0n, publishTimeMs: this.nowMs(), partitionKey: message.key, chunk };
+    const { segmentId } = a.route(segmentHash(hashKey(message.key)));
+    a.append(segmentId, encodeMessage(payloadOf(number), { outer }));
+    this.count('wrote chunk');
+    this.trace(() => `a/${segmentId} has chunk ${chunk.chunkId} of ${chunk.uuid} as message ${number}`);
   }
 
   /** Writes one message for each key. */

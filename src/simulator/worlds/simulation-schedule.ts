@@ -13,6 +13,8 @@ import {
 import { HARMLESS, simulateCutover } from '../cutover/index.js';
 import { MoveWorld } from '../moves/world.js';
 import {
+  AMID_CHUNKS_HAPPENINGS,
+  CHUNK_HAPPENINGS,
   PRUNING_HAPPENINGS,
   RESTORE_HAPPENINGS,
   SLOW_RESTORE_HAPPENINGS,
@@ -74,6 +76,8 @@ export interface SimulationScheduleOptions {
    * `cutover` also `remotes`. With `restore`, two clusters are backed up and restored; it ignores `clusters`, `hosts` and `faults`.
    */
   readonly scenario?: 'replication' | 'move' | 'cutover' | 'restore';
+  /** If true, the scenario `restore` also has chunked messages, and so other schedules for the same seeds. @internal */
+  readonly chunks?: boolean;
 }
 
 /** Generates random schedules. */
@@ -145,16 +149,25 @@ function arbMoveSchedule(options: SimulationScheduleOptions): fc.Arbitrary<Simul
   );
 }
 
-function arbRestoreSchedule({ steps = 60, remotes = 'mixed' }: SimulationScheduleOptions) {
-  const happenings = fc.array(arbHappening(weightsOf(RESTORE_HAPPENINGS), 2), {
+function arbRestoreSchedule({ steps = 60, remotes = 'mixed', chunks }: SimulationScheduleOptions) {
+  const happenings = fc.array(arbHappening(weightsOf({ ...RESTORE_HAPPENINGS, ...(chunks && CHUNK_HAPPENINGS) }), 2), {
     minLength: steps >> 1,
     maxLength: steps,
     size: 'max',
   });
   const slow = fc.array(arbHappening(weightsOf(SLOW_RESTORE_HAPPENINGS), 2), { maxLength: Math.floor(steps / 12) });
   const pruning = fc.array(arbHappening(weightsOf(PRUNING_HAPPENINGS), 2), { maxLength: Math.floor(steps / 30) });
+  const amidChunks = fc.array(arbHappening(weightsOf(AMID_CHUNKS_HAPPENINGS), 2), {
+    maxLength: Math.floor(steps / 20),
+  });
   return fc
-    .tuple(arbSimulationSchedule({ hosts: 'none', steps: 0, remotes }), happenings, slow, pruning)
+    .tuple(
+      arbSimulationSchedule({ hosts: 'none', steps: 0, remotes }),
+      ...(chunks ? [amidChunks] : []),
+      happenings,
+      slow,
+      pruning,
+    )
     .map(([base, ...parts]): SimulationSchedule => ({ ...base, restores: true, happenings: parts.flat() }));
 }
 
