@@ -4,6 +4,8 @@ import type { Mutant, SourceChange, TestedMutant } from './mutants.js';
 const CHECK = 'runtime/restores/check.ts';
 const REWINDS = 'core/replication/continuity/rewinds.ts';
 const NEWER = 'runtime/restores/newer-entries.ts';
+const HIDDEN = 'runtime/restores/hidden-copies.ts';
+const CHUNK_SEEDS = 'world/simulator/restored-chunks.slow.test.ts';
 const BACK_IN_TIME = 'runtime/restores/back-in-time.test.ts';
 const BOTH_RESTORED = 'runtime/restores/both-restored.test.ts';
 const AT_START = 'runtime/restores/restored-at-start.test.ts';
@@ -110,7 +112,7 @@ export const RESTORE_MUTANTS: readonly Mutant[] = [
   ),
 ];
 
-/** The simulator does not find these. */
+/** The simulator does not find these, or only with chunks. */
 export const TESTED_RESTORE_MUTANTS: readonly TestedMutant[] = [
   {
     what: 'restore: a source that keeps its acknowledged entries is treated as one that deletes them',
@@ -314,5 +316,37 @@ export const TESTED_RESTORE_MUTANTS: readonly TestedMutant[] = [
     from: 'isLost && answers === 1',
     to: 'false',
     test: 'runtime/restores/restored-chunks.test.ts',
+  },
+  {
+    what: 'restore: a send does not name the last hidden copy',
+    file: HIDDEN,
+    from: 'return this.last.get(segmentId);',
+    to: 'return undefined;',
+    test: CHUNK_SEEDS,
+    title: 'the next send names',
+  },
+  {
+    what: 'restore: an heir is not asked for a hidden copy',
+    file: HIDDEN,
+    from: 'this.dueInHeirs.set(',
+    to: 'void (',
+    test: CHUNK_SEEDS,
+    title: 'an heir lacks',
+  },
+  {
+    what: 'restore: a cursor keeps no floor for a hidden copy',
+    file: HIDDEN,
+    from: 'return { range, watermark: position, heldIn };',
+    to: 'return undefined;',
+    test: CHUNK_SEEDS,
+    title: 'a held floor',
+  },
+  {
+    what: 'restore: a copy stays evidence although a send has replaced its floor',
+    file: HIDDEN,
+    from: 'if (floors.length > 0)',
+    to: 'if (false)',
+    test: CHUNK_SEEDS,
+    title: 'replaces its floors',
   },
 ];

@@ -50,9 +50,14 @@ export class RestoreJudge {
   /** The messages that followed a restore of the source, if the cursors went back to before it. A step back is their only report. */
   private readonly unknownToCursors = new Set<number>();
   /** The messages that may be lost without a report: in any case, once deleted, once their segment is pruned, or as hidden copies. */
-  private readonly namedLosses = { always: new Set<number>(), deleted: new Set<number>(), pruned: new Set<number>(), hidden: new Set<number>() };
+  private readonly namedLosses = {
+    always: new Set<number>(),
+    deleted: new Set<number>(),
+    pruned: new Set<number>(),
+    hidden: new Set<number>(),
+  };
   private readonly givenUp: GivenUp[] = [];
-  /** The remote segment of each hidden copy whose chunked message was given up before the restore. Its pruning must show the loss. */
+  /** The remote segment of each hidden copy whose chunked message was given up before the restore. */
   private readonly hiddenIn = new Map<number, number>();
   /** The copies that the latest restore of the remote has removed. */
   private removed: readonly RemovedCopy[] = [];
@@ -106,7 +111,10 @@ export class RestoreJudge {
   /** Call this before the remote prunes a segment. */
   prunedOnRemote(segmentId: number): void {
     this.hasPruned = true;
-    for (const [number, holder] of this.hiddenIn) if (holder === segmentId) this.namedLosses.hidden.delete(number);
+    // A held floor must now show the loss, unless a later copy has covered that floor.
+    const later = this.written().filter(({ number }) => number >= this.nextAfterRemoval);
+    for (const copy of this.removed.filter(({ number }) => this.hiddenIn.get(number) === segmentId))
+      if (!later.some((one) => one.segmentId === copy.segmentId)) this.namedLosses.hidden.delete(copy.number);
     this.consumed = new Map([...this.consumed, [segmentId, this.world.topics[1].entries(segmentId)]]);
   }
 
@@ -164,6 +172,7 @@ export class RestoreJudge {
     for (const excused of Object.values(this.namedLosses)) for (const number of numbers) excused.delete(number);
     this.removed = this.written().filter(({ number }) => numbers.has(number));
     this.nextAfterRemoval = this.keys.length;
+    this.hiddenIn.clear();
     const holders = [...this.world.topics[1].layout.segments.keys()];
     for (const { number } of this.givenUp.flatMap((one) => this.excuseHidden(one))) {
       const holder = holders.find((id) => this.world.topics[1].entries(id).flatMap(numbersIn).includes(number));
@@ -263,7 +272,9 @@ export class RestoreJudge {
     if (isUnchecked && !cannotTell) this.world.broken('reports: a pruned segment whose copies could be checked');
     if (isUnchecked) this.world.count('reported unchecked');
     const isExcused = (number: number) =>
-      (isUnchecked && this.takenBack.has(number)) || this.namedLosses.always.has(number) || this.namedLosses.hidden.has(number);
+      (isUnchecked && this.takenBack.has(number)) ||
+      this.namedLosses.always.has(number) ||
+      this.namedLosses.hidden.has(number);
     const kept = numbersOn(source).find(
       (number) => !copies.has(number) && !this.staysLost.has(number) && !isExcused(number),
     );

@@ -1,9 +1,13 @@
 /** The judge of restores excuses an unreported loss only under a condition that the manual names. */
+import { encodeMessage } from 'isthmus/core';
 import { describe, expect, it } from 'vitest';
 import { type CursorRecord, stepBack } from '../../../src/core/replication/index.js';
+import { CHUNK_EXPIRY_MS, ChunkedMessages } from '../../../src/simulator/restores/chunks.js';
+import { payloadOf } from '../../../src/simulator/restores/messages.js';
 import {
   atReusedPositions,
   underDroppedName,
+  withinGivenUp,
   withSilentSuccessors,
 } from '../../../src/simulator/restores/named-losses.js';
 
@@ -71,5 +75,65 @@ describe('a message under an earlier producer name', () => {
     ['its key was sent again', [COPY, { ...COPY, number: 30, position: at(6n) }], renamedAfter(4n), [first, second]],
   ])('is not excused if %s', (_, removed, cursors, restores) => {
     expect(underDroppedName(removed, cursors, restores)).toEqual([]);
+  });
+});
+
+describe('a message within a chunked message that is given up', () => {
+  const givenUp = { segmentId: 0, position: at(4n), next: 25 };
+  const later = { ...COPY, number: 22, position: at(6n) };
+
+  it('is excused if only other keys have followed', () => {
+    expect(withinGivenUp([COPY], givenUp, 21, [COPY, { ...later, key: 'emil' }])).toEqual([COPY]);
+  });
+
+  it.each([
+    ['it is before the first chunk', { ...givenUp, position: at(6n) }, []],
+    ['it was written after the message was given up', { ...givenUp, next: 20 }, []],
+    ['it is in another segment', { ...givenUp, segmentId: 1 }, []],
+    ['its key has followed since the restore', givenUp, [later]],
+  ])('is not excused if %s', (_, message, written) => {
+    expect(withinGivenUp([COPY], message, 21, written)).toEqual([]);
+  });
+});
+
+describe('the judge of a message with the chunks 0 and 1', () => {
+  function written(lastAtMs = 0) {
+    const messages = new ChunkedMessages();
+    const entries = [0, lastAtMs].map((atMs, number) => {
+      const chunk = messages.add(0, messages.openBy(0, 'anna', 2, atMs), number, atMs);
+      const outer = { producerName: 'p', sequenceId: 0n, publishTimeMs: atMs, chunk };
+      const { head, payload } = encodeMessage(payloadOf(number), { outer });
+      return { position: at(BigInt(number)), bytes: Buffer.concat([head, payload]) };
+    });
+    const stored = (segments: number[][]) => segments.map((numbers) => numbers.flatMap((i) => entries[i] ?? []));
+    return { messages, stored };
+  }
+
+  it.each([
+    ['whole in one segment', [[0, 1]], [0], [0, 1]],
+    ['cut by a seal', [[0], [1]], [], [0, 1]],
+    ['sent again after a seal', [[0], [0, 1]], [0], [0, 1]],
+    ['stored with a repeated chunk', [[0, 0, 1]], [0], [0, 0, 1]],
+    ['stored in reverse', [[1, 0]], [], [1, 0]],
+    [
+      'whole in two segments',
+      [
+        [0, 1],
+        [0, 1],
+      ],
+      [0, 0],
+      [0, 1],
+    ],
+  ])('sees a copy that is %s', (_, segments, whole, numbers) => {
+    const { messages, stored } = written();
+    expect([messages.wholeIn(stored(segments)), messages.withoutResent(stored(segments))]).toEqual([whole, numbers]);
+  });
+
+  it.each([
+    [CHUNK_EXPIRY_MS - 1, [[0, 1]]],
+    [CHUNK_EXPIRY_MS, []],
+  ])('after a pause of %i ms between the chunks, requires these whole copies: %j', (pauseMs, owed) => {
+    const { messages, stored } = written(pauseMs);
+    expect(messages.owedBy(stored([[0, 1]]))).toEqual(owed);
   });
 });
