@@ -6,7 +6,7 @@ const WITH_CHUNKS = { scenario: 'restore', chunks: true, steps: 20, shrinks: fal
 
 it.each([
   ['the next send names a hidden copy', 237],
-  ['an heir lacks a hidden copy', 56],
+  ['an heir lacks a hidden copy', 91],
   ['a held floor shows a hidden copy', 262],
 ])('a restore amid chunks loses nothing if %s', async (_, seed) => {
   const { failure, counts } = await simulate({ ...WITH_CHUNKS, remotes: 'window', seeds: [seed] });
