@@ -54,5 +54,10 @@ jobs:
         with:
           go-version-file: test/servers/pulsar/running/go.mod
           cache: false
+      # One test of the destination installs PostgreSQL 17 with it.
+      - uses: mamba-org/setup-micromamba@v2
+        if: matrix.area == 'destination'
+        with:
+          init-shell: none
       - run: npm ci
       - run: npm run test:long -- ${{ matrix.area }}
