@@ -2,33 +2,30 @@
 import { binaryArray } from 'isthmus/adapters/postgres';
 import type pg from 'pg';
 import type { Message } from './message.js';
-import { setAside } from './set-aside.js';
+import { setAsideIn } from './set-aside.js';
 
-export const startsEmpty = ['orders'];
+export const startsEmpty = ['orders', 'rejected_orders'];
+export const onRejected = setAsideIn('rejected_orders');
 
-const INSERT = 'insert into orders select unnest($1::text[]), unnest($2::text[])::jsonb';
+// The ids have the same order as in the mirror, so the two copies cannot deadlock.
+const ADD_PLACEHOLDERS = 'insert into customers (id) select unnest($1::text[]) order by 1 on conflict do nothing';
+const ADD_ORDERS = `
+  insert into orders (customer, body, kafka_partition, kafka_offset)
+  select unnest($1::text[]), unnest($2::text[])::jsonb, unnest($3::int4[]), unnest($4::int8[])`;
 
 export async function write(client: pg.PoolClient, orders: readonly Message[]): Promise<void> {
-  const customers = orders.map(({ key }) => key);
-  const bodies = orders.map(({ value }) => value);
-  await client.query(INSERT, [binaryArray('text', customers), binaryArray('text', bodies)]);
-}
+  // 1. Give each unknown customer a row without a body. The row of a known or deleted customer stays as it is.
+  const customers = orders.map((order) => order.key);
+  await client.query(ADD_PLACEHOLDERS, [binaryArray('text', customers)]);
 
-const FOREIGN_KEY_VIOLATION = '23503';
-const MAX_WAIT_MS = 10 * 60_000;
-/** For each partition, the order that waits for its customer. With several databases, keep one map for each. */
-const waiting = new Map<number, { offset: bigint; sinceMs: number }>();
-
-export async function onRejected(client: pg.PoolClient, order: Message, error: Error & { code: string }) {
-  // An exception blocks the partition, and the order is retried.
-  if (error.code === FOREIGN_KEY_VIOLATION && waitedMs(order) < MAX_WAIT_MS) throw error;
-  await setAside(client, order, error);
-}
-
-/** Counts from the first attempt. The timestamp of the order would not do, because all orders of a backlog are old. */
-function waitedMs({ partition, offset }: Message): number {
-  const known = waiting.get(partition);
-  if (known?.offset === offset) return Date.now() - known.sinceMs;
-  waiting.set(partition, { offset, sinceMs: Date.now() });
-  return 0;
+  // 2. Store the orders. Their offsets let you continue if the progress is ever lost.
+  const bodies = orders.map((order) => order.value);
+  const partitions = orders.map((order) => order.partition);
+  const offsets = orders.map((order) => order.offset);
+  await client.query(ADD_ORDERS, [
+    binaryArray('text', customers),
+    binaryArray('text', bodies),
+    binaryArray('int4', partitions),
+    binaryArray('int8', offsets),
+  ]);
 }

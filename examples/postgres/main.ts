@@ -20,7 +20,7 @@ const lines = readFileSync(file, 'utf8').match(/.+/g) ?? [];
 const messages = lines.map((line, index): Message => {
   const [key = '', ...words] = line.split(' ');
   const value = words.length === 0 ? null : Buffer.from(words.join(' '));
-  return { partition: 0, offset: BigInt(index), key: Buffer.from(key), value };
+  return { partition: 0, offset: BigInt(index), timestampMs: Date.now(), key: Buffer.from(key), value };
 });
 const shard: TopicShard<Message> = {
   source: 'file',

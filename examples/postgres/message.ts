@@ -2,6 +2,7 @@
 export interface Message {
   readonly partition: number;
   readonly offset: bigint;
+  readonly timestampMs: number;
   readonly key: Buffer | null;
   /** Null for a tombstone. */
   readonly value: Buffer | null;

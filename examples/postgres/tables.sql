@@ -1,10 +1,20 @@
 -- The progress gets a schema of its own, which tools for migrations leave alone.
 create schema replication;
-create table rejected (key bytea, value bytea, reason text);
+create table rejected (key bytea, value bytea, reason text, kafka_partition int, kafka_offset int8);
 
--- mirror.ts and foreign-key.ts
-create table customers (id text primary key, body jsonb not null);
-create table orders (customer text not null references customers, body jsonb not null);
+-- mirror.ts
+create table customers (id text primary key, body jsonb, kafka_partition int, newest_ms int8);
+create view live_customers as select id, body from customers where body is not null;
+create table rejected_customers (like rejected);
+
+-- foreign-key.ts
+create table orders (
+  customer text not null references customers,
+  body jsonb not null,
+  kafka_partition int,
+  kafka_offset int8
+);
+create table rejected_orders (like rejected);
 
 -- copy.ts
 create table records (kafka_partition int, kafka_offset int8, key bytea, value bytea not null);

@@ -1,4 +1,6 @@
 /** Mutants of the Pulsar adapter that stop a direction for good, and mutants of the PostgreSQL destination. */
+
+import { ADVICE_MUTANTS } from './advice-mutants.js';
 import type { TestedMutant } from './mutants.js';
 import { POSTGRES_MUTANTS } from './postgres-mutants.js';
 
@@ -6,6 +8,7 @@ const REPEATED = 'adapters/pulsar/protocol/repeated-failures.test.ts';
 
 export const ADAPTER_MUTANTS: readonly TestedMutant[] = [
   ...POSTGRES_MUTANTS,
+  ...ADVICE_MUTANTS,
   {
     what: 'adapter: a close that overtakes the answer to Subscribe is ignored',
     file: 'adapters/pulsar/protocol/topic-endpoint.ts',

@@ -151,7 +151,12 @@ it('a stop names newIdIsNewTopic only if that option ends the stop', async () =>
   }
   await (await start(store)).meet('east', 1);
   expect(await stopOf({})).toMatch(/no mirror.* set newIdIsNewTopic: true. If it is a mirror, .* restartAt: \{/);
-  expect(await stopOf({ ...NO_MIRROR, restartAt: { [`${idOf(2)}/0`]: 7 } })).toMatch(/only some partitions/);
+  expect(await stopOf({ from: [7, 7] })).toMatch(
+    /give them in the entries below.* remove them and set newIdIsNewTopic/,
+  );
+  expect(await stopOf({ ...NO_MIRROR, restartAt: { [`${idOf(2)}/0`]: 7 } })).toMatch(
+    /only some partitions.* added to restartAt: \{ "[^"]+\/1": FIRST_NEW_OFFSET \}/,
+  );
   expect(await stopOf(consent(2))).toBe('');
   expect(await stopOf({})).toMatch(/^(?!.*newIdIsNewTopic).*Give the same offsets as before/);
 });

@@ -10,6 +10,7 @@ import type { TopicLayout } from './layout.js';
 import type { Settings } from './options.js';
 import type { StoredSource } from './orphans.js';
 import { sourceOf } from './positions.js';
+import { restartText } from './reports.js';
 
 /** The positions of windows, by their source. */
 export type Positions = ReadonlyMap<string, bigint>;
@@ -77,7 +78,7 @@ export type Verdict =
   | { readonly type: 'copy'; readonly marks: Positions; readonly origin: Origin }
   | { readonly type: 'stop'; readonly problem: string };
 
-type IdentitySettings = Pick<Settings, 'topic' | 'restartAt' | 'newIdIsNewTopic'>;
+type IdentitySettings = Pick<Settings, 'topic' | 'fromOffsets' | 'restartAt' | 'newIdIsNewTopic'>;
 
 export function judgeIdentity(settings: IdentitySettings, facts: IdentityFacts): Verdict {
   const { topic, restartAt } = settings;
@@ -147,18 +148,24 @@ function stopText(
 ): string {
   const entries = missing.slice(0, MOST_SHOWN).map((key) => `"${key}": FIRST_NEW_OFFSET`);
   const rest = missing.length > MOST_SHOWN ? `, and an entry for each partition up to "${missing.at(-1)}"` : '';
-  const restart = `restart all processes with restartAt: { ${entries.join(', ')} }${rest}`;
+  const restart = restartText(`{ ${entries.join(', ')} }${rest}`);
   if (origin !== 'elsewhere')
     return (
       'stopped, because the copy of this topic id has begun with entries of restartAt that this process lacks. ' +
       `Without them, records would be stored again. Give the same offsets as before, and ${restart}`
     );
   if (settings.newIdIsNewTopic)
-    return `stopped, because restartAt has only some partitions of this new topic id. Add the others, and ${restart}`;
+    return `stopped, because restartAt has only some partitions of this new topic id. Find the offsets of the others, and ${restart}`;
+  // `newIdIsNewTopic` is refused beside offsets in `from`.
+  const ifNoMirror =
+    settings.fromOffsets.size === 0
+      ? 'set newIdIsNewTopic: true'
+      : 'check the offsets in `from`. If they belong to this topic, give them in the entries below. ' +
+        'If they belong to a former topic, remove them and set newIdIsNewTopic: true';
   return (
     `stopped, because the destination has records that are not known to come from cluster ${clusterId}, ` +
     'and a mirror of them would be stored again. Correct client.bootstrapBrokers if it is wrong. ' +
-    'If this topic is no mirror, as in a wiped cluster or a second region, set newIdIsNewTopic: true. ' +
+    `If this topic is no mirror, as in a wiped cluster or a second region, ${ifNoMirror}. ` +
     `If it is a mirror, find the first offset that the destination lacks in each partition, and ${restart}`
   );
 }

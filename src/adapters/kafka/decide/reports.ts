@@ -16,6 +16,11 @@ export function skippedText({ firstOffset, lastOffset }: Facts): string {
   return `offsets ${firstOffset} to ${lastOffset} are skipped, because Kafka has deleted them`;
 }
 
+/** A partition that loses its entry returns to an outdated window, so the new entries must not replace the option. */
+export function restartText(entries: string): string {
+  return `restart all processes with these entries added to restartAt: ${entries}`;
+}
+
 /** Returns undefined for a report that does not hold in offsets. */
 export function inOffsets(topic: string, report: ForwardingReport): KafkaReport | undefined {
   const { code, segmentId, after, upTo, cause } = report;
@@ -36,7 +41,7 @@ function isOnlyElection({ after, upTo }: ForwardingReport): boolean {
 /** Returns undefined if the loop's own text has no position. */
 function problemOf(facts: Facts, key: string | undefined): string | undefined {
   const { code, firstOffset = 0n, lastOffset, cause } = facts;
-  const restart = (offset: bigint | string): string => `restart all processes with restartAt: { "${key}": ${offset} }`;
+  const restart = (offset: bigint | string): string => restartText(`{ "${key}": ${offset} }`);
   switch (code) {
     case 'callFailed':
       return cause === undefined ? undefined : `retrying after a failure: ${messageOf(cause)}`;
@@ -47,9 +52,9 @@ function problemOf(facts: Facts, key: string | undefined): string | undefined {
     case 'skipped':
       return skippedText(facts);
     case 'trimmed':
-      return `stopped, because the destination needs offset ${firstOffset}, which Kafka has deleted. To go on at the earliest record, restart with acceptLoss`;
+      return `stopped, because the destination needs offset ${firstOffset}, which Kafka has deleted. To go on without the deleted records, restart with acceptLoss, and remove that option afterwards`;
     case 'ahead':
-      return `stopped, because the copy continues after offset ${lastOffset}, and Kafka has lost that record or never had it. Correct \`from\`, or ${restart('FIRST_NEW_OFFSET')}`;
+      return `stopped, because the copy continues after offset ${lastOffset}, and Kafka has lost that record or never had it. If \`from\` is beyond the end, correct it. If Kafka was restored, find the first offset that was written after the restore, and ${restart('FIRST_NEW_OFFSET')}`;
     case 'repartitioned':
       return `stopped, because the destination has another number of partitions, so keys move. To go on, ${restart(firstOffset)}`;
     default:

@@ -10,6 +10,9 @@ import type { Place } from './rows.js';
 import type { Statements } from './statements.js';
 
 const UNDEFINED_TABLE = '42P01';
+/** The source may no longer have the old records, so no remedy deletes rows. */
+const IF_LOST =
+  'If the progress is lost, keep the rows and continue from known offsets: see docs/library/postgres.md#lost-progress';
 
 /** Throws if a table of `startsEmpty` cannot be read, or has rows although the row of the place is missing. */
 export async function checkProgress(
@@ -25,7 +28,9 @@ export async function checkProgress(
     });
     if (!isLost) continue;
     const problem = `${subject} has rows, but ${sql.table} has no progress for the name ${show(name)}`;
-    const remedy = 'Check name and schema, or restore all tables from one backup, or empty your tables';
+    const remedy =
+      'Correct name or schema if it has changed. ' +
+      `To add a source that has never filled this table, use the name of the copy that fills it. ${IF_LOST}`;
     throw new IsthmusError('invalidState', `${problem}, so copying would duplicate rows. ${remedy}`);
   }
 }
@@ -42,7 +47,7 @@ async function hasRowsWithoutPlace(
 /** Takes the error of a statement on the table of windows. The obvious remedy, a restart, would be the wrong one. */
 export function explainMissingTable(cause: unknown): unknown {
   if (serverErrorOf(cause)?.code !== UNDEFINED_TABLE) return cause;
-  const remedy = 'Restore all tables from one backup, or empty your tables before you restart';
-  const problem = `${textOf(cause)}, so the progress is lost, and a new start could duplicate rows`;
+  const remedy = `If the table was moved, correct schema before you restart. ${IF_LOST}`;
+  const problem = `${textOf(cause)}, so the progress is missing, and a new start could duplicate rows`;
   return new IsthmusError('invalidState', `${problem}. ${remedy}`, { cause });
 }

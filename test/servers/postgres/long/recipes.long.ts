@@ -23,7 +23,7 @@ async function runRecipe(name: string, lines: readonly string[]): Promise<string
 }
 
 const linesOf = (count: number, value = 'text'): string[] => Array.from({ length: count }, (_, i) => `${i} ${value}`);
-const rejectedKeys = () => stage.sql("select encode(key, 'escape') from rejected");
+const rejectedKeys = (table = 'rejected') => stage.sql(`select encode(key, 'escape') from ${table}`);
 
 beforeAll(async () => {
   folder = await installRecipePackages();
@@ -46,15 +46,15 @@ it('the recipes compile in strict TypeScript', async () => {
 
 it('the mirror gives the result of the README, and orders can refer to it', async () => {
   expect(await runRecipe('mirror', [readFileSync('examples/postgres/messages.txt', 'utf8')])).toBe('');
-  expect(await stage.sql("select id, body->>'city' from customers order by id")).toEqual([
+  expect(await stage.sql("select id, body->>'city' from live_customers order by id")).toEqual([
     'anna',
     'Rome',
     'dan',
     'Lima',
   ]);
-  expect(await rejectedKeys()).toEqual(['eve']);
-  expect(await runRecipe('foreign-key', ['dan 1', 'anna 2'])).toBe('');
-  expect(await stage.sql('table orders')).toEqual(['dan', 1, 'anna', 2]);
+  expect(await rejectedKeys('rejected_customers')).toEqual(['eve']);
+  expect(await runRecipe('foreign-key', ['dan 1', 'anna 2', 'late 3'])).toBe('');
+  expect(await stage.sql('select customer, body from orders')).toEqual(['dan', 1, 'anna', 2, 'late', 3]);
 });
 
 it.each(['drizzle', 'kysely', 'knex', 'prisma'])(

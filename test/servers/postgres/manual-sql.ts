@@ -1,0 +1,14 @@
+/** The SQL of the manual and of the recipes, so that tests run what a user would paste. */
+import { blocksOf, read } from '../../project/manual.js';
+
+function blockOf(page: string, part: string): string {
+  const [block, ...others] = blocksOf(`docs/library/${page}`, 'sql').filter(({ text }) => text.includes(part));
+  if (block === undefined || others.length > 0) throw new Error(`${page} must have one block of SQL with ${part}`);
+  return block.text;
+}
+
+export const RECIPE_TABLES = read('examples/postgres/tables.sql');
+export const REFILL_ORDERS = blockOf('postgres.md', 'TRUNCATE');
+export const NEXT_OFFSETS = blockOf('postgres.md', 'next_offset');
+export const REFILL_MIRROR = blockOf('postgres-recipes.md', 'TRUNCATE');
+export const MISSING_CUSTOMERS = blockOf('postgres-recipes.md', 'kafka_partition IS NULL');
