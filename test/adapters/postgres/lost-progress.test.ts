@@ -5,7 +5,7 @@ import { checkProgress, explainMissingTable } from '../../../src/adapters/postgr
 import { Statements } from '../../../src/adapters/postgres/destination/statements.js';
 import { ONLY_POOL, serverError } from './offers.js';
 
-it('the errors for missing progress advise keeping the rows, and a further source is told to share the name', async () => {
+it('the errors for missing progress advise keeping the rows, and sharing the name with a further source', async () => {
   const settings = { name: 'n', startsEmpty: ['orders'], schema: undefined, timeoutMs: 100 };
   const query = vi.fn().mockResolvedValue([{ quoted: 'orders' }]);
   const sql = new Statements(settings, pg.escapeLiteral);
