@@ -32,7 +32,10 @@ export interface PostgresSource<Item> {
 
 /** The options of `openPostgresDestination`. */
 export interface PostgresDestinationOptions<Item, Client> {
-  /** The name of the copy: 1 to 256 characters. Processes with one name share their progress. Never change it. */
+  /**
+   * The name of the copy: 1 to 256 characters. Processes with one name share their progress, and a changed name has none. Topics that
+   * fill one table share one name.
+   */
   readonly name: string;
   readonly source: PostgresSource<Item>;
   /**
@@ -49,7 +52,7 @@ export interface PostgresDestinationOptions<Item, Client> {
     | ((client: Client, record: Item, error: Error & { readonly code: string }) => unknown)
     | undefined;
   /**
-   * The tables that only this copy fills, named as in SQL: `orders`, `shop.orders` or `"Order"`. If one has rows in a
+   * The tables or views that are filled only under this name, written as in SQL: `orders`, `shop.orders` or `"Order"`. If one has rows in a
    * database without progress for `name`, the destination refuses to write, because it would duplicate those rows.
    */
   readonly startsEmpty?: readonly string[] | undefined;

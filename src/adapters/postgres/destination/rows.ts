@@ -36,7 +36,8 @@ export function windowsOf(rows: readonly Row[], place: Place): SourceWindow[] {
     if (source !== PLACE) windows.push({ source, floors: state, seenAtMs: Number(seen_at_ms) });
     else if (state !== stateOf(place)) {
       const found = `the database of ${stateOf(place)} was first used as ${show(state)}`;
-      const rule = 'keep the number and order of the pools, or copy into empty tables under a new name';
+      const rule =
+        'keep the number and order of the pools. To divide the rows again, see docs/library/postgres.md#copy-everything-again';
       throw new IsthmusError('invalidState', `${found}: ${rule}`);
     }
   }
