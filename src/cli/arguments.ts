@@ -16,6 +16,7 @@ import {
   optionsOf,
 } from './command-table.js';
 import { BYTES, seconds } from './config/index.js';
+import { parsePeriod } from './period.js';
 import { suggester } from './suggest.js';
 
 export type Call = ReturnType<typeof parseCall>;
@@ -62,6 +63,7 @@ export function parseCall(args: readonly string[], variables: Variables = proces
     config,
     log: command === 'run' && values.json ? 'json' : values.log,
     lastSeconds: values.last === undefined ? undefined : numberOf('--last', values.last, seconds(1), command),
+    assumedMissing: assumedPeriod(values),
     bytesPerSecond: numberOf('--rate', values.rate, BYTES, command),
     trace: values.trace === undefined ? undefined : topicNamed(values.trace, command),
     // The commands in the log and on the page of `run` are pasted in other folders, so they need an absolute path.
@@ -147,6 +149,15 @@ function numberOf(flag: string, text: string, { read, rule }: typeof BYTES, comm
   const value = read(text);
   if (typeof value === 'number') return value;
   throw new UsageError(`isthmus ${command}: ${flag} ${text}: ${rule} is needed`, command);
+}
+
+function assumedPeriod({ 'assume-missing': text, repair }: { 'assume-missing'?: string; repair?: boolean }) {
+  if (text === undefined) return undefined;
+  if (!repair)
+    throw new UsageError('isthmus verify: --assume-missing needs --repair. To try it, add --dry-run too', 'verify');
+  const period = parsePeriod(text);
+  if (typeof period !== 'string') return period;
+  throw new UsageError(`isthmus verify: --assume-missing ${text}: ${period}`, 'verify');
 }
 
 function decoded(word: string, command: CommandName): string {

@@ -17,6 +17,11 @@ export interface Option {
 
 export const OPTIONS = {
   all: { type: 'boolean', default: false, help: 'in place of TOPIC: all topics' },
+  'assume-missing': {
+    type: 'string',
+    value: 'FROM..TO',
+    help: 'with --repair, also send the messages of this period that the destination may have deleted. Consumers can get duplicates',
+  },
   cluster: {
     type: 'string',
     value: 'NAME',
@@ -158,12 +163,17 @@ const TABLE = {
   verify: {
     group: 'verify',
     takes: ['TOPIC'],
-    options: ['cluster', 'from', 'to', 'last', 'rate', 'repair', 'dry-run', 'yes', 'verbose', 'log'],
+    options: ['cluster', 'from', 'to', 'last', 'rate', 'repair', 'assume-missing', 'dry-run', 'yes', 'verbose', 'log'],
     meanings: { yes: { help: 'with --repair, also send the messages of a classic topic that can do harm' } },
     summary: 'compare the clusters; with --repair, send missing messages again',
     details:
       'It finds messages that are missing, changed, duplicated or out of order. For classic topics that Pulsar replicates itself, the configuration needs only the clusters. Without --repair, nothing is changed.',
-    examples: ['verify shop/eu/orders', 'verify --all --to west --last 1h', 'verify shop/eu/orders --repair --dry-run'],
+    examples: [
+      'verify shop/eu/orders',
+      'verify --all --to west --last 1h',
+      'verify shop/eu/orders --repair --dry-run',
+      'verify shop/eu/orders --to west --repair --assume-missing 2027-01-04T10:00Z..2027-01-04T11:30Z',
+    ],
   },
   'accept-loss': {
     group: 'verify',
@@ -308,7 +318,7 @@ export const EXIT_CODES = {
   0: 'success',
   1: 'the command has failed, or has found a fault or a difference',
   2: 'the call or the configuration is invalid',
-  3: 'verify has found no difference, and cannot tell whether the clusters are equal',
+  3: 'verify has found no difference, and cannot tell whether the clusters are equal, or has found no topic to compare',
 };
 
 export function isCommand(name: string): name is CommandName {

@@ -5,7 +5,13 @@ import { messageOf } from '../../modules/errors.js';
 import { ConcurrencyLimit, getOrCreate } from '../../platform/index.js';
 import type { DifferingEntry, ReaderOptions } from '../../runtime/audit/index.js';
 import { withVerdict } from '../../runtime/audit/index.js';
-import { type CountedConsequence, describeMessages, type MissingMessage } from '../decide/index.js';
+import {
+  type CountedConsequence,
+  Doubts,
+  describeMessages,
+  type MissingMessage,
+  type Period,
+} from '../decide/index.js';
 import type { ClassicRepairPorts } from '../ports/index.js';
 import { keepersOf } from '../topics/index.js';
 import type { ClassicDirection, ClassicResult } from '../verify/index.js';
@@ -23,12 +29,20 @@ export interface RepairOptions extends ReaderOptions {
   readonly maxNamed: number;
   readonly codecs: Codecs;
   readonly sinceMs: number | undefined;
+  /** The messages of this period count as missing even if the destination may have deleted their copies. */
+  readonly assumedMissing?: Period | undefined;
+  /** Called when the destination has stored messages. */
+  readonly onSent?: ((messages: number) => void) | undefined;
   /** Called before the first send. The messages that need a confirmation are sent only if it returns true. */
   confirm(plan: ShownPlan): Promise<boolean>;
 }
 
 export interface RepairResult extends ClassicResult {
   readonly missingMessages?: readonly MissingMessage[];
+  /** How many of the missing messages count as missing only because of `assumedMissing`. */
+  readonly assumedMissing?: number;
+  /** Covers the messages that were not sent because the destination may have deleted their copies. */
+  readonly periodInDoubt?: Period;
   /** The number of messages in the gaps of the audit that the source has deleted, in full or in part. */
   readonly lost?: number;
   /** The number of messages that a dry run would send. */
@@ -44,6 +58,7 @@ export interface RepairResult extends ClassicResult {
 
 type Comparer = (more: {
   audited: AuditEvidence | undefined;
+  doubts: Doubts | undefined;
   onDiffering(entry: DifferingEntry): void;
 }) => Promise<ClassicResult>;
 
@@ -64,7 +79,8 @@ export async function verifyAndRepair(
   const audit = options.isAudited ? await auditOf(direction, options) : undefined;
   const counts: RepairCounts = { sent: 0, arrived: 0, refused: new Map(), acknowledged: new Map() };
   const plan = new RepairPlan();
-  const context = ports && { ...options, from, ports, audit, counts, plan };
+  const context = ports && { ...options, from, ports, audit, counts, plan, doubts: new Doubts(options.assumedMissing) };
+  let assumedMissing = 0;
   const partitions = new Map<number, PartitionRepair>();
   const named: MissingMessage[] = [];
   const onDiffering = (entry: DifferingEntry) => {
@@ -74,11 +90,14 @@ export async function verifyAndRepair(
       for (const one of indexes.flatMap((index) => all[index] ?? [])) named.push(one);
     }
     if (context === undefined) return;
+    if (context.doubts.isAssumed(id, position)) assumedMissing += missing;
     if (copies.length > 0) return addTo(counts.refused, CHANGED, indexes.length);
     const start = later(before?.ends.get(id), before?.floors.get(id));
     getOrCreate(partitions, id, () => new PartitionRepair(context, entry, start)).missing.add(entry.stored, missing);
   };
-  const compared = await compare({ audited: audit, onDiffering });
+  const found = await compare({ audited: audit, doubts: context?.doubts, onDiffering });
+  const periodInDoubt = found.notCompared.some(({ reason }) => reason === 'deleted') && context?.doubts.remaining;
+  const compared = { ...found, ...(periodInDoubt && { periodInDoubt }), ...(assumedMissing > 0 && { assumedMissing }) };
   const comparedAtMs = clock.now();
   const gaps = ((await audit?.withStates()) ?? []).filter(({ atMs }) => atMs >= (sinceMs ?? 0));
   const gapsThatAre = (state: GapState) => gaps.filter((gap) => gap.state === state);

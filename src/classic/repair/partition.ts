@@ -26,6 +26,7 @@ import { type DifferingEntry, timeOfDay } from '../../runtime/audit/index.js';
 import {
   type Consequence,
   consequencesOf,
+  type Doubts,
   MissingEntries,
   type Original,
   Rejections,
@@ -61,6 +62,8 @@ export interface RepairContext extends ReaderOptions {
   readonly isDryRun: boolean;
   readonly counts: RepairCounts;
   readonly plan: RepairPlan;
+  readonly doubts: Doubts;
+  readonly onSent?: ((messages: number) => void) | undefined;
 }
 
 /** The sends that may be unanswered. */
@@ -262,7 +265,7 @@ export class PartitionRepair {
     visit: (originals: Message, consequences: readonly Consequence[]) => boolean | Promise<boolean>,
   ): Promise<void> {
     const { segment, missing } = this;
-    const { clock, codecs, ports } = this.context;
+    const { clock, codecs, ports, doubts } = this.context;
     const { source } = this.readers;
     if (missing.messages === 0) return;
     missing.restart();
@@ -274,7 +277,8 @@ export class PartitionRepair {
       const nowMs = timeOfDay(clock);
       const reason = whyHarmful(first.entry, facts, nowMs, codecs) ?? whyOutdated(schema);
       const isProven = originals.every((one) => this.isProven(one) || missing.count([one]) === 0);
-      const circumstances = { nowMs, schema, isProven, codecs };
+      const isAssumed = originals.some(({ position }) => doubts.isAssumed(segment.segmentId, position));
+      const circumstances = { nowMs, schema, isProven, isAssumed, codecs };
       if (reason !== undefined) this.refuse(reason, this.settle(originals));
       else if (!(await visit(originals, [...consequencesOf(first, facts, circumstances)]))) return false;
       return missing.needsMore(stored.position);
@@ -290,10 +294,11 @@ export class PartitionRepair {
   }
 
   private countSent(originals: readonly Original[], { acknowledged }: RepairFacts): void {
-    const { counts } = this.context;
+    const { counts, onSent } = this.context;
     for (const original of originals) {
       const messages = this.missing.settle(original);
       counts.sent += messages;
+      onSent?.(messages);
       for (const [name, ranges] of acknowledged)
         if (rangeAt(ranges, original.position) !== undefined) addTo(counts.acknowledged, name, messages);
     }

@@ -5,7 +5,7 @@
 import { type AuditEvidence, BrokerCopies, lacksPosition } from '../../core/comparison/index.js';
 import type { Layout } from '../../modules/layout/index.js';
 import { RETRY, retry } from '../../platform/index.js';
-import type { CursorRecord } from '../../ports/index.js';
+import type { AuditedTopic, CursorRecord } from '../../ports/index.js';
 import {
   type ComparedPorts,
   createdAtMsOf,
@@ -17,6 +17,7 @@ import {
   verifyAfter,
   whyBroken,
 } from '../../runtime/audit/index.js';
+import type { Doubts } from '../decide/index.js';
 import type { ReplicatedTopics, Replication } from '../ports/index.js';
 
 export interface ClassicDirection {
@@ -30,29 +31,45 @@ export interface ClassicDirection {
 export interface ClassicResult extends VerifyResult {
   /** Set if the only doubt is that the source stores no message. */
   readonly doubtCode?: 'emptySource' | undefined;
+  /** Set if messages are pending, and Pulsar's replicator has sent nothing of a partition for this time, in milliseconds. */
+  readonly replicatorStillMs?: number;
+}
+
+export interface ClassicOptions {
+  readonly sinceMs?: number | undefined;
+  readonly audited?: AuditEvidence | undefined;
+  /** Present in a repair. */
+  readonly doubts?: Doubts | undefined;
+  /** Called with each reading of the source's cursors. */
+  readonly onCursors?: ((facts: Replication | undefined) => void) | undefined;
 }
 
 /** Rejects if the copies cannot have the name `from`, or if the destination lacks the topic. */
 export async function classicPorts(
   { topic, from, to, source, destination }: ClassicDirection,
-  {
-    clock,
-    signal,
-    sinceMs,
-    audited,
-  }: ReaderOptions & { readonly sinceMs?: number | undefined; readonly audited?: AuditEvidence | undefined },
+  { clock, signal, sinceMs, audited, doubts, onCursors }: ReaderOptions & ClassicOptions,
 ): Promise<ComparedPorts & { readonly oldVersion: string | undefined }> {
   const factsOn = (cluster: ReplicatedTopics) => factsOf(cluster, topic, { clock, signal });
   const [version, copy] = await Promise.all([versionOf(source, from, { clock, signal }), factsOn(destination)]);
   if (copy === undefined) throw new Error(`${to} lacks the topic`);
   const isOld = lacksPosition(version);
-  const load = async () => cursorsIn(await factsOn(source), to);
+  const load = async () => {
+    const facts = await factsOn(source);
+    onCursors?.(facts);
+    return cursorsIn(facts, to);
+  };
+  const copies = destination.audited(topic);
   return {
-    ...{ source: source.audited(topic), destination: destination.audited(topic), cursors: { load } },
-    brokerCopies: new BrokerCopies(from, { isOld, sinceMs, audited }),
+    ...{ source: source.audited(topic), destination: doubts?.period ? readInFull(copies) : copies, cursors: { load } },
+    brokerCopies: Object.assign(new BrokerCopies(from, { isOld, sinceMs, audited }), { doubts }),
     floors: copy.floors,
     oldVersion: isOld ? version : undefined,
   };
+}
+
+/** A comparison of recent messages takes the entries that it has not read for deleted. Their originals must not be sent again. */
+function readInFull(topic: AuditedTopic): AuditedTopic {
+  return { ...topic, placeBefore: async () => undefined };
 }
 
 export function factsOf(cluster: ReplicatedTopics, topic: string, { clock, signal }: ReaderOptions, known?: Layout) {

@@ -5,16 +5,30 @@ import type { VerifyResult } from '../../runtime/audit/index.js';
 import { PATIENCE_MS, STALL_MS, type Verification, withRate } from '../../runtime/operations/index.js';
 import type { ReplicatedTopics } from '../ports/index.js';
 import { expectedOf, type FoundClassic } from '../topics/index.js';
-import { type ClassicDirection, type ClassicResult, classicPorts, noMessageText, verifyClassic } from './comparison.js';
+import {
+  type ClassicDirection,
+  type ClassicOptions,
+  type ClassicResult,
+  classicPorts,
+  noMessageText,
+  verifyClassic,
+} from './comparison.js';
+import { ReplicatorProgress } from './replicator-progress.js';
 import { sampleOrigins } from './sample-origins.js';
 import { type KeyCounts, verifyCompacted } from './verify-compacted.js';
 
 type Pair = Pick<ClassicDirection, 'from' | 'to'>;
 
+/** A little less than `STALL_MS`, because the wait of a comparison reads the clock later than the cursors. */
+const STILL_MS = 0.8 * STALL_MS;
+
 export interface DirectionVerdict extends Pair {
   readonly coverage: Coverage;
   /** Absent if the clusters were not compared. */
-  readonly result?: VerifyResult & { readonly compactedKeys?: KeyCounts; readonly noReplicator?: string };
+  readonly result?: Omit<ClassicResult, 'doubtCode'> & {
+    readonly compactedKeys?: KeyCounts;
+    readonly noReplicator?: string;
+  };
 }
 
 export interface ClassicVerification {
@@ -82,12 +96,16 @@ export async function* verifyClassicTopic(given: ClassicVerification): AsyncIter
 export async function verifyReplicated(
   direction: ClassicDirection,
   senders: readonly string[],
-  verification: Verification,
+  { doubts, ...verification }: Verification & Pick<ClassicOptions, 'doubts'>,
 ): Promise<ClassicResult> {
   const { spool, ...options } = withRate(verification);
-  const ports = await classicPorts(direction, options);
+  const progress = new ReplicatorProgress(direction.to);
+  const onCursors: ClassicOptions['onCursors'] = (facts) => progress.add(facts, options.clock.now());
+  const ports = await classicPorts(direction, { ...options, doubts, onCursors });
   const waits = { patienceMs: PATIENCE_MS, maxStallMs: STALL_MS };
-  return verifyClassic(ports, { ...options, ...waits, senders, ttlMs: 0 }, spool);
+  const result = await verifyClassic(ports, { ...options, ...waits, senders, ttlMs: 0 }, spool);
+  const isStill = progress.stillMs >= STILL_MS && result.notCompared.some(({ reason }) => reason === 'pending');
+  return isStill ? { ...result, replicatorStillMs: Math.round(progress.stillMs) } : result;
 }
 
 /** The directions that count for the verdict. A topic without any is not replicated. */

@@ -25,9 +25,11 @@ import { merge } from './merge/merge.js';
 import { setPause } from './pause/pause.js';
 import { reset } from './reset/reset.js';
 import { skip } from './skip/skip.js';
+import { checkAssumable } from './verify/repair-doubts.js';
+import { withInterruptionReport } from './verify/repair-interruption.js';
 import { verify } from './verify/verify.js';
 import { VERIFY_BRIEF } from './verify/verify-brief.js';
-import { auditAdvice, classicJobs } from './verify/verify-classic.js';
+import { auditAdvice, classicJobs, whyUnknown } from './verify/verify-classic.js';
 import { addExpected } from './verify/verify-expected.js';
 
 export type { OperatedCluster };
@@ -69,9 +71,14 @@ export async function operate(
   config: Config,
   clusters: ReadonlyMap<string, OperatedCluster>,
 ): Promise<number> {
+  const session = new Session(invocation.call, config, clusters);
+  const work = () => operateIn(session, invocation);
+  return invocation.call.repair ? withInterruptionReport(session, invocation.print, work) : work();
+}
+
+async function operateIn(session: Session, invocation: Invocation): Promise<number> {
   const { call } = invocation;
   const { topic: name = '', cluster: source, to, lost } = call;
-  const session = new Session(call, config, clusters);
   for (const one of [source, to]) if (one !== undefined) clusterNamed(one, session.clusters);
   const classic = await survey(session);
   if (call.command === 'cutover') return cutover(session, invocation);
@@ -82,6 +89,7 @@ export async function operate(
   const named = namedAmong(call, known.keys());
   const following = call.command === 'end' ? retryTopicsAmong(known, named) : [];
   const found = [...named, ...following].filter((topic) => directionsOf(topic).length > 0);
+  checkAssumable(call.assumedMissing, found);
   // The records of what is replicated to a lost cluster are lost with it.
   const more = lost === undefined ? [] : isPattern ? await topicsOnClusters(session) : [name];
   const { run, ...action } = actionOf(invocation);
@@ -99,7 +107,10 @@ export async function operate(
     );
   jobs.push(...classic);
   // A topic is unknown only if all clusters have answered.
-  if (jobs.length === 0 && leftOut.length === 0) leftOut.push(whyNone(session, isPattern));
+  if (jobs.length === 0 && leftOut.length === 0) {
+    const unknown = call.command === 'verify' && !isPattern ? await whyUnknown(session) : undefined;
+    leftOut.push(unknown ?? whyNone(session, isPattern));
+  }
   const code = await runJobs(
     {
       jobs,

@@ -43,6 +43,8 @@ export class Session {
   readonly topics = new Map<string, Direction[]>();
   /** One sentence for each cluster that could not be read. */
   readonly leftOut: string[] = [];
+  /** How many messages the repairs of this call have sent so far. */
+  sentAgain = 0;
   private readonly policies = new Map<string, ReturnType<typeof readPolicies>>();
   private readonly notices: Promise<unknown>[] = [];
   private asked: Promise<readonly StatusDocument[]> | undefined;

@@ -22,7 +22,7 @@ export class Repair {
 
   constructor(
     private readonly ports: ComparedPorts & { readonly repair: RepairPorts },
-    private readonly options: CompareOptions,
+    private readonly options: CompareOptions & { readonly onSent?: (messages: number) => void },
     private readonly sourceLayout: Layout,
     private readonly onFailure: (difference: Difference, reason: string) => void,
   ) {}
@@ -73,12 +73,17 @@ export class Repair {
         if (send.rectangle === undefined) whole += messages;
         else {
           done.push(send.rectangle);
-          this.sent += messages;
+          this.count(messages);
         }
       }
     }
-    this.sent += whole;
+    this.count(whole);
     return true;
+  }
+
+  private count(messages: number): void {
+    this.sent += messages;
+    this.options.onSent?.(messages);
   }
 
   private async awaitNewLayout(): Promise<void> {

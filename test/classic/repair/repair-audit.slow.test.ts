@@ -44,7 +44,7 @@ it('missing messages outlast a restart and the deletion of all copies around the
     expect([finding(), stored(stage)]).toEqual([has('3 messages missing'), [7, 0]]);
     expect(await said(stage, REPAIR, CONFIG)).toEqual([
       0,
-      has('equal: 7 messages compared: 3 messages missing, 3 messages sent again'),
+      has('repaired, and now equal: 7 messages compared: 3 messages were missing, 3 messages sent again'),
     ]);
     await trim(stage);
     expect([finding(), stored(stage), delivered(stage, 'b')]).toEqual([undefined, [0, 0], delivered(stage, 'a')]);

@@ -446,7 +446,7 @@ it('isthmus verify finds removed, doubled and swapped copies, says what cannot b
     code: 1,
     said: [
       ...[missing, doubled, swapped],
-      `${direction}: different: 6 messages compared: 1 message missing, ${found}, 1 message sent again`,
+      `${direction}: different: 6 messages compared: 1 message was missing, ${found}, 1 message sent again`,
       ...[...notCompared, backlog],
     ],
   });

@@ -14,6 +14,8 @@ const STOPPED = {
   remedy: 'set mergeColdSegments to true, or merge segments yourself with isthmus merge',
 };
 
+const NO_DEPTH_MEANS = 'that stops the merges of the brokers, and isthmus merges cold segments in their place';
+
 export async function scalingFindings(
   { selection, clusters, listed }: ClusterSurvey,
   topic: string,
@@ -53,7 +55,7 @@ export async function scalingFindings(
     const cap = keepLowestCap ? { maxSegments, isPartial: having.length < names.length } : undefined;
     const findings = scalings.map(async ({ cluster, scaling }) => {
       const members = Object.entries(await scaling.preview({ mergesCold, cap })).map(
-        ([name, value]) => `${name} to ${value}`,
+        ([name, value]) => `${name} to ${value}${name === 'maxDagDepth' ? ` (${NO_DEPTH_MEANS})` : ''}`,
       );
       const what = `in its autoScalePolicy, isthmus sets ${members.join(', ')}`;
       return advice({ cluster, topic }, what, 'the earlier values come back when you end its replication');

@@ -61,6 +61,7 @@ export function classicFindings(facts: ClassicFacts): readonly PlacedFinding[] {
   return [
     ...ofSites,
     ...at({ topic }, [
+      ...retentionNotes(facts, sources),
       ...activeNotes(facts, sources),
       ...stopNotes(facts),
       ...drillNotes(facts),
@@ -152,6 +153,31 @@ function* policyNotes(
       ? blocks(what, `raise it to ${needed}, plus the ${kind} that applications will add`)
       : limits(what, 'leave them free');
   }
+}
+
+const KEEP_MESSAGES =
+  'to verify and repair, set a retention on both clusters that outlasts the time between two comparisons. Or set audit: positions under classicTopics, and keep isthmus run running';
+
+export function isRetentionAdvice({ remedy }: PlacedFinding): boolean {
+  return remedy === KEEP_MESSAGES;
+}
+
+/** Without the audit, a comparison needs both clusters to keep the messages that are acknowledged. */
+function* retentionNotes({ settings, sites }: ClassicFacts, sources: readonly Site[]): Iterable<Note> {
+  if (settings.audit) return;
+  const ends = sites.filter(
+    (site) => sources.includes(site) || sources.some((source) => destinationsOf(source)?.includes(site.cluster)),
+  );
+  const having = (answer: false | 'unknown') =>
+    ends.flatMap(({ cluster, rules }) => ((rules?.hasRetention ?? 'unknown') === answer ? cluster : [])).join(' and ');
+  const [lacking, unknown] = [having(false), having('unknown')];
+  const blind = 'verify cannot tell whether messages were lost once they are acknowledged and deleted';
+  if (lacking !== '') yield limits(`it has no audit, and no retention on ${lacking}, so ${blind}`, KEEP_MESSAGES);
+  else if (unknown !== '')
+    yield limits(
+      `it has no audit, and its retention on ${unknown} cannot be read. Without one, ${blind}`,
+      KEEP_MESSAGES,
+    );
 }
 
 function* timeToLiveNotes(site: Site, sources: readonly Site[]): Iterable<Note> {

@@ -8,6 +8,7 @@ import { getOrCreate } from '../../../platform/index.js';
 import {
   appliedPolicies,
   COMPACTION,
+  type Known,
   type NamespaceRules,
   partitionIn,
   policyNamed,
@@ -28,6 +29,8 @@ export interface Site {
   /** The policies that apply to the topic. Undefined if the credentials may not read them. */
   readonly rules?: NamespaceRules & {
     readonly namespaceExpiryMinutes: NamespaceRules['subscriptionExpirationMinutes'];
+    /** True if the brokers keep acknowledged messages for some time. */
+    readonly hasRetention: Known<boolean>;
   };
   /** Undefined if the topic was not loaded. */
   readonly use?: Use;
@@ -69,7 +72,15 @@ const OWN_POLICIES = [
   'maxSubscriptionsPerTopic',
   'entryFilters',
   'replication',
+  'retention',
 ].map(policyNamed);
+
+function hasRetention(policies: Values, settings: Values | undefined): Known<boolean> {
+  const retention = policies.retention_policies ?? (settings && policyNamed('retention').ofBroker?.(settings));
+  if (retention === undefined) return 'unknown';
+  const { retentionTimeInMinutes, retentionSizeInMB } = valuesOf(retention);
+  return retentionTimeInMinutes !== 0 && retentionSizeInMB !== 0;
+}
 
 export class Sites {
   private readonly namespaces = new Map<string, Promise<readonly [Values | undefined, Values | undefined]>>();
@@ -87,9 +98,10 @@ export class Sites {
     const own = await topicPolicies(admin, topic, OWN_POLICIES);
     if (own.type === 'unauthorized') return { cluster };
     const namespaceExpiryMinutes = rulesOf(namespace, settings).subscriptionExpirationMinutes;
+    const applied = appliedPolicies(namespace, resultOf(own));
     return {
       cluster,
-      rules: { ...rulesOf(appliedPolicies(namespace, resultOf(own)), settings), namespaceExpiryMinutes },
+      rules: { ...rulesOf(applied, settings), namespaceExpiryMinutes, hasRetention: hasRetention(applied, settings) },
     };
   }
 

@@ -2,7 +2,7 @@
 
 export { BrokerVersion } from './broker-version.js';
 export type { ComparisonReads } from './classic-connection.js';
-export { classicFindings, destinationsOf, isObserved } from './classic-findings.js';
+export { classicFindings, destinationsOf, isObserved, isRetentionAdvice } from './classic-findings.js';
 export { classicRepairPorts } from './classic-repair.js';
 export { type Site, Sites } from './classic-sites.js';
 export { SubscriptionExpiries } from './expiries.js';

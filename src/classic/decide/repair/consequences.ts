@@ -8,6 +8,7 @@ import type { RepairFacts, SchemaStanding } from './refusals.js';
 
 export interface Consequence {
   readonly code:
+    | 'assumed'
     | 'unproven'
     | 'processed'
     | 'earlyExpiry'
@@ -32,6 +33,8 @@ export interface Circumstances {
   readonly nowMs: number;
   /** True if the destination stores an older copy, or if the audit has recorded the gap. */
   readonly isProven: boolean;
+  /** True if it counts as missing only because an operator has named its period. */
+  readonly isAssumed?: boolean;
   /** Undefined without a schema. */
   readonly schema: SchemaStanding | undefined;
   readonly codecs: Codecs;
@@ -43,9 +46,13 @@ export const HARMLESS_SHARE = 0.1;
 export function* consequencesOf(
   { entry, position }: Original,
   { isCompacted, ttlMs, quota, acknowledged, consumed }: RepairFacts,
-  { nowMs, isProven, schema, codecs }: Circumstances,
+  { nowMs, isProven, isAssumed, schema, codecs }: Circumstances,
 ): Iterable<Consequence> {
-  if (!isProven) {
+  if (isAssumed) {
+    const text =
+      'they are only assumed to be missing. Consumers get DUPLICATES of those that the destination had delivered and deleted. If you repeat this command after it has deleted the new copies too, they are sent once more';
+    yield { code: 'assumed', needsConfirmation: true, text };
+  } else if (!isProven) {
     const text =
       'the destination stores no older copy, so it may have had them and deleted them, or they may be from before the replication began. Consumers could get them a second time';
     yield { code: 'unproven', needsConfirmation: true, text };

@@ -1,4 +1,5 @@
 /** The command `check`. */
+import { isRetentionAdvice } from '../../../adapters/pulsar/classic/index.js';
 import type { PulsarConnection } from '../../../adapters/pulsar/cluster/index.js';
 import { problemsOfFindings } from '../../../core/health/index.js';
 import { isPattern, namespaceOf } from '../../../core/selection/index.js';
@@ -44,7 +45,7 @@ export async function checkCommand({ call, print }: Invocation, config: Config, 
     print.log(
       `checked ${(topics.length - notChecked.length).toLocaleString('en-US')} of ${plural(topics.length, 'topic')}${isReady && notChecked.length > 0 ? ' in full' : ''}`,
     );
-  for (const text of isShort ? planLines(moves, findings) : moves.map(moveText)) print.log(text);
+  for (const text of isShort ? planLines(moves, findings, false) : moves.map(moveText)) print.log(text);
   const others = findings.filter((finding) => !isShort || !isInPlan(finding));
   for (const { severity, code, where, what, remedy, command } of summaryOf(others)) {
     const help = `${remedy}${command ? `: ${call.suggest(command)}` : ''}\n  code: ${code}`;
@@ -56,6 +57,9 @@ export async function checkCommand({ call, print }: Invocation, config: Config, 
   const caveats = new Set([
     ...(moves.some(hasUnreadPolicies) ? ['policies were not checked'] : []),
     ...findings.flatMap(({ code, what }) => (code === 'notChecked' ? what.replace(/^its /, '') : [])),
+    ...(hasOnlyClusters && findings.some(isRetentionAdvice)
+      ? ['only the messages that both clusters still store']
+      : []),
     ...(findings.some(({ code }) => code === 'subscriptionNotCovered') ? ['not all subscriptions are covered'] : []),
   ]);
   const caveat = caveats.size > 0 ? `, but ${[...caveats].join(', and ')}` : '';

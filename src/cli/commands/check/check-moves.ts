@@ -23,7 +23,9 @@ export function moveText(move: PlannedMove): string {
   const textOf = (item: InventoryItem) =>
     item.fate === 'leftBehind' && !item.isAccepted ? item.what : describeItem(item);
   const lines = items.map((item) => `${headingOf(item)}: ${textOf(item)}`);
-  return [titleOf(move), ...lines, ...(move.clients ? clientLines(move.clients) : [])].join('\n  ');
+  const when = move.clients?.length ? 'only with --keep-clients: ' : '';
+  const clients = move.clients ? clientLines(move.clients).map((line) => when + line) : [];
+  return [titleOf(move), ...lines, ...clients].join('\n  ');
 }
 
 export function clientLines(clients: readonly InventoryItem[]): readonly string[] {

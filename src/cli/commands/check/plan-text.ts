@@ -18,6 +18,8 @@ const WIDTH = 120;
 /** How many topics a line names, and how many lines a part of the plan has. */
 const MAX = { topics: 3, titled: 8, clients: 16, carried: 8 };
 
+const NO_CLIENT = 'no client is connected';
+
 /** An item, and the topic that has it. */
 type Placed = InventoryItem & { readonly topic: string };
 
@@ -26,14 +28,19 @@ export function isInPlan({ severity, command }: PlacedFinding): boolean {
   return severity === 'advice' && command === undefined;
 }
 
-export function planLines(moves: readonly PlannedMove[], findings: readonly PlacedFinding[]): readonly string[] {
+/** `keepsClients` is true if the call switches the address of the clients. */
+export function planLines(
+  moves: readonly PlannedMove[],
+  findings: readonly PlacedFinding[],
+  keepsClients: boolean,
+): readonly string[] {
   const short = shortNames(moves.map(({ topic }) => topic));
   const items = moves.flatMap(({ topic, inventory }) => inventory.map((item) => ({ ...item, topic: short(topic) })));
   const advice = findings.filter((one) => isInPlan(one) && one.code !== 'leftBehind');
   const clients = new Map(moves.flatMap(({ topic, clients }) => (clients ? [[topic, clients] as const] : [])));
   return [
     ...titles(moves).flatMap(wrapped),
-    ...(clients.size === 0 ? [] : clientTable(clients)),
+    ...(clients.size === 0 ? [] : keepsClients ? clientTable(clients) : restartLines(clients)),
     ...[...carriedLines(items, moves.length), ...leftLines(items, moves.length)].flatMap(wrapped),
     ...summaryOf(advice, MAX.topics).flatMap(({ where, what, remedy, code }) =>
       wrapped(`advice: ${where}: ${what}. Note: ${remedy} (${code})`),
@@ -44,19 +51,24 @@ export function planLines(moves: readonly PlannedMove[], findings: readonly Plac
 /** Says how to get past what stops a cut-over. `keepsClients` is true if the call switches the address of the clients. */
 export function obstacleLines(moves: readonly PlannedMove[], keepsClients: boolean): readonly string[] {
   const always = moves.flatMap(({ inventory }) => inventory).filter(stopsCutover);
-  const running = moves
+  const running = (keepsClients ? moves : [])
     .flatMap(({ inventory, clients = [] }) => [...clients, ...refusingClients(inventory, clients)])
     .filter(stopsCutover);
-  const lines = (when: string, items: readonly InventoryItem[]) => {
-    const kinds = [...new Set(items.flatMap(({ client, kind }) => (client ? [] : kind)))].join(' and ');
-    const clients = items.some(({ client }) => client) ? 'the numbered clients' : [];
-    const causes = [clients, kinds === '' ? [] : `what is left behind (${kinds})`].flat().join(' and ');
-    const text = `${when}, follow the remedies for ${causes}, or add to the move what you have checked:`;
-    return items.length === 0 ? [] : [...wrapped(text), ...wrapped(`  ${acceptText(items)}`)];
-  };
-  return keepsClients
-    ? lines('before the cut-over', [...always, ...running])
-    : [...lines('before the cut-over', always), ...lines('to keep the clients running', running)];
+  const items = [...always, ...running];
+  const kinds = [...new Set(items.flatMap(({ client, kind }) => (client ? [] : kind)))].join(' and ');
+  const clients = items.some(({ client }) => client) ? 'the numbered clients' : [];
+  const causes = [clients, kinds === '' ? [] : `what is left behind (${kinds})`].flat().join(' and ');
+  const text = `before the cut-over, follow the remedies for ${causes}, or add to the move what you have checked:`;
+  return items.length === 0 ? [] : [...wrapped(text), ...wrapped(`  ${acceptText(items)}`)];
+}
+
+/** An ordinary cut-over restarts all clients, so it does not matter which of them could follow an address. */
+function restartLines(byTopic: ReadonlyMap<string, readonly InventoryItem[]>): readonly string[] {
+  const roles = [...new Set([...byTopic.values()].flat().map(({ client, what }) => client?.role ?? what))].sort();
+  if (roles.length === 0) return [NO_CLIENT];
+  return wrapped(
+    `clients that you restart at the cut-over: ${listed(roles, MAX.titled)}. To see whether they could keep running instead, give isthmus cutover the options --keep-clients --dry-run`,
+  );
 }
 
 function titles(moves: readonly PlannedMove[]): readonly string[] {
@@ -78,7 +90,7 @@ function titles(moves: readonly PlannedMove[]): readonly string[] {
 export function clientTable(byTopic: ReadonlyMap<string, readonly InventoryItem[]>): readonly string[] {
   const short = shortNames([...byTopic.keys()]);
   const items = [...byTopic].flatMap(([topic, all]) => all.map((item) => ({ ...item, topic: short(topic) })));
-  if (items.length === 0) return ['no client is connected'];
+  if (items.length === 0) return [NO_CLIENT];
   const isOpen = ({ fate, isAccepted }: InventoryItem) => fate === 'leftBehind' && isAccepted !== true;
   const reasonOf = ({ why, remedy }: InventoryItem) => `${why}. Remedy: ${remedy}`;
   const reasons = [...new Set(items.filter(isOpen).map(reasonOf))];

@@ -21,6 +21,7 @@ import { isUnfinished, listed, onAll } from '../../../runtime/index.js';
 import { retryTopicsAmong } from '../../operate/retry-topics.js';
 import type { Direction, Session } from '../../operate/session.js';
 import { clusterNamed, namedAmong, namesPattern } from '../../targets.js';
+import { HOW_MOVES_BEGIN } from './not-begun.js';
 
 export type Moved = Direction & { readonly as: string };
 
@@ -124,7 +125,7 @@ export async function openMember(session: Session, topic: string): Promise<Group
   const { call } = session;
   const move = begunMove(session, topic);
   if (move === undefined)
-    throw new Error(`no move of it has begun${(await refusalOf(session, topic)) ?? '. isthmus check says why'}`);
+    throw new Error(`no move of it has begun${(await refusalOf(session, topic)) ?? `. ${HOW_MOVES_BEGIN}`}`);
   if (call.undo) return groupMember(endsOf(session, move), { isUndo: true });
   const group = await new MoveRecords(move.state, move.store).group();
   const mayBeClosed = isUnfinished(group) && group?.keepsClients === true;

@@ -119,7 +119,7 @@ export function briefly(session: Session, group: readonly string[], print: Print
     const obstacles = plan === undefined ? [] : obstacleLines(plan.moves, keepsClients);
     const isSummed = fresh.length > (call['dry-run'] ? 0 : 1);
     const lines = [
-      ...(plan === undefined ? [] : planLines(plan.moves, plan.findings)),
+      ...(plan === undefined ? [] : planLines(plan.moves, plan.findings, keepsClients)),
       ...(isSummed ? groupLines(fresh, session, keepsClients).flatMap(wrapped) : []),
       ...onceEach(results.filter((one) => !isSummed || !fresh.includes(one))),
     ];

@@ -20,6 +20,7 @@ import {
 } from './cutover-group.js';
 import { endRedirection } from './cutover-redirect.js';
 import { briefly, nextStep, reportCutover, reportUndo } from './cutover-text.js';
+import { HOW_MOVES_BEGIN } from './not-begun.js';
 
 /** Prints the result of one topic. */
 type Reporter = (operator: Operator, move: Moved) => 'done' | 'unchanged';
@@ -70,7 +71,7 @@ export async function cutover(session: Session, invocation: Invocation): Promise
     {
       ...{ jobs: all.map(jobOf), unit: 'topic', atOnce: 1, leftOut: session.leftOut },
       isPattern: all.length > 1 || namesPattern(call, session.topics.keys()),
-      ifNoneApplies: 'no move has begun. isthmus check says why',
+      ifNoneApplies: `no move has begun. ${HOW_MOVES_BEGIN}`,
       brief: briefly(session, moved, print),
       close: async (results) => ({ next: nextStep(session, results) }),
       destroys: call.terminate ? 'terminated' : undefined,
@@ -96,7 +97,7 @@ async function topicsOf(session: Session): ReturnType<typeof findGroup> {
     // A topic is unknown only if all clusters have answered.
     for (const topic of leftOut.length === 0 ? unknown : []) {
       const others = call.all || known.has(topic) ? '' : otherTopics(topic, known.keys());
-      leftOut.push(`${topic}: no move of it has begun${others}. isthmus check says why`);
+      leftOut.push(`${topic}: no move of it has begun${others}${others.endsWith('?') ? '' : '.'} ${HOW_MOVES_BEGIN}`);
     }
   } catch (error) {
     leftOut.push(`nothing is changed, because the topics of the group cannot be listed: ${messageOf(error)}`);

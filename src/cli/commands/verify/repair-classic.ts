@@ -6,6 +6,7 @@ import { classicSettingsFor } from '../../../core/selection/index.js';
 import type { Spool } from '../../../runtime/audit/index.js';
 import type { Operator } from '../../operate/operator.js';
 import { plural } from '../../status/index.js';
+import { unsentLines } from './repair-doubts.js';
 import { verificationOf, withOutput } from './verify.js';
 
 /** The most messages that `--json` names for a direction. */
@@ -19,9 +20,9 @@ export async function compareClassic(
 ): Promise<RepairResult> {
   const { config, isDryRun, operation } = operator;
   const { topic, from, to } = direction;
-  const { clock, signal, codecs, sinceMs } = await verificationOf(operator);
+  const { clock, signal, codecs, sinceMs, onSent } = await verificationOf(operator);
   const options = {
-    ...{ clock, signal, codecs, sinceMs, isDryRun },
+    ...{ clock, signal, codecs, sinceMs, isDryRun, onSent, assumedMissing: operation.assumedMissing },
     ports: operation.repair
       ? classicRepairPorts(operator.cluster(from), operator.cluster(to), topic, config.subscriptionPrefix)
       : undefined,
@@ -51,12 +52,19 @@ function* planLines(verb: string, to: string, plan: Omit<ShownPlan, 'unconfirmed
 
 /** The lines that follow the result of a direction. */
 export function* repairLines(
-  { operation, suggest }: Operator,
+  operator: Operator,
   { from, to }: { readonly from: string; readonly to: string },
-  { missing, lost = 0, repairable = 0, refused = [], acknowledged = [], consequences = [] }: RepairResult,
+  result: RepairResult,
 ): Iterable<string> {
+  const { missing, lost = 0, repairable = 0, assumedMissing = 0 } = result;
+  const { refused = [], acknowledged = [], consequences = [] } = result;
+  const { operation, suggest } = operator;
   const { topic, last, repair } = operation;
   const place = [topic, '--cluster', from, '--to', to];
+  // With many topics, only the first lines of each are shown.
+  yield* unsentLines(operator, { from, to }, result, result.periodInDoubt);
+  if (assumedMissing > 0)
+    yield `${plural(assumedMissing, 'message counts', 'messages count')} as missing only because of --assume-missing`;
   if (repairable > 0) yield* planLines('would send', to, { messages: repairable, consequences });
   for (const { reason, messages } of refused) yield `${plural(messages, 'message')} cannot be sent again: ${reason}`;
   for (const { subscription, messages } of acknowledged)

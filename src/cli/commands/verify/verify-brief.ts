@@ -3,7 +3,7 @@ import { type BriefForm, totalOf } from '../../brief.js';
 import { type Facts, oneLine } from '../../jobs.js';
 import { plural } from '../../status/index.js';
 
-const VERDICT = /: (equal|different|cannot tell): /;
+const VERDICT = /: ((repaired, and now )?equal|different|cannot tell): /;
 const EQUAL = 'equal';
 
 export const VERIFY_BRIEF: BriefForm = {

@@ -8,7 +8,7 @@ import { withSpool } from '../../../runtime/audit/index.js';
 import { type Job, NotApplicable } from '../../jobs.js';
 import { Operator } from '../../operate/operator.js';
 import type { Session } from '../../operate/session.js';
-import { namedAmong, namesPattern } from '../../targets.js';
+import { namedAmong, namesPattern, otherTopics } from '../../targets.js';
 import { compareClassic, repairLines } from './repair-classic.js';
 import { outcomeOf, reportDoubt, verificationOf } from './verify.js';
 import { resultLines } from './verify-text.js';
@@ -109,6 +109,22 @@ function report(operator: Operator, { coverage, result, ...pair }: DirectionVerd
     operator.report(pair, [...resultLines(result, pair, true)].join('; '), { ...result });
     for (const line of repairLines(operator, pair, result)) operator.report(pair, line);
   } else if (coverage.type === 'notChecked') reportDoubt(operator, pair, coverage.reason);
+}
+
+/** Explains a name that no cluster has. Undefined if one has the topic, or if that is not known. */
+export async function whyUnknown({
+  call: { topic = '' },
+  clusters,
+  classicClusters,
+  topics,
+}: Session): Promise<string | undefined> {
+  const listed = await classicNames(classicClusters, [`${namespaceOf(topic)}/*`]);
+  if (classicClusters.size < clusters.size || listed.failures.size > 0 || listed.topics.includes(topic))
+    return undefined;
+  const layouts = await Promise.all(Array.from(clusters.values(), ({ admin }) => admin.scalableLayout(topic)));
+  if (layouts.some(({ type }) => type !== 'notFound')) return undefined;
+  const others = otherTopics(topic, [...listed.topics, ...topics.keys()]);
+  return `nothing was compared, because no cluster has a topic with the name ${topic}${others}`;
 }
 
 /** Undefined if all these topics have an audit. */

@@ -12,6 +12,7 @@ import { getOrCreate } from '../../../platform/index.js';
 import { followsPolicies, matches, settingsFor } from '../../config/index.js';
 import type { OperatedCluster, Session } from '../../operate/session.js';
 import { namedAmong, namesPattern } from '../../targets.js';
+import { HOW_MOVES_BEGIN } from '../cutover/not-begun.js';
 
 /** Call this after `survey`, if all clusters have answered. */
 export async function addExpected(session: Session): Promise<void> {
@@ -64,7 +65,7 @@ async function addMoves(session: Session, { name, admin }: OperatedCluster): Pro
     for (const topic of namedAmong(call, topics)) {
       const move = moveOf(moves, topic, (one) => topics.has(one));
       if (move?.from === name && isLacking(session, topic, name, move.to))
-        leftOut.push(`${topic}, ${name} -> ${move.to}: cannot tell: its move has not begun. isthmus check says why`);
+        leftOut.push(`${topic}, ${name} -> ${move.to}: cannot tell: its move has not begun. ${HOW_MOVES_BEGIN}`);
     }
   }
 }

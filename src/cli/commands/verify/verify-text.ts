@@ -5,7 +5,7 @@ import { describeDifferences, type NotCompared } from '../../../core/comparison/
 import { entryKey, type SourcePosition } from '../../../modules/entry/index.js';
 import { formatRange } from '../../../modules/ring/index.js';
 import type { CompareStep, VerifyEvent, VerifyResult } from '../../../runtime/audit/index.js';
-import { plural } from '../../status/index.js';
+import { duration, plural } from '../../status/index.js';
 
 interface Pair {
   readonly from: string;
@@ -23,19 +23,56 @@ export function* resultLines(
   pair: Pair,
   isClassic = false,
 ): Iterable<string> {
-  const { compared, repaired, sentAgain, doubt, compactedKeys: keys, noReplicator } = result;
+  const { compared, repaired, sentAgain, doubt, compactedKeys: keys, noReplicator, replicatorStillMs } = result;
+  if (hasOnlyCopies(result)) {
+    const period = result.notCompared.some(({ reason }) => reason === 'older') ? ' within --last' : '';
+    yield `nothing to compare: all messages on ${pair.from}${period} came from ${pair.to}`;
+    return;
+  }
   const found = [
-    ...describeDifferences(result),
+    ...(repaired > 0 ? describeRepair(result) : describeDifferences(result)),
     ...(keys?.missing ? [`${plural(keys.missing, 'key')} of the compacted view missing or outdated`] : []),
-    ...(repaired > 0 ? [`${plural(repaired, 'message')} sent again`] : []),
   ];
   const ofView = keys?.compared ? ` and ${plural(keys.compared, 'compacted key')}` : '';
-  yield `${VERDICTS[result.result]}: ${plural(compared, 'message')}${ofView} compared: ${found.join(', ') || 'no difference'}`;
+  const verdict = repaired > 0 && result.result === 'equal' ? 'repaired, and now equal' : VERDICTS[result.result];
+  yield `${verdict}: ${plural(compared, 'message')}${ofView} compared: ${found.join(', ') || 'no difference'}`;
   if (noReplicator !== undefined) yield noReplicator;
-  for (const group of result.notCompared) yield `not compared: ${notComparedText(group, pair, isClassic)}`;
+  for (const group of result.notCompared) {
+    const isStuck = group.reason === 'pending' && replicatorStillMs !== undefined;
+    yield `not compared: ${isStuck ? stuckText(group.messages, replicatorStillMs, pair) : notComparedText(group, pair, isClassic)}`;
+  }
   if (sentAgain > 0)
     yield `not compared: the order of ${plural(sentAgain, 'message that was', 'messages that were')} sent again`;
   if (doubt !== undefined) yield doubt;
+}
+
+/** True for the direction back of a topic whose producers all use one cluster. */
+function hasOnlyCopies({
+  result,
+  compared,
+  compactedKeys,
+  noReplicator,
+  notCompared,
+}: NonNullable<DirectionVerdict['result']>): boolean {
+  if (result !== 'equal' || compared > 0 || compactedKeys?.compared || noReplicator !== undefined) return false;
+  const reasons = notCompared.flatMap(({ reason }) => (reason === 'older' ? [] : reason));
+  return reasons.length > 0 && reasons.every((reason) => reason === 'fromDestination');
+}
+
+/** Keeps the differences that a repair has found apart from those that are left. */
+function describeRepair(result: VerifyResult): readonly string[] {
+  const { missing, repaired } = result;
+  const left = missing - repaired;
+  return [
+    ...(missing > 0 ? [`${plural(missing, 'message was', 'messages were')} missing`] : []),
+    ...describeDifferences({ ...result, missing: 0 }),
+    `${plural(repaired, 'message')} sent again`,
+    ...(left > 0 ? [`${plural(left, 'message')} still missing`] : []),
+  ];
+}
+
+function stuckText(messages: number, stillMs: number, { from, to }: Pair): string {
+  return `${plural(messages, 'message')} in the backlog of Pulsar's replicator, which stands still: it has sent nothing of a partition for the ${duration(stillMs)} that verify has waited. Look for the cause in the broker's log on ${from}, and in the quotas and schemas on ${to}`;
 }
 
 function notComparedText(

@@ -7,6 +7,8 @@ import { type CompareStep, type VerifyResult, withSpool } from '../../../runtime
 import { type Verification, verifyStored } from '../../../runtime/operations/index.js';
 import type { Job } from '../../jobs.js';
 import type { Direction, Operator } from '../../operate/operator.js';
+import { plural } from '../../status/index.js';
+import { unsentLines } from './repair-doubts.js';
 import { DifferenceRanges } from './verify-ranges.js';
 import { progressLine, resultLines, type Unit } from './verify-text.js';
 
@@ -42,15 +44,28 @@ export function outcomeOf(covered: readonly Coverage[]): Awaited<ReturnType<Job[
 
 export function reportDoubt(operator: Operator, pair: Pick<Direction, 'from' | 'to'>, doubt: string): void {
   operator.report(pair, `cannot tell: ${doubt}`, { result: 'cannotTell', doubt });
+  if (!operator.operation.repair || operator.isDryRun) return;
+  const sent = plural(operator.session.sentAgain, 'message');
+  operator.report(pair, `this direction is not repaired. The command has sent ${sent} again so far`);
 }
 
 /** The options of the call, for a comparison that prints nothing. */
-export async function verificationOf({ operation, signal, isDryRun }: Operator): Promise<Verification> {
-  const { lastSeconds, bytesPerSecond } = operation;
+export async function verificationOf({
+  operation,
+  session,
+  signal,
+  isDryRun,
+}: Operator): Promise<Verification & { onSent(messages: number): void }> {
+  const { lastSeconds, bytesPerSecond, assumedMissing } = operation;
   const repair = operation.repair && !isDryRun;
-  const sinceMs = lastSeconds === undefined ? undefined : Date.now() - lastSeconds * 1_000;
+  const lastMs = lastSeconds === undefined ? undefined : Date.now() - lastSeconds * 1_000;
+  // A printed command is run later, when `--last` no longer reaches the start of its period.
+  const sinceMs = lastMs === undefined ? undefined : Math.min(lastMs, assumedMissing?.fromMs ?? lastMs);
+  const onSent = (messages: number) => {
+    session.sentAgain += messages;
+  };
   const codecs = await defaultCodecs();
-  return { repair, bytesPerSecond, sinceMs, codecs, signal, clock: systemClock, onEvent: () => undefined };
+  return { repair, bytesPerSecond, sinceMs, codecs, signal, clock: systemClock, onSent, onEvent: () => undefined };
 }
 
 /** Prints the progress of a comparison, and then its differences. */
@@ -99,4 +114,5 @@ function report(operator: Operator, direction: NamedDirection, result: VerifyRes
     const command = operator.suggest([...words, ...(last === undefined ? [] : ['--last', last]), '--repair']);
     operator.log(`to send the missing messages again: ${command}`);
   }
+  for (const line of unsentLines(operator, direction, result)) operator.report(direction, line);
 }

@@ -52,8 +52,27 @@ describe('the plan', () => {
     move('orders', 'Failover', [RETENTION]),
   ];
 
-  it('names each client, policy and reason once, and the way past each obstacle', () => {
-    expect([...planLines(MOVES, []), ...obstacleLines(MOVES, false)].join('\n')).toMatchInlineSnapshot(`
+  it('of an ordinary move proposes only the accept that an ordinary cut-over needs', () => {
+    expect([...planLines(MOVES, [], false), ...obstacleLines(MOVES, false)].join('\n')).toMatchInlineSnapshot(`
+      "4 topics of shop/eu move from old to new, verbatim: bills, clicks, mails, orders
+      clients that you restart at the cut-over: Exclusive consumer of of-mails, Failover consumer of of-bills, Failover
+          consumer of of-orders, Shared consumer of of-clicks, producer. To see whether they could keep running instead, give
+          isthmus cutover the options --keep-clients --dry-run
+      carried: 4 subscriptions
+      will be carried at the cut-over: the policy messageTTL of the namespace (60)
+      left behind: the policy retention of the topic (-1) [clicks, orders]: the destination has none. Remedy: set it. This
+          stops the cut-over
+      before the cut-over, follow the remedies for what is left behind (retention), or add to the move what you have checked:
+        accept: [retention]"
+    `);
+  });
+
+  it('of an ordinary move proposes no accept for a client that could not keep running', () => {
+    expect(obstacleLines([move('mails', 'Exclusive')], false)).toEqual([]);
+  });
+
+  it('names each client, policy and reason once, and the way past each obstacle, if the clients keep running', () => {
+    expect([...planLines(MOVES, [], true), ...obstacleLines(MOVES, true)].join('\n')).toMatchInlineSnapshot(`
       "4 topics of shop/eu move from old to new, verbatim: bills, clicks, mails, orders
         CLIENT                          TOPIC             LIBRARY      IF ITS ADDRESS IS SWITCHED
         Exclusive consumer of of-mails  mails             Java-v4.0.8  needs a restart (1)
@@ -68,27 +87,22 @@ describe('the plan', () => {
       will be carried at the cut-over: the policy messageTTL of the namespace (60)
       left behind: the policy retention of the topic (-1) [clicks, orders]: the destination has none. Remedy: set it. This
           stops the cut-over
-      before the cut-over, follow the remedies for what is left behind (retention), or add to the move what you have checked:
-        accept: [retention]
-      to keep the clients running, follow the remedies for the numbered clients, or add to the move what you have checked:
-        accept: [messageIds:of-mails, messageIds:of-orders]"
+      before the cut-over, follow the remedies for the numbered clients and what is left behind (retention), or add to the
+          move what you have checked:
+        accept: [retention, messageIds:of-mails, messageIds:of-orders]"
     `);
-  });
-
-  it('has one list of obstacles if the call keeps the clients running', () => {
-    expect(obstacleLines(MOVES, true).at(-1)).toBe('  accept: [retention, messageIds:of-mails, messageIds:of-orders]');
   });
 
   it('fits on a screen for 1,000 topics, and shows the clients that need a restart first', () => {
     const own = (i: number) => [{ ...TTL, what: `the policy messageTTL of the topic (${i})` }, RETENTION];
     const moves = Array.from({ length: 1_000 }, (_, i) => move(`t${i}`, i === 999 ? 'Failover' : 'Shared', own(i)));
-    const lines = planLines(moves, []);
+    const lines = planLines(moves, [], true);
     expect([lines.length <= 36, lines.filter(({ length }) => length > 120)]).toEqual([true, []]);
     expect(lines[2]).toMatch(/of-t999 .* needs a restart \(1\)$/);
   });
 
-  it('does not let a name move the cursor of a terminal', () => {
-    expect(planLines([move('a\u001b[2J\nb', 'Shared')], []).join('')).not.toMatch(/\p{Cc}/u);
+  it.each([true, false])('does not let a name move the cursor of a terminal, with running clients: %s', (keeps) => {
+    expect(planLines([move('a\u001b[2J\nb', 'Shared')], [], keeps).join('')).not.toMatch(/\p{Cc}/u);
   });
 
   it.each([

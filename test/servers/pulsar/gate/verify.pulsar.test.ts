@@ -50,7 +50,7 @@ it.concurrent('verify finds messages that were removed, doubled or swapped on th
   const command = /isthmus (verify .* --repair)/.exec(before.output)?.[1] ?? '';
   expect(await replicator.call(...command.split(' '))).toMatchObject({
     code: 1,
-    output: expect.stringContaining(`: 1 message missing, ${found}, 1 message sent again\n`),
+    output: expect.stringContaining(`: 1 message was missing, ${found}, 1 message sent again\n`),
   });
   expect(await replicator.call('verify', topic)).toMatchObject({
     code: 1,
@@ -113,7 +113,8 @@ it.concurrent('the audit compares each message once across splits and a kill, an
   expect(await (await fetch(`${replicator.url}metrics`)).text()).toMatch(/^isthmus_problem\{.*copiesDiffer.* 1$/m);
 
   const repaired = await replicator.call('verify', topic, '--repair');
-  expect(repaired).toMatchObject({ code: 1, output: expect.stringContaining(`${found}, 2 messages sent again\n`) });
+  const outcome = '1 message was missing, 1 message changed, 1 message too many, 2 messages sent again\n';
+  expect(repaired).toMatchObject({ code: 1, output: expect.stringContaining(outcome) });
   await verifiedUpToNow();
   await until('the alert has ended', (status) => !hasAlert(status));
 });

@@ -39,7 +39,7 @@ it.concurrent('messages that a reset has left out are missing, and those that th
   const missing = '70 messages compared: 50 messages missing';
   expect(await replicator.call('verify', topic)).toEqual(verified(1, `different: ${missing}\n`));
   expect(await replicator.call('verify', topic, '--repair')).toEqual(
-    verified(0, `equal: ${missing}, 50 messages sent again\n`),
+    verified(0, 'now equal: 70 messages compared: 50 messages were missing, 50 messages sent again\n'),
   );
 
   // Without a subscription, the broker deletes a ledger after it has loaded the topic again.
