@@ -17,6 +17,7 @@ import { SIMULATED_LOSS_MUTANTS, TESTED_LOSS_MUTANTS } from './loss-mutants.js';
 import { MENDED_MUTANTS } from './mended-mutants.js';
 import { MOVE_MUTANTS, TESTED_MOVE_MUTANTS } from './move-mutants.js';
 import { POSITION_MUTANTS } from './position-mutants.js';
+import { REPAIR_MUTANTS } from './repair-mutants.js';
 import { RESTORE_MUTANTS, TESTED_RESTORE_MUTANTS } from './restore-mutants.js';
 import { STANDBY_MUTANTS } from './standby-mutants.js';
 import { SUITE_MUTANTS } from './suite-mutants.js';
@@ -878,6 +879,7 @@ export const ALL_MUTANTS = [
   ...TESTED_RESTORE_MUTANTS,
   ...MENDED_MUTANTS,
   ...ENDING_MUTANTS,
+  ...REPAIR_MUTANTS,
   ...FORWARDING_MUTANTS,
   ...SUITE_MUTANTS,
   ...KAFKA_MUTANTS,

@@ -179,7 +179,7 @@ it('a gap stays open if a repair finds the replicator before it again', () =>
     stage.block();
     stage.broker('a').unload(name);
     stored.cursors.set('pulsar.repl.b', { markDelete: ledgers.first, later: new Map() });
-    expect(await said(stage, REPAIR, CONFIG)).toEqual([3, has('not replicated yet')]);
+    expect(await said(stage, REPAIR, CONFIG)).toEqual([3, has('which stands still')]);
     await pass(30_000);
     expect(finding()).toContain('3 messages missing');
   }));

@@ -37,7 +37,12 @@ const copyLost: Step = (stage) => {
 const killedGroup = killedAt(/\|cutover$/, { line: 'cutover --all', config: GROUP });
 
 export const MOVE_SCENES = [
-  scenesOf('a planned move', after(MOVE, granted), ['check', 0, 'left behind'], [CUTOVER, 1, 'has begun']),
+  scenesOf(
+    'a planned move',
+    after(MOVE, granted),
+    ['check', 0, 'left behind'],
+    [CUTOVER, 1, 'begins when isthmus run is started'],
+  ),
   scenesOf(
     'a move with hidden policies',
     after(MOVE, answering('b', /namespaces.geo.shop$/, '{"reason":"Unauthorized"}', 403)),

@@ -81,6 +81,30 @@ describe('check of a classic topic', () => {
     }),
   );
 
+  it.each<[readonly string[], ...RegExp[]]>([
+    [[], /no audit, and no retention on a and b, so verify cannot tell/],
+    [['a'], /no audit, and no retention on b, so/],
+    [['a', 'b']],
+  ])('says what verifying needs if only %j have a retention, and exits with 0', (retaining, ...texts) =>
+    onStage({ retaining }, async (stage) => {
+      const result = await checked(stage, {}, `check ${TOPIC}`);
+      expect(result).toMatchObject(outcome(0, ...texts));
+      expect(result.said.at(-1)?.includes('but only the messages that both clusters still store')).toBe(
+        texts.length > 0,
+      );
+      const audited = await checked(stage, { classicTopics: { [TOPIC]: { audit: true } } });
+      expect([audited.code, audited.said.join()]).toEqual([0, expect.not.stringContaining('verify cannot tell')]);
+    }),
+  );
+
+  it("takes a topic's own retention before that of its namespace", () =>
+    onStage({ retaining: ['a'], settings: { hasTopicPolicies: true } }, async (stage) => {
+      const retention = (limit: number) => ({ retention: { retentionTimeInMinutes: limit, retentionSizeInMB: limit } });
+      stage.broker('a').disk.topicPolicies.set(TOPIC, retention(0));
+      stage.broker('b').disk.topicPolicies.set(TOPIC, retention(60));
+      expect(await checked(stage, {}, `check ${TOPIC}`)).toMatchObject(outcome(0, /no retention on a, so/));
+    }));
+
   it("names a topic's own expiry, which syncing does not know", () =>
     onStage({ settings: { hasTopicPolicies: true } }, async (stage) => {
       stage.broker('b').disk.topicPolicies.set(TOPIC, { subscriptionExpirationTime: 5 });
@@ -178,7 +202,9 @@ describe('check with only clusters', () => {
       const [json = ''] = (await stage.call(`check ${TOPIC} --json`)).said;
       expect(JSON.parse(json).notChecked).toEqual([TOPIC]);
       stage.broker('b').setRights(NAMESPACE, 'reader', ['produce']);
-      expect(await checked(stage, {}, `check ${TOPIC}`)).toMatchObject(outcome(1, /not checked/, /refuse a reader/));
+      expect(await checked(stage, {}, `check ${TOPIC}`)).toMatchObject(
+        outcome(1, /not checked/, /its retention on a and b cannot be read/, /refuse a reader/),
+      );
     }));
 });
 

@@ -13,6 +13,13 @@ async function check(stage: Stage, topic: string, settings: object = {}): Promis
 describe('merges', () => {
   const EVENTS = `${NAMESPACE}/events`;
 
+  it('check says what maxDagDepth is set for', () =>
+    onStage({ senders: [] }, async (stage) => {
+      for (const { controller } of Object.values(stage.brokers)) controller.create(EVENTS, 1);
+      const text = await check(stage, EVENTS, { mergeColdSegments: true });
+      expect(text).toContain('sets maxDagDepth to 0 (that stops the merges of the brokers');
+    }));
+
   it.each([
     [true, {}, undefined],
     [true, { keepLowestCap: true }, undefined],

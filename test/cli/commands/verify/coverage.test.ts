@@ -119,7 +119,9 @@ describe('verify', () => {
 
   it('names a move that has not begun', () =>
     onStage({ senders: [] }, (stage) =>
-      expectCall(stage, 'verify --all', 3, 'its move has not begun', { moves: { [ALL]: { from: 'a', to: 'b' } } }),
+      expectCall(stage, 'verify --all', 3, 'has not begun. A move begins when isthmus run is started', {
+        moves: { [ALL]: { from: 'a', to: 'b' } },
+      }),
     ));
 
   it('compares many partitions on brokers that limit their requests', () =>

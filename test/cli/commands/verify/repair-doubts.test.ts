@@ -1,9 +1,10 @@
 /** What `verify --repair` does about messages whose copies the destination may have deleted, on models of brokers. */
-import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { parseCall } from '../../../../src/cli/arguments.js';
 import { periodText } from '../../../../src/cli/period.js';
 import { afterCopies, delivered, lose, REPAIR, said } from '../../../classic/gaps.js';
 import { NAMESPACE, onStage, pass, type Stage, TOPIC } from '../../../classic/stage.js';
+import { watchEnd } from './signals.js';
 
 /** Only the source keeps what is acknowledged. */
 const DELETING = { retaining: ['a'] };
@@ -59,7 +60,10 @@ describe('a repair without --assume-missing', () => {
       await withDoubts(stage);
       await stage.write('a', 1);
       await stage.drop(2);
-      expect(await said(stage, REPAIR)).toEqual([3, expect.stringMatching(/2 messages sent again.*9 messages are in/s)]);
+      expect(await said(stage, REPAIR)).toEqual([
+        3,
+        expect.stringMatching(/2 messages sent again.*9 messages are in/s),
+      ]);
     }));
 
   it('says that it has sent nothing while messages are pending', () =>
@@ -138,7 +142,10 @@ describe('--assume-missing', () => {
     onStage(DELETING, async (stage) => {
       await stage.write('a', 1);
       await pass(60_000);
-      await lose(stage, [0, 1, 2].map((id) => stage.entry({ chunk: { uuid: 'large', count: 3, id, bytes: 27 } })));
+      await lose(
+        stage,
+        [0, 1, 2].map((id) => stage.entry({ chunk: { uuid: 'large', count: 3, id, bytes: 27 } })),
+      );
       await trim(stage);
       await stage.call(proposed((await said(stage, `${REPAIR} --yes --last 3m`))[1]));
       expect(delivered(stage, 'b')).toEqual(delivered(stage, 'a'));
@@ -146,12 +153,15 @@ describe('--assume-missing', () => {
 
   it('sends no message whose copy is in an older ledger of the destination than --last suggests', () =>
     onStage({}, async (stage) => {
-      await stage.write('a', 2, 0, { publishedAtMs: Date.now() + 3_600_000 });
+      await stage.write('a', 2, 0, { publishedAtMs: Date.now() + 1_200_000 });
       stage.roll('b');
-      await pass(3_600_000);
+      await pass(1_200_000);
       await stage.write('a', 1);
       const period = periodText({ fromMs: Math.floor(Date.now() / 1_000) * 1_000 - 60_000, toMs: 4e12 });
-      expect(await said(stage, `${REPAIR} --yes --last 1m --assume-missing ${period}`)).toEqual([0, has('no difference')]);
+      expect(await said(stage, `${REPAIR} --yes --last 1m --assume-missing ${period}`)).toEqual([
+        0,
+        has('no difference'),
+      ]);
       expect(outcome(stage)).toEqual({ lacking: 0, duplicates: 0 });
     }));
 
@@ -179,7 +189,9 @@ describe('--assume-missing', () => {
       await pass(120_000);
       const standby = stage.topic('b');
       const { cursor } = standby.subscriptions.get('billing') ?? expect.unreachable();
-      const owed = standby.ledgers.entries.filter(({ position }) => !cursor.isAcknowledged(position));
+      const owed = standby.ledgers.entries.filter(
+        ({ position }) => position > cursor.markDelete && cursor.later.get(position) !== 0n,
+      );
       expect(owed.flatMap(({ payloads }) => payloads)).toEqual([3, 4, 5, 6, 7, 8].map((id) => `message ${id}`));
     }));
 
@@ -209,21 +221,15 @@ describe('--assume-missing', () => {
 });
 
 describe('a repair that gets a signal', () => {
-  /** The process of the test must survive the signal. */
-  function watchEnd() {
-    const kill = vi.spyOn(process, 'kill').mockReturnValue(true);
-    const exit = vi.spyOn(process, 'exit').mockReturnValue(undefined as never);
-    onTestFinished(() => [kill, exit].forEach((spy) => void spy.mockRestore()));
-    return kill;
-  }
-
   it('says how many messages it has sent, and then dies of the signal', () =>
     onStage({ partitions: 1 }, async (stage) => {
       const kill = watchEnd();
       await stage.write('a', 1);
       await stage.drop(600);
       afterCopies(stage, 501, () => process.emit('SIGINT', 'SIGINT'));
-      expect((await said(stage, REPAIR))[1]).toMatch(/the repair was interrupted, with 5\d\d messages sent again so far/);
+      expect((await said(stage, REPAIR))[1]).toMatch(
+        /the repair was interrupted, with 5\d\d messages sent again so far/,
+      );
       expect(kill.mock.calls).toEqual([[process.pid, 'SIGINT']]);
     }));
 

@@ -217,7 +217,7 @@ it('a repair goes on after an unload that leaves its sends without an answer', (
   }));
 
 it.each([
-  ['has not reached', false, [3, has('not replicated yet')]],
+  ['has not reached', false, [3, has('which stands still')]],
   ['still holds although its backlog was cleared', true, [1, has('may still send them')]],
 ])('a repair does not send what the replicator %s', (_, isCleared, result) =>
   onStage({}, async (stage) => {

@@ -117,7 +117,9 @@ it('verify leaves out what a stalled replicator has not sent, and cannot tell', 
     await stage.write('a', 2);
     expect(await verified(stage)).toEqual([
       3,
-      `${A_B}: cannot tell: 1 message compared: no difference; not compared: 2 messages not replicated yet`,
+      expect.stringContaining(
+        `${A_B}: cannot tell: 1 message compared: no difference; not compared: 2 messages in the backlog of Pulsar's replicator, which stands still`,
+      ),
     ]);
   }));
 
@@ -195,7 +197,12 @@ it.each([
   ['a wrong name of the source', `verify ${TOPIC}`, { a: 'east' }, /know only the clusters a, b: give it its name/],
   ['a wrong name of the destination', `verify ${TOPIC}`, { b: 'west' }, /has no cluster with the name b/],
   ['swapped names', `verify ${TOPIC}`, { a: 'b', b: 'a' }, /b replicates to its own name/],
-  ['an unknown topic', `verify ${TOPIC}s`, {}, /^Pulsar replicates no classic topic with the name geo\/shop\/orderss$/],
+  [
+    'an unknown topic',
+    `verify ${TOPIC}s`,
+    {},
+    /^nothing was compared, .* name geo\/shop\/orderss. Did you mean geo\/shop\/orders\?$/,
+  ],
   ['a direction that Pulsar lacks', `verify ${TOPIC} --to a`, {}, /orders: not replicated by Pulsar to a$/],
   ['a pattern over namespaces', 'verify --all', {}, /Name one namespace/],
 ])('verify explains %s, and reports no difference', (_, line, as, text) =>
@@ -255,5 +262,17 @@ it('a chunked message of which only the first chunk is replicated is pending, an
     stage.block();
     await stage.write('a', 1, 0, chunkOf(1));
     const [code, ...lines] = await verified(stage);
-    expect([code, lines.at(-1)]).toEqual([3, expect.stringMatching(/no difference.*2 messages .*not replicated yet/)]);
+    expect([code, lines.at(-1)]).toEqual([3, expect.stringMatching(/no difference.*2 messages in the backlog/)]);
+  }));
+
+it('a direction back whose source has only copies has nothing to compare, and the same JSON result', () =>
+  onStage({ senders: ['a', 'b'] }, async (stage) => {
+    await stage.write('a', 2);
+    expect(await verified(stage)).toEqual([
+      0,
+      `${A_B}: equal: 2 messages compared: no difference`,
+      `${TOPIC}, b -> a: nothing to compare: all messages on b came from a`,
+    ]);
+    const { said } = await stage.call(`verify ${TOPIC} --to a --json`);
+    expect(JSON.parse(said.join()).items[0].results).toMatchObject([{ result: 'equal', compared: 0 }]);
   }));

@@ -7,6 +7,7 @@ import type { PulsarAdmin, StateTopic } from '../../../../src/adapters/pulsar/in
 import { parseCall } from '../../../../src/cli/arguments.js';
 import type { ModelBroker } from '../../../adapters/pulsar/model-broker.js';
 import { adminOf, brokers, called, configOf, connect, TOPIC, topicsOf, useClusters } from '../operating.js';
+import { watchEnd } from './signals.js';
 
 useClusters();
 
@@ -61,6 +62,32 @@ it('verify exits with 3 if the destination is empty and may have deleted the mes
   expect(JSON.parse(said.join())).toMatchObject({
     items: [{ results: [{ to: 'b', result: 'cannotTell', notCompared }] }],
   });
+});
+
+it('a repair that gets a signal says how many messages it has sent', async () => {
+  watchEnd();
+  await replicated([3, 2, 1, 0], [3]);
+  const destination = (brokers.get('b') as ModelBroker).topic(SEGMENT);
+  const append = destination.append.bind(destination);
+  let copies = 0;
+  vi.spyOn(destination, 'append').mockImplementation((...call) => {
+    if (++copies === 3) process.emit('SIGTERM', 'SIGTERM');
+    return append(...call);
+  });
+  const { said } = await called(topics, `verify ${TOPIC} --repair`);
+  expect(said.join()).toContain('the repair was interrupted, with 2 messages sent again so far');
+});
+
+it('a repair says how many messages are in doubt, and that it has sent none', async () => {
+  await replicated([1, 0], []);
+  const { code, said } = await called(topics, `verify ${TOPIC} --repair`);
+  expect([code, said.slice(-2)]).toEqual([
+    3,
+    [
+      expect.stringContaining('2 messages are in doubt, and the repair has sent none of them'),
+      `${DIRECTION}: if consumers on b lack them, publish them again`,
+    ],
+  ]);
 });
 
 it.each([
