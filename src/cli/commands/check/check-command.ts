@@ -57,9 +57,7 @@ export async function checkCommand({ call, print }: Invocation, config: Config, 
   const caveats = new Set([
     ...(moves.some(hasUnreadPolicies) ? ['policies were not checked'] : []),
     ...findings.flatMap(({ code, what }) => (code === 'notChecked' ? what.replace(/^its /, '') : [])),
-    ...(hasOnlyClusters && findings.some(isRetentionAdvice)
-      ? ['only the messages that both clusters still store']
-      : []),
+    ...(hasOnlyClusters && findings.some(isRetentionAdvice) ? ['deleted messages cannot be compared'] : []),
     ...(findings.some(({ code }) => code === 'subscriptionNotCovered') ? ['not all subscriptions are covered'] : []),
   ]);
   const caveat = caveats.size > 0 ? `, but ${[...caveats].join(', and ')}` : '';

@@ -89,9 +89,7 @@ describe('check of a classic topic', () => {
     onStage({ retaining }, async (stage) => {
       const result = await checked(stage, {}, `check ${TOPIC}`);
       expect(result).toMatchObject(outcome(0, ...texts));
-      expect(result.said.at(-1)?.includes('but only the messages that both clusters still store')).toBe(
-        texts.length > 0,
-      );
+      expect(result.said.at(-1)?.includes('but deleted messages cannot be compared')).toBe(texts.length > 0);
       const audited = await checked(stage, { classicTopics: { [TOPIC]: { audit: true } } });
       expect([audited.code, audited.said.join()]).toEqual([0, expect.not.stringContaining('verify cannot tell')]);
     }),
