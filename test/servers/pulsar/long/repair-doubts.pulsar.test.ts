@@ -34,7 +34,7 @@ function programFor(clusters: readonly Cluster[]) {
 }
 
 it('the command that a repair prints brings all lost messages once, also after Ctrl-C and a second run', async () => {
-  const opened = await Promise.all([openOldCluster(), openClusters(1, { transactions: true })]);
+  const opened = await Promise.all([openOldCluster(), openClusters(1)]);
   for (const clusters of opened) onTestFinished(() => clusters.stop());
   const [source, destination] = opened.flatMap(({ all }) => all) as [Cluster, Cluster];
   const tenant = `doubts-${Date.now().toString(36)}`;
