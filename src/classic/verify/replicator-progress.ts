@@ -1,4 +1,4 @@
-/** Tells a replicator that stands still from one that only lags, by the cursors that a comparison reads while it waits. */
+/** Measures how long the replicator has stood still, by the cursors that a comparison reads while it waits. */
 import { hasReached, type SourcePosition } from '../../modules/entry/index.js';
 import type { Replication } from '../ports/index.js';
 

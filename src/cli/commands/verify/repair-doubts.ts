@@ -1,4 +1,4 @@
-/** What a repair says about the messages that it has not sent, because they are not known to be missing. */
+/** The lines of a repair about the messages that it has not sent, because they are not known to be missing. */
 import type { Period } from '../../../classic/decide/index.js';
 import type { VerifyResult } from '../../../runtime/audit/index.js';
 import { UsageError } from '../../arguments.js';

@@ -1,4 +1,4 @@
-/** What `verify --repair` does about messages whose copies the destination may have deleted, on models of brokers. */
+/** `verify --repair` of messages whose copies the destination may have deleted, on models of brokers. */
 import { describe, expect, it } from 'vitest';
 import { parseCall } from '../../../../src/cli/arguments.js';
 import { periodText } from '../../../../src/cli/period.js';
