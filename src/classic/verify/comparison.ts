@@ -61,7 +61,7 @@ export async function classicPorts(
   const copies = destination.audited(topic);
   return {
     ...{ source: source.audited(topic), destination: doubts?.period ? readInFull(copies) : copies, cursors: { load } },
-    brokerCopies: Object.assign(new BrokerCopies(from, { isOld, sinceMs, audited }), { doubts }),
+    brokerCopies: new BrokerCopies(from, { isOld, sinceMs, audited, doubts }),
     floors: copy.floors,
     oldVersion: isOld ? version : undefined,
   };

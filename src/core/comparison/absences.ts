@@ -28,16 +28,11 @@ export function skippedIn(cursors: ReadonlyMap<number, CursorRecord>): ReadonlyS
   return new Set([...cursors.values()].flatMap(({ skipped }) => skipped.map(entryKey)));
 }
 
-/** A repair learns of each entry whose copy the destination may have deleted. If `decide` returns true, the entry is missing. */
-interface DoubtJudge {
-  decide(partition: number, position: SourcePosition, publishedAtMs: number): boolean;
-}
-
 interface Options {
   readonly layout: Pick<Layout, 'segments'>;
   readonly isMove?: boolean | undefined;
   readonly partitionHash?: PartitionHash | undefined;
-  readonly brokerCopies?: (BrokerCopies & { readonly doubts?: DoubtJudge | undefined }) | undefined;
+  readonly brokerCopies?: BrokerCopies | undefined;
   readonly ttlMs: number;
   readonly nowMs: number;
   readonly skipped: ReadonlySet<string>;
@@ -112,8 +107,7 @@ export class Absences {
         : retention.mayPartitionHaveDeleted(original, place);
     if (!places.some(mayHaveDeleted)) return undefined;
     if (gap === undefined && brokerCopies?.isConfirmed(original.segment, position)) return 'audited';
-    const isMissing = brokerCopies?.doubts?.decide(original.segment.segmentId, position, original.publishedAtMs);
-    return isMissing ? undefined : 'deleted';
+    return brokerCopies?.decideDoubt(original.segment, position, original.publishedAtMs) ? undefined : 'deleted';
   }
 
   private hashesIn(segment: Segment): readonly number[] {

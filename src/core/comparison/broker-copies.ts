@@ -22,6 +22,11 @@ interface Partition {
   unplaced?: { readonly after: SegmentPlace; before: SegmentPlace };
 }
 
+/** A repair learns of each entry whose copy the destination may have deleted. If `decide` returns true, the entry is missing. */
+interface DoubtJudge {
+  decide(partition: number, position: SourcePosition, publishedAtMs: number): boolean;
+}
+
 export class BrokerCopies {
   private readonly partitions = new Map<number, Partition>();
 
@@ -32,6 +37,7 @@ export class BrokerCopies {
       readonly isOld?: boolean;
       readonly sinceMs?: number | undefined;
       readonly audited?: AuditEvidence | undefined;
+      readonly doubts?: DoubtJudge | undefined;
     } = {},
   ) {}
 
@@ -49,6 +55,11 @@ export class BrokerCopies {
     } else if (copy !== undefined && copy.publishedAtMs >= (this.options.sinceMs ?? 0)) {
       partition.unplaced = { after: unplaced === undefined ? original : unplaced.after, before: 'end' };
     }
+  }
+
+  /** Tells a repair of an entry whose copy the destination may have deleted. Returns true if the entry counts as missing. */
+  decideDoubt({ segmentId }: Segment, position: SourcePosition, publishedAtMs: number): boolean {
+    return this.options.doubts?.decide(segmentId, position, publishedAtMs) === true;
   }
 
   /** The gap in which the audit has found this source entry. */

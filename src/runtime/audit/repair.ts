@@ -22,7 +22,7 @@ export class Repair {
 
   constructor(
     private readonly ports: ComparedPorts & { readonly repair: RepairPorts },
-    private readonly options: CompareOptions & { readonly onSent?: (messages: number) => void },
+    private readonly options: CompareOptions & { readonly onSent?: ((messages: number) => void) | undefined },
     private readonly sourceLayout: Layout,
     private readonly onFailure: (difference: Difference, reason: string) => void,
   ) {}

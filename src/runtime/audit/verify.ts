@@ -49,6 +49,8 @@ export interface VerifyOptions extends CompareOptions {
   readonly onProgress?: ((text: string) => void) | undefined;
   /** Called with a sentence about the stored progress. */
   readonly onNote?: ((text: string) => void) | undefined;
+  /** Called when the destination has stored messages that a repair has sent. */
+  readonly onSent?: ((messages: number) => void) | undefined;
   /** How many entries of the source are compared at a time. */
   readonly sliceEntries?: number | undefined;
 }

@@ -18,7 +18,10 @@ export const PATIENCE_MS = 30_000;
 export const STALL_MS = 5_000;
 
 export interface Verification
-  extends Pick<VerifyOptions, 'sinceMs' | 'onEvent' | 'onDiffering' | 'onStep' | 'onProgress' | 'onNote' | 'pace'> {
+  extends Pick<
+    VerifyOptions,
+    'sinceMs' | 'onEvent' | 'onDiffering' | 'onStep' | 'onProgress' | 'onNote' | 'onSent' | 'pace'
+  > {
   /** Keeps what is read for other directions. */
   readonly spool?: Spool | undefined;
   /** The limit for what is read from all clusters together. Default: none. */

@@ -50,12 +50,7 @@ export function reportDoubt(operator: Operator, pair: Pick<Direction, 'from' | '
 }
 
 /** The options of the call, for a comparison that prints nothing. */
-export async function verificationOf({
-  operation,
-  session,
-  signal,
-  isDryRun,
-}: Operator): Promise<Verification & { onSent(messages: number): void }> {
+export async function verificationOf({ operation, session, signal, isDryRun }: Operator): Promise<Verification> {
   const { lastSeconds, bytesPerSecond, assumedMissing } = operation;
   const repair = operation.repair && !isDryRun;
   const lastMs = lastSeconds === undefined ? undefined : Date.now() - lastSeconds * 1_000;

@@ -24,7 +24,7 @@ export function describeStop(stop: Stop): { code: ForwardingReport['code']; prob
       return { code: 'trimmed', problem, facts: { parent: stop.parent } };
     }
     case 'ahead': {
-      const problem = `the log ends before position ${stop.has}, so it needs a new name`;
+      const problem = `the log ends before position ${stop.has}, so it needs a new name, with a startAfter just before its new records`;
       return { code: 'ahead', problem, facts: { upTo: stop.has } };
     }
     case 'unknownSource': {
