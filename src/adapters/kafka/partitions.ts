@@ -8,9 +8,10 @@ import type { Settings } from './decide/options.js';
 import type { LogEnd } from './decide/partition-log.js';
 import { skippedText, statusOf } from './decide/reports.js';
 import { shardOf } from './decide/shard.js';
+import type { Observed } from './decide/stalls.js';
 import { startOf } from './decide/start.js';
 import type { Reporter } from './reporter.js';
-import type { KafkaPartitionStatus, KafkaRecord, KafkaReport } from './types.js';
+import type { KafkaRecord, KafkaReport } from './types.js';
 import type { Leaders } from './wire/leaders.js';
 import { RemoteLog } from './wire/remote-log.js';
 
@@ -67,11 +68,13 @@ export class Partitions {
     return own.map(({ shard }) => shard).filter((shard) => typeof shard !== 'string');
   }
 
-  statusOf(shards: readonly ShardStatus[]): KafkaPartitionStatus[] {
+  observe(shards: readonly ShardStatus[]): Observed[] {
     const bySource = new Map(shards.map((status) => [status.source, status]));
-    return Array.from(this.#own.values(), ({ log, shard }) => {
-      const status = typeof shard === 'string' ? undefined : bySource.get(shard.source);
-      return statusOf(this.settings.topic, log.id.partition, status, log.isReadable);
+    return Array.from(this.#own.values(), ({ log, transaction, shard: listed }) => {
+      const shard = typeof listed === 'string' ? undefined : bySource.get(listed.source);
+      const status = statusOf(this.settings.topic, log.id.partition, shard, log.isReadable);
+      const { nextOffset } = status;
+      return { status, shard, waitsForTransaction: nextOffset !== undefined && transaction.blocks(nextOffset) };
     });
   }
 

@@ -12,10 +12,13 @@ export class Reporter {
     private readonly topic: string,
     private readonly onError: (report: KafkaReport) => void,
     private readonly closing: AbortController,
+    /** Also gets the reports that are held back as repetitions. */
+    private readonly onEach?: (report: KafkaReport) => void,
   ) {}
 
   pass(report: KafkaReport | undefined): void {
     if (report === undefined || this.closing.signal.aborted) return;
+    this.onEach?.(report);
     try {
       if (this.#repetitions.admit(report, performance.now())) this.onError(report);
     } catch (error) {

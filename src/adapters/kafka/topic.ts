@@ -10,25 +10,29 @@ import {
 } from '../../modules/forwarding/index.js';
 import { orAborted, systemClock, withTimeLimit } from '../../platform/index.js';
 import type { BatchCodecs } from './decide/batches.js';
-import { refuse, type Settings, settingsOf } from './decide/options.js';
+import { checkForwardOptions, refuse, type Settings, settingsOf } from './decide/options.js';
 import type { StoredSource } from './decide/orphans.js';
 import { hashOf } from './decide/positions.js';
 import { inOffsets } from './decide/reports.js';
+import { type Observed, Stalls } from './decide/stalls.js';
+import { EndWatch } from './end-watch.js';
 import { Group } from './group.js';
 import { GroupWatch } from './group-watch.js';
 import { IdentityCheck } from './identity-check.js';
 import { Partitions } from './partitions.js';
 import { repeat } from './repeat.js';
 import { Reporter } from './reporter.js';
-import type { KafkaForwardOptions, KafkaPartitionStatus, KafkaRecord, KafkaTopic, KafkaTopicOptions } from './types.js';
+import type { KafkaForwardOptions, KafkaRecord, KafkaTopic, KafkaTopicOptions } from './types.js';
 import { windowsIn, windowsOf } from './windows.js';
 import { type Client, codecsOf, loadClient } from './wire/client.js';
 import { type Connected, connect } from './wire/connect.js';
+import { gateOf } from './write-gate.js';
 
 /** A member that cannot leave in this time loses its partitions when its session expires. */
 const LEAVE_MS = 1_000;
 const WATCH_GROUP_EVERY_MS = 5_000;
 const RENEW_MARKS_EVERY_MS = 10_000;
+const CHECK_END_EVERY_MS = 300;
 const MAX_BYTES_IN_FLIGHT = 8 * 2 ** 20;
 const MAX_JOINED_BYTES = 2 * 2 ** 20;
 
@@ -61,10 +65,12 @@ export async function openTopicWith(client: Client, settings: Settings): Promise
   return topicOf(await codecsOf(client), settings, kafka);
 }
 
-function topicOf(codecs: BatchCodecs, settings: Settings, kafka: Connected): KafkaTopic {
+/** @internal */
+export function topicOf(codecs: BatchCodecs, settings: Settings, kafka: Connected): KafkaTopic {
   const { cluster, leaders, coordinator } = kafka;
   const closing = new AbortController();
-  const reporter = new Reporter(settings.topic, settings.onError, closing);
+  const stalls = new Stalls();
+  const reporter = new Reporter(settings.topic, settings.onError, closing, (report) => stalls.take(report));
   const partitions = new Partitions(settings, leaders, codecs, reporter, closing.signal);
   const group = coordinator && new Group(coordinator, leaders, (error) => reporter.failure(error), closing.signal);
   const watch = coordinator && new GroupWatch(coordinator, settings.restartAt, reporter);
@@ -117,18 +123,15 @@ function topicOf(codecs: BatchCodecs, settings: Settings, kafka: Connected): Kaf
       await watch?.check(layout, group.partitions, windows);
   }
 
-  function statusOf(all: readonly ShardStatus[]): KafkaPartitionStatus[] {
+  function observe(all: readonly ShardStatus[]): Observed[] {
     const { layout } = leaders;
-    if (identity.hasPassed(layout)) return partitions.statusOf(all);
+    if (identity.hasPassed(layout)) return partitions.observe(all);
     const stop = identity.stopOf(layout);
     if (stop === undefined && group !== undefined) return [];
     const state = stop === undefined ? 'starting' : 'stopped';
-    return layout.leaders.map((_, partition) => ({ partition, state, nextOffset: undefined, lag: undefined, stop }));
-  }
-
-  function takeStatus(all: readonly ShardStatus[], onStatus: KafkaForwardOptions['onStatus']): void {
-    group?.confirm(all);
-    onStatus?.(statusOf(all));
+    return layout.leaders.map((_, partition) => ({
+      status: { partition, state, nextOffset: undefined, lag: undefined, stop },
+    }));
   }
 
   function takeReport(ofLoop: ForwardingReport): void {
@@ -136,38 +139,70 @@ function topicOf(codecs: BatchCodecs, settings: Settings, kafka: Connected): Kaf
     if (report !== undefined && !partitions.isWaitForTransaction(report)) reporter.pass(report);
   }
 
+  /** Runs the loop until the topic closes. */
+  async function copy(
+    destination: TopicDestination<KafkaRecord>,
+    options: KafkaForwardOptions,
+    endWatch?: EndWatch,
+  ): Promise<void> {
+    const { onStatus, checkEveryMs } = options;
+    function takeStatus(all: readonly ShardStatus[]): void {
+      group?.confirm(all);
+      const observed = observe(all);
+      onStatus?.(stalls.statusOf(observed, performance.now()));
+      endWatch?.take(observed);
+    }
+    windows = windowsOf(destination, closing.signal);
+    identity.reset();
+    void repeat(RENEW_MARKS_EVERY_MS, () => identity.renew(windows), reporter, closing.signal);
+    void repeat(WATCH_GROUP_EVERY_MS, watchGroup, reporter, closing.signal);
+    await forwardTopic(shards, destination, {
+      wait,
+      signal: closing.signal,
+      onError: takeReport,
+      onStatus: (group ?? onStatus ?? endWatch) === undefined ? undefined : takeStatus,
+      maxBytesInFlight: options.maxBytesInFlight ?? MAX_BYTES_IN_FLIGHT,
+      maxJoinedBytes: options.maxJoinedBytes ?? MAX_JOINED_BYTES,
+      checkEveryMs,
+    });
+    reporter.rethrow();
+  }
+
+  async function copyUntilEnd(destination: TopicDestination<KafkaRecord>, options: KafkaForwardOptions): Promise<void> {
+    const gate = gateOf(destination);
+    // The window of a segment without new records follows a little later. If it stayed behind, the next copy could stop as `trimmed`.
+    const { haveAll } = windowsOf(gate.destination, closing.signal);
+    const endWatch = new EndWatch(settings.topic, leaders, haveAll, closing.signal);
+    void repeat(CHECK_END_EVERY_MS, () => endWatch.check(), reporter, closing.signal);
+    // The loop runs until the writes have ended, so that it reports a hung write, and the signal can end the wait.
+    const copying = copy(gate.destination, options, endWatch);
+    const end = await Promise.race([copying, endWatch.ended.then((found) => gate.shut().then(() => found))]);
+    await close();
+    await copying;
+    if (end?.type === 'complete') return;
+    if (end?.type === 'stopped') throw end.stop;
+    if (options.signal?.aborted) throw options.signal.reason;
+    throw new IsthmusError('invalidOperation', `topic ${settings.topic} was closed before the copy reached its end`);
+  }
+
   async function forwardTo(
     destination: TopicDestination<KafkaRecord>,
     options: KafkaForwardOptions = {},
   ): Promise<void> {
-    const { signal, onStatus, checkEveryMs } = options;
+    const { signal, untilEnd } = options;
     checkOpen();
     if (isForwarding)
       throw new IsthmusError(
         'invalidOperation',
         `topic ${settings.topic} has a destination: open it again for another`,
       );
-    if (signal !== undefined && typeof signal?.addEventListener !== 'function')
-      refuse('signal', signal, 'must be an AbortSignal');
-    if (onStatus !== undefined && typeof onStatus !== 'function') refuse('onStatus', onStatus, 'must be a function');
+    checkForwardOptions(options, settings);
     isForwarding = true;
     signal?.addEventListener('abort', close);
     try {
+      if (signal?.aborted && untilEnd) throw signal.reason;
       if (signal?.aborted) return;
-      windows = windowsOf(destination, closing.signal);
-      identity.reset();
-      void repeat(RENEW_MARKS_EVERY_MS, () => identity.renew(windows), reporter, closing.signal);
-      void repeat(WATCH_GROUP_EVERY_MS, watchGroup, reporter, closing.signal);
-      await forwardTopic(shards, destination, {
-        wait,
-        signal: closing.signal,
-        onError: takeReport,
-        onStatus: group === undefined && onStatus === undefined ? undefined : (all) => takeStatus(all, onStatus),
-        maxBytesInFlight: options.maxBytesInFlight ?? MAX_BYTES_IN_FLIGHT,
-        maxJoinedBytes: options.maxJoinedBytes ?? MAX_JOINED_BYTES,
-        checkEveryMs,
-      });
-      reporter.rethrow();
+      await (untilEnd ? copyUntilEnd(destination, options) : copy(destination, options));
     } finally {
       signal?.removeEventListener('abort', close);
       await close();

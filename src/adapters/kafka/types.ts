@@ -127,6 +127,16 @@ export interface KafkaPartitionStatus {
   readonly lag: number | undefined;
   /** Why the partition is stopped. */
   readonly stop: KafkaReport | undefined;
+  /**
+   * For how long the partition has not moved, although it lags, its lag is unknown, or it is stopped. It is absent while the partition
+   * moves or has no lag, so idle time never counts. A wait for a producer's open transaction counts.
+   */
+  readonly stalledMs?: number | undefined;
+  /**
+   * The stop, or else the latest failed or overdue call that concerns the partition. It comes only with `stalledMs`. A hung call
+   * shows here after a minute, and an open transaction never.
+   */
+  readonly failure?: KafkaReport | undefined;
 }
 
 /** The options of `KafkaTopic.forwardTo`. The three numbers are those of `forwardTopic`. */
@@ -134,6 +144,12 @@ export interface KafkaForwardOptions {
   readonly signal?: AbortSignal | undefined;
   /** Gets the status of each partition of this process, once a second. */
   readonly onStatus?: ((partitions: readonly KafkaPartitionStatus[]) => void) | undefined;
+  /**
+   * If true, `forwardTo` resolves when the destination has all that the topic had at the call, and no write is under way. Later
+   * records may be stored too. It rejects with the `KafkaReport` of a stop or of a recreated topic, with the reason of the signal,
+   * and after `close`. The topic must have no `group`. Default false.
+   */
+  readonly untilEnd?: boolean | undefined;
   /** Default 8 MiB. A record counts with its uncompressed size, and 64 bytes more. */
   readonly maxBytesInFlight?: number | undefined;
   /** Default 2 MiB. */
@@ -145,7 +161,8 @@ export interface KafkaForwardOptions {
 export interface KafkaTopic {
   /**
    * Runs `forwardTopic` on `shards` until the signal aborts or `close` is called, and closes the topic. It turns reports and status
-   * into offsets, and commits the confirmed offsets of a group. It rejects if `onError` or `onStatus` throws.
+   * into offsets, and commits the confirmed offsets of a group. It rejects if `onError` or `onStatus` throws. With `untilEnd`, it
+   * ends by itself.
    */
   forwardTo(destination: TopicDestination<KafkaRecord>, options?: KafkaForwardOptions): Promise<void>;
   /** The partitions of this process, if you call `forwardTopic` yourself. The first call joins the group. */

@@ -16,12 +16,23 @@ export interface Windows {
 
 type Offer = Pick<SpanOffer<KafkaRecord>, 'source' | 'upTo' | 'isFirst' | 'isQuestion'>;
 
-export function windowsOf(destination: TopicDestination<KafkaRecord>, closed: AbortSignal): Windows {
+/** The window of a source in one segment. `position` is undefined if the segment has no such window. */
+interface Found {
+  readonly source: string;
+  readonly position: bigint | undefined;
+}
+
+export interface DestinationWindows extends Windows {
+  /** True if each segment has each of these positions. */
+  haveAll(positions: Positions): Promise<boolean>;
+}
+
+export function windowsOf(destination: TopicDestination<KafkaRecord>, closed: AbortSignal): DestinationWindows {
   /** Returns undefined if a segment is sealed. */
-  async function offerOnce(offers: readonly Offer[]): Promise<Positions | undefined> {
+  async function offerOnce(offers: readonly Offer[]): Promise<Found[] | undefined> {
     closed.throwIfAborted();
     const { segments, partitions } = targetsOf(await destination.layout());
-    const highest = new Map<string, bigint>();
+    const found: Found[] = [];
     for (let start = 0; start < offers.length; start += OFFERS_PER_CALL) {
       closed.throwIfAborted();
       const part = offers.slice(start, start + OFFERS_PER_CALL);
@@ -32,32 +43,45 @@ export function windowsOf(destination: TopicDestination<KafkaRecord>, closed: Ab
       });
       for (const answers of await Promise.all(calls)) {
         if (answers === 'sealed') return undefined;
-        for (const [index, source] of sources.entries()) keepHighest(highest, source, answers?.[index]);
+        for (const [index, source] of sources.entries()) found.push({ source, position: positionIn(answers?.[index]) });
       }
     }
-    return highest;
+    return found;
   }
 
-  async function offerToAll(offers: readonly Offer[]): Promise<Positions> {
-    if (offers.length === 0) return new Map();
-    const positions = (await offerOnce(offers)) ?? (await offerOnce(offers));
-    if (positions === undefined) throw new Error('a segment is sealed, and no layout replaces it');
-    return positions;
+  async function offerToAll(offers: readonly Offer[]): Promise<Found[]> {
+    if (offers.length === 0) return [];
+    const found = (await offerOnce(offers)) ?? (await offerOnce(offers));
+    if (found === undefined) throw new Error('a segment is sealed, and no layout replaces it');
+    return found;
   }
+
+  const ask = (sources: readonly string[]): Promise<Found[]> =>
+    offerToAll(sources.map((source) => ({ source, upTo: '-1', isFirst: false, isQuestion: true })));
 
   return {
     keepsMarks: true,
-    read: (sources) => offerToAll(sources.map((source) => ({ source, upTo: '-1', isFirst: false, isQuestion: true }))),
+    read: async (sources) => highestOf(await ask(sources)),
     raise: (positions) =>
       offerToAll(Array.from(positions, ([source, position]) => ({ source, upTo: `${position}`, isFirst: true }))),
+    async haveAll(positions) {
+      const found = await ask([...positions.keys()]);
+      return found.every(({ source, position }) => position !== undefined && position >= (positions.get(source) ?? 0n));
+    },
   };
 }
 
-function keepHighest(highest: Map<string, bigint>, source: string, answer: SpanAnswer | undefined): void {
-  if (answer === 'unknownSource') return;
+function positionIn(answer: SpanAnswer | undefined): bigint | undefined {
+  if (answer === 'unknownSource') return undefined;
   if (answer?.has === undefined) throw new Error('storeSpans must return `sealed`, or the `answers` of admitSpans');
-  const position = BigInt(answer.has);
-  if (position >= (highest.get(source) ?? position)) highest.set(source, position);
+  return BigInt(answer.has);
+}
+
+function highestOf(found: readonly Found[]): Positions {
+  const highest = new Map<string, bigint>();
+  for (const { source, position } of found)
+    if (position !== undefined && position >= (highest.get(source) ?? position)) highest.set(source, position);
+  return highest;
 }
 
 /** Stands in for the destination if the user runs the loop. It has only the windows of `onStored`. */

@@ -1,4 +1,5 @@
-/** For the suites, which send single offers. */
+/** For the suites and the Kafka adapter, which send single offers. */
+export { checkFunctions } from './contract/checks.js';
 export { offersOf } from './numbered/offers.js';
 export { divide } from './placing/divide.js';
 export { type Target, type Targets, targetsOf } from './placing/targets.js';

@@ -71,7 +71,7 @@ async function copyFor(minutes: number, transactionMs: number) {
       if (report !== undefined && !partitions.isWaitForTransaction(report)) reporter.pass(report);
     },
     onStatus(all) {
-      nextOffset = partitions.statusOf(all)[0]?.nextOffset;
+      nextOffset = partitions.observe(all)[0]?.status.nextOffset;
     },
   });
   await vi.advanceTimersByTimeAsync(minutes * MINUTE_MS);

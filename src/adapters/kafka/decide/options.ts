@@ -1,6 +1,6 @@
 /** Checks the options of a topic. No message shows `client`, because it holds secrets. */
 import { IsthmusError, isRecord, show } from '../../../modules/errors.js';
-import type { KafkaTopicOptions } from '../types.js';
+import type { KafkaForwardOptions, KafkaTopicOptions } from '../types.js';
 import { parseSource, sourceOf } from './positions.js';
 
 const NAMES = ['topic', 'client', 'onError', 'group', 'from', 'acceptLoss', 'restartAt', 'newIdIsNewTopic'];
@@ -56,6 +56,15 @@ export function settingsOf(options: KafkaTopicOptions, nowMs: number): Settings 
     restartAt: checkedRestarts(restartAt),
     newIdIsNewTopic,
   };
+}
+
+export function checkForwardOptions({ signal, onStatus, untilEnd }: KafkaForwardOptions, { groupId }: Settings): void {
+  if (signal !== undefined && typeof signal?.addEventListener !== 'function')
+    refuse('signal', signal, 'must be an AbortSignal');
+  if (onStatus !== undefined && typeof onStatus !== 'function') refuse('onStatus', onStatus, 'must be a function');
+  if (untilEnd !== undefined && typeof untilEnd !== 'boolean') refuse('untilEnd', untilEnd, 'must be true or false');
+  if (untilEnd && groupId !== undefined)
+    refuse('untilEnd', untilEnd, 'the topic must then have no group, because a member reads only some partitions');
 }
 
 function isAddress(broker: unknown): boolean {

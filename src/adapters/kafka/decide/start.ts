@@ -36,7 +36,7 @@ async function offsetAt(log: PartitionLog, timeMs: number): Promise<bigint | und
  * Searches for the epoch of the record before the offset, which is the lowest epoch that reaches the offset. With an earlier epoch,
  * the leader would report a divergence, and the read would go back to the end of that epoch.
  */
-async function positionBefore(log: PartitionLog, offset: bigint): Promise<bigint> {
+export async function positionBefore(log: PartitionLog, offset: bigint): Promise<bigint> {
   let lowest = 0;
   let highest = (await log.end()).epoch;
   while (lowest < highest) {
