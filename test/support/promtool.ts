@@ -6,7 +6,11 @@ import { join, resolve } from 'node:path';
 import { expect } from 'vitest';
 
 /** Expects that exactly these alerts fire after the last scrape, each given as `alert code` or `alert`. The scrapes are a minute apart. */
-export function expectAlerts(scrapes: readonly string[], expected: readonly string[]): void {
+export function expectAlerts(
+  scrapes: readonly string[],
+  expected: readonly string[],
+  rules = 'deploy/alerts.yaml',
+): void {
   const values = new Map<string, string[]>([['up{job="isthmus"}', scrapes.map(() => '1')]]);
   for (const [i, scrape] of scrapes.entries()) {
     for (const [, series = '', value = ''] of scrape.matchAll(/^(\w.*) (\S+)$/gm)) {
@@ -31,7 +35,7 @@ export function expectAlerts(scrapes: readonly string[], expected: readonly stri
   const tests = [{ interval: '1m', input_series: input, promql_expr_test: [query] }];
   const folder = mkdtempSync(join(tmpdir(), 'isthmus-alerts-'));
   const file = join(folder, 'test.yaml');
-  writeFileSync(file, JSON.stringify({ rule_files: [resolve('deploy/alerts.yaml')], tests }));
+  writeFileSync(file, JSON.stringify({ rule_files: [resolve(rules)], tests }));
   const { status, stdout, stderr } = spawnSync('promtool', ['test', 'rules', file], { encoding: 'utf8' });
   rmSync(folder, { recursive: true });
   expect(status, stdout + stderr).toBe(0);

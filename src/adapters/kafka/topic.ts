@@ -148,6 +148,7 @@ export function topicOf(codecs: BatchCodecs, settings: Settings, kafka: Connecte
     const { onStatus, checkEveryMs } = options;
     function takeStatus(all: readonly ShardStatus[]): void {
       group?.confirm(all);
+      if (onStatus === undefined && endWatch === undefined) return;
       const observed = observe(all);
       onStatus?.(stalls.statusOf(observed, performance.now()));
       endWatch?.take(observed);

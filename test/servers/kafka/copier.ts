@@ -11,10 +11,11 @@ export interface CopierOptions extends Omit<KafkaTopicOptions, 'onError'> {
   /** Writes to the table that splits and merges, in place of the PostgreSQL adapter. */
   readonly isSharded?: boolean;
   readonly setsAside?: boolean;
+  readonly untilEnd?: boolean;
 }
 
 const revive = (key: string, value: unknown) => (key === 'from' && typeof value === 'string' ? new Date(value) : value);
-const { url, isSharded, setsAside, ...options }: CopierOptions = JSON.parse(process.argv[2] ?? '', revive);
+const { url, isSharded, setsAside, untilEnd, ...options }: CopierOptions = JSON.parse(process.argv[2] ?? '', revive);
 const topic = await openKafkaTopic({ ...options, onError: ({ code, message }) => console.log(`${code}: ${message}`) });
 const pool = isSharded ? connect(url) : new pg.Pool({ connectionString: url });
 
@@ -46,6 +47,7 @@ process.once('SIGTERM', () => stop.abort());
 let lastLine = '';
 await topic.forwardTo(destination, {
   signal: stop.signal,
+  untilEnd,
   onStatus(partitions) {
     const parts = partitions.map(
       ({ partition, state, nextOffset, lag }) => `${partition} ${state} at ${nextOffset} lag ${lag}`,

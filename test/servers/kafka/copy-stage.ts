@@ -74,6 +74,12 @@ export class CopyStage extends Stage {
     return this.start(node, [program, JSON.stringify(all)]);
   }
 
+  /** Waits for the end of a process. */
+  async exitCodeOf({ child }: Running): Promise<number | null> {
+    await this.until('the end of the process', () => child.exitCode !== null && child.stderr?.readableEnded === true);
+    return child.exitCode;
+  }
+
   /** The records that Kafka's Java consumer reads. */
   async consumed(partition = 0): Promise<string[]> {
     return (await this.call('consume', { partition })).split(' ');

@@ -122,5 +122,14 @@ describe('the Kafka adapter', () => {
     expect(await stage.verdict()).toEqual(EXACT);
   });
 
+  it('ends by itself with untilEnd, after an aborted transaction and with an empty partition', async () => {
+    const stage = await CopyStage.open(servers, 'backfill', { partitions: 2 });
+    await stage.send(1_000, { partition: 0, transaction: 'commit' });
+    await stage.send(100, { partition: 0, transaction: 'abort' });
+    const copier = stage.copy({ untilEnd: true });
+    expect([await stage.exitCodeOf(copier), await stage.count(), reportsOf(copier)]).toEqual([0, 1_000, []]);
+    expect(await stage.verdict()).toEqual(EXACT);
+  });
+
   testSourceLog(() => logSetup(servers.kafka), it);
 });
