@@ -213,8 +213,8 @@ export const KAFKA_MUTANTS: readonly TestedMutant[] = [
   {
     what: 'kafka: the end of a copy ignores epochs',
     file: 'adapters/kafka/decide/end.ts',
-    from: 'confirmed >= end',
-    to: 'BigInt.asIntN(64, confirmed) >= BigInt.asIntN(64, end)',
+    from: 'await positionBefore(log, (await log.end()).offset)',
+    to: '(await log.end()).offset - 1n',
     test: 'adapters/kafka/until-end.test.ts',
     title: 'reuse stored offsets',
   },
@@ -280,7 +280,7 @@ export const KAFKA_MUTANTS: readonly TestedMutant[] = [
     from: 'isShut = true;',
     to: '',
     test: 'adapters/kafka/until-end.test.ts',
-    title: 'no write under way',
+    title: 'no further write',
   },
   {
     what: 'kafka: an aborted copy resolves like a complete copy',

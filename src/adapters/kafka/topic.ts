@@ -171,7 +171,7 @@ export function topicOf(codecs: BatchCodecs, settings: Settings, kafka: Connecte
 
   async function copyUntilEnd(destination: TopicDestination<KafkaRecord>, options: KafkaForwardOptions): Promise<void> {
     const gate = gateOf(destination);
-    // The window of a segment without new records follows a little later. If it stayed behind, the next copy could stop as `trimmed`.
+    // The status does not wait for the window of a segment without new records. If that window lags, the next copy can stop as `trimmed`.
     const { haveAll } = windowsOf(gate.destination, closing.signal);
     const endWatch = new EndWatch(settings.topic, leaders, haveAll, closing.signal);
     void repeat(CHECK_END_EVERY_MS, () => endWatch.check(), reporter, closing.signal);

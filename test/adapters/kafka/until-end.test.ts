@@ -56,7 +56,7 @@ describe('a copy with untilEnd resolves', () => {
 
   it('while producers keep writing, and leaves no write under way', async () => {
     const stage = new Stage(2);
-    stage.beforeWrite = (records) => records.length > 0 && wait(2_000);
+    stage.beforeWrite = (records, segmentId) => records.length > 0 && wait(segmentId === 0 ? 2_300 : 700);
     stage.log().append(200);
     const copy = stage.copy(UNTIL_END);
     for (let round = 0; round < 600 && copy.outcome === 'running'; round++) {
@@ -161,13 +161,16 @@ it('the end of a partition has the epoch of its last record, and never rises', a
 });
 
 describe('a copy with untilEnd rejects', () => {
-  it('with the stop of one partition, after the writes of the other partitions', async () => {
+  it('with the stop of one partition, after the writes under way, and starts no further write', async () => {
     const stage = new Stage(2);
     stage.log(1).append(10);
-    const release = stage.blockWrites();
+    const release = stage.blockWrites((records, segmentId) => records.length > 0 && segmentId === 0);
     const copy = stage.copy(UNTIL_END, stage.open({ from: { 0: 5 } }));
     await pass(5_000);
-    expect(copy.outcome).toBe('running');
+    const stored = stage.records.length;
+    stage.log(1).append(10);
+    await pass(5_000);
+    expect([copy.outcome, stage.records.length]).toEqual(['running', stored]);
     release();
     await pass(1_000);
     expect(copy.outcome).toMatchObject({ code: 'ahead', partition: 0 });
