@@ -9,7 +9,7 @@ export interface Sending {
   /** Producers with different names can have open transactions at the same time. */
   readonly producer?: string;
   /** See `valueOf` in Client.java. */
-  readonly format?: 'text' | 'registry' | 'incompressible' | 'varied';
+  readonly format?: 'text' | 'registry' | 'incompressible' | 'order' | 'varied';
   readonly codec?: 'none' | 'gzip' | 'snappy' | 'lz4' | 'zstd';
   readonly partition?: number;
   /** The number of different keys; 0 sends records without one. */
