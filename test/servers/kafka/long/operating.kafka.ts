@@ -93,22 +93,21 @@ describe('a copy with untilEnd', () => {
   });
 
   it('ends after an election, if compaction has removed the last offsets', async () => {
-    const stage = await CopyStage.open(servers, 'tombstones', { partitions: 1 });
-    // This format gives the last record a null value.
-    await stage.send(101, { format: 'varied' });
+    const stage = await CopyStage.open(servers, 'compacted', { partitions: 1 });
+    await stage.send(97);
+    // One round of compaction removes records without a key. A tombstone would need a second round.
+    await stage.send(4, { keys: 0 });
     // Kafka never compacts its newest segment. This empty segment is the state that a crash after a roll leaves.
     await servers.kafka.first.stop('SIGTERM');
-    writeFileSync(join(servers.kafka.dataFolder, 'tombstones-0', `${'101'.padStart(20, '0')}.log`), '');
+    writeFileSync(join(servers.kafka.dataFolder, 'compacted-0', `${'101'.padStart(20, '0')}.log`), '');
     await servers.kafka.first.start();
     await stage.call('configure', {
       'cleanup.policy': 'compact',
-      'delete.retention.ms': 0,
       'min.cleanable.dirty.ratio': 0,
     });
-    await stage.until('the compaction', async () => !(await stage.consumed()).at(-1)?.startsWith('100,'));
-    const consumed = await stage.consumed();
-    expect(await copyToEnd(stage)).toEqual([0, consumed.length]);
-    expect(await stage.stored()).toEqual(consumed);
+    await stage.until('the compaction', async () => (await stage.consumed()).length === 97);
+    expect(await copyToEnd(stage)).toEqual([0, 97]);
+    expect(await stage.stored()).toEqual(await stage.consumed());
   });
 
   it('ends the example, with --until-end', async () => {
