@@ -26,7 +26,7 @@ const PACKAGES = [
   'vega-datasets',
 ];
 
-/** These need libraries that only the long tests of the destination install. So does the folder `avro`, from 0.11.0 on. */
+/** These need libraries that only the long tests of the destination install. From 0.11.0 on, so do `avro` and `kafka/monitored`. */
 const RECIPES = ['copy', 'drizzle', 'knex', 'kysely', 'prisma'].map((name) => `postgres/${name}.ts`);
 
 /** Beside the recipes, these are no programs of a user: they import scripts, tests or build tools of the repository. */
