@@ -3,6 +3,7 @@ import type { ClassicTopicSettings } from '../core/selection/index.js';
 import { activationOf, type ClassicSubscription, hasConsumers, latestOf } from './decide/index.js';
 import type { FollowedTopic, ReplicatedTopics, Replication } from './ports/index.js';
 import type { StateOfCluster } from './sync/index.js';
+import type { AuditRecord } from './verify/index.js';
 
 /** A topic on one cluster that has answered. */
 export interface ClassicRemains {
@@ -25,6 +26,8 @@ export interface ClassicEnding {
   readonly isComplete: boolean;
   /** True if no process runs, and the configuration has no work left. Nothing would watch a standby that stays. */
   isUninstalling(): Promise<boolean>;
+  /** What the audit of a direction has found. Never rejects. */
+  auditRecord(direction: { readonly from: string; readonly to: string }): Promise<AuditRecord>;
   stateOn(cluster: string): StateOfCluster;
   isNamed(direction: { readonly from: string; readonly to: string }): boolean;
   confirm(question: string): Promise<boolean>;

@@ -129,6 +129,7 @@ export class Cluster implements ReplicatedTopics {
         floors: new Map(),
         ledgers: new Map(),
         keepers: this.keepers,
+        keptAfter: new Map(),
         subscriptions: new Set<string>(),
       },
       cursors: new Map(this.destinations.map((to) => [to, ends])),
@@ -140,6 +141,7 @@ export class Cluster implements ReplicatedTopics {
   audited = (): AuditedTopic => this.reading((log) => log.kept);
   compactedView = (): AuditedTopic => this.reading((log) => [...log.view, ...log.kept]);
   auditStore = (): AuditStore => this.store;
+  storedAudits = () => [];
   names = async () => [TOPIC];
   storedCursors = async () => this.destinations.length;
   brokers = async () => ({ version: '4.1.0', clusters: ['a', 'b'] });

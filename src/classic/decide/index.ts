@@ -1,5 +1,6 @@
 /** The decisions about classic topics. Like `core`, they read no clock, random source, network or disk. */
 
+export * from './audit-removal.js';
 export { type LinkPrice, linkPrice, type PricedTopic, type TopicTraffic } from './link-price.js';
 export * from './recovery-point/index.js';
 export * from './repair/index.js';

@@ -1,5 +1,5 @@
 import type { GivenUp } from '../../core/health/index.js';
-import type { SyncedEntries } from '../../core/selection/index.js';
+import type { AuditedEntries, SyncedEntries } from '../../core/selection/index.js';
 import type { ClassicTopics } from './classic-topics.js';
 import type { FollowedTopic } from './followed-topic.js';
 
@@ -11,8 +11,10 @@ export interface MirrorStore {
   givenUp(): readonly GivenUp[];
   /** The entries of each running process of the state namespace, if it reports them. Undefined while the state topic is not read. */
   processes(): ReadonlyMap<string, SyncedEntries | undefined> | undefined;
+  /** Likewise for the setting `audit`, and without this process. */
+  otherAudits(): readonly (AuditedEntries | undefined)[] | undefined;
   /** Reports the entries of this process to the other processes. */
-  announce(entries: SyncedEntries): void;
+  announce(entries: SyncedEntries & AuditedEntries): void;
   noteTopic(topic: string, hasMirrors: boolean): Promise<void>;
   /** Adds to the count of a mirror. The returned function takes these entries back. */
   addGivenUp(loss: GivenUp): Promise<() => Promise<void>>;

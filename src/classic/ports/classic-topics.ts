@@ -19,6 +19,8 @@ export interface Replication {
   readonly ledgers: ReadonlyMap<number, readonly SourcePosition[]>;
   /** The subscriptions of the audit, by their names in `keep`: how many partitions have each. */
   readonly keepers: ReadonlyMap<string, number>;
+  /** By the same names, then by partition: the subscription keeps the entries after this position. */
+  readonly keptAfter: ReadonlyMap<string, ReadonlyMap<number, SourcePosition | undefined>>;
   /** The names of the other cursors of any partition, also those of readers. */
   readonly subscriptions: ReadonlySet<string>;
   /** The partitions that have a compacted view. */
@@ -49,6 +51,8 @@ export interface ReplicatedTopics {
   compactedView(topic: string): AuditedTopic;
   /** Keeps the progress of the audit of the direction from the cluster `from` to this one. */
   auditStore(topic: string, from: string): AuditStore;
+  /** The directions to this cluster that have such progress. Makes no request, and returns what this process has read so far. */
+  storedAudits(): readonly { readonly topic: string; readonly from: string }[];
   /**
    * Keeps the entries of a partition that follow `after`, with a subscription of the audit. Creates it if it is missing. Returns its
    * position before the call, if that is known.

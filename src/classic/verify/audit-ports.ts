@@ -39,11 +39,20 @@ export async function classicAuditPorts(
   let loads = 0;
   const load = async () =>
     cursorsIn(loads++ === 0 ? original : await factsOf(direction.source, topic, options, original.layout), to);
+  const keeper = keepersOf(direction).source;
+  const keptAfter = original.keptAfter.get(keeper) ?? new Map();
   const ports = {
     ...{ source: topicOn('source'), destination: topicOn('destination'), cursors: { load } },
     ...{ brokerCopies: new BrokerCopies(from), floors: copy.floors, forgetLayouts: () => layouts.clear() },
     frontiers: new Map(Array.from(original.floors, ([id, floor]) => [id, later(floor, original.ends.get(id))])),
     sparing: { ledgers: original.ledgers, destinationEnds: copy.ends, isSampled: options.isSampled },
+    listing: { ledgers: original.ledgers, floors: original.floors, keptAfter },
+  };
+  // A subscription begins at the end. If it came after the comparison, nothing would keep the entries that were stored meanwhile.
+  const hold = async () => {
+    options.signal.throwIfAborted();
+    const unkept = [...original.layout.segments].filter(([id]) => !keptAfter.has(id));
+    await Promise.all(unkept.map(([, segment]) => direction.source.keep(topic, keeper, segment, undefined)));
   };
   const keep = async ({ source, destination, gaps = [] }: AuditProgress, isCut: boolean) => {
     for (const side of ['source', 'destination'] as const) {
@@ -64,7 +73,7 @@ export async function classicAuditPorts(
   };
   // Pulsar's replicator repeats its last messages after each unload.
   const allowsDuplicates = async () => (await direction.destination.deduplicates?.(topic)) === false;
-  return { ...ports, store: direction.destination.auditStore(topic, from), keep, allowsDuplicates };
+  return { ...ports, store: direction.destination.auditStore(topic, from), hold, keep, allowsDuplicates };
 }
 
 /** The entries after a place are needed. Without `last`, they are useless once the first of them is given up. */

@@ -1,22 +1,23 @@
 /** Runs the continuous audit of the classic topics that the clusters replicate themselves. The leader of the source compares. */
-import { lacksPosition, lacksPositionText } from '../../core/comparison/index.js';
+import { type ExpectedDirection, lacksPosition, lacksPositionText } from '../../core/comparison/index.js';
 import {
   auditConditions,
   type Condition,
   type DirectionAudit,
   notComparedConditions,
 } from '../../core/health/index.js';
-import { classicSettingsFor, type Selection } from '../../core/selection/index.js';
-import { messageOf } from '../../modules/errors.js';
+import { type ClassicTopicSettings, classicSettingsFor, type Selection } from '../../core/selection/index.js';
 import type { Layout } from '../../modules/layout/index.js';
 import { ConcurrencyLimit, getOrCreate, timeOfDay } from '../../platform/index.js';
 import { Auditor, type AuditSettings } from '../../runtime/audit/index.js';
 import type { DirectionPlace } from '../../runtime/supervisor/index.js';
+import { auditStep } from '../decide/index.js';
 import type { ClassicTopics, ReplicatedTopics } from '../ports/index.js';
-import type { Context, IdleTopics } from '../topics/index.js';
+import type { Context, IdleTopics, ReplicatedTopic } from '../topics/index.js';
 import { classicNames, expectedOf, keepersOf, replicationOf } from '../topics/index.js';
 import { classicAuditPorts, classicIdleCheck } from './audit-ports.js';
-import { versionOf } from './comparison.js';
+import { type ClassicDirection, versionOf } from './comparison.js';
+import { settleEndedAudit } from './ended-audits.js';
 import { QuotaGuard } from './quota-guard.js';
 
 const SWITCHED_OFF =
@@ -32,9 +33,42 @@ interface RunningAudit {
   stopped?: string | undefined;
 }
 
+/** What one call of `follow` knows of all topics. */
+interface Survey {
+  readonly clusters: ReadonlyMap<string, ClassicTopics>;
+  readonly settings: AuditSettings;
+  readonly nowMs: number;
+  /** The clusters that this process leads, as one text. */
+  readonly led: string;
+  readonly holders: ReadonlyMap<string, readonly ClassicTopics[]>;
+  readonly isAllListed: boolean;
+  /** By topic: the directions that have a stored record. */
+  readonly recorded: ReadonlyMap<string, ReadonlySet<string>>;
+  readonly failures: Condition[];
+}
+
+/** What is left of an audit that does not run. */
+interface Remains {
+  readonly hasRun: boolean;
+  readonly conditions: readonly Condition[];
+}
+
+interface Ending {
+  readonly found: ReplicatedTopic;
+  /** Undefined if no entry of the configuration has the topic. */
+  readonly entry: ClassicTopicSettings | undefined;
+  readonly expected: ExpectedDirection;
+}
+
+type Entries = NonNullable<Selection['classicTopics']>;
+
+const keyOf = (from: string, to: string) => JSON.stringify([from, to]);
+
 export class ClassicAudits {
   /** By topic, then by direction. A topic stays here until the subscriptions of its ended audits are removed. */
   private readonly running = new Map<string, Map<string, RunningAudit>>();
+  /** By topic, then by direction. */
+  private readonly remains = new Map<string, Map<string, Remains>>();
   /** By topic without an audit: the clusters that this process led when it found no subscription of an earlier audit. */
   private readonly clean = new Map<string, string>();
   /** By audited topic: when all clusters last answered. */
@@ -42,7 +76,7 @@ export class ClassicAudits {
   /** By cluster: when its brokers were last found fit for the audit. */
   private readonly checkedAtMs = new Map<string, number>();
   private readonly guards = new Map<string, { readonly guard: QuotaGuard; readonly stopping: AbortController }>();
-  private entries: NonNullable<Selection['classicTopics']> = new Map();
+  private entries: Entries = new Map();
   private failures: readonly Condition[] = [];
 
   constructor(
@@ -73,7 +107,10 @@ export class ClassicAudits {
             (await this.idle.has(topic, [ports])) ? [] : ports.auditBacklogs(topic, ...rest),
           giveWay: (backlog) => ports.giveWay(backlog),
         },
-        topics: async () => (await classicNames(new Map([[cluster, ports]]), this.entries.keys())).topics,
+        topics: async () => {
+          const { topics } = await classicNames(new Map([[cluster, ports]]), this.entries.keys());
+          return [...topics, ...this.remains.keys()];
+        },
         isAudited: (topic) => Boolean(classicSettingsFor(this.entries, topic)?.audit),
         hurry: (topic) => {
           for (const { auditor } of this.running.get(topic)?.values() ?? []) auditor.hurry();
@@ -103,6 +140,7 @@ export class ClassicAudits {
     const ofGuards = [...this.guards.values()].flatMap(({ guard }) => [...guard.conditions()]);
     return [
       ...this.failures,
+      ...[...this.remains.values()].flatMap((left) => [...left.values()].flatMap(({ conditions }) => conditions)),
       ...ofGuards,
       ...notComparedConditions(this.statuses, ofGuards, timeOfDay(this.context.clock)),
       ...this.statuses.flatMap((audit) => [...auditConditions(audit.topic, audit)]),
@@ -149,7 +187,8 @@ export class ClassicAudits {
       // The subscriptions that `end` has removed must not come back.
       const keep: typeof given.keep = async (...progress) =>
         (await isEnded()) ? undefined : given.keep?.(...progress);
-      return { ...given, keep };
+      const hold = async () => ((await isEnded()) ? undefined : given.hold?.());
+      return { ...given, hold, keep };
     };
     const options = { ports, idle: classicIdleCheck(direction), isResponsible: () => this.leads(from) };
     return { place, auditor: new Auditor({ ...options, codecs, clock, random }, settings) };
@@ -167,71 +206,100 @@ export class ClassicAudits {
     for (const { auditor } of this.all()) auditor.change(settings);
     const listed = await classicNames(clusters, entries.keys());
     const isAllListed = clusters.size - listed.failures.size === this.context.clusters.size;
-    const followTopic = async (topic: string) => {
-      const isAudited = Boolean(classicSettingsFor(entries, topic)?.audit);
-      if (!isAudited && !this.running.has(topic) && (this.clean.get(topic) ?? '') === led) return;
-      const isRecent = nowMs - (this.askedAtMs.get(topic) ?? Number.NEGATIVE_INFINITY) < DIRECTIONS_MS;
-      if (isAudited && isRecent && this.running.get(topic)?.size) return;
-      if ((await this.idle.has(topic, listed.holders.get(topic))) && !this.running.has(topic)) {
-        if (!isAudited && isAllListed && this.idle.failureOf(topic) === undefined) this.clean.set(topic, led);
-        return;
-      }
-      const { facts, failures: unread } = await replicationOf(clusters, topic);
-      const expected = expectedOf(clusters.keys(), { facts, failures: unread });
-      const isSteady =
-        facts.size > 1 &&
-        clusters.size - unread.size === this.context.clusters.size &&
-        expected.every(({ type }) => type !== 'stopped');
-      if (isAudited && isSteady) this.askedAtMs.set(topic, nowMs);
-      else this.askedAtMs.delete(topic);
-      const fail = (cluster: string, cause: string) =>
-        failures.push({ code: 'auditStalled', place: { topic, cluster }, cause });
-      if (this.context.stopping.aborted) return;
-      if (isAudited) for (const [cluster, cause] of unread) fail(cluster, cause);
-      const running = getOrCreate(this.running, topic, () => new Map<string, RunningAudit>());
-      // A comparison that is stopped now can still create its subscriptions, so the next call looks for them again.
-      let isClean = !isAudited && running.size === 0 && clusters.size - unread.size === this.context.clusters.size;
-      const ended: [from: string, to: string][] = [];
-      for (const [from, source] of clusters) {
-        for (const [to, destination] of clusters) {
-          const [key, place] = [JSON.stringify([from, to]), { topic, from, to }];
-          const direction = expected.find((one) => one.from === from && one.to === to);
-          if (from === to || (isAudited && direction?.type === 'notChecked')) continue;
-          if (isAudited && direction?.type !== 'notApplicable') {
-            const audit = getOrCreate(running, key, () => this.start(place, { source, destination }, settings));
-            audit.stopped = direction?.type === 'stopped' ? `${direction.reason}. ${SWITCHED_OFF}` : undefined;
-            continue;
-          }
-          if (isAudited && running.has(key) && direction?.type === 'notApplicable')
-            this.context.emit({ type: 'notice', place, message: `the audit ends, because ${direction.reason}` });
-          running.get(key)?.auditor.stop();
-          running.delete(key);
-          if (this.leads(from)) ended.push([from, to]);
-        }
-      }
-      for (const [from, to] of ended) {
-        const { source, destination } = keepersOf({ from, to });
-        try {
-          const release = (cluster: string, name: string) =>
-            clusters.get(cluster)?.release(topic, name, facts.get(cluster));
-          const hadSource = await release(from, source);
-          if (!hadSource && !facts.get(to)?.keepers.has(destination)) continue;
-          // The next call finds the record only by a subscription.
-          await clusters.get(to)?.auditStore(topic, from).save(undefined);
-          await release(to, destination);
-        } catch (error) {
-          fail(from, `the subscriptions of an ended audit cannot be removed: ${messageOf(error)}`);
-        }
-        isClean = false;
-      }
-      if (isClean && this.running.delete(topic)) this.clean.set(topic, led);
-    };
-    const turns = new ConcurrencyLimit(AT_ONCE);
     for (const [cluster, why] of [...entries.values()].some(({ audit }) => audit) ? listed.failures : [])
       failures.push({ code: 'auditStalled', place: { cluster }, cause: `its topics cannot be listed: ${why}` });
-    const topics = new Set([...listed.topics, ...this.running.keys()]);
+    const recorded = recordedOn(clusters);
+    const survey = { clusters, settings, nowMs, led, holders: listed.holders, isAllListed, recorded, failures };
+    const topics = new Set([...listed.topics, ...this.running.keys(), ...recorded.keys()]);
     if (isAllListed) this.idle.keepOnly(topics);
-    await Promise.all(Array.from(topics, (topic) => turns.run(() => followTopic(topic))));
+    const turns = new ConcurrencyLimit(AT_ONCE);
+    await Promise.all(Array.from(topics, (topic) => turns.run(() => this.followTopic(topic, entries, survey))));
     this.failures = failures;
   }
+
+  private async followTopic(topic: string, entries: Entries, survey: Survey): Promise<void> {
+    const { clusters, nowMs, led, failures } = survey;
+    const entry = classicSettingsFor(entries, topic);
+    const isAudited = Boolean(entry?.audit);
+    if (!(await this.needsLook(topic, isAudited, survey))) return;
+    const found = await replicationOf(clusters, topic);
+    if (this.context.stopping.aborted) return;
+    const expected = expectedOf(clusters.keys(), found);
+    const isAllRead = clusters.size - found.failures.size === this.context.clusters.size;
+    const isSteady = found.facts.size > 1 && isAllRead && expected.every(({ type }) => type !== 'stopped');
+    if (isAudited && isSteady) this.askedAtMs.set(topic, nowMs);
+    else this.askedAtMs.delete(topic);
+    for (const [cluster, cause] of isAudited ? found.failures : [])
+      failures.push({ code: 'auditStalled', place: { topic, cluster }, cause });
+    getOrCreate(this.running, topic, () => new Map());
+    for (const one of expected) {
+      const [source, destination] = [clusters.get(one.from), clusters.get(one.to)];
+      if (source === undefined || destination === undefined || one.from === one.to) continue;
+      const direction = { topic, from: one.from, to: one.to, source, destination };
+      const step = auditStep(isAudited, one);
+      if (step === 'run') this.run(direction, one, survey.settings);
+      if (step === 'end') await this.end(direction, { found, entry, expected: one }, survey);
+    }
+    if (this.remains.get(topic)?.size === 0) this.remains.delete(topic);
+    if (isAudited || !isAllRead || this.remains.has(topic)) return;
+    this.running.delete(topic);
+    this.clean.set(topic, led);
+  }
+
+  /** False if the topic need not, or must not, be loaded now. */
+  private async needsLook(topic: string, isAudited: boolean, survey: Survey): Promise<boolean> {
+    const { nowMs, led, holders, isAllListed, recorded } = survey;
+    const isKnown = this.running.has(topic) || recorded.has(topic);
+    if (!isAudited && !isKnown && (this.clean.get(topic) ?? '') === led) return false;
+    const isRecent = nowMs - (this.askedAtMs.get(topic) ?? Number.NEGATIVE_INFINITY) < DIRECTIONS_MS;
+    if (isAudited && isRecent && this.running.get(topic)?.size && !this.remains.has(topic)) return false;
+    if (!(await this.idle.has(topic, holders.get(topic))) || isKnown) return true;
+    if (!isAudited && isAllListed && this.idle.failureOf(topic) === undefined) this.clean.set(topic, led);
+    return false;
+  }
+
+  private run(
+    { source, destination, ...place }: ClassicDirection,
+    expected: ExpectedDirection,
+    settings: AuditSettings,
+  ) {
+    const key = keyOf(place.from, place.to);
+    const running = getOrCreate(this.running, place.topic, () => new Map<string, RunningAudit>());
+    const audit = getOrCreate(running, key, () => this.start(place, { source, destination }, settings));
+    audit.stopped = expected.type === 'stopped' ? `${expected.reason}. ${SWITCHED_OFF}` : undefined;
+    this.remains.get(place.topic)?.delete(key);
+  }
+
+  private async end(direction: ClassicDirection, { found, entry, expected }: Ending, survey: Survey): Promise<void> {
+    const { topic, from, to } = direction;
+    const key = keyOf(from, to);
+    const audit = this.running.get(topic)?.get(key);
+    audit?.auditor.stop();
+    if (audit && entry?.audit && expected.type === 'notApplicable')
+      this.context.emit({ type: 'notice', place: audit.place, message: `the audit ends, because ${expected.reason}` });
+    const hasRun = audit !== undefined || this.remains.get(topic)?.get(key)?.hasRun === true;
+    const listing = entry === undefined ? 'unlisted' : 'listed';
+    const conditions = await settleEndedAudit(
+      {
+        ...{ direction, found, isLeader: this.leads(from), isSelected: Boolean(entry?.audit) },
+        selection: hasRun ? 'ran' : listing,
+        isRecorded: survey.recorded.get(topic)?.has(key) === true,
+      },
+      this.context,
+    );
+    // The stopped auditor has shown its findings until now.
+    this.running.get(topic)?.delete(key);
+    // A comparison that is stopped now can still create its subscriptions, so the next call looks for them again.
+    if (conditions === undefined && audit === undefined) this.remains.get(topic)?.delete(key);
+    else getOrCreate(this.remains, topic, () => new Map()).set(key, { hasRun, conditions: conditions ?? [] });
+  }
+}
+
+function recordedOn(clusters: ReadonlyMap<string, ClassicTopics>): Survey['recorded'] {
+  const recorded = new Map<string, Set<string>>();
+  for (const [to, cluster] of clusters) {
+    for (const { topic, from } of cluster.storedAudits())
+      if (clusters.has(from)) getOrCreate(recorded, topic, () => new Set()).add(keyOf(from, to));
+  }
+  return recorded;
 }

@@ -118,7 +118,7 @@ function verdictOf(row: TopicRow): (typeof VERDICTS)[number] {
   const state = stateOf(row);
   if (state !== 'behind' && subscriptions.some(isAtRisk)) return 'at risk';
   const isAudited = row.audits.every(
-    ({ verifiedUpToMs, failure }) => verifiedUpToMs !== undefined && failure === undefined,
+    ({ verifiedUpToMs, failure, unverified }) => verifiedUpToMs !== undefined && (failure ?? unverified) === undefined,
   );
   const isSynced = subscriptions.every(isMeasured) && unsyncedOf(row.line).length === 0;
   return state === 'upToDate' && !(isAudited && isSynced) ? 'not checked' : STATE_WORDS[state];
@@ -133,6 +133,7 @@ function longestLagMs(row: TopicRow): number | undefined {
 export function verifiedText(audits: readonly DirectionAudit[]): string {
   const earliestMs = Math.min(...audits.map(({ verifiedUpToMs = 0 }) => verifiedUpToMs));
   if (audits.some(({ difference }) => difference !== undefined)) return 'differs';
+  if (audits.some(({ unverified }) => unverified !== undefined)) return 'incomplete';
   const sampled = audits.some(({ isSampled }) => isSampled) ? ' (contents sampled)' : '';
   const twice = audits.reduce((sum, { duplicates = 0 }) => sum + duplicates, 0);
   const counted = twice > 0 ? `, ${plural(twice, 'duplicate')}` : '';

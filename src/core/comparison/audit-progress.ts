@@ -57,6 +57,14 @@ export interface FoundDifferences extends DifferenceCounts {
   readonly example: string;
 }
 
+/** The source has deleted messages before their comparison. Their number is unknown. */
+export interface Unverified {
+  /** When the latest case was found, in milliseconds since the epoch. */
+  readonly atMs: number;
+  /** That case, in words. */
+  readonly cause: string;
+}
+
 export interface AuditProgress {
   /** By source segment: the entries up to `after` were compared, or were stored before the audit began. */
   readonly source: ReadonlyMap<number, SegmentMark & { readonly after: SegmentPlace }>;
@@ -71,12 +79,15 @@ export interface AuditProgress {
   /** The duplicates that are only counted, because the destination allows them. */
   readonly duplicates?: number | undefined;
   readonly differences?: FoundDifferences | undefined;
+  readonly unverified?: Unverified | undefined;
   /** Only if the brokers copy the entries themselves. */
   readonly traces?: { readonly source: Trace; readonly destination: Trace } | undefined;
   /** In that case, the missing entries are here, and not among the `differences`. Those of a partition ascend. */
   readonly gaps?: readonly Gap[] | undefined;
   /** Also in that case, by partition: each compared entry after this place had its copy, or is in a gap. */
   readonly confirmedAfter?: ReadonlyMap<number, SegmentPlace> | undefined;
+  /** Also in that case, by partition: an entry that the source had stored, and that is not compared yet. */
+  readonly waiting?: ReadonlyMap<number, SourcePosition> | undefined;
 }
 
 export function markOf(segment: Segment): SegmentMark {
@@ -128,6 +139,8 @@ export const { format: formatAuditProgress, parse: parseAuditProgress } = versio
     ),
     traces: optional(record({ source: trace, destination: trace })),
     confirmedAfter: optional(map(integer, place)),
+    waiting: optional(map(integer, entry)),
+    unverified: optional(record<Unverified>({ atMs: integer, cause: text })),
     gaps: optional(list(gap)),
     duplicates: optional(integer),
     differences: optional(

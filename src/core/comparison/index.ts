@@ -8,6 +8,7 @@ export * from './copied-runs.js';
 export { CopyReader, copyIn, eachMessage } from './copies.js';
 export * from './copy-marks.js';
 export * from './coverage.js';
+export * from './deleted-unread.js';
 export * from './expected-directions.js';
 export { GapTracker } from './gap-tracker.js';
 export * from './gaps.js';

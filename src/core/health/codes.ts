@@ -248,6 +248,17 @@ export const PROBLEM_KINDS = Object.freeze({
    */
   messagesMaybeLost: warning('remove the cause, and look for missing messages. Then accept the report'),
   /**
+   * The source has deleted messages before the audit compared them, so nothing shows that the destination has them. On a classic
+   * topic, a time to live, a backlog quota or an operator has dropped the audit's backlog, and often the replicator's backlog too. The
+   * problem lasts until an operator accepts it. On a scalable topic or a move, the source lacks a retention, and the problem ends an
+   * hour after the last deletion.
+   * Do: Raise the time to live or the quota, or give the source a retention. If Pulsar's replicator was behind at that time, let
+   * applications send those messages again; a repair cannot. For a classic topic, then run `isthmus accept-loss TOPIC`.
+   */
+  messagesNotVerified: warning(
+    'raise the time to live or the quota, or give the source a retention. If the replicator was behind, let applications send those messages again. Then accept the report',
+  ),
+  /**
    * A cluster has lost entries that it had confirmed, as after a restore from a backup or a failover to a replica that lags.
    * Replication heals that by itself. The problem lasts for a day, or until an operator accepts it. In the library, two
    * more events look like a restore: a destination was created again, or a clone of the source has sent under its name.
@@ -347,8 +358,11 @@ export const PROBLEM_KINDS = Object.freeze({
   /**
    * Processes that share a state namespace have different `defaults`, `topics`, `moves` or `classicTopics`. What is replicated, synced
    * and audited then depends on which of them leads. Only the status has this problem; the metrics and the log do not.
+   * Do: Give all processes the same file, with the entries of all the files. Do not change the `stateNamespace` or the
+   * `subscriptionPrefix` of a process that has run: its positions, findings and subscriptions would stay behind. A separate
+   * installation needs its own values for both settings from its first start.
    */
-  configurationsDiffer: warning('give all processes the same file, or give each file its own stateNamespace'),
+  configurationsDiffer: warning('give all processes the same file, with the entries of all the files'),
   /** The changed configuration file is invalid. The last valid one stays in force, but a restart would fail. */
   configurationRefused: warning('correct the file; the last valid configuration stays in force'),
   /** The configuration has changes that apply only after a restart. */
@@ -383,6 +397,14 @@ export const PROBLEM_KINDS = Object.freeze({
    * can remove the mirror. The command asks first if an application or another installation may need the mirror.
    */
   mirrorNotSelected: warning('list it under subscriptions again, or remove the mirror'),
+  /**
+   * A classic topic has subscriptions of an audit that the configuration does not select, so their backlogs can grow. They stay because
+   * the audit has an open finding, may belong to another process or installation, or its topic is missing from the configuration.
+   * They still give way before a backlog quota is full.
+   * Do: Set `audit` for the topic again, or run `isthmus end TOPIC`. That command asks before it drops a finding, or the subscriptions
+   * of another installation.
+   */
+  auditNotSelected: warning('set audit for the topic again, or end its audit for good', { afterMs: 10_000 }),
   /**
    * For a minute, a mirror has kept messages that consumers on the active cluster will not get. They may be the only copies.
    */
@@ -421,7 +443,7 @@ export const PROBLEM_KINDS = Object.freeze({
   auditStalled: warning('remove the cause, or raise the rate limit of the audit', EFFECT),
   /**
    * The audit of a classic topic has cleared its own backlog, because a backlog quota was nearly full. It still compares those messages
-   * unless a cluster deletes them first; `verifiedSinceMs` then moves past them. The problem lasts for an hour, or until a restart.
+   * unless a cluster deletes them first; that is `messagesNotVerified`. The problem lasts for an hour, or until a restart.
    * With a direction, it means that the audit has passed messages whose copies may be deleted or lost.
    * Do: Nothing, if isthmus, a cluster or the replicator was down. Otherwise raise the quota or `auditBytesPerSecond`. With a
    * direction, give the destination a retention.

@@ -45,11 +45,13 @@ export function hasConditions(topic: TopicFacts, directions: readonly DirectionF
 
 export function* auditConditions(
   topic: string,
-  { from, to, difference, failure }: DirectionAudit,
+  { from, to, difference, unverified, failure }: DirectionAudit,
 ): Iterable<Condition> {
   const place = { topic, from, to };
   const command = commandFor('verify', place);
   if (difference !== undefined) yield { code: 'copiesDiffer', place, cause: difference, command };
+  if (unverified !== undefined)
+    yield { code: 'messagesNotVerified', place, cause: unverified, command: commandFor('accept-loss', place) };
   if (failure !== undefined) yield { code: 'auditStalled', place, cause: failure };
 }
 
@@ -88,7 +90,13 @@ function* topicConditions(facts: TopicFacts): Iterable<Condition> {
   }
   yield* failoverConditions(facts);
   yield* unsyncedConditions(facts);
-  for (const audit of audits) yield* auditConditions(topic, audit);
+  for (const { unverified: cause, ...audit } of audits) {
+    yield* auditConditions(topic, audit);
+    // This audit keeps no messages, and the report ends by itself.
+    const { from, to } = audit;
+    const remedy = `give the topic a retention of a few auditIntervalSeconds on ${from}. The warning ends an hour after the last deletion`;
+    if (cause !== undefined) yield { code: 'messagesNotVerified', place: { topic, from, to }, cause, remedy };
+  }
   for (const { from, to } of notKept) {
     const cause = `${to} lacks the topic, so ${from} keeps no messages for it`;
     yield { code: 'messagesNotKept', place: { topic, from, to }, cause };

@@ -15,6 +15,7 @@ export {
   placeText,
 } from './findings.js';
 export * from './idle-settings.js';
+export { keptAuditConditions } from './kept-audits.js';
 export * from './lag.js';
 export * from './last-known.js';
 export { hasUnstoredProblem, lagWithLosses, lossText, stepBackText } from './loss-conditions.js';

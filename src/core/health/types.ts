@@ -175,6 +175,8 @@ export interface DirectionAudit {
   readonly duplicates?: number;
   /** What differs between the clusters. Absent if nothing does. */
   readonly difference?: string;
+  /** Why some messages were never compared: the source has deleted them first. Absent if that is not known to have happened. */
+  readonly unverified?: string;
   /** Why the comparison does not continue. */
   readonly failure?: string;
 }

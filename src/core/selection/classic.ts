@@ -8,6 +8,9 @@ export const MISMATCH_CHOICES = ['stop', 'expand'] as const;
 /** The part of `classicTopics` that selects subscriptions. */
 export type SyncedEntries = ReadonlyMap<string, Pick<ClassicTopicSettings, 'subscriptions'>>;
 
+/** The part of `classicTopics` that selects audits. */
+export type AuditedEntries = ReadonlyMap<string, Pick<ClassicTopicSettings, 'audit'>>;
+
 /** A name overrides a pattern, and a longer pattern a shorter one. Undefined if no entry selects the topic. */
 export function classicSettingsFor(
   entries: ReadonlyMap<string, ClassicTopicSettings>,

@@ -6,11 +6,11 @@ import { type AuditProgress, type FoundDifferences, formatAuditProgress } from '
 import type { DirectionAudit } from '../../core/health/index.js';
 import type { Codecs } from '../../modules/entry/index.js';
 import { messageOf } from '../../modules/errors.js';
-import { Notifier, orAborted, sharedAbortController } from '../../platform/index.js';
+import { Notifier, orAborted, orUndefined, sharedAbortController } from '../../platform/index.js';
 import type { AuditStore, Clock, Random } from '../../ports/index.js';
 import { SharedLimit } from '../shared-limit.js';
 import { timeOfDay } from './compare.js';
-import { changeFindings, describeFindings, loadProgress } from './findings.js';
+import { changeFindings, loadProgress, openFindings, recentDifferences } from './findings.js';
 import { untilAllowed } from './reader.js';
 import { auditRound, type Round, type RoundPorts } from './round.js';
 
@@ -25,6 +25,8 @@ export interface AuditSettings {
 
 export interface KeepingPorts extends RoundPorts {
   readonly store: AuditStore;
+  /** Called before each comparison. Makes the source keep its new entries, if it does not do that yet. */
+  readonly hold?: () => Promise<void>;
   /** Called with each stored progress. Lets both clusters delete what it no longer needs, and nothing else. */
   readonly keep?: (progress: AuditProgress, isCut: boolean) => Promise<void>;
   /** Asked only if a comparison finds duplicates. True if the brokers store some in ordinary operation. */
@@ -47,8 +49,6 @@ export interface AuditorOptions {
 
 export type AuditState = Omit<DirectionAudit, 'topic' | 'from' | 'to'>;
 
-/** A difference is reported for this time after the latest one, unless an operator repairs the topic. A gap has no such limit. */
-const KEEP_DIFFERENCES_MS = 24 * 3_600_000;
 /** The audit is behind if its latest complete comparison began this long ago, and two intervals more. */
 const BEHIND_MS = 10 * 60_000;
 
@@ -103,7 +103,6 @@ export class Auditor {
   state(): AuditState {
     const { progress } = this;
     const failure = this.failure ?? this.whyBehind();
-    const difference = describeFindings({ differences: this.recent(progress?.differences), gaps: progress?.gaps });
     return {
       ...(progress && { compared: progress.compared, notCompared: progress.notCompared }),
       ...(progress && {
@@ -111,7 +110,7 @@ export class Auditor {
         verifiedUpToMs: progress.upToMs,
       }),
       ...(progress?.duplicates && { duplicates: progress.duplicates }),
-      ...(difference === undefined ? {} : { difference }),
+      ...(progress && openFindings(progress, timeOfDay(this.options.clock))),
       ...(failure === undefined ? {} : { failure }),
     };
   }
@@ -129,6 +128,7 @@ export class Auditor {
     const { clock, random } = this.options;
     const { signal } = this.stopping;
     const pause = (ms: number) => this.urged.changedWithin(clock, ms, signal).catch(() => undefined);
+    void this.showStored();
     // Spread the comparisons of many topics over the interval.
     await pause(random.next() * this.settings.intervalMs);
     while (!signal.aborted) {
@@ -144,6 +144,13 @@ export class Auditor {
       const longerMs = this.entries === 'others' ? Math.min(RECEIVING.intervals * intervalMs, RECEIVING.maxMs) : 0;
       await pause(Math.max(intervalMs, longerMs));
     }
+  }
+
+  /** A restart must not hide the findings until the first comparison. That comparison reports a failure to read them. */
+  private async showStored(): Promise<void> {
+    const { idle } = this.options;
+    const stored = idle && (await orUndefined(() => loadProgress(idle.store)));
+    this.progress ??= stored;
   }
 
   /** Returns true if the source has more entries to compare. */
@@ -178,6 +185,7 @@ export class Auditor {
     // Another process can have compared meanwhile.
     const stalled = this.stalled?.after === placesOf(before) ? this.stalled?.stall : undefined;
     if (!isResponsible()) return undefined;
+    await ports.hold?.();
     const round = await auditRound(ports, before, {
       ...{ clock, signal, maxEntries, stalled, codecs: await this.options.codecs(), ttlMs: this.settings.ttlMs },
       pace: (entries) => untilAllowed(this.limit, entries, signal),
@@ -204,12 +212,8 @@ export class Auditor {
     return round;
   }
 
-  private recent(found: FoundDifferences | undefined): FoundDifferences | undefined {
-    return found && timeOfDay(this.options.clock) - found.atMs < KEEP_DIFFERENCES_MS ? found : undefined;
-  }
-
   private withFound(stored: FoundDifferences | undefined, { found }: Round): FoundDifferences | undefined {
-    const earlier = this.recent(stored);
+    const earlier = recentDifferences(stored, timeOfDay(this.options.clock));
     if (found === undefined) return earlier;
     const sum = (kind: Exclude<keyof typeof found, 'example'>) => found[kind] + (earlier?.[kind] ?? 0);
     return {

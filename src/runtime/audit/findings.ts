@@ -2,17 +2,23 @@
 import {
   type AuditProgress,
   describeDifferences,
+  type FoundDifferences,
   formatAuditProgress,
   messagesIn,
   parseAuditProgress,
 } from '../../core/comparison/index.js';
+import type { DirectionAudit } from '../../core/health/index.js';
 import { entryKey } from '../../modules/entry/index.js';
 import type { AuditStore, Clock } from '../../ports/index.js';
 
-export type Findings = Pick<AuditProgress, 'differences' | 'gaps' | 'confirmedAfter'>;
+export type Findings = Pick<AuditProgress, 'differences' | 'gaps' | 'confirmedAfter' | 'unverified'>;
 
 /** How long an auditor may need from loading its progress to saving it, in milliseconds. */
 const SAVING_MS = 3_000;
+/** A difference is reported for this time after the latest one, unless an operator repairs the topic. A gap has no such limit. */
+const KEEP_DIFFERENCES_MS = 24 * 3_600_000;
+/** An audit that keeps no messages only lacks a retention. It reports deleted messages for this time after the latest case. */
+const KEEP_UNVERIFIED_MS = 3_600_000;
 const NONE = { missing: 0, changed: 0, extra: 0, outOfOrder: 0, unexamined: 0 };
 
 export async function loadProgress(store: AuditStore): Promise<AuditProgress | undefined> {
@@ -20,7 +26,22 @@ export async function loadProgress(store: AuditStore): Promise<AuditProgress | u
   return value === undefined ? undefined : parseAuditProgress(value);
 }
 
-/** Undefined if nothing was found. */
+export function recentDifferences(found: FoundDifferences | undefined, nowMs: number): FoundDifferences | undefined {
+  return found && nowMs - found.atMs < KEEP_DIFFERENCES_MS ? found : undefined;
+}
+
+/** The findings that are still reported, in words. */
+export function openFindings(
+  progress: AuditProgress,
+  nowMs: number,
+): Pick<DirectionAudit, 'difference' | 'unverified'> {
+  const { differences, gaps, unverified, traces } = progress;
+  const difference = describeFindings({ differences: recentDifferences(differences, nowMs), gaps });
+  const isOpen = unverified !== undefined && (traces !== undefined || nowMs - unverified.atMs < KEEP_UNVERIFIED_MS);
+  return { ...(difference !== undefined && { difference }), ...(isOpen && { unverified: unverified.cause }) };
+}
+
+/** Undefined if no difference was found. */
 export function describeFindings({ differences, gaps = [] }: Findings): string | undefined {
   const [gap] = gaps;
   const example = gap ? `entry ${entryKey(gap.first)} in partition ${gap.partition}` : differences?.example;

@@ -14,12 +14,14 @@ import {
   messagesIn,
   type Places,
   summaryOf,
+  type Unverified,
 } from '../../core/comparison/index.js';
 import { lastStepBackMs, recordOf } from '../../core/replication/index.js';
 import { entryKey, hasReached, LAST_ID, later, positionBefore, type SegmentPlace } from '../../modules/entry/index.js';
 import type { Layout } from '../../modules/layout/index.js';
 import { createdAtMsOf, whyBroken, withWitnesses } from './bookmark.js';
 import { Compare, type ComparedPorts, type CompareOptions, timeOfDay } from './compare.js';
+import { Holes, type SourceListing } from './holes.js';
 import { type Snapshot, TopicReader } from './reader.js';
 import { type Listed, SparingReads } from './sparing-reads.js';
 
@@ -30,6 +32,8 @@ export interface RoundPorts extends ComparedPorts {
   readonly forgetLayouts?: () => void;
   /** By partition of a classic source: the end of its newest ledger when the ports were created. Only a restore lowers that place. */
   readonly frontiers?: Places;
+  /** Present for a classic source. */
+  readonly listing?: SourceListing;
 }
 
 export interface RoundOptions extends CompareOptions {
@@ -83,7 +87,7 @@ export async function auditRound(
     belongTo(before.destination, await readers.destination.layout());
   if (!isValid) return { progress: await firstProgress(compare, before, options), isCut: false };
 
-  const { reached, stalled, hasGap } = await readReplicated(compare, ports, before, options);
+  const { reached, stalled, holes } = await readReplicated(compare, ports, before, options);
   if (!options.isWanted()) return undefined;
   const isCut = [...source.ends].some(([id, end]) => !hasReached(reached.get(id), end));
 
@@ -106,6 +110,7 @@ export async function auditRound(
     onEntry(segment, entry) {
       marks.add(segment, entry);
       tracker?.addCopy(segment, entry);
+      holes.addCopy(segment, entry);
     },
     onDifference({ difference }) {
       if (!tracker?.addDifference(difference)) first ??= difference;
@@ -137,6 +142,8 @@ export async function auditRound(
   const isConfirmed =
     inDoubt.length === 0 && !hasDifferences(found) && notCompared.every(({ reason }) => reason !== 'incomplete');
   const upToMs = isCut ? before.upToMs : Math.max(before.upToMs, source.atMs);
+  const deletedIn = holes.withEntries();
+  const hasGap = holes.isPassed || deletedIn !== undefined;
   const progress: AuditProgress = {
     source: marksOf(source.layout, (id) => ({ after: reached.get(id) })),
     destination: marksOf(destination.layout, (id) =>
@@ -147,6 +154,8 @@ export async function auditRound(
     ...traces,
     gaps: tracker?.gaps,
     confirmedAfter: tracker && isConfirmed ? confirmedAfter(before, source.layout) : undefined,
+    waiting: holes.waiting(reached),
+    unverified: deletedIn === undefined ? before.unverified : unverifiedOf(deletedIn, ports, options),
     upToMs,
     compared: before.compared + compared,
     notCompared: inDoubt.reduce((sum, { messages }) => sum + messages, before.notCompared),
@@ -170,7 +179,7 @@ function confirmedAfter(before: AuditProgress, { segments }: Layout): Places {
 /** Reads the new entries of the source, and returns how far they are replicated. */
 async function readReplicated(
   compare: Compare,
-  { sparing, floors }: RoundPorts,
+  { sparing, floors, listing }: RoundPorts,
   before: AuditProgress,
   options: RoundOptions,
 ) {
@@ -206,13 +215,15 @@ async function readReplicated(
     });
   }
   const reached = new Map(await compare.readSource(startOf, options.maxEntries, undefined, stalled));
-  const hasGap = await hasDeletedUnread(compare, before, reached);
+  const holes = new Holes(compare, before, listing);
+  await holes.find(reached);
   await compare.awaitReplication((await waitedInVain) ? () => false : patience());
   for (const [id, stop] of compare.stops) {
     reached.set(id, later(startOf(id), stop));
     stalled.set(id, cursorOf(id));
   }
-  return { reached, stalled, hasGap };
+  for (const [id, place] of reached) reached.set(id, holes.placeAfter(id, place));
+  return { reached, stalled, holes };
 }
 
 function tracesOf(
@@ -294,6 +305,7 @@ async function firstProgress(
     })),
     spans: [],
     gaps: before?.gaps,
+    unverified: before?.unverified,
     ...tracesOf(compare, destination.layout),
     sinceMs: nowMs,
     upToMs: nowMs,
@@ -316,22 +328,13 @@ function marksOf<Mark>({ segments }: Layout, of: (segmentId: number) => Mark) {
   return new Map(Array.from(segments, ([id, segment]) => [id, { ...markOf(segment), ...of(id) }]));
 }
 
-/** True if the source may have deleted entries before the audit has read them. */
-async function hasDeletedUnread(
-  { source: { layout }, readers }: Compare,
-  before: AuditProgress,
-  reached: ReadonlyMap<number, SegmentPlace>,
-): Promise<boolean> {
-  const unfinished = [...before.source].flatMap(([id, { after }]) => (after === 'end' ? [] : id));
-  for (let id = Math.max(...before.source.keys()) + 1; id < layout.nextSegmentId; id++) unfinished.push(id);
-  for (const id of unfinished) {
-    const segment = layout.segments.get(id);
-    if (segment === undefined) return true;
-    const after = before.source.get(id)?.after;
-    if (!hasReached(after, reached.get(id)) && !hasReached(after, await readers.source.deletedUpTo(segment)))
-      return true;
-  }
-  return false;
+function unverifiedOf(segmentId: number, ports: ComparedPorts, { clock }: RoundOptions): Unverified {
+  const [from, to] = [ports.source.cluster, ports.destination.cluster];
+  const deleted = `${from} has deleted messages before the audit compared them, so ${to} may lack them`;
+  const cause = ports.brokerCopies
+    ? `${deleted}. A time to live, a backlog quota or an operator has dropped the audit's backlog in partition ${segmentId}`
+    : `${deleted}. The retention on ${from} is too short for the audit`;
+  return { atMs: timeOfDay(clock), cause };
 }
 
 function exampleOf(

@@ -10,7 +10,7 @@ import { isAbsent, isHidden, persistentPath, plainName, resultOf, SYSTEM_TOPIC, 
 import { reasonOf, SERVER_ERROR } from '../protocol/index.js';
 import { boundAt, lastOfLedger } from '../reading/index.js';
 import { parseCursors } from '../subscriptions/index.js';
-import { segmentTopic, storeOf } from '../topic/index.js';
+import { directionOf, segmentTopic, storeOf } from '../topic/index.js';
 import { auditBacklogs, giveWay } from './audit-backlogs.js';
 import type { ClassicConnection as Cluster, ComparisonReads } from './classic-connection.js';
 import { compactedView } from './compacted-view.js';
@@ -63,6 +63,11 @@ export function replicatedTopics(cluster: Cluster, reads: ComparisonReads): Repl
       };
     },
     auditStore: (topic, from) => cluster.state.audit(storeOf(`persistent://${topic}`, from, cluster.name)),
+    storedAudits: () =>
+      cluster.state.knownAudits().flatMap((store) => {
+        const { topic, from, as } = directionOf(store, cluster.name);
+        return as === undefined && topic.startsWith('persistent://') ? { topic: plainName(topic), from } : [];
+      }),
     keep: (topic, name, segment, after) => keep(cluster, segmentTopic(topic, segment), auditPrefix + name, after),
     auditBacklogs: (topic, otherPrefix, onOmitted) =>
       auditBacklogs(admin, topic, otherPrefix ?? auditPrefix, onOmitted),
@@ -91,7 +96,7 @@ async function replicationOf(
   const floors = new Map<number, SourcePosition | undefined>();
   const ends = new Map<number, SourcePosition | undefined>();
   const listed = new Map<number, readonly SourcePosition[]>();
-  const keepers = new Map<string, number>();
+  const keptAfter = new Map<string, Map<number, SourcePosition | undefined>>();
   const subscriptions = new Set<string>();
   const compacted: Segment[] = [];
   let wasWritten = false;
@@ -105,16 +110,18 @@ async function replicationOf(
     floors.set(segment.segmentId, floor);
     ends.set(segment.segmentId, ledgers.at(-1));
     listed.set(segment.segmentId, ledgers);
-    for (const name of acknowledged.keys()) {
+    for (const [name, passed] of acknowledged) {
       subscriptions.add(name);
       const keeper = name.slice(auditPrefix.length);
-      if (name.startsWith(auditPrefix)) keepers.set(keeper, (keepers.get(keeper) ?? 0) + 1);
+      if (name.startsWith(auditPrefix))
+        getOrCreate(keptAfter, keeper, () => new Map()).set(segment.segmentId, prefixOf(passed));
     }
     for (const [to, passed] of replicated)
       getOrCreate(cursors, to, () => new Map()).set(segment.segmentId, prefixOf(passed));
   });
   await Promise.all(reads);
-  return { layout, cursors, floors, ends, ledgers: listed, keepers, subscriptions, compacted, wasWritten };
+  const keepers = new Map(Array.from(keptAfter, ([keeper, partitions]) => [keeper, partitions.size]));
+  return { layout, cursors, floors, ends, ledgers: listed, keepers, keptAfter, subscriptions, compacted, wasWritten };
 }
 
 async function keep({ client }: Cluster, topic: string, subscription: string, after: SourcePosition | undefined) {

@@ -87,6 +87,10 @@ export class StateFold implements LogFollower<CursorWrite> {
     return [...this.stores].filter(([, store]) => !store.isEmpty).map(([key]) => key);
   }
 
+  auditKeys(): readonly string[] {
+    return [...this.stores].flatMap(([key, { audit }]) => (audit === undefined ? [] : key));
+  }
+
   /** The records that this process cannot read, until they are replaced or deleted. */
   unreadable(): readonly UnreadableRecord[] {
     return [...this.refused.values()];

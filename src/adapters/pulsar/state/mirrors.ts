@@ -2,7 +2,7 @@
 
 import { flag, integer, optional, record, text, versioned } from '../../../core/forms/index.js';
 import type { GivenUp } from '../../../core/health/index.js';
-import type { SyncedEntries } from '../../../core/selection/index.js';
+import type { AuditedEntries, SyncedEntries } from '../../../core/selection/index.js';
 import { getOrCreate, randomId } from '../../../platform/index.js';
 import type { CursorWrite } from '../../../ports/index.js';
 import type { LiveMember, StateFold } from './fold.js';
@@ -45,6 +45,7 @@ export class StateMirrors {
     private readonly fold: StateFold,
     private readonly presence: Presence,
     private readonly live: () => readonly (readonly [process: string, member: LiveMember])[],
+    private readonly process: string,
   ) {}
 
   topics(): ReadonlySet<string> {
@@ -55,10 +56,20 @@ export class StateMirrors {
     return this.log.put(noteKey(TOPICS, topic), hasMirrors ? { version: 1 } : undefined);
   }
 
-  announce(entries: SyncedEntries): void {
+  announce(entries: SyncedEntries & AuditedEntries): void {
     this.presence.syncs = [...entries].flatMap(([entry, { subscriptions }]) =>
       subscriptions === undefined ? [] : [[entry, subscriptions] as const],
     );
+    const audited: AuditedEntries = entries;
+    this.presence.audits = [...audited].flatMap(([entry, { audit }]) =>
+      audit === undefined ? [] : [[entry, audit !== false] as const],
+    );
+  }
+
+  otherAudits(): readonly (AuditedEntries | undefined)[] | undefined {
+    if (!this.log.isFollowing) return undefined;
+    const others = this.live().filter(([process]) => process !== this.process);
+    return others.map(([, { audits }]) => audits && new Map(audits.map(([entry, audit]) => [entry, { audit }])));
   }
 
   processes(): ReadonlyMap<string, SyncedEntries | undefined> | undefined {

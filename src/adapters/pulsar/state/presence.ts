@@ -40,6 +40,8 @@ export class Presence {
   leads = false;
   /** The next heartbeat reports it. */
   syncs: Heartbeat['syncs'];
+  /** Likewise. */
+  audits: Heartbeat['audits'];
   /** The groups that this process has joined, by store key. Each heartbeat lists these keys. */
   private readonly groups = new Map<string, Group>();
   private beating: Promise<void> | undefined;
@@ -174,7 +176,7 @@ export class Presence {
   private async beat(): Promise<void> {
     const { clock, log, process, onBeat } = this.options;
     this.beatAtMs = clock.now();
-    const { near, notice, syncs } = this;
+    const { near, notice, syncs, audits } = this;
     const groups = [...this.groups.keys()];
     const refused: string[] = [];
     for (const [key, group] of this.groups) if (group.isRefused) refused.push(key);
@@ -188,6 +190,7 @@ export class Presence {
       ...(near !== undefined && { near }),
       ...(refused.length > 0 && { refused }),
       ...(syncs !== undefined && { syncs }),
+      ...(audits !== undefined && { audits }),
     };
     await log.append(memberKey(process), heartbeat);
     this.storedAtMs = clock.now();

@@ -6,6 +6,7 @@
 
 import {
   bySegment,
+  flag,
   integer,
   list,
   type Members,
@@ -106,6 +107,8 @@ export interface Heartbeat {
   readonly leads?: false;
   /** The setting `subscriptions` of the entries under `classicTopics`. Absent for a process of an earlier release. */
   readonly syncs?: readonly (readonly [entry: string, subscriptions: readonly string[]])[];
+  /** Likewise for the setting `audit`. */
+  readonly audits?: readonly (readonly [entry: string, isAudited: boolean])[];
 }
 
 export function storeKey({ topic, remote }: StoreName): string {
@@ -259,6 +262,7 @@ export const { parse: parseHeartbeat } = stored<Heartbeat>('a heartbeat', {
   followsNear: plain((json) => json === true || undefined),
   leads: plain((json) => (json === false ? json : undefined)),
   syncs: optional(list(tuple(text, list(text)))),
+  audits: optional(list(tuple(text, flag))),
 });
 
 export const { format: formatShared, parse: parseShared } = stored<{ readonly updates: ReadonlyMap<string, object> }>(

@@ -106,7 +106,7 @@ export class StateTopic {
     };
     const { log, fold } = this;
     this.presence = new Presence({ process, heartbeatMs, clock, log, fold, closing: this.closing.signal, onBeat });
-    this.mirrors = new StateMirrors(log, fold, this.presence, () => this.live());
+    this.mirrors = new StateMirrors(log, fold, this.presence, () => this.live(), process);
   }
 
   /** True while this process receives the records of the state topic. */
@@ -159,6 +159,11 @@ export class StateTopic {
       load: () => this.log.sync().then(() => this.fold.store(key).audit),
       save: async (progress) => void (await this.log.append(auditKey(key), progress)),
     };
+  }
+
+  /** @internal Returns, without a request, the stores that have such progress. */
+  knownAudits(): readonly StoreName[] {
+    return this.fold.auditKeys().map(parseStoreKey);
   }
 
   /** @internal The progress of a long command. It has the key of a record of a move, which earlier releases ignore. */

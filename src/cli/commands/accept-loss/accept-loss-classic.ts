@@ -1,13 +1,15 @@
-/** `accept-loss` of the classic topics that have an audit, or whose mirrors have given messages up. */
+/** `accept-loss` of the classic topics that have an audit or its findings, or whose mirrors have given messages up. */
 
 import type { AcceptableLoss } from '../../../adapters/pulsar/state/index.js';
 import { AuditedGaps } from '../../../classic/repair/index.js';
 import { classicNames } from '../../../classic/topics/index.js';
+import { unverifiedIn } from '../../../classic/verify/index.js';
 import { messagesIn } from '../../../core/comparison/index.js';
 import { givenUpCondition } from '../../../core/health/index.js';
 import { classicSettingsFor } from '../../../core/selection/index.js';
 import { messageOf } from '../../../modules/errors.js';
 import { systemClock } from '../../../platform/index.js';
+import type { AuditStore } from '../../../ports/index.js';
 import type { Job } from '../../jobs.js';
 import { Operator } from '../../operate/operator.js';
 import type { Session } from '../../operate/session.js';
@@ -15,6 +17,7 @@ import { plural } from '../../status/index.js';
 import { namedAmong } from '../../targets.js';
 import type { ClassicJobs } from '../verify/verify-classic.js';
 
+type Pair = { readonly from: string; readonly to: string };
 type MirrorLoss = AcceptableLoss & { readonly to: string };
 
 export async function classicLossJobs(session: Session): Promise<ClassicJobs> {
@@ -30,10 +33,13 @@ export async function classicLossJobs(session: Session): Promise<ClassicJobs> {
       failures.set(to, messageOf(error));
     }
   }
-  const isAudited = (topic: string) => Boolean(classicSettingsFor(entries, topic)?.audit);
+  // A finding outlasts the setting `audit`.
+  const stored = [...session.classicClusters.values()].flatMap((cluster) => cluster.storedAudits());
+  const recorded = new Set(stored.map(({ topic }) => topic));
+  const isAudited = (topic: string) => recorded.has(topic) || Boolean(classicSettingsFor(entries, topic)?.audit);
   const isSynced = (topic: string) => Boolean(classicSettingsFor(entries, topic)?.subscriptions?.length);
   const watched = listed.topics.filter((topic) => isAudited(topic) || isSynced(topic));
-  const topics = new Set([...watched, ...losses.map(({ loss }) => loss.topic)]);
+  const topics = new Set([...watched, ...recorded, ...losses.map(({ loss }) => loss.topic)]);
   return {
     jobs: namedAmong(session.call, [...topics]).map((topic) => ({
       topic,
@@ -61,6 +67,7 @@ async function acceptTopic(
       if (from === to || !isNamed(from, to)) continue;
       const audit = await AuditedGaps.load({ topic, from, to, source, destination }, { clock: systemClock, signal });
       if (audit.description !== undefined) accepted.push(await accept(operator, { from, to }, audit));
+      if (await acceptUnverified(operator, { from, to }, destination.auditStore(topic, from))) accepted.push(true);
     }
   }
   if (accepted.length > 0) return accepted.includes(false) ? 'failed' : 'done';
@@ -80,12 +87,22 @@ async function acceptGivenUp(operator: Operator, { to, loss, accept }: MirrorLos
   operator.report({ from, to }, `${isDryRun ? 'would accept' : 'accepted'}: ${report}`, { report });
 }
 
+/** Returns false if the audit has no such report. */
+async function acceptUnverified(operator: Operator, pair: Pair, store: AuditStore): Promise<boolean> {
+  const { isDryRun, session, operation } = operator;
+  const unverified = await unverifiedIn(store, systemClock);
+  if (unverified === undefined) return false;
+  if (!isDryRun) {
+    await unverified.accept();
+    session.announce(operator.cluster(pair.to).state, { command: 'accept-loss', topic: operation.topic, ...pair });
+  }
+  const report = unverified.cause;
+  operator.report(pair, `${isDryRun ? 'would accept' : 'accepted'}: ${report}`, { report });
+  return true;
+}
+
 /** Messages that can still be repaired are deleted afterwards, so that needs a confirmation. Returns false without it. */
-async function accept(
-  operator: Operator,
-  pair: { readonly from: string; readonly to: string },
-  audit: AuditedGaps,
-): Promise<boolean> {
+async function accept(operator: Operator, pair: Pair, audit: AuditedGaps): Promise<boolean> {
   const {
     isDryRun,
     output,

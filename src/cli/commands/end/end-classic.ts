@@ -9,6 +9,7 @@ import {
 } from '../../../classic/index.js';
 import { installationOf, type StateOfCluster } from '../../../classic/sync/index.js';
 import { classicNames } from '../../../classic/topics/index.js';
+import { type AuditRecord, readAuditRecord } from '../../../classic/verify/index.js';
 import { entriesText } from '../../../core/health/index.js';
 import {
   type ClassicTopicSettings,
@@ -115,6 +116,16 @@ function stateOn({ clusters }: Session, cluster: string): StateOfCluster {
   return { stateNamespace, mirrors: state?.mirrors };
 }
 
+async function auditRecordOf(
+  { classicClusters }: Session,
+  topic: string,
+  { from, to }: { readonly from: string; readonly to: string },
+): Promise<AuditRecord> {
+  const store = classicClusters.get(to)?.auditStore(topic, from);
+  if (store === undefined) return { state: 'unread', failure: `${to} is not among the clusters` };
+  return readAuditRecord(store, systemClock);
+}
+
 /** A process that does not lead shows no subscription in its status. Its heartbeat says when it has applied the changed file. */
 async function untilDeselected(
   operator: Operator,
@@ -160,6 +171,7 @@ async function end(
   for await (const step of endClassic(found, {
     ...{ topic, lost, settings, isDryRun, isComplete, confirm: output.confirm },
     isUninstalling: async () => isIdle && !(await operator.within(startedByMs - systemClock.now(), isRunning)),
+    auditRecord: (direction) => auditRecordOf(session, topic, direction),
     stateOn: (cluster) => stateOn(session, cluster),
     isNamed: ({ from, to }) => (source ?? from) === from && (destination ?? to) === to,
   })) {
@@ -180,13 +192,20 @@ async function end(
   throw lost === undefined ? refusalOf(operation, STILL_SELECTED) : new NotApplicable(STILL_SELECTED);
 }
 
-function textOf(step: ClassicEndStep, { isDryRun }: Operator): string {
-  const { type, cluster, from } = step;
-  const removed = isDryRun ? 'would remove' : 'removed';
-  if (!('subscription' in step))
-    return type === 'auditRemoved'
-      ? `${removed} the subscription of the audit on ${cluster}`
+function auditTextOf(step: Exclude<ClassicEndStep, { subscription: string }>, isDryRun: boolean): string {
+  if (step.type === 'auditKept')
+    return 'risk' in step
+      ? `the subscriptions of the audit stay, because ${step.risk}. If nothing needs what they keep, add --yes`
       : 'the subscriptions of the audit stay, because the configuration has audit: true';
+  const removal = `${isDryRun ? 'would remove' : 'removed'} the subscription of the audit on ${step.cluster}`;
+  if (step.risk === undefined) return removal;
+  return isDryRun ? `${removal}. That needs a confirmation, because ${step.risk}` : `${removal}, although ${step.risk}`;
+}
+
+function textOf(step: ClassicEndStep, { isDryRun }: Operator): string {
+  if (!('subscription' in step)) return auditTextOf(step, isDryRun);
+  const { cluster, from } = step;
+  const removed = isDryRun ? 'would remove' : 'removed';
   const { subscription } = step;
   if (step.type === 'roleRemoved') return `${removed} the properties of isthmus from ${subscription} on ${cluster}`;
   const { doubt } = step;
@@ -209,7 +228,7 @@ function textOf(step: ClassicEndStep, { isDryRun }: Operator): string {
     pulsar: "Pulsar's replicated subscription keeps it current",
     otherInstallation:
       'an installation with another state namespace syncs it. If that installation is gone, run the command with its stateNamespace',
-    otherProcess: 'a running process still selects it. Give that process this configuration, or its own stateNamespace',
+    otherProcess: 'a running process still selects it. Give all processes the same configuration',
   };
   return `the subscription ${subscription} stays on ${cluster}, because ${reasons[step.reason]}`;
 }

@@ -12,6 +12,7 @@ import { namedAmong, namesPattern } from '../../targets.js';
 import { compareClassic, repairLines } from './repair-classic.js';
 import { outcomeOf, reportDoubt, verificationOf } from './verify.js';
 import { resultLines } from './verify-text.js';
+import { withUnverified } from './verify-unverified.js';
 
 const AT_ONCE = 8;
 const SWITCH_ON = 'switch replication on before a repair, because the gap grows until then';
@@ -80,7 +81,7 @@ function verifyTopic(
       reading: await verificationOf(operator),
       async compare(direction, senders, hasReplicator) {
         if (repair && !hasReplicator) throw new Error(SWITCH_ON);
-        return compareClassic(operator, direction, senders, spool);
+        return withUnverified(operator, direction, await compareClassic(operator, direction, senders, spool));
       },
     });
     const all: DirectionVerdict[] = [];

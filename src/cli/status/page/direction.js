@@ -30,7 +30,7 @@ function figures({ counters, backlog, pinnedSegments, segments }, lags, audits) 
     figure('Skipped', ...counted(skipped)),
     replicated + marker === 0 ? undefined : figure('Nothing to send', count(replicated + marker), 'copies from other clusters, markers'),
     figure('Held', ...counted(counters.held)),
-    audits.map((audit) => figure('Verified up to', verifiedText([audit]), audit.difference ?? audit.failure ?? plural(audit.compared ?? 0, 'message'))),
+    audits.map((audit) => figure('Verified up to', verifiedText([audit]), audit.difference ?? audit.unverified ?? audit.failure ?? plural(audit.compared ?? 0, 'message'))),
     counters.foundStored === 0 ? undefined : figure('Found stored', count(counters.foundStored), 'not sent again'),
     counters.chunksGivenUp === 0 ? undefined : figure('Chunks given up', count(counters.chunksGivenUp), 'incomplete messages'),
     counters.lostAtSource === 0 ? undefined : figure('Lost at source', plural(counters.lostAtSource, 'time'), 'deleted before it was replicated'),

@@ -117,7 +117,7 @@ function verdictOf({ line, lags, subscriptions, audits }) {
   const state = stateOf(lags);
   if (state !== 'behind' && subscriptions.some(({ failure, skips }) => failure !== undefined || skips > 0)) return 'atRisk';
   const isMeasured = unsyncedOf(line).length === 0 && subscriptions.every(({ misses, repeats, skips }) => Number.isFinite(misses + repeats + skips));
-  const isAudited = audits.every(({ verifiedUpToMs, failure }) => verifiedUpToMs !== undefined && failure === undefined);
+  const isAudited = audits.every(({ verifiedUpToMs, failure, unverified }) => verifiedUpToMs !== undefined && (failure ?? unverified) === undefined);
   return state === 'upToDate' && !(isMeasured && isAudited) ? 'unchecked' : state;
 }
 
@@ -186,6 +186,7 @@ function topicBody(row, columns, isOpen) {
 function verifiedText(audits) {
   if (audits.length === 0) return '–';
   if (audits.some(({ difference }) => difference !== undefined)) return 'differs';
+  if (audits.some(({ unverified }) => unverified !== undefined)) return 'incomplete';
   const earliestMs = Math.min(...audits.map(({ verifiedUpToMs = 0 }) => verifiedUpToMs));
   const sampled = audits.some(({ isSampled }) => isSampled) ? ' (contents sampled)' : '';
   const twice = sum(audits.map(({ duplicates = 0 }) => duplicates));

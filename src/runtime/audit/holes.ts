@@ -1,0 +1,100 @@
+/** Collects, during one comparison, what the source has deleted after the audit's places, and the signs that messages were there. */
+import {
+  type AuditProgress,
+  copyIn,
+  deletedBefore,
+  firstWaiting,
+  type Hole,
+  hadEntries,
+  isUnreadIn,
+  type Places,
+} from '../../core/comparison/index.js';
+import { hasReached, later, type SegmentPlace, type SourcePosition } from '../../modules/entry/index.js';
+import type { Segment } from '../../modules/layout/index.js';
+import type { StoredEntry } from '../../ports/index.js';
+import type { Compare } from './compare.js';
+
+/** What a classic source has listed before the comparison began, by partition. */
+export interface SourceListing {
+  /** The last entry of each ledger, ascending. */
+  readonly ledgers: ReadonlyMap<number, readonly SourcePosition[]>;
+  /** The place before the newest ledger. */
+  readonly floors: Places;
+  /** Where the audit's subscription stands. */
+  readonly keptAfter: Places;
+}
+
+export class Holes {
+  /** True if the comparison has passed positions that the source has deleted. They need not have had entries. */
+  isPassed = false;
+  private readonly holes = new Map<number, Hole>();
+  private withCopy: number | undefined;
+
+  constructor(
+    private readonly compare: Compare,
+    private readonly before: AuditProgress,
+    private readonly listing: SourceListing | undefined,
+  ) {}
+
+  /** Call this after reading the source, because a reader skips the entries that are deleted while it reads. */
+  async find(reached: Places): Promise<void> {
+    const { compare, before, listing } = this;
+    const { layout } = compare.source;
+    const unfinished = [...before.source].flatMap(([id, { after }]) => (after === 'end' ? [] : id));
+    for (let id = Math.max(...before.source.keys()) + 1; id < layout.nextSegmentId; id++) unfinished.push(id);
+    for (const id of unfinished) {
+      const segment = layout.segments.get(id);
+      const after = before.source.get(id)?.after;
+      let deletedUpTo: SegmentPlace = segment === undefined ? 'end' : undefined;
+      if (segment && !hasReached(after, reached.get(id)))
+        deletedUpTo = await compare.readers.source.deletedUpTo(segment);
+      this.isPassed ||= !hasReached(after, deletedUpTo);
+      if (listing !== undefined)
+        deletedUpTo = later(deletedUpTo, deletedBefore(listing.ledgers.get(id) ?? [], listing.floors.get(id)));
+      // The audit of a new partition begins with this comparison.
+      if (before.source.has(id) && !hasReached(after, deletedUpTo)) this.holes.set(id, { after, deletedUpTo });
+    }
+  }
+
+  /** The place of a classic partition after its hole, so that only one comparison reports the hole. */
+  placeAfter(id: number, reached: SegmentPlace): SegmentPlace {
+    const { deletedUpTo } = this.holes.get(id) ?? {};
+    return this.listing === undefined || deletedUpTo === 'end' ? reached : later(reached, deletedUpTo);
+  }
+
+  /** Adds an entry of the destination. A copy names its original, also if the source has deleted that. */
+  addCopy({ segmentId }: Segment, { bytes, position }: StoredEntry): void {
+    if (this.holes.size === 0 || this.withCopy !== undefined) return;
+    const { comparison } = this.compare;
+    const original = copyIn(bytes, position, comparison.options.from)?.source;
+    for (const [id, hole] of this.holes) {
+      // The holes of several segments overlap. Only a partition, or a ledger, tells to which of them the original belongs.
+      const isOwn = this.listing
+        ? id === segmentId
+        : typeof hole.after === 'object' && hole.after.ledgerId === original?.ledgerId;
+      if (isOwn && isUnreadIn(hole, original, comparison.spans())) this.withCopy = id;
+    }
+  }
+
+  /** The first segment whose hole had entries. Ask after reading the destination. */
+  withEntries(): number | undefined {
+    const compared = this.compare.comparison.spans();
+    const signsOf = (id: number) => ({ ends: this.endsOf(id), keptAfter: this.listing?.keptAfter.get(id), compared });
+    return [...this.holes].find(([id, hole]) => hadEntries(hole, signsOf(id)))?.[0] ?? this.withCopy;
+  }
+
+  /** The field `waiting` of the next progress. */
+  waiting(reached: Places): AuditProgress['waiting'] {
+    if (this.listing === undefined) return undefined;
+    const all = [...reached].flatMap(([id, place]) => {
+      const first = firstWaiting(place, this.endsOf(id));
+      return first === undefined ? [] : [[id, first] as const];
+    });
+    return all.length === 0 ? undefined : new Map(all);
+  }
+
+  private endsOf(id: number): readonly SegmentPlace[] {
+    const { compare, before, listing } = this;
+    return [before.waiting?.get(id), ...(listing?.ledgers.get(id) ?? []), compare.source.ends.get(id)];
+  }
+}
