@@ -12,6 +12,8 @@ import {
 import { keepersOf } from '../topics/index.js';
 import { type ClassicDirection, cursorsIn, factsOf } from './comparison.js';
 
+type Side = 'source' | 'destination';
+
 /** Brokers delete by default what is replicated and consumed. So this audit keeps what it has not compared, and what a repair needs. */
 export async function classicAuditPorts(
   direction: ClassicDirection,
@@ -39,20 +41,23 @@ export async function classicAuditPorts(
   let loads = 0;
   const load = async () =>
     cursorsIn(loads++ === 0 ? original : await factsOf(direction.source, topic, options, original.layout), to);
-  const keeper = keepersOf(direction).source;
-  const keptAfter = original.keptAfter.get(keeper) ?? new Map();
+  const keptOn = (side: Side) =>
+    (side === 'source' ? original : copy).keptAfter.get(keepersOf(direction)[side]) ?? new Map<number, undefined>();
   const ports = {
     ...{ source: topicOn('source'), destination: topicOn('destination'), cursors: { load } },
     ...{ brokerCopies: new BrokerCopies(from), floors: copy.floors, forgetLayouts: () => layouts.clear() },
     frontiers: new Map(Array.from(original.floors, ([id, floor]) => [id, later(floor, original.ends.get(id))])),
     sparing: { ledgers: original.ledgers, destinationEnds: copy.ends, isSampled: options.isSampled },
-    listing: { ledgers: original.ledgers, floors: original.floors, keptAfter },
+    listing: { ledgers: original.ledgers, floors: original.floors, keptAfter: keptOn('source') },
   };
   // A subscription begins at the end. If it came after the comparison, nothing would keep the entries that were stored meanwhile.
   const hold = async () => {
-    options.signal.throwIfAborted();
-    const unkept = [...original.layout.segments].filter(([id]) => !keptAfter.has(id));
-    await Promise.all(unkept.map(([, segment]) => direction.source.keep(topic, keeper, segment, undefined)));
+    for (const side of ['source', 'destination'] as const) {
+      options.signal.throwIfAborted();
+      const unkept = [...(await ports[side].layout()).segments].filter(([id]) => !keptOn(side).has(id));
+      const name = keepersOf(direction)[side];
+      await Promise.all(unkept.map(([, segment]) => direction[side].keep(topic, name, segment, undefined)));
+    }
   };
   const keep = async ({ source, destination, gaps = [] }: AuditProgress, isCut: boolean) => {
     for (const side of ['source', 'destination'] as const) {

@@ -76,7 +76,7 @@ function adviceOn(standby: UnselectedStandby): Advice {
 }
 
 const SELECT = 'list it under subscriptions again';
-const SEPARATE = 'give all processes the same file, or give each file its own stateNamespace';
+const SEPARATE = 'give all processes the same file, with the entries of all the files';
 
 function removalOf(standby: UnselectedStandby): Omit<Advice, 'cause'> {
   const { place, keeper, isScalable } = standby;

@@ -25,7 +25,7 @@ export interface AuditSettings {
 
 export interface KeepingPorts extends RoundPorts {
   readonly store: AuditStore;
-  /** Called before each comparison. Makes the source keep its new entries, if it does not do that yet. */
+  /** Called before each comparison. Makes both clusters keep their new entries, if they do not do that yet. */
   readonly hold?: () => Promise<void>;
   /** Called with each stored progress. Lets both clusters delete what it no longer needs, and nothing else. */
   readonly keep?: (progress: AuditProgress, isCut: boolean) => Promise<void>;

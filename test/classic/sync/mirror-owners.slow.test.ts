@@ -180,7 +180,7 @@ describe('a second configuration with the same state namespace', () => {
     await wait(10);
     await scene.restart();
     await fillWithProcessed(scene);
-    expect(adviceOf(second)).toMatchObject([{ remedy: has('its own stateNamespace') }]);
+    expect(adviceOf(second)).toMatchObject([{ remedy: has('give all processes the same file') }]);
     expect(adviceOf(second)[0]?.command).toBeUndefined();
     expect(await scene.isthmus(`${END} --yes`, OTHER)).toEqual([1, has('a running process still selects it')]);
     expect(scene.standby.open).toHaveLength(20);

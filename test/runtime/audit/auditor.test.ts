@@ -147,6 +147,27 @@ describe('the auditor', () => {
     },
   );
 
+  it('deletions before the comparison are one report while they go on, which ends an hour after the last one', async () => {
+    const { stage, auditor } = await audited();
+    stage.writeMany(1);
+    await stage.advance(MINUTE);
+    stage.trim(stage.a, 0);
+    stage.writeMany(1);
+    await stage.advance(MINUTE - 1_000);
+    expect(auditor.state().unverified).toBeUndefined();
+    for (let deletions = 0; deletions < 2; deletions++) {
+      await stage.advance(2_000);
+      stage.writeMany(5);
+      await stage.advance();
+      stage.trim(stage.a, 0, stage.a.entries(0).length - 1);
+      await stage.advance(40 * MINUTE - 5_000);
+      expect(auditor.state().unverified).toMatch(/^a has deleted messages .* retention on a/);
+    }
+    stage.writeMany(5);
+    await stage.advance(21 * MINUTE);
+    expect(auditor.state().unverified).toBeUndefined();
+  });
+
   it('the audit begins anew on a destination that was deleted and created again', async () => {
     const { stage, auditor } = await audited();
     stage.writeMany(5);
