@@ -149,10 +149,13 @@ describe.each(['topic', 'namespace', 'subscription'])('after a typo in the %s', 
       }
       expect(first.status().problems).toEqual([]);
       const second = await throughTypo(brokers, first, settingsOf({ ...NAMES, ...TYPOS[kind] }), settingsOf(NAMES));
+      // After any restart, the mirror of a scalable topic gets its next position only when the consumers have advanced.
+      consume(brokers.east, 1);
+      await wait(60);
       expect(second.status().problems).toEqual([]);
       const received = consume(brokers.west);
       await wait(1);
-      expect(received).toEqual(['open', 'during']);
+      expect(received).toEqual(['during']);
     }),
   );
 });
