@@ -234,6 +234,13 @@ const CHANGES = [
     to: 'true',
     test: 'classic/verify/audit-deselected.slow.test.ts',
   },
+  {
+    what: 'messages that the source deletes during their comparison are reported only for a day',
+    file: 'runtime/audit/round.ts',
+    from: 'found.unexamined > 0 ?',
+    to: 'false ?',
+    test: 'classic/verify/audit-unverified.slow.test.ts',
+  },
 ];
 
 export const AUDIT_MUTANTS: readonly TestedMutant[] = CHANGES.map((change) => ({

@@ -83,6 +83,14 @@ export class Holes {
     return [...this.holes].find(([id, hole]) => hadEntries(hole, signsOf(id)))?.[0] ?? this.withCopy;
   }
 
+  /** The first segment that has lost entries since this comparison read them. A difference among them cannot be examined any more. */
+  async deletedMeanwhile(): Promise<number | undefined> {
+    const { comparison, readers } = this.compare;
+    for (const { segment, first } of comparison.spans())
+      if (hasReached(await readers.source.deletedUpTo(segment), first)) return segment.segmentId;
+    return undefined;
+  }
+
   /** The field `waiting` of the next progress. */
   waiting(reached: Places): AuditProgress['waiting'] {
     if (this.listing === undefined) return undefined;

@@ -142,7 +142,7 @@ export async function auditRound(
   const isConfirmed =
     inDoubt.length === 0 && !hasDifferences(found) && notCompared.every(({ reason }) => reason !== 'incomplete');
   const upToMs = isCut ? before.upToMs : Math.max(before.upToMs, source.atMs);
-  const deletedIn = holes.withEntries();
+  const deletedIn = holes.withEntries() ?? (found.unexamined > 0 ? await holes.deletedMeanwhile() : undefined);
   const hasGap = holes.isPassed || deletedIn !== undefined;
   const progress: AuditProgress = {
     source: marksOf(source.layout, (id) => ({ after: reached.get(id) })),

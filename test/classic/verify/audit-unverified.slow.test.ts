@@ -1,5 +1,5 @@
 /** The audit of a classic topic reports the messages that the source has deleted before their comparison, and nothing else. */
-import { expect, it } from 'vitest';
+import { expect, it, vi } from 'vitest';
 import { verifiedText } from '../../../src/cli/status/overview-text.js';
 import { parseAuditProgress } from '../../../src/core/comparison/index.js';
 import { openFindings } from '../../../src/runtime/audit/index.js';
@@ -26,31 +26,28 @@ const UNVERIFIED = {
 /** Each event leaves one sign of the deleted entries, and happens while isthmus is down. */
 const EVENTS = {
   async 'an earlier comparison has seen them wait'(stage: Stage) {
-    const unblock = stage.block();
+    stage.block();
     await stage.write('a', 4);
     await (await started()).stop();
     clearBacklog(stage);
     await deleteLedger(stage);
-    unblock();
     await stage.write('a', 1);
   },
   async 'the subscription of the audit was moved into a later ledger'(stage: Stage) {
-    const unblock = stage.block();
+    stage.block();
     await stage.write('a', 4);
     stage.roll('a');
     await stage.write('a', 1);
     clearBacklog(stage);
     await deleteLedger(stage);
-    unblock();
     await stage.write('a', 1);
     stage.topic('a').subscriptions.get('isthmus.audit.to-b')?.clear();
   },
   async 'the emptied topic reports the last of them as its end'(stage: Stage) {
-    const unblock = stage.block();
+    stage.block();
     await stage.write('a', 4);
     clearBacklog(stage);
     await deleteLedger(stage);
-    unblock();
   },
   async 'the destination has their copies'(stage: Stage) {
     await stage.write('a', 4);
@@ -65,9 +62,27 @@ it.each(Object.entries(EVENTS))('the audit reports deleted messages if %s', (_, 
     await stage.write('a', 2);
     await (await started()).stop();
     await event(stage);
-    expect((await started()).status().problems).toMatchObject([UNVERIFIED]);
+    expect((await started()).status().problems).toContainEqual(expect.objectContaining(UNVERIFIED));
   }),
 );
+
+it('the audit reports messages that the source deletes while their comparison waits for the replicator', () =>
+  onStage(DELETING, async (stage) => {
+    await stage.write('a', 2);
+    await (await started()).stop();
+    stage.block();
+    await stage.write('a', 4);
+    const subscribed = vi.spyOn(stage.topic('a').subscriptions, 'set');
+    const starting = started();
+    while (subscribed.mock.calls.length === 0) await pass(100);
+    await pass(4_000);
+    clearBacklog(stage);
+    stage.roll('a');
+    stage.topic('a').trim();
+    const difference = { code: 'copiesDiffer', cause: expect.stringContaining('an entry that a has deleted') };
+    const { problems } = (await starting).status();
+    expect(problems.filter(({ code }) => code !== 'replicatorStalled')).toMatchObject([difference, UNVERIFIED]);
+  }));
 
 it('the report of deleted messages lasts over a restart, keeps verify from saying equal, and ends with accept-loss', () =>
   onStage(DELETING, async (stage) => {

@@ -135,7 +135,7 @@ describe.each(['topic', 'namespace', 'direction'])('after a typo in the %s', (ki
 });
 
 describe.each(['topic', 'namespace', 'subscription'])('after a typo in the %s', (kind) => {
-  it.each(['classic', 'scalable'] as const)('the mirror on a %s topic has its backlog, and follows again', (type) =>
+  it.each(['classic', 'scalable'] as const)('the mirror on a %s topic has its backlog, and is selected again', (type) =>
     onModels(CLUSTERS, async (brokers) => {
       const settingsOf = (names: Names): SupervisorSettings =>
         type === 'classic' ? { topics: {}, classicTopics: synced(names) } : { topics: synced(names) };
@@ -149,13 +149,11 @@ describe.each(['topic', 'namespace', 'subscription'])('after a typo in the %s', 
       }
       expect(first.status().problems).toEqual([]);
       const second = await throughTypo(brokers, first, settingsOf({ ...NAMES, ...TYPOS[kind] }), settingsOf(NAMES));
-      // After any restart, the mirror of a scalable topic gets its next position only when the consumers have advanced.
-      consume(brokers.east, 1);
-      await wait(60);
-      expect(second.status().problems).toEqual([]);
+      // A restart without a typo has the same effect: the position of these resting consumers is unknown on a scalable topic.
+      expect(codesOf(second)).toEqual(type === 'scalable' ? ['failoverAtRisk'] : []);
       const received = consume(brokers.west);
       await wait(1);
-      expect(received).toEqual(['during']);
+      expect(received).toEqual(['open', 'during']);
     }),
   );
 });
