@@ -22,26 +22,32 @@ export async function* endClassic(
 ): AsyncGenerator<ClassicEndStep, void, undefined> {
   const { topic, isDryRun, isNamed } = ending;
   const outcomes = new Map<string, Promise<AuditOutcome>>();
-  // A running audit creates its subscriptions again for as long as the source has one, so those of the sources go first.
+  for (const { side, cluster, keeper, direction, ports, facts } of auditSubscriptions(clusters)) {
+    if (!isNamed(direction)) continue;
+    const key = JSON.stringify([direction.from, direction.to]);
+    const isFirst = !outcomes.has(key);
+    const outcome = await getOrCreate(outcomes, key, () => outcomeOf(clusters, direction, ending));
+    if (outcome.type === 'auditRemoved' && !isDryRun) {
+      // A repeated call finds the record only by this subscription.
+      if (side === 'to') await ports.auditStore(topic, direction.from).save(undefined);
+      await ports.release(topic, keeper, facts);
+    }
+    if (isFirst || outcome.type === 'auditRemoved') yield { ...outcome, cluster, ...direction };
+  }
+  const names = new Set([...clusters.values()].flatMap(({ subscriptions }) => [...subscriptions.keys()]));
+  for (const name of [...names].sort()) yield* endSubscription(clusters, name, ending);
+}
+
+/** A running audit creates its subscriptions again for as long as the source has one, so those of the sources come first. */
+function* auditSubscriptions(clusters: Clusters) {
   for (const side of ['from', 'to'] as const) {
     for (const [cluster, { ports, facts }] of clusters) {
       for (const keeper of facts.keepers.keys()) {
         const direction = directionOfKeeper(cluster, keeper);
-        if (direction?.[side] !== cluster || !isNamed(direction)) continue;
-        const key = JSON.stringify([direction.from, direction.to]);
-        const isFirst = !outcomes.has(key);
-        const outcome = await getOrCreate(outcomes, key, () => outcomeOf(clusters, direction, ending));
-        if (outcome.type === 'auditRemoved' && !isDryRun) {
-          // A repeated call finds the record only by this subscription.
-          if (side === 'to') await ports.auditStore(topic, direction.from).save(undefined);
-          await ports.release(topic, keeper, facts);
-        }
-        if (isFirst || outcome.type === 'auditRemoved') yield { ...outcome, cluster, ...direction };
+        if (direction?.[side] === cluster) yield { side, cluster, keeper, direction, ports, facts };
       }
     }
   }
-  const names = new Set([...clusters.values()].flatMap(({ subscriptions }) => [...subscriptions.keys()]));
-  for (const name of [...names].sort()) yield* endSubscription(clusters, name, ending);
 }
 
 async function outcomeOf(clusters: Clusters, direction: Pair, ending: ClassicEnding): Promise<AuditOutcome> {
