@@ -7,7 +7,7 @@ import { messageOf } from '../../modules/errors.js';
 import { allEnded, type ConcurrencyLimit, sharedAbortController, sleepOrAbort } from '../../platform/index.js';
 import type { Random } from '../../ports/index.js';
 import type { FollowedSubscription } from '../../runtime/subscriptions/index.js';
-import { CALM_EVERY, hasMirrorRole, Pace, ROUND_MS } from '../decide/index.js';
+import { hasMirrorRole, Pace, planWatch, ROUND_MS, SLOW_ROUND_MS, STATISTICS_EVERY } from '../decide/index.js';
 import type { FollowedTopic } from '../ports/index.js';
 import { ClusterView, type ViewOptions } from './cluster-view.js';
 import { StandbyDirection } from './direction.js';
@@ -24,14 +24,8 @@ export interface ClassicFollowerOptions extends RolesOptions, RoundsOptions, Pic
   readonly earlierLines: readonly FollowedSubscription[];
 }
 
-/**
- * Statistics cost a broker much, so in a steady state only one of this many rounds asks for them. The standby's show a new role too, so
- * the active cluster of a calm topic is asked less often.
- */
-const STATISTICS_EVERY = { usual: CALM_EVERY, calmActive: 5 * CALM_EVERY };
 /** A new follower has read its clusters after this time, unless they are silent. */
 const START_MS = 4 * ROUND_MS;
-const SLOW_ROUND_MS = 15_000;
 /** The shortest expiry of Pulsar is a minute. A namespace without one can have topics with their own. */
 const TOUCH = { shortestMs: 25_000, longestMs: 600_000, shareOfExpiry: 0.4 };
 
@@ -166,46 +160,62 @@ export class ClassicFollower {
   }
 
   private async watch(view: ClusterView, first: number): Promise<void> {
-    const { clock, leads, subscriptions } = this.options;
-    const { roles, pace } = this;
+    const { roles } = this;
     const own = this.directions.filter(({ direction }) => direction.from === view || direction.to === view);
+    const incoming = own.filter(({ direction }) => direction.to === view);
+    const outgoing = own.filter(({ direction }) => direction.from === view);
     for (let count = first, next = Promise.resolve<unknown>(0); !this.stopping.signal.aborted; count++, await next) {
       next = this.pause(ROUND_MS);
-      const isLeading = roles.views.some(({ cluster }) => leads(cluster));
-      // Consumers on a standby hold its acknowledgements up, so their next step must be noticed soon.
-      const isBlocked = roles.views.some((one) =>
-        subscriptions.some((name) => {
-          const { hasConsumers, role } = one.of(name);
-          return (
-            hasConsumers &&
-            roles.isSelected(name) &&
-            role?.stop === undefined &&
-            roles.activeOf(one, name) !== one &&
-            !roles.isLeftOut(one, name)
-          );
-        }),
-      );
-      const terms = roles.views.map((one) => subscriptions.map((name) => one.of(name).role?.term)).join();
-      if (isBlocked || view.failure !== undefined || terms !== this.terms) pace.wake(clock.now());
-      this.terms = terms;
-      for (const one of own) if (one.direction.to === view) void one.watchQuotas();
-      const isCalm = pace.isCalm(clock.now());
-      if (isCalm && count % CALM_EVERY > 0) continue;
-      // A slow round counts too for a while, because more requests would slow busy brokers further.
-      const isRecent = clock.now() - view.checkedAtMs < SLOW_ROUND_MS;
-      const attends = ({ attendedAtMs, isRunning }: Rounds) =>
-        clock.now() - attendedAtMs < ((isCalm ? CALM_EVERY : 1) + 0.5) * ROUND_MS || (isRunning && isRecent);
-      const isAttended = view.failure === undefined && own.some(attends);
-      // A calm round asks for the statistics of its standby itself.
-      const every = STATISTICS_EVERY[isCalm && isAttended ? 'calmActive' : 'usual'];
-      const isReadByRound = isCalm && own.some((one) => one.direction.to === view && attends(one));
-      const areStatisticsDue = (count % every === 0 && !isReadByRound) || (isLeading && isBlocked);
-      const reading = areStatisticsDue ? view.readStatistics().catch(ignore) : undefined;
-      if (isLeading && isBlocked) await reading;
-      if (isLeading && (isBlocked || !isAttended)) await Promise.all([reading, roles.refresh(view).catch(ignore)]);
-      for (const one of own) if (one.direction.from === view) void one.start();
+      const isLeading = roles.views.some(({ cluster }) => this.options.leads(cluster));
+      const isBlocked = this.hasConsumersOnStandby();
+      this.updatePace(view, isBlocked);
+      for (const one of incoming) void one.watchQuotas();
+      const plan = planWatch({ ...this.watchFacts(view, own), count, isLeading, isBlocked });
+      if (plan === undefined) continue;
+      const reading = plan.statistics === 'none' ? undefined : view.readStatistics().catch(ignore);
+      if (plan.statistics === 'first') await reading;
+      if (plan.refreshesRoles) await Promise.all([reading, roles.refresh(view).catch(ignore)]);
+      for (const one of outgoing) void one.start();
       await reading;
     }
+  }
+
+  private hasConsumersOnStandby(): boolean {
+    const { roles } = this;
+    return roles.views.some((one) =>
+      this.options.subscriptions.some((name) => {
+        const { hasConsumers, role } = one.of(name);
+        return (
+          hasConsumers &&
+          roles.isSelected(name) &&
+          role?.stop === undefined &&
+          roles.activeOf(one, name) !== one &&
+          !roles.isLeftOut(one, name)
+        );
+      }),
+    );
+  }
+
+  private updatePace(view: ClusterView, isBlocked: boolean): void {
+    const { clock, subscriptions } = this.options;
+    const terms = this.roles.views.map((one) => subscriptions.map((name) => one.of(name).role?.term)).join();
+    if (isBlocked || view.failure !== undefined || terms !== this.terms) this.pace.wake(clock.now());
+    this.terms = terms;
+  }
+
+  private watchFacts(view: ClusterView, own: readonly Rounds[]) {
+    const nowMs = this.options.clock.now();
+    return {
+      nowMs,
+      isCalm: this.pace.isCalm(nowMs),
+      hasFailed: view.failure !== undefined,
+      checkedAtMs: view.checkedAtMs,
+      rounds: own.map(({ attendedAtMs, isRunning, direction }) => ({
+        attendedAtMs,
+        isRunning,
+        isToCluster: direction.to === view,
+      })),
+    };
   }
 
   /** A broker deletes a subscription that has had no consumer for a while, and then its messages. So a consumer connects briefly. */

@@ -8,4 +8,4 @@ export { installationOf, type StateOfCluster } from './owners.js';
 export { runReadings } from './reads.js';
 export { LACKS_POSITIONS } from './reasons.js';
 export { resyncClassic } from './resync.js';
-export { declareStandby, replaceLostCluster, switchClassic } from './switch.js';
+export { type ClassicSwitchResult, declareStandby, replaceLostCluster, switchClassic } from './switch.js';

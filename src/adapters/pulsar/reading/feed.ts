@@ -17,6 +17,7 @@ import {
 } from '../../../platform/index.js';
 import type { EntryRead, StoredEntry } from '../../../ports/index.js';
 import { type Consumer, type EntryPosition, reasonOf } from '../protocol/index.js';
+import { judgeBoundedRead } from './bounded-read.js';
 import { BufferedReader } from './buffered-reader.js';
 import type { Emptiness, FeedOptions, GapFinder, Read, ReaderStart } from './feed-types.js';
 import { Patience } from './patience.js';
@@ -28,8 +29,6 @@ import { SealedEnd } from './sealed-end.js';
 
 /** Minimum and maximum interval for polling the reader's position, in milliseconds. */
 const POLL = { initialMs: 10, maxMs: 500 };
-/** A broker passes the markers at the end of a range within this many polls. */
-const MARKER_POLLS = 6;
 
 export class Feed {
   private readonly reader: BufferedReader;
@@ -206,48 +205,84 @@ export class Feed {
     await this.standAt(after);
     for (let polls = 0; ; polls++) {
       signal.throwIfAborted();
-      if (doubts.isMoved || (reader.isShed && reader.buffer.isEmpty)) await this.open(reader.at);
-      const { gap } = this;
-      if (gap !== undefined) {
-        this.gap = undefined;
-        reader.at = gap.upTo;
-        if (reportsGaps === true) return { entries: [], ended: false, gap };
-      }
+      if (this.needsNewReader) await this.open(reader.at);
+      const gap = this.passGap();
+      if (gap !== undefined && reportsGaps === true) return { entries: [], ended: false, gap };
       if (!reader.buffer.isEmpty) {
         const count = await jumps.safeCount(firstEntries(reader.buffer.entries, limits).length);
         signal.throwIfAborted();
         if (count > 0) return this.take(count);
         continue;
       }
-      if (reader.failure !== undefined) throw new Error(reader.failure);
-      reader.demand();
-      if (reader.at !== undefined && doubts.wasFull(reader.at)) {
-        if (!doubts.isNew) await jumps.wasMoved(reader.at, LATEST);
-        doubts.fullAt.delete(reader.at);
-        continue;
-      }
-      if (reader.paced !== undefined && !reader.buffer.hasPermits) {
+      this.demandEntries();
+      if (doubts.wasFull(reader.at)) {
+        await this.checkAfterFullBuffer();
+      } else if (reader.paced !== undefined && !reader.buffer.hasPermits) {
         reader.flow(await reader.paced.next(reader.consumer, signal));
-        continue;
-      }
-      if (through !== undefined) {
-        const state = await this.progress.stateAt(through);
-        // New entries may have arrived during the broker request. Return them before reporting that the read is complete.
-        if (!reader.buffer.isEmpty) continue;
-        const endsEarly = state === 'heldBack' && onHeldBack !== undefined && polls >= MARKER_POLLS;
-        if (endsEarly) onHeldBack();
-        if (state === 'reached' && isAfter(through, reader.at) && (await jumps.wasMoved(reader.at, through))) continue;
-        if (endsEarly || state === 'reached') return { entries: [], ended: true };
-        await this.changed.changedWithin(this.options.clock, backoffMs(POLL, polls), signal);
+      } else if (through !== undefined) {
+        if (await this.pollThrough(through, polls, { signal, onHeldBack })) return { entries: [], ended: true };
       } else if (!this.mayHaveEnded) {
         await this.changed.changed(signal);
         // Wait one turn of the event loop to return more entries at once, which reduces the overhead per entry.
         await new Promise<void>(onNextTurn);
-      } else if (await this.hasEnded()) {
-        await jumps.wasMoved(reader.at, LATEST);
-        if (!doubts.isMoved && reader.buffer.isEmpty) return { entries: [], ended: true };
-      }
+      } else if (await this.hasReturnedAll()) return { entries: [], ended: true };
     }
+  }
+
+  private get needsNewReader(): boolean {
+    return this.doubts.isMoved || (this.reader.isShed && this.reader.buffer.isEmpty);
+  }
+
+  /** Continues after the gap, if there is one, and returns it. */
+  private passGap(): SourceGap | undefined {
+    const { gap } = this;
+    if (gap === undefined) return undefined;
+    this.gap = undefined;
+    this.reader.at = gap.upTo;
+    return gap;
+  }
+
+  private demandEntries(): void {
+    if (this.reader.failure !== undefined) throw new Error(this.reader.failure);
+    this.reader.demand();
+  }
+
+  /** The broker may have moved the reader while that had no flow permits. */
+  private async checkAfterFullBuffer(): Promise<void> {
+    const { reader, doubts } = this;
+    if (!doubts.isNew) await this.jumps.wasMoved(reader.at, LATEST);
+    if (reader.at !== undefined) doubts.fullAt.delete(reader.at);
+  }
+
+  /** Returns true if a read with an end position is over. Otherwise, it returns when the read should look again. */
+  private async pollThrough(
+    through: SourcePosition,
+    polls: number,
+    { signal, onHeldBack }: Pick<Read, 'signal' | 'onHeldBack'>,
+  ): Promise<boolean> {
+    const state = await this.progress.stateAt(through);
+    const { at, buffer } = this.reader;
+    // New entries may have arrived during the broker request. Return them before reporting that the read is complete.
+    if (!buffer.isEmpty) return false;
+    switch (judgeBoundedRead({ through, at, state, polls, mayEndEarly: onHeldBack !== undefined })) {
+      case 'ends':
+        return true;
+      case 'endsUnlessMoved':
+        return !(await this.jumps.wasMoved(at, through));
+      case 'endsEarly':
+        onHeldBack?.();
+        return true;
+      case 'waits':
+        await this.changed.changedWithin(this.options.clock, backoffMs(POLL, polls), signal);
+        return false;
+    }
+  }
+
+  /** True if the reader is at the end of a sealed segment, has missed no entry, and has none left to return. */
+  private async hasReturnedAll(): Promise<boolean> {
+    if (!(await this.hasEnded())) return false;
+    await this.jumps.wasMoved(this.reader.at, LATEST);
+    return !this.doubts.isMoved && this.reader.buffer.isEmpty;
   }
 
   private async standAt(after: SourcePosition | undefined): Promise<void> {

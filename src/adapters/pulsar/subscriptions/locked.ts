@@ -2,13 +2,14 @@
  * Takes over an application's subscription, to read its backlog and acknowledge selected entries. An exclusive consumer on each
  * segment locks out the application's own consumers.
  */
-import { hasReached, isAfter, type SourcePosition } from '../../../modules/entry/index.js';
+import { hasReached, type SourcePosition } from '../../../modules/entry/index.js';
 import { IsthmusError, messageOf } from '../../../modules/errors.js';
 import { detached, withSignals } from '../../../platform/index.js';
 import type { Acknowledgement, BacklogReadOptions, DeliveredEntry, LockedSubscription } from '../../../ports/index.js';
 import { boundAt, entryAt, lastPositionOf, openReader, SILENCE_MS } from '../reading/index.js';
 import { required, topicRequests } from '../topic/index.js';
 import { NEVER } from './acknowledge.js';
+import { hasNothingToRead, judgeBacklogRead } from './backlog-read.js';
 import { HeldPartition, POLL_MS } from './held-partition.js';
 import { type PulsarSubscriptionOptions, statisticsOf } from './observe.js';
 import { boundsOf, segmentTopicsOf } from './segments.js';
@@ -37,6 +38,20 @@ interface SegmentRead {
   /** True if the messages that a batch lacks may be acknowledged only in an open transaction. They then count as unacknowledged. */
   readonly mayWithhold: boolean;
   readonly signal: AbortSignal;
+}
+
+function visitAll(
+  { segmentId, held }: LockedSegment,
+  entries: readonly DeliveredEntry[],
+  { visit, mayWithhold }: SegmentRead,
+): void {
+  for (const { position, bytes, ackSet } of entries) {
+    try {
+      visit(segmentId, ackSet === undefined || mayWithhold ? { position, bytes } : { position, bytes, ackSet });
+    } catch (error) {
+      throw new Error(`${held.place}, entry ${position.ledgerId}:${position.entryId}: ${messageOf(error)}`);
+    }
+  }
 }
 
 class Locked implements LockedSubscription {
@@ -112,35 +127,37 @@ class Locked implements LockedSubscription {
   }
 
   /** Resolves when a segment has delivered its backlog, or has passed `upTo`. */
-  private async readLocked({ segmentId, topic, held, backlog }: LockedSegment, read: SegmentRead): Promise<void> {
-    const { visit, upTo, mayWithhold, signal } = read;
+  private async readLocked(segment: LockedSegment, read: SegmentRead): Promise<void> {
+    const { segmentId, held, backlog } = segment;
+    const { upTo, mayWithhold, signal } = read;
     if (held.at !== undefined)
       throw new Error(`${this.cluster}: a subscription can be read only once until it is closed`);
     const answer = await held.ask();
-    const end = entryAt(answer.last);
-    if (backlog === 0 && end !== undefined && hasReached(answer.markDelete, end)) return;
-    if (upTo !== undefined && hasReached(answer.markDelete, upTo)) return;
+    const target = { backlog, end: entryAt(answer.last), upTo };
+    if (hasNothingToRead(target, answer.markDelete)) return;
     let first: SourcePosition | undefined;
     let count = 0;
     for (let silentMs = 0; ; ) {
       const entries = await held.next(signal);
       signal.throwIfAborted();
-      for (const { position, bytes, ackSet } of entries) {
-        try {
-          visit(segmentId, ackSet === undefined || mayWithhold ? { position, bytes } : { position, bytes, ackSet });
-        } catch (error) {
-          throw new Error(`${held.place}, entry ${position.ledgerId}:${position.entryId}: ${messageOf(error)}`);
-        }
-      }
+      visitAll(segment, entries, read);
       [first, count] = [first ?? entries[0]?.position, count + entries.length];
       silentMs = entries.length === 0 ? silentMs + POLL_MS : 0;
-      if (upTo !== undefined && hasReached(held.at, upTo)) return;
-      // A count is not trusted alone: the broker must also have delivered its last entry, or have fallen silent.
-      if (silentMs === 0 && (end === undefined ? count < backlog : isAfter(end, held.at))) continue;
+      const verdict = judgeBacklogRead(target, { at: held.at, count, isSilent: silentMs > 0 });
+      if (verdict === 'reachedUpTo') return;
+      if (verdict === 'continues') continue;
       // The first count may include markers, which are never delivered, and the current count may include new entries.
-      if (count >= backlog || count >= ((await this.backlogOf(segmentId)) ?? backlog)) break;
+      if (verdict === 'complete' || count >= ((await this.backlogOf(segmentId)) ?? backlog)) break;
       if (silentMs > SILENCE_MS) throw new Error(`${held.place} delivers no more entries. A transaction may be open`);
     }
+    await this.checkDelivered(segment, { first, count, mayWithhold });
+  }
+
+  /** Throws if the delivered entries match the broker's count, but are not the whole backlog. */
+  private async checkDelivered(
+    { segmentId, topic, held, backlog }: LockedSegment,
+    { first, count, mayWithhold }: { first: SourcePosition | undefined; count: number; mayWithhold: boolean },
+  ): Promise<void> {
     // If the broker has dropped entries that it had delivered, a smaller backlog does not show that the read is complete.
     if (count < backlog && first !== undefined && hasReached(await held.position(), first))
       throw new Error(`${held.place}: messages have expired while the backlog was read`);

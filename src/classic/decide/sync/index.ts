@@ -29,4 +29,5 @@ export {
   sample,
 } from './twins.js';
 export { isProcessed, UNUSED, type Usage } from './usage.js';
+export * from './watch-plan.js';
 export * from './watched-subscription.js';

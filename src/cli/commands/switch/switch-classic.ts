@@ -23,6 +23,10 @@ import { plural } from '../../status/index.js';
 import { namesPattern } from '../../targets.js';
 import { areApplication } from './early-consumers.js';
 import { describeSwitch } from './switch.js';
+import { forecastFailover, isUnconfirmed, judgeDryRun, type SwitchFacts } from './switch-classic-verdicts.js';
+
+/** The subscription that is switched, and the names of both clusters. */
+type Names = Readonly<Record<'topic' | 'subscription' | 'from' | 'to', string>>;
 
 export function switchClassic(
   move: ClassicMove,
@@ -43,19 +47,14 @@ async function switchOne(
   subscription: string,
   report: Report,
 ): ReturnType<Job['run']> {
-  const { call, source, destination, isMany } = move;
-  const { isDryRun, log } = report;
+  const { call, source, destination } = move;
   const [from, to] = [source.followedTopic(topic), destination.followedTopic(topic)];
-  const where = `${subscription} of ${topic}`;
+  const names = { topic, subscription, from: from.cluster, to: to.cluster };
   const subscriptionsOn = (one: typeof to) => retry(() => one.subscriptions(), RETRY.moment);
   const all = await subscriptionsOn(to);
   const there = all?.get(subscription);
   if (call.lost !== undefined) {
-    // Only the lost cluster knows which topics of a pattern had the subscription.
-    if (there === undefined && namesPattern(call) && !isDeclared(move, topic, subscription))
-      throw new NotApplicable(`not on ${to.cluster}. If ${from.cluster} had it, create it at the earliest position`);
-    if (there === undefined)
-      throw new Error(`${to.cluster} does not have ${where}. Create it there at the earliest position`);
+    if (there === undefined) refuseFailover(move, names);
     return failOver(move, topic, subscription, report);
   }
   if (all === undefined || (namesPattern(call) && !hasRole(there))) {
@@ -70,83 +69,101 @@ async function switchOne(
     isForced: call.force,
     storedRanges: storedRanges(settings.type === 'ok' ? settings.value : undefined),
   };
-  const doubt = (messages: number, on: string, other: string) =>
-    `${plural(messages, 'message')} of ${where} would be acknowledged on ${on} without evidence that a consumer has processed them on ${other}`;
   if (hasConsumers(there) && !hasConsumers((await subscriptionsOn(from))?.get(subscription))) {
-    let question: string | undefined;
-    const confirm = async (messages: number) => {
-      question = `${from.cluster} would become the standby of ${to.cluster}, and ${doubt(messages, from.cluster, to.cluster)}`;
-      return !isDryRun && report.confirm(`${question}. Continue?`);
-    };
-    const messages = await declareStandby({ ...given, confirm });
-    if (messages !== undefined) {
-      log(
-        `${where} on ${from.cluster} is now a mirror of ${to.cluster}. That has acknowledged ${plural(messages, 'message')} there`,
-      );
-      report.add({ from: from.cluster, to: to.cluster, settled: messages });
-      return 'done';
+    if (await offerStandby(given, names, report)) return 'done';
+    if (move.isMany) {
+      report.log(`${subscription} of ${topic} has consumers on ${to.cluster} already, and stays as it is`);
+      return 'unchanged';
     }
-    if (question !== undefined && !isDryRun) throw new Error(`nothing was changed. With --yes, ${question}`);
-    if (question !== undefined) log(`with --yes, ${question}`);
-    if (isMany) log(`${where} has consumers on ${to.cluster} already, and stays as it is`);
-    if (isMany) return 'unchanged';
   }
-  const confirm = (messages: number) => report.confirm(`${doubt(messages, to.cluster, from.cluster)}. Continue?`);
-  const {
-    failover: compared,
-    lost,
-    lacksPositions,
-    withoutEvidence,
-    ...result
-  } = await switchSubscription({
-    ...given,
-    confirm,
-  });
-  // By default, a consumer creates a missing subscription at the latest position.
-  const unsubscribed = there === undefined ? Math.max(0, result.remaining - result.unproven) : 0;
-  const failover = { ...compared, skipped: compared.skipped + unsubscribed };
-  const warning = isDryRun ? await drillWarningOf(move, topic, subscription) : undefined;
-  const doubted = doubt(withoutEvidence, to.cluster, from.cluster);
-  if (!isDryRun && !result.isApplied && (result.notDelivered === 0 || call.force))
-    throw new Error(`${doubted}. Nothing was changed. If the application has run on ${from.cluster}, add --yes`);
-  if (lacksPositions) log(`${where}: ${LACKS_POSITIONS}. They are redelivered, or count as missing`);
-  if (isDryRun) {
-    const { missing, repeated, skipped } = failover;
-    const counts = `miss ${plural(missing, 'message')}, repeat ${plural(repeated, 'message')} and skip ${plural(skipped, 'message')}`;
-    log(`if ${from.cluster} was lost now, ${where} would ${counts} on ${to.cluster}`);
-    if (lost > 0 && !call.force)
-      log(`a switch would not succeed now: ${plural(lost, 'message')} would be missed on ${to.cluster}`);
-    if (withoutEvidence > 0) log(`a switch would ask first: ${doubted}`);
-    if (there === undefined)
-      log(`${to.cluster} lacks ${where}. Consumers that create it at the latest position skip all messages there`);
-    if (warning !== undefined) log(warning);
+  const confirm = (messages: number) => report.confirm(`${doubtText(messages, names)}. Continue?`);
+  const result = await switchSubscription({ ...given, confirm });
+  const facts = { result, isDryRun: report.isDryRun, isForced: call.force, lacksSubscription: there === undefined };
+  if (!report.isDryRun) {
+    reportSwitch(facts, names, report);
+    return 'done';
   }
-  const isBrief = isDryRun && !call.force;
-  const options = {
-    topic,
-    subscription,
-    from: from.cluster,
-    to: to.cluster,
-    isDryRun,
-    isForced: call.force || isDryRun,
+  reportDryRun(facts, names, await drillWarningOf(move, topic, subscription), report);
+  return judgeDryRun(facts);
+}
+
+function doubtText(messages: number, { topic, subscription, from, to }: Names): string {
+  return `${plural(messages, 'message')} of ${subscription} of ${topic} would be acknowledged on ${to} without evidence that a consumer has processed them on ${from}`;
+}
+
+/** For consumers that run on the destination already. Returns true if the source has become their standby. */
+async function offerStandby(given: ReturnType<typeof commandOptions>, names: Names, report: Report): Promise<boolean> {
+  const { topic, subscription, from, to } = names;
+  const { isDryRun, log } = report;
+  let question: string | undefined;
+  const confirm = async (messages: number) => {
+    question = `${from} would become the standby of ${to}, and ${doubtText(messages, { ...names, from: to, to: from })}`;
+    return !isDryRun && report.confirm(`${question}. Continue?`);
   };
-  const facts = { ...describeSwitch(result, { ...options, log: isBrief ? () => undefined : log }), withoutEvidence };
-  report.add(
-    isDryRun
-      ? {
-          ...facts,
-          failover,
-          ...failover,
-          lost,
-          lacksSubscription: there === undefined,
-          ...(warning && { isReplicatedByPulsar: true }),
-        }
-      : facts,
-  );
-  if (isBrief && lacksPositions) return 'cannotTell';
-  if (isBrief && (lost > 0 || there === undefined)) return 'different';
-  const isSafe = isDryRun && there !== undefined && result.acknowledged + result.notDelivered + failover.repeated === 0;
-  return isSafe ? 'unchanged' : 'done';
+  const messages = await declareStandby({ ...given, confirm });
+  if (messages !== undefined) {
+    log(
+      `${subscription} of ${topic} on ${from} is now a mirror of ${to}. That has acknowledged ${plural(messages, 'message')} there`,
+    );
+    report.add({ from, to, settled: messages });
+    return true;
+  }
+  if (question !== undefined && !isDryRun) throw new Error(`nothing was changed. With --yes, ${question}`);
+  if (question !== undefined) log(`with --yes, ${question}`);
+  return false;
+}
+
+/** Throws if the switch was not applied. */
+function reportSwitch(facts: SwitchFacts, names: Names, report: Report): void {
+  const { result, isForced } = facts;
+  const { withoutEvidence } = result;
+  const { log } = report;
+  if (isUnconfirmed(facts))
+    throw new Error(
+      `${doubtText(withoutEvidence, names)}. Nothing was changed. If the application has run on ${names.from}, add --yes`,
+    );
+  if (result.lacksPositions) log(lacksPositionsText(names));
+  report.add({ ...describeSwitch(result, { ...names, isDryRun: false, isForced, log }), withoutEvidence });
+}
+
+function reportDryRun(facts: SwitchFacts, names: Names, warning: string | undefined, report: Report): void {
+  const { result, isForced, lacksSubscription } = facts;
+  const { lost, withoutEvidence } = result;
+  const { topic, subscription, from, to } = names;
+  const { log } = report;
+  const where = `${subscription} of ${topic}`;
+  const failover = forecastFailover(facts);
+  const { missing, repeated, skipped } = failover;
+  const counts = `miss ${plural(missing, 'message')}, repeat ${plural(repeated, 'message')} and skip ${plural(skipped, 'message')}`;
+  if (result.lacksPositions) log(lacksPositionsText(names));
+  log(`if ${from} was lost now, ${where} would ${counts} on ${to}`);
+  if (lost > 0 && !isForced) log(`a switch would not succeed now: ${plural(lost, 'message')} would be missed on ${to}`);
+  if (withoutEvidence > 0) log(`a switch would ask first: ${doubtText(withoutEvidence, names)}`);
+  if (lacksSubscription)
+    log(`${to} lacks ${where}. Consumers that create it at the latest position skip all messages there`);
+  if (warning !== undefined) log(warning);
+  const details = isForced ? log : () => undefined;
+  report.add({
+    ...describeSwitch(result, { ...names, isDryRun: true, isForced: true, log: details }),
+    withoutEvidence,
+    failover,
+    ...failover,
+    lost,
+    lacksSubscription,
+    ...(warning && { isReplicatedByPulsar: true }),
+  });
+}
+
+function lacksPositionsText({ topic, subscription }: Names): string {
+  return `${subscription} of ${topic}: ${LACKS_POSITIONS}. They are redelivered, or count as missing`;
+}
+
+/** Refuses a failover to a cluster that lacks the subscription. */
+function refuseFailover(move: ClassicMove, { topic, subscription, from, to }: Names): never {
+  // Only the lost cluster knows which topics of a pattern had the subscription.
+  if (namesPattern(move.call) && !isDeclared(move, topic, subscription))
+    throw new NotApplicable(`not on ${to}. If ${from} had it, create it at the earliest position`);
+  throw new Error(`${to} does not have ${subscription} of ${topic}. Create it there at the earliest position`);
 }
 
 async function failOver(
