@@ -20,7 +20,7 @@ interface Verdict extends Omit<Direction, 'topic'> {
 
 const NOTICE_MS = 120_000;
 
-const keyOf = ({ topic, from, to }: Direction) => `${topic} ${from} ${to}`;
+export const keyOf = ({ topic, from, to }: Direction) => `${topic} ${from} ${to}`;
 const messagesIn = (entries: readonly Entry[]) => countOf(entries.map((entry) => ({ entry })));
 
 function tally(ids: readonly string[]): Map<string, number> {
@@ -101,8 +101,10 @@ export class CopyJudge {
     }
   }
 
-  judgeStatus(statuses: readonly SupervisorStatus[]): void {
+  /** Call this once in a second. */
+  noteKept(): void {
     const { world } = this;
+    if (world.losses.mayEndAudits) return this.keptSinceMs.clear();
     for (const direction of world.mix.audit ? this.directions() : []) {
       const { topic, from, to } = direction;
       const keeps = (cluster: string, name: string) => {
@@ -113,6 +115,30 @@ export class CopyJudge {
       };
       if (!this.keptSinceMs.has(keyOf(direction)) && keeps(from, `to-${to}`) && keeps(to, `from-${from}`))
         this.keptSinceMs.set(keyOf(direction), world.loop.nowMs);
+    }
+  }
+
+  lostIn(direction: Direction): Entry[] {
+    return this.truthOf(direction).lost;
+  }
+
+  /** The lost messages that were published after the audit had begun. */
+  lostUnderAudit(direction: Direction): Entry[] {
+    const sinceMs = this.keptSinceMs.get(keyOf(direction)) ?? Number.POSITIVE_INFINITY;
+    return this.lostIn(direction).filter(({ publishedAtMs }) => publishedAtMs > sinceMs);
+  }
+
+  /** True if no copy can be missing, and nothing has taken a message from the audit. */
+  isUnharmed(direction: Direction): boolean {
+    const isHit = (name: string) => this.unaudited.has(name) || this.wasSetBack(name);
+    return ![direction.from, direction.to].some(isHit) && this.truthOf(direction).mayLack.length === 0;
+  }
+
+  judgeStatus(statuses: readonly SupervisorStatus[]): void {
+    const { world } = this;
+    this.noteKept();
+    for (const direction of world.mix.audit ? this.directions() : []) {
+      const { from, to } = direction;
       if (world.isOff(from, to)) this.judgeSwitchedOff(statuses, direction);
       this.judgeDuplicates(statuses, direction);
       const problem = this.problemOf(statuses, direction, 'copiesDiffer');
@@ -288,7 +314,7 @@ export class CopyJudge {
     };
   }
 
-  private directions(): Direction[] {
+  directions(): Direction[] {
     const { mix } = this.world;
     const pairs = mix.clusters.flatMap((from) => mix.clusters.map((to) => ({ from, to })));
     return mix.topics.flatMap((topic) =>

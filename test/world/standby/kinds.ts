@@ -6,8 +6,10 @@ import { BY_OPERATOR } from '../broker/subscription.js';
 import { chosen, type Happening } from '../plan/happening.js';
 import { partitionsOf } from './disks.js';
 import { DRILLS } from './drills.js';
+import { dropBacklog, trimTopic } from './dropped-backlog.js';
 import { PEOPLE } from './people.js';
 import type { Mix } from './plan.js';
+import { mistypeFile, TYPOS, type Typo } from './typo.js';
 import type { World } from './world.js';
 
 export interface Kind {
@@ -136,6 +138,13 @@ const FAULTS: Readonly<Record<string, Kind>> = {
   loseHost: fault(0.15, [200, 100_000], (world, { process, ms }) => world.program(process).restart('hostLost', ms)),
   stopProcess: fault(0.15, [200, 100_000], (world, { process, ms }) => world.program(process).restart('stopped', ms)),
   suspendProcess: fault(0.2, [500, 100_000], (world, { process, ms }) => world.program(process).suspend(ms)),
+  mistypeFile: {
+    share: 0.4,
+    most: 1,
+    ms: [2_000, 100_000],
+    disturbs: true,
+    apply: (world, happening) => mistypeFile(world, chosen(happening, TYPOS) as Typo, happening.ms),
+  },
   killAllProcesses: busyOutage(0.15, ({ programs }, { ms }) => {
     for (const program of programs) program.restart('killed', ms);
   }),
@@ -181,6 +190,25 @@ const OF_REPLICATOR: Readonly<Record<string, Kind>> = {
       });
       world.stall(home.name, to, happening.ms);
       application.produce(happening.ms);
+    },
+  },
+  /** The same, but all subscriptions of the topic lose their backlogs, also that of the audit. The ledger is then closed. */
+  dropAllBacklogs: {
+    share: 0.4,
+    most: 1,
+    ms: [1_000, 30_000],
+    fits: ({ audit }) => audit !== false,
+    apply(world, happening) {
+      const { topic, ms, choice } = happening;
+      const application = world.application(topic);
+      const { home } = application;
+      const to = otherThan(world, happening, home.name);
+      world.later(ms, () => {
+        dropBacklog(world, choice % 4 < 2 ? 'cleared' : 'expired', home, topic, to);
+        trimTopic(home, topic);
+      });
+      world.stall(home.name, to, ms);
+      application.produce(ms);
     },
   },
 };

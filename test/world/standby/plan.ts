@@ -6,6 +6,7 @@ import { Dice } from '../machine/dice.js';
 import type { Happening } from '../plan/happening.js';
 import { NAMESPACE } from '../plan/mix.js';
 import { isShrinking } from '../plan/shrinking.js';
+import { type AuditAct, drawAuditAct } from './audit-act/plan.js';
 import { KINDS, SETBACKS } from './kinds.js';
 import { DESELECTIONS, type Deselection, drawLastAct, type LastAct } from './last-act/plan.js';
 import { drawLimit } from './policies.js';
@@ -36,6 +37,8 @@ export interface Mix {
   readonly lastDeselection?: Deselection | undefined;
   /** Only a world that has none of the other endings gets one. */
   readonly lastAct?: LastAct | undefined;
+  /** It takes the place of the other endings. */
+  readonly auditAct?: AuditAct | undefined;
   readonly type: SubscriptionType;
   readonly isCumulative: boolean;
   /** How many messages a consumer gets before it processes them. */
@@ -90,7 +93,9 @@ export function drawPlan(seed: number): Plan {
   };
   const hasEnding = (usual.lastDeletion ?? usual.lastDeselection) !== undefined || (audit && usual.hasLastOutage);
   const lastAct = usual.follows && !hasEnding ? drawLastAct(new Dice(seed, 'standby last act'), usual) : undefined;
-  const mix = { ...usual, lastAct };
+  const ofAudit = new Dice(seed, 'standby audit act');
+  const auditAct = audit && ofAudit.chance(0.5) ? drawAuditAct(ofAudit) : undefined;
+  const mix = { ...usual, lastAct, auditAct };
   const manner = new Dice(seed, 'standby manner');
   const [lengthMs, unrest] = [manner.span(40_000, 240_000), manner.pick([0.25, 1])];
   const happenings = Object.entries(KINDS).flatMap(([kind, { share, most = 3, ms, disturbs, isSudden, fits }]) => {

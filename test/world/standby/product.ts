@@ -62,6 +62,8 @@ export class Product extends Installation {
   /** The entries that the operator has added to the setting `subscriptions`. */
   readonly added: string[] = [];
   deselection: Deselection | undefined;
+  /** The wrong key that the file has under `classicTopics` for now. */
+  mistyped: string | undefined;
 
   constructor(mix: Mix) {
     super(mix);
@@ -89,7 +91,7 @@ export class Product extends Installation {
     return {
       topics: {},
       classicTopics: {
-        [`${NAMESPACE}/*`]: {
+        [this.mistyped ?? `${NAMESPACE}/*`]: {
           subscriptions: this.deselection ? left[this.deselection] : selected,
           audit,
           ...(active && { active }),

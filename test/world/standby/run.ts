@@ -3,6 +3,7 @@ import type { SupervisorStatus } from '../../../src/index.js';
 import { Loop } from '../machine/loop.js';
 import { type Outcome, runGuarded } from '../run.js';
 import { adviceIn, follow } from './advice.js';
+import { runAuditAct } from './audit-act/course.js';
 import { deselect } from './deselection.js';
 import { runLastAct } from './last-act/course.js';
 import { SecondInstallation } from './last-act/second-installation.js';
@@ -90,6 +91,8 @@ async function live(world: World, { mix, happenings }: Plan): Promise<void> {
   operator.check();
   await until(() => operator.running === 0);
   if (world.violations.size === 0) await addLocalJob(world, (ms) => pass(ms).then(() => observe(world)));
+  if (mix.auditAct !== undefined && world.violations.size === 0)
+    return runAuditAct(world, mix.auditAct, () => tick(world));
   if (mix.lastAct !== undefined && world.violations.size === 0)
     return runLastAct(world, mix.lastAct, second, () => tick(world));
   if (mix.follows && mix.lastDeletion !== undefined) {
@@ -111,7 +114,10 @@ async function settle(world: World): Promise<void> {
   for (const endMs = world.loop.nowMs + SETTLE_MS; world.violations.size === 0; ) {
     const statuses = await observe(world);
     const [line] = world.consumers.unsettled(statuses);
-    const [left] = line === undefined ? world.copies.unsettled(statuses) : [['progress: problem stays', line] as const];
+    const [left] =
+      line === undefined
+        ? [...world.copies.unsettled(statuses), ...world.losses.unsettled(statuses)]
+        : [['progress: problem stays', line] as const];
     if (left === undefined) return;
     if (world.loop.nowMs >= endMs) world.report(left[0], left[1]);
   }
@@ -134,6 +140,7 @@ async function observe(world: World): Promise<readonly SupervisorStatus[]> {
   world.consumers.judgeStatus(statuses);
   world.balance.judgeStatus(statuses);
   world.copies.judgeStatus(statuses);
+  world.losses.judgeStatus(statuses);
   world.recoveryPoint.judgeStatus(statuses);
   if (world.mix.isOnCall && world.operator.running === 0)
     adviceIn(statuses).some((advice) => advice.remedy.includes(' is lost') && follow(world, advice));

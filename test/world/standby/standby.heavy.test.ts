@@ -24,10 +24,11 @@ const EVENTS = [
 /** The seeds were chosen for worlds without these features, which `written.slow.test.ts` has. */
 function planOf(seed: number) {
   const { mix, happenings } = drawPlan(seed);
-  const others = happenings.filter(({ kind }) => kind !== 'deleteOriginal');
+  const others = happenings.filter(({ kind }) => !['deleteOriginal', 'mistypeFile', 'dropAllBacklogs'].includes(kind));
+  const endings = { lastDeletion: undefined, lastDeselection: undefined, lastAct: undefined, auditAct: undefined };
   return {
     seed,
-    mix: { ...mix, isReplicated: false, lastDeletion: undefined, lastDeselection: undefined, lastAct: undefined },
+    mix: { ...mix, isReplicated: false, ...endings },
     happenings: others,
   };
 }
@@ -50,7 +51,7 @@ it('no judge objects to a one-way world whose replicator stands still for long',
   const place = { cluster: 'a', topic: mix.topics[0] ?? '', process: 'p1', choice: 0 };
   const { violations, counts } = await runWorld({
     seed: 25,
-    mix: { ...mix, isOneWay: true, follows: true, limits: {}, lastAct: undefined },
+    mix: { ...mix, isOneWay: true, follows: true, limits: {}, lastAct: undefined, auditAct: undefined },
     happenings: [
       { ...place, kind: 'stallReplicator', atMs: 30_000, ms: 150_000 },
       { ...place, kind: 'pauseConsumers', atMs: 30_000, ms: 150_000 },

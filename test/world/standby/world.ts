@@ -18,6 +18,7 @@ import { BalanceJudge } from './judge-balance.js';
 import { ConsumerJudge } from './judge-consumers.js';
 import { CopyJudge } from './judge-copies.js';
 import { HarmJudge } from './judge-harm.js';
+import { LossJudge } from './judge-losses.js';
 import { RecoveryPointJudge } from './judge-recovery-point.js';
 import { KINDS } from './kinds.js';
 import { Operator } from './operator.js';
@@ -45,6 +46,7 @@ export class World {
   readonly operator = new Operator(this);
   readonly consumers = new ConsumerJudge(this);
   readonly copies = new CopyJudge(this);
+  readonly losses = new LossJudge(this);
   readonly recoveryPoint = new RecoveryPointJudge(this);
   readonly violations = new Map<Rule, Violation>();
   readonly counts = new Map<string, number>();
@@ -183,6 +185,14 @@ export class World {
     return this.mix.olderVersions[cluster] === '3.0.7';
   }
 
+  /**
+   * A destination with deduplication drops each copy whose source position is not above the highest one that it has stored. After a
+   * setback, the source uses such positions again. Pulsar then loses new messages without an error, with or without isthmus.
+   */
+  mayDropCopiesOf(cluster: string): boolean {
+    return this.mix.deduplication && this.setbacks.some((one) => one.cluster === cluster);
+  }
+
   count(event: string): void {
     this.counts.set(event, (this.counts.get(event) ?? 0) + 1);
   }
@@ -198,7 +208,7 @@ export class World {
     if (trigger !== undefined) return void this.waiting.push(happening);
     this.loop.trace(() => `HAPPENS ${describeHappening(happening).trim()}`);
     this.count(kind);
-    if (KINDS[kind]?.disturbs) this.disturb(/Process|Host/.test(kind) ? undefined : cluster, ms);
+    if (KINDS[kind]?.disturbs) this.disturb(/Process|Host|File/.test(kind) ? undefined : cluster, ms);
     KINDS[kind]?.apply(this, happening, this.broker(cluster));
   }
 
@@ -257,7 +267,8 @@ export class World {
     this.create(broker, topic);
   }
 
-  private disturb(cluster: string | undefined, ms: number): void {
+  /** Without a cluster, the disturbance hits isthmus itself. */
+  disturb(cluster: string | undefined, ms: number): void {
     this.disturbances.push({ cluster, atMs: this.loop.nowMs, calmAtMs: this.loop.nowMs + ms + RECOVER_MS });
     this.calmAtMs = Math.max(this.calmAtMs, this.loop.nowMs + ms + RECOVER_MS);
   }

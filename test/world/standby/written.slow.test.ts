@@ -23,6 +23,22 @@ it('the remedy for a job of the standby ends its problem', async () => {
 });
 
 it.each([
+  [false, 'local job:its copy is dropped'],
+  [true, 'local job:the audit shows its dropped copy'],
+  ['positions', 'local job:the audit shows its dropped copy'],
+] as const)(
+  'a standby with deduplication drops the copies of a rebuilt source: with the audit %s, %s',
+  async (audit, event) => {
+    const events = await eventsOf(
+      { isByPattern: true, deduplication: true, audit },
+      [1, 'traffic', 80],
+      [90, 'rebuild', 10],
+    );
+    expect(events).toEqual(expect.arrayContaining([event, 'advice:local job']));
+  },
+);
+
+it.each([
   [{ active: 'a' }, false],
   [{ active: undefined, isByPattern: true }, false],
   [{ active: undefined }, true],

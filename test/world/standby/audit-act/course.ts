@@ -1,0 +1,171 @@
+/** The course of the audit's act. All is calm, and no cluster has a retention. The operator repairs a loss, and accepts what is left. */
+import type { SupervisorStatus } from '../../../../src/index.js';
+import type { Direction } from '../../judges/record.js';
+import type { Rule } from '../../judges/violation.js';
+import { historyOf, idOf, messagesOn, partitionsOf } from '../disks.js';
+import { type Drop, dropBacklog, trimTopic } from '../dropped-backlog.js';
+import { lossProblems } from '../judge-losses.js';
+import { ObedientOperator } from '../last-act/obedient-operator.js';
+import { retentionOf } from '../policies.js';
+import { mistypeFile } from '../typo.js';
+import type { World } from '../world.js';
+import type { AuditAct } from './plan.js';
+
+/** The audit compares every 30 s, so each process has seen a change after this time. */
+const COMPARED_SECONDS = 70;
+/** A comparison also waits for a replicator that stands still, and a new process has to become the leader. */
+const NOTICE_SECONDS = 180;
+const LAG_SECONDS = 12;
+
+/** Lets a second pass, and returns the statuses. */
+type Tick = () => Promise<readonly SupervisorStatus[]>;
+
+export function runAuditAct(world: World, act: AuditAct, tick: Tick): Promise<void> {
+  return new Course(world, act, tick).run();
+}
+
+class Course {
+  private readonly direction: Direction;
+  private statuses: readonly SupervisorStatus[] = [];
+
+  constructor(
+    private readonly world: World,
+    private readonly act: AuditAct,
+    private readonly tick: Tick,
+  ) {
+    this.direction = { topic: world.mix.topics[0] ?? '', from: 'a', to: 'b' };
+  }
+
+  async run(): Promise<void> {
+    const { world, act } = this;
+    if (world.lacksPositions('a') || world.mayDropCopiesOf('a')) return;
+    await this.clearEarlierLosses();
+    for (const broker of world.brokers) world.setPolicies(broker, retentionOf(0));
+    await this.staysGreen();
+    if (act.drop !== undefined) return this.loseAndRecover(act.drop);
+    await this.mistype();
+    await this.staysGreen();
+    world.count('audit act:a healthy topic stays green');
+  }
+
+  private get problems() {
+    return lossProblems(this.statuses, this.direction);
+  }
+
+  private get isReported(): boolean {
+    return this.problems.some(({ place }) => place.from !== undefined);
+  }
+
+  private async clearEarlierLosses(): Promise<void> {
+    await this.pass(COMPARED_SECONDS);
+    if (this.isReported) await this.accept();
+  }
+
+  private async loseAndRecover(drop: Drop): Promise<void> {
+    const { world, act } = this;
+    const lost = await this.lose(drop);
+    await this.until(() => this.isReported, 'truth: silent loss', `the status shows no loss of ${lost.join(' ')}`);
+    const kept = this.storedAmong(lost);
+    if (drop === 'replicator' && kept.length < lost.length)
+      world.report('harm: message', `the audit keeps only ${kept.length} of ${lost.length} lost entries`);
+    await this.mistype();
+    await this.pass(act.ignoredSeconds);
+    if (drop === 'replicator') this.trim();
+    await this.command('verify', '--repair');
+    if (world.violations.size > 0) return;
+    const copies = historyOf(world.broker('b'), this.direction.topic).map(idOf);
+    for (const id of drop === 'replicator' ? lost : []) {
+      const count = copies.filter((one) => one === id).length;
+      if (count !== 1)
+        world.report(count ? 'messages: duplicate' : 'messages: lost', `the repair leaves ${count} copies of ${id}`);
+    }
+    if (drop === 'replicator') {
+      await this.until(() => !this.isReported, 'progress: problem stays', 'a repaired loss is still reported');
+      world.count(`audit act:repaired${act.typo ? ' after a typo' : ''}`);
+    } else {
+      // The judge of losses objects if the repair ends the problem of the deleted messages.
+      await this.pass(COMPARED_SECONDS);
+      await this.accept();
+      world.count(`audit act:accepted what has ${drop === 'expired' ? 'expired' : 'been cleared'}`);
+    }
+    await this.staysGreen();
+  }
+
+  /** Returns the ids of the lost entries. */
+  private async lose(drop: Drop): Promise<string[]> {
+    const { world, act } = this;
+    const { topic } = this.direction;
+    const source = world.broker('a');
+    const earlier = historyOf(source, topic).length;
+    const sendSome = () => world.application(topic).send({}, 1, source);
+    world.stall('a', 'b', (LAG_SECONDS + 2) * 1_000);
+    await this.pass(LAG_SECONDS, sendSome);
+    trimTopic(source, topic);
+    if (act.keepsLast) sendSome();
+    await this.pass(1);
+    dropBacklog(world, drop, source, topic, 'b');
+    for (const partition of partitionsOf(source, topic)) partition.trim();
+    return historyOf(source, topic)
+      .slice(earlier)
+      .flatMap((entry) => (entry.origin === undefined && !entry.isMarker ? idOf(entry) : []));
+  }
+
+  /** Meanwhile, the clusters delete all that nothing keeps. */
+  private async mistype(): Promise<void> {
+    const { world, act } = this;
+    if (act.typo === undefined) return;
+    world.disturb(undefined, act.typo.seconds * 1_000);
+    mistypeFile(world, act.typo, act.typo.seconds * 1_000);
+    await this.pass(act.typo.seconds - 1);
+    if (act.drop === 'replicator' || act.drop === undefined) this.trim();
+    await this.pass(Math.ceil((world.calmAtMs - world.loop.nowMs) / 1_000) + 1);
+  }
+
+  private async accept(): Promise<void> {
+    this.world.losses.onAccepted(this.direction.topic);
+    await this.command('accept-loss');
+    await this.until(() => !this.isReported, 'progress: problem stays', 'an accepted loss is still reported');
+  }
+
+  /** The topic has traffic, and both clusters delete their ledgers as soon as they may. */
+  private async staysGreen(): Promise<void> {
+    const { world } = this;
+    await this.pass(COMPARED_SECONDS, (second) => {
+      if (second % 10 === 0) world.application(this.direction.topic).send();
+      if (second % 10 === 5) this.trim();
+      if (this.isReported) world.report('truth: false alarm', `nothing is lost now: ${this.problems[0]?.cause}`);
+    });
+  }
+
+  private trim(): void {
+    for (const broker of this.world.brokers) trimTopic(broker, this.direction.topic);
+  }
+
+  private storedAmong(ids: readonly string[]): string[] {
+    const stored = messagesOn(this.world.broker('a'), this.direction.topic, '');
+    return ids.filter((id) => stored.some((one) => one.id === id));
+  }
+
+  private async command(name: string, ...flags: string[]): Promise<void> {
+    const { world } = this;
+    if (world.violations.size > 0) return;
+    new ObedientOperator(world, () => true).run(world.product, [name, this.direction.topic, ...flags, '--yes']);
+    while (world.operator.running > 0 && world.violations.size === 0) await this.pass(1);
+  }
+
+  private async until(isDone: () => boolean, rule: Rule, text: string): Promise<void> {
+    for (let second = 0; second < NOTICE_SECONDS && !isDone(); second++) await this.pass(1);
+    if (!isDone() && this.world.violations.size === 0) this.world.report(rule, text);
+  }
+
+  /** Calls `each` before each second. */
+  private async pass(seconds: number, each?: (second: number) => void): Promise<void> {
+    const { world } = this;
+    for (let second = 0; second < seconds && world.violations.size === 0; second++) {
+      each?.(second);
+      this.statuses = await this.tick();
+      world.copies.noteKept();
+      world.losses.judgeStatus(this.statuses);
+    }
+  }
+}

@@ -1,0 +1,109 @@
+/** The judge of the audit's status: a loss is never green until it is repaired or accepted, and a healthy topic shows none. */
+import type { SupervisorStatus } from '../../../src/index.js';
+import type { Entry } from '../broker/disk.js';
+import type { Direction } from '../judges/record.js';
+import { idOf } from './disks.js';
+import { keyOf } from './judge-copies.js';
+import type { World } from './world.js';
+
+type Problem = SupervisorStatus['problems'][number];
+
+/** The problems that say that messages are missing, or were not compared. */
+const LOSS_CODES: readonly Problem['code'][] = ['copiesDiffer', 'auditGaveWay'];
+/** By then, each process has the corrected file, and has ended the work of the wrong one. */
+const CORRECTED_MS = 45_000;
+
+/** Those about a direction, and those about its topic on one of its clusters. */
+export function lossProblems(statuses: readonly SupervisorStatus[], { topic, from, to }: Direction): Problem[] {
+  const isAbout = ({ place }: Problem) =>
+    place.topic === topic &&
+    (place.cluster ? [from, to].includes(place.cluster) : place.from === from && place.to === to);
+  return statuses.flatMap(({ problems }) => problems).filter((one) => LOSS_CODES.includes(one.code) && isAbout(one));
+}
+
+export class LossJudge {
+  /** By direction: the audited messages that were lost while the status showed a loss there. */
+  private readonly found = new Map<string, Set<Entry>>();
+  /** By direction: the messages whose loss the operator has accepted. */
+  private readonly accepted = new Map<string, readonly Entry[]>();
+  private correctedAtMs = 0;
+  /** By setback: when all was first calm after it. The audit has begun again by then. */
+  private readonly recoveredAtMs = new Map<object, number>();
+
+  constructor(private readonly world: World) {}
+
+  /** True while a wrong file may end an audit that has no finding. */
+  get mayEndAudits(): boolean {
+    return this.world.loop.nowMs < this.correctedAtMs;
+  }
+
+  onTypo(ms: number): void {
+    this.correctedAtMs = this.world.loop.nowMs + ms + CORRECTED_MS;
+    if (this.world.copies.directions().some((one) => this.foundIn(one).length > 0))
+      this.world.count('typo:during a finding');
+  }
+
+  /** Call this before `accept-loss`. */
+  onAccepted(topic: string): void {
+    const { copies } = this.world;
+    for (const direction of copies.directions())
+      if (direction.topic === topic) this.accepted.set(keyOf(direction), copies.lostIn(direction));
+  }
+
+  judgeStatus(statuses: readonly SupervisorStatus[]): void {
+    const { world } = this;
+    for (const setback of world.loop.nowMs < world.calmAtMs ? [] : world.setbacks)
+      if (!this.recoveredAtMs.has(setback)) this.recoveredAtMs.set(setback, world.loop.nowMs);
+    for (const direction of world.mix.audit ? world.copies.directions() : []) {
+      const problem = lossProblems(statuses, direction).find(({ place }) => place.from !== undefined);
+      if (problem === undefined) this.judgeGreen(statuses, direction);
+      else this.judgeProblem(problem, direction);
+    }
+  }
+
+  /** When all is calm, the status shows each loss under the audit, also if the source has deleted the messages. */
+  *unsettled(statuses: readonly SupervisorStatus[]): Iterable<['truth: silent loss', string]> {
+    const { copies, mix } = this.world;
+    for (const direction of mix.audit ? copies.directions() : []) {
+      if (lossProblems(statuses, direction).length > 0) continue;
+      const [first] = [...this.open(direction, copies.lostUnderAudit(direction)), ...this.foundIn(direction)];
+      if (first !== undefined)
+        yield ['truth: silent loss', `${keyOf(direction)} has lost ${idOf(first)}, and the status shows no loss`];
+    }
+  }
+
+  private judgeProblem({ code, cause }: Problem, direction: Direction): void {
+    const { world } = this;
+    const key = keyOf(direction);
+    if (code !== 'copiesDiffer' && world.copies.isUnharmed(direction))
+      world.report('truth: false alarm', `${key} is healthy, and its status says: ${cause}`);
+    if (!this.found.has(key) || this.foundIn(direction).length === 0)
+      this.found.set(key, new Set(world.copies.lostUnderAudit(direction)));
+  }
+
+  private judgeGreen(statuses: readonly SupervisorStatus[], direction: Direction): void {
+    const { world } = this;
+    if (world.loop.nowMs < world.calmAtMs || this.mayEndAudits || lossProblems(statuses, direction).length > 0) return;
+    const [first] = this.foundIn(direction);
+    if (first !== undefined)
+      world.report('truth: green', `${keyOf(direction)} still lacks ${idOf(first)}, and its problem has ended`);
+  }
+
+  /** The found messages that have neither arrived since, nor were given up. */
+  private foundIn(direction: Direction): Entry[] {
+    const found = this.found.get(keyOf(direction));
+    if (!found?.size) return [];
+    return this.open(direction, this.world.copies.lostIn(direction)).filter((entry) => found.has(entry));
+  }
+
+  /** A setback takes the subscriptions or the record of the audit, and the audit refuses copies without positions. */
+  private open(direction: Direction, lost: readonly Entry[]): readonly Entry[] {
+    const { world } = this;
+    const { from, to } = direction;
+    if (world.lacksPositions(from)) return [];
+    const setbacks = world.setbacks.filter(({ cluster }) => cluster === from || cluster === to);
+    const sinceMs = Math.max(0, ...setbacks.map((one) => this.recoveredAtMs.get(one) ?? Number.POSITIVE_INFINITY));
+    const accepted = new Set(this.accepted.get(keyOf(direction)));
+    return lost.filter((entry) => entry.publishedAtMs > sinceMs && !accepted.has(entry));
+  }
+}
