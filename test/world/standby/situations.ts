@@ -23,4 +23,9 @@ export const SITUATIONS: readonly string[] = [
   'least token:a quota that evicts',
   'least token:a quota that blocks',
   'deselection:guarded',
+  'typo:during a finding',
+  'audit act:a healthy topic stays green',
+  'audit act:repaired after a typo',
+  'audit act:accepted what has expired',
+  'audit act:accepted what has been cleared',
 ];
