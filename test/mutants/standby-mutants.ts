@@ -3,6 +3,7 @@ import type { TestedMutant } from './mutants.js';
 
 const test = 'world/standby/standby.heavy.test.ts';
 const written = 'world/standby/written.slow.test.ts';
+const auditAct = 'world/standby/audit-act/stories.slow.test.ts';
 
 export const STANDBY_MUTANTS: readonly TestedMutant[] = [
   {
@@ -26,6 +27,22 @@ export const STANDBY_MUTANTS: readonly TestedMutant[] = [
     from: "step === 'giveWay'",
     to: 'false',
     test,
+  },
+  {
+    what: 'standby world: a typo in the file removes an audit that has a finding',
+    file: 'classic/decide/audit-removal.ts',
+    from: "if (record === 'finding') return keep('finding');",
+    to: '',
+    test: auditAct,
+    title: "'reload' with a wrong 'topic'",
+  },
+  {
+    what: 'standby world: messages that were deleted before their comparison raise no problem',
+    file: 'core/health/conditions.ts',
+    from: 'if (unverified !== undefined)',
+    to: 'if (false)',
+    test: auditAct,
+    title: 'have expired before their comparison',
   },
   {
     what: 'standby world: the follower keeps its consumer',

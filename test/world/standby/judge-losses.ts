@@ -9,7 +9,7 @@ import type { World } from './world.js';
 type Problem = SupervisorStatus['problems'][number];
 
 /** The problems that say that messages are missing, or were not compared. */
-const LOSS_CODES: readonly Problem['code'][] = ['copiesDiffer', 'auditGaveWay'];
+const LOSS_CODES: readonly Problem['code'][] = ['copiesDiffer', 'messagesNotVerified', 'auditGaveWay'];
 /** By then, each process has the corrected file, and has ended the work of the wrong one. */
 const CORRECTED_MS = 45_000;
 

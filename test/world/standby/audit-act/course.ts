@@ -117,6 +117,8 @@ class Course {
     world.disturb(undefined, act.typo.seconds * 1_000);
     mistypeFile(world, act.typo, act.typo.seconds * 1_000);
     await this.pass(act.typo.seconds - 1);
+    if (act.drop !== undefined && act.typo.seconds >= COMPARED_SECONDS && !this.isReported)
+      world.report('truth: green', 'the status shows no loss while the file has a typo');
     if (act.drop === 'replicator' || act.drop === undefined) this.trim();
     await this.pass(Math.ceil((world.calmAtMs - world.loop.nowMs) / 1_000) + 1);
   }
@@ -134,6 +136,8 @@ class Course {
       if (second % 10 === 0) world.application(this.direction.topic).send();
       if (second % 10 === 5) this.trim();
       if (this.isReported) world.report('truth: false alarm', `nothing is lost now: ${this.problems[0]?.cause}`);
+      const kept = this.statuses.flatMap(({ problems }) => problems).find(({ code }) => code === 'auditNotSelected');
+      if (kept !== undefined) world.report('truth: false alarm', `the file has the audit: ${kept.cause}`);
     });
   }
 

@@ -19,7 +19,7 @@ async function eventsOf(act: Partial<AuditAct>, more: Partial<Mix> = {}): Promis
 const TYPO = { wrong: 'namespace', appliedBy: 'reload', seconds: 20 } as const;
 
 it.each(TYPOS)('a repair brings the missing messages after a $appliedBy with a wrong $wrong', async (typo) => {
-  expect(await eventsOf({ drop: 'replicator', typo: { ...typo, seconds: 20 } })).toEqual(
+  expect(await eventsOf({ drop: 'replicator', typo: { ...typo, seconds: 70 } })).toEqual(
     expect.arrayContaining(['typo:during a finding', 'audit act:repaired after a typo']),
   );
 });
