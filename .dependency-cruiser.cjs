@@ -35,16 +35,16 @@ const CORE = {
 };
 
 /** The classic topics. Only the published supervisor, the program and three folders of the Pulsar adapter import them. */
-const CLASSIC_BASE = ['core', 'ports', 'platform', 'runtime', 'classic/decide', 'classic/ports'];
+const CLASSIC_BASE = ['core', 'ports', 'platform', 'runtime', 'pulsar/classic/decide', 'pulsar/classic/ports'];
 const CLASSIC = {
-  'classic/decide': ['core'],
-  'classic/ports': ['core', 'ports', 'classic/decide'],
-  'classic/topics': CLASSIC_BASE,
-  'classic/sync': [...CLASSIC_BASE, 'classic/topics'],
-  'classic/verify': [...CLASSIC_BASE, 'classic/topics'],
-  'classic/repair': [...CLASSIC_BASE, 'classic/topics', 'classic/verify'],
-  'classic/recovery-point': [...CLASSIC_BASE, 'classic/topics', 'classic/sync'],
-  classic: CLASSIC_BASE,
+  'pulsar/classic/decide': ['core'],
+  'pulsar/classic/ports': ['core', 'ports', 'pulsar/classic/decide'],
+  'pulsar/classic/topics': CLASSIC_BASE,
+  'pulsar/classic/sync': [...CLASSIC_BASE, 'pulsar/classic/topics'],
+  'pulsar/classic/verify': [...CLASSIC_BASE, 'pulsar/classic/topics'],
+  'pulsar/classic/repair': [...CLASSIC_BASE, 'pulsar/classic/topics', 'pulsar/classic/verify'],
+  'pulsar/classic/recovery-point': [...CLASSIC_BASE, 'pulsar/classic/topics', 'pulsar/classic/sync'],
+  'pulsar/classic': CLASSIC_BASE,
 };
 
 /** The layers within the Pulsar adapter. Each may import those of its line, and what they may import. */
@@ -65,19 +65,19 @@ const PULSAR = {
   cluster: ['check'],
 };
 const SEES_CLASSIC = {
-  classic: ['classic/ports', 'classic/decide'],
-  connection: ['classic/ports'],
-  cluster: ['classic/ports'],
+  classic: ['pulsar/classic/ports', 'pulsar/classic/decide'],
+  connection: ['pulsar/classic/ports'],
+  cluster: ['pulsar/classic/ports'],
 };
 const below = (part) => PULSAR[part].flatMap((lower) => [lower, ...below(lower)]);
 const PULSAR_FOLDERS = Object.keys(PULSAR).map((part) => [
-  `adapters/pulsar/${part}`,
+  `pulsar/adapter/${part}`,
   [
     'core',
     'ports',
     'platform',
     ...(SEES_CLASSIC[part] ?? []),
-    ...new Set(below(part).map((lower) => `adapters/pulsar/${lower}`)),
+    ...new Set(below(part).map((lower) => `pulsar/adapter/${lower}`)),
   ],
 ]);
 
@@ -89,37 +89,42 @@ const FOLDERS = {
   ports: ['core'],
   platform: ['core', 'ports'],
   runtime: ['core', 'ports', 'platform'],
-  supervisor: ['runtime', 'classic'],
-  'lmdb-folder': ['platform'],
-  adapters: ['core', 'ports', 'platform', 'lmdb-folder', ...SEES_CLASSIC.classic],
+  supervisor: ['runtime', 'pulsar/classic'],
+  'platform/lmdb-folder': ['platform'],
+  adapters: ['core', 'ports', 'platform'],
+  'pulsar/adapter': ['core', 'ports', 'platform', ...SEES_CLASSIC.classic],
   testing: ['core', 'ports', 'runtime'],
   simulator: ['core', 'ports', 'platform', 'runtime', 'adapters/memory', 'testing'],
   'https-sender/address-filter': [],
   'https-sender/credentials': [],
   'https-sender/machine': [],
   'https-sender/ports': ['https-sender/credentials', 'https-sender/machine'],
-  'https-sender/store': [
-    'https-sender/credentials',
-    'https-sender/machine',
-    'https-sender/ports',
-    'platform',
-    'lmdb-folder',
-  ],
+  'https-sender/store': ['https-sender/credentials', 'https-sender/machine', 'https-sender/ports', 'platform'],
   'https-sender/runtime': [
     ...['address-filter', 'credentials', 'machine', 'ports', 'store'].map((folder) => `https-sender/${folder}`),
     ...['core', 'ports', 'platform'],
   ],
   'https-sender/fake-target': ['https-sender/machine', 'platform'],
   'https-sender/testing': ['https-sender', 'modules/entry', 'ports', 'testing'],
-  cli: ['core', 'ports', 'platform', 'runtime', 'classic', 'supervisor', 'adapters'],
-  compat: ['core', 'ports', 'platform', 'runtime', 'adapters', 'testing', 'simulator', 'https-sender'],
+  'pulsar/cli': ['core', 'ports', 'platform', 'runtime', 'pulsar/classic', 'supervisor', 'pulsar/adapter', 'adapters'],
+  compat: [
+    'core',
+    'ports',
+    'platform',
+    'runtime',
+    'adapters',
+    'pulsar/adapter',
+    'testing',
+    'simulator',
+    'https-sender',
+  ],
 };
 
 /** Folders that decide: they read no clock, no random source, no network and no disk. biome.json forbids them the globals. */
-const DECIDING = [...Object.keys(MODULES), ...Object.keys(CORE), 'classic/decide', 'https-sender/machine'];
+const DECIDING = [...Object.keys(MODULES), ...Object.keys(CORE), 'pulsar/classic/decide', 'https-sender/machine'];
 
 /** The folders that implement or use the private ports. */
-const WITH_PRIVATE_PORTS = ['ports', 'runtime', 'cli', 'simulator', 'adapters/pulsar', 'adapters/storage'];
+const WITH_PRIVATE_PORTS = ['ports', 'runtime', 'pulsar/cli', 'simulator', 'pulsar/adapter', 'adapters/storage'];
 
 /** The commands that build on another one. All others share code only through the files outside `cli/commands`. */
 const COMMANDS = { 'accept-loss': 'verify', end: 'verify', cutover: 'check' };
@@ -132,7 +137,7 @@ const INDEX = '/(index|internal)\\.ts$';
 const inside = (folders) => `^src/(${folders.join('|')})/`;
 
 /** Entry points import their deprecated names from compat, and compat imports the present names from them. */
-const WITH_COMPAT = { adapters: ['^src/compat/pulsar\\.ts$'], compat: ['^src/index\\.ts$'] };
+const WITH_COMPAT = { 'pulsar/adapter': ['^src/compat/pulsar\\.ts$'], compat: ['^src/index\\.ts$'] };
 
 /** A folder that may import the core may import the modules below it. */
 const withModules = (allowed) => (allowed.includes('core') ? ['modules', ...allowed] : allowed);
@@ -196,13 +201,13 @@ module.exports = {
     },
     {
       name: 'classic-on-pulsar',
-      comment: 'Of the adapters, only these folders know the classic topics.',
+      comment: 'In the Pulsar adapter, only these folders know the classic topics.',
       severity: 'error',
       from: {
-        path: '^src/adapters/',
-        pathNot: inside(Object.keys(SEES_CLASSIC).map((part) => `adapters/pulsar/${part}`)),
+        path: '^src/pulsar/adapter/',
+        pathNot: inside(Object.keys(SEES_CLASSIC).map((part) => `pulsar/adapter/${part}`)),
       },
-      to: { path: '^src/classic/' },
+      to: { path: '^src/pulsar/classic/' },
     },
     {
       name: 'private-ports',
@@ -222,22 +227,25 @@ module.exports = {
       name: 'commands-on-top',
       comment: 'Only commands.ts calls a command.',
       severity: 'error',
-      from: { path: '^src/cli/', pathNot: '^src/cli/commands(/|\\.ts$)' },
-      to: { path: '^src/cli/commands/' },
+      from: { path: '^src/pulsar/cli/', pathNot: '^src/pulsar/cli/commands(/|\\.ts$)' },
+      to: { path: '^src/pulsar/cli/commands/' },
     },
     {
       name: 'commands-apart',
       comment: 'A command does not import another one.',
       severity: 'error',
-      from: { path: '^src/cli/commands/([^/]+)/', pathNot: `^src/cli/commands/(${Object.keys(COMMANDS).join('|')})/` },
-      to: { path: '^src/cli/commands/', pathNot: '^src/cli/commands/$1/' },
+      from: {
+        path: '^src/pulsar/cli/commands/([^/]+)/',
+        pathNot: `^src/pulsar/cli/commands/(${Object.keys(COMMANDS).join('|')})/`,
+      },
+      to: { path: '^src/pulsar/cli/commands/', pathNot: '^src/pulsar/cli/commands/$1/' },
     },
     ...Object.entries(COMMANDS).map(([command, other]) => ({
       name: `imports-of-the-command-${command}`,
       comment: `Of the other commands, ${command} may import only ${other}.`,
       severity: 'error',
-      from: { path: `^src/cli/commands/${command}/` },
-      to: { path: '^src/cli/commands/', pathNot: `^src/cli/commands/(${command}|${other})/` },
+      from: { path: `^src/pulsar/cli/commands/${command}/` },
+      to: { path: '^src/pulsar/cli/commands/', pathNot: `^src/pulsar/cli/commands/(${command}|${other})/` },
     })),
     {
       name: 'tests-apart',
@@ -250,8 +258,8 @@ module.exports = {
       name: 'ports-are-types',
       comment: 'Ports are interfaces, so they import types only.',
       severity: 'error',
-      from: { path: '^src/(https-sender/|classic/)?ports/' },
-      to: { pathNot: '^src/(https-sender/|classic/)?ports/', dependencyTypesNot: ['type-only'] },
+      from: { path: '^src/(https-sender/|pulsar/classic/)?ports/' },
+      to: { pathNot: '^src/(https-sender/|pulsar/classic/)?ports/', dependencyTypesNot: ['type-only'] },
     },
     {
       name: 'core-is-portable',
@@ -268,7 +276,8 @@ module.exports = {
         path: '^src/',
         pathNot: inside([
           'platform',
-          'cli',
+          'pulsar/cli',
+          'pulsar/adapter',
           'adapters',
           'testing',
           'simulator',

@@ -1,6 +1,7 @@
 import { cpSync, readFileSync } from 'node:fs';
 import { defineConfig } from 'tsup';
 import { buildCommonJs } from './scripts/build-commonjs.js';
+import { sourceOf } from './scripts/package/sources.js';
 
 const { bin, exports } = JSON.parse(readFileSync('package.json', 'utf8')) as {
   bin: Record<string, string>;
@@ -16,7 +17,7 @@ const isLibrary = (path: string) => !/\bcli[\\/]/.test(path);
  */
 export default defineConfig({
   entry: {
-    ...Object.fromEntries(names.map((name) => [name, `src/${name}.ts`])),
+    ...Object.fromEntries(names.map((name) => [name, `src/${sourceOf('.', name)}.ts`])),
     'division-worker': 'src/runtime/division/worker.ts',
   },
   format: ['esm'],
@@ -32,5 +33,5 @@ export default defineConfig({
         buildCommonJs(writtenFiles.map(({ name }) => name).filter(isLibrary), names.filter(isLibrary)),
     },
   ],
-  onSuccess: async () => cpSync('src/cli/status/page', 'dist/cli/page', { recursive: true }),
+  onSuccess: async () => cpSync('src/pulsar/cli/status/page', 'dist/cli/page', { recursive: true }),
 });

@@ -1,5 +1,5 @@
 /** Shows that the time to read a configuration grows in proportion to its size. */
-import { ConfigError, parseConfig } from '../src/cli/config/index.js';
+import { ConfigError, parseConfig } from '../src/pulsar/cli/config/index.js';
 import { type Candidate, measure, type Row, rowOf } from './harness.js';
 
 const HEAD = `x-usual: &usual { subscriptions: [billing] }

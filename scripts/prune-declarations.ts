@@ -2,8 +2,8 @@
  * A step of the build: removes each declaration that no entry point needs, and then each file that is left without one. The
  * declarations stay in their files, so that all entry points share one copy of each class.
  */
-import { readdirSync, readFileSync, rmdirSync, rmSync, writeFileSync } from 'node:fs';
-import { dirname, join, resolve } from 'node:path';
+import { mkdirSync, readdirSync, readFileSync, rmdirSync, rmSync, writeFileSync } from 'node:fs';
+import { dirname, join, posix, resolve } from 'node:path';
 import ts from 'typescript';
 import { entryPointsOf, ROOT } from './surface/records.js';
 
@@ -12,10 +12,19 @@ const files = new Map<string, ts.SourceFile>();
 /** The statements, and the names in lists of imports and exports, that stay. */
 const needed = new Set<ts.Node>();
 
-for (const { module } of entryPointsOf(ROOT)) needAll(load(join(DIST, `${module}.d.ts`)));
+const entryPoints = entryPointsOf(ROOT);
+for (const { source } of entryPoints) needAll(load(join(DIST, `${source}.d.ts`)));
 const used = new Set([...needed].map((node) => node.getSourceFile()));
 for (const file of used) writeFileSync(file.fileName, `${file.statements.map(prunedText).join('').trimStart()}\n`);
 removeOthers(DIST);
+for (const { module, source } of entryPoints) if (module !== source) forward(module, source);
+
+/** Writes declarations at the published path of an entry point whose source has another path. */
+function forward(module: string, source: string): void {
+  const file = join(DIST, `${module}.d.ts`);
+  mkdirSync(dirname(file), { recursive: true });
+  writeFileSync(file, `export * from '${posix.relative(posix.dirname(module), source)}.js';\n`);
+}
 
 function load(path: string): ts.SourceFile {
   const file = files.get(path) ?? ts.createSourceFile(path, readFileSync(path, 'utf8'), ts.ScriptTarget.ES2022, true);

@@ -1,6 +1,6 @@
 /** Measures a catch-up of many topics over a narrow link: the memory, the use of the link, and the delay of a small topic beside them. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { catchUpLines } from '../../src/cli/status/catch-up.js';
+import { catchUpLines } from '../../src/pulsar/cli/status/catch-up.js';
 import { median } from '../harness.js';
 import { MESSAGE_BYTES, writeBacklog } from './backlog.js';
 import { peakMemory } from './cpu.js';

@@ -3,7 +3,7 @@
  * has to cross the link twice: once to each other cluster.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { StatusDocument } from '../../src/cli/status/index.js';
+import type { StatusDocument } from '../../src/pulsar/cli/status/index.js';
 import { writeBacklog } from './backlog.js';
 import type { ReplicatorProcess } from './replicator-process.js';
 import type { Site, Testbed } from './testbed.js';

@@ -4,8 +4,8 @@
  * Arguments: the number of entries in the topic `source`, and the size of each entry in bytes.
  */
 import { createServer, type Socket } from 'node:net';
-import { type Command, decodeCommand, encodeCommand } from '../../src/adapters/pulsar/protocol/commands.js';
-import { FrameDecoder } from '../../src/adapters/pulsar/protocol/frames.js';
+import { type Command, decodeCommand, encodeCommand } from '../../src/pulsar/adapter/protocol/commands.js';
+import { FrameDecoder } from '../../src/pulsar/adapter/protocol/frames.js';
 import { singleEntry } from '../entries.js';
 
 const [ENTRIES = 0, entryBytes = 0] = process.argv.slice(2).map(Number);

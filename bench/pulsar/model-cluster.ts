@@ -3,7 +3,7 @@
  * addresses to the parent process.
  * Arguments: the name of the cluster, the namespace, and the number of topics.
  */
-import { serveModel } from '../../test/adapters/pulsar/model-server.js';
+import { serveModel } from '../../test/pulsar/adapter/model-server.js';
 
 const [name = '', namespace = '', count] = process.argv.slice(2);
 const { model, serviceUrl, adminUrl } = await serveModel(name);

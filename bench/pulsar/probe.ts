@@ -1,7 +1,7 @@
 /** Sends small messages to a topic of the source, and measures when each arrives on the far cluster. */
 import { writeEntry } from 'isthmus';
-import type { Consumer, Producer } from '../../src/adapters/pulsar/protocol/index.js';
 import { FIRST_POSITION } from '../../src/modules/entry/index.js';
+import type { Consumer, Producer } from '../../src/pulsar/adapter/protocol/index.js';
 import type { Testbed } from './testbed.js';
 
 const PAYLOAD = new Uint8Array(200);

@@ -1,4 +1,4 @@
-/** Runs the program in `src/cli` as a separate process, bundled as users bundle it. */
+/** Runs the program in `src/pulsar/cli` as a separate process, bundled as users bundle it. */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
@@ -8,7 +8,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { type Routes, routing } from '../../scripts/chaos/routing.js';
 import type { Cluster } from '../../scripts/real-brokers/brokers.js';
-import type { StatusDocument } from '../../src/cli/status/index.js';
+import type { StatusDocument } from '../../src/pulsar/cli/status/index.js';
 
 const PROGRAM = fileURLToPath(new URL('../../dist/cli/index.js', import.meta.url));
 const START_MS = 60_000;

@@ -12,7 +12,7 @@ import { javaTools } from '../../scripts/real-brokers/java.js';
 import { JavaClients, type JavaCluster } from '../../scripts/real-brokers/java-client.js';
 import { installProgram, isCaughtUp, isConverged, ReplicatorProcess } from '../../scripts/real-brokers/replicator.js';
 import { CHECK, expectOk, subscribeCheck } from '../../scripts/real-brokers/rest.js';
-import type { StatusDocument } from '../../src/cli/status/index.js';
+import type { StatusDocument } from '../../src/pulsar/cli/status/index.js';
 import { showMove } from './move.js';
 import { showRepair } from './repair.js';
 

@@ -7,8 +7,8 @@ import {
   type Command,
   decodeCommand,
   encodeCommand,
-} from '../../src/adapters/pulsar/protocol/commands.js';
-import { FrameDecoder, FrameWriter } from '../../src/adapters/pulsar/protocol/frames.js';
+} from '../../src/pulsar/adapter/protocol/commands.js';
+import { FrameDecoder, FrameWriter } from '../../src/pulsar/adapter/protocol/frames.js';
 
 /** A server of this process on 127.0.0.1. */
 export interface Gateway {

@@ -1,4 +1,4 @@
-/** Runs the program in `src/cli` as a separate process, so that the demo and the tests can start, observe and kill it. */
+/** Runs the program in `src/pulsar/cli` as a separate process, so that the demo and the tests can start, observe and kill it. */
 import { type ChildProcess, execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
@@ -9,7 +9,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { build } from 'tsup';
-import type { StatusDocument } from '../../src/cli/status/index.js';
+import type { StatusDocument } from '../../src/pulsar/cli/status/index.js';
 import { type Routes, routing } from '../chaos/routing.js';
 import type { Cluster } from './brokers.js';
 

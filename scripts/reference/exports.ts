@@ -21,7 +21,7 @@ export interface Exports {
 
 /** `fileOf` returns the source or declaration file of a module such as `core/index`. */
 export function loadExports(fileOf: (module: string) => string): Exports {
-  const files = entryPointsOf(ROOT).map(({ name, module }) => [name, fileOf(module)] as const);
+  const files = entryPointsOf(ROOT).map(({ name, source }) => [name, fileOf(source)] as const);
   // Nothing is type-checked, so the types of the language, of Node and of packages are not loaded.
   const options = { module: ts.ModuleKind.NodeNext, target: ts.ScriptTarget.ES2022, types: [], noLib: true };
   const host = ts.createCompilerHost(options, true);

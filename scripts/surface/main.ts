@@ -18,7 +18,7 @@ else {
 }
 
 function check(): void {
-  const today = new Map(entryPointsOf(ROOT).map(({ name, module }) => [name, join(ROOT, 'src', `${module}.ts`)]));
+  const today = new Map(entryPointsOf(ROOT).map(({ name, source }) => [name, join(ROOT, 'src', `${source}.ts`)]));
   const version = VERSIONS[LAST_RELEASE];
   const breaks = [...breaksOf(new Map([[version, readRecords(LAST_RELEASE)]]), today).values()].flat();
   for (const finding of breaks) console.error(`${version}: ${finding}`);

@@ -13,6 +13,7 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
+import { sourceOf } from '../package/sources.js';
 import { checkOut, installRelease, type Release, VERSIONS } from '../releases.js';
 
 export const ROOT = fileURLToPath(new URL('../..', import.meta.url));
@@ -20,8 +21,10 @@ export const ROOT = fileURLToPath(new URL('../..', import.meta.url));
 export interface EntryPoint {
   /** The name under which programs import it, such as `isthmus/core`. */
   readonly name: string;
-  /** The path of its module without `src`, `dist` and extension, such as `core/index`. */
+  /** The path of its built module without `dist` and extension, such as `core/index`. */
   readonly module: string;
+  /** Likewise, the path of its source in `src`. tsc writes the declarations to this path in `dist`. */
+  readonly source: string;
 }
 
 export function entryPointsOf(home: string): readonly EntryPoint[] {
@@ -30,7 +33,7 @@ export function entryPointsOf(home: string): readonly EntryPoint[] {
   };
   return Object.entries(exports).flatMap(([path, files]) => {
     const module = /^\.\/dist\/(.*)\.js$/.exec(files.default ?? '')?.[1];
-    return module === undefined ? [] : [{ name: `isthmus${path.slice(1)}`, module }];
+    return module === undefined ? [] : [{ name: `isthmus${path.slice(1)}`, module, source: sourceOf(home, module) }];
   });
 }
 
@@ -72,8 +75,8 @@ async function writeReports(release: Release, home: string): Promise<void> {
   const built = join(await installRelease(release), 'node_modules/isthmus/dist');
   const folder = recordsFolder(release);
   mkdirSync(folder, { recursive: true });
-  for (const { name, module } of entryPointsOf(home)) {
-    const main = join(home, 'dist', `${module}.d.ts`);
+  for (const { name, module, source } of entryPointsOf(home)) {
+    const main = join(home, 'dist', `${source}.d.ts`);
     const reportFileName = name.replaceAll('/', '.');
     const compilerOptions = { strict: true, module: 'NodeNext', target: 'ES2022', types: ['node'], skipLibCheck: true };
     const config = ExtractorConfig.prepare({

@@ -8,7 +8,7 @@ export type {
   StreamResult as LayoutSessionResult,
   /** @deprecated Use `StreamResult` of `isthmus/adapters/pulsar`. @hidden */
   StreamResult as TopicsWatchResult,
-} from '../adapters/pulsar/protocol/index.js';
+} from '../pulsar/adapter/protocol/index.js';
 export {
   /** @deprecated Use `TopicRequests`. @hidden */
   type TopicRequests as SourceSubscriptions,
@@ -16,4 +16,4 @@ export {
   topicRequests as adminPin,
   /** @deprecated Use `topicRequests`, and pass its result as the option `requests`. @hidden */
   topicRequests as adminSubscriptions,
-} from '../adapters/pulsar/topic/index.js';
+} from '../pulsar/adapter/topic/index.js';

@@ -1,5 +1,5 @@
 /** Assembles the published supervisor: that of `runtime`, with the classic topics as its job. */
-import { classicJob } from '../classic/index.js';
+import { classicJob } from '../pulsar/classic/index.js';
 import type { Supervisor, SupervisorOptions, SupervisorPorts } from '../runtime/supervisor/index.js';
 import { supervisorWith } from '../runtime/supervisor/index.js';
 

@@ -15,7 +15,6 @@ import {
 import { errorAnswer, simulate, startFakeTarget } from '../../src/compat/testing.js';
 import { segmentIdentity } from '../../src/modules/dedup-keys/internal.js';
 import type { MetricCallback } from '../../src/platform/index.js';
-import { refusedController } from '../cli/status/view.js';
 import {
   createOn,
   creationsOf,
@@ -25,6 +24,7 @@ import {
   scalable,
   topic,
 } from '../core/topic-creation/turns.js';
+import { refusedController } from '../pulsar/cli/status/view.js';
 import { HandClock } from '../support/hand-clock.js';
 import { MemoryTopicAdmins } from '../support/memory-topic-admins.js';
 

@@ -4,58 +4,58 @@ import { ADVICE_MUTANTS } from './advice-mutants.js';
 import type { TestedMutant } from './mutants.js';
 import { POSTGRES_MUTANTS } from './postgres-mutants.js';
 
-const REPEATED = 'adapters/pulsar/protocol/repeated-failures.test.ts';
+const REPEATED = 'pulsar/adapter/protocol/repeated-failures.test.ts';
 
 export const ADAPTER_MUTANTS: readonly TestedMutant[] = [
   ...POSTGRES_MUTANTS,
   ...ADVICE_MUTANTS,
   {
     what: 'adapter: a close that overtakes the answer to Subscribe is ignored',
-    file: 'adapters/pulsar/protocol/topic-endpoint.ts',
+    file: 'pulsar/adapter/protocol/topic-endpoint.ts',
     from: 'if (this.wasClosedWhileOpening) {',
     to: 'if (false) {',
     test: REPEATED,
   },
   {
     what: 'adapter: a consumer whose requests keep failing is not replaced',
-    file: 'adapters/pulsar/protocol/topic-endpoint.ts',
+    file: 'pulsar/adapter/protocol/topic-endpoint.ts',
     from: 'if (replacesEndpoint) {',
     to: 'if (false) {',
     test: REPEATED,
   },
   {
     what: 'adapter: a connection on which a request keeps failing is not replaced',
-    file: 'adapters/pulsar/protocol/repeated-failures.ts',
+    file: 'pulsar/adapter/protocol/repeated-failures.ts',
     from: 'connection.isRetired = true;',
     to: 'void connection;',
     test: REPEATED,
   },
   {
     what: 'adapter: a subscription is created at the start of a terminated segment without entries',
-    file: 'adapters/pulsar/admin/subscribing.ts',
+    file: 'pulsar/adapter/admin/subscribing.ts',
     from: 'terminated === true && storageSize === 0 && !isThere',
     to: 'false',
-    test: 'adapters/pulsar/admin/subscribing.test.ts',
+    test: 'pulsar/adapter/admin/subscribing.test.ts',
   },
   {
     what: 'adapter: the pin is registered on the topic after a failed Subscribe',
-    file: 'adapters/pulsar/remote/pin.ts',
+    file: 'pulsar/adapter/remote/pin.ts',
     from: 'throw new NotSubscribed(opened);',
     to: 'return undefined;',
-    test: 'adapters/pulsar/remote/remote.test.ts',
+    test: 'pulsar/adapter/remote/remote.test.ts',
   },
   {
     what: 'adapter: a state topic that no direction uses is not connected',
-    file: 'adapters/pulsar/cluster/state-watch.ts',
+    file: 'pulsar/adapter/cluster/state-watch.ts',
     from: 'state.connectSoon();',
     to: '',
-    test: 'adapters/pulsar/state/restored-state.test.ts',
+    test: 'pulsar/adapter/state/restored-state.test.ts',
   },
   {
     what: 'adapter: after a restore, the cursor of a deleted segment cannot be closed',
-    file: 'adapters/pulsar/state/cursors.ts',
+    file: 'pulsar/adapter/state/cursors.ts',
     from: 'last !== undefined && isEarlierRecord(record, last)',
     to: 'false',
-    test: 'adapters/pulsar/state/restored-state.test.ts',
+    test: 'pulsar/adapter/state/restored-state.test.ts',
   },
 ];

@@ -1,14 +1,14 @@
 /** Each mutant takes out a warning or a refusal around the beginning and the end of copying. */
 import type { TestedMutant } from './mutants.js';
 
-const ENDING = 'cli/commands/cutover/ending.slow.test.ts';
-const NAMES = 'adapters/pulsar/admin/misread-names.slow.test.ts';
-const CHECK = 'cli/commands/check/check-scalable.slow.test.ts';
+const ENDING = 'pulsar/cli/commands/cutover/ending.slow.test.ts';
+const NAMES = 'pulsar/adapter/admin/misread-names.slow.test.ts';
+const CHECK = 'pulsar/cli/commands/check/check-scalable.slow.test.ts';
 
 export const ENDING_MUTANTS: readonly TestedMutant[] = [
   {
     what: 'ending: a stop lifts the fence in silence',
-    file: 'adapters/pulsar/move/fence.ts',
+    file: 'pulsar/adapter/move/fence.ts',
     from: 'this.context.onFenceLifted?.(stage);',
     to: 'void stage;',
     test: ENDING,
@@ -16,7 +16,7 @@ export const ENDING_MUTANTS: readonly TestedMutant[] = [
   },
   {
     what: 'ending: a cut-over names no next step',
-    file: 'cli/jobs.ts',
+    file: 'pulsar/cli/jobs.ts',
     from: 'print.log(oneLine(next));',
     to: 'void next;',
     test: ENDING,
@@ -24,7 +24,7 @@ export const ENDING_MUTANTS: readonly TestedMutant[] = [
   },
   {
     what: 'ending: a request for a misread name reaches the other topic',
-    file: 'adapters/pulsar/admin/admin.ts',
+    file: 'pulsar/adapter/admin/admin.ts',
     from: 'send(misread.value ? topicPath(plain(topic)) : path)',
     to: 'send(path)',
     test: NAMES,
@@ -32,7 +32,7 @@ export const ENDING_MUTANTS: readonly TestedMutant[] = [
   },
   {
     what: 'ending: a source keeps messages for a refused name',
-    file: 'adapters/pulsar/connection/retain.ts',
+    file: 'pulsar/adapter/connection/retain.ts',
     from: 'if (required(await admin.misreads(topic), topic)) return false;',
     to: '',
     test: NAMES,
@@ -40,7 +40,7 @@ export const ENDING_MUTANTS: readonly TestedMutant[] = [
   },
   {
     what: 'ending: check is silent about the history of a migrated topic',
-    file: 'adapters/pulsar/check/legacy-history.ts',
+    file: 'pulsar/adapter/check/legacy-history.ts',
     from: "startAt === 'earliest';",
     to: 'false;',
     test: CHECK,
@@ -48,7 +48,7 @@ export const ENDING_MUTANTS: readonly TestedMutant[] = [
   },
   {
     what: 'ending: check is silent about merges that stop',
-    file: 'adapters/pulsar/check/scaling.ts',
+    file: 'pulsar/adapter/check/scaling.ts',
     from: 'if (!isTuned) return stopped;',
     to: 'if (!isTuned) return [];',
     test: CHECK,

@@ -35,10 +35,10 @@ export const SIMULATED_LOSS_MUTANTS: readonly Mutant[] = [
 
 const inLedgers = (what: string, file: string, from: string, to: string): TestedMutant => ({
   what,
-  file: `adapters/pulsar/source/${file}`,
+  file: `pulsar/adapter/source/${file}`,
   from,
   to,
-  test: 'adapters/pulsar/source/ledgers.slow.test.ts',
+  test: 'pulsar/adapter/source/ledgers.slow.test.ts',
 });
 
 export const TESTED_LOSS_MUTANTS: readonly TestedMutant[] = [
@@ -53,14 +53,14 @@ export const TESTED_LOSS_MUTANTS: readonly TestedMutant[] = [
     file: 'runtime/restores/gaps.ts',
     from: '!first || !isAfter(last, from) || !hasReached(upTo, first)',
     to: 'true',
-    test: 'adapters/pulsar/source/ledgers.slow.test.ts',
+    test: 'pulsar/adapter/source/ledgers.slow.test.ts',
   },
   {
     what: 'a deleted ledger is reported although nothing can have deleted a message',
     file: 'core/replication/continuity/decision.ts',
     from: "row({ gap: ['unknown'], absence: ['brief'] }, 'continues',",
     to: "row({ gap: ['unknown'] }, 'maybeLost',",
-    test: 'adapters/pulsar/source/ledgers.slow.test.ts',
+    test: 'pulsar/adapter/source/ledgers.slow.test.ts',
   },
   inLedgers(
     'a reader that a time to live has moved is trusted',

@@ -200,17 +200,17 @@ export const TESTED_MOVE_MUTANTS: readonly TestedMutant[] = [
   },
   {
     what: 'cut-over: consumers keep running with --redirect',
-    file: 'cli/commands/cutover/cutover-address.ts',
+    file: 'pulsar/cli/commands/cutover/cutover-address.ts',
     from: 'confirm: canAsk ? ({ size })',
     to: 'switchAddress: async () => undefined, confirm: canAsk ? ({ size })',
-    test: 'cli/commands/cutover/cutover-address.test.ts',
+    test: 'pulsar/cli/commands/cutover/cutover-address.test.ts',
   },
   {
     what: 'cut-over: the brokers go on redirecting consumers, which then skip their receiver queue',
-    file: 'adapters/pulsar/move/redirection.ts',
+    file: 'pulsar/adapter/move/redirection.ts',
     from: 'body: false',
     to: 'body: true',
-    test: 'cli/commands/cutover/cutover-redirect.test.ts',
+    test: 'pulsar/cli/commands/cutover/cutover-redirect.test.ts',
   },
 ];
 

@@ -796,7 +796,7 @@ export const TESTED_MUTANTS: readonly TestedMutant[] = [
     file: 'runtime/health-metrics.ts',
     from: "state === 'upToDate'",
     to: "state !== 'behind'",
-    test: 'cli/health.slow.test.ts',
+    test: 'pulsar/cli/health.slow.test.ts',
   },
   {
     what: 'chunked messages of different source segments are mixed in a remote segment',

@@ -1,12 +1,12 @@
 /** Each mutant makes a repair send too much or too little of what is in doubt, or takes an explanation out of an output. */
 import type { TestedMutant } from './mutants.js';
 
-const DOUBTS = 'cli/commands/verify/repair-doubts.test.ts';
+const DOUBTS = 'pulsar/cli/commands/verify/repair-doubts.test.ts';
 
 export const REPAIR_MUTANTS: readonly TestedMutant[] = [
   {
     what: 'repair: a repair is silent about the messages in doubt',
-    file: 'cli/commands/verify/repair-classic.ts',
+    file: 'pulsar/cli/commands/verify/repair-classic.ts',
     from: 'yield* unsentLines(operator, { from, to }, result, result.periodInDoubt);',
     to: '',
     test: DOUBTS,
@@ -14,7 +14,7 @@ export const REPAIR_MUTANTS: readonly TestedMutant[] = [
   },
   {
     what: 'repair: a repair sends the messages in doubt without a period',
-    file: 'classic/decide/repair/doubts.ts',
+    file: 'pulsar/classic/decide/repair/doubts.ts',
     from: 'period !== undefined && period.fromMs <= atMs && atMs <= period.toMs',
     to: 'period === undefined || (period.fromMs <= atMs && atMs <= period.toMs)',
     test: DOUBTS,
@@ -22,7 +22,7 @@ export const REPAIR_MUTANTS: readonly TestedMutant[] = [
   },
   {
     what: 'repair: the last second of a period is left out',
-    file: 'classic/decide/repair/doubts.ts',
+    file: 'pulsar/classic/decide/repair/doubts.ts',
     from: 'atMs <= period.toMs',
     to: 'atMs < period.toMs',
     test: DOUBTS,
@@ -30,7 +30,7 @@ export const REPAIR_MUTANTS: readonly TestedMutant[] = [
   },
   {
     what: 'repair: messages that are assumed to be missing are sent without a confirmation',
-    file: 'classic/decide/repair/consequences.ts',
+    file: 'pulsar/classic/decide/repair/consequences.ts',
     from: "code: 'assumed', needsConfirmation: true",
     to: "code: 'assumed', needsConfirmation: false",
     test: DOUBTS,
@@ -38,7 +38,7 @@ export const REPAIR_MUTANTS: readonly TestedMutant[] = [
   },
   {
     what: 'repair: --last cuts the start of the period off',
-    file: 'cli/commands/verify/verify.ts',
+    file: 'pulsar/cli/commands/verify/verify.ts',
     from: 'Math.min(lastMs, assumedMissing?.fromMs ?? lastMs)',
     to: 'lastMs',
     test: DOUBTS,
@@ -46,7 +46,7 @@ export const REPAIR_MUTANTS: readonly TestedMutant[] = [
   },
   {
     what: 'repair: copies that were not read are assumed to be missing',
-    file: 'classic/verify/comparison.ts',
+    file: 'pulsar/classic/verify/comparison.ts',
     from: 'doubts?.period ? readInFull(copies) : copies',
     to: 'copies',
     test: DOUBTS,
@@ -54,7 +54,7 @@ export const REPAIR_MUTANTS: readonly TestedMutant[] = [
   },
   {
     what: 'repair: --assume-missing is ignored for a scalable topic',
-    file: 'cli/commands/operate.ts',
+    file: 'pulsar/cli/commands/operate.ts',
     from: 'checkAssumable(call.assumedMissing, found);',
     to: '',
     test: DOUBTS,
@@ -62,7 +62,7 @@ export const REPAIR_MUTANTS: readonly TestedMutant[] = [
   },
   {
     what: 'repair: an interrupted repair prints nothing',
-    file: 'cli/commands/verify/repair-interruption.ts',
+    file: 'pulsar/cli/commands/verify/repair-interruption.ts',
     from: 'print.error(interruptionText(session));',
     to: '',
     test: DOUBTS,
@@ -70,42 +70,42 @@ export const REPAIR_MUTANTS: readonly TestedMutant[] = [
   },
   {
     what: 'repair: the backlog of a replicator that stands still counts as not replicated yet',
-    file: 'classic/verify/verify-classic.ts',
+    file: 'pulsar/classic/verify/verify-classic.ts',
     from: 'progress.stillMs >= STILL_MS',
     to: 'false',
-    test: 'cli/commands/verify/verify-classic.test.ts',
+    test: 'pulsar/cli/commands/verify/verify-classic.test.ts',
     title: 'stalled replicator',
   },
   {
     what: 'repair: a direction back reports 0 compared messages',
-    file: 'cli/commands/verify/verify-text.ts',
+    file: 'pulsar/cli/commands/verify/verify-text.ts',
     from: 'if (hasOnlyCopies(result))',
     to: 'if (false)',
-    test: 'cli/commands/verify/verify-classic.test.ts',
+    test: 'pulsar/cli/commands/verify/verify-classic.test.ts',
     title: 'direction back',
   },
   {
     what: 'repair: a mistyped topic is not called unknown',
-    file: 'cli/commands/operate.ts',
+    file: 'pulsar/cli/commands/operate.ts',
     from: 'unknown ?? whyNone(session, isPattern)',
     to: 'whyNone(session, isPattern)',
-    test: 'cli/commands/verify/verify-classic.test.ts',
+    test: 'pulsar/cli/commands/verify/verify-classic.test.ts',
     title: 'unknown topic',
   },
   {
     what: 'repair: check does not say that verifying needs a retention',
-    file: 'adapters/pulsar/classic/classic-findings.ts',
+    file: 'pulsar/adapter/classic/classic-findings.ts',
     from: '...retentionNotes(facts, sources),',
     to: '',
-    test: 'cli/commands/check/check-classic.slow.test.ts',
+    test: 'pulsar/cli/commands/check/check-classic.slow.test.ts',
     title: 'what verifying needs',
   },
   {
     what: 'repair: the plan of an ordinary move proposes an accept for running clients',
-    file: 'cli/commands/check/plan-text.ts',
+    file: 'pulsar/cli/commands/check/plan-text.ts',
     from: '(keepsClients ? moves : [])',
     to: 'moves',
-    test: 'cli/commands/check/plan-text.test.ts',
+    test: 'pulsar/cli/commands/check/plan-text.test.ts',
     title: 'ordinary move',
   },
 ];

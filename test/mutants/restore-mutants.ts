@@ -140,14 +140,14 @@ export const TESTED_RESTORE_MUTANTS: readonly TestedMutant[] = [
     file: 'core/replication/continuity/facts.ts',
     from: "? 'same' : 'earlier'",
     to: "? 'same' : 'same'",
-    test: 'adapters/pulsar/source/ledgers.slow.test.ts',
+    test: 'pulsar/adapter/source/ledgers.slow.test.ts',
   },
   {
     what: 'restore: a subscription that is created again after a rollover counts as a restore',
     file: CHECK,
     from: 'isAfter(record.emptyUpTo, record.settled) &&',
     to: 'false &&',
-    test: 'adapters/pulsar/source/ledgers.slow.test.ts',
+    test: 'pulsar/adapter/source/ledgers.slow.test.ts',
   },
   {
     what: 'restore: an entry at a position that was deleted is not noticed',

@@ -6,15 +6,15 @@ const test = 'sweep/sweep.slow.test.ts';
 export const SWEEP_MUTANTS: readonly TestedMutant[] = [
   {
     what: "sweep: a gateway's 404 counts as deleted",
-    file: 'adapters/pulsar/admin/http.ts',
+    file: 'pulsar/adapter/admin/http.ts',
     from: '!isOfPulsar(text)',
     to: 'false',
-    test: 'classic/verify/gateway.slow.test.ts',
+    test: 'pulsar/classic/verify/gateway.slow.test.ts',
     title: 'outlasts',
   },
   {
     what: 'sweep: a failed read counts as no consumers',
-    file: 'cli/commands/switch/switch-command.ts',
+    file: 'pulsar/cli/commands/switch/switch-command.ts',
     from: "if (found.type === 'notFound') return false;",
     to: "if (found.type !== 'ok') return false;",
     test,
@@ -22,7 +22,7 @@ export const SWEEP_MUTANTS: readonly TestedMutant[] = [
   },
   {
     what: 'sweep: a refused listing counts as no retry topics',
-    file: 'cli/subscription-cover.ts',
+    file: 'pulsar/cli/subscription-cover.ts',
     from: 'retryTopicNames(topic, names)',
     to: '[]',
     test,
@@ -30,7 +30,7 @@ export const SWEEP_MUTANTS: readonly TestedMutant[] = [
   },
   {
     what: 'sweep: a cut-over goes on without a permission',
-    file: 'adapters/pulsar/move/inventory/move-inventory.ts',
+    file: 'pulsar/adapter/move/inventory/move-inventory.ts',
     from: "due === 'start' && calls !== undefined",
     to: 'false',
     test,
@@ -46,7 +46,7 @@ export const SWEEP_MUTANTS: readonly TestedMutant[] = [
   },
   {
     what: 'sweep: end removes the subscription of an audit before its record',
-    file: 'classic/end-classic.ts',
+    file: 'pulsar/classic/end-classic.ts',
     from: "if (side === 'to') await",
     to: "await ports.release(topic, keeper, facts); if (side === 'to') await",
     test,
@@ -54,7 +54,7 @@ export const SWEEP_MUTANTS: readonly TestedMutant[] = [
   },
   {
     what: 'sweep: a hidden namespace counts as one without policies',
-    file: 'adapters/pulsar/classic/classic-repair.ts',
+    file: 'pulsar/adapter/classic/classic-repair.ts',
     from: 'policies && (policies[',
     to: '(policies?.[',
     test,
@@ -62,7 +62,7 @@ export const SWEEP_MUTANTS: readonly TestedMutant[] = [
   },
   {
     what: 'sweep: a hidden policy of compaction counts as none',
-    file: 'classic/decide/repair/consequences.ts',
+    file: 'pulsar/classic/decide/repair/consequences.ts',
     from: 'isCompacted === undefined',
     to: 'false',
     test,
@@ -70,7 +70,7 @@ export const SWEEP_MUTANTS: readonly TestedMutant[] = [
   },
   {
     what: 'sweep: an unread policy counts as no replication',
-    file: 'adapters/pulsar/classic/replicated-classic.ts',
+    file: 'pulsar/adapter/classic/replicated-classic.ts',
     from: "policy.type === 'unauthorized'",
     to: "policy.type !== 'ok'",
     test,
@@ -78,7 +78,7 @@ export const SWEEP_MUTANTS: readonly TestedMutant[] = [
   },
   {
     what: 'sweep: a scalable resync acts without consent',
-    file: 'cli/commands/resync/resync-scalable.ts',
+    file: 'pulsar/cli/commands/resync/resync-scalable.ts',
     from: 'isDryRun || !hasConsent',
     to: 'isDryRun && !hasConsent',
     test,
@@ -86,7 +86,7 @@ export const SWEEP_MUTANTS: readonly TestedMutant[] = [
   },
   {
     what: 'sweep: a repair overlooks that only the destination is compacted',
-    file: 'adapters/pulsar/classic/classic-repair.ts',
+    file: 'pulsar/adapter/classic/classic-repair.ts',
     from: '[here, there].some(',
     to: '[here].some(',
     test,
@@ -94,14 +94,14 @@ export const SWEEP_MUTANTS: readonly TestedMutant[] = [
   },
   {
     what: 'sweep: a compaction of the state topic fails the write of a command',
-    file: 'adapters/pulsar/state/log.ts',
+    file: 'pulsar/adapter/state/log.ts',
     from: 'despiteCompaction(() => this.append(key, value))',
     to: 'this.append(key, value)',
-    test: 'adapters/pulsar/state/state-gaps.test.ts',
+    test: 'pulsar/adapter/state/state-gaps.test.ts',
   },
   {
     what: 'sweep: the role of one partition counts for a whole switch',
-    file: 'classic/sync/switch.ts',
+    file: 'pulsar/classic/sync/switch.ts',
     from: 'partitions.every(',
     to: 'partitions.some(',
     test,

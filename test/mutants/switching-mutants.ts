@@ -92,13 +92,13 @@ const HISTORY_CHANGES = [
 const ADAPTER_CHANGES = [
   {
     what: 'consumers of every type count as acknowledging in order',
-    file: 'adapters/pulsar/subscriptions/observe.ts',
+    file: 'pulsar/adapter/subscriptions/observe.ts',
     from: "if (type === 'Exclusive') return",
     to: 'if (true) return',
   },
   {
     what: 'a planned switch does not read the segments that lack the subscription',
-    file: 'adapters/pulsar/subscriptions/locked.ts',
+    file: 'pulsar/adapter/subscriptions/locked.ts',
     from: 'this.uncovered.set(segmentId, topic);',
     to: ';',
   },
@@ -186,6 +186,6 @@ export const SWITCHING_MUTANTS = [
   ...HISTORY_CHANGES.map((change) => ({ ...change, test: 'adapters/storage/switch-history.test.ts' })),
   ...ADAPTER_CHANGES.map((change) => ({
     ...change,
-    test: 'adapters/pulsar/subscriptions/subscription-cluster.test.ts',
+    test: 'pulsar/adapter/subscriptions/subscription-cluster.test.ts',
   })),
 ];

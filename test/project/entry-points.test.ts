@@ -4,12 +4,15 @@ import { fileURLToPath } from 'node:url';
 import { createContext, runInContext } from 'node:vm';
 import { build, type Rolldown } from 'vite';
 import { expect, it } from 'vitest';
+import { sourceOf } from '../../scripts/package/sources.js';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
 const { exports } = createRequire(import.meta.url)('../../package.json') as { exports: Record<string, unknown> };
 
-/** The folder in `src` of an entry point such as `./core`. */
-const folderOf = (name: string) => (existsSync(`${root}src/${name}`) ? '' : 'modules/') + name.slice(2);
+/** The folder in `dist` of an entry point such as `./core`. */
+const folderOf = (name: string) =>
+  (name !== '.' && existsSync(`${root}src/modules/${name}`) ? 'modules/' : '') + name.slice(2);
+const indexOf = (folder: string) => readFileSync(`${root}src/${sourceOf(root, `${folder}/index`)}.ts`, 'utf8');
 
 /** A text, because the order of conditions matters. */
 const conditionsOf = (module: string) =>
@@ -31,14 +34,14 @@ it('package.json exports each entry point from the folder of the same name', () 
     const module = ['testing', 'drivers'].includes(folder) ? `compat/${folder}` : `${folder}/index`;
     expect(JSON.stringify(files)).toEqual(conditionsOf(module));
     if (folder === 'drivers') continue;
-    expect(readFileSync(`${root}src/${folder}/index.ts`, 'utf8'), name).toContain('@packageDocumentation');
+    expect(indexOf(folder), name).toContain('@packageDocumentation');
   }
 });
 
 it('each entry point lists its exports by name, so that no helper becomes public by accident', () => {
   const folders = Object.keys(exports).filter((name) => !['./package.json', './drivers'].includes(name));
   for (const folder of folders.map(folderOf)) {
-    const text = readFileSync(`${root}src/${folder}/index.ts`, 'utf8');
+    const text = indexOf(folder);
     expect(text.match(/^export (type )?\* from '(?!.*\/compat\/).*/gm), folder).toBeNull();
   }
 });

@@ -15,10 +15,10 @@ it('only the command starts processes, sends signals, listens to the process or 
   const found = files.filter((file) => {
     const text = readFileSync(`src/${file}`, 'utf8');
     // An exit listener keeps no process alive and swallows no signal. This one prevents a crash in lmdb.
-    const isExcused = file === join('lmdb-folder', 'thread.ts');
+    const isExcused = file === join('platform', 'lmdb-folder', 'thread.ts');
     return TOUCHES_PROCESS.test(isExcused ? text.replace("process.on('exit', ", '') : text);
   });
-  expect(new Set(found.map((file) => file.split(/[/\\]/)[0]))).toEqual(new Set(['cli']));
+  expect(new Set(found.map((file) => file.split(/[/\\]/, 2).join('/')))).toEqual(new Set(['pulsar/cli']));
 });
 
 it('failing storages and callbacks cause no unhandled rejection, and no timer or listener is left after a stop', async () => {

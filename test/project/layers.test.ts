@@ -64,27 +64,28 @@ const FILES: Record<string, string> = {
     import '../memory/index.js';
     import '../../runtime/index.js';`,
   'src/https-sender/machine/index.ts': `import type { Own } from '../../modules/dedup-keys/index.js';`,
-  'src/classic/index.ts': '',
-  'src/classic/sync/index.ts': `import '../decide/index.js';`,
-  'src/classic/ports/index.ts': '',
-  'src/classic/decide/index.ts': `
+  'src/pulsar/classic/index.ts': '',
+  'src/pulsar/classic/sync/index.ts': `import '../decide/index.js';`,
+  'src/pulsar/classic/ports/index.ts': '',
+  'src/pulsar/classic/decide/index.ts': `
     import 'node:fs';
-    import '../../ports/index.js';`,
-  'src/core/health/index.ts': `import '../../classic/ports/index.js';`,
+    import '../../../ports/index.js';`,
+  'src/core/health/index.ts': `import '../../pulsar/classic/ports/index.js';`,
   'src/runtime/job.ts': `
-    import '../classic/index.js';
+    import '../pulsar/classic/index.js';
     import '../ports/private/index.js';`,
-  'src/adapters/pulsar/classic/index.ts': `
-    import '../../../classic/decide/index.js';
-    import '../../../classic/sync/index.js';`,
+  'src/pulsar/adapter/classic/index.ts': `
+    import '../../classic/decide/index.js';
+    import '../../classic/sync/index.js';`,
+  'src/pulsar/adapter/state/index.ts': `import '../../classic/ports/index.js';`,
   'src/adapters/http/index.ts': `
-    import '../../classic/ports/index.js';
+    import '../../pulsar/classic/ports/index.js';
     import '../../ports/private/index.js';`,
   'src/ports/private/index.ts': '',
-  'src/cli/jobs.ts': `import './commands/verify/verify.js';`,
-  'src/cli/commands/verify/verify.ts': '',
-  'src/cli/commands/skip/skip.ts': `import '../verify/verify.js';`,
-  'src/cli/commands/end/end.ts': `
+  'src/pulsar/cli/jobs.ts': `import './commands/verify/verify.js';`,
+  'src/pulsar/cli/commands/verify/verify.ts': '',
+  'src/pulsar/cli/commands/skip/skip.ts': `import '../verify/verify.js';`,
+  'src/pulsar/cli/commands/end/end.ts': `
     import '../verify/verify.js';
     import '../skip/skip.js';`,
   'src/testing/index.ts': `
@@ -110,27 +111,29 @@ describe('the import rules of src', () => {
     expect((await violationsIn(broken)).sort()).toMatchInlineSnapshot(`
       [
         "adapters-apart: src/adapters/disk/index.ts -> src/adapters/memory/index.ts",
-        "classic-on-pulsar: src/adapters/http/index.ts -> src/classic/ports/index.ts",
-        "commands-apart: src/cli/commands/skip/skip.ts -> src/cli/commands/verify/verify.ts",
-        "commands-on-top: src/cli/jobs.ts -> src/cli/commands/verify/verify.ts",
-        "core-is-portable: src/classic/decide/index.ts -> fs",
+        "classic-on-pulsar: src/pulsar/adapter/state/index.ts -> src/pulsar/classic/ports/index.ts",
+        "commands-apart: src/pulsar/cli/commands/skip/skip.ts -> src/pulsar/cli/commands/verify/verify.ts",
+        "commands-on-top: src/pulsar/cli/jobs.ts -> src/pulsar/cli/commands/verify/verify.ts",
         "core-is-portable: src/modules/dedup-keys/index.ts -> timers",
         "core-is-portable: src/modules/entry/index.ts -> zlib",
         "core-is-portable: src/modules/ring/hash.ts -> node_modules/codec/index.js",
+        "core-is-portable: src/pulsar/classic/decide/index.ts -> fs",
         "errors-below-all: src/modules/errors.ts -> src/modules/ring/index.ts",
         "found: src/core/topic-creation/index.ts -> ./nowhere.js",
-        "imports-of-adapters/pulsar/classic: src/adapters/pulsar/classic/index.ts -> src/classic/sync/index.ts",
         "imports-of-adapters: src/adapters/disk/index.ts -> src/runtime/index.ts",
+        "imports-of-adapters: src/adapters/http/index.ts -> src/pulsar/classic/ports/index.ts",
         "imports-of-adapters: src/adapters/memory/index.ts -> src/testing/index.ts",
-        "imports-of-adapters: src/adapters/pulsar/classic/index.ts -> src/classic/sync/index.ts",
-        "imports-of-classic/decide: src/classic/decide/index.ts -> src/ports/index.ts",
-        "imports-of-core/health: src/core/health/index.ts -> src/classic/ports/index.ts",
+        "imports-of-core/health: src/core/health/index.ts -> src/pulsar/classic/ports/index.ts",
         "imports-of-core/replication: src/core/replication/index.ts -> src/ports/index.ts",
         "imports-of-https-sender/machine: src/https-sender/machine/index.ts -> src/modules/dedup-keys/index.ts",
         "imports-of-modules/layout: src/modules/layout/index.ts -> src/modules/dedup-keys/index.ts",
+        "imports-of-pulsar/adapter/classic: src/pulsar/adapter/classic/index.ts -> src/pulsar/classic/sync/index.ts",
+        "imports-of-pulsar/adapter/state: src/pulsar/adapter/state/index.ts -> src/pulsar/classic/ports/index.ts",
+        "imports-of-pulsar/adapter: src/pulsar/adapter/classic/index.ts -> src/pulsar/classic/sync/index.ts",
+        "imports-of-pulsar/classic/decide: src/pulsar/classic/decide/index.ts -> src/ports/index.ts",
         "imports-of-runtime: src/runtime/index.ts -> src/adapters/memory/index.ts",
-        "imports-of-runtime: src/runtime/job.ts -> src/classic/index.ts",
-        "imports-of-the-command-end: src/cli/commands/end/end.ts -> src/cli/commands/skip/skip.ts",
+        "imports-of-runtime: src/runtime/job.ts -> src/pulsar/classic/index.ts",
+        "imports-of-the-command-end: src/pulsar/cli/commands/end/end.ts -> src/pulsar/cli/commands/skip/skip.ts",
         "known-folder: src/extra/index.ts -> src/modules/ring/index.ts",
         "modules-alone: src/modules/dedup-keys/index.ts -> timers",
         "modules-alone: src/modules/entry/index.ts -> zlib",

@@ -3,8 +3,8 @@ import { existsSync, readdirSync } from 'node:fs';
 import { join, posix } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { choicesOf } from '../../scripts/groups/choices.js';
-import { parseCall } from '../../src/cli/arguments.js';
-import { parseConfig } from '../../src/cli/config/index.js';
+import { parseCall } from '../../src/pulsar/cli/arguments.js';
+import { parseConfig } from '../../src/pulsar/cli/config/index.js';
 import { anchorsOf, blocksOf, DOCS, NOTES, PAGES, proseOf, read, root } from './manual.js';
 
 /** The id of a design decision or a field report, such as R15. Only the pages that define them may use them. */

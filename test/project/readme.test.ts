@@ -13,7 +13,7 @@ it('the files and folders that the pages name exist', () => {
   const named = PAGES.flatMap(
     (page) => proseOf(page).match(/(?<=`)(?:docs|src|examples|test|scripts|deploy|api)\/[\w./-]+(?=`)/g) ?? [],
   );
-  const folders = ['src', 'src', 'src/adapters/pulsar'].flatMap((base, i) =>
+  const folders = ['src', 'src', 'src/pulsar/adapter'].flatMap((base, i) =>
     columnOf('docs/internals/architecture.md', 'feature', i + 1).map((path) => `${base}/${path}`),
   );
   expect(folders.length).toBeGreaterThan(10);

@@ -30,8 +30,8 @@ import { openSenderStore } from 'isthmus/https-sender';
 import { expect, it, onTestFinished } from 'vitest';
 import { answerRequests, type ExchangeRequest } from '../../src/core/convergence/index.js';
 import { detached } from '../../src/platform/index.js';
-import { clientOf, scriptedBroker } from '../adapters/pulsar/protocol/scripted-broker.js';
 import { program } from '../https-sender/runtime/program.js';
+import { clientOf, scriptedBroker } from '../pulsar/adapter/protocol/scripted-broker.js';
 import { moveBetweenBrokers } from '../support/move-between-brokers.js';
 import { ADDRESSES, onModel } from '../world/on-model.js';
 

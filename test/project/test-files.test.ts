@@ -52,6 +52,6 @@ function importsOf(file: string): readonly string[] {
 
 it('`npm test` has a test that imports each published entry point', () => {
   const imported = new Set(tests.filter(({ name }) => name === 'quick').flatMap(({ file }) => importsOf(file)));
-  const isTested = ({ name, module }: EntryPoint) => imported.has(name) || imported.has(`src/${module}.js`);
+  const isTested = ({ name, source }: EntryPoint) => imported.has(name) || imported.has(`src/${source}.js`);
   expect(entryPointsOf(ROOT).filter((entryPoint) => !isTested(entryPoint))).toEqual([]);
 });

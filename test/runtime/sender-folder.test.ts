@@ -6,7 +6,7 @@ import { expect, it, onTestFinished } from 'vitest';
 import { OUTBOX } from '../../src/https-sender/runtime/outbox.js';
 import { TopicConsent } from '../../src/https-sender/runtime/topic-consent.js';
 import { openSenderStore } from '../../src/https-sender/store/index.js';
-import { Room } from '../../src/lmdb-folder/room.js';
+import { Room } from '../../src/platform/lmdb-folder/room.js';
 
 it('the file keeps its data, and has spare room after a commit that is larger than the spare room', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'isthmus-room-'));

@@ -7,5 +7,6 @@ const modules = readdirSync(`${src}/modules`).join('|');
 
 export const ENTRY_ALIASES = [
   { find: new RegExp(`^isthmus/(${modules})$`), replacement: `${src}/modules/$1/index.ts` },
+  { find: /^isthmus\/adapters\/pulsar$/, replacement: `${src}/pulsar/adapter/index.ts` },
   { find: /^isthmus(\/.+)?$/, replacement: `${src}$1/index.ts` },
 ];

@@ -2,8 +2,8 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { main } from '../../src/cli/commands.js';
-import { pass, type Stage } from '../classic/stage.js';
+import { main } from '../../src/pulsar/cli/commands.js';
+import { pass, type Stage } from '../pulsar/classic/stage.js';
 import { Process, runningProcess } from '../world/machine/loop.js';
 import { addressesOf } from '../world/on-model.js';
 import { type Fault, Interceptor } from './interceptor.js';

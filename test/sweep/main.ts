@@ -1,12 +1,8 @@
 /** `npm run test:more -- sweep [SCENES [FAULTS]]` runs the sweep. Both are regular expressions, for the titles and the names that it prints. */
 import { buildModule } from '../mutants/mutated.js';
 
-// One bundle runs faster than the modules that tsx compiles. Its folder is one level deeper than src/cli.
-const { SCENES, sweep } = await buildModule<typeof import('./index.js')>('test/sweep/index.ts', {
-  file: 'cli/version.ts',
-  from: '../../package.json',
-  to: '../../../package.json',
-});
+// One bundle runs faster than the modules that tsx compiles.
+const { SCENES, sweep } = await buildModule<typeof import('./index.js')>('test/sweep/index.ts');
 const titles = new RegExp(process.argv[2] ?? '');
 const faults = new RegExp(process.argv[3] ?? '');
 const tried = new Set<string>();

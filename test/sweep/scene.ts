@@ -1,6 +1,6 @@
 /** A scene is a state of the clusters, a command, and the result that it has without a fault. */
 import { getOrCreate } from '../../src/platform/index.js';
-import { onStage, pass, type Stage, type StageOptions } from '../classic/stage.js';
+import { onStage, pass, type Stage, type StageOptions } from '../pulsar/classic/stage.js';
 import { type Command, type Ended, runCommand } from './command.js';
 import { factsOf } from './facts.js';
 import type { Fault } from './interceptor.js';

@@ -1,9 +1,9 @@
 /** Pulsar's translator of schema versions between two brokers in memory, as a setup for its suite. */
 import type { SchemaTranslatorSetup } from 'isthmus/testing';
-import { SERVER_ERROR, type TopicSchema } from '../../src/adapters/pulsar/protocol/index.js';
-import { schemaTranslator } from '../../src/adapters/pulsar/topic/schema.js';
 import type { SchemaTranslator } from '../../src/ports/index.js';
-import { ModelBroker } from '../adapters/pulsar/model-broker.js';
+import { SERVER_ERROR, type TopicSchema } from '../../src/pulsar/adapter/protocol/index.js';
+import { schemaTranslator } from '../../src/pulsar/adapter/topic/schema.js';
+import { ModelBroker } from '../pulsar/adapter/model-broker.js';
 
 const SOURCE = 'topic://public/default/x';
 const DESTINATION = 'segment://public/default/x/0000-ffff-0';

@@ -4,7 +4,7 @@ import { createSupervisor, defaultCodecs, type Supervisor } from 'isthmus';
 import { pulsarCluster } from 'isthmus/adapters/pulsar';
 import { expect, it } from 'vitest';
 import { installRelease } from '../../scripts/releases.js';
-import { main } from '../../src/cli/commands.js';
+import { main } from '../../src/pulsar/cli/commands.js';
 import type { Broker } from '../world/broker/broker.js';
 import { onModels } from '../world/on-model.js';
 import { CLASSIC, CLUSTERS, command, publish, start, TOPIC, wait } from './sample-clusters.js';

@@ -6,9 +6,9 @@ import { createSupervisor, defaultCodecs, type SupervisorSettings } from 'isthmu
 import { createPulsarClient, pulsarCluster, StateTopic } from 'isthmus/adapters/pulsar';
 import { describe, expect, it } from 'vitest';
 import { RELEASES, type Release } from '../../scripts/releases.js';
-import { parseStored } from '../../src/adapters/pulsar/classic/stored-properties.js';
-import { main } from '../../src/cli/commands.js';
 import { systemClock } from '../../src/platform/index.js';
+import { parseStored } from '../../src/pulsar/adapter/classic/stored-properties.js';
+import { main } from '../../src/pulsar/cli/commands.js';
 import type { Broker } from '../world/broker/broker.js';
 import { toMessageId } from '../world/broker/position.js';
 import { addressesOf, onModels } from '../world/on-model.js';

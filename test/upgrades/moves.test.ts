@@ -1,8 +1,8 @@
 /** Moves that a release has begun. test/fixtures/releases/write-moves.mjs has written their records with that release. */
 import { expect, it } from 'vitest';
 import { RELEASES } from '../../scripts/releases.js';
-import { MoveRecords } from '../../src/adapters/pulsar/move/record.js';
-import { directionNames, keeperOf } from '../../src/adapters/pulsar/topic/direction-names.js';
+import { MoveRecords } from '../../src/pulsar/adapter/move/record.js';
+import { directionNames, keeperOf } from '../../src/pulsar/adapter/topic/direction-names.js';
 import { PREPARATION } from '../../src/runtime/cutover/preparation.js';
 import { sampleOf, stateWith } from './sample-state.js';
 import { GROUP, PREPARED } from './sample-values.js';

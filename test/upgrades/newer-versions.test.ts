@@ -3,16 +3,22 @@ import { createLayout, DedupWindow, parseCursor } from 'isthmus';
 import { readExchangeRequests, shapeOf } from 'isthmus/core';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { formatCopyCall, readCopyCall } from '../../src/adapters/http/copy-messages.js';
-import { leftovers } from '../../src/adapters/pulsar/check/leftovers.js';
-import { type PulsarAdmin, StateTopic } from '../../src/adapters/pulsar/index.js';
-import { parseConfig } from '../../src/cli/config/index.js';
-import { answerOperators } from '../../src/cli/operator-requests.js';
-import { joinStatus, metricsText, readableStatus, statusDocument, statusText } from '../../src/cli/status/index.js';
-import { VERSION } from '../../src/cli/version.js';
 import { encodeMessage, joinBuffers } from '../../src/modules/entry/index.js';
 import { systemClock } from '../../src/platform/index.js';
-import { ModelBroker } from '../adapters/pulsar/model-broker.js';
-import { replicator, statusView } from '../cli/status/view.js';
+import { leftovers } from '../../src/pulsar/adapter/check/leftovers.js';
+import { type PulsarAdmin, StateTopic } from '../../src/pulsar/adapter/index.js';
+import { parseConfig } from '../../src/pulsar/cli/config/index.js';
+import { answerOperators } from '../../src/pulsar/cli/operator-requests.js';
+import {
+  joinStatus,
+  metricsText,
+  readableStatus,
+  statusDocument,
+  statusText,
+} from '../../src/pulsar/cli/status/index.js';
+import { VERSION } from '../../src/pulsar/cli/version.js';
+import { ModelBroker } from '../pulsar/adapter/model-broker.js';
+import { replicator, statusView } from '../pulsar/cli/status/view.js';
 
 const UPGRADE = /has version 2, and this process reads 1\..*upgrade this process$/;
 const STATE = 'persistent://public/isthmus/state';

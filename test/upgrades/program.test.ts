@@ -11,13 +11,13 @@ import { parse } from 'yaml';
 import { RELEASES, type Release } from '../../scripts/releases.js';
 import { pathsOfType, pathsOfValue } from '../../scripts/surface/paths.js';
 import { knownBreaks, ROOT, recordsFolder } from '../../scripts/surface/records.js';
-import { parseCall } from '../../src/cli/arguments.js';
-import { main } from '../../src/cli/commands.js';
-import { parseConfig, settingsFor, translateCall } from '../../src/cli/config/index.js';
-import { startStatusServer, statusDocument } from '../../src/cli/status/index.js';
 import { observeReplication as observeAsInDrivers } from '../../src/compat/drivers.js';
-import { divergedTopic, everyMetric, statusView } from '../cli/status/view.js';
+import { parseCall } from '../../src/pulsar/cli/arguments.js';
+import { main } from '../../src/pulsar/cli/commands.js';
+import { parseConfig, settingsFor, translateCall } from '../../src/pulsar/cli/config/index.js';
+import { startStatusServer, statusDocument } from '../../src/pulsar/cli/status/index.js';
 import { programOf } from '../project/typescript.js';
+import { divergedTopic, everyMetric, statusView } from '../pulsar/cli/status/view.js';
 
 const PLACEHOLDERS: Readonly<Record<string, string>> = { TOPIC: 'public/default/orders', SEGMENT: '1' };
 
@@ -93,7 +93,7 @@ describe('the status server', () => {
   });
 
   it('/status.json has each path of each release', { timeout: 240_000 }, async () => {
-    const file = join(ROOT, 'src/cli/status/document.ts');
+    const file = join(ROOT, 'src/pulsar/cli/status/document.ts');
     const served: unknown = await (await fetch(`${url}status.json`)).json();
     const paths = [...pathsOfType(programOf([file]), file, 'StatusDocument'), ...pathsOfValue(served)];
     for (const release of RELEASES)

@@ -4,7 +4,7 @@ import { systemClock } from 'isthmus';
 import { StateTopic } from 'isthmus/adapters/pulsar';
 import { encodeMessage, joinBuffers } from 'isthmus/core';
 import { onTestFinished } from 'vitest';
-import { ModelBroker } from '../adapters/pulsar/model-broker.js';
+import { ModelBroker } from '../pulsar/adapter/model-broker.js';
 
 export const sampleOf = (release: string, file: string) =>
   JSON.parse(readFileSync(new URL(`../fixtures/releases/${release}/${file}`, import.meta.url), 'utf8'));

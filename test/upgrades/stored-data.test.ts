@@ -11,7 +11,7 @@ import { RELEASES, type Release } from '../../scripts/releases.js';
 import { readCopyCall } from '../../src/adapters/http/copy-messages.js';
 import { parseAuditProgress } from '../../src/core/comparison/audit-progress.js';
 import { systemClock } from '../../src/platform/index.js';
-import { ModelBroker } from '../adapters/pulsar/model-broker.js';
+import { ModelBroker } from '../pulsar/adapter/model-broker.js';
 import { storeFolder } from '../support/lmdb.js';
 import { CURSOR_WITH_EVIDENCE, CURSOR_WITH_FLOORS } from './sample-values.js';
 

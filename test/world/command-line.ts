@@ -20,17 +20,9 @@ export function buildWorlds(...changes: readonly SourceChange[]): Promise<typeof
   return build('test/world/search.ts', changes);
 }
 
-/** The commands read their version from a file beside the sources, and a built module is in another folder. */
-const PACKAGE_FILE: SourceChange = {
-  what: 'the path of package.json',
-  file: 'cli/version.ts',
-  from: 'import.meta.url',
-  to: JSON.stringify(new URL('../../src/cli/version.ts', import.meta.url).href),
-};
-
 /** The same for the worlds whose topics Pulsar replicates. */
 export function buildStandbyWorlds(...changes: readonly SourceChange[]): Promise<typeof import('./standby/search.js')> {
-  return build('test/world/standby/search.ts', [...changes, PACKAGE_FILE]);
+  return build('test/world/standby/search.ts', changes);
 }
 
 function build<Module>(entry: string, changes: readonly SourceChange[]): Promise<Module> {

@@ -25,7 +25,7 @@
  * the later ones. With many partitions, reading the subscriptions takes a round trip for each 16 partitions of each topic, and the
  * source's are locked 16 at a time. A switched address needs a second in which no client may come back.
  */
-import { groupMember } from '../../src/adapters/pulsar/cluster/index.js';
+import { groupMember } from '../../src/pulsar/adapter/cluster/index.js';
 import { cutOverGroup } from '../../src/runtime/index.js';
 import { CODECS } from './actors/product.js';
 import type { Consumer } from './broker/subscription.js';

@@ -17,33 +17,33 @@ const MARKS: Marks = {
   },
   'runtime/segment/driver.ts': { 'a later process has fenced a segment': 'session > this.record.session' },
   'runtime/recovery/segment-searches.ts': { 'a read-back finds copies': 'copies.length > 0' },
-  'adapters/pulsar/state/log.ts': {
+  'pulsar/adapter/state/log.ts': {
     'a broker keeps the name of a dead producer':
       "opened.type === 'refused' && opened.code === SERVER_ERROR.producerBusy",
   },
-  'adapters/pulsar/admin/subscribing.ts': {
+  'pulsar/adapter/admin/subscribing.ts': {
     'a subscription meets an empty terminated segment': 'terminated === true && storageSize === 0 && !isThere',
   },
-  'adapters/pulsar/admin/leftovers.ts': { 'a terminated segment is active': 'terminated.value.includes(segmentId)' },
-  'adapters/pulsar/remote/producer.ts': {
+  'pulsar/adapter/admin/leftovers.ts': { 'a terminated segment is active': 'terminated.value.includes(segmentId)' },
+  'pulsar/adapter/remote/producer.ts': {
     'a seal closes a producer': "probe.type === 'refused' && probe.code === SERVER_ERROR.topicTerminated",
   },
-  'adapters/pulsar/reading/sealed-end.ts': {
+  'pulsar/adapter/reading/sealed-end.ts': {
     'a sealed segment ends in an empty ledger': 'end.entryId < 0n && (await this.isLast(cursor))',
   },
-  'adapters/pulsar/source/segment-lock.ts': {
+  'pulsar/adapter/source/segment-lock.ts': {
     'the source has passed entries that it still stores': 'last !== undefined && !isAfter(last, upTo)',
   },
 };
 
 /** The same for the worlds with Pulsar's own replicator. */
 const STANDBY_MARKS: Marks = {
-  'classic/decide/sync/transfer.ts': {
+  'pulsar/classic/decide/sync/transfer.ts': {
     'a standby has lost ledgers': '!keepsLedgers(this.destination, destination)',
     'a followed cursor has moved back':
       '!keeps(source, this.source.acknowledged) || !keeps(destination, this.expected)',
   },
-  'classic/decide/sync/evidence.ts': {
+  'pulsar/classic/decide/sync/evidence.ts': {
     'the follower waits for the sample of a ledger': "entry === 'wanted'",
     'the follower searches for old copies': 'isNew && !isCovered',
     'the active cluster has deleted a copy': "place === 'deleted'",

@@ -3,8 +3,8 @@
  * a scenario acts on the brokers directly, states its result, and does not wait until all has settled.
  */
 import { expect, it } from 'vitest';
-import { DirectionRecords } from '../../src/adapters/pulsar/cluster/stored-direction.js';
 import type { SupervisorStatus } from '../../src/index.js';
+import { DirectionRecords } from '../../src/pulsar/adapter/cluster/stored-direction.js';
 import { missingOf } from './judges/copies.js';
 import { leftAfterEnd } from './judges/leftovers.js';
 import { judgeMessages } from './judges/messages.js';

@@ -15,7 +15,7 @@ const ENDS = ['killProcess', 'loseHost', 'stopProcess', 'stopAllProcesses', 'kil
 export const PLANTED_FAULTS: readonly PlantedFault[] = [
   {
     what: 'planted: the source is acknowledged up to what was read, not up to what is stored',
-    file: 'adapters/pulsar/source/segment-lock.ts',
+    file: 'pulsar/adapter/source/segment-lock.ts',
     from: '[{ ledgerId, entryId }]',
     to: '[later(position, this.handedOut)]',
     // The source must delete what is acknowledged, and a reader must start again.
@@ -26,27 +26,27 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
   },
   {
     what: 'planted: a read-back drops each page that has only one entry',
-    file: 'adapters/pulsar/reading/range.ts',
+    file: 'pulsar/adapter/reading/range.ts',
     from: 'wanted.length > 0',
     to: 'wanted.length > 1',
   },
   {
     what: 'planted: the end of a segment is believed before the layout shows the seal',
-    file: 'adapters/pulsar/reading/feed.ts',
+    file: 'pulsar/adapter/reading/feed.ts',
     from: 'await this.options.isSealed()',
     to: 'true',
     needs: ({ mix }) => mix.broker.sealMs !== undefined,
   },
   {
     what: 'planted: the follower reads a range (a..b] of acknowledgements as [a..b]',
-    file: 'adapters/pulsar/subscriptions/cursors.ts',
+    file: 'pulsar/adapter/subscriptions/cursors.ts',
     from: 'positionIn(after)',
     to: '{ ...positionIn(after), entryId: positionIn(after).entryId - 1n }',
     isStandby: true,
   },
   {
     what: 'planted: the follower stops within a backlog, and takes the unread rest for markers',
-    file: 'classic/decide/sync/pass.ts',
+    file: 'pulsar/classic/decide/sync/pass.ts',
     from: 'withoutRanges(covered, visited)',
     to: 'withoutRanges(isAhead ? unseen : covered, visited)',
     isStandby: true,

@@ -1,7 +1,7 @@
 /** A source deletes messages while isthmus is stopped, and no longer has the limit when isthmus starts. */
 import { describe, expect, it } from 'vitest';
-import { PulsarConnection, supervisedCluster } from '../../src/adapters/pulsar/cluster/index.js';
 import { createSupervisor, type Supervisor, type SupervisorSettings } from '../../src/index.js';
+import { PulsarConnection, supervisedCluster } from '../../src/pulsar/adapter/cluster/index.js';
 import { CODECS } from './actors/product.js';
 import type { Policies } from './broker/disk.js';
 import { readEntry, writeEntry } from './broker/entries.js';

@@ -1,8 +1,9 @@
 /** Two clusters of the model with a scalable topic, an application, the program and its commands. */
-import { PulsarConnection, supervisedCluster } from '../../src/adapters/pulsar/cluster/index.js';
-import { declareOnly, replaceLost, switchConsumers } from '../../src/cli/commands/switch/switch.js';
+
 import { createSupervisor, joinBuffers, resyncSubscription, systemClock, type TopicSettings } from '../../src/index.js';
 import { encodeMessage } from '../../src/modules/entry/index.js';
+import { PulsarConnection, supervisedCluster } from '../../src/pulsar/adapter/cluster/index.js';
+import { declareOnly, replaceLost, switchConsumers } from '../../src/pulsar/cli/commands/switch/switch.js';
 import { CODECS } from './actors/product.js';
 import type { Broker } from './broker/broker.js';
 import { type Scalable, segmentName } from './broker/disk.js';

@@ -1,7 +1,7 @@
 /** What people do to the subscription of a scalable topic, while isthmus follows it between two simulated Pulsar clusters. */
 import { describe, expect } from 'vitest';
-import { supervisedCluster } from '../../src/adapters/pulsar/cluster/index.js';
-import { DirectionRecords } from '../../src/adapters/pulsar/cluster/stored-direction.js';
+import { supervisedCluster } from '../../src/pulsar/adapter/cluster/index.js';
+import { DirectionRecords } from '../../src/pulsar/adapter/cluster/stored-direction.js';
 import { TOPIC } from './plan/plain.js';
 import { APP, type Site, wait } from './scalable-stage.js';
 import { ACTIVE, REFUSAL, story } from './scalable-story.js';

@@ -1,11 +1,11 @@
 /** Many topics with a message a second each, whose cursors share writes. */
 import { expect, it } from 'vitest';
-import { createPulsarClient } from '../../src/adapters/pulsar/index.js';
-import { StateFold } from '../../src/adapters/pulsar/state/fold.js';
-import { StateLog } from '../../src/adapters/pulsar/state/log.js';
-import { memberKey } from '../../src/adapters/pulsar/state/records.js';
 import type { SupervisorStatus } from '../../src/index.js';
 import { systemClock } from '../../src/platform/index.js';
+import { createPulsarClient } from '../../src/pulsar/adapter/index.js';
+import { StateFold } from '../../src/pulsar/adapter/state/fold.js';
+import { StateLog } from '../../src/pulsar/adapter/state/log.js';
+import { memberKey } from '../../src/pulsar/adapter/state/records.js';
 import { serviceUrlOf } from './broker/connection.js';
 import { missingOf } from './judges/copies.js';
 import { judgeMessages } from './judges/messages.js';

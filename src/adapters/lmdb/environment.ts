@@ -1,5 +1,7 @@
 /** The folder of a store, and its tables. */
 import { compareKeys, open, type RootDatabase } from 'lmdb';
+import type { DedupSnapshot } from '../../modules/dedup-keys/index.js';
+import { checkVersion, messageOf, show } from '../../modules/errors.js';
 import {
   CommitFailure,
   type Folder,
@@ -7,9 +9,7 @@ import {
   openFolder,
   preparedFolder,
   type Table,
-} from '../../lmdb-folder/index.js';
-import type { DedupSnapshot } from '../../modules/dedup-keys/index.js';
-import { checkVersion, messageOf, show } from '../../modules/errors.js';
+} from '../../platform/lmdb-folder/index.js';
 import { refusal, refuse } from './checks.js';
 
 export interface TopicRow {

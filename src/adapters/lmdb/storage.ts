@@ -1,8 +1,8 @@
 /** A storage for `openBroker` in an LMDB folder. */
 
-import { CommitFailure, type Folder, preparedFolder, type Table } from '../../lmdb-folder/index.js';
 import { IsthmusError, show } from '../../modules/errors.js';
 import { getOrCreate } from '../../platform/index.js';
+import { CommitFailure, type Folder, preparedFolder, type Table } from '../../platform/lmdb-folder/index.js';
 import type { BrokerStorage, LogEntry, StorageChange } from '../../ports/index.js';
 import { refuse } from './checks.js';
 import { openStoreFolder } from './environment.js';

@@ -16,7 +16,7 @@
  *      was established. A segment that lacks the subscription counts as unread. The message is not in that backlog.
  *    - Cut-over of a move (cutover/moved-position.ts): the cursor of the subscription lists the original as acknowledged, or the
  *      broker leaves it out of the locked backlog (cutover/backlog-search.ts).
- *    - Topics that the brokers replicate themselves (src/classic/decide/sync): the cursor lists a twin as acknowledged. Reading that
+ *    - Topics that the brokers replicate themselves (src/pulsar/classic/decide/sync): the cursor lists a twin as acknowledged. Reading that
  *      twin proves fact 1 too.
  *    - Failover (failover/standby-tracker.ts): a snapshot of the source is taken after fact 1 was established. In every segment, the
  *      subscription has acknowledged all entries of that snapshot.

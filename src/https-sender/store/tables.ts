@@ -1,7 +1,13 @@
 /** A key-value store, in memory or on disk with LMDB. */
 
-import { CommitFailure, type Folder, openFolder, preparedFolder, type Table } from '../../lmdb-folder/index.js';
 import { IsthmusError, messageOf, show } from '../../modules/errors.js';
+import {
+  CommitFailure,
+  type Folder,
+  openFolder,
+  preparedFolder,
+  type Table,
+} from '../../platform/lmdb-folder/index.js';
 
 export interface Tables {
   get(key: string): unknown;

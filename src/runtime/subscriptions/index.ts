@@ -4,7 +4,7 @@
  * - `switch`: both clusters run, and the consumers are stopped.
  * - `failover`: a follower prepares for the loss of a cluster while the consumers run.
  *
- * The other two ways are the cut-over of a move, in runtime/cutover, and the syncing of classic topics, in classic/sync.
+ * The other two ways are the cut-over of a move, in runtime/cutover, and the syncing of classic topics, in pulsar/classic/sync.
  * core/subscriptions states the invariant that all of them keep.
  */
 export type { SubscriptionTopic } from './arrival.js';

@@ -2,7 +2,6 @@
 import { readFileSync } from 'node:fs';
 import { runInNewContext } from 'node:vm';
 import { expect, it } from 'vitest';
-import { catchUpLines, joinCatchUps } from '../../../src/cli/status/catch-up.js';
 import {
   type CatchUp,
   CatchUpMeter,
@@ -12,6 +11,7 @@ import {
   lagOfSegments,
   type SegmentFacts,
 } from '../../../src/core/health/index.js';
+import { catchUpLines, joinCatchUps } from '../../../src/pulsar/cli/status/catch-up.js';
 
 interface Course {
   readonly segment?: (topic: number) => Partial<SegmentFacts>;
@@ -80,7 +80,7 @@ it('a catch-up of many topics is one line and one warning, in the terminal and o
   const text =
     '24,000 entries left (about 2.3 GiB), 11.7 MiB/s, about 3 min 20 s to go, limited by the link or the destination';
   expect([catchUpLines({ catchUps }), problems]).toEqual([[`catch-up east -> west: ${text}`], ['lagging all']]);
-  const page = ['formats', 'catch-ups'].map((name) => readFileSync(`src/cli/status/page/${name}.js`, 'utf8'));
+  const page = ['formats', 'catch-ups'].map((name) => readFileSync(`src/pulsar/cli/status/page/${name}.js`, 'utf8'));
   expect(runInNewContext(`${page.join('')}catchUps.map(catchUpText).join()`, { catchUps })).toBe(text);
 });
 

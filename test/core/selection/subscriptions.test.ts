@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
-import { coverageOf } from '../../../src/adapters/pulsar/check/subscriptions.js';
-import { parseConfig } from '../../../src/cli/config/index.js';
 import { uncoveredFindings } from '../../../src/core/health/index.js';
 import { coverOf, isSelectable, listedSubscriptions, retryTopicFinder } from '../../../src/core/selection/index.js';
+import { coverageOf } from '../../../src/pulsar/adapter/check/subscriptions.js';
+import { parseConfig } from '../../../src/pulsar/cli/config/index.js';
 
 it.each<[readonly string[] | undefined, string, string]>([
   [['billing'], 'billing', 'listed'],

@@ -4,7 +4,7 @@ import ts from 'typescript';
 import { root } from '../manual.js';
 import { code, table } from './markdown.js';
 
-const STATUS = join(root, 'src/cli/status/document.ts');
+const STATUS = join(root, 'src/pulsar/cli/status/document.ts');
 
 /** Loads only `src`. The types of Node and of packages would take most of the time, and are not needed. */
 function load(): ts.Program {

@@ -1,7 +1,7 @@
 /** The tables of the program: commands, settings and metrics. */
-import { COMMANDS, EXIT_CODES, formOf, isCommand } from '../../../src/cli/command-table.js';
-import { referenceTables } from '../../../src/cli/config/index.js';
-import { everyMetric } from '../../cli/status/view.js';
+import { COMMANDS, EXIT_CODES, formOf, isCommand } from '../../../src/pulsar/cli/command-table.js';
+import { referenceTables } from '../../../src/pulsar/cli/config/index.js';
+import { everyMetric } from '../../pulsar/cli/status/view.js';
 import { code, table } from './markdown.js';
 
 const prose = (text: string) => text.replace(/--[\w-]+|\b[A-Z_]{4,}\b(?<!JSON)|%2A/g, code);

@@ -1,14 +1,14 @@
 /** Counts the items that the evidence and the plan of a switch hold, for a backlog and for one that is four times as long. */
 import { expect, it, onTestFinished } from 'vitest';
-import { ClassicTransfer } from '../../../src/classic/decide/index.js';
-import { switchClassic } from '../../../src/classic/sync/index.js';
 import { BacklogSet } from '../../../src/core/subscriptions/entry-set.js';
 import { SegmentPlan, Unacknowledged } from '../../../src/core/subscriptions/index.js';
 import { encodeMessage, joinBuffers, parseEntry, restamp } from '../../../src/modules/entry/index.js';
 import { systemClock } from '../../../src/platform/index.js';
 import type { DeliveredEntry, LockedSubscription } from '../../../src/ports/index.js';
+import { ClassicTransfer } from '../../../src/pulsar/classic/decide/index.js';
+import { switchClassic } from '../../../src/pulsar/classic/sync/index.js';
 import { planTransfer } from '../../../src/runtime/index.js';
-import { SUBSCRIPTION, threeLogs } from '../../classic/decide/sync/twin-logs.js';
+import { SUBSCRIPTION, threeLogs } from '../../pulsar/classic/decide/sync/twin-logs.js';
 import { retainedBy } from '../../support/retained.js';
 
 const SHORT = 24_000;

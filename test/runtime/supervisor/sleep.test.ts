@@ -3,10 +3,10 @@ import { type BrokerStorage, createSupervisor, type SupervisedCluster, type Supe
 import { memoryStorage } from 'isthmus/adapters/memory';
 import { openBroker } from 'isthmus/adapters/storage';
 import { expect, it } from 'vitest';
-import { metricsText } from '../../../src/cli/status/index.js';
 import type { Selection } from '../../../src/core/selection/index.js';
 import { deferred } from '../../../src/platform/index.js';
 import type { IdleWatch, ProcessNotice } from '../../../src/ports/index.js';
+import { metricsText } from '../../../src/pulsar/cli/status/index.js';
 import type { Context } from '../../../src/runtime/supervisor/context.js';
 import { Shares } from '../../../src/runtime/supervisor/sleep/shares.js';
 import { supervise, TestCluster, virtualTime } from './stage.js';

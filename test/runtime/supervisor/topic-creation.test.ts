@@ -1,12 +1,12 @@
 /** Creation of missing topics, on clusters in memory. */
 
 import { afterEach, describe, expect, it } from 'vitest';
-import { eventLine } from '../../../src/cli/commands/run/event-text.js';
-import { metricsText } from '../../../src/cli/status/index.js';
-import { suggester } from '../../../src/cli/suggest.js';
 import { CREATION_REASONS, decideCreation } from '../../../src/core/topic-creation/index.js';
 import { DEFAULT_POLICY } from '../../../src/core/topic-creation/policy.js';
 import { systemClock, systemRandom } from '../../../src/platform/index.js';
+import { eventLine } from '../../../src/pulsar/cli/commands/run/event-text.js';
+import { metricsText } from '../../../src/pulsar/cli/status/index.js';
+import { suggester } from '../../../src/pulsar/cli/suggest.js';
 import { CREATION_RIGHTS, explainCreation, type SupervisorEvent } from '../../../src/runtime/supervisor/index.js';
 import { TopicCreation } from '../../../src/runtime/supervisor/topic-creation.js';
 import { createOn, creationsOf, ISTHMUS, PLAIN, scalable, topic } from '../../core/topic-creation/turns.js';

@@ -2,7 +2,7 @@
 import { createSupervisor, defaultCodecs, type Supervisor, type SupervisorSettings } from 'isthmus';
 import { pulsarCluster } from 'isthmus/adapters/pulsar';
 import { describe, expect, it } from 'vitest';
-import { main } from '../../../src/cli/commands.js';
+import { main } from '../../../src/pulsar/cli/commands.js';
 import {
   CLASSIC,
   CLUSTERS,

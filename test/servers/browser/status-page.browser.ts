@@ -5,6 +5,7 @@
 import { createLayout } from 'isthmus';
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, afterEach, beforeAll, expect, it, vi } from 'vitest';
+import { problemOf } from '../../../src/core/health/index.js';
 import {
   type StatusServer,
   type StatusView,
@@ -12,10 +13,9 @@ import {
   statusDocument,
   type TopicView,
   withOutageReports,
-} from '../../../src/cli/status/index.js';
-import { suggester } from '../../../src/cli/suggest.js';
-import { problemOf } from '../../../src/core/health/index.js';
-import { disaster, fiftyClassicTopics, HELD, measured, thousandTopics } from '../../cli/status/fleet.js';
+} from '../../../src/pulsar/cli/status/index.js';
+import { suggester } from '../../../src/pulsar/cli/suggest.js';
+import { disaster, fiftyClassicTopics, HELD, measured, thousandTopics } from '../../pulsar/cli/status/fleet.js';
 import {
   convergedTopic,
   divergedTopic,
@@ -24,7 +24,7 @@ import {
   segment,
   splitLayout,
   statusView,
-} from '../../cli/status/view.js';
+} from '../../pulsar/cli/status/view.js';
 import { launchChromium } from './chromium.js';
 
 vi.setConfig({ testTimeout: 240_000 });

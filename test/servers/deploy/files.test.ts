@@ -6,8 +6,8 @@ import { readFileSync } from 'node:fs';
 import { PROBLEM_KINDS } from 'isthmus';
 import { expect, it } from 'vitest';
 import { parse } from 'yaml';
-import { everyMetric } from '../../cli/status/view.js';
 import { firesFor } from '../../project/reference/problems.js';
+import { everyMetric } from '../../pulsar/cli/status/view.js';
 
 const read = (path: string) => readFileSync(path, 'utf8');
 const problemsPage = read('docs/reference/problems.md');

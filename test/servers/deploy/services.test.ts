@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { afterEach, expect, it, vi } from 'vitest';
 import { parseAllDocuments } from 'yaml';
-import { parseConfig } from '../../../src/cli/config/index.js';
+import { parseConfig } from '../../../src/pulsar/cli/config/index.js';
 
 const read = (path: string) => readFileSync(`deploy/${path}`, 'utf8');
 const manifests = (path: string) => parseAllDocuments(read(path)).map((document) => document.toJS());

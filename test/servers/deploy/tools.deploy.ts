@@ -5,10 +5,10 @@ import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, it, type TestContext } from 'vitest';
-import { startStatusServer, statusDocument } from '../../../src/cli/status/index.js';
-import { onStage, wait } from '../../classic/sync/standby-stage.js';
-import { INCIDENTS, play } from '../../cli/health-incidents.js';
-import { everyMetric, statusView } from '../../cli/status/view.js';
+import { startStatusServer, statusDocument } from '../../../src/pulsar/cli/status/index.js';
+import { onStage, wait } from '../../pulsar/classic/sync/standby-stage.js';
+import { INCIDENTS, play } from '../../pulsar/cli/health-incidents.js';
+import { everyMetric, statusView } from '../../pulsar/cli/status/view.js';
 import { expectAlerts } from '../../support/promtool.js';
 import { until } from '../../support/until.js';
 

@@ -4,10 +4,10 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Cluster } from '../../../scripts/real-brokers/brokers.js';
 import { replicatedNamespace, sharedTenant } from '../../../scripts/real-brokers/replicating.js';
 import { rest } from '../../../scripts/real-brokers/rest.js';
-import { createPulsarClient, type PulsarClient } from '../../../src/adapters/pulsar/protocol/index.js';
-import { lastPositionOf, openReader } from '../../../src/adapters/pulsar/reading/index.js';
-import { openLink } from '../../../src/adapters/pulsar/remote/index.js';
 import { encodeMessage, parseEntry } from '../../../src/modules/entry/index.js';
+import { createPulsarClient, type PulsarClient } from '../../../src/pulsar/adapter/protocol/index.js';
+import { lastPositionOf, openReader } from '../../../src/pulsar/adapter/reading/index.js';
+import { openLink } from '../../../src/pulsar/adapter/remote/index.js';
 
 const MESSAGES = 100;
 const REST_MS = 2_000;

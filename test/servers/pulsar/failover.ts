@@ -5,7 +5,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Cluster } from '../../../scripts/real-brokers/brokers.js';
 import type { ReplicatorProcess } from '../../../scripts/real-brokers/replicator.js';
-import type { StatusDocument } from '../../../src/cli/status/index.js';
+import type { StatusDocument } from '../../../src/pulsar/cli/status/index.js';
 import { type Application, type Client, type Heard, Judge, type Listening } from './judge/index.js';
 import { waitFor } from './scenario.js';
 

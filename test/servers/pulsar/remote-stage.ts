@@ -17,20 +17,16 @@ import {
 import { parseEntry } from 'isthmus/core';
 import type { Cluster } from '../../../scripts/real-brokers/brokers.js';
 import { rest } from '../../../scripts/real-brokers/rest.js';
-import { PulsarAdmin } from '../../../src/adapters/pulsar/admin/index.js';
+import { comparePositions } from '../../../src/modules/entry/index.js';
+import { PulsarAdmin } from '../../../src/pulsar/adapter/admin/index.js';
 import {
   createPulsarClient,
   type EntryPosition,
   type PulsarClient,
-} from '../../../src/adapters/pulsar/protocol/index.js';
-import { lastPositionOf } from '../../../src/adapters/pulsar/reading/probes.js';
-import {
-  type PulsarRemote,
-  type PulsarRemoteOptions,
-  pulsarRemote,
-} from '../../../src/adapters/pulsar/remote/index.js';
-import { topicRequests } from '../../../src/adapters/pulsar/topic/requests.js';
-import { comparePositions } from '../../../src/modules/entry/index.js';
+} from '../../../src/pulsar/adapter/protocol/index.js';
+import { lastPositionOf } from '../../../src/pulsar/adapter/reading/probes.js';
+import { type PulsarRemote, type PulsarRemoteOptions, pulsarRemote } from '../../../src/pulsar/adapter/remote/index.js';
+import { topicRequests } from '../../../src/pulsar/adapter/topic/requests.js';
 
 export const SOURCE = 's';
 

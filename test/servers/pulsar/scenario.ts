@@ -2,7 +2,7 @@
 import { expect } from 'vitest';
 import type { RawEntry } from '../../../scripts/real-brokers/java-client.js';
 import { pauseSince, type ReplicatorProcess } from '../../../scripts/real-brokers/replicator.js';
-import type { StatusDocument } from '../../../src/cli/status/index.js';
+import type { StatusDocument } from '../../../src/pulsar/cli/status/index.js';
 import { CHECK, expectOk, type Side, type Stage } from './stage.js';
 
 /** A reader assumes that it has read all messages after this many milliseconds without a new one. */

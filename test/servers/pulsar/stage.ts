@@ -11,7 +11,7 @@ import {
 import { JavaClients, type JavaCluster } from '../../../scripts/real-brokers/java-client.js';
 import { ReplicatorProcess } from '../../../scripts/real-brokers/replicator.js';
 import { CHECK, expectOk, subscribeCheck } from '../../../scripts/real-brokers/rest.js';
-import { PulsarAdmin } from '../../../src/adapters/pulsar/index.js';
+import { PulsarAdmin } from '../../../src/pulsar/adapter/index.js';
 
 export { CHECK, expectOk, subscribeCheck };
 

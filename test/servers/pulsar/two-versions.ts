@@ -2,8 +2,8 @@
 import { expect, onTestFinished } from 'vitest';
 import { installedIn, ReplicatorProcess } from '../../../scripts/real-brokers/replicator.js';
 import { installRelease, type Release, VERSIONS } from '../../../scripts/releases.js';
-import type { StatusDocument } from '../../../src/cli/status/index.js';
-import { VERSION } from '../../../src/cli/version.js';
+import type { StatusDocument } from '../../../src/pulsar/cli/status/index.js';
+import { VERSION } from '../../../src/pulsar/cli/version.js';
 import { expectEqual, FORTH, settle, waitFor, write } from './scenario.js';
 import type { Stage } from './stage.js';
 

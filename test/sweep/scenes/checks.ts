@@ -1,5 +1,5 @@
 /** The faults for which `check` does not say "ready", and a warning, in clusters and in the selection of scalable topics. */
-import { NAMESPACE, TOPIC } from '../../classic/stage.js';
+import { NAMESPACE, TOPIC } from '../../pulsar/classic/stage.js';
 import type { Connection } from '../../world/broker/connection.js';
 import { CODE, Refusal } from '../../world/broker/refusal.js';
 import { type Step, scenesOf } from '../scene.js';

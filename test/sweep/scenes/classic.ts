@@ -1,5 +1,5 @@
 /** The standby of a classic topic: `switch`, `resync`, `end`, `check` and `run`. */
-import { NAMESPACE, TOPIC } from '../../classic/stage.js';
+import { NAMESPACE, TOPIC } from '../../pulsar/classic/stage.js';
 import { type Step, scenesOf, startProgram } from '../scene.js';
 import {
   ALL,

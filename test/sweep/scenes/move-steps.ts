@@ -1,5 +1,5 @@
 /** The configurations and steps that the scenes of a move share. */
-import { TOPIC } from '../../classic/stage.js';
+import { TOPIC } from '../../pulsar/classic/stage.js';
 import type { Step } from '../scene.js';
 import { ALL, called, deleted, halfConsumed, on, running } from './steps.js';
 

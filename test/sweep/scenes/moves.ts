@@ -1,5 +1,5 @@
 /** The move of a classic topic from `a` to `b`: `check`, `run`, `cutover` and `end`. */
-import { TOPIC } from '../../classic/stage.js';
+import { TOPIC } from '../../pulsar/classic/stage.js';
 import { type Step, scenesOf } from '../scene.js';
 import {
   after,

@@ -1,7 +1,7 @@
 /** Cut-overs that stop because of their clients, or because something changes while they run. */
 
-import { storeOf } from '../../../src/adapters/pulsar/cluster/index.js';
-import { pass, TOPIC } from '../../classic/stage.js';
+import { storeOf } from '../../../src/pulsar/adapter/cluster/index.js';
+import { pass, TOPIC } from '../../pulsar/classic/stage.js';
 import { type Step, scenesOf, take } from '../scene.js';
 import { after, CUTOVER, connected, cutOver, GROUP, granted, MOVE, moveWith, moving, UNDO } from './move-steps.js';
 import { answering, deleted, killedAt, namespaceHas, on, producing, ran, running, subscribed, wait } from './steps.js';

@@ -1,5 +1,5 @@
 /** Moves that must not begin or go on. `check` and `run` share these refusals. */
-import { TOPIC } from '../../classic/stage.js';
+import { TOPIC } from '../../pulsar/classic/stage.js';
 import { readEntry, writeEntry } from '../../world/broker/entries.js';
 import { type Step, scenesOf } from '../scene.js';
 import { after, CUTOVER, MOVE, moveWith, partitioned } from './move-steps.js';

@@ -1,6 +1,6 @@
 /** A scalable topic that isthmus replicates, with all commands that control it. */
-import { NAMESPACE, pass } from '../../classic/stage.js';
-import { Site } from '../../classic/sync/standby-stage.js';
+import { NAMESPACE, pass } from '../../pulsar/classic/stage.js';
+import { Site } from '../../pulsar/classic/sync/standby-stage.js';
 import { type Step, scenesOf } from '../scene.js';
 import { ALL, after30s, called, namespaceHas, ran, running, SYNCED, wait } from './steps.js';
 

@@ -1,5 +1,5 @@
 /** Topics that would not work with their standby, and policies that a destination must refuse. */
-import { NAMESPACE, TOPIC } from '../../classic/stage.js';
+import { NAMESPACE, TOPIC } from '../../pulsar/classic/stage.js';
 import { routeBetween } from '../../world/broker/replication.js';
 import { type Step, scenesOf } from '../scene.js';
 import { after, COPYING, CUTOVER, moveWith, partitioned } from './move-steps.js';

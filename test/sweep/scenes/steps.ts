@@ -1,6 +1,6 @@
 /** Small steps from which scenes are prepared. */
-import { NAMESPACE, pass, type Stage, TOPIC } from '../../classic/stage.js';
-import { Site } from '../../classic/sync/standby-stage.js';
+import { NAMESPACE, pass, type Stage, TOPIC } from '../../pulsar/classic/stage.js';
+import { Site } from '../../pulsar/classic/sync/standby-stage.js';
 import type { Policies } from '../../world/broker/disk.js';
 import { registerSchema } from '../../world/broker/schemas.js';
 import { type Command, runCommand } from '../command.js';

@@ -1,6 +1,6 @@
 /** Classic topics with gaps: `verify`, its repair, the audit and `accept-loss`. */
-import { lose, REPAIR } from '../../classic/gaps.js';
-import { NAMESPACE, TOPIC } from '../../classic/stage.js';
+import { lose, REPAIR } from '../../pulsar/classic/gaps.js';
+import { NAMESPACE, TOPIC } from '../../pulsar/classic/stage.js';
 import { urlsOf } from '../command.js';
 import { type Step, scenesOf } from '../scene.js';
 import {

@@ -1,6 +1,7 @@
 /** The commands with which the operator looks after replication: check, pause, skip, accept-loss, reset, repair and end. */
-import { askMembers, type PulsarConnection, storeOf } from '../../../src/adapters/pulsar/cluster/index.js';
+
 import type { SupervisorStatus } from '../../../src/index.js';
+import { askMembers, type PulsarConnection, storeOf } from '../../../src/pulsar/adapter/cluster/index.js';
 import type { Broker } from '../broker/broker.js';
 import { missingOf } from '../judges/copies.js';
 import { type Direction, isAt, type Reset } from '../judges/record.js';

@@ -1,6 +1,7 @@
 /** The operator, who runs commands. Each command is a process of its own. None of them repairs a fault. */
-import { supervisedCluster } from '../../../src/adapters/pulsar/cluster/index.js';
+
 import { failOverSubscription, type SubscriptionCluster, switchSubscription } from '../../../src/index.js';
+import { supervisedCluster } from '../../../src/pulsar/adapter/cluster/index.js';
 import { declareMirror, loadRoles, resyncSubscription } from '../../../src/runtime/index.js';
 import { BILLING } from '../plan/mix.js';
 import type { World } from '../world.js';

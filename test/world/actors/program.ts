@@ -1,7 +1,8 @@
 /** One instance of `isthmus run`, under a service manager that starts it again. */
-import { answerOperators } from '../../../src/cli/operator-requests.js';
-import type { StatusDocument } from '../../../src/cli/status/index.js';
+
 import type { Supervisor, SupervisorSettings, SupervisorStatus } from '../../../src/index.js';
+import { answerOperators } from '../../../src/pulsar/cli/operator-requests.js';
+import type { StatusDocument } from '../../../src/pulsar/cli/status/index.js';
 import { type Loop, Process } from '../machine/loop.js';
 import type { Connections, Product } from './product.js';
 

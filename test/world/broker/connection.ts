@@ -4,7 +4,7 @@ import {
   type Command,
   decodeCommand,
   encodeCommand,
-} from '../../../src/adapters/pulsar/protocol/commands.js';
+} from '../../../src/pulsar/adapter/protocol/commands.js';
 import type { Process } from '../machine/loop.js';
 import { hostOf, type Peer } from '../machine/network.js';
 import { ADMIN, type Credentials, credentialsOf, mayUse } from './access.js';

@@ -1,17 +1,22 @@
 /** The commands of the operator. Each is a process of its own, and a judge gets its result. */
 
-import type { FollowedTopic } from '../../../src/classic/ports/index.js';
-import { declareStandby, replaceLostCluster, resyncClassic, switchClassic } from '../../../src/classic/sync/index.js';
-import { findClassic } from '../../../src/classic/topics/classic-topics.js';
+import { verdictOf } from '../../../src/core/comparison/index.js';
+import type { CheckResult } from '../../../src/index.js';
+import { sharedAbortController, systemClock } from '../../../src/platform/index.js';
+import type { FollowedTopic } from '../../../src/pulsar/classic/ports/index.js';
+import {
+  declareStandby,
+  replaceLostCluster,
+  resyncClassic,
+  switchClassic,
+} from '../../../src/pulsar/classic/sync/index.js';
+import { findClassic } from '../../../src/pulsar/classic/topics/classic-topics.js';
 import {
   coveredBy,
   type DirectionVerdict,
   verifyClassicTopic,
   verifyReplicated,
-} from '../../../src/classic/verify/verify-classic.js';
-import { verdictOf } from '../../../src/core/comparison/index.js';
-import type { CheckResult } from '../../../src/index.js';
-import { sharedAbortController, systemClock } from '../../../src/platform/index.js';
+} from '../../../src/pulsar/classic/verify/verify-classic.js';
 import { Commands } from '../actors/commands.js';
 import { CODECS } from '../actors/product.js';
 import { show } from '../actors/program.js';

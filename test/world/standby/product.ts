@@ -1,7 +1,8 @@
 /** Builds the product's objects for a world whose topics Pulsar replicates. */
-import { PulsarConnection, supervisedCluster } from '../../../src/adapters/pulsar/cluster/index.js';
-import { type StatusDocument, statusDocument } from '../../../src/cli/status/index.js';
+
 import { createSupervisor, type Supervisor, type SupervisorSettings } from '../../../src/index.js';
+import { PulsarConnection, supervisedCluster } from '../../../src/pulsar/adapter/cluster/index.js';
+import { type StatusDocument, statusDocument } from '../../../src/pulsar/cli/status/index.js';
 import { adminUrlOf, CODECS, type Connections } from '../actors/product.js';
 import { ADMIN, tokenOf } from '../broker/access.js';
 import { serviceUrlOf } from '../broker/connection.js';

@@ -1,10 +1,17 @@
 /** The stories of syncing that only a classic topic has. */
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
-import { supervisedCluster } from '../../../src/adapters/pulsar/cluster/index.js';
-import * as deletion from '../../../src/classic/decide/sync/deletion.js';
-import { type ClassicRemains, classicRemains, endClassic } from '../../../src/classic/index.js';
 import { createSupervisor, type Supervisor } from '../../../src/index.js';
-import { onStage, type Site, type Stage, type StageOptions, TOPIC, wait } from '../../classic/sync/standby-stage.js';
+import { supervisedCluster } from '../../../src/pulsar/adapter/cluster/index.js';
+import * as deletion from '../../../src/pulsar/classic/decide/sync/deletion.js';
+import { type ClassicRemains, classicRemains, endClassic } from '../../../src/pulsar/classic/index.js';
+import {
+  onStage,
+  type Site,
+  type Stage,
+  type StageOptions,
+  TOPIC,
+  wait,
+} from '../../pulsar/classic/sync/standby-stage.js';
 import { CODECS } from '../actors/product.js';
 import { connectTo, failRequests, runCommand } from './command-line.js';
 

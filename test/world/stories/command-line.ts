@@ -1,10 +1,10 @@
 /** Runs a command of the program against clusters of the model. */
-import { parseCall } from '../../../src/cli/arguments.js';
-import { Cluster } from '../../../src/cli/cluster.js';
-import { resyncCommand } from '../../../src/cli/commands/resync/resync-command.js';
-import { switchCommand } from '../../../src/cli/commands/switch/switch-command.js';
-import { parseConfig } from '../../../src/cli/config/index.js';
-import { invocationOf } from '../../cli/calls.js';
+import { parseCall } from '../../../src/pulsar/cli/arguments.js';
+import { Cluster } from '../../../src/pulsar/cli/cluster.js';
+import { resyncCommand } from '../../../src/pulsar/cli/commands/resync/resync-command.js';
+import { switchCommand } from '../../../src/pulsar/cli/commands/switch/switch-command.js';
+import { parseConfig } from '../../../src/pulsar/cli/config/index.js';
+import { invocationOf } from '../../pulsar/cli/calls.js';
 import type { Broker } from '../broker/broker.js';
 import { addressesOf } from '../on-model.js';
 

@@ -1,5 +1,5 @@
 /** The tools of a script that observes one classic topic on both versions of Pulsar. */
-import type { EntryPosition } from '../../../src/adapters/pulsar/index.js';
+import type { EntryPosition } from '../../../src/pulsar/adapter/index.js';
 import { FIRST, Lab, type Site } from './lab.js';
 
 export class Classic {

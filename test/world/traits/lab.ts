@@ -1,5 +1,7 @@
 /** The tools of a script that observes a broker. It cannot tell the model from a real one. Each script has its own namespace. */
-import { AdminHttp } from '../../../src/adapters/pulsar/admin/http.js';
+
+import { encodeMessage, type OuterFields } from '../../../src/modules/entry/index.js';
+import { AdminHttp } from '../../../src/pulsar/adapter/admin/http.js';
 import {
   type Consumer,
   createPulsarClient,
@@ -7,8 +9,7 @@ import {
   type ProducerOptions,
   type PulsarClient,
   type SubscribeOptions,
-} from '../../../src/adapters/pulsar/index.js';
-import { encodeMessage, type OuterFields } from '../../../src/modules/entry/index.js';
+} from '../../../src/pulsar/adapter/index.js';
 import { readEntry } from '../broker/entries.js';
 
 /** A broker as a script uses it. Not each one has tokens. */

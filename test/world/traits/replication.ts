@@ -1,6 +1,7 @@
 /** The traits of Pulsar's own replicator, between `a` with Pulsar 5.0.1 and `b` with 4.0.8. */
-import type { EntryPosition } from '../../../src/adapters/pulsar/index.js';
+
 import { parseEntry } from '../../../src/modules/entry/index.js';
+import type { EntryPosition } from '../../../src/pulsar/adapter/index.js';
 import { SOURCE_POSITION } from '../broker/entries.js';
 import { FIRST, Lab, type Site } from './lab.js';
 

@@ -2,8 +2,8 @@
 import { expect, it, onTestFinished } from 'vitest';
 import { startBrokers } from '../../../../scripts/real-brokers/brokers.js';
 import { OTHER_RELEASES, type OtherRelease } from '../../../../scripts/real-brokers/java.js';
-import { PulsarAdmin } from '../../../../src/adapters/pulsar/admin/index.js';
-import { offersScalablePolicies } from '../../../../src/adapters/pulsar/admin/topic-policies.js';
+import { PulsarAdmin } from '../../../../src/pulsar/adapter/admin/index.js';
+import { offersScalablePolicies } from '../../../../src/pulsar/adapter/admin/topic-policies.js';
 
 /** Brokers answer `internal-info` of a missing topic with "Request failed" instead, as 5.0.1 does for a missing tenant. */
 const MISSING = [

@@ -7,7 +7,7 @@ import {
   startBrokers,
 } from '../../../../scripts/real-brokers/brokers.js';
 import { JavaClients } from '../../../../scripts/real-brokers/java-client.js';
-import { type AdminOptions, namespaceLimits, PulsarAdmin } from '../../../../src/adapters/pulsar/admin/index.js';
+import { type AdminOptions, namespaceLimits, PulsarAdmin } from '../../../../src/pulsar/adapter/admin/index.js';
 import { expectOk } from '../stage.js';
 
 const TOPIC = 'topic://team/data/x';

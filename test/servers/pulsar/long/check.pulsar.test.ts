@@ -2,7 +2,7 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { ReplicatorProcess, type ReplicatorSettings } from '../../../../scripts/real-brokers/replicator.js';
 import { rest } from '../../../../scripts/real-brokers/rest.js';
-import { createPulsarClient, topicRequests } from '../../../../src/adapters/pulsar/index.js';
+import { createPulsarClient, topicRequests } from '../../../../src/pulsar/adapter/index.js';
 import { expectEqual, FORTH, segmentNames, settle, waitFor, write } from '../scenario.js';
 import { CHECK, expectOk, Stage } from '../stage.js';
 

@@ -20,7 +20,7 @@ import {
   leaderships,
   PulsarAdmin,
   type PulsarClient,
-} from '../../../../src/adapters/pulsar/index.js';
+} from '../../../../src/pulsar/adapter/index.js';
 import { serve } from '../../../support/http.js';
 import { backlogsOf, read, waitFor } from '../scenario.js';
 import type { Side } from '../stage.js';

@@ -10,14 +10,14 @@ import type { MessageSpec, ProducerSettings } from '../../../../scripts/real-bro
 import type { ReplicatorProcess } from '../../../../scripts/real-brokers/replicator.js';
 import { rest } from '../../../../scripts/real-brokers/rest.js';
 import { makeEncryptionKey } from '../../../../scripts/real-brokers/secrets.js';
+import { parseEntry } from '../../../../src/modules/entry/index.js';
+import { getOrCreate } from '../../../../src/platform/index.js';
 import {
   createPulsarClient,
   type PulsarClient,
   readSegment,
   SERVER_ERROR,
-} from '../../../../src/adapters/pulsar/index.js';
-import { parseEntry } from '../../../../src/modules/entry/index.js';
-import { getOrCreate } from '../../../../src/platform/index.js';
+} from '../../../../src/pulsar/adapter/index.js';
 import { BOTH, FORTH, settle, waitFor } from '../scenario.js';
 import { CHECK, expectOk, type Side, Stage } from '../stage.js';
 

@@ -2,7 +2,7 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { type Cluster, type Clusters, openClusters } from '../../../../scripts/real-brokers/brokers.js';
 import { JavaClients, type JavaCluster } from '../../../../scripts/real-brokers/java-client.js';
-import { PulsarAdmin } from '../../../../src/adapters/pulsar/admin/index.js';
+import { PulsarAdmin } from '../../../../src/pulsar/adapter/admin/index.js';
 import { waitFor } from '../scenario.js';
 
 let clusters: Clusters;

@@ -4,9 +4,9 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, afterEach, beforeAll, expect, it } from 'vitest';
 import { type Broker, type Brokers, startBrokers } from '../../../../scripts/real-brokers/brokers.js';
-import { PulsarAdmin } from '../../../../src/adapters/pulsar/admin/index.js';
-import { type LeaderOptions, type Leadership, leaderships } from '../../../../src/adapters/pulsar/cluster/leader.js';
-import { createPulsarClient, type PulsarClientOptions } from '../../../../src/adapters/pulsar/protocol/index.js';
+import { PulsarAdmin } from '../../../../src/pulsar/adapter/admin/index.js';
+import { type LeaderOptions, type Leadership, leaderships } from '../../../../src/pulsar/adapter/cluster/leader.js';
+import { createPulsarClient, type PulsarClientOptions } from '../../../../src/pulsar/adapter/protocol/index.js';
 import { layWire } from '../remote-stage.js';
 
 let brokers: Brokers;

@@ -12,10 +12,10 @@ import { testAuditedTopic, testCutoverPorts, testSupervisedCluster } from 'isthm
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { type Cluster, type Clusters, openClusters } from '../../../../scripts/real-brokers/brokers.js';
 import { expectOk, rest, subscribeCheck } from '../../../../scripts/real-brokers/rest.js';
-import { movePorts, PulsarConnection } from '../../../../src/adapters/pulsar/cluster/index.js';
-import { auditedTopic } from '../../../../src/adapters/pulsar/connection/audited.js';
-import { segmentTopic } from '../../../../src/adapters/pulsar/topic/segment-topics.js';
 import { deferred } from '../../../../src/platform/index.js';
+import { movePorts, PulsarConnection } from '../../../../src/pulsar/adapter/cluster/index.js';
+import { auditedTopic } from '../../../../src/pulsar/adapter/connection/audited.js';
+import { segmentTopic } from '../../../../src/pulsar/adapter/topic/segment-topics.js';
 
 const PATIENCE = { timeout: 90_000, interval: 200 };
 let clusters: Clusters;

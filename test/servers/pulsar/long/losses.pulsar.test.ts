@@ -3,8 +3,8 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { MessageSpec, ProducerSettings } from '../../../../scripts/real-brokers/java-client.js';
 import { ReplicatorProcess } from '../../../../scripts/real-brokers/replicator.js';
 import { rest } from '../../../../scripts/real-brokers/rest.js';
-import { PulsarConnection, storeOf } from '../../../../src/adapters/pulsar/cluster/index.js';
 import { encodeMessage } from '../../../../src/modules/entry/index.js';
+import { PulsarConnection, storeOf } from '../../../../src/pulsar/adapter/cluster/index.js';
 import { backlogsOf, segmentNames, waitFor } from '../scenario.js';
 import { CHECK, expectOk, type Side, Stage, subscribeCheck } from '../stage.js';
 

@@ -13,12 +13,12 @@ import type {
   ReadMessage,
 } from '../../../../scripts/real-brokers/java-client.js';
 import { makeEncryptionKey } from '../../../../scripts/real-brokers/secrets.js';
+import { SOURCE_POSITION_PROPERTY } from '../../../../src/modules/entry/index.js';
 import {
   createPulsarClient,
   type PulsarClient,
   type TopicSchema,
-} from '../../../../src/adapters/pulsar/protocol/index.js';
-import { SOURCE_POSITION_PROPERTY } from '../../../../src/modules/entry/index.js';
+} from '../../../../src/pulsar/adapter/protocol/index.js';
 import { FORTH, settle, stored, waitFor, write } from '../scenario.js';
 import { CHECK, type Side, Stage } from '../stage.js';
 

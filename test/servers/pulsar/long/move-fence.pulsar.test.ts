@@ -4,8 +4,8 @@ import { expect, it, onTestFinished } from 'vitest';
 import { isCaughtUp, ReplicatorProcess } from '../../../../scripts/real-brokers/replicator.js';
 import { expectOk, rest } from '../../../../scripts/real-brokers/rest.js';
 import { installRelease } from '../../../../scripts/releases.js';
-import { PulsarAdmin } from '../../../../src/adapters/pulsar/index.js';
-import type { StatusDocument } from '../../../../src/cli/status/index.js';
+import { PulsarAdmin } from '../../../../src/pulsar/adapter/index.js';
+import type { StatusDocument } from '../../../../src/pulsar/cli/status/index.js';
 import { type Application, ensureNamespace, numbered, numbersOf, outcomeOf } from '../judge/index.js';
 import { cutOverAll, expectCall, producersOn, settingsOf, startMoves, untilFenced, useJudge } from '../move-stage.js';
 

@@ -7,8 +7,8 @@ import { keyIn, Writer } from '../../../../bench/pulsar/cutover/writer.js';
 import { type Cluster, type Clusters, openClusters } from '../../../../scripts/real-brokers/brokers.js';
 import { isCaughtUp, ReplicatorProcess } from '../../../../scripts/real-brokers/replicator.js';
 import { expectOk, rest } from '../../../../scripts/real-brokers/rest.js';
-import { ledgersOf } from '../../../../src/adapters/pulsar/subscriptions/cutover/ledgers.js';
 import { isUnacknowledged } from '../../../../src/core/subscriptions/index.js';
+import { ledgersOf } from '../../../../src/pulsar/adapter/subscriptions/cutover/ledgers.js';
 import { codecs } from '../../../support/codecs.js';
 import { expectCall } from '../move-stage.js';
 

@@ -1,8 +1,8 @@
 /** A cut-over works for each state that a source can be in, and for each name that Pulsar allows. */
 import { expect, it, onTestFinished } from 'vitest';
 import { rest } from '../../../../scripts/real-brokers/rest.js';
-import { createPulsarClient } from '../../../../src/adapters/pulsar/index.js';
 import { encodeMessage } from '../../../../src/modules/entry/index.js';
+import { createPulsarClient } from '../../../../src/pulsar/adapter/index.js';
 import { type Application, numbered, numbersOf, outcomeOf, type Producing } from '../judge/index.js';
 import { cutOverAll, expectCall, startMoves, useJudge } from '../move-stage.js';
 

@@ -4,7 +4,7 @@ import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 import type { Cluster } from '../../../../scripts/real-brokers/brokers.js';
 import { isCaughtUp, ReplicatorProcess } from '../../../../scripts/real-brokers/replicator.js';
 import { rest } from '../../../../scripts/real-brokers/rest.js';
-import type { StatusDocument } from '../../../../src/cli/status/index.js';
+import type { StatusDocument } from '../../../../src/pulsar/cli/status/index.js';
 import { chosenPartition } from '../../../support/moves.js';
 import { expectCall, MoveStage } from '../move-stage.js';
 

@@ -2,8 +2,8 @@
 import type { SendResult } from 'isthmus';
 import { afterAll, afterEach, beforeAll, expect, it } from 'vitest';
 import { type Broker, startBrokers } from '../../../../scripts/real-brokers/brokers.js';
-import { PulsarAdmin } from '../../../../src/adapters/pulsar/index.js';
-import type { StatusDocument } from '../../../../src/cli/status/index.js';
+import { PulsarAdmin } from '../../../../src/pulsar/adapter/index.js';
+import type { StatusDocument } from '../../../../src/pulsar/cli/status/index.js';
 import { chain, sendOf } from '../../../../src/testing/remote-lane.js';
 import { consumed, openLane, Stage as RemoteStage, readBack, Topic, until } from '../remote-stage.js';
 import { expectEqual, FORTH, settle, write } from '../scenario.js';

@@ -10,7 +10,7 @@ import type { Broker, Brokers, Cluster } from '../../../../scripts/real-brokers/
 import { replicatedNamespace, sharedTenant, startReplicating } from '../../../../scripts/real-brokers/replicating.js';
 import { ReplicatorProcess } from '../../../../scripts/real-brokers/replicator.js';
 import { rest } from '../../../../scripts/real-brokers/rest.js';
-import type { StatusDocument } from '../../../../src/cli/status/index.js';
+import type { StatusDocument } from '../../../../src/pulsar/cli/status/index.js';
 import { judgeBystanders } from '../bystanders.js';
 import { Judge } from '../judge/index.js';
 import { expectCall } from '../move-stage.js';

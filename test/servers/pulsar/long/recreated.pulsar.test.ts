@@ -1,6 +1,6 @@
 /**
  * Tests a topic that is deleted and recreated on both clusters. Its first segment is split and drained beforehand, to provoke a
- * broker defect: the segment's terminated backing topic can survive the deletion (see `src/adapters/pulsar/admin/leftovers.ts`).
+ * broker defect: the segment's terminated backing topic can survive the deletion (see `src/pulsar/adapter/admin/leftovers.ts`).
  */
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { isConverged, type ReplicatorProcess } from '../../../../scripts/real-brokers/replicator.js';

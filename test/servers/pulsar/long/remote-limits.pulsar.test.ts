@@ -4,8 +4,8 @@ import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { type Cluster, type Clusters, openClusters } from '../../../../scripts/real-brokers/brokers.js';
 import { JavaClients } from '../../../../scripts/real-brokers/java-client.js';
 import { rest } from '../../../../scripts/real-brokers/rest.js';
-import { PulsarAdmin, type ReadBackWait, topicRequests } from '../../../../src/adapters/pulsar/index.js';
-import { pulsarRemote } from '../../../../src/adapters/pulsar/remote/index.js';
+import { PulsarAdmin, type ReadBackWait, topicRequests } from '../../../../src/pulsar/adapter/index.js';
+import { pulsarRemote } from '../../../../src/pulsar/adapter/remote/index.js';
 import { chain, sendOf } from '../../../../src/testing/remote-lane.js';
 import { openLane, readBack, Stage, Topic, until } from '../remote-stage.js';
 

@@ -6,7 +6,7 @@ import { testRemoteTopic } from 'isthmus/testing';
 import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { type Cluster, type Clusters, openClusters, startBrokers } from '../../../../scripts/real-brokers/brokers.js';
 import { rest } from '../../../../scripts/real-brokers/rest.js';
-import type { PulsarRemote } from '../../../../src/adapters/pulsar/remote/index.js';
+import type { PulsarRemote } from '../../../../src/pulsar/adapter/remote/index.js';
 import { chain, sendOf } from '../../../../src/testing/remote-lane.js';
 import { consumed, openLane, SOURCE, Stage, Topic, until } from '../remote-stage.js';
 

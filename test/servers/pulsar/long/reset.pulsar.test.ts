@@ -2,11 +2,11 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { type Cluster, type Clusters, openClusters } from '../../../../scripts/real-brokers/brokers.js';
 import { expectOk, rest } from '../../../../scripts/real-brokers/rest.js';
-import { PulsarConnection } from '../../../../src/adapters/pulsar/cluster/index.js';
-import { prepareCluster } from '../../../../src/adapters/pulsar/cluster/internal-topics.js';
-import { DirectionRecords } from '../../../../src/adapters/pulsar/cluster/stored-direction.js';
-import { segmentTopicsOf } from '../../../../src/adapters/pulsar/subscriptions/index.js';
-import { directionNames, topicRequests } from '../../../../src/adapters/pulsar/topic/index.js';
+import { PulsarConnection } from '../../../../src/pulsar/adapter/cluster/index.js';
+import { prepareCluster } from '../../../../src/pulsar/adapter/cluster/internal-topics.js';
+import { DirectionRecords } from '../../../../src/pulsar/adapter/cluster/stored-direction.js';
+import { segmentTopicsOf } from '../../../../src/pulsar/adapter/subscriptions/index.js';
+import { directionNames, topicRequests } from '../../../../src/pulsar/adapter/topic/index.js';
 import { Lab } from '../../../world/traits/lab.js';
 
 let clusters: Clusters;

@@ -13,7 +13,7 @@ import {
   replaceTerminated,
   restoreSegments,
   topicRequests,
-} from '../../../../src/adapters/pulsar/index.js';
+} from '../../../../src/pulsar/adapter/index.js';
 import { openLane, Stage, Topic } from '../remote-stage.js';
 import { expectOk } from '../stage.js';
 

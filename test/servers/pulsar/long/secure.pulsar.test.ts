@@ -11,7 +11,7 @@ import { type Broker, type Brokers, type Cluster, startBrokers } from '../../../
 import { JavaClients } from '../../../../scripts/real-brokers/java-client.js';
 import { isCaughtUp, isConverged, ReplicatorProcess } from '../../../../scripts/real-brokers/replicator.js';
 import { rest } from '../../../../scripts/real-brokers/rest.js';
-import { PulsarAdmin } from '../../../../src/adapters/pulsar/index.js';
+import { PulsarAdmin } from '../../../../src/pulsar/adapter/index.js';
 import { startTokenServer } from '../../../support/token-server.js';
 import { BOTH, expectEqual, settle, untilCopied, waitFor, write } from '../scenario.js';
 import { expectOk, type Side, subscribeCheck } from '../stage.js';

@@ -3,9 +3,9 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, it, onTestFinished } from 'vitest';
 import { openClusters } from '../../../../scripts/real-brokers/brokers.js';
 import { expectOk } from '../../../../scripts/real-brokers/rest.js';
-import { IdleSubscriptions } from '../../../../src/adapters/pulsar/cluster/idle-subscriptions.js';
-import { PulsarConnection } from '../../../../src/adapters/pulsar/connection/index.js';
-import { segmentTopic } from '../../../../src/adapters/pulsar/topic/index.js';
+import { IdleSubscriptions } from '../../../../src/pulsar/adapter/cluster/idle-subscriptions.js';
+import { PulsarConnection } from '../../../../src/pulsar/adapter/connection/index.js';
+import { segmentTopic } from '../../../../src/pulsar/adapter/topic/index.js';
 
 const SUBSCRIPTION = 'isthmus.b';
 

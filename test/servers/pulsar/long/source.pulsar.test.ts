@@ -9,21 +9,21 @@ import { testEntrySource, testLockedSubscription } from 'isthmus/testing';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { type Cluster, type Clusters, openClusters } from '../../../../scripts/real-brokers/brokers.js';
 import { rest } from '../../../../scripts/real-brokers/rest.js';
-import { PulsarAdmin } from '../../../../src/adapters/pulsar/admin/index.js';
+import { PulsarAdmin } from '../../../../src/pulsar/adapter/admin/index.js';
 import {
   endsOf,
   lockSubscription,
   SegmentTopics,
   TopicCounter,
   topicRequests,
-} from '../../../../src/adapters/pulsar/index.js';
-import { createPulsarClient, type PulsarClient } from '../../../../src/adapters/pulsar/protocol/index.js';
+} from '../../../../src/pulsar/adapter/index.js';
+import { createPulsarClient, type PulsarClient } from '../../../../src/pulsar/adapter/protocol/index.js';
 import {
   type PulsarSource,
   type PulsarSourceOptions,
   pulsarSource,
-} from '../../../../src/adapters/pulsar/source/index.js';
-import type { Members } from '../../../../src/adapters/pulsar/state/index.js';
+} from '../../../../src/pulsar/adapter/source/index.js';
+import type { Members } from '../../../../src/pulsar/adapter/state/index.js';
 import { layWire, Stage, Topic, type Wire } from '../remote-stage.js';
 
 let clusters: Clusters;

@@ -9,10 +9,10 @@ import { testCursorStore } from 'isthmus/testing';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { type Cluster, type Clusters, openClusters } from '../../../../scripts/real-brokers/brokers.js';
 import { rest } from '../../../../scripts/real-brokers/rest.js';
-import { PulsarAdmin } from '../../../../src/adapters/pulsar/admin/index.js';
-import { createPulsarClient, type PulsarClient } from '../../../../src/adapters/pulsar/protocol/index.js';
-import { prepareState, StateTopic, type StateTopicOptions } from '../../../../src/adapters/pulsar/state/index.js';
 import { systemClock } from '../../../../src/platform/index.js';
+import { PulsarAdmin } from '../../../../src/pulsar/adapter/admin/index.js';
+import { createPulsarClient, type PulsarClient } from '../../../../src/pulsar/adapter/protocol/index.js';
+import { prepareState, StateTopic, type StateTopicOptions } from '../../../../src/pulsar/adapter/state/index.js';
 import { layWire, type Wire } from '../remote-stage.js';
 
 let clusters: Clusters;

@@ -3,7 +3,7 @@ import { afterAll, afterEach, beforeAll, expect, it } from 'vitest';
 import { type Broker, startBrokers } from '../../../../scripts/real-brokers/brokers.js';
 import type { JavaConsumer, ReadSettings } from '../../../../scripts/real-brokers/java-client.js';
 import { isConverged, type ReplicatorProcess } from '../../../../scripts/real-brokers/replicator.js';
-import type { StatusDocument } from '../../../../src/cli/status/index.js';
+import type { StatusDocument } from '../../../../src/pulsar/cli/status/index.js';
 import { waitFor, write } from '../scenario.js';
 import { CHECK, expectOk, type Side, Stage } from '../stage.js';
 

@@ -2,8 +2,8 @@
 import type { StoredEntry } from 'isthmus/core';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { rest } from '../../../../scripts/real-brokers/rest.js';
-import { auditPorts, PulsarConnection } from '../../../../src/adapters/pulsar/cluster/index.js';
 import { defaultCodecs, sharedAbortController, systemClock } from '../../../../src/platform/index.js';
+import { auditPorts, PulsarConnection } from '../../../../src/pulsar/adapter/cluster/index.js';
 import { verifyDirection } from '../../../../src/runtime/audit/index.js';
 import { FORTH, settle, waitFor, write } from '../scenario.js';
 import { CHECK, expectOk, Stage } from '../stage.js';

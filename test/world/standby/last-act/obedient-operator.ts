@@ -1,8 +1,9 @@
 /** The operator does what the status of each installation says about mirrors. A script runs the commands, so each question stays without an answer. */
-import { parseCall } from '../../../../src/cli/arguments.js';
-import { operate } from '../../../../src/cli/commands/operate.js';
-import { parseConfig } from '../../../../src/cli/config/index.js';
+
 import type { SupervisorStatus } from '../../../../src/index.js';
+import { parseCall } from '../../../../src/pulsar/cli/arguments.js';
+import { operate } from '../../../../src/pulsar/cli/commands/operate.js';
+import { parseConfig } from '../../../../src/pulsar/cli/config/index.js';
 import { adminUrlOf } from '../../actors/product.js';
 import { serviceUrlOf } from '../../broker/connection.js';
 import { partitionsOf } from '../disks.js';

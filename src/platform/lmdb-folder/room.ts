@@ -1,0 +1,108 @@
+/**
+ * Keeps room in the data file that new records cannot use. LMDB copies a page before it changes the page, so even
+ * deleting records needs room. The room is in the file itself, where no other program on the disk can take it.
+ */
+import { constants } from 'node:fs';
+import { appendFile, stat } from 'node:fs/promises';
+import { join } from 'node:path';
+import { messageOf, show } from '../../modules/errors.js';
+import { Sequence } from '../index.js';
+
+/** A deletion copies a few pages of each level of the tree, and LMDB reuses a page only two commits later. */
+const SPARE_PAGES = 96;
+/** LMDB's list of free pages grows with the file, and is copied too. */
+const SPARE_SHARE = 1 / 64;
+/** The key of a record in the database, and what is stored around its content. */
+const RECORD_OVERHEAD_BYTES = 128;
+const STEP_BYTES = 256 * 1024;
+
+/** The size of a page, and the number of pages that the tables fill. */
+export interface PageUsage {
+  readonly pageBytes: number;
+  readonly usedPages: number;
+}
+
+/** The size that the file must have for its tables, the spare room, and the records that were added here. */
+class NeededSize {
+  bytes: number;
+
+  constructor(private readonly usage: PageUsage) {
+    this.bytes = (usage.usedPages * (1 + SPARE_SHARE) + SPARE_PAGES) * usage.pageBytes;
+  }
+
+  add(recordSizes: readonly number[]): number {
+    // A page can be only a third full, and a large record wastes up to one page.
+    const withWaste = (bytes: number) => bytes + Math.min(2 * bytes, this.usage.pageBytes);
+    for (const size of recordSizes) this.bytes += withWaste(size + RECORD_OVERHEAD_BYTES);
+    return this.bytes;
+  }
+}
+
+class FileTooSmall extends Error {
+  constructor(readonly neededBytes: number) {
+    super(`the data file must have ${neededBytes} bytes`);
+  }
+}
+
+export class Room {
+  private readonly file: string;
+  /** The last known size of the file, which never shrinks. */
+  private fileBytes = 0;
+  /** Calls take turns, because each would otherwise add a step of its own. */
+  private readonly turns = new Sequence();
+  /** The transactions that share a commit need room together. */
+  private readonly neededByCommit = new WeakMap<object, NeededSize>();
+
+  constructor(
+    private readonly folder: string,
+    private readonly usage: () => PageUsage,
+  ) {
+    this.file = join(folder, 'data.mdb');
+  }
+
+  /** Enlarges the file until it has room for the records, and the spare room. Rejects with the error of the disk. */
+  make(recordSizes: readonly number[]): Promise<void> {
+    return this.enlarge(new NeededSize(this.usage()).add(recordSizes));
+  }
+
+  /** For a transaction that learns the sizes only while it runs. Throws an error that `withClaims` handles. */
+  claim(commit: object, recordSizes: readonly number[]): void {
+    const needed = this.neededByCommit.get(commit) ?? new NeededSize(this.usage());
+    this.neededByCommit.set(commit, needed);
+    if (needed.add(recordSizes) > this.fileBytes) throw new FileTooSmall(needed.bytes);
+  }
+
+  /** Runs a transaction. If its claim does not fit, enlarges the file, and runs the transaction again. */
+  async withClaims(transaction: () => Promise<void>): Promise<void> {
+    for (;;) {
+      try {
+        return await transaction();
+      } catch (error) {
+        if (!(error instanceof FileTooSmall)) throw error;
+        await this.enlarge(error.neededBytes).catch((cause: unknown) => {
+          const found = `the disk of the folder ${show(this.folder)} is full or faulty: ${messageOf(cause)}`;
+          throw new Error(`the commit failed: ${found}`, { cause });
+        });
+      }
+    }
+  }
+
+  private async enlarge(needed: number): Promise<void> {
+    if (this.fileBytes >= needed) return;
+    await this.turns.run(async () => {
+      while (this.fileBytes < needed) {
+        this.fileBytes = (await stat(this.file)).size;
+        if (this.fileBytes < needed) await this.addStep(needed);
+      }
+    });
+  }
+
+  private async addStep(needed: number): Promise<void> {
+    try {
+      // LMDB ignores bytes after its last page. An append cannot overwrite a page, even during a commit.
+      await appendFile(this.file, Buffer.alloc(STEP_BYTES), { flag: constants.O_WRONLY | constants.O_APPEND });
+    } catch (error) {
+      if ((await stat(this.file)).size < needed) throw error;
+    }
+  }
+}

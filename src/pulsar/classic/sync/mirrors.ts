@@ -1,0 +1,92 @@
+/** Creates the subscriptions of standbys. */
+
+import { type Claim, openRuns, prefixOf } from '../../../core/subscriptions/index.js';
+import type { SourcePosition } from '../../../modules/entry/index.js';
+import { allEnded } from '../../../platform/index.js';
+import { type Activation, isWorthSearching, type Role, startBeforeOthers, startOfMirror } from '../decide/index.js';
+import { type ClusterView, sideOf } from './cluster-view.js';
+import type { Snapshot, StandbyDirection } from './direction.js';
+import { runReadings } from './reads.js';
+
+/**
+ * Creates a mirror in the partitions of the destination that lack the subscription. With `searched`, it begins after the messages
+ * that are only retained. Returns false if no partition has lacked it.
+ */
+export async function createMissing(
+  direction: StandbyDirection,
+  name: string,
+  { active, term, setting, isGuess, claim }: Activation & Pick<Role, 'isGuess'> & { readonly claim?: Claim },
+  snapshot: Snapshot,
+  start: 'earliest' | 'searched',
+): Promise<boolean> {
+  const { from, to, options } = direction;
+  const { sources, earlier } = snapshot;
+  const standby = to.of(name);
+  const isCreated = !standby.exists || standby.role?.isCreated;
+  const lacking = [...(earlier.get(to.cluster) ?? [])].filter(
+    ([id, { acknowledged }]) => !acknowledged.has(name) && sources.get(id)?.acknowledged.has(name),
+  );
+  const create = async ([id, there]: (typeof lacking)[number]) => {
+    const after = start === 'searched' ? await startOfNew(direction, name, id, snapshot) : undefined;
+    const mirror = { newestLedger: there.newestLedger, departed: 0 };
+    const properties = from.of(name).statistics.get(id)?.properties;
+    const originalAtMs = await sources.get(id)?.subscribedAtMs(name);
+    await to.topic.create(name, id, after, {
+      role: { active, term, setting, mirror, isCreated, isGuess, originalAtMs, ...(claim ?? standby.claim) },
+      marks: {},
+      properties,
+    });
+  };
+  await allEnded(lacking.map((one) => options.turns.run(() => create(one))));
+  return lacking.length > 0;
+}
+
+async function startOfNew(
+  direction: StandbyDirection,
+  name: string,
+  id: number,
+  snapshot: Snapshot,
+): Promise<SourcePosition | undefined> {
+  const { from, to, options } = direction;
+  const { sources, earlier } = snapshot;
+  const destination = sideOf(to.cluster, name, earlier.get(to.cluster)?.get(id));
+  if (!isWorthSearching(sideOf(from.cluster, name, sources.get(id)), destination)) return undefined;
+  const start = await searchStart(direction, name, id, snapshot);
+  if (start === undefined) return undefined;
+  const unsent = [...earlier.keys()].filter((origin) => !earlier.get(origin)?.get(id)?.replicated.has(from.cluster));
+  // A long history could fill a quota at once, and a mirror gives such messages up for a quota anyway.
+  const kept = unsent.length > 0 && (await to.topic.hasQuota()) ? [] : unsent;
+  return (await runReadings([to.topic], id, [startBeforeOthers(destination, start, from.cluster, kept)], options))[0];
+}
+
+/** Returns a position of the destination up to which the source needs no message. */
+export async function searchStart(
+  { from, to, options }: StandbyDirection,
+  name: string,
+  id: number,
+  { sources, earlier, oldClusters }: Snapshot,
+  find = startOfMirror,
+): Promise<SourcePosition | undefined> {
+  const lagging = new Map<string, SourcePosition | undefined>();
+  for (const [origin, partitions] of earlier) {
+    const { replicated, ledgers = [] } = partitions?.get(id) ?? {};
+    const passed = replicated?.get(from.cluster);
+    if (partitions === undefined || (passed && openRuns(passed, ledgers).length > 0))
+      lagging.set(origin, prefixOf(passed ?? []));
+  }
+  const search = find(
+    { ...sideOf(from.cluster, name, sources.get(id)), oldClusters },
+    { ...sideOf(to.cluster, name, earlier.get(to.cluster)?.get(id)), oldClusters },
+    lagging,
+  );
+  return (await runReadings([from.topic, to.topic], id, [search], options))[0];
+}
+
+export function storeRoles(
+  view: ClusterView,
+  name: string,
+  rolesOf: () => Iterable<readonly [number, Role]>,
+  model?: ClusterView,
+) {
+  return view.store(name, () => new Map(Array.from(rolesOf(), ([partition, role]) => [partition, { role }])), model);
+}

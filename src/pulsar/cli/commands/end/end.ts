@@ -1,0 +1,65 @@
+/** The command `end`. */
+
+import { endTopic, unselectedAmong } from '../../../../runtime/operations/index.js';
+import { MoveRecords } from '../../../adapter/cluster/index.js';
+import { followsPolicies } from '../../config/index.js';
+import { type Batch, NotApplicable } from '../../jobs.js';
+import { DROPPED, dropping } from '../../operate/backlog.js';
+import type { Direction, Operator } from '../../operate/operator.js';
+import { plural } from '../../status/index.js';
+import { refusalOf } from './remains.js';
+
+const WARNINGS = {
+  cutOver:
+    'warning: the source is not terminated. Producers can send to it, and nothing copies their messages. Terminate or delete it',
+  inUse:
+    'warning: the source is not terminated, and was never cut over. Applications may still use it, and their subscriptions have not moved. Keep the source, or move it and cut it over',
+  unknown:
+    'warning: the source may not be terminated, because the record of its cut-over cannot be read. Look at its clients before you delete it',
+};
+
+/** The command needs a confirmation to drop a backlog, or to remove a move whose source is not terminated. */
+export const END_COUNTS = {
+  destroys: [DROPPED.destroys, 'unterminated'],
+  totals: { ...DROPPED.totals, unterminated: (sum) => `${plural(sum, 'source')} not terminated` },
+} as const satisfies Partial<Batch>;
+
+export async function end(operator: Operator, directions: readonly Direction[]): Promise<'done'> {
+  const { config, operation, session, isDryRun } = operator;
+  const { topic, lost } = operation;
+  const selection = followsPolicies(config) ? await operator.withPolicies(session.clusters.values()) : config;
+  const open = new Set<Direction | undefined>();
+  for (const direction of unselectedAmong(selection, topic, directions)) {
+    const warning = await warningOf(direction);
+    if (warning === undefined) continue;
+    operator.report(direction, warning);
+    open.add(direction);
+  }
+  for await (const step of endTopic(session.operations, selection, { topic, directions, lost, isDryRun })) {
+    if (step.type === 'nothingToEnd')
+      throw lost === undefined ? refusalOf(operation, step.reason) : new NotApplicable(step.reason);
+    if (step.type === 'mergesAgain') {
+      operator.log(`${topic}: ${step.cluster} merges segments by itself again`);
+      continue;
+    }
+    const { from, to, as, dropped } = step.direction;
+    const what = step.isLost ? 'the subscription' : 'the subscriptions and cursors';
+    const text = `${isDryRun ? 'would remove' : 'removed'} ${what}${dropping(dropped, isDryRun)}`;
+    const known = directions.find((one) => one.from === from && one.to === to && one.as === as);
+    operator.report(step.direction, text, { dropped, ...(open.has(known) && { unterminated: 1 }) });
+    if (known !== undefined) operator.announce('end', known);
+  }
+  return 'done';
+}
+
+/** Undefined unless the direction is a move whose source is open. An unreadable record must not stop the command that removes it. */
+async function warningOf({ as, state, store }: Direction): Promise<string | undefined> {
+  if (as === undefined) return undefined;
+  try {
+    const stage = (await new MoveRecords(state, store).cutover())?.stage;
+    if (stage === 'terminated') return undefined;
+    return stage === 'done' ? WARNINGS.cutOver : WARNINGS.inUse;
+  } catch {
+    return WARNINGS.unknown;
+  }
+}

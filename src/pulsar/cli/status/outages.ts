@@ -1,0 +1,175 @@
+/** Says what only a silent cluster has, and what to do next. The terminal and the page show the same report. */
+import {
+  countFigures,
+  type LastKnown,
+  messagesText,
+  newestFigures,
+  type Outage,
+  type Remedy,
+} from '../../../core/health/index.js';
+import type { Suggest } from '../suggest.js';
+import type { OutageReport, StatusDocument, TopicLine } from './document.js';
+import { type Group, grouped } from './grouped.js';
+import { standbyRows, standbysOf, withLastStandbys } from './outage-standbys.js';
+import { plural } from './words.js';
+
+type Row = OutageReport['rows'][number];
+type Figures = Pick<LastKnown, 'messages' | 'entries' | 'isEstimate' | 'completeBeforeMs'>;
+
+/** A cluster is silent only if no process reaches it. A process of an earlier release shows that only by its problem. */
+export function joinOutages(all: readonly StatusDocument[]): readonly Outage[] {
+  const outages = all.flatMap(({ outages = [] }) => outages);
+  return grouped(outages, ({ cluster }) => cluster)
+    .filter(([{ cluster }]) => all.every((one) => one.problems === undefined || unusableIn(one).has(cluster)))
+    .map((same) => ({
+      cluster: same[0].cluster,
+      sinceMs: Math.max(...same.map(({ sinceMs }) => sinceMs)),
+      ...newestFigures(same),
+    }));
+}
+
+/** The clusters that one process cannot use. */
+export function unusableIn({ outages = [], problems = [] }: StatusDocument): ReadonlySet<string | undefined> {
+  const places = problems.flatMap(({ code, place }) => (UNUSABLE.includes(code) ? place : []));
+  return new Set([...outages, ...places].map(({ cluster }) => cluster));
+}
+
+const UNUSABLE = ['clusterUnreachable', 'clusterUnusable'];
+
+export function withOutageReports(status: StatusDocument, suggest: Suggest): StatusDocument {
+  if (status.outages === undefined) return status;
+  return {
+    ...withLastStandbys(status),
+    outages: status.outages.map((one) => ({ ...one, report: reportOf(one, status, suggest) })),
+  };
+}
+
+export function reportOf(outage: Outage, status: StatusDocument, suggest: Suggest): OutageReport {
+  const { cluster } = outage;
+  const directions = directionsOf(outage, status);
+  const stranded = directions
+    .filter((one) => countOf(one) > 0)
+    .sort((a, b) => countOf(b) - countOf(a) || a.topic.localeCompare(b.topic));
+  const destinations = [...new Set(directions.map(({ to }) => to))].sort();
+  const sums = grouped(stranded, ({ to }) => to).map((same) => {
+    const amount = `${amountText(sumOf(same))} of ${plural(same.length, 'topic')}`;
+    return destinations.length === 1 ? `only ${cluster} has ${amount}` : `${same[0].to} lacks ${amount}`;
+  });
+  const named = new Set(stranded.map(({ topic }) => topic));
+  const calm = directions.filter(({ topic }) => !named.has(topic));
+  const unknown = unmeasured(cluster, status, new Set(directions.map(({ topic }) => topic)));
+  const known = sums.length > 0 ? sums.join(', and ') : `no message was waiting on ${cluster}`;
+  const other = (count: number) => plural(count, stranded.length > 0 ? 'other topic' : 'topic');
+  const rest: Row[] = [];
+  if (calm.length > 0)
+    rest.push(rowOf(other(new Set(calm.map(({ topic }) => topic)).size), { ...sumOf(calm), isEstimate: false }));
+  if (unknown > 0) rest.push({ name: `${plural(unknown, 'topic')} without a figure`, amount: 'unknown' });
+  return {
+    summary:
+      directions.length === 0
+        ? `No running process knows what only ${cluster} has.`
+        : `Last known: ${known}. Messages from after the times below may be missing too.`,
+    rows: stranded.map((one) => rowOf(destinations.length === 1 ? one.topic : `${one.topic} to ${one.to}`, one)),
+    rest,
+    standbys: standbyRows(outage, status),
+    steps: stepsOf(outage, status).map((one) => (one.command ? { ...one, commandLine: suggest(one.command) } : one)),
+  };
+}
+
+/** Sums the segments of each direction. A sleeping topic may have only its lag. */
+function directionsOf({ cluster, lastKnown }: Outage, { lags = [], topics }: StatusDocument) {
+  const asleep = new Set(topics.flatMap(({ topic, isAsleep }) => (isAsleep ? topic : [])));
+  const keyOf = ({ topic, to }: Pick<LastKnown, 'topic' | 'to'>) => JSON.stringify([topic, to]);
+  const measured = new Set(lastKnown.map(keyOf));
+  const resting = lags
+    .filter((lag) => lag.from === cluster && asleep.has(lag.topic) && !measured.has(keyOf(lag)))
+    .flatMap(({ topic, to, backlog: entries = 0, completeBeforeMs }) =>
+      completeBeforeMs === undefined ? [] : { topic, to, entries, completeBeforeMs },
+    );
+  const all: readonly (Figures & Pick<LastKnown, 'topic' | 'to'>)[] = [...lastKnown, ...resting];
+  return grouped(all, keyOf).map((same: Group<(typeof all)[number]>) => ({ ...same[0], ...sumOf(same) }));
+}
+
+function sumOf(all: readonly Figures[]): Figures {
+  const earliestMs = all.reduce((first, one) => Math.min(first, one.completeBeforeMs ?? Number.NaN), Number.MAX_VALUE);
+  return {
+    messages: all.reduce((sum, { messages = 0 }) => sum + messages, 0),
+    entries: all.reduce((sum, { entries = 0 }) => sum + entries, 0),
+    isEstimate: all.some(({ isEstimate }) => isEstimate),
+    completeBeforeMs: Number.isNaN(earliestMs) ? undefined : earliestMs,
+  };
+}
+
+function countOf({ messages = 0, entries = 0 }: Figures): number {
+  return messages + entries;
+}
+
+function amountText({ messages = 0, entries = 0, isEstimate }: Figures): string {
+  const parts = [
+    messages > 0 && messagesText(messages, isEstimate),
+    entries > 0 && plural(entries, 'entry', 'entries'),
+  ];
+  return parts.filter(Boolean).join(' and ') || 'none';
+}
+
+function rowOf(name: string, figures: Figures): Row {
+  const { completeBeforeMs } = figures;
+  return { name, amount: amountText(figures), ...(completeBeforeMs !== undefined && { completeBeforeMs }) };
+}
+
+/** Counts the topics without a figure, except those whose known directions are all between other clusters. */
+function unmeasured(cluster: string, { topics, lags = [] }: StatusDocument, measured: ReadonlySet<string>): number {
+  const touching = lags.filter(({ from, to }) => from === cluster || to === cluster);
+  const withLag = new Set(lags.map(({ topic }) => topic));
+  const classic = new Set(topics.flatMap(({ topic, isClassic }) => (isClassic ? topic : [])));
+  // Only the leader of a cluster knows the directions that Pulsar replicates from it.
+  const possible = [
+    ...touching.flatMap(({ topic, from }) => (from === cluster || classic.has(topic) ? topic : [])),
+    ...[...classic].filter((topic) => !withLag.has(topic)),
+  ];
+  return new Set(possible.filter((topic) => !measured.has(topic))).size;
+}
+
+function stepsOf(outage: Outage, status: StatusDocument): readonly Remedy[] {
+  const { cluster } = outage;
+  const { problems = [], topics, lags = [] } = status;
+  if (!problems.some(({ code, place }) => UNUSABLE.includes(code) && place.cluster === cluster))
+    return [{ remedy: 'Wait for half a minute, because the restart of one broker looks the same.' }];
+  const peers = new Set(lags.flatMap(({ from, to }) => (from === cluster ? to : to === cluster ? from : [])));
+  const safe = standbyRows(outage, status).flatMap(({ name, isSafe }) => (isSafe ? name : []));
+  const choices = safe.length > 0 ? safe : [...peers];
+  const [standby = 'STANDBY'] = choices.length === 1 ? choices : [];
+  const there = choices.length === 1 ? standby : 'that standby';
+  const active = topics.flatMap(({ subscriptions }) => subscriptions).filter(({ to }) => to === cluster);
+  const isActive = grouped(active, ({ from }) => from).map(
+    (same) => `${plural(same.length, 'subscription is', 'subscriptions are')} active on ${same[0].from}`,
+  );
+  const what = active.length > 0 ? `any other consumers and producers of ${cluster}` : 'its consumers and producers';
+  const stop = `If ${cluster} stays down, make sure that no consumer runs there`;
+  // A standby stops in a drill, but also when the application has failed over by itself.
+  const other = safe.length === 1 && peers.size > 1 ? ', to another standby if the consumers have moved there' : '';
+  const isUnknown = countFigures({ standbys: [], ...outage }) === 0 && active.length === 0;
+  const isSwitched = (topic: TopicLine) => (topic.isClassic ? isUnknown : needsSwitch(topic, cluster));
+  return [
+    ...(active.length > 0
+      ? [{ remedy: `Bring ${cluster} back: ${isActive.join(', and ')}, and cannot fail over to it.` }]
+      : []),
+    ...(standbysOf(outage, status).length > 0 || topics.some(isSwitched)
+      ? [
+          { remedy: `${stop}, and switch${other}`, command: ['switch', '--all', '--lost', cluster, '--to', standby] },
+          { remedy: `Then start ${what} on ${there}.` },
+        ]
+      : [{ remedy: `${stop}. Then start ${what} on ${choices.length === 1 ? standby : 'one standby'}.` }]),
+    {
+      remedy: `When ${cluster} is back, it sends what was waiting. Then compare the clusters`,
+      command: ['verify', '--all'],
+    },
+  ];
+}
+
+/** True if a scalable topic has a listed subscription that is not known to be active on another cluster. */
+function needsSwitch({ listedSubscriptions = [], subscriptions }: TopicLine, cluster: string): boolean {
+  return listedSubscriptions.some(
+    (name) => !subscriptions.some((one) => one.subscription === name && one.from !== cluster),
+  );
+}

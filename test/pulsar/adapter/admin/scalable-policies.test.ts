@@ -1,0 +1,44 @@
+/** Pulsar 5.0.1 lacks these requests. The answers follow the source of its later versions. */
+import { expect, it } from 'vitest';
+import { defaultSettings, messageTtlSeconds, type Selection } from '../../../../src/core/selection/index.js';
+import { readPolicies } from '../../../../src/pulsar/adapter/connection/index.js';
+import { PulsarAdmin } from '../../../../src/pulsar/adapter/index.js';
+import { discardRulesOf } from '../../../../src/pulsar/adapter/source/index.js';
+
+const ANSWERS: Record<string, unknown> = {
+  'namespaces/t/n': { message_ttl_in_seconds: 60 },
+  'scalable/t/n': ['topic://t/n/long', 'topic://t/n/endless', 'topic://t/n/usual'],
+  'topic/t/n/long/messageTTL': 3_600,
+  'topic/t/n/endless/messageTTL': 0,
+};
+
+function broker(offers: boolean) {
+  const admin = new PulsarAdmin({ urls: ['http://broker.example'] });
+  admin.read = async (path, parse) => {
+    if (path.startsWith('brokers/')) return { type: 'unauthorized', reason: 'no super-user' };
+    if (path.startsWith('persistent/') || (path.startsWith('topic/') && !offers))
+      return { type: 'notFound', reason: 'Not Found' };
+    if (path.includes('probe'))
+      return { type: 'notFound', reason: 'Scalable topic not found: topic://t/n/isthmus-probe' };
+    return { type: 'ok', value: parse(ANSWERS[path]) };
+  };
+  return admin;
+}
+
+it.each([
+  [true, [3_600, 0, 60], 'the topic has a time to live of 3600 s'],
+  [false, [60, 60, 60], 'the namespace has a time to live of 60 s'],
+])("a scalable topic's own time to live applies where the broker offers one: %s", async (offers, seconds, cause) => {
+  const admin = broker(offers);
+  const selection: Selection = {
+    clusters: new Map(),
+    defaults: defaultSettings(['a', 'b']),
+    topics: new Map([['t/n/*', {}]]),
+    policies: new Map(),
+  };
+  const policies = new Map([['a', (await readPolicies(selection, { name: 'a', admin })).policies]]);
+  const ttlOf = (name: string) => messageTtlSeconds({ ...selection, policies }, `t/n/${name}`, 'a');
+  expect(['long', 'endless', 'usual'].map(ttlOf)).toEqual(seconds);
+  const unreadable = { cause: expect.stringContaining('the defaults of the brokers') };
+  expect(await discardRulesOf(admin, 't/n/long', 0)).toMatchObject([{ cause }, unreadable]);
+});

@@ -1,0 +1,157 @@
+/** The audit of a classic topic reports the messages that the source has deleted before their comparison, and nothing else. */
+import { expect, it, vi } from 'vitest';
+import { parseAuditProgress } from '../../../../src/core/comparison/index.js';
+import { verifiedText } from '../../../../src/pulsar/cli/status/overview-text.js';
+import { openFindings } from '../../../../src/runtime/audit/index.js';
+import { onStage, pass, type Stage, TOPIC } from '../stage.js';
+import { AUDITED, codesOf, DELETING, started } from './audit-scene.js';
+
+/** Drops the backlog of all subscriptions and of the replicator, as a time to live or `clear-backlog` does. */
+function clearBacklog(stage: Stage): void {
+  const { subscriptions, ledgers } = stage.topic('a');
+  for (const subscription of subscriptions.values()) subscription.acknowledgeUpTo(ledgers.last, 'operator');
+}
+
+async function deleteLedger(stage: Stage): Promise<void> {
+  stage.roll('a');
+  await pass(5_000);
+}
+
+const UNVERIFIED = {
+  code: 'messagesNotVerified',
+  place: { topic: TOPIC, from: 'a', to: 'b' },
+  cause: expect.stringMatching(/^a has deleted messages before the audit compared them.* time to live/),
+};
+
+/** Each event leaves one sign of the deleted entries, and happens while isthmus is down. */
+const EVENTS = {
+  async 'an earlier comparison has seen them wait'(stage: Stage) {
+    stage.block();
+    await stage.write('a', 4);
+    await (await started()).stop();
+    clearBacklog(stage);
+    await deleteLedger(stage);
+    await stage.write('a', 1);
+  },
+  async 'the subscription of the audit was moved into a later ledger'(stage: Stage) {
+    stage.block();
+    await stage.write('a', 4);
+    stage.roll('a');
+    await stage.write('a', 1);
+    clearBacklog(stage);
+    await deleteLedger(stage);
+    await stage.write('a', 1);
+    stage.topic('a').subscriptions.get('isthmus.audit.to-b')?.clear();
+  },
+  async 'the emptied topic reports the last of them as its end'(stage: Stage) {
+    stage.block();
+    await stage.write('a', 4);
+    clearBacklog(stage);
+    await deleteLedger(stage);
+  },
+  async 'the destination has their copies'(stage: Stage) {
+    await stage.write('a', 4);
+    clearBacklog(stage);
+    await deleteLedger(stage);
+    await stage.write('a', 1);
+  },
+};
+
+it.each(Object.entries(EVENTS))('the audit reports deleted messages if %s', (_, event) =>
+  onStage(DELETING, async (stage) => {
+    await stage.write('a', 2);
+    await (await started()).stop();
+    await event(stage);
+    expect((await started()).status().problems).toContainEqual(expect.objectContaining(UNVERIFIED));
+  }),
+);
+
+it('the audit reports messages that the source deletes while their comparison waits for the replicator', () =>
+  onStage(DELETING, async (stage) => {
+    await stage.write('a', 2);
+    await (await started()).stop();
+    stage.block();
+    await stage.write('a', 4);
+    const subscribed = vi.spyOn(stage.topic('a').subscriptions, 'set');
+    const starting = started();
+    while (subscribed.mock.calls.length === 0) await pass(100);
+    await pass(4_000);
+    clearBacklog(stage);
+    stage.roll('a');
+    stage.topic('a').trim();
+    const difference = { code: 'copiesDiffer', cause: expect.stringContaining('an entry that a has deleted') };
+    const { problems } = (await starting).status();
+    expect(problems.filter(({ code }) => code !== 'replicatorStalled')).toMatchObject([difference, UNVERIFIED]);
+  }));
+
+it('the report of deleted messages lasts over a restart, keeps verify from saying equal, and ends with accept-loss', () =>
+  onStage(DELETING, async (stage) => {
+    await stage.write('a', 2);
+    const first = await started();
+    const unblock = stage.block();
+    await stage.write('a', 4);
+    await pass(40_000);
+    clearBacklog(stage);
+    await deleteLedger(stage);
+    unblock();
+    await stage.write('a', 1);
+    await pass(20 * 60_000);
+    await first.stop();
+    const second = await started();
+    expect([second.status().problems, verifiedText(second.status().audits)]).toMatchObject([
+      [UNVERIFIED],
+      'incomplete',
+    ]);
+    const doubted = await stage.call(`verify ${TOPIC}`, AUDITED);
+    expect([doubted.code, doubted.said.join()]).toEqual([3, expect.stringMatching(/cannot tell.*a has deleted/)]);
+    expect((await stage.call(`verify ${TOPIC} --last 10m`, AUDITED)).said.join()).not.toContain('a has deleted m');
+    await stage.call(`accept-loss ${TOPIC} --dry-run`, AUDITED);
+    await pass(30_000);
+    expect(codesOf(second)).toEqual(['messagesNotVerified']);
+    expect((await stage.call(second.status().problems[0]?.command?.join(' ') ?? '', AUDITED)).code).toBe(0);
+    await stage.write('a', 1);
+    await pass(60_000);
+    expect([codesOf(second), (await stage.call(`verify ${TOPIC}`, AUDITED)).code]).toEqual([[], 0]);
+  }));
+
+it('the report of a classic topic does not end by itself', () => {
+  const trace = { createdAtMs: 0, witnesses: [] };
+  const progress = parseAuditProgress({
+    ...{ version: 1, sinceMs: 0, upToMs: 0, compared: 0, notCompared: 0, source: [], destination: [], spans: [] },
+    ...{ traces: { source: trace, destination: trace }, unverified: { atMs: 0, cause: 'deleted' } },
+  });
+  expect(openFindings(progress, 365 * 86_400_000)).toEqual({ unverified: 'deleted' });
+});
+
+it('a healthy topic without a retention stays green over ledger changes, unloads, idle times and restarts', () =>
+  onStage({ ...DELETING, senders: ['a', 'b'] }, async (stage) => {
+    const unload = (name: string) => stage.broker(name).unload(stage.topic(name).name);
+    await stage.write('a', 3);
+    await deleteLedger(stage);
+    let supervisor = await started();
+    let written = 0;
+    for (const isDown of [false, true]) {
+      for (const change of [(name: string) => stage.roll(name), unload]) {
+        await stage.write('a', 2);
+        await pass(60_000);
+        if (isDown) await supervisor.stop();
+        for (const name of ['a', 'b']) change(name);
+        await pass(isDown || change !== unload ? 5_000 : 30 * 60_000);
+        await stage.write('a', 1);
+        if (isDown) supervisor = await started();
+        written += 3;
+      }
+    }
+    const { problems, audits } = supervisor.status();
+    expect([problems, audits.find(({ from }) => from === 'a')?.compared]).toEqual([[], written]);
+  }));
+
+it('the first start of the audit stays green while the source deletes a ledger after each few messages', () =>
+  onStage({ ...DELETING, settings: { entriesPerLedger: 2 } }, async (stage) => {
+    const writing = setInterval(() => stage.topic('a').append(stage.entry()), 20);
+    const starting = started();
+    await pass(25_000);
+    clearInterval(writing);
+    const { problems, audits } = (await starting).status();
+    expect([problems, Number(audits[0]?.compared) > 0]).toEqual([[], true]);
+  }));
