@@ -34,7 +34,7 @@ const CORE = {
   'core/recovery-point': [],
 };
 
-/** The classic topics. Only the published supervisor, the program and three folders of the Pulsar adapter import them. */
+/** The classic topics. Only the program and three folders of the Pulsar adapter import them. */
 const CLASSIC_BASE = ['core', 'ports', 'platform', 'runtime', 'pulsar/classic/decide', 'pulsar/classic/ports'];
 const CLASSIC = {
   'pulsar/classic/decide': ['core'],
@@ -67,7 +67,7 @@ const PULSAR = {
 const SEES_CLASSIC = {
   classic: ['pulsar/classic/ports', 'pulsar/classic/decide'],
   connection: ['pulsar/classic/ports'],
-  cluster: ['pulsar/classic/ports'],
+  cluster: ['runtime', 'pulsar/classic'],
 };
 const below = (part) => PULSAR[part].flatMap((lower) => [lower, ...below(lower)]);
 const PULSAR_FOLDERS = Object.keys(PULSAR).map((part) => [
@@ -89,10 +89,9 @@ const FOLDERS = {
   ports: ['core'],
   platform: ['core', 'ports'],
   runtime: ['core', 'ports', 'platform'],
-  supervisor: ['runtime', 'pulsar/classic'],
   'platform/lmdb-folder': ['platform'],
   adapters: ['core', 'ports', 'platform'],
-  'pulsar/adapter': ['core', 'ports', 'platform', ...SEES_CLASSIC.classic],
+  'pulsar/adapter': ['core', 'ports', 'platform', ...SEES_CLASSIC.cluster],
   testing: ['core', 'ports', 'runtime'],
   simulator: ['core', 'ports', 'platform', 'runtime', 'adapters/memory', 'testing'],
   'https-sender/address-filter': [],
@@ -106,7 +105,7 @@ const FOLDERS = {
   ],
   'https-sender/fake-target': ['https-sender/machine', 'platform'],
   'https-sender/testing': ['https-sender', 'modules/entry', 'ports', 'testing'],
-  'pulsar/cli': ['core', 'ports', 'platform', 'runtime', 'pulsar/classic', 'supervisor', 'pulsar/adapter', 'adapters'],
+  'pulsar/cli': ['core', 'ports', 'platform', 'runtime', 'pulsar/classic', 'pulsar/adapter'],
   compat: [
     'core',
     'ports',
@@ -159,6 +158,20 @@ module.exports = {
       severity: 'error',
       from: { path: '^src/modules/' },
       to: { pathNot: '^src/modules/' },
+    },
+    {
+      name: 'pulsar-apart',
+      comment: 'A host of the library can ignore src/pulsar. Only the deprecated names in compat import it.',
+      severity: 'error',
+      from: { path: '^src/', pathNot: inside(['pulsar', 'compat']) },
+      to: { path: '^src/pulsar/' },
+    },
+    {
+      name: 'lmdb-on-demand',
+      comment: 'Each program loads the index of platform, so only the users of an LMDB folder import that folder.',
+      severity: 'error',
+      from: { path: '^src/', pathNot: inside(['platform/lmdb-folder', 'adapters/lmdb', 'https-sender/store']) },
+      to: { path: '^src/platform/lmdb-folder/' },
     },
     {
       name: 'errors-below-all',

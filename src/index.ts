@@ -178,6 +178,7 @@ export {
   createExchangeHandler,
   createLayoutController,
   createReplicator,
+  createSupervisor,
   createTopicCreator,
   cutOver,
   type DirectionChoice,
@@ -244,4 +245,3 @@ export {
   type VerifyEvent,
   type VerifyResult,
 } from './runtime/index.js';
-export { createSupervisor } from './supervisor/index.js';

@@ -18,6 +18,7 @@ export * from './replicator-run.js';
 export type { SegmentStatus } from './segment/driver.js';
 export * from './shared-limit.js';
 export * from './subscriptions/index.js';
+export { createSupervisor } from './supervisor/index.js';
 export type * from './supervisor/types.js';
 export * from './topic-creator.js';
 export * from './topic-status.js';

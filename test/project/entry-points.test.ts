@@ -2,6 +2,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { fileURLToPath } from 'node:url';
 import { createContext, runInContext } from 'node:vm';
+import { build as bundle } from 'esbuild';
 import { build, type Rolldown } from 'vite';
 import { expect, it } from 'vitest';
 import { sourceOf } from '../../scripts/package/sources.js';
@@ -87,4 +88,19 @@ it('isthmus/core can join layouts, parse an entry and add origin metadata withou
   const context = createContext({ TextEncoder, TextDecoder });
   const result: unknown = JSON.parse(runInContext(`${script}; JSON.stringify(result)`, context));
   expect(result).toEqual({ joined: true, from: 'east' });
+});
+
+it('a host that imports isthmus loads no code of Pulsar, and none for LMDB folders', async () => {
+  const options = {
+    bundle: true,
+    write: false,
+    metafile: true,
+    platform: 'node',
+    packages: 'external',
+    format: 'esm',
+  } as const;
+  const { metafile } = await bundle({ ...options, absWorkingDir: root, entryPoints: ['src/index.ts'] });
+  const loaded = Object.keys(metafile.inputs);
+  expect(loaded).toContain('src/runtime/supervisor/supervisor.ts');
+  expect(loaded.filter((file) => /^src\/(pulsar|platform\/lmdb-folder)\//.test(file))).toEqual([]);
 });

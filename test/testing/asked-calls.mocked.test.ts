@@ -79,8 +79,8 @@ vi.mock('../../src/runtime/audit/auditor.js', async (original) => {
   return { ...real, Auditor };
 });
 
-vi.mock('../../src/supervisor/index.js', async (original) => {
-  const real = await original<typeof import('../../src/supervisor/index.js')>();
+vi.mock('../../src/runtime/supervisor/index.js', async (original) => {
+  const real = await original<typeof import('../../src/runtime/supervisor/index.js')>();
   const createSupervisor: typeof real.createSupervisor = (ports, options) =>
     real.createSupervisor(
       { ...ports, clusters: ports.clusters.map((one) => asked.watch('SupervisedCluster', one)) },

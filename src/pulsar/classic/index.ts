@@ -1,6 +1,6 @@
 /**
- * Disaster recovery of the classic topics that Pulsar's own replicator copies. `core` and `runtime` never import this folder: the
- * supervisor hosts it as one job.
+ * Disaster recovery of the classic topics that Pulsar's own replicator copies. `pulsarCluster` brings it to the supervisor as one
+ * job, so other hosts do not load it.
  *
  * - `decide`: the pure decisions.
  * - `ports`: what it needs of a cluster. `pulsar/adapter/classic` implements them.

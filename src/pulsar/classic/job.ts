@@ -2,7 +2,6 @@
 
 import { type Condition, conditionOf, type Uncovered } from '../../core/health/index.js';
 import { retryTopicFinder } from '../../core/selection/index.js';
-import { IsthmusError } from '../../modules/errors.js';
 import { Notifier } from '../../platform/index.js';
 import type { Job, JobKind, JobOwner } from '../../runtime/supervisor/index.js';
 import type { ClassicCluster, ClassicTopics } from './ports/index.js';
@@ -17,11 +16,6 @@ const PAUSE = { minMs: 15_000, msPerTopic: 50 };
 
 export function classicJob(clusters: ReadonlyMap<string, ClassicCluster>): JobKind {
   return {
-    checkSettings({ classicTopics }) {
-      const [entry] = classicTopics?.keys() ?? [];
-      if (entry !== undefined && portsOf(clusters).size < 2)
-        throw new IsthmusError('invalidArgument', `${entry}: classicTopics needs two Pulsar clusters`);
-    },
     check: ({ classicTopics = new Map() }, usable) =>
       checkClassic(
         classicTopics,

@@ -1,14 +1,22 @@
-/** The seam for work that a supervisor hosts without knowing it. The published `createSupervisor` plugs in the classic topics. */
+/** The seam for work that a supervisor hosts without knowing it. `pulsarCluster` brings the classic topics as such a job. */
 import type { Condition, DirectionAudit, DirectionLag, LastKnown } from '../../core/health/index.js';
 import type { Selection } from '../../core/selection/index.js';
+import { IsthmusError } from '../../modules/errors.js';
 import type { SupervisedCluster } from '../../ports/index.js';
 import type { CheckContext } from '../operations/index.js';
 import type { Context } from './context.js';
 import type { SupervisedTopicStatus } from './types.js';
 
+/**
+ * A cluster that brings the job for the setting `classicTopics`. The job is a member of the port that it needs, so a host that
+ * wraps its cluster cannot keep the port and lose the job.
+ */
+export interface ClusterWithJob {
+  readonly name: string;
+  readonly classicTopics?: { readonly job: (clusters: ReadonlyMap<string, SupervisedCluster>) => JobKind };
+}
+
 export interface JobKind {
-  /** Throws `invalidArgument` if the clusters cannot serve the settings. */
-  checkSettings(selection: Selection): void;
   readonly check: CheckContext['checkJob'];
   create(context: Context, owner: JobOwner): Job;
 }
@@ -32,3 +40,33 @@ export interface Job {
   lastKnown(cluster: string): readonly LastKnown[];
   conditions(): Iterable<Condition>;
 }
+
+/** Returns the job that the clusters bring, or a job that does nothing. */
+export function jobKindOf(clusters: ReadonlyMap<string, SupervisedCluster & ClusterWithJob>): JobKind {
+  const [port] = classicPortsOf(clusters);
+  return port?.job(clusters) ?? NO_JOB;
+}
+
+/** Throws `invalidArgument` if the settings select classic topics, and the clusters cannot replicate them. */
+export function checkClassicSettings(selection: Selection, clusters: ReadonlyMap<string, ClusterWithJob>): void {
+  const [entry] = selection.classicTopics?.keys() ?? [];
+  if (entry !== undefined && classicPortsOf(clusters).length < 2)
+    throw new IsthmusError('invalidArgument', `${entry}: classicTopics needs two Pulsar clusters`);
+}
+
+function classicPortsOf(clusters: ReadonlyMap<string, ClusterWithJob>): NonNullable<ClusterWithJob['classicTopics']>[] {
+  return [...clusters.values()].flatMap(({ classicTopics }) => classicTopics ?? []);
+}
+
+const NO_JOB: JobKind = {
+  check: async () => ({ findings: [], patterns: [], topics: [] }),
+  create: () => ({
+    run: async () => undefined,
+    refresh: () => undefined,
+    topics: () => [],
+    audits: () => [],
+    lags: () => [],
+    lastKnown: () => [],
+    conditions: () => [],
+  }),
+};

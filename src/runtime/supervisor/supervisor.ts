@@ -26,7 +26,7 @@ import { SharedLimit } from '../shared-limit.js';
 import { admissionsOf } from './admission.js';
 import { type Context, reportFailure } from './context.js';
 import { HealthMonitor, type SupervisorFacts } from './health.js';
-import type { JobKind } from './job.js';
+import { checkClassicSettings, type JobKind, jobKindOf } from './job.js';
 import { competeFor, type Leadership } from './leadership.js';
 import { Step } from './obstacles.js';
 import { operatorOf } from './operate.js';
@@ -49,10 +49,19 @@ import type {
 } from './types.js';
 import { untilTopicReplicated } from './until-replicated.js';
 
-type JobOn = (clusters: ReadonlyMap<string, SupervisedCluster>) => JobKind;
-
-export function supervisorWith(ports: SupervisorPorts, options: SupervisorOptions, jobOn: JobOn): Supervisor {
-  return new RunningSupervisor(ports, options, jobOn);
+/**
+ * Creates a supervisor, which replicates many topics between clusters: it runs their replicators and layout controllers, and
+ * reports problems. It does nothing until it is started. Throws `invalidArgument` for invalid clusters or settings.
+ *
+ * @example
+ * ```ts
+ * const supervisor = createSupervisor({ clusters: [east, west] }, { topics: { orders: {} } });
+ * supervisor.start();
+ * for await (const event of supervisor) if (event.type === 'problem') console.log(event.change, event.problem);
+ * ```
+ */
+export function createSupervisor(ports: SupervisorPorts, options: SupervisorOptions): Supervisor {
+  return new RunningSupervisor(ports, options);
 }
 
 /** How long a request waits for its topic to wake. */
@@ -82,13 +91,9 @@ class RunningSupervisor implements Supervisor {
   private isStarted = false;
   private stopped: Promise<void> | undefined;
 
-  constructor(
-    { clusters, clock = systemClock, random = systemRandom }: SupervisorPorts,
-    options: SupervisorOptions,
-    jobOn: JobOn,
-  ) {
+  constructor({ clusters, clock = systemClock, random = systemRandom }: SupervisorPorts, options: SupervisorOptions) {
     this.clusters = clustersByName(clusters, options.moves === undefined ? 2 : 1);
-    this.jobKind = jobOn(this.clusters);
+    this.jobKind = jobKindOf(this.clusters);
     const selection = this.selectionOf(options);
     if (options.nearCluster !== undefined) checkCluster('nearCluster', options.nearCluster, this.clusters);
     checkSleep(options.sleepAfterMs, clusters);
@@ -218,7 +223,7 @@ class RunningSupervisor implements Supervisor {
 
   private selectionOf(settings: SupervisorSettings): Selection {
     const selection = selectionOf(settings, this.clusters);
-    this.jobKind.checkSettings(selection);
+    checkClassicSettings(selection, this.clusters);
     return selection;
   }
 

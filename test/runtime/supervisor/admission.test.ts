@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { memoryStorage } from '../../../src/adapters/memory/index.js';
 import { openBroker } from '../../../src/adapters/storage/index.js';
 import { admissionOf } from '../../../src/runtime/supervisor/admission.js';
-import { createSupervisor } from '../../../src/supervisor/index.js';
+import { createSupervisor } from '../../../src/runtime/supervisor/index.js';
 import { HandClock } from '../../support/hand-clock.js';
 
 function starting(topics: number) {

@@ -2,6 +2,7 @@
 import type { SupervisorOptions } from 'isthmus';
 import { expect, it } from 'vitest';
 import type { TopicShape } from '../../../../src/core/topic-creation/index.js';
+import { classicJob } from '../../../../src/pulsar/classic/index.js';
 import type { ClassicTopics } from '../../../../src/pulsar/classic/ports/index.js';
 import { parseConfig } from '../../../../src/pulsar/cli/config/index.js';
 import { supervise, TestCluster } from '../../../runtime/supervisor/stage.js';
@@ -30,7 +31,7 @@ function start(
         void Object.assign(counts, { [name]: 'partitions' in creation && creation.partitions }),
       ...more[name],
     } satisfies Partial<ClassicTopics>;
-    return { ...new TestCluster(name).ports(), classicTopics: ports as ClassicTopics };
+    return { ...new TestCluster(name).ports(), classicTopics: { ...ports, job: classicJob } };
   });
   const { supervisor, advance } = supervise(clusters, { topics: {}, classicTopics });
   const outcome = async () => {

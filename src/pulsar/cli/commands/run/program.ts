@@ -4,7 +4,7 @@ import type { Condition } from '../../../../core/health/index.js';
 import { type GivenSettings, matches } from '../../../../core/selection/index.js';
 import { systemClock } from '../../../../platform/index.js';
 import type { Supervisor, SupervisorSettings, TopicPage } from '../../../../runtime/index.js';
-import { createSupervisor } from '../../../../supervisor/index.js';
+import { createSupervisor } from '../../../../runtime/supervisor/index.js';
 import { supervisedCluster } from '../../../adapter/cluster/index.js';
 import type { Cluster } from '../../cluster.js';
 import { type Config, changeOf } from '../../config/index.js';
