@@ -1,6 +1,6 @@
 import { cpSync, readFileSync } from 'node:fs';
 import { defineConfig } from 'tsup';
-import { buildCommonJs } from './scripts/build-commonjs.js';
+import { buildCommonJs } from './scripts/package/build-commonjs.js';
 import { sourceOf } from './scripts/package/sources.js';
 
 const { bin, exports } = JSON.parse(readFileSync('package.json', 'utf8')) as {

@@ -31,7 +31,7 @@ export function build(scratch: string): Step {
   process.env.ISTHMUS_TARBALL = join(scratch, 'isthmus.tgz');
   return {
     name: 'build',
-    command: 'npm run --silent build && node scripts/pack.mjs "$ISTHMUS_TARBALL"',
+    command: 'npm run --silent build && node scripts/package/pack.mjs "$ISTHMUS_TARBALL"',
     isPreparation: true,
   };
 }

@@ -15,12 +15,18 @@ export const GROUPS = {
       about: 'which folders of src may import which others',
       command: 'depcruise --config .dependency-cruiser.cjs src examples',
     },
-    portable: { about: 'no file names a local path or a registry host', command: 'node scripts/check-portable.mjs' },
+    portable: {
+      about: 'no file names a local path or a registry host',
+      command: 'node scripts/checks/check-portable.mjs',
+    },
     'old-programs': {
       about: "the examples of each release run on today's package; build it first",
       command: 'tsx scripts/old-programs/main.ts',
     },
-    installs: { about: 'installations from a git URL and from a tarball', command: 'node scripts/check-installs.mjs' },
+    installs: {
+      about: 'installations from a git URL and from a tarball',
+      command: 'node scripts/checks/check-installs.mjs',
+    },
   },
   'test:more': {
     pulsar: {
@@ -30,13 +36,13 @@ export const GROUPS = {
     postgres: { about: 'the tests on a real PostgreSQL', command: 'vitest run --project postgres' },
     random: {
       about: 'all random cases and each simulated world, with a new seed or the given one',
-      command: 'node scripts/test-random.mjs',
+      command: 'node scripts/seeds/random.mjs',
     },
     sweep: {
       about: 'each command, with each of its requests failing in turn',
       command: 'node --min-semi-space-size=64 --max-semi-space-size=64 --import tsx test/sweep/main.ts',
     },
-    mutants: { about: 'each bug of the written list must be caught', command: 'tsx scripts/mutants.ts' },
+    mutants: { about: 'each bug of the written list must be caught', command: 'tsx scripts/mutants/listed.ts' },
     'past-faults': {
       about: 'random worlds must find an earlier fault that is put back',
       command: 'tsx test/world/past-main.ts',
@@ -79,7 +85,7 @@ export const GROUPS = {
     },
     'topic-creation': {
       about: 'prints the decision for each pair of topics, beside what Pulsar does',
-      command: 'tsx scripts/topic-creation-table.ts',
+      command: 'tsx scripts/topic-creation/table.ts',
     },
   },
 } as const satisfies Record<string, Record<string, Choice>>;

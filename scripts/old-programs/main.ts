@@ -72,7 +72,7 @@ async function checkBundle(): Promise<void> {
 }
 
 try {
-  node('install the packed package', ROOT, 'scripts/install-packed.mjs', project);
+  node('install the packed package', ROOT, 'scripts/package/install-packed.mjs', project);
   for (const release of RELEASES) await addExamples(release, project);
   compile();
   await checkBundle();

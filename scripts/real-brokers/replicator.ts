@@ -24,7 +24,7 @@ export async function installProgram(): Promise<() => void> {
   const remove = () => rmSync(folder, { recursive: true, force: true });
   try {
     if (process.env.ISTHMUS_TARBALL === undefined) await build({ silent: true, clean: false });
-    await promisify(execFile)(process.execPath, [join(ROOT, 'scripts/install-packed.mjs'), folder]);
+    await promisify(execFile)(process.execPath, [join(ROOT, 'scripts/package/install-packed.mjs'), folder]);
   } catch (error) {
     remove();
     throw error;

@@ -244,7 +244,7 @@ const CHANGES = [
 ];
 
 export const AUDIT_MUTANTS: readonly TestedMutant[] = CHANGES.map((change) => ({
-  test: 'world/simulator/audit/simulation.heavy.test.ts',
+  test: 'simulator/audit/simulation.heavy.test.ts',
   ...change,
   what: `audit: ${change.what}`,
 }));

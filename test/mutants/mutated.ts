@@ -9,7 +9,7 @@ import type { Mutant, SourceChange } from './mutants.js';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
 
-type Supervision = typeof import('../world/simulator/supervision/index.js');
+type Supervision = typeof import('../simulator/supervision/index.js');
 export type Simulator = typeof import('../../src/simulator/index.js');
 
 /** Counts the occurrences of the source text that a mutant replaces. Any count other than 1 means that the mutant is outdated. */
@@ -24,7 +24,7 @@ export async function firstCaught(
   isInjected = true,
 ): Promise<Pick<SimulationFailure, 'seed' | 'invariant' | 'message'> | undefined> {
   if (mutant.world !== undefined) {
-    const entry = 'test/world/simulator/supervision/index.ts';
+    const entry = 'test/simulator/supervision/index.ts';
     const { simulateSupervisors } = await (isInjected
       ? buildModule<Supervision>(entry, mutant)
       : unchanged<Supervision>(entry));

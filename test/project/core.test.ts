@@ -40,7 +40,7 @@ describe('the core', () => {
   let folder: string;
   beforeAll(() => {
     folder = mkdtempSync(join(tmpdir(), 'isthmus-core-'));
-    for (const file of ['biome.json', '.gitignore', 'scripts/deterministic-core.grit']) {
+    for (const file of ['biome.json', '.gitignore', 'scripts/checks/deterministic-core.grit']) {
       cpSync(join(root, file), join(folder, file));
     }
   });

@@ -1,4 +1,4 @@
-/** One short simulation, through the published entry point. test/world/simulator has the longer ones. */
+/** One short simulation, through the published entry point. The slow and heavy tests beside it run the longer ones. */
 import { simulate } from 'isthmus/simulator';
 import { expect, it } from 'vitest';
 

@@ -6,6 +6,9 @@ import { expect, it, vi } from 'vitest';
 import { type DedupSnapshot, DedupWindow } from '../../src/modules/dedup-keys/index.js';
 import { type SimulateOptions, simulate } from '../../src/simulator/index.js';
 import { simulateSwitches } from '../../src/simulator/switching/index.js';
+import { simulateAudit } from '../simulator/audit/simulation.js';
+import { simulateHealth } from '../simulator/health/index.js';
+import { simulateSupervisors } from '../simulator/supervision/index.js';
 import { CallKinds } from '../support/call-kinds.js';
 import { cases } from '../support/cases.js';
 import { createTopics } from '../support/creation-courses.js';
@@ -21,9 +24,6 @@ import {
 import { moveBetweenBrokers } from '../support/move-between-brokers.js';
 import { fullPartitionHost } from '../support/partition-host.js';
 import { planningHost } from '../support/planning-host.js';
-import { simulateAudit } from '../world/simulator/audit/simulation.js';
-import { simulateHealth } from '../world/simulator/health/index.js';
-import { simulateSupervisors } from '../world/simulator/supervision/index.js';
 import { inMemory } from './topic-admins.js';
 
 const asked = await vi.hoisted(async () => new (await import('../support/call-kinds.js')).CallKinds());

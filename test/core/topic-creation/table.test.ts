@@ -4,7 +4,7 @@
  */
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { SEEN } from '../../../scripts/topic-creation-seen.js';
+import { SEEN } from '../../../scripts/topic-creation/seen.js';
 import {
   appliesTo,
   CREATION_OUTCOMES,

@@ -4,8 +4,8 @@ import type { ProblemCode } from '../../../src/core/health/index.js';
 import { eventLine } from '../../../src/pulsar/cli/commands/run/event-text.js';
 import { metricsText } from '../../../src/pulsar/cli/status/index.js';
 import { suggester } from '../../../src/pulsar/cli/suggest.js';
-import type { Fault } from '../../world/simulator/health/ports.js';
-import { HealthWorld } from '../../world/simulator/health/world.js';
+import type { Fault } from '../../simulator/health/ports.js';
+import { HealthWorld } from '../../simulator/health/world.js';
 
 export interface Incident {
   readonly what: string;

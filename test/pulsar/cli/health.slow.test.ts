@@ -12,7 +12,7 @@ import {
   statusOf,
 } from '../../../src/pulsar/cli/status/index.js';
 import { suggester } from '../../../src/pulsar/cli/suggest.js';
-import { HealthWorld } from '../../world/simulator/health/world.js';
+import { HealthWorld } from '../../simulator/health/world.js';
 import { INCIDENTS, play, watched } from './health-incidents.js';
 import { convergedTopic, statusView } from './status/view.js';
 

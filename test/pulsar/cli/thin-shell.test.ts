@@ -17,7 +17,8 @@ const ALLOWED = ["export { createSupervisor } from '../runtime/index.js';"];
 it('the lint refuses a file of src/pulsar/cli that can create a replicator, a layout controller or a topic creator', () => {
   const folder = mkdtempSync(join(tmpdir(), 'isthmus-shell-'));
   onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
-  for (const file of ['biome.json', '.gitignore', 'scripts/deterministic-core.grit']) cpSync(file, join(folder, file));
+  for (const file of ['biome.json', '.gitignore', 'scripts/checks/deterministic-core.grit'])
+    cpSync(file, join(folder, file));
   mkdirSync(join(folder, 'src/pulsar/cli'), { recursive: true });
   writeFileSync(join(folder, 'src/pulsar/cli/breach.ts'), [...BREACHES, ...ALLOWED].join('\n'));
   const biome = createRequire(import.meta.url).resolve('@biomejs/biome/bin/biome');

@@ -16,7 +16,8 @@ const tarball = process.env.ISTHMUS_TARBALL ?? join(scratch, 'isthmus.tgz');
 
 let servers: Servers;
 beforeAll(async () => {
-  if (process.env.ISTHMUS_TARBALL === undefined) await run(scratch, 'node', pathOf('scripts/pack.mjs'), tarball);
+  if (process.env.ISTHMUS_TARBALL === undefined)
+    await run(scratch, 'node', pathOf('scripts/package/pack.mjs'), tarball);
   servers = await startServers();
   await servers.kafka.call('create', 'orders', { partitions: 3 });
   await servers.kafka.call('send', 'orders', { first: 0, count: 500, keys: 97, bytes: 100 });

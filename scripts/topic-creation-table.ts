@@ -1,4 +1,0 @@
-/** `npm run write -- topic-creation`: prints the decision for each pair of topics, beside what Pulsar does. */
-import { creationMarkdown } from './topic-creation-markdown.js';
-
-console.log(creationMarkdown());
