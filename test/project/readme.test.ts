@@ -1,4 +1,4 @@
-import { existsSync } from 'node:fs';
+import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { PAGES, proseOf, read, root } from './manual.js';
@@ -19,6 +19,19 @@ it('the files and folders that the pages name exist', () => {
   expect(folders.length).toBeGreaterThan(10);
   // `npm run docs` writes docs/api.
   expect([...named, ...folders].filter((path) => path !== 'docs/api' && !existsSync(join(root, path)))).toEqual([]);
+});
+
+it('the table of products in the architecture names each folder of src, and only folders that exist', () => {
+  const foldersIn = (folder: string) =>
+    readdirSync(join(root, 'src', folder), { withFileTypes: true }).flatMap((one) =>
+      one.isDirectory() ? `${folder}${one.name}` : [],
+    );
+  const divided = ['modules', 'adapters', 'pulsar'];
+  const folders = foldersIn('').flatMap((folder) => (divided.includes(folder) ? foldersIn(`${folder}/`) : folder));
+  const named = [1, 2].flatMap((column) => columnOf('docs/internals/architecture.md', 'product', column));
+  // The text below the table explains these two.
+  expect(folders.filter((folder) => !named.includes(folder))).toEqual(['compat', 'platform']);
+  expect(named.filter((folder) => !existsSync(join(root, 'src', folder)))).toEqual([]);
 });
 
 /** The names in a column of the table whose head begins with `head`. */
