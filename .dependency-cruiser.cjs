@@ -66,8 +66,8 @@ const PULSAR = {
 };
 const SEES_CLASSIC = {
   classic: ['pulsar/classic/ports', 'pulsar/classic/decide'],
-  connection: ['pulsar/classic/ports'],
-  cluster: ['runtime', 'pulsar/classic'],
+  connection: ['runtime', 'pulsar/classic'],
+  cluster: ['pulsar/classic/ports'],
 };
 const below = (part) => PULSAR[part].flatMap((lower) => [lower, ...below(lower)]);
 const PULSAR_FOLDERS = Object.keys(PULSAR).map((part) => [
@@ -91,7 +91,7 @@ const FOLDERS = {
   runtime: ['core', 'ports', 'platform'],
   'platform/lmdb-folder': ['platform'],
   adapters: ['core', 'ports', 'platform'],
-  'pulsar/adapter': ['core', 'ports', 'platform', ...SEES_CLASSIC.cluster],
+  'pulsar/adapter': ['core', 'ports', 'platform', ...SEES_CLASSIC.connection],
   testing: ['core', 'ports', 'runtime'],
   simulator: ['core', 'ports', 'platform', 'runtime', 'adapters/memory', 'testing'],
   'https-sender/address-filter': [],

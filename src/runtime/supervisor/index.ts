@@ -6,6 +6,6 @@
 export { CREATION_RIGHTS } from '../../core/topic-creation/index.js';
 export type { Context } from './context.js';
 export { explainCreation } from './creation-obstacles.js';
-export type { ClusterWithJob, Job, JobKind, JobOwner } from './job.js';
+export type { Job, JobKind, JobOwner, PortWithJob } from './job.js';
 export { createSupervisor } from './supervisor.js';
 export type * from './types.js';

@@ -7,14 +7,12 @@ import type { CheckContext } from '../operations/index.js';
 import type { Context } from './context.js';
 import type { SupervisedTopicStatus } from './types.js';
 
-/**
- * A cluster that brings the job for the setting `classicTopics`. The job is a member of the port that it needs, so a host that
- * wraps its cluster cannot keep the port and lose the job.
- */
-export interface ClusterWithJob {
-  readonly name: string;
-  readonly classicTopics?: { readonly job: (clusters: ReadonlyMap<string, SupervisedCluster>) => JobKind };
+/** The job is a member of the port that it needs, so a host that wraps its cluster cannot keep the port and lose the job. */
+export interface PortWithJob {
+  readonly job: (clusters: ReadonlyMap<string, SupervisedCluster>) => JobKind;
 }
+
+type Clusters = ReadonlyMap<string, SupervisedCluster & { readonly classicTopics?: PortWithJob }>;
 
 export interface JobKind {
   readonly check: CheckContext['checkJob'];
@@ -42,19 +40,19 @@ export interface Job {
 }
 
 /** Returns the job that the clusters bring, or a job that does nothing. */
-export function jobKindOf(clusters: ReadonlyMap<string, SupervisedCluster & ClusterWithJob>): JobKind {
+export function jobKindOf(clusters: Clusters): JobKind {
   const [port] = classicPortsOf(clusters);
   return port?.job(clusters) ?? NO_JOB;
 }
 
 /** Throws `invalidArgument` if the settings select classic topics, and the clusters cannot replicate them. */
-export function checkClassicSettings(selection: Selection, clusters: ReadonlyMap<string, ClusterWithJob>): void {
+export function checkClassicSettings(selection: Selection, clusters: Clusters): void {
   const [entry] = selection.classicTopics?.keys() ?? [];
   if (entry !== undefined && classicPortsOf(clusters).length < 2)
     throw new IsthmusError('invalidArgument', `${entry}: classicTopics needs two Pulsar clusters`);
 }
 
-function classicPortsOf(clusters: ReadonlyMap<string, ClusterWithJob>): NonNullable<ClusterWithJob['classicTopics']>[] {
+function classicPortsOf(clusters: Clusters): PortWithJob[] {
   return [...clusters.values()].flatMap(({ classicTopics }) => classicTopics ?? []);
 }
 

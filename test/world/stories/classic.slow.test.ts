@@ -381,6 +381,7 @@ describe.each([[['west', 'north']], [['east', 'west', 'north']]])(
       for await (const step of endClassic(found, {
         ...ending,
         ...installation,
+        auditRecord: async () => ({ state: 'absent' }),
         isNamed: () => true,
         confirm: async () => false,
       }))

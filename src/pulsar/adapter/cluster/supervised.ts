@@ -6,8 +6,6 @@ import type { Caps } from '../../../modules/merge-rule/internal.js';
 import { deferred, detached, orAborted, systemClock, timeOfDay } from '../../../platform/index.js';
 import type { ClusterLease, Finding, SupervisedCluster, TopicListUpdate } from '../../../ports/index.js';
 import type { FigureKeeper } from '../../../ports/private/index.js';
-import type { ClusterWithJob } from '../../../runtime/supervisor/index.js';
-import { classicJob } from '../../classic/index.js';
 import type { ClassicCluster } from '../../classic/ports/index.js';
 import { twinFilter } from '../admin/index.js';
 import {
@@ -61,11 +59,11 @@ export function supervisedCluster(connection: PulsarConnection, caps: Caps = DEF
   const idle = new IdleWatches(connection);
   const watch = new StateWatch(connection);
   const unselected = new UnselectedMirrors(connection);
-  const cluster: SupervisedCluster & ClassicCluster & ClusterWithJob & FigureKeeper = {
+  const cluster: SupervisedCluster & ClassicCluster & FigureKeeper = {
     name,
     caps,
     topicAdmin,
-    classicTopics: { ...connection.classicTopics, job: classicJob },
+    classicTopics: connection.classicTopics,
     followedTopic: (topic) => connection.followedTopic(topic),
     mirrors: state.mirrors,
     figures: state.figures,

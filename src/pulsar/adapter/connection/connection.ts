@@ -2,6 +2,8 @@
 
 import { systemClock } from '../../../platform/index.js';
 import type { TopicAdmin } from '../../../ports/index.js';
+import type { PortWithJob } from '../../../runtime/supervisor/index.js';
+import { classicJob } from '../../classic/index.js';
 import type { ClassicTopics, FollowedTopic } from '../../classic/ports/index.js';
 import { PulsarAdmin, pulsarTopicAdmin, RequestPace, TerminatedWatch } from '../admin/index.js';
 import type { ComparisonReads } from '../classic/index.js';
@@ -54,7 +56,7 @@ export class PulsarConnection {
   /** Looks up and creates topics. Creation authenticates with the `layoutToken` setting. */
   readonly topicAdmin: TopicAdmin;
   /** @internal */
-  readonly classicTopics: ClassicTopics;
+  readonly classicTopics: ClassicTopics & PortWithJob;
   /** Stores the cursors of the topics that are replicated to this cluster, and lists the running processes. */
   readonly state: StateTopic;
   readonly stateTopic: string;
@@ -99,7 +101,7 @@ export class PulsarConnection {
       topic: (named) => auditedTopic(this, named),
       pace: (...place) => readPaceOf(this.admin, ...place),
     };
-    this.classicTopics = { ...classicTopics(this.admin), ...replicatedTopics(this, reads) };
+    this.classicTopics = { ...classicTopics(this.admin), ...replicatedTopics(this, reads), job: classicJob };
   }
 
   /** Returns the name that the brokers have for their cluster. Rejects if they do not answer, or if the state topic is missing. */

@@ -20,6 +20,7 @@ function start(
       names: async () => [],
       replication: async () => undefined,
       release: async () => false,
+      storedAudits: () => [],
       shapes: async (_, selects) => {
         const partitions = counts[name];
         return new Map<string, TopicShape>(
