@@ -27,6 +27,9 @@ export function runAuditAct(world: World, act: AuditAct, tick: Tick): Promise<vo
 class Course {
   private readonly direction: Direction;
   private statuses: readonly SupervisorStatus[] = [];
+  /** How many messages the audit could not compare before the act. */
+  private earlierNotCompared = 0;
+  private lastLostAtMs = 0;
 
   constructor(
     private readonly world: World,
@@ -48,8 +51,20 @@ class Course {
     world.count('audit act:a healthy topic stays green');
   }
 
+  private get audits() {
+    const { topic, from, to } = this.direction;
+    const all = this.statuses.flatMap(({ audits }) => audits);
+    return all.filter((audit) => audit.topic === topic && audit.from === from && audit.to === to);
+  }
+
+  private get notCompared(): number {
+    return Math.max(0, ...this.audits.map(({ notCompared = 0 }) => notCompared));
+  }
+
+  /** `auditGaveWay` lasts an hour, and no command ends it. So it counts only if more messages were passed over than before the act. */
   private get problems() {
-    return lossProblems(this.statuses, this.direction);
+    const isEarlier = this.notCompared <= this.earlierNotCompared;
+    return lossProblems(this.statuses, this.direction).filter(({ code }) => code !== 'auditGaveWay' || !isEarlier);
   }
 
   private get isReported(): boolean {
@@ -58,6 +73,7 @@ class Course {
 
   private async clearEarlierLosses(): Promise<void> {
     await this.pass(COMPARED_SECONDS);
+    this.earlierNotCompared = this.notCompared;
     if (this.isReported) await this.accept();
   }
 
@@ -71,7 +87,9 @@ class Course {
     await this.mistype();
     await this.pass(act.ignoredSeconds);
     if (drop === 'replicator') this.trim();
+    const isAllCompared = this.audits.some(({ verifiedUpToMs = 0 }) => verifiedUpToMs > this.lastLostAtMs);
     await this.command('verify', '--repair');
+    if (drop === 'replicator' && !isAllCompared) await this.repairRest();
     if (world.violations.size > 0) return;
     const copies = historyOf(world.broker('b'), this.direction.topic).map(idOf);
     for (const id of drop === 'replicator' ? lost : []) {
@@ -91,6 +109,12 @@ class Course {
     await this.staysGreen();
   }
 
+  /** A repair sends only the losses that the audit has already found. The operator repairs again if the status shows further ones. */
+  private async repairRest(): Promise<void> {
+    await this.pass(COMPARED_SECONDS);
+    if (this.isReported) await this.command('verify', '--repair');
+  }
+
   /** Returns the ids of the lost entries. */
   private async lose(drop: Drop): Promise<string[]> {
     const { world, act } = this;
@@ -105,9 +129,11 @@ class Course {
     await this.pass(1);
     dropBacklog(world, drop, source, topic, 'b');
     for (const partition of partitionsOf(source, topic)) partition.trim();
-    return historyOf(source, topic)
+    const lost = historyOf(source, topic)
       .slice(earlier)
-      .flatMap((entry) => (entry.origin === undefined && !entry.isMarker ? idOf(entry) : []));
+      .filter((entry) => entry.origin === undefined && !entry.isMarker);
+    this.lastLostAtMs = Math.max(...lost.map(({ publishedAtMs }) => publishedAtMs));
+    return lost.map(idOf);
   }
 
   /** Meanwhile, the clusters delete all that nothing keeps. */
