@@ -12,7 +12,8 @@ export type Decoded =
   | { readonly kind: 'tombstone' }
   | { readonly kind: 'undecodable'; readonly reason: string };
 
-const undecodable = (reason: string): Decoded => ({ kind: 'undecodable', reason });
+/** A reason can quote the record, and PostgreSQL refuses a zero byte in a text. */
+const undecodable = (reason: string): Decoded => ({ kind: 'undecodable', reason: reason.replaceAll('\0', '') });
 
 /** Returns a decoder for one list. It asks once for each id, also for an unknown id. It throws if a retry may help. */
 export function decoderOf(schemas: Schemas): (record: KafkaRecord) => Promise<Decoded> {

@@ -1,9 +1,10 @@
-/** Copies a Kafka topic with Avro values into the table `customers`. */
+/** Mirrors a Kafka topic with Avro values in the table `customers`. */
 import { openKafkaTopic } from 'isthmus/adapters/kafka';
 import { openPostgresDestination } from 'isthmus/adapters/postgres';
 import pg from 'pg';
+import { onRejected, startsEmpty } from '../postgres/mirror.js';
 import { Schemas } from './schemas.js';
-import { setAside, write } from './write.js';
+import { write } from './write.js';
 
 const [brokers, name, registryUrl, postgresUrl] = process.argv.slice(2);
 if (!brokers || !name || !registryUrl || !postgresUrl) {
@@ -24,11 +25,12 @@ const schemas = new Schemas({ baseURLs: [registryUrl] }, `${name}-value`);
 // 3. Open the database. `write` sets undecodable records aside, and `onRejected` those that the table refuses.
 const pool = new pg.Pool({ connectionString: postgresUrl, connectionTimeoutMillis: 10_000, idleTimeoutMillis: 60_000 });
 const tables = await openPostgresDestination(pool, {
-  name,
+  // The SQL of a refill has this name too.
+  name: 'customers',
   source: topic,
-  startsEmpty: ['customers', 'rejected'],
+  startsEmpty,
   write: (client, records) => write(client, records, schemas),
-  onRejected: (client, record, error) => setAside(client, record, error.message),
+  onRejected,
 });
 
 // 4. Copy until a signal comes.

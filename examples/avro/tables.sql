@@ -1,11 +1,6 @@
-create table customers (id text primary key, name text not null, points bigint);
-
--- Bytes, so that this table refuses no record.
-create table rejected (
-  topic_id text,
-  kafka_partition int,
-  kafka_offset bigint,
-  key bytea,
-  value bytea,
-  reason text
-);
+-- Run ../postgres/tables.sql first. These optional statements give the mirror typed columns, and refuse a customer without a name.
+alter table customers
+  add name text generated always as (body ->> 'name') stored,
+  add points bigint generated always as ((body ->> 'points')::bigint) stored,
+  add constraint has_name check (body is null or name is not null);
+create or replace view live_customers as select id, body, name, points from customers where body is not null;

@@ -11,16 +11,18 @@ import { openPostgresDestination } from 'isthmus/adapters/postgres';
 import { forwardTopic, type TopicShard } from 'isthmus/forwarding';
 import type pg from 'pg';
 import { afterAll, beforeAll, beforeEach, expect, it, onTestFinished } from 'vitest';
+import * as foreignKey from '../../../../examples/postgres/foreign-key.js';
+import { onRejected, startsEmpty } from '../../../../examples/postgres/mirror.js';
 import { installRecipePackages } from '../../../../scripts/postgres/recipe-packages.js';
 import { type SchemaRegistry, startSchemaRegistry } from '../../../../scripts/postgres/schema-registry.js';
 import { poolOf, Stage } from '../destination-stage.js';
+import { RECIPE_TABLES, REFILL_MIRROR } from '../manual-sql.js';
 import { type Fault, startRegistryProxy } from './registry-proxy.js';
 
 /** The project has no types for the packages of the recipe. */
 interface Recipe {
   readonly Schemas: new (config: object, subject: string) => unknown;
   write(client: pg.PoolClient, records: readonly KafkaRecord[], schemas: unknown): Promise<void>;
-  setAside(client: pg.PoolClient, record: KafkaRecord, reason: string): Promise<void>;
 }
 interface Confluent {
   readonly SchemaRegistryClient: new (config: object) => { register(subject: string, info: object): Promise<number> };
@@ -60,9 +62,11 @@ function framed(id: number, ...bytes: number[]): Buffer {
 class Partition {
   readonly records: KafkaRecord[] = [];
 
+  constructor(private readonly partition = 0) {}
+
   add(key: string | null, value: Buffer | null, more: Partial<KafkaRecord> = {}): this {
     const offset = BigInt(this.records.length);
-    const place = { topicId: 'id', partition: 0, offset, position: offset };
+    const place = { topicId: 'id', partition: this.partition, offset, position: offset };
     this.records.push({
       key: key === null ? null : Buffer.from(key),
       value,
@@ -81,8 +85,9 @@ async function copy(url: string, ...partitions: Partition[]): Promise<string[]> 
   const tables = await openPostgresDestination(poolOf(stage.url), {
     name: 'customers',
     source: { positionOf: (record: KafkaRecord) => record.position, hashOf: () => 0 },
+    startsEmpty,
     write: (connection, records) => recipe.write(connection, records, schemas),
-    onRejected: (connection, record, error) => recipe.setAside(connection, record, error.message),
+    onRejected,
   });
   const shards = partitions.map<TopicShard<KafkaRecord>>(({ records }, index) => ({
     source: `partition-${index}`,
@@ -106,14 +111,14 @@ async function copy(url: string, ...partitions: Partition[]): Promise<string[]> 
   return reports;
 }
 
-const customers = () => stage.sql("select concat_ws(' ', id, name, points) from customers order by id");
+const customers = () => stage.sql("select concat_ws(' ', id, name, points) from live_customers order by id");
 const rejected = () =>
-  stage.sql<string>("select concat(encode(key, 'escape'), ': ', reason) from rejected order by kafka_offset");
+  stage.sql<string>("select concat(encode(key, 'escape'), ': ', reason) from rejected_customers order by kafka_offset");
 
 beforeAll(async () => {
   folder = await installRecipePackages('', 'avro');
-  cpSync('examples/avro', folder, { recursive: true });
-  recipe = { ...(await import(join(folder, 'schemas.ts'))), ...(await import(join(folder, 'write.ts'))) };
+  for (const name of ['avro', 'postgres']) cpSync(join('examples', name), join(folder, name), { recursive: true });
+  recipe = { ...(await import(join(folder, 'avro/schemas.ts'))), ...(await import(join(folder, 'avro/write.ts'))) };
   confluent = createRequire(`${folder}/`)('@confluentinc/schemaregistry');
   registry = await startSchemaRegistry();
   client = new confluent.SchemaRegistryClient({ baseURLs: [registry.url] });
@@ -125,13 +130,14 @@ afterAll(async () => {
   rmSync(folder, { recursive: true });
 });
 beforeEach(async () => {
-  await stage.sql(`drop table rejected; ${readFileSync('examples/avro/tables.sql', 'utf8')}`);
+  await stage.sql('drop table orders, rejected; drop schema if exists replication');
+  await stage.sql(`${RECIPE_TABLES}${readFileSync('examples/avro/tables.sql', 'utf8')}`);
 });
 
 it('the recipe compiles in strict TypeScript', async () => {
   const paths = { 'isthmus/*': [resolve('src/*/index.ts')], pg: [resolve('node_modules/@types/pg/index.d.ts')] };
   const compilerOptions = { typeRoots: [resolve('node_modules/@types')], paths };
-  const config = { extends: resolve('tsconfig.json'), compilerOptions, include: ['*.ts'], exclude: [] };
+  const config = { extends: resolve('tsconfig.json'), compilerOptions, include: ['avro/*.ts'], exclude: [] };
   writeFileSync(join(folder, 'tsconfig.json'), JSON.stringify(config));
   const compiling = promisify(execFile)(process.execPath, [resolve('node_modules/.bin/tsc')], { cwd: folder });
   expect((await compiling.catch((error) => ({ stdout: `${error}${error.stdout}` }))).stdout).toBe('');
@@ -151,6 +157,37 @@ it('two versions and tombstones are mirrored with one request for each schema, a
   partition.add('key-2', null).add('key-0', old);
   await expect.poll(customers).toEqual(['key-0 Old', 'key-1 Zoë -7']);
   expect([reports, await rejected(), proxy.requests.length]).toEqual([[], [], 2]);
+});
+
+it('old records of a former partition bring back no value and no deleted row, also in a refill', async () => {
+  const [old, fresh] = [await serialize(first, { name: 'Old' }), await serialize(first, { name: 'New' })];
+  const former = new Partition(0);
+  const later = new Partition(1).add('changed', fresh, { timestampMs: 2 }).add('deleted', null, { timestampMs: 2 });
+  const reports = await copy(registry.url, former, later);
+  await expect.poll(customers).toEqual(['changed New']);
+  for (const key of ['changed', 'deleted', 'kept']) former.add(key, old, { timestampMs: 1 });
+  former.add('kept', Buffer.from('text'));
+  await expect.poll(rejected).toHaveLength(1);
+  expect([await customers(), reports]).toEqual([['changed New', 'kept Old'], []]);
+
+  await stage.sql(REFILL_MIRROR);
+  await copy(registry.url, former, later);
+  await expect.poll(customers).toEqual(['changed New', 'kept Old']);
+  expect(await rejected()).toHaveLength(1);
+});
+
+it('the mirror fills the placeholder of an order, and deletes a customer who has an order', async () => {
+  const order = Buffer.from('{}');
+  const connection = await poolOf(stage.url).connect();
+  const orders = new Partition().add('anna', order).add('ben', order).records;
+  await foreignKey.write(connection, orders).finally(() => connection.release());
+  const partition = new Partition();
+  for (const name of ['anna', 'ben']) partition.add(name, await serialize(first, { name }));
+  const reports = await copy(registry.url, partition);
+  await expect.poll(customers).toEqual(['anna anna', 'ben ben']);
+  partition.add('ben', null);
+  await expect.poll(customers).toEqual(['anna anna']);
+  expect([await stage.sql('select count(*)::int from orders'), await rejected(), reports]).toEqual([[2], [], []]);
 });
 
 it('the largest long is stored exactly, also from a union and with a logical type', async () => {
@@ -188,7 +225,9 @@ it('each undecodable record is set aside once with its bytes, and changes no row
   const reports = await copy(registry.url, partition.add('last', good));
   await expect.poll(customers).toEqual(['anna Anna 300', 'last Anna 300']);
   expect(await rejected()).toEqual(cases.map(([, reason]) => expect.stringMatching(reason)));
-  expect(await stage.sql('select value from rejected order by kafka_offset')).toEqual(cases.map(([value]) => value));
+  expect(await stage.sql('select value from rejected_customers order by kafka_offset')).toEqual(
+    cases.map(([value]) => value),
+  );
   expect(reports).toEqual([]);
 });
 
@@ -212,7 +251,7 @@ it('random bytes after a good schema id never block the partition', async () => 
   for (const [i, bytes] of fc.sample(fc.uint8Array({ maxLength: 30 }), 2_000).entries())
     partition.add(`key-${i}`, framed(id, 2, 65, ...bytes));
   const reports = await copy(registry.url, partition);
-  const total = 'select ((select count(*) from customers) + (select count(*) from rejected))::int';
+  const total = 'select ((select count(*) from live_customers) + (select count(*) from rejected_customers))::int';
   await expect.poll(() => stage.sql(total)).toEqual([2_000]);
   expect(reports).toEqual([]);
 });
