@@ -7,7 +7,14 @@ import * as foreignKey from '../../../examples/postgres/foreign-key.js';
 import type { Message } from '../../../examples/postgres/message.js';
 import * as mirror from '../../../examples/postgres/mirror.js';
 import { offer, poolOf, Stage } from './destination-stage.js';
-import { MISSING_CUSTOMERS, NEXT_OFFSETS, RECIPE_TABLES, REFILL_MIRROR, REFILL_ORDERS } from './manual-sql.js';
+import {
+  FORGET_PARTITIONS,
+  MISSING_CUSTOMERS,
+  NEXT_OFFSETS,
+  RECIPE_TABLES,
+  REFILL_MIRROR,
+  REFILL_ORDERS,
+} from './manual-sql.js';
 
 type Recipe = Pick<PostgresDestinationOptions<Message, pg.PoolClient>, 'write' | 'onRejected' | 'startsEmpty'>;
 type Sent = readonly [key: string | null, value: string | null, timestampMs?: number];
@@ -122,6 +129,17 @@ describe('the mirror', () => {
     expect(await liveCustomers()).toEqual(['anna', '1']);
     expect(await rejectedIn('rejected_customers')).toEqual(['{']);
     expect(await orderBodies()).toEqual([7]);
+  });
+
+  it('is refilled from another topic that has the same timestamps in other partitions', async () => {
+    const anna: Sent = ['anna', '1', 10];
+    await (await openRecipe('customers', mirror))([anna, ['deleted', null, 10]], 5);
+    await (await openRecipe('orders', foreignKey))([['unknown', '7']]);
+
+    await stage.sql(REFILL_MIRROR.replace('COMMIT;', `${FORGET_PARTITIONS}\nCOMMIT;`));
+    await (await openRecipe('customers', mirror))([anna], 1);
+    expect(await liveCustomers()).toEqual(['anna', '1']);
+    expect(await stage.sql(MISSING_CUSTOMERS)).toEqual(['unknown']);
   });
 
   it('is refused if its progress is lost', async () => {

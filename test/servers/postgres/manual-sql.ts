@@ -11,4 +11,5 @@ export const RECIPE_TABLES = read('examples/postgres/tables.sql');
 export const REFILL_ORDERS = blockOf('postgres.md', 'TRUNCATE');
 export const NEXT_OFFSETS = blockOf('postgres.md', 'next_offset');
 export const REFILL_MIRROR = blockOf('postgres-recipes.md', 'TRUNCATE');
+export const FORGET_PARTITIONS = blockOf('postgres-recipes.md', 'SET kafka_partition');
 export const MISSING_CUSTOMERS = blockOf('postgres-recipes.md', 'kafka_partition IS NULL');
