@@ -35,7 +35,7 @@ function removeDeprecatedExports(program) {
 }
 
 function categorise(module, context) {
-  module.name = module.name === 'index' ? 'isthmus' : `isthmus/${module.name.replace(/^modules\//, '')}`;
+  module.name = entryPointOf(module.name);
   const children = module.children ?? [];
   for (const name of MAIN[module.name] ?? []) {
     if (!children.some((child) => child.name === name)) context.logger.error(`${module.name} has no main name ${name}`);
@@ -47,6 +47,13 @@ function categorise(module, context) {
     child.comment ??= new Comment();
     child.comment.blockTags.push(new CommentTag('@category', [{ kind: 'text', text }]));
   }
+}
+
+/** TypeDoc names a module by its folder in `src`, and programs import some under another path. */
+function entryPointOf(folder) {
+  if (folder === 'index') return 'isthmus';
+  if (folder === 'pulsar/adapter') return 'isthmus/adapters/pulsar';
+  return `isthmus/${folder.replace(/^modules\//, '')}`;
 }
 
 function orderMainNames({ name, categories }) {
