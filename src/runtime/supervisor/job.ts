@@ -48,12 +48,15 @@ export function jobKindOf(clusters: Clusters): JobKind {
 /** Throws `invalidArgument` if the settings select classic topics, and the clusters cannot replicate them. */
 export function checkClassicSettings(selection: Selection, clusters: Clusters): void {
   const [entry] = selection.classicTopics?.keys() ?? [];
-  if (entry !== undefined && classicPortsOf(clusters).length < 2)
-    throw new IsthmusError('invalidArgument', `${entry}: classicTopics needs two Pulsar clusters`);
+  if (entry === undefined || classicPortsOf(clusters).length >= 2) return;
+  const isOlder = [...clusters.values()].some(({ classicTopics }) => classicTopics && !classicTopics.job);
+  const version = isOlder ? ', from the same version of isthmus as the supervisor' : '';
+  throw new IsthmusError('invalidArgument', `${entry}: classicTopics needs two Pulsar clusters${version}`);
 }
 
 function classicPortsOf(clusters: Clusters): PortWithJob[] {
-  return [...clusters.values()].flatMap(({ classicTopics }) => classicTopics ?? []);
+  // A cluster from an earlier version of the package has the port without a job.
+  return [...clusters.values()].flatMap(({ classicTopics }) => (classicTopics?.job === undefined ? [] : classicTopics));
 }
 
 const NO_JOB: JobKind = {
