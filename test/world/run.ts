@@ -159,7 +159,7 @@ async function tidyUp(world: World): Promise<void> {
     await onEach((topic) => maintenance.acceptLosses(topic));
     await settle(world, function* ({ healthy: statuses }) {
       for (const { code } of statuses.flatMap(({ problems }) => problems)) {
-        const stays = STANDING.includes(code) && code !== 'copiesDiffer';
+        const stays = STANDING.includes(code) && code !== 'copiesDiffer' && code !== 'messagesNotVerified';
         if (stays) yield { rule: 'progress: problem stays', text: `${code} stands after accept-loss` };
       }
     });

@@ -10,8 +10,8 @@ import { type Direction, isAt, showDirection } from './record.js';
 import { LOSS_CODES } from './truth.js';
 import type { Violation } from './violation.js';
 
-/** These reports stand until an operator accepts them. The judge of truth decides whether they are right. */
-export const STANDING = [...LOSS_CODES, 'clusterWentBack', 'copiesDiffer'];
+/** These reports stand until an operator accepts them, or for an hour. The judge of truth decides whether they are right. */
+export const STANDING = [...LOSS_CODES, 'clusterWentBack', 'copiesDiffer', 'messagesNotVerified'];
 /** These describe the configuration: what a move cannot carry, and a source without a process beside it. */
 const ADVICE = ['leftBehind', 'farFromSource'];
 

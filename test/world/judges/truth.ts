@@ -20,6 +20,7 @@ const FALSE_REPORTS: Readonly<Record<string, Rule>> = {
   messagesLost: 'truth: false loss',
   clusterWentBack: 'truth: false loss',
   copiesDiffer: 'truth: false difference',
+  messagesNotVerified: 'truth: false alarm',
 };
 
 export const LOSS_CODES: readonly string[] = ['messagesLost', 'messagesMaybeLost'];
@@ -36,7 +37,9 @@ export function* judgeStatus(world: World, process: string, { lags, problems }: 
     }
     const lag = lags.find((one) => isAt(one, direction));
     const sinceMs = world.loop.nowMs - OVERDUE_MS;
-    if (lag?.state !== 'upToDate' || problems.length > 0 || causes.some(({ atMs }) => atMs > sinceMs)) continue;
+    // A missing retention says nothing about the lag.
+    const isGreen = problems.every(({ code }) => code === 'messagesNotVerified');
+    if (lag?.state !== 'upToDate' || !isGreen || causes.some(({ atMs }) => atMs > sinceMs)) continue;
     const missing = missingOf(world, direction);
     if (missing.length === 0 && lag.elsewhere.length === 0) {
       world.record.soundAtMs.set(where, world.loop.nowMs);
@@ -60,6 +63,7 @@ export function* judgeStatus(world: World, process: string, { lags, problems }: 
 function hasCause(world: World, direction: Direction, where: string, code: string, text: string): boolean {
   const { record, mix } = world;
   const sinceMs = (record.soundAtMs.get(where) ?? 0) - OVERDUE_MS;
+  if (code === 'messagesNotVerified') return mix.policies.retention?.retentionTimeInMinutes === 0;
   // The audit compares each message once, and can come to it late.
   if (record.effectsOf(direction).some(({ atMs }) => atMs > sinceMs || code === 'copiesDiffer')) return true;
   // The judge of messages decides whether a second copy is excused. To report one is right.
