@@ -3,7 +3,7 @@ import { getOrCreate } from '../../platform/index.js';
 import { judgeAuditRemoval } from './decide/index.js';
 import { endSubscription, type MirrorStep } from './end-mirrors.js';
 import type { ClassicEnding, Clusters } from './end-remains.js';
-import { directionOfKeeper } from './topics/index.js';
+import { directionOfKeeper, keepersOf } from './topics/index.js';
 
 type Pair = Readonly<Record<'from' | 'to', string>>;
 
@@ -56,14 +56,14 @@ async function outcomeOf(clusters: Clusters, direction: Pair, ending: ClassicEnd
   const isSwitchedOff = clusters.get(from)?.facts.cursors.has(to) === false;
   if (settings.audit && !isSwitchedOff && from !== lost && to !== lost) return { type: 'auditKept' };
   // A lost destination has taken the record with it, and needs no repair.
-  const risk = to === lost ? undefined : await riskOf(direction, ending);
+  const risk = to === lost ? undefined : await riskOf(clusters, direction, ending);
   if (risk === undefined) return { type: 'auditRemoved' };
   const question = `${topic}, ${from} -> ${to}: ${risk}. Remove the audit, and let the clusters delete what it keeps?`;
   if (isDryRun || (await ending.confirm(question))) return { type: 'auditRemoved', risk };
   return { type: 'auditKept', reason: 'unconfirmed', risk };
 }
 
-async function riskOf(direction: Pair, ending: ClassicEnding): Promise<string | undefined> {
+async function riskOf(clusters: Clusters, direction: Pair, ending: ClassicEnding): Promise<string | undefined> {
   const { state, difference, unverified, failure } = await ending.auditRecord(direction);
   // The command has already waited until no running process has the audit.
   const facts = { record: state, hasSubscriptions: 'yes', isWantedElsewhere: 'no', selection: 'listed' } as const;
@@ -71,7 +71,17 @@ async function riskOf(direction: Pair, ending: ClassicEnding): Promise<string | 
   if (removal.type !== 'keep') return undefined;
   if (removal.reason === 'finding')
     return `the audit has an open finding: ${[difference ?? [], unverified ?? []].flat().join('; ')}`;
-  return removal.reason === 'unknown'
-    ? `the findings of the audit cannot be read: ${failure}`
-    : 'this state namespace has no record of the audit, so it may belong to another installation';
+  if (removal.reason === 'unknown') return `the findings of the audit cannot be read: ${failure}`;
+  if (await hasLeftSource(clusters, direction, ending)) return undefined;
+  return 'this state namespace has no record of the audit, so it may belong to another installation';
+}
+
+/**
+ * True if the source keeps no messages for the audit. A missing record is then no sign of another installation: an interrupted call
+ * has deleted it, or a running process has removed the audit since `clusters` was read.
+ */
+async function hasLeftSource(clusters: Clusters, direction: Pair, { topic, lost }: ClassicEnding): Promise<boolean> {
+  if (direction.from === lost) return true;
+  const facts = await clusters.get(direction.from)?.ports.replication(topic);
+  return facts?.keepers.has(keepersOf(direction).source) === false;
 }

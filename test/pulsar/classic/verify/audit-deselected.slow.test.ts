@@ -83,6 +83,24 @@ it('end drops a finding only after a confirmation', () =>
     expect(codesOf(supervisor)).toEqual([]);
   }));
 
+it('end needs no confirmation if a running process removes the audit while the command waits for it', () =>
+  onStage(DELETING, async (stage) => {
+    const supervisor = await started();
+    const ending = runCommand(stage, { line: `end ${TOPIC}`, config: WITHOUT_AUDIT });
+    await pass(3_000);
+    supervisor.change(settingsOf(WITHOUT_AUDIT));
+    expect([(await ending).exit, keepersOn(stage)]).toEqual([0, []]);
+  }));
+
+it('end needs no confirmation to complete a call that was killed after it had deleted the record', () =>
+  onStage(DELETING, async (stage) => {
+    await (await started()).stop();
+    const command = { line: `end ${TOPIC}`, config: WITHOUT_AUDIT };
+    await runCommand(stage, { ...command, endsAt: /^b send audit/ });
+    expect(keepersOn(stage)).toEqual(['isthmus.audit.from-a']);
+    expect([(await runCommand(stage, command)).exit, keepersOn(stage)]).toEqual([0, []]);
+  }));
+
 it('an audit without a finding whose topic is missing from the file at the start stays until the command of its problem runs', () =>
   onStage(DELETING, async (stage) => {
     await (await started()).stop();
