@@ -1,7 +1,9 @@
 /** The command `end`. */
 
+import { systemClock } from '../../../../platform/index.js';
 import { endTopic, unselectedAmong } from '../../../../runtime/operations/index.js';
 import { MoveRecords } from '../../../adapter/cluster/index.js';
+import { readAuditRecord } from '../../../classic/verify/index.js';
 import { followsPolicies } from '../../config/index.js';
 import { type Batch, NotApplicable } from '../../jobs.js';
 import { DROPPED, dropping } from '../../operate/backlog.js';
@@ -24,16 +26,20 @@ export const END_COUNTS = {
   totals: { ...DROPPED.totals, unterminated: (sum) => `${plural(sum, 'source')} not terminated` },
 } as const satisfies Partial<Batch>;
 
-export async function end(operator: Operator, directions: readonly Direction[]): Promise<'done'> {
+export async function end(operator: Operator, directions: readonly Direction[]): Promise<'done' | 'failed'> {
   const { config, operation, session, isDryRun } = operator;
   const { topic, lost } = operation;
   const selection = followsPolicies(config) ? await operator.withPolicies(session.clusters.values()) : config;
   const open = new Set<Direction | undefined>();
   for (const direction of unselectedAmong(selection, topic, directions)) {
-    const warning = await warningOf(direction);
-    if (warning === undefined) continue;
-    operator.report(direction, warning);
-    open.add(direction);
+    const stage = await stageOf(direction);
+    if (stage !== undefined && stage !== 'terminated') {
+      operator.report(direction, WARNINGS[stage]);
+      open.add(direction);
+    }
+    // A cut-over has compared the topics itself, and a lost source can repair nothing.
+    const canRepair = stage !== 'cutOver' && stage !== 'terminated' && session.clusters.has(direction.from);
+    if (!(await mayDropFinding(operator, direction, canRepair))) return 'failed';
   }
   for await (const step of endTopic(session.operations, selection, { topic, directions, lost, isDryRun })) {
     if (step.type === 'nothingToEnd')
@@ -52,14 +58,35 @@ export async function end(operator: Operator, directions: readonly Direction[]):
   return 'done';
 }
 
-/** Undefined unless the direction is a move whose source is open. An unreadable record must not stop the command that removes it. */
-async function warningOf({ as, state, store }: Direction): Promise<string | undefined> {
+/** Undefined unless the direction is a move. An unreadable record must not stop the command that removes it. */
+async function stageOf({ as, state, store }: Direction): Promise<keyof typeof WARNINGS | 'terminated' | undefined> {
   if (as === undefined) return undefined;
   try {
     const stage = (await new MoveRecords(state, store).cutover())?.stage;
-    if (stage === 'terminated') return undefined;
-    return stage === 'done' ? WARNINGS.cutOver : WARNINGS.inUse;
+    if (stage === 'terminated') return stage;
+    return stage === 'done' ? 'cutOver' : 'inUse';
   } catch {
-    return WARNINGS.unknown;
+    return 'unknown';
   }
+}
+
+/** Names an open finding of the audit. Returns false if that needs a confirmation, and has got none. */
+async function mayDropFinding(operator: Operator, direction: Direction, canRepair: boolean): Promise<boolean> {
+  const { from, to, state, store } = direction;
+  const { isDryRun, operation, output } = operator;
+  const { difference: finding } = await readAuditRecord(state.audit(store), systemClock);
+  if (finding === undefined) return true;
+  const risk = `the audit has an open finding: ${finding}`;
+  const question = `${operation.topic}, ${from} -> ${to}: ${risk}. End it, and give up the repair?`;
+  if (canRepair && !isDryRun && !(await output.confirm(question))) {
+    const repair = operator.suggest(['verify', operation.topic, '--cluster', from, '--to', to, '--repair']);
+    const text = `nothing was removed, because ${risk}. Add --yes to give it up, or repair it first: ${repair}`;
+    operator.report(direction, text, { finding, isChanged: false });
+    return false;
+  }
+  operator.report(
+    direction,
+    canRepair && isDryRun ? `the end needs a confirmation, because ${risk}` : `warning: ${risk}`,
+  );
+  return true;
 }
