@@ -149,11 +149,14 @@ describe.each(['topic', 'namespace', 'subscription'])('after a typo in the %s', 
       }
       expect(first.status().problems).toEqual([]);
       const second = await throughTypo(brokers, first, settingsOf({ ...NAMES, ...TYPOS[kind] }), settingsOf(NAMES));
-      // A restart without a typo has the same effect: the position of these resting consumers is unknown on a scalable topic.
-      expect(codesOf(second)).toEqual(type === 'scalable' ? ['failoverAtRisk'] : []);
-      const received = consume(brokers.west);
-      await wait(1);
-      expect(received).toEqual(['open', 'during']);
+      const { subscriptions, ledgers } = topicOn(brokers.west) ?? {};
+      const passed = subscriptions?.get('billing')?.cursor.markDelete ?? Number.POSITIVE_INFINITY;
+      const open = ledgers?.entries.flatMap((one) => (one.position > passed && !one.isMarker ? one.payloads : []));
+      expect([open, subscriptions?.get('billing')?.cursor.later.size]).toEqual([['open', 'during'], 0]);
+      // On a scalable topic, a new process can count the repeats only after the consumers have passed the backlog of its start.
+      consume(brokers.east);
+      await wait(60);
+      expect(codesOf(second)).toEqual([]);
     }),
   );
 });
