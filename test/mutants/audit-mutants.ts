@@ -241,6 +241,34 @@ const CHANGES = [
     to: 'false ?',
     test: 'pulsar/classic/verify/audit-unverified.slow.test.ts',
   },
+  {
+    what: 'end takes an audit that was just removed for that of another installation',
+    file: 'pulsar/classic/end-classic.ts',
+    from: 'if (await hasLeftSource(clusters, direction, ending)) return undefined;',
+    to: '',
+    test: 'pulsar/classic/verify/audit-deselected.slow.test.ts',
+  },
+  {
+    what: 'end drops the finding of a scalable topic or a move without a question',
+    file: 'pulsar/cli/commands/end/end.ts',
+    from: '!(await output.confirm(question))',
+    to: 'false',
+    test: 'pulsar/cli/commands/end/end-findings.slow.test.ts',
+  },
+  {
+    what: 'the report of deleted messages does not say that the audit has given way',
+    file: 'pulsar/classic/decide/dropped-backlog.ts',
+    from: 'if (hasGivenWay)',
+    to: 'if (false)',
+    test: 'pulsar/classic/verify/audit-unverified.slow.test.ts',
+  },
+  {
+    what: 'a leader that has offered its lease forgets that the audit has given way',
+    file: 'pulsar/classic/verify/classic-audits.ts',
+    from: 'known?.guard ?? ',
+    to: '',
+    test: 'pulsar/classic/verify/audit-unverified.slow.test.ts',
+  },
 ];
 
 export const AUDIT_MUTANTS: readonly TestedMutant[] = CHANGES.map((change) => ({

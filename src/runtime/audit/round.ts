@@ -34,6 +34,8 @@ export interface RoundPorts extends ComparedPorts {
   readonly frontiers?: Places;
   /** Present for a classic source. */
   readonly listing?: SourceListing;
+  /** Present if the audit keeps messages on the source. Says in a sentence why a partition has deleted some. Never rejects. */
+  readonly whyDropped?: (partition: number) => Promise<string>;
 }
 
 export interface RoundOptions extends CompareOptions {
@@ -155,7 +157,7 @@ export async function auditRound(
     gaps: tracker?.gaps,
     confirmedAfter: tracker && isConfirmed ? confirmedAfter(before, source.layout) : undefined,
     waiting: holes.waiting(reached),
-    unverified: deletedIn === undefined ? before.unverified : unverifiedOf(deletedIn, ports, options),
+    unverified: deletedIn === undefined ? before.unverified : await unverifiedOf(deletedIn, ports, options),
     upToMs,
     compared: before.compared + compared,
     notCompared: inDoubt.reduce((sum, { messages }) => sum + messages, before.notCompared),
@@ -328,12 +330,10 @@ function marksOf<Mark>({ segments }: Layout, of: (segmentId: number) => Mark) {
   return new Map(Array.from(segments, ([id, segment]) => [id, { ...markOf(segment), ...of(id) }]));
 }
 
-function unverifiedOf(segmentId: number, ports: ComparedPorts, { clock }: RoundOptions): Unverified {
+async function unverifiedOf(segmentId: number, ports: RoundPorts, { clock }: RoundOptions): Promise<Unverified> {
   const [from, to] = [ports.source.cluster, ports.destination.cluster];
-  const deleted = `${from} has deleted messages before the audit compared them, so ${to} may lack them`;
-  const cause = ports.brokerCopies
-    ? `${deleted}. A time to live, a backlog quota or an operator has dropped the audit's backlog in partition ${segmentId}`
-    : `${deleted}. The retention on ${from} is too short for the audit`;
+  const why = (await ports.whyDropped?.(segmentId)) ?? `The retention on ${from} is too short for the audit`;
+  const cause = `${from} has deleted messages before the audit compared them, so ${to} may lack them. ${why}`;
   return { atMs: timeOfDay(clock), cause };
 }
 

@@ -1,23 +1,13 @@
 /** What a repair of a classic topic asks and sends. It needs the permissions `consume` on both clusters and `produce` on the destination. */
 import { z } from 'zod';
-import { namespaceOf } from '../../../core/selection/index.js';
 import type { Segment } from '../../../modules/layout/index.js';
 import { systemClock } from '../../../platform/index.js';
 import type { ClassicRepairPorts } from '../../classic/ports/index.js';
-import {
-  COMPACTION,
-  type PulsarAdmin,
-  persistentPath,
-  policyNamed,
-  quotaOf,
-  reader,
-  readNamespace,
-  resultOf,
-  topicPolicies,
-} from '../admin/index.js';
+import { COMPACTION, persistentPath, quotaOf, reader, resultOf } from '../admin/index.js';
 import { openProducer } from '../remote/index.js';
 import { hasShadows, parseCursors } from '../subscriptions/index.js';
 import { schemaStanding, schemaTranslator, segmentTopic } from '../topic/index.js';
+import { appliedLimit } from './applied-limit.js';
 import type { ClassicConnection } from './classic-connection.js';
 import { parseSubscription } from './followed-topic.js';
 
@@ -101,19 +91,4 @@ export function classicRepairPorts(from: Cluster, to: Cluster, topic: string, pr
       return openProducer(place, onResult);
     },
   };
-}
-
-/** The value of the topic, the namespace or the brokers. 0 if none is set, and undefined if one may be hidden from the role. */
-async function appliedLimit(admin: PulsarAdmin, topic: string, name: string): Promise<number | undefined> {
-  const policy = policyNamed(name);
-  const own = await topicPolicies(admin, topic, [policy]);
-  const inherited = await readNamespace(
-    admin,
-    namespaceOf(topic),
-    (policies, settings) =>
-      policies && (policies[policy.key ?? name] ?? (settings && (policy.ofBroker?.(settings) ?? 0))),
-  );
-  const value = (own.type === 'unauthorized' ? undefined : resultOf(own).get(name)) ?? resultOf(inherited);
-  if (Number(value) > 0) return Number(value);
-  return value === undefined || own.type === 'unauthorized' ? undefined : 0;
 }

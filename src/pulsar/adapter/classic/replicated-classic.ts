@@ -27,6 +27,7 @@ import {
   topicPolicies,
   trafficIn,
 } from '../admin/index.js';
+import { appliedLimit } from './applied-limit.js';
 import { BrokerVersion } from './broker-version.js';
 import { replicatorSigns } from './replicator-signs.js';
 import { trafficOf } from './traffic.js';
@@ -49,6 +50,7 @@ export function classicTopics(
   | 'limits'
   | 'traffic'
   | 'quotaPolicies'
+  | 'ttlSeconds'
   | 'replicatorSigns'
   | 'create'
 > {
@@ -82,6 +84,7 @@ export function classicTopics(
       };
       return { sizeBlocks: blocks('bytes'), ageBlocks: blocks('seconds') };
     },
+    ttlSeconds: (topic) => appliedLimit(admin, topic, 'messageTTL'),
     replicatorSigns: (topic, partition) => replicatorSigns(admin, topic, partition),
     async create(topic, creation) {
       const { method, path, body } = callFor(pathOf(topic), creation);

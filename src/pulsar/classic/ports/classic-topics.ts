@@ -94,6 +94,8 @@ export interface ClassicTopics extends ReplicatedTopics {
   /** Likewise. */
   traffic(topic: string): Promise<TopicTraffic | undefined>;
   quotaPolicies(topic: string): Promise<QuotaPolicies>;
+  /** The time to live of the messages. 0 without one, and undefined if one may be hidden from the role. */
+  ttlSeconds(topic: string): Promise<number | undefined>;
   /** Undefined if the cluster lacks the partition. */
   replicatorSigns(topic: string, partition: number): Promise<ReplicatorSigns | undefined>;
   create(topic: string, creation: Creation): Promise<void>;

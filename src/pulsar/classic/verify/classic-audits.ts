@@ -1,5 +1,5 @@
 /** Runs the continuous audit of the classic topics that the clusters replicate themselves. The leader of the source compares. */
-import { type ExpectedDirection, lacksPosition, lacksPositionText } from '../../../core/comparison/index.js';
+import { type ExpectedDirection, hasQuota, lacksPosition, lacksPositionText } from '../../../core/comparison/index.js';
 import {
   auditConditions,
   type Condition,
@@ -8,10 +8,10 @@ import {
 } from '../../../core/health/index.js';
 import { type ClassicTopicSettings, classicSettingsFor, type Selection } from '../../../core/selection/index.js';
 import type { Layout } from '../../../modules/layout/index.js';
-import { ConcurrencyLimit, getOrCreate, timeOfDay } from '../../../platform/index.js';
+import { ConcurrencyLimit, getOrCreate, orUndefined, timeOfDay } from '../../../platform/index.js';
 import { Auditor, type AuditSettings } from '../../../runtime/audit/index.js';
 import type { DirectionPlace } from '../../../runtime/supervisor/index.js';
-import { auditStep } from '../decide/index.js';
+import { auditStep, whyDropped } from '../decide/index.js';
 import type { ClassicTopics, ReplicatedTopics } from '../ports/index.js';
 import type { Context, IdleTopics, ReplicatedTopic } from '../topics/index.js';
 import { classicNames, expectedOf, keepersOf, replicationOf } from '../topics/index.js';
@@ -60,6 +60,7 @@ interface Ending {
   readonly expected: ExpectedDirection;
 }
 
+type Ends = Readonly<Record<'source' | 'destination', ClassicTopics>>;
 type Entries = NonNullable<Selection['classicTopics']>;
 
 const keyOf = (from: string, to: string) => JSON.stringify([from, to]);
@@ -92,31 +93,16 @@ export class ClassicAudits {
 
   /** Each process that leads a cluster watches the quotas of all, because its comparisons free both ends of a direction. */
   guard({ classicTopics: entries = new Map() }: Selection, clusters: ReadonlyMap<string, ClassicTopics>): void {
-    const { clock, emit } = this.context;
     this.entries = entries;
     if (this.context.stopping.aborted || !(entries.size > 0 || this.isBusy) || ![...clusters.keys()].some(this.leads)) {
       for (const { stopping } of this.guards.values()) stopping.abort();
-      return this.guards.clear();
+      return;
     }
     for (const [cluster, ports] of clusters) {
-      if (this.guards.has(cluster)) continue;
-      const guard = new QuotaGuard({
-        ...{ cluster, clock },
-        ports: {
-          auditBacklogs: async (topic, ...rest) =>
-            (await this.idle.has(topic, [ports])) ? [] : ports.auditBacklogs(topic, ...rest),
-          giveWay: (backlog) => ports.giveWay(backlog),
-        },
-        topics: async () => {
-          const { topics } = await classicNames(new Map([[cluster, ports]]), this.entries.keys());
-          return [...topics, ...this.remains.keys()];
-        },
-        isAudited: (topic) => Boolean(classicSettingsFor(this.entries, topic)?.audit),
-        hurry: (topic) => {
-          for (const { auditor } of this.running.get(topic)?.values() ?? []) auditor.hurry();
-        },
-        notify: (topic, message) => emit({ type: 'notice', place: { topic, cluster }, message }),
-      });
+      const known = this.guards.get(cluster);
+      if (known?.stopping.signal.aborted === false) continue;
+      // A leader offers its lease in each long outage, and must still report afterwards what it has given up.
+      const guard = known?.guard ?? this.guardOf(cluster, ports);
       const stopping = new AbortController();
       this.guards.set(cluster, { guard, stopping });
       void guard.run(stopping.signal);
@@ -137,7 +123,8 @@ export class ClassicAudits {
   }
 
   get conditions(): readonly Condition[] {
-    const ofGuards = [...this.guards.values()].flatMap(({ guard }) => [...guard.conditions()]);
+    const watching = [...this.guards.values()].filter(({ stopping }) => !stopping.signal.aborted);
+    const ofGuards = watching.flatMap(({ guard }) => [...guard.conditions()]);
     return [
       ...this.failures,
       ...[...this.remains.values()].flatMap((left) => [...left.values()].flatMap(({ conditions }) => conditions)),
@@ -145,6 +132,27 @@ export class ClassicAudits {
       ...notComparedConditions(this.statuses, ofGuards, timeOfDay(this.context.clock)),
       ...this.statuses.flatMap((audit) => [...auditConditions(audit.topic, audit)]),
     ];
+  }
+
+  private guardOf(cluster: string, ports: ClassicTopics): QuotaGuard {
+    const { clock, emit } = this.context;
+    return new QuotaGuard({
+      ...{ cluster, clock },
+      ports: {
+        auditBacklogs: async (topic, ...rest) =>
+          (await this.idle.has(topic, [ports])) ? [] : ports.auditBacklogs(topic, ...rest),
+        giveWay: (backlog) => ports.giveWay(backlog),
+      },
+      topics: async () => {
+        const { topics } = await classicNames(new Map([[cluster, ports]]), this.entries.keys());
+        return [...topics, ...this.remains.keys()];
+      },
+      isAudited: (topic) => Boolean(classicSettingsFor(this.entries, topic)?.audit),
+      hurry: (topic) => {
+        for (const { auditor } of this.running.get(topic)?.values() ?? []) auditor.hurry();
+      },
+      notify: (topic, message) => emit({ type: 'notice', place: { topic, cluster }, message }),
+    });
   }
 
   private all() {
@@ -164,11 +172,16 @@ export class ClassicAudits {
     if (version !== '') this.checkedAtMs.set(from, nowMs);
   }
 
-  private start(
-    place: DirectionPlace,
-    ends: Readonly<Record<'source' | 'destination', ReplicatedTopics>>,
-    settings: AuditSettings,
-  ): RunningAudit {
+  /** Never rejects, because the report must not depend on its cause. */
+  private async whyDropped({ topic, from }: DirectionPlace, source: ClassicTopics, partition: number): Promise<string> {
+    const hasGivenWay = this.guards.get(from)?.guard.hasGivenWay(topic) === true;
+    const ttlSeconds = await orUndefined(() => source.ttlSeconds(topic));
+    const limits = await orUndefined(() => source.limits(topic));
+    const quota = limits && (hasQuota(limits.quota) ? 'yes' : 'no');
+    return whyDropped({ hasGivenWay, ttlSeconds, hasQuota: quota ?? 'unknown' }, partition);
+  }
+
+  private start(place: DirectionPlace, ends: Ends, settings: AuditSettings): RunningAudit {
     const { clock, random, codecs } = this.context;
     const { topic, from, to } = place;
     let isOff = false;
@@ -188,7 +201,7 @@ export class ClassicAudits {
       const keep: typeof given.keep = async (...progress) =>
         (await isEnded()) ? undefined : given.keep?.(...progress);
       const hold = async () => ((await isEnded()) ? undefined : given.hold?.());
-      return { ...given, hold, keep };
+      return { ...given, hold, keep, whyDropped: (id: number) => this.whyDropped(place, ends.source, id) };
     };
     const options = { ports, idle: classicIdleCheck(direction), isResponsible: () => this.leads(from) };
     return { place, auditor: new Auditor({ ...options, codecs, clock, random }, settings) };
@@ -259,7 +272,7 @@ export class ClassicAudits {
   }
 
   private run(
-    { source, destination, ...place }: ClassicDirection,
+    { source, destination, ...place }: DirectionPlace & Ends,
     expected: ExpectedDirection,
     settings: AuditSettings,
   ) {

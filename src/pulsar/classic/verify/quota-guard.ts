@@ -48,7 +48,11 @@ export class QuotaGuard {
     }
   }
 
-  /** Runs until the signal aborts. Never rejects. */
+  hasGivenWay(topic: string): boolean {
+    return this.watched.get(topic)?.givenUp !== undefined;
+  }
+
+  /** Runs until the signal aborts, and can then run again. Never rejects. */
   async run(signal: AbortSignal): Promise<void> {
     const { clock, topics, isAudited } = this.options;
     const turns = new ConcurrencyLimit(AT_ONCE);
@@ -67,7 +71,7 @@ export class QuotaGuard {
         // A topic whose broker hangs must not delay the next look at the others.
         watched.dueMs = Number.POSITIVE_INFINITY;
         void turns.run(async () => {
-          if (!signal.aborted) watched.dueMs = nowMs + (await this.look(topic, watched));
+          watched.dueMs = nowMs + (signal.aborted ? 0 : await this.look(topic, watched));
         });
       }
     }

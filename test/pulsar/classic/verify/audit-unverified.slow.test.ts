@@ -20,8 +20,12 @@ async function deleteLedger(stage: Stage): Promise<void> {
 const UNVERIFIED = {
   code: 'messagesNotVerified',
   place: { topic: TOPIC, from: 'a', to: 'b' },
-  cause: expect.stringMatching(/^a has deleted messages before the audit compared them.* time to live/),
+  cause: expect.stringMatching(
+    /^a has deleted messages before the audit compared them.* an operator has probably cleared/,
+  ),
 };
+
+const QUOTA = { limitSize: 5_000, limitTime: -1, policy: 'producer_request_hold' } as const;
 
 /** Each event leaves one sign of the deleted entries, and happens while isthmus is down. */
 const EVENTS = {
@@ -112,6 +116,36 @@ it('the report of deleted messages lasts over a restart, keeps verify from sayin
     await stage.write('a', 1);
     await pass(60_000);
     expect([codesOf(second), (await stage.call(`verify ${TOPIC}`, AUDITED)).code]).toEqual([[], 0]);
+  }));
+
+it.each([
+  ['dropped by the time to live of 120 s, unless', { messageTTL: 120 }],
+  ['given up its backlog in partition 0 to stay below a backlog quota', { backlogQuota: QUOTA }],
+])('the report of deleted messages says "%s"', (cause, policies) =>
+  onStage(DELETING, async (stage) => {
+    stage.setPolicies('a', policies);
+    const supervisor = await started();
+    // Without the destination, no comparison ends.
+    stage.broker('b').end('killed');
+    for (let i = 0; i < 70; i++) await stage.write('a', 2);
+    await pass(300_000);
+    clearBacklog(stage);
+    await deleteLedger(stage);
+    stage.broker('b').start();
+    await pass(180_000);
+    const problem = supervisor.status().problems.find(({ code }) => code === 'messagesNotVerified');
+    expect(problem?.cause).toContain(cause);
+  }),
+);
+
+it('the report that the audit has given way outlasts the leases that the leader offers in an outage', () =>
+  onStage(DELETING, async (stage) => {
+    stage.setPolicies('a', { backlogQuota: QUOTA });
+    const supervisor = await started();
+    stage.broker('b').end('killed');
+    for (let i = 0; i < 70; i++) await stage.write('a', 2);
+    await pass(300_000);
+    expect(codesOf(supervisor)).toContain('auditGaveWay');
   }));
 
 it('the report of a classic topic does not end by itself', () => {
