@@ -269,6 +269,27 @@ const CHANGES = [
     to: '',
     test: 'pulsar/classic/verify/audit-unverified.slow.test.ts',
   },
+  {
+    what: 'a typo removes the report of deleted messages',
+    file: 'pulsar/classic/verify/audit-record.ts',
+    from: '(findings.difference ?? findings.unverified)',
+    to: 'findings.difference',
+    test: 'pulsar/classic/verify/audit-unverified.slow.test.ts',
+  },
+  {
+    what: 'an audit that begins again forgets the report of deleted messages',
+    file: 'runtime/audit/round.ts',
+    from: 'unverified: before?.unverified,',
+    to: '',
+    test: 'pulsar/classic/verify/audit-unverified.slow.test.ts',
+  },
+  {
+    what: 'accept-loss closes a report that it has not shown',
+    file: 'pulsar/classic/verify/audit-record.ts',
+    from: 'unverified?.atMs === shown.atMs ?',
+    to: 'true ?',
+    test: 'pulsar/classic/verify/audit-unverified.slow.test.ts',
+  },
 ];
 
 export const AUDIT_MUTANTS: readonly TestedMutant[] = CHANGES.map((change) => ({

@@ -54,7 +54,7 @@ export const SWEEP_MUTANTS: readonly TestedMutant[] = [
   },
   {
     what: 'sweep: a hidden namespace counts as one without policies',
-    file: 'pulsar/adapter/classic/classic-repair.ts',
+    file: 'pulsar/adapter/classic/applied-limit.ts',
     from: 'policies && (policies[',
     to: '(policies?.[',
     test,

@@ -1,10 +1,12 @@
 /** The audit of a classic topic reports the messages that the source has deleted before their comparison, and nothing else. */
 import { expect, it, vi } from 'vitest';
 import { parseAuditProgress } from '../../../../src/core/comparison/index.js';
+import { systemClock } from '../../../../src/platform/index.js';
+import { unverifiedIn } from '../../../../src/pulsar/classic/verify/index.js';
 import { verifiedText } from '../../../../src/pulsar/cli/status/overview-text.js';
 import { openFindings } from '../../../../src/runtime/audit/index.js';
 import { onStage, pass, type Stage, TOPIC } from '../stage.js';
-import { AUDITED, codesOf, DELETING, started } from './audit-scene.js';
+import { AUDITED, codesOf, DELETING, settingsOf, started } from './audit-scene.js';
 
 /** Drops the backlog of all subscriptions and of the replicator, as a time to live or `clear-backlog` does. */
 function clearBacklog(stage: Stage): void {
@@ -146,6 +148,43 @@ it('the report that the audit has given way outlasts the leases that the leader 
     for (let i = 0; i < 70; i++) await stage.write('a', 2);
     await pass(300_000);
     expect(codesOf(supervisor)).toContain('auditGaveWay');
+  }));
+
+async function withReport(stage: Stage) {
+  await stage.write('a', 2);
+  await (await started()).stop();
+  await EVENTS['the destination has their copies'](stage);
+  return started();
+}
+
+it('the report of deleted messages outlasts a file without the topic', () =>
+  onStage(DELETING, async (stage) => {
+    const supervisor = await withReport(stage);
+    supervisor.change(settingsOf({}));
+    await pass(60_000);
+    expect(codesOf(supervisor).sort()).toEqual(['auditNotSelected', 'messagesNotVerified']);
+  }));
+
+it('the report of deleted messages outlasts a source that is created again', () =>
+  onStage(DELETING, async (stage) => {
+    const supervisor = await withReport(stage);
+    stage.broker('a').deleteTopic(stage.topic('a').name);
+    stage.broker('a').createClassic(TOPIC, 0);
+    await stage.write('a', 1);
+    await pass(60_000);
+    expect(codesOf(supervisor)).toEqual(['messagesNotVerified']);
+  }));
+
+it('accepting a report of deleted messages leaves a later report open', () =>
+  onStage(DELETING, async (stage) => {
+    const supervisor = await withReport(stage);
+    const store = stage.connect('b').classicTopics.auditStore(TOPIC, 'a');
+    const shown = await unverifiedIn(store, systemClock);
+    await supervisor.stop();
+    await EVENTS['the destination has their copies'](stage);
+    await (await started()).stop();
+    await shown?.accept();
+    expect((await unverifiedIn(store, systemClock))?.atMs).toBeGreaterThan(Number(shown?.atMs));
   }));
 
 it('the report of a classic topic does not end by itself', () => {
