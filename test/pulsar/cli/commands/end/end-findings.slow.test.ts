@@ -87,6 +87,17 @@ it('end asks nothing after a healthy cut-over', () =>
     expect(await end(stage)).toEqual([0, expect.not.stringContaining('finding'), false]);
   }));
 
+it('end only warns of a finding after a cut-over', () =>
+  onClusters(async (stage) => {
+    const program = await audited(stage, 'move');
+    const copies = topicOn(stage, 'b').ledgers.entries.slice(-1);
+    await runCommand(stage, { line: `cutover ${TOPIC} --yes`, config: FILES.move });
+    for (const copy of copies) topicOn(stage, 'b').append(copy);
+    await pass(30_000);
+    await program.stop();
+    expect(await end(stage)).toEqual([0, expect.stringContaining('warning: the audit has an open finding'), false]);
+  }));
+
 it('end names the finding of a lost source, and asks nothing, because no repair is possible', () =>
   onClusters(async (stage) => {
     await (await withFinding(stage, 'scalable topic')).stop();
