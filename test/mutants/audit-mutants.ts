@@ -241,6 +241,55 @@ const CHANGES = [
     to: 'false ?',
     test: 'pulsar/classic/verify/audit-unverified.slow.test.ts',
   },
+  {
+    what: 'end takes an audit that was just removed for that of another installation',
+    file: 'pulsar/classic/end-classic.ts',
+    from: 'if (await hasLeftSource(clusters, direction, ending)) return undefined;',
+    to: '',
+    test: 'pulsar/classic/verify/audit-deselected.slow.test.ts',
+  },
+  {
+    what: 'end drops the finding of a scalable topic or a move without a question',
+    file: 'pulsar/cli/commands/end/end.ts',
+    from: '!(await output.confirm(question))',
+    to: 'false',
+    test: 'pulsar/cli/commands/end/end-findings.slow.test.ts',
+  },
+  {
+    what: 'the report of deleted messages does not say that the audit has given way',
+    file: 'pulsar/classic/decide/dropped-backlog.ts',
+    from: 'if (hasGivenWay)',
+    to: 'if (false)',
+    test: 'pulsar/classic/verify/audit-unverified.slow.test.ts',
+  },
+  {
+    what: 'a leader that has offered its lease forgets that the audit has given way',
+    file: 'pulsar/classic/verify/classic-audits.ts',
+    from: 'known?.guard ?? ',
+    to: '',
+    test: 'pulsar/classic/verify/audit-unverified.slow.test.ts',
+  },
+  {
+    what: 'a typo removes the report of deleted messages',
+    file: 'pulsar/classic/verify/audit-record.ts',
+    from: '(findings.difference ?? findings.unverified)',
+    to: 'findings.difference',
+    test: 'pulsar/classic/verify/audit-unverified.slow.test.ts',
+  },
+  {
+    what: 'an audit that begins again forgets the report of deleted messages',
+    file: 'runtime/audit/round.ts',
+    from: 'unverified: before?.unverified,',
+    to: '',
+    test: 'pulsar/classic/verify/audit-unverified.slow.test.ts',
+  },
+  {
+    what: 'accept-loss closes a report that it has not shown',
+    file: 'pulsar/classic/verify/audit-record.ts',
+    from: 'unverified?.atMs === shown.atMs ?',
+    to: 'true ?',
+    test: 'pulsar/classic/verify/audit-unverified.slow.test.ts',
+  },
 ];
 
 export const AUDIT_MUTANTS: readonly TestedMutant[] = CHANGES.map((change) => ({
