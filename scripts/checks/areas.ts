@@ -58,7 +58,7 @@ const TABLE = {
   kafka: {
     about:
       'from Kafka to PostgreSQL: elections, hung brokers, long locks, lost hosts, stops, SASL, and Java as the judge',
-    minutes: 30,
+    minutes: 40,
     tools: ['kafka', 'postgres'],
     steps: [project('kafkaLong')],
   },
@@ -157,7 +157,7 @@ const TABLE = {
   },
   deploy: {
     about: 'alerts, dashboard, unit file, container image and switch programs',
-    minutes: 2,
+    minutes: 3,
     tools: ['prometheus', 'systemd', 'haproxy'],
     steps: [project('deploy')],
   },
