@@ -10,7 +10,7 @@ export const SWEEP_MUTANTS: readonly TestedMutant[] = [
     from: '!isOfPulsar(text)',
     to: 'false',
     test: 'pulsar/classic/verify/gateway.slow.test.ts',
-    title: 'outlasts',
+    title: 'during',
   },
   {
     what: 'sweep: a failed read counts as no consumers',

@@ -28,6 +28,21 @@ it("the audit's report of a loss outlasts a gateway's 404", () =>
     ]);
   }));
 
+it("the audit finds a loss that happens during a gateway's 404", () =>
+  onStage({}, async (stage) => {
+    const program = stage.program('one', { classicTopics: { [`${NAMESPACE}/*`]: { audit: true } } });
+    await pass(130_000);
+    const show = hide(stage, /./);
+    await pass(300_000);
+    await stage.drop(2);
+    await stage.write('a', 1);
+    show();
+    await pass(300_000);
+    expect(program.status().problems).toMatchObject([
+      { severity: 'critical', cause: expect.stringContaining('2 messages') },
+    ]);
+  }));
+
 it('verify works if a gateway hides the version and the list of clusters', () =>
   onStage({}, async (stage) => {
     await stage.write('a', 1);
