@@ -19,10 +19,10 @@ import {
   MoveRecords,
   movedRetryTopics,
 } from '../../../adapter/cluster/index.js';
+import { HOW_MOVES_BEGIN } from '../../operate/not-begun.js';
 import { retryTopicsAmong } from '../../operate/retry-topics.js';
 import type { Direction, Session } from '../../operate/session.js';
 import { clusterNamed, namedAmong, namesPattern } from '../../targets.js';
-import { HOW_MOVES_BEGIN } from './not-begun.js';
 
 export type Moved = Direction & { readonly as: string };
 

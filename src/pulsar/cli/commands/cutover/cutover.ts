@@ -5,6 +5,7 @@ import { defaultCodecs, getOrCreate, sharedAbortController } from '../../../../p
 import { cutOverGroup, GroupFailure, type GroupOptions, onAll, undoGroup } from '../../../../runtime/index.js';
 import type { Invocation } from '../../invocation.js';
 import { type Job, NotApplicable, oneLine, runJobs } from '../../jobs.js';
+import { HOW_MOVES_BEGIN } from '../../operate/not-begun.js';
 import { Operator } from '../../operate/operator.js';
 import type { Session } from '../../operate/session.js';
 import { namedAmong, namesPattern, otherTopics } from '../../targets.js';
@@ -20,7 +21,6 @@ import {
 } from './cutover-group.js';
 import { endRedirection } from './cutover-redirect.js';
 import { briefly, nextStep, reportCutover, reportUndo } from './cutover-text.js';
-import { HOW_MOVES_BEGIN } from './not-begun.js';
 
 /** Prints the result of one topic. */
 type Reporter = (operator: Operator, move: Moved) => 'done' | 'unchanged';

@@ -11,9 +11,9 @@ import { messageOf } from '../../../../modules/errors.js';
 import { getOrCreate } from '../../../../platform/index.js';
 import { listTopics, storeOf, topicsOn } from '../../../adapter/cluster/index.js';
 import { followsPolicies, matches, settingsFor } from '../../config/index.js';
+import { HOW_MOVES_BEGIN } from '../../operate/not-begun.js';
 import type { OperatedCluster, Session } from '../../operate/session.js';
 import { namedAmong, namesPattern } from '../../targets.js';
-import { HOW_MOVES_BEGIN } from '../cutover/not-begun.js';
 
 /** Call this after `survey`, if all clusters have answered. */
 export async function addExpected(session: Session): Promise<void> {
