@@ -184,6 +184,7 @@ const CHANGES = [
     from: 'await ports.hold?.();',
     to: '',
     test: 'pulsar/classic/verify/audit-unverified.slow.test.ts',
+    title: 'just before',
   },
   {
     what: 'verify says equal although the audit reports deleted messages',

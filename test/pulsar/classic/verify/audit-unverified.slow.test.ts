@@ -228,3 +228,22 @@ it('the first start of the audit stays green while the source deletes a ledger a
     const { problems, audits } = (await starting).status();
     expect([problems, Number(audits[0]?.compared) > 0]).toEqual([[], true]);
   }));
+
+it("the first start of the audit stays green if the source stores and deletes messages just before the audit's subscription exists", () =>
+  onStage(DELETING, async (stage) => {
+    await stage.write('a', 1);
+    const topic = stage.topic('a');
+    const subscribe = topic.subscribe.bind(topic);
+    vi.spyOn(topic, 'subscribe').mockImplementation((name, at) => {
+      if (name.includes('.audit.') && !topic.subscriptions.has(name)) {
+        for (let i = 0; i < 3; i++) topic.append(stage.entry());
+        stage.roll('a');
+      }
+      return subscribe(name, at);
+    });
+    const supervisor = await started();
+    await stage.write('a', 1);
+    await pass(30_000);
+    const { problems, audits } = supervisor.status();
+    expect([problems, audits[0]?.compared]).toEqual([[], 1]);
+  }));
