@@ -18,6 +18,7 @@ export const RELEASES = [
   'c2004bd6',
   'e716e5da',
   'd57dfed1',
+  'dd2ca7a3',
 ] as const;
 export type Release = (typeof RELEASES)[number];
 export const LAST_RELEASE = RELEASES.at(-1) as Exclude<Release, '7aaa885'>;
@@ -35,6 +36,7 @@ export const VERSIONS: Readonly<Record<Release, string>> = {
   c2004bd6: '0.8.0',
   e716e5da: '0.9.0',
   d57dfed1: '0.10.0',
+  dd2ca7a3: '0.11.0',
 };
 
 const ROOT = fileURLToPath(new URL('..', import.meta.url));

@@ -42,6 +42,7 @@ const LEFT_OUT: Readonly<Record<Release, readonly string[]>> = {
   c2004bd6: ['pulsar-demo', 'playground'],
   e716e5da: ['pulsar-demo', 'playground'],
   d57dfed1: ['pulsar-demo', 'playground', ...RECIPES],
+  dd2ca7a3: ['pulsar-demo', 'playground', ...RECIPES, 'avro', 'kafka/monitored'],
 };
 
 /** Writes the README and the examples of a release into a folder of `project`, and returns that folder. */
