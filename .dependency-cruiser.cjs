@@ -14,8 +14,9 @@ const MODULES = {
   'modules/fit-checks': VALUES,
   'modules/re-batcher': [...VALUES, 'modules/fit-checks'],
   'modules/dedup-keys': ['modules/ring', 'modules/entry'],
-  'modules/send-queue': [...VALUES, 'modules/fit-checks', 'modules/re-batcher', 'modules/dedup-keys'],
-  'modules/forwarding': ['modules/ring'],
+  'modules/tasks': ['modules/ring'],
+  'modules/send-queue': [...VALUES, 'modules/tasks', 'modules/fit-checks', 'modules/re-batcher', 'modules/dedup-keys'],
+  'modules/forwarding': ['modules/ring', 'modules/tasks'],
 };
 
 /** The decisions of the runtime. Each folder may also import the modules. */

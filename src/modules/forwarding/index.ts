@@ -12,6 +12,7 @@
  */
 export { IsthmusError, type IsthmusErrorCode, type IsthmusErrorOptions } from '../errors.js';
 export { type HashRange, hashKey } from '../ring/index.js';
+export type { Wait } from '../tasks/index.js';
 export type { BatchAnswer, BatchOffer, SourceBatch } from './contract/batch.js';
 export type {
   DestinationLayout,
@@ -35,7 +36,6 @@ export type {
   ForwardLogOptions,
   ForwardTopicOptions,
   ShardStatusListener,
-  Wait,
 } from './contract/options.js';
 export type { ForwardingReport } from './contract/report.js';
 export type { SpanAnswer, SpanOffer } from './contract/span.js';

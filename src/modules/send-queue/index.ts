@@ -1,20 +1,65 @@
 /**
- * The send queue: holds the unconfirmed batches of one source segment, and turns them into copies for a destination.
+ * Replicates a topic in any format: a ready loop, the decisions of its receiver, and the send queue on which the loop is built.
  *
- * It joins the fit checks, the re-batcher and the dedup keys, for any message format. The host reads batches, sends
- * copies and stores the cursor. Each message is stored once and in the order of its key, however many copies are in
- * flight. The queue has no clock, retry or I/O. It handles neither chunked messages nor a restored backup.
+ * A broker gives its format, its store and its transport to `replicateTopic`. The destination answers with `describeSegments`,
+ * `copiesBySegment` and `admitCopies`, and calls `inheritedWindows` when it replaces segments. Each message is then stored once and in
+ * the order of its key, also through a failover of either store.
+ *
+ * A `SendQueue` serves a loop of your own. It holds the unconfirmed batches of one source segment, and joins the fit checks, the
+ * re-batcher and the dedup keys. It has no clock, retry or I/O, and does not notice a restore or a failover.
  *
  * {@includeCode ../../../examples/modules/send-queue.ts}
  *
  * @packageDocumentation
  */
-export type { DedupSnapshot, Offer, SourcePosition } from '../dedup-keys/index.js';
+export type { DedupSnapshot, Offer, OfferJson, SourcePosition } from '../dedup-keys/index.js';
 export { IsthmusError, type IsthmusErrorCode, type IsthmusErrorOptions } from '../errors.js';
 export type { Stamp } from '../fit-checks/index.js';
+export type { Layout, Segment } from '../layout/index.js';
 export type { IsTooLarge, MessageHashes } from '../re-batcher/index.js';
 export { bucketHash, type HashRange, hashKey, segmentHash } from '../ring/index.js';
+export type { Wait } from '../tasks/index.js';
+export type {
+  BatchFormat,
+  GrantListener,
+  RebatchBudget,
+  RebatchCost,
+  ReplicateTopicOptions,
+  ReplicationDestination,
+  ReplicationSource,
+  StoredBatch,
+  StoredProgress,
+} from './loop/ports.js';
+export { replicateTopic } from './loop/replicate-topic.js';
+export type {
+  PathCounts,
+  ReplicatedSegment,
+  ReplicationReport,
+  ReplicationReportListener,
+  ReplicationStatus,
+  TopicReplication,
+} from './loop/status.js';
 export { SendQueue } from './queue.js';
+export {
+  admitCopies,
+  type CheckedCopy,
+  type CopiesAdmission,
+  copiesBySegment,
+  type ReceivingSegment,
+  type SegmentCopies,
+} from './receiver/admit-copies.js';
+export { describeSegments, type ReadWindow } from './receiver/describe-segments.js';
+export { inheritedWindows } from './receiver/inherited-windows.js';
+export type {
+  CopyAnswer,
+  CopyRequest,
+  DescribedSegment,
+  DescribedSource,
+  DescribeRequest,
+  RequestedCopy,
+  SegmentResponse,
+  StoredWindow,
+} from './receiver/messages.js';
 export type {
   CopyToSend,
   DecodeBatch,

@@ -81,7 +81,7 @@ export class Planner<Data, Message extends MessageHashes> {
 }
 
 /** Copies the layout, because a layout that the host changes later would no longer match the offers in flight. */
-function layoutOf(segments: readonly DestinationSegment[]): RemoteSegments {
+export function layoutOf(segments: readonly Omit<DestinationSegment, 'snapshot'>[]): RemoteSegments {
   checkList('segments', segments);
   const active = segments.map((segment, i) => ({
     range: parseRange(segment?.range, `segments[${i}].range`, 'invalidLayout'),

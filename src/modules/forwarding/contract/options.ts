@@ -1,9 +1,7 @@
 /** The options of the two loops. */
+import type { Wait } from '../../tasks/index.js';
 import type { ForwardingReport } from './report.js';
 import type { ShardStatus } from './topic.js';
-
-/** Resolves after so many milliseconds, like `setTimeout` of `node:timers/promises`. */
-export type Wait = (ms: number) => Promise<unknown>;
 
 /** The type of `onError`. */
 export type ForwardingReportListener = (report: ForwardingReport) => void;

@@ -2,7 +2,7 @@
  * How far the transactions of one segment may overlap. One at a time leaves a long link idle for most of each round trip. But a transaction
  * that overtakes another finds a gap, and is sent again with all that have followed it.
  */
-import type { Wait } from '../contract/options.js';
+import type { Wait } from '../../tasks/index.js';
 
 /** The number of transactions under way. It falls to 1 at a gap or a failure, and rises with each success. */
 const DEPTH = { most: 8, growth: 1 / 8 };

@@ -1,10 +1,10 @@
 /** The reads of one source: within the budget, and never two at once. */
 
 import { checkInteger } from '../../errors.js';
+import type { Changes } from '../../tasks/index.js';
 import { checkRecords } from '../contract/checks.js';
 import type { LogRead } from '../contract/log.js';
 import { checkPosition } from '../contract/span.js';
-import type { Changes } from '../running/changes.js';
 import type { Run } from '../running/run.js';
 import type { Source } from '../running/source.js';
 import type { Budget, Share } from './budget.js';

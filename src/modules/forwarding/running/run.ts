@@ -1,26 +1,12 @@
-/**
- * The time, the calls and the end of a loop, or of one shard in it. After the end, no wait resolves, so each task stops where it is.
- * Time passes in short ticks, because a long timer would keep the host's process alive after the end.
- */
+/** The tasks of a forwarding loop, or of one shard in it, with their reports and their stop. */
 
-import { backoffMs, withJitter } from '../../backoff.js';
 import { messageOf, show } from '../../errors.js';
-import { hashKey } from '../../ring/index.js';
+import { Tasks } from '../../tasks/index.js';
 import { checkFunctions, refuse } from '../contract/checks.js';
 import type { ForwardingOptions } from '../contract/options.js';
 import type { Facts, ForwardingReport } from '../contract/report.js';
 
-export const TICK_MS = 100;
-/** A call without an answer is reported after this time, and again after each such time. Only the host can cancel it. */
-export const OVERDUE_MS = 60_000;
-const BACKOFF = { initialMs: TICK_MS, maxMs: 5_000 };
-
-export type Outcome<Value> = { readonly value: Value } | { readonly cause: unknown };
-
-interface Sleeper {
-  readonly run: Run;
-  readonly wake: () => void;
-}
+export { type Outcome, OVERDUE_MS, TICK_MS } from '../../tasks/index.js';
 
 export function checkHost(options: ForwardingOptions): void {
   checkFunctions('options', options, 'wait', 'onError');
@@ -28,56 +14,12 @@ export function checkHost(options: ForwardingOptions): void {
   if (signal !== undefined && typeof signal?.aborted !== 'boolean') refuse('signal', signal, 'must be an AbortSignal');
 }
 
-export class Run {
-  /** Resolves at the end of this run, and rejects if a task of the whole loop has thrown. */
-  readonly done: Promise<void>;
-  /** The run of the whole loop. It alone has the time, the sleepers and the calls. */
-  readonly #root: Run;
-  /** By the time of the tick that wakes them, so that a tick does not visit the sleepers of all shards. */
-  readonly #sleepers = new Map<number, Sleeper[]>();
-  readonly #calls = new Set<{
-    readonly run: Run;
-    readonly name: string;
-    readonly facts: Facts | undefined;
-    readonly sinceMs: number;
-  }>();
-  #nowMs = 0;
-  #hasEnded = false;
+export class Run extends Tasks<ForwardingReport, Facts> {
   #stopped: ForwardingReport | undefined;
-  #settle: (failure?: Promise<never>) => void = () => undefined;
-
-  constructor(
-    readonly host: ForwardingOptions,
-    private readonly source?: string,
-    root?: Run,
-  ) {
-    this.#root = root ?? this;
-    this.done = new Promise((resolve) => {
-      this.#settle = resolve;
-    });
-  }
-
-  get nowMs(): number {
-    return this.#root.#nowMs;
-  }
-
-  get isOver(): boolean {
-    return this.#hasEnded || this.#root.#hasEnded || this.host.signal?.aborted === true;
-  }
 
   /** The report of the stop that has ended this run. */
   get stopped(): ForwardingReport | undefined {
     return this.#stopped;
-  }
-
-  /** Starts a task. If it throws, the run of a shard stops, and that of a whole loop rejects. */
-  start(task: () => Promise<unknown>): void {
-    task().catch((error: unknown) => this.#fail(error));
-  }
-
-  end(): void {
-    this.#hasEnded = true;
-    this.#settle();
   }
 
   stop(code: ForwardingReport['code'], problem: string, facts: Facts): void {
@@ -89,103 +31,10 @@ export class Run {
     const { source } = this;
     const name = source === undefined ? 'a topic' : show(source);
     const text = `forwarding ${name}: ${problem}${'cause' in facts ? `: ${messageOf(facts.cause)}` : ''}`;
-    const report = Object.assign(new Error(text, facts), { code, source }, facts);
-    try {
-      if (!this.isOver) this.host.onError(report);
-    } catch (error) {
-      this.#root.#fail(error);
-    }
-    return report;
+    return this.deliver(Object.assign(new Error(text, facts), { code, source }, facts));
   }
 
-  /** Calls the host, and returns a failure as a value. */
-  call<Value>(name: string, work: () => Value | Promise<Value>, facts?: Facts): Promise<Outcome<Value>> {
-    return new Promise((resolve) => {
-      if (this.isOver) return;
-      const calls = this.#root.#calls;
-      const call = { run: this, name, facts, sinceMs: this.nowMs };
-      const done = (outcome: Outcome<Value>) => {
-        calls.delete(call);
-        if (!this.isOver) resolve(outcome);
-      };
-      calls.add(call);
-      try {
-        Promise.resolve(work()).then(
-          (value) => done({ value }),
-          (cause: unknown) => done({ cause }),
-        );
-      } catch (cause) {
-        done({ cause });
-      }
-    });
-  }
-
-  /** Calls the host until it succeeds. */
-  async insist<Value>(name: string, work: () => Value | Promise<Value>, facts?: Facts): Promise<Value> {
-    for (let failures = 1; ; failures++) {
-      const outcome = await this.call(name, work, facts);
-      if ('value' in outcome) return outcome.value;
-      this.report('callFailed', `${name} has failed`, { ...facts, ...outcome });
-      await this.backOff(failures);
-    }
-  }
-
-  /** The jitter is a hash, because this code has no random source. It differs between sources, and between attempts. */
-  backOff(failures: number): Promise<void> {
-    const random = hashKey(`${this.source} ${this.nowMs}`) / 2 ** 32;
-    return this.sleep(withJitter(backoffMs(BACKOFF, failures - 1), random));
-  }
-
-  sleep(ms: number): Promise<void> {
-    const untilMs = this.nowMs + TICK_MS * Math.max(1, Math.ceil(ms / TICK_MS));
-    const sleepers = this.#root.#sleepers.get(untilMs) ?? [];
-    this.#root.#sleepers.set(untilMs, sleepers);
-    return new Promise((wake) => sleepers.push({ run: this, wake }));
-  }
-
-  /** Repeats some work. All shards of a topic do it in the same tick, so that they share their transactions. */
-  every(ms: number, work: () => Promise<void> | void): void {
-    this.start(async () => {
-      for (;;) await this.sleep(ms - (this.nowMs % ms)).then(work);
-    });
-  }
-
-  /** Lets time pass until the end. Call it once, on the run of the whole loop. */
-  keepTime(): void {
-    const { wait } = this.host;
-    this.start(async () => {
-      while (!this.isOver) {
-        this.#tick();
-        const waiting = wait(TICK_MS);
-        if (typeof waiting?.then !== 'function') refuse('the result of options.wait', waiting, 'must be a promise');
-        await waiting;
-        this.#nowMs += TICK_MS;
-      }
-      this.end();
-    });
-  }
-
-  #tick(): void {
-    for (const sleeper of this.#sleepers.get(this.#nowMs) ?? []) if (!sleeper.run.isOver) sleeper.wake();
-    this.#sleepers.delete(this.#nowMs);
-    // Each run reports only its oldest call of one name for one segment.
-    const seen = new Set<string>();
-    for (const { run, name, facts, sinceMs } of this.#calls) {
-      const waitedMs = this.#nowMs - sinceMs;
-      if (waitedMs < OVERDUE_MS) break;
-      const kind = `${name} ${facts?.segmentId} ${run.source}`;
-      if (run.isOver || seen.has(kind)) continue;
-      seen.add(kind);
-      if (waitedMs % OVERDUE_MS === 0)
-        run.report('callOverdue', `${name} has not answered for ${waitedMs / 1000} s`, facts);
-    }
-  }
-
-  #fail(error: unknown): void {
-    // A `wait` of the host may reject when its signal aborts.
-    if (this.isOver) return this.end();
-    if (this !== this.#root) return this.stop('invalid', 'the shard is stopped', { cause: error });
-    this.#settle(Promise.reject(error));
-    this.end();
+  protected failAlone(error: unknown): void {
+    this.stop('invalid', 'the shard is stopped', { cause: error });
   }
 }

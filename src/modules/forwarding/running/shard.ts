@@ -1,8 +1,8 @@
 /** The state that the parts of one source share, to start, send and watch it. A single log counts as a shard without parents. */
 
+import type { Changes } from '../../tasks/index.js';
 import type { Reader } from '../flow/reader.js';
 import type { Progress } from '../status/progress.js';
-import type { Changes } from './changes.js';
 import type { Run } from './run.js';
 import type { Shared } from './shared.js';
 import type { Source } from './source.js';

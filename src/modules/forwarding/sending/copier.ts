@@ -1,9 +1,9 @@
 /** Copies one source: starts it, runs one pipeline after another, and says how far it is. */
 
+import { Changes } from '../../tasks/index.js';
 import type { ShardStatus } from '../contract/topic.js';
 import { Reader } from '../flow/reader.js';
 import { fitsLayout } from '../placing/route.js';
-import { Changes } from '../running/changes.js';
 import { OVERDUE_MS, type Run, TICK_MS } from '../running/run.js';
 import type { Shard } from '../running/shard.js';
 import type { Shared } from '../running/shared.js';

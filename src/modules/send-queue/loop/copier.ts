@@ -1,0 +1,219 @@
+/** Sends the batches of one segment whose parents are drained, from its cursor to its end. */
+import { hasReached } from '../../entry/index.js';
+import type { MessageHashes } from '../../re-batcher/index.js';
+import { overlaps } from '../../ring/index.js';
+import { Changes } from '../../tasks/index.js';
+import { SendQueue } from '../queue.js';
+import type { CopyAnswer } from '../receiver/messages.js';
+import { type Claim, intersection, spans, withClaims } from './evidence.js';
+import { answersTo, Outbox, type Outgoing, requestedCopy } from './outbox.js';
+import { Parts } from './parts.js';
+import { Reader } from './reader.js';
+import type { ReadBatch } from './reads.js';
+import type { Run } from './run.js';
+import type { Shared } from './shared.js';
+import type { SourceSegment } from './source-segment.js';
+import type { ReplicatedSegment } from './status.js';
+import type { Target, View } from './view.js';
+
+/** A layout change refuses copies for a moment. So many attempts in a row take 6 to 11 s. */
+const REFUSALS_TO_REPORT = 8;
+
+export interface CopierEvents {
+  /** The destination has all batches of the sealed segment. */
+  onDrained(): void;
+  /** A view has lacked evidence. The listener must close the copier. */
+  onSuspicion(): void;
+}
+
+/** The requests for one view of the destination. An attempt ends with its first failure, when no request is in flight. */
+interface Attempt {
+  inFlight: number;
+  hasStored: boolean;
+  /** The first copy that was not confirmed: the answer of its segment, or the failure of its request. */
+  failure: { readonly segmentId: number; readonly answer: CopyAnswer } | 'callFailed' | undefined;
+}
+
+export class Copier<Data, Message extends MessageHashes> {
+  readonly reader: Reader<Data, Message>;
+  readonly #queue: SendQueue<Data, Message>;
+  readonly #parts: Parts<Data, Message>;
+  readonly #changes = new Changes();
+  /** True if something has happened since the attempt has last looked for work. */
+  #hasNews = false;
+  /** True until the first batch that is no copy, if the destination cannot have an earlier one. */
+  #seeksFirst: boolean;
+
+  /** `view` has all evidence of the segment. */
+  constructor(
+    private readonly shared: Shared<Data, Message>,
+    private readonly source: SourceSegment<Data, Message>,
+    private readonly run: Run,
+    view: View,
+    private readonly events: CopierEvents,
+  ) {
+    const { cursor, first, evidence } = source.progress.current;
+    this.#seeksFirst = first === undefined && (cursor === undefined || evidence.length === 0);
+    this.#parts = new Parts(shared, () => this.#notify());
+    this.#queue = new SendQueue({
+      sourceCluster: shared.source.cluster,
+      segment: source.segment,
+      parents: [],
+      cursor,
+      decode: (data: Data) => shared.format.decode(data),
+      isPartTooLarge: this.#parts.isTooLarge,
+    });
+    this.reader = new Reader(shared, source, this.#queue, (batches) => this.#takeRead(batches));
+    run.start(() => this.#copy(view));
+  }
+
+  get isCaughtUp(): boolean {
+    return this.reader.isAtEnd && this.#queue.size === 0;
+  }
+
+  get blockedBy(): ReplicatedSegment['blockedBy'] {
+    return this.#parts.isInDebt && this.#queue.size > 0 ? 'budget' : undefined;
+  }
+
+  close(): void {
+    this.reader.close();
+    this.#parts.close();
+    this.#changes.abandon();
+  }
+
+  async #copy(firstView: View): Promise<void> {
+    let failures = 0;
+    for (let view = firstView; ; view = await this.#look()) {
+      const attempt: Attempt = { inFlight: 0, hasStored: false, failure: undefined };
+      const blockage = await this.#attempt(attempt, view);
+      if (this.#queue.isDrained) break;
+      failures = attempt.hasStored ? 1 : failures + 1;
+      await this.#pauseAfter(attempt, blockage, failures);
+    }
+    // The children check only their nearest ancestors. So one view must show this segment together with its own ancestors.
+    await this.#look();
+    if (!this.run.isOver) this.events.onDrained();
+  }
+
+  /** Returns the error if the view or a batch could not be planned. */
+  async #attempt(attempt: Attempt, view: View): Promise<{ readonly cause: unknown } | undefined> {
+    const { producer, segment } = this.source;
+    let outbox: Outbox<Data, Message>;
+    try {
+      outbox = new Outbox(this.shared, this.#queue, this.#parts, view.targetsOf(producer));
+    } catch (cause) {
+      return { cause };
+    }
+    // The queue leaves out what the view shows, so the cursor relies on the view.
+    this.#record(view.evidenceOf(producer, segment.range));
+
+    for (;;) {
+      this.#hasNews = false;
+      const hasRoom = attempt.inFlight < this.shared.settings.maxRequestsInFlight;
+      const request = hasRoom && attempt.failure === undefined ? outbox.nextRequest() : [];
+      this.#record([]);
+      if (request.length > 0) {
+        if (request.some(({ target }) => this.#couldOvertakeAncestor(target))) await this.#look();
+        attempt.inFlight++;
+        this.run.start(() => this.#send(attempt, request));
+        continue;
+      }
+      if (attempt.inFlight === 0) {
+        if (attempt.failure !== undefined || outbox.blockage !== undefined) return outbox.blockage;
+        this.run.failure = undefined;
+        if (this.#queue.isDrained) return undefined;
+      }
+      await this.#changes.until(() => this.#hasNews);
+    }
+  }
+
+  /** The first copy for a range of keys names no earlier copy, so no gap would show that a restore has removed those of an ancestor. */
+  #couldOvertakeAncestor(target: Target): boolean {
+    const { evidence, inherited } = this.source.progress.current;
+    if (inherited.length === 0) return false;
+    const keys = intersection(target.range, this.source.segment.range);
+    return !spans(evidence, keys) && inherited.some(({ range }) => overlaps(range, keys));
+  }
+
+  async #send(attempt: Attempt, request: readonly Outgoing<Data, Message>[]): Promise<void> {
+    const { producer } = this.source;
+    const outcome = await this.run.call('store', async () => {
+      return answersTo(request, await this.shared.destination.store({ producer, copies: request.map(requestedCopy) }));
+    });
+    if (this.run.isOver) return;
+    attempt.inFlight--;
+    if ('value' in outcome) {
+      this.#settle(attempt, request, outcome.value);
+    } else {
+      attempt.failure = 'callFailed';
+      this.run.report('callFailed', 'store has failed', outcome);
+    }
+    this.#notify();
+  }
+
+  #settle(attempt: Attempt, request: readonly Outgoing<Data, Message>[], answers: readonly CopyAnswer[]): void {
+    const lastConfirmed = new Map<Target, Claim['upTo']>();
+    for (const [i, { copy, target, bytes }] of request.entries()) {
+      const answer = answers[i] as CopyAnswer;
+      if (answer !== 'stored' && answer !== 'duplicate') {
+        attempt.failure ??= { segmentId: target.segmentId, answer };
+        continue;
+      }
+      this.#queue.settle(copy, answer);
+      lastConfirmed.set(target, copy.offer.position);
+      if (answer === 'duplicate') continue;
+      attempt.hasStored = true;
+      this.shared.counts[copy.kind].copies++;
+      this.shared.counts[copy.kind].bytes += bytes;
+    }
+    if (attempt.failure === undefined) this.run.failure = undefined;
+    const keys = this.source.segment.range;
+    this.#record(Array.from(lastConfirmed, ([{ range }, upTo]) => ({ range: intersection(range, keys), upTo })));
+  }
+
+  async #pauseAfter({ failure }: Attempt, blockage: { readonly cause: unknown } | undefined, failures: number) {
+    if (blockage !== undefined) {
+      this.run.report('blocked', 'the next batch cannot be sent', blockage);
+    } else if (typeof failure === 'object') {
+      // A split of the destination needs only a new view.
+      if (failures === 1) return;
+      const problem = `segment ${failure.segmentId} of the destination keeps answering "${failure.answer}"`;
+      if (failures >= REFUSALS_TO_REPORT) this.run.report('refused', problem);
+    }
+    await this.run.backOff(failures);
+  }
+
+  /** Returns a view that has all evidence. If the view lacks some, the copier is closed, and this never resolves. */
+  async #look(): Promise<View> {
+    const { view, losses } = await this.source.compare(this.run);
+    if (losses !== undefined && !this.run.isOver) this.events.onSuspicion();
+    return this.run.follow(Promise.resolve(view));
+  }
+
+  /** Takes the cursor of the queue together with the new evidence. */
+  #record(claims: readonly Claim[]): void {
+    if (this.run.isOver) return;
+    const { progress } = this.source;
+    const { cursor } = this.#queue;
+    const evidence = withClaims(progress.current.evidence, claims);
+    const hasMoved = !hasReached(progress.current.cursor, cursor);
+    if (hasMoved || evidence !== progress.current.evidence) progress.update({ cursor, evidence });
+    if (hasMoved) this.reader.release();
+  }
+
+  #takeRead(batches: readonly ReadBatch<Data>[]): void {
+    const first = this.#seeksFirst ? batches.find(({ isCopy }) => !isCopy) : undefined;
+    if (first !== undefined) {
+      this.#seeksFirst = false;
+      this.source.progress.update({ first: first.position });
+    }
+    const last = batches.at(-1);
+    if (last !== undefined) this.source.watch.takeRead(last.position);
+    this.#notify();
+  }
+
+  #notify(): void {
+    this.#hasNews = true;
+    this.#changes.notify();
+  }
+}

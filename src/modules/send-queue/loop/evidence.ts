@@ -1,0 +1,92 @@
+/**
+ * Evidence is what the destination has shown of a source segment: for each range of keys, the position of its last copy. Windows
+ * only advance, also through splits and merges. So a view that lacks evidence from before its request proves a restore.
+ */
+import { comparePositions, isAfter, type SourcePosition } from '../../entry/index.js';
+import { covers, coverTogether, type HashRange, overlaps, RING_END } from '../../ring/index.js';
+
+/** The destination has had all copies for these keys up to this position. */
+export interface Claim {
+  readonly range: HashRange;
+  readonly upTo: SourcePosition;
+}
+
+/** A claim about an ancestor of a segment. */
+export interface InheritedClaim extends Claim {
+  readonly producer: string;
+}
+
+export function includes(evidence: readonly Claim[], { range, upTo }: Claim): boolean {
+  const reached = evidence.filter((claim) => !isAfter(upTo, claim.upTo));
+  return coverTogether(rangesOf(reached), range);
+}
+
+/** True if each key of the range has a claim, at any position. */
+export function spans(evidence: readonly Claim[], range: HashRange): boolean {
+  return coverTogether(rangesOf(evidence), range);
+}
+
+/** Returns the same list if it includes all new claims. A claim goes when a later claim covers its range. */
+export function withClaims(evidence: readonly Claim[], claims: readonly Claim[]): readonly Claim[] {
+  let result = evidence;
+  for (const claim of claims) {
+    if (includes(result, claim)) continue;
+    const kept = result.filter((old) => !covers(claim.range, old.range) || isAfter(old.upTo, claim.upTo));
+    result = [...kept, claim];
+  }
+  return result;
+}
+
+export function highestOf(evidence: readonly Claim[]): SourcePosition | undefined {
+  return sortedPositions(evidence).at(-1);
+}
+
+/** The highest position up to which all these ranges have their copies; undefined if some keys have none. */
+export function commonPosition(evidence: readonly Claim[], ranges: readonly HashRange[]): SourcePosition | undefined {
+  return sortedPositions(evidence).findLast((upTo) => ranges.every((range) => includes(evidence, { range, upTo })));
+}
+
+/** The last batch that is complete at a watermark. A watermark with a part index can lie within its batch. */
+export function cursorAt(watermark: SourcePosition): SourcePosition | undefined {
+  return (watermark.part ?? RING_END) === RING_END ? batchOf(watermark) : somewhereBefore(watermark);
+}
+
+export function batchOf({ ledgerId, entryId }: SourcePosition): SourcePosition {
+  return { ledgerId, entryId };
+}
+
+/** A position shortly before a batch. Its numbers are no higher than those of the batch, so they fit the columns of any store. */
+export function somewhereBefore({ ledgerId, entryId }: SourcePosition): SourcePosition | undefined {
+  if (entryId > 0n) return { ledgerId, entryId: entryId - 1n };
+  return ledgerId > 0n ? { ledgerId: ledgerId - 1n, entryId: 0n } : undefined;
+}
+
+/** The claims as far as they concern a range. */
+export function within<Kind extends Claim>(claims: readonly Kind[], range: HashRange): Kind[] {
+  const touched = claims.filter((claim) => overlaps(claim.range, range));
+  return touched.map((claim) => ({ ...claim, range: intersection(claim.range, range) }));
+}
+
+/** The claims as far as they concern none of these ranges. */
+export function outside<Kind extends Claim>(claims: readonly Kind[], ranges: readonly HashRange[]): readonly Kind[] {
+  let rest = claims;
+  for (const { start, end } of ranges) {
+    const below = start > 0 ? within(rest, { start: 0, end: start - 1 }) : [];
+    const above = end < RING_END ? within(rest, { start: end + 1, end: RING_END }) : [];
+    rest = [...below, ...above];
+  }
+  return rest;
+}
+
+/** The ranges must overlap. */
+export function intersection(a: HashRange, b: HashRange): HashRange {
+  return { start: Math.max(a.start, b.start), end: Math.min(a.end, b.end) };
+}
+
+export function rangesOf(claims: readonly Claim[]): HashRange[] {
+  return claims.map(({ range }) => range);
+}
+
+function sortedPositions(evidence: readonly Claim[]): SourcePosition[] {
+  return evidence.map(({ upTo }) => upTo).sort(comparePositions);
+}

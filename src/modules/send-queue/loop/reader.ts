@@ -1,0 +1,132 @@
+/** Fills the queue of a segment, as far as the memory allows. */
+import { isAfter, type SourcePosition } from '../../entry/index.js';
+import type { MessageHashes } from '../../re-batcher/index.js';
+import { Changes } from '../../tasks/index.js';
+import type { SendQueue } from '../queue.js';
+import { type ReadBatch, readBatches } from './reads.js';
+import type { Run } from './run.js';
+import { COPY_BYTES } from './settings.js';
+import type { Shared } from './shared.js';
+import type { SourceSegment } from './source-segment.js';
+
+/** Limits a read whose batches are much larger than those of the read before. */
+const MAX_BATCHES = 256;
+const FIRST_GUESS_BYTES = 256 * 1024;
+
+export class Reader<Data, Message extends MessageHashes> {
+  readonly run: Run;
+  readonly #changes = new Changes();
+  /** The batches in the queue, in their order. */
+  readonly #held: { readonly position: SourcePosition; readonly bytes: number }[] = [];
+  #heldBytes = 0;
+  /** The room that the read under way may fill. */
+  #reservedBytes = 0;
+  /** The largest batch of the last read. Hosts limit a read by a count, so this turns room into a count. */
+  #guessBytes = FIRST_GUESS_BYTES;
+  /** Why the next read should start: the source has said or shown that it has `news`, or it is time for a `poll`. */
+  #due: 'news' | 'poll' | undefined = 'news';
+  #hasFoundEnd = false;
+
+  /** `onRead` gets the batches that the queue has taken. It is also called when the queue has ended. */
+  constructor(
+    private readonly shared: Shared<Data, Message>,
+    private readonly source: SourceSegment<Data, Message>,
+    private readonly queue: SendQueue<Data, Message>,
+    private readonly onRead: (batches: readonly ReadBatch<Data>[]) => void,
+  ) {
+    this.run = source.newJob();
+    this.#account();
+    this.run.start(() => this.#keepReading());
+  }
+
+  get heldBytes(): number {
+    return this.#heldBytes;
+  }
+
+  /** True if the last read was empty, and the host has announced nothing since that read began. */
+  get isAtEnd(): boolean {
+    return this.#hasFoundEnd;
+  }
+
+  wake(): void {
+    this.#due = 'news';
+    this.#hasFoundEnd = false;
+    this.#changes.notify();
+  }
+
+  poll(): void {
+    this.#due ??= 'poll';
+    this.#changes.notify();
+  }
+
+  /** Frees the memory of the batches that the queue has passed. */
+  release(): void {
+    const { cursor } = this.queue;
+    const kept = this.#held.findIndex(({ position }) => isAfter(position, cursor));
+    for (const { bytes } of this.#held.splice(0, kept < 0 ? Infinity : kept)) this.#heldBytes -= bytes;
+    this.#account();
+    this.#changes.notify();
+  }
+
+  close(): void {
+    this.run.end();
+    this.shared.memory.remove(this);
+  }
+
+  async #keepReading(): Promise<void> {
+    const { memory } = this.shared;
+    for (;;) {
+      await this.#changes.until(() => {
+        return this.#due !== undefined && (this.#heldBytes === 0 || memory.roomFor(this) >= this.#guessBytes);
+      });
+      this.#due = undefined;
+      // The seal must be known before the read. Otherwise a batch could be written between the two.
+      const { segment } = this.source;
+      const isSealed = segment.state === 'sealed';
+      const batches = await this.#read(isSealed);
+      if (batches.length > 0) {
+        this.wake();
+        this.onRead(batches);
+      } else if (isSealed) {
+        this.queue.end();
+        return this.onRead([]);
+      } else {
+        this.#hasFoundEnd = this.#due !== 'news';
+      }
+    }
+  }
+
+  async #read(isSealed: boolean): Promise<readonly ReadBatch<Data>[]> {
+    const room = this.shared.memory.roomFor(this);
+    const maxBatches = Math.max(1, Math.min(MAX_BATCHES, Math.floor(room / this.#guessBytes)));
+    this.#reservedBytes = Math.max(0, Math.min(room, maxBatches * this.#guessBytes));
+    this.#account();
+    const read = { segment: this.source.segment, after: this.queue.readAfter, maxBatches, isPoll: !isSealed };
+    const batches = await readBatches(this.shared, this.run, read);
+    this.#reservedBytes = 0;
+    this.#account();
+    if (batches.length > 0)
+      this.#guessBytes = batches.reduce((most, { bytes }) => Math.max(most, bytes), 0) + COPY_BYTES;
+    const added = this.#add(batches);
+    this.#account();
+    return added;
+  }
+
+  /** Adds the first batch, and as many more as there is room for. The others are read again. */
+  #add(batches: readonly ReadBatch<Data>[]): readonly ReadBatch<Data>[] {
+    const limit = this.#heldBytes + this.shared.memory.roomFor(this);
+    for (const [i, { position, data, stamp, isCopy, bytes: size }] of batches.entries()) {
+      const bytes = COPY_BYTES + (isCopy ? 0 : size);
+      if (i > 0 && this.#heldBytes + bytes > limit) return batches.slice(0, i);
+      if (isCopy) this.queue.skip(position);
+      else this.queue.add({ position, data, stamp, mustRebatch: bytes > this.shared.settings.maxRequestBytes });
+      this.#held.push({ position, bytes });
+      this.#heldBytes += bytes;
+    }
+    return batches;
+  }
+
+  #account(): void {
+    if (!this.run.isOver) this.shared.memory.set(this, this.#heldBytes + this.#reservedBytes);
+  }
+}

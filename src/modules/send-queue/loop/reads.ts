@@ -1,0 +1,71 @@
+/** Reads a source segment, and checks what the host returns. */
+import { formatSourcePosition, isAfter, type SourcePosition } from '../../entry/index.js';
+import { checkInteger, checkList, IsthmusError, refuseArgument } from '../../errors.js';
+import type { Segment } from '../../layout/index.js';
+import { ownBatch } from '../input.js';
+import type { QueuedBatch } from '../types.js';
+import type { BatchFormat, StoredBatch } from './ports.js';
+import type { Run } from './run.js';
+import type { Shared } from './shared.js';
+
+export interface ReadBatch<Data> extends QueuedBatch<Data> {
+  readonly isCopy: boolean;
+  readonly bytes: number;
+}
+
+export interface Read {
+  readonly segment: Segment;
+  readonly after: SourcePosition | undefined;
+  readonly maxBatches: number;
+  /** True if nothing follows from an empty result, so that the layout need not confirm it. */
+  readonly isPoll?: boolean;
+}
+
+/**
+ * Retries until it succeeds. A segment is its id and its creation time, but hosts read by the id, which a restore can give to another
+ * segment. So a result counts only after a later read of the layout, which ends `run` if the segment is gone or its seal is undone.
+ */
+export async function readBatches<Data, Message>(
+  { source, format, layout }: Shared<Data, Message>,
+  run: Run,
+  { segment, after, maxBatches, isPoll }: Read,
+): Promise<readonly ReadBatch<Data>[]> {
+  for (let failures = 1; ; failures++) {
+    const outcome = await run.call('read', async () => {
+      return checkedBatches(await source.read(segment, after, maxBatches), after, format);
+    });
+    const isIdle = isPoll === true && 'value' in outcome && outcome.value.length === 0;
+    // A failure waits too, because the read of a segment that has just been pruned may fail.
+    if (!isIdle) await run.follow(layout.fresh());
+    if ('value' in outcome) {
+      run.failure = undefined;
+      return outcome.value;
+    }
+    run.report('callFailed', 'read has failed', outcome);
+    await run.backOff(failures);
+  }
+}
+
+export function sizeOf<Data, Message>(format: BatchFormat<Data, Message>, data: Data): number {
+  return checkInteger('the result of sizeOf', format.sizeOf(data));
+}
+
+function checkedBatches<Data, Message>(
+  batches: readonly StoredBatch<Data>[],
+  after: SourcePosition | undefined,
+  format: BatchFormat<Data, Message>,
+): ReadBatch<Data>[] {
+  checkList('its result', batches);
+  let previous = after;
+  return batches.map((batch) => {
+    const { position, data, stamp } = ownBatch(batch);
+    const { isCopy } = batch;
+    if (typeof isCopy !== 'boolean') refuseArgument('isCopy', isCopy, 'true or false');
+    if (previous !== undefined && !isAfter(position, previous)) {
+      const found = `it has returned the position ${formatSourcePosition(position)}`;
+      throw new IsthmusError('invalidPosition', `${found}: must be after ${formatSourcePosition(previous)}`);
+    }
+    previous = position;
+    return { position, data, stamp, isCopy, bytes: sizeOf(format, data) };
+  });
+}

@@ -1,0 +1,54 @@
+/** The tasks of the loop, or of one job in it, with their reports. */
+import { messageOf } from '../../errors.js';
+import { type TaskHost, Tasks } from '../../tasks/index.js';
+import type { ReplicationReport } from './status.js';
+
+type Facts = Pick<ReplicationReport, 'after' | 'upTo' | 'cause'>;
+
+/** These reports last until the job succeeds again. The others tell of an event. */
+const FAILURES: readonly ReplicationReport['code'][] = ['callFailed', 'callOverdue', 'refused', 'blocked'];
+
+export class Run extends Tasks<ReplicationReport, Facts> {
+  /** The last failure of this job, until it succeeds again. */
+  failure: ReplicationReport | undefined;
+
+  constructor(
+    host: TaskHost<ReplicationReport>,
+    private readonly segmentId?: number,
+    private readonly root?: Run,
+  ) {
+    super(host, segmentId === undefined ? undefined : `segment ${segmentId}`, root);
+  }
+
+  /** A run that can end and fail on its own. It ends with the whole loop, and not with this run. */
+  job(segmentId = this.segmentId): Run {
+    return new Run(this.host, segmentId, this.root ?? this);
+  }
+
+  report(code: ReplicationReport['code'], problem: string, facts: Facts = {}): ReplicationReport {
+    const cause = 'cause' in facts ? `: ${messageOf(facts.cause)}` : '';
+    const error = new Error(`replicating ${this.source ?? 'a topic'}: ${problem}${cause}`, facts);
+    const report = Object.assign(error, { code, segmentId: this.segmentId }, facts);
+    if (FAILURES.includes(code)) this.failure = report;
+    return this.deliver(report);
+  }
+
+  /** Calls the host until it succeeds, which ends the failure of this job. */
+  async ask<Value>(name: string, work: () => Promise<Value>): Promise<Value> {
+    const value = await this.insist(name, work);
+    this.failure = undefined;
+    return value;
+  }
+
+  /** Waits for the work of another run. Like each other wait, it does not resolve after the end of this run. */
+  follow<Value>(work: Promise<Value>): Promise<Value> {
+    return new Promise((resolve) => {
+      void work.then((value) => this.isOver || resolve(value));
+    });
+  }
+
+  /** Errors of the host are values, so this is a fault of the loop itself. */
+  protected failAlone(error: unknown): void {
+    this.failLoop(error);
+  }
+}

@@ -1,0 +1,85 @@
+/** The senders of all segments of the layout. A segment sends only while all its parents are drained, which keeps each key in order. */
+import type { Layout, Segment } from '../../layout/index.js';
+import type { MessageHashes } from '../../re-batcher/index.js';
+import { describeRestore } from './layout-changes.js';
+import { type Family, SegmentSender } from './segment-sender.js';
+import type { Shared } from './shared.js';
+
+export class SegmentTree<Data, Message extends MessageHashes> implements Family<SegmentSender<Data, Message>> {
+  readonly #senders = new Map<number, SegmentSender<Data, Message>>();
+  /** The segments of the last layout. */
+  #segments: ReadonlyMap<number, Segment> = new Map();
+
+  constructor(private readonly shared: Shared<Data, Message>) {}
+
+  get senders(): Iterable<SegmentSender<Data, Message>> {
+    return this.#senders.values();
+  }
+
+  get(segmentId: number): SegmentSender<Data, Message> | undefined {
+    return this.#senders.get(segmentId);
+  }
+
+  follow(layout: Layout): void {
+    const restore = describeRestore(this.#segments, layout);
+    if (restore !== undefined) {
+      this.shared.run.report('sourceRestored', `${restore}: the store of the source was restored or has failed over`);
+      // All segments begin again from their stored progress, as after a restart.
+      this.close();
+    }
+    this.#segments = new Map(layout.segments);
+
+    const orphans: SegmentSender<Data, Message>[] = [];
+    for (const [segmentId, sender] of this.#senders) {
+      if (layout.segments.has(segmentId)) continue;
+      orphans.push(...this.childrenOf(sender));
+      sender.close();
+      this.#senders.delete(segmentId);
+    }
+    for (const segment of layout.segments.values()) {
+      const sender = this.#senders.get(segment.segmentId);
+      if (sender === undefined) this.#senders.set(segment.segmentId, new SegmentSender(this.shared, segment, this));
+      else this.#update(sender, segment);
+    }
+    for (const orphan of orphans) if (layout.segments.has(orphan.source.segment.segmentId)) this.advance(orphan);
+  }
+
+  parentsOf({ source }: SegmentSender<Data, Message>): SegmentSender<Data, Message>[] {
+    return source.segment.parentIds.flatMap((segmentId) => this.#senders.get(segmentId) ?? []);
+  }
+
+  childrenOf({ source }: SegmentSender<Data, Message>): SegmentSender<Data, Message>[] {
+    return source.segment.childIds.flatMap((segmentId) => this.#senders.get(segmentId) ?? []);
+  }
+
+  advance(first: SegmentSender<Data, Message>): void {
+    // This is a loop, because a topic can have thousands of generations.
+    const next = [first];
+    for (const sender of next) {
+      const wasDrained = sender.state.type === 'drained';
+      sender.advance();
+      const isNewlyDrained = sender.state.type === 'drained' && (sender === first || !wasDrained);
+      if (isNewlyDrained) next.push(...this.childrenOf(sender));
+    }
+  }
+
+  reopen(senders: readonly SegmentSender<Data, Message>[]): void {
+    const affected = new Set(senders);
+    for (const sender of affected) {
+      sender.backToWaiting();
+      for (const child of this.childrenOf(sender)) affected.add(child);
+    }
+    for (const sender of senders) this.advance(sender);
+  }
+
+  close(): void {
+    for (const sender of this.#senders.values()) sender.close();
+    this.#senders.clear();
+  }
+
+  #update({ source, state }: SegmentSender<Data, Message>, segment: Segment): void {
+    const isNewlySealed = segment.state !== source.segment.state;
+    source.segment = segment;
+    if (isNewlySealed && state.type === 'copying') state.copier.reader.wake();
+  }
+}

@@ -1,0 +1,51 @@
+/** Checks the arguments of `replicateTopic`, and fills in the defaults. */
+import { checkFunction, checkInteger, checkObject, refuseArgument } from '../../errors.js';
+import { TICK_MS } from '../../tasks/index.js';
+import type { ReplicateTopicOptions, ReplicationDestination, ReplicationSource } from './ports.js';
+
+/** The size that a copy counts for its offer and its other fields. A batch in memory counts as much for its bookkeeping. */
+export const COPY_BYTES = 256;
+
+/** With one request in flight, this fills 80 % of a link of 100 Mbit/s and 40 ms. As base64, it stays under the 4 MB of gRPC. */
+const DEFAULT_REQUEST_BYTES = 2.5 * 2 ** 20;
+
+export interface Settings {
+  readonly maxRequestBytes: number;
+  /** True if the host has set `maxRequestBytes`. */
+  readonly isRequestLimitStrict: boolean;
+  readonly maxRequestsInFlight: number;
+  readonly maxBytesInFlight: number;
+  readonly pollMs: number;
+  readonly checkEveryMs: number;
+  readonly maxReplicaLagMs: number;
+}
+
+export function checkPorts<Data>(source: ReplicationSource<Data>, destination: ReplicationDestination<Data>): void {
+  checkFunctions('source', source, ['layout', 'read', 'loadProgress', 'saveProgress']);
+  if (typeof source.cluster !== 'string' || source.cluster === '') {
+    refuseArgument('source.cluster', source.cluster, 'the name of this cluster');
+  }
+  checkFunctions('destination', destination, ['describe', 'store']);
+}
+
+export function settingsOf<Data, Message>(options: ReplicateTopicOptions<Data, Message>): Settings {
+  checkFunctions('options', options, ['wait', 'onError']);
+  const { format, budget, signal, maxRequestBytes } = options;
+  checkFunctions('options.format', format, ['decode', 'encode', 'sizeOf']);
+  if (budget !== undefined) checkFunctions('options.budget', budget, ['acquire', 'release']);
+  if (signal !== undefined && typeof signal?.aborted !== 'boolean') refuseArgument('signal', signal, 'an AbortSignal');
+  return {
+    maxRequestBytes: checkInteger('maxRequestBytes', maxRequestBytes ?? DEFAULT_REQUEST_BYTES, 2 * COPY_BYTES),
+    isRequestLimitStrict: maxRequestBytes !== undefined,
+    maxRequestsInFlight: checkInteger('maxRequestsInFlight', options.maxRequestsInFlight ?? 1, 1, 64),
+    maxBytesInFlight: checkInteger('maxBytesInFlight', options.maxBytesInFlight ?? 16 * 2 ** 20, 1),
+    pollMs: checkInteger('pollMs', options.pollMs ?? TICK_MS, TICK_MS),
+    checkEveryMs: checkInteger('checkEveryMs', options.checkEveryMs ?? 10_000, TICK_MS),
+    maxReplicaLagMs: checkInteger('maxReplicaLagMs', options.maxReplicaLagMs ?? 60_000),
+  };
+}
+
+function checkFunctions<Owner>(name: string, owner: Owner, members: readonly (keyof Owner & string)[]): void {
+  checkObject(name, owner);
+  for (const member of members) checkFunction(`${name}.${member}`, owner[member]);
+}

@@ -1,0 +1,63 @@
+/** One segment of the source, with all that lasts for as long as the layout has it. */
+import { producerKey } from '../../dedup-keys/index.js';
+import type { Segment } from '../../layout/index.js';
+import type { MessageHashes } from '../../re-batcher/index.js';
+import type { DescribedSource } from '../receiver/messages.js';
+import { type Losses, lossesIn, sourcesOf } from './losses.js';
+import type { Progress } from './progress.js';
+import { ProgressKeeper } from './progress-keeper.js';
+import type { Run } from './run.js';
+import type { Shared } from './shared.js';
+import { SourceWatch } from './source-watch.js';
+import { View } from './view.js';
+
+export interface Comparison {
+  readonly view: View;
+  readonly losses: Losses | undefined;
+}
+
+export class SourceSegment<Data, Message extends MessageHashes> {
+  readonly producer: string;
+  readonly progress: ProgressKeeper<Data>;
+  readonly watch: SourceWatch<Data, Message>;
+
+  /** `segment` follows the layout. Its id, creation time and range stay the same. */
+  constructor(
+    private readonly shared: Shared<Data, Message>,
+    public segment: Segment,
+  ) {
+    this.producer = producerKey(shared.source.cluster, segment);
+    this.progress = new ProgressKeeper(this.newJob(), shared.source, this);
+    this.watch = new SourceWatch(shared, this);
+  }
+
+  newJob(): Run {
+    return this.shared.run.job(this.segment.segmentId);
+  }
+
+  /** Asks the destination for a view, and compares it with the evidence from before that request. */
+  compare(run: Run): Promise<Comparison> {
+    return run.insist('describe', async () => {
+      const progress = this.progress.current;
+      const view = new View(await this.shared.destination.describe({ sources: this.sourcesOf(progress) }));
+      return { view, losses: this.lossesIn(view, progress) };
+    });
+  }
+
+  sourcesOf(progress: Progress): DescribedSource[] {
+    return sourcesOf(this.#described, progress);
+  }
+
+  lossesIn(view: View, progress: Progress): Losses | undefined {
+    return lossesIn(view, this.#described, progress, this.shared.isRetained);
+  }
+
+  close(): void {
+    this.progress.run.end();
+    this.watch.run.end();
+  }
+
+  get #described(): DescribedSource {
+    return { producer: this.producer, range: this.segment.range };
+  }
+}

@@ -1,0 +1,48 @@
+/** Tells a sender which segments the destination has, and what they have stored. */
+import { type DedupSnapshot, DedupWindow } from '../../dedup-keys/index.js';
+import { checkFunction, checkList, checkObject } from '../../errors.js';
+import type { Layout } from '../../layout/index.js';
+import { checkRange, overlaps } from '../../ring/index.js';
+import { checkLayout, checkProducerKey } from './checks.js';
+import type { DescribedSegment, DescribeRequest, StoredWindow } from './messages.js';
+
+/** Returns the stored window of a segment for a producer key, or undefined or null if there is none. */
+export type ReadWindow = (
+  segmentId: number,
+  producer: string,
+) => DedupSnapshot | null | undefined | Promise<DedupSnapshot | null | undefined>;
+
+/**
+ * Answers a `DescribeRequest`. It reads the necessary windows one after the other, and needs no transaction. Read the layout
+ * and the windows from the primary of your store, because old values look like a restore. Rejects with
+ * `invalidArgument` for a malformed request, and with each error of `readWindow`.
+ */
+export async function describeSegments(
+  request: DescribeRequest,
+  layout: Layout,
+  readWindow: ReadWindow,
+): Promise<DescribedSegment[]> {
+  checkRequest(request);
+  checkLayout('layout', layout);
+  checkFunction('readWindow', readWindow);
+  const segments: DescribedSegment[] = [];
+  for (const { segmentId, createdAtMs, range, entryBucketSplits } of layout.active) {
+    const windows: StoredWindow[] = [];
+    for (const { producer } of request.sources.filter((source) => overlaps(source.range, range))) {
+      const stored = await readWindow(segmentId, producer);
+      if (stored === undefined || stored === null) continue;
+      windows.push({ segmentId, producer, snapshot: DedupWindow.restore(stored).snapshot(producer) });
+    }
+    segments.push({ segmentId, createdAtMs, range, entryBucketSplits, windows });
+  }
+  return segments;
+}
+
+function checkRequest(request: DescribeRequest): void {
+  checkObject('the request', request);
+  checkList('the sources of the request', request.sources);
+  for (const [i, source] of request.sources.entries()) {
+    checkProducerKey(`sources[${i}].producer`, source?.producer);
+    checkRange(source.range, `sources[${i}].range`, 'invalidArgument');
+  }
+}

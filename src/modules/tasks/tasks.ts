@@ -1,0 +1,193 @@
+/**
+ * The time, the calls and the end of a loop, or of one part of it. After the end, no wait resolves, so each task stops where it is.
+ * Time passes in short ticks, because a long timer would keep the host's process alive after the end.
+ */
+
+import { backoffMs, withJitter } from '../backoff.js';
+import { refuseArgument } from '../errors.js';
+import { hashKey } from '../ring/index.js';
+
+export const TICK_MS = 100;
+/** A call without an answer is reported after this time, and again after each such time. Only the host can cancel it. */
+export const OVERDUE_MS = 60_000;
+const BACKOFF = { initialMs: TICK_MS, maxMs: 5_000 };
+
+export type Outcome<Value> = { readonly value: Value } | { readonly cause: unknown };
+
+/** Resolves after so many milliseconds, like `setTimeout` of `node:timers/promises`. */
+export type Wait = (ms: number) => Promise<unknown>;
+
+export interface TaskHost<Report> {
+  readonly wait: Wait;
+  readonly onError: (report: Report) => void;
+  readonly signal?: { readonly aborted: boolean } | undefined;
+}
+
+/** What a report says about a call, apart from its text. */
+export interface CallFacts {
+  readonly segmentId?: number | undefined;
+  readonly cause?: unknown;
+}
+
+interface Sleeper {
+  readonly run: { readonly isOver: boolean };
+  readonly wake: () => void;
+}
+
+export abstract class Tasks<Report, Facts extends CallFacts> {
+  /** Resolves at the end of this run, and rejects if a task of the whole loop has thrown. */
+  readonly done: Promise<void>;
+  /** The run of the whole loop. It alone has the time, the sleepers and the calls. */
+  readonly #root: Tasks<Report, Facts>;
+  /** By the time of the tick that wakes them, so that a tick does not visit the sleepers of all shards. */
+  readonly #sleepers = new Map<number, Sleeper[]>();
+  readonly #calls = new Set<{
+    readonly run: Tasks<Report, Facts>;
+    readonly name: string;
+    readonly facts: Facts | undefined;
+    readonly sinceMs: number;
+  }>();
+  #nowMs = 0;
+  #hasEnded = false;
+  #settle: (failure?: Promise<never>) => void = () => undefined;
+
+  /** `source` names the part of the loop that this run serves. */
+  constructor(
+    readonly host: TaskHost<Report>,
+    protected readonly source?: string,
+    root?: Tasks<Report, Facts>,
+  ) {
+    this.#root = root ?? this;
+    this.done = new Promise((resolve) => {
+      this.#settle = resolve;
+    });
+  }
+
+  get nowMs(): number {
+    return this.#root.#nowMs;
+  }
+
+  get isOver(): boolean {
+    return this.#hasEnded || this.#root.#hasEnded || this.host.signal?.aborted === true;
+  }
+
+  abstract report(code: 'callFailed' | 'callOverdue', problem: string, facts?: Facts | CallFacts): Report;
+
+  /** Takes the error of a task, unless this is the run of the whole loop. */
+  protected abstract failAlone(error: unknown): void;
+
+  /** Starts a task. If it throws, the run of a part gets `failAlone`, and that of a whole loop rejects. */
+  start(task: () => Promise<unknown>): void {
+    task().catch((error: unknown) => this.#fail(error));
+  }
+
+  end(): void {
+    this.#hasEnded = true;
+    this.#settle();
+  }
+
+  /** Passes a report to the host. If the host throws, the whole loop rejects. */
+  protected deliver(report: Report): Report {
+    try {
+      if (!this.isOver) this.host.onError(report);
+    } catch (error) {
+      this.failLoop(error);
+    }
+    return report;
+  }
+
+  protected failLoop(error: unknown): void {
+    this.#root.#fail(error);
+  }
+
+  /** Calls the host, and returns a failure as a value. */
+  call<Value>(name: string, work: () => Value | Promise<Value>, facts?: Facts): Promise<Outcome<Value>> {
+    return new Promise((resolve) => {
+      if (this.isOver) return;
+      const calls = this.#root.#calls;
+      const call = { run: this, name, facts, sinceMs: this.nowMs };
+      const done = (outcome: Outcome<Value>) => {
+        calls.delete(call);
+        if (!this.isOver) resolve(outcome);
+      };
+      calls.add(call);
+      try {
+        Promise.resolve(work()).then(
+          (value) => done({ value }),
+          (cause: unknown) => done({ cause }),
+        );
+      } catch (cause) {
+        done({ cause });
+      }
+    });
+  }
+
+  /** Calls the host until it succeeds. */
+  async insist<Value>(name: string, work: () => Value | Promise<Value>, facts?: Facts): Promise<Value> {
+    for (let failures = 1; ; failures++) {
+      const outcome = await this.call(name, work, facts);
+      if ('value' in outcome) return outcome.value;
+      this.report('callFailed', `${name} has failed`, { ...facts, ...outcome });
+      await this.backOff(failures);
+    }
+  }
+
+  /** The jitter is a hash, because this code has no random source. It differs between sources, and between attempts. */
+  backOff(failures: number): Promise<void> {
+    const random = hashKey(`${this.source} ${this.nowMs}`) / 2 ** 32;
+    return this.sleep(withJitter(backoffMs(BACKOFF, failures - 1), random));
+  }
+
+  sleep(ms: number): Promise<void> {
+    const untilMs = this.nowMs + TICK_MS * Math.max(1, Math.ceil(ms / TICK_MS));
+    const sleepers = this.#root.#sleepers.get(untilMs) ?? [];
+    this.#root.#sleepers.set(untilMs, sleepers);
+    return new Promise((wake) => sleepers.push({ run: this, wake }));
+  }
+
+  /** Repeats some work. All shards of a topic do it in the same tick, so that they share their transactions. */
+  every(ms: number, work: () => Promise<void> | void): void {
+    this.start(async () => {
+      for (;;) await this.sleep(ms - (this.nowMs % ms)).then(work);
+    });
+  }
+
+  /** Lets time pass until the end. Call it once, on the run of the whole loop. */
+  keepTime(): void {
+    const { wait } = this.host;
+    this.start(async () => {
+      while (!this.isOver) {
+        this.#tick();
+        const waiting = wait(TICK_MS);
+        if (typeof waiting?.then !== 'function') refuseArgument('the result of options.wait', waiting, 'a promise');
+        await waiting;
+        this.#nowMs += TICK_MS;
+      }
+      this.end();
+    });
+  }
+
+  #tick(): void {
+    for (const sleeper of this.#sleepers.get(this.#nowMs) ?? []) if (!sleeper.run.isOver) sleeper.wake();
+    this.#sleepers.delete(this.#nowMs);
+    // Each run reports only its oldest call of one name for one segment.
+    const seen = new Set<string>();
+    for (const { run, name, facts, sinceMs } of this.#calls) {
+      const waitedMs = this.#nowMs - sinceMs;
+      if (waitedMs < OVERDUE_MS) break;
+      const kind = `${name} ${facts?.segmentId} ${run.source}`;
+      if (run.isOver || seen.has(kind)) continue;
+      seen.add(kind);
+      if (waitedMs % OVERDUE_MS === 0)
+        run.report('callOverdue', `${name} has not answered for ${waitedMs / 1000} s`, facts);
+    }
+  }
+
+  #fail(error: unknown): void {
+    // A `wait` of the host may reject when its signal aborts.
+    if (this.isOver) return this.end();
+    if (this !== this.#root) return this.failAlone(error);
+    this.#settle(Promise.reject(error));
+    this.end();
+  }
+}
