@@ -26,7 +26,10 @@ const PACKAGES = [
   'vega-datasets',
 ];
 
-/** These need libraries that only the long tests of the destination install. From 0.11.0 on, so do `avro` and `kafka/monitored`. */
+/**
+ * These need libraries that only the long tests install. From 0.11.0 on, so do `avro`, `kafka/monitored` and
+ * `guide/aws-crt-codecs.ts`.
+ */
 const RECIPES = ['copy', 'drizzle', 'knex', 'kysely', 'prisma'].map((name) => `postgres/${name}.ts`);
 
 /** Beside the recipes, these are no programs of a user: they import scripts, tests or build tools of the repository. */
@@ -42,7 +45,7 @@ const LEFT_OUT: Readonly<Record<Release, readonly string[]>> = {
   c2004bd6: ['pulsar-demo', 'playground'],
   e716e5da: ['pulsar-demo', 'playground'],
   d57dfed1: ['pulsar-demo', 'playground', ...RECIPES],
-  dd2ca7a3: ['pulsar-demo', 'playground', ...RECIPES, 'avro', 'kafka/monitored'],
+  dd2ca7a3: ['pulsar-demo', 'playground', ...RECIPES, 'avro', 'kafka/monitored', 'guide/aws-crt-codecs.ts'],
 };
 
 /** Writes the README and the examples of a release into a folder of `project`, and returns that folder. */

@@ -270,3 +270,13 @@ it.each(RELEASES.slice(10))('the owner of a mirror of release %s is read', (rele
     expect(parseStored('west', properties).role).toMatchObject({ isCreated: true, owners: ['public/isthmus'] });
   }),
 );
+
+it.each(RELEASES.slice(11))('messages that the audit of release %s could not verify stay reported', (release) =>
+  onSample(release, 'unverified', async ({ east }) => {
+    const supervisor = runClassic({ audit: true });
+    publish(east.topic(CLASSIC), 'later');
+    await wait(400);
+    expect(supervisor.status().problems).toMatchObject([{ code: 'messagesNotVerified' }]);
+    await supervisor.stop();
+  }),
+);

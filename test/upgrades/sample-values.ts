@@ -82,3 +82,11 @@ export const KAFKA_TOPICS = {
   original: { clusterId: 'east', topicId: '0f8fad5b-d9cb-469f-a165-70867728950e', leaders: [LEADER] },
   mirror: { clusterId: 'west', topicId: '7c9e6679-7425-40de-944b-e07fc1f90ae7', leaders: [LEADER] },
 };
+
+export const CURSORS_OF_FIRST_START = ['foundNoCopy', 'wentFurther'].map((firstStart) => ({
+  ...CURSOR_WITH_EVIDENCE,
+  firstStart,
+}));
+
+/** When pruning has noted the silence of a producer name. */
+export const NOTED_AT_MS = MS;

@@ -1,10 +1,12 @@
 /** Continues with two storages that a release has filled. test/fixtures/releases/write-storage.mjs says what they contain. */
-import { type BrokerStorage, createReplicator, SubscriptionFollower } from 'isthmus';
+import { type BrokerStorage, createReplicator, SubscriptionFollower, systemClock } from 'isthmus';
+import { openBroker } from 'isthmus/adapters/storage';
 import { expect, onTestFinished } from 'vitest';
 import { RELEASES, type Release } from '../../scripts/releases.js';
 import { byKey, drain, numbered, upTo } from '../support/storage.js';
 import { storagePair } from '../support/storage-pair.js';
 import { type Broker, replicate, sync } from './sample-topics.js';
+import { NOTED_AT_MS } from './sample-values.js';
 
 const TODAY = { createReplicator, SubscriptionFollower };
 
@@ -23,6 +25,7 @@ export async function continueSample(release: Release, eastStorage: BrokerStorag
     await continueSyncing(east.broker, west.broker);
     for (const { broker } of [east, west]) for (const name of ['merged', 'synced']) await broker.deleteTopic(name);
   }
+  if (RELEASES.indexOf(release) >= 11) await continueSilentNames(eastStorage);
   const topic = east.broker.openTopic('orders');
   for (const sequence of [3, 4]) await topic.producer('app').send(numbered(sequence * 50 - 50, 50), { sequence });
   expect(byKey(await drain(await topic.subscribe('billing')))).toEqual(byKey(upTo(200).slice(50)));
@@ -59,4 +62,22 @@ async function continueSyncing(east: Broker, west: Broker): Promise<void> {
   } finally {
     await stop();
   }
+}
+
+/** Both names keep their numbers. The week of silence of `noted` counts from the note of the release. */
+async function continueSilentNames(storage: BrokerStorage): Promise<void> {
+  const clock = { ...systemClock, timeOfDay: () => NOTED_AT_MS + 7 * 24 * 3_600_000 };
+  const broker = await openBroker(storage, { cluster: 'east', remotes: ['west'], clock });
+  const topic = broker.openTopic('silent');
+  const reuseNumber = () => topic.producer('noted').send(numbered(7, 1), { sequence: 2 });
+  await expect(reuseNumber()).rejects.toMatchObject({ code: 'invalidState' });
+  const hashBytes = async () => (await storage.get(['topic/silent/producers/noted/0']))[0]?.length ?? 0;
+  const before = await hashBytes();
+  await topic.prune();
+  expect(await hashBytes()).toBeLessThan(before);
+  for (const name of ['shrunk', 'noted']) {
+    for (const id of upTo(4)) await topic.producer(name).send(numbered(id, 1), { sequence: id + 1 });
+  }
+  expect(await drain(await topic.subscribe('billing'))).toEqual([0, 1, 2, 0, 1, 2, 3, 3]);
+  await broker.deleteTopic('silent');
 }

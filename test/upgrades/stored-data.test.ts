@@ -13,7 +13,7 @@ import { parseAuditProgress } from '../../src/core/comparison/audit-progress.js'
 import { systemClock } from '../../src/platform/index.js';
 import { ModelBroker } from '../pulsar/adapter/model-broker.js';
 import { storeFolder } from '../support/lmdb.js';
-import { CURSOR_WITH_EVIDENCE, CURSOR_WITH_FLOORS } from './sample-values.js';
+import { CURSOR_WITH_EVIDENCE, CURSOR_WITH_FLOORS, CURSORS_OF_FIRST_START } from './sample-values.js';
 
 const CREATED_MS = 1_700_000_000_000;
 const codecs = await defaultCodecs();
@@ -131,6 +131,11 @@ it.each(RELEASES.slice(3))('the evidence and the reports in a cursor of release 
 
 it.each(RELEASES.slice(10))('the floors in a cursor of release %s are read whole', (release) => {
   expect(parseCursor(json(release, 'cursor-floors.json'))).toEqual(CURSOR_WITH_FLOORS);
+});
+
+it.each(RELEASES.slice(11))('the results of a first start in the cursors of release %s are read whole', (release) => {
+  const stored: unknown[] = json(release, 'cursor-first-start.json');
+  expect(stored.map((one) => parseCursor(one))).toEqual(CURSORS_OF_FIRST_START);
 });
 
 it.each(RELEASES.slice(5))(
