@@ -1,19 +1,20 @@
 /** The whole broker of one cluster. */
 import type { ManualOperation } from 'isthmus/core';
 import { formatShape, shapeOf } from 'isthmus/join-lattice';
+import type { ReplicationDestination, ReplicationStatus, TopicReplication } from 'isthmus/send-queue';
 import { acknowledge, consume, type Delivery, produce } from './clients.js';
 import { type LayoutPeer, layoutPeerOf, startController } from './controller.js';
-import { type Host, repeat } from './host.js';
-import type { Message } from './message.js';
+import type { Host } from './host.js';
+import type { Batch, Message } from './message.js';
 import { prune } from './prune.js';
-import { type Destination, destinationOf } from './receive.js';
-import { Replicator } from './replicator.js';
+import { destinationOf } from './receive.js';
+import { replicate } from './send.js';
 import type { Topic } from './topic.js';
 
 const PRUNE_MS = 500;
 
 /** The requests of other clusters. */
-export interface Peer extends Destination, LayoutPeer {}
+export interface Peer extends ReplicationDestination<Batch>, LayoutPeer {}
 
 /** All requests: those of other clusters, of clients and of operators. Each takes and returns JSON. */
 export interface Broker extends Peer {
@@ -28,8 +29,7 @@ export interface Status {
   readonly shape: string;
   readonly activeIds: readonly number[];
   readonly sealedCount: number;
-  /** For each destination: the batches that it has not confirmed, and the copies of this process by their kind. */
-  readonly destinations: readonly { to: string; backlog: number; verbatim: number; part: number }[];
+  readonly destinations: readonly ({ readonly to: string } & ReplicationStatus)[];
 }
 
 export async function startBroker(host: Host, topic: Topic, peers: ReadonlyMap<string, Peer>): Promise<Broker> {
@@ -37,33 +37,40 @@ export async function startBroker(host: Host, topic: Topic, peers: ReadonlyMap<s
   const controller = await startController(host, topic, peers);
 
   // 2. Each cluster sends its own messages to every other cluster.
-  const replicators = [...peers].map(([to, peer]) => new Replicator(host, topic, to, peer));
-  for (const replicator of replicators) replicator.start();
+  const replications = new Map([...peers].map(([to, peer]) => [to, replicate(host, topic, to, peer)]));
 
   // 3. Delete what all readers have finished.
-  void repeat(host, PRUNE_MS, async () => {
-    prune(topic, replicators);
-    return 'again';
-  });
+  void keepPruning(host, topic, [...replications.values()]);
 
   // 4. Answer requests.
   return {
     ...destinationOf(topic),
     ...layoutPeerOf(controller),
-    produce: async (messages) => produce(topic, messages),
-    consume: async () => consume(topic),
-    acknowledge: async (batches) => acknowledge(topic, batches),
+    async produce(messages) {
+      await produce(topic, messages);
+      // The loops would find the new batches at their next poll anyway.
+      for (const replication of replications.values()) replication.wake();
+    },
+    consume: () => consume(topic),
+    acknowledge: (batches) => acknowledge(topic, batches),
     operate: async (operation) => controller.operate(operation),
-    status: async () => statusOf(topic, replicators),
+    status: () => statusOf(topic, replications),
   };
 }
 
-function statusOf(topic: Topic, replicators: readonly Replicator[]): Status {
-  const layout = topic.layout();
+async function keepPruning(host: Host, topic: Topic, replications: readonly TopicReplication[]): Promise<void> {
+  while (!host.signal.aborted) {
+    await prune(topic, replications).catch(host.onError);
+    await host.wait(PRUNE_MS);
+  }
+}
+
+async function statusOf(topic: Topic, replications: ReadonlyMap<string, TopicReplication>): Promise<Status> {
+  const layout = await topic.layout();
   return {
     shape: formatShape(shapeOf(layout)),
     activeIds: layout.active.map(({ segmentId }) => segmentId),
     sealedCount: layout.segments.size - layout.active.length,
-    destinations: replicators.map(({ to, counts }) => ({ to, backlog: topic.backlog(to), ...counts })),
+    destinations: Array.from(replications, ([to, replication]) => ({ to, ...replication.status() })),
   };
 }

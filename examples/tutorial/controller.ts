@@ -27,7 +27,7 @@ export async function startController(
       // The most that this cluster asks for. It accepts more from its peers.
       caps: { maxSegments: 64, maxEntryBucketsPerSegment: 16 },
       // With a higher term at each start, the peers can ignore late requests of the previous process.
-      term: topic.store.transaction(() => topic.nextTerm()),
+      term: await nextTerm(topic),
     },
   );
   void reportFailures(host, controller);
@@ -36,17 +36,26 @@ export async function startController(
   return controller;
 }
 
+/** The time keeps the term rising after a restore of the store. */
+function nextTerm(topic: Topic): Promise<number> {
+  return topic.transaction(async (writer) => {
+    const term = Math.max(Date.now(), ((await writer.read<number>('term')) ?? 0) + 1);
+    await writer.write('term', term);
+    return term;
+  });
+}
+
 /** How the controller reads and changes the layout. For each change, it calls `seal` and then `commit`. */
 function layoutHostOf(host: Host, topic: Topic): LayoutHost {
   return {
     store: {
-      load: async () => topic.layout(),
-      commit: async (expectedEpoch, layout) => ({ type: commitLayout(topic, expectedEpoch, layout) }),
-      // Pruning changes the layout too, and the controller learns of that here.
+      load: () => topic.layout(),
+      commit: async (expectedEpoch, layout) => ({ type: await commitLayout(topic, expectedEpoch, layout) }),
+      // Pruning and a failover change the layout too, and the controller learns of that here.
       async *watch(signal) {
         let seenEpoch: number | undefined;
         while (!signal.aborted) {
-          const layout = topic.layout();
+          const layout = await topic.layout();
           if (layout.epoch !== seenEpoch) yield layout;
           seenEpoch = layout.epoch;
           await host.wait(WATCH_MS);
@@ -55,16 +64,19 @@ function layoutHostOf(host: Host, topic: Topic): LayoutHost {
     },
     segments: {
       supports: { atomicLayoutChange: true },
-      async seal(segmentIds) {
-        topic.store.transaction(() => {
-          for (const segmentId of segmentIds) topic.seal(segmentId);
-        });
-      },
+      seal: (segmentIds) =>
+        topic.transaction(async (writer) => {
+          for (const segmentId of segmentIds) await writer.seal(segmentId);
+        }),
       // After a crash between `seal` and `commit`, the controller finds the sealed segment in this list, and replaces it.
-      async list() {
-        const segmentIds = [...topic.layout().segments.keys()];
-        return segmentIds.map((segmentId) => ({ segmentId, sealed: topic.segment(segmentId).isSealed }));
-      },
+      list: () =>
+        topic.transaction(async (rows) => {
+          const segments = [];
+          for (const segmentId of (await rows.layout()).segments.keys()) {
+            segments.push({ segmentId, sealed: (await rows.segment(segmentId)).isSealed });
+          }
+          return segments;
+        }),
       // `commit` has created the segments already.
       create: async () => undefined,
     },

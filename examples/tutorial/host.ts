@@ -2,26 +2,13 @@
 import type { SharedLimit } from 'isthmus';
 
 export interface Host {
-  /** The budget for re-batching, for all queues of the process. */
-  readonly budget: SharedLimit;
   readonly wait: (ms: number) => Promise<unknown>;
-  /** Gets each failure. The broker then retries. */
+  /** Gets each failure, which the broker then retries, and each restore and loss. */
   readonly onError: (error: unknown) => void;
   /** Ends all loops. */
   readonly signal: AbortSignal;
-}
-
-export const RETRY_MS = 1_000;
-
-/** Calls `work` until it is done, or until the broker stops. */
-export async function repeat(host: Host, intervalMs: number, work: () => Promise<'again' | 'done'>): Promise<void> {
-  while (!host.signal.aborted) {
-    try {
-      if ((await work()) === 'done') return;
-      await host.wait(intervalMs);
-    } catch (error) {
-      host.onError(error);
-      await host.wait(RETRY_MS);
-    }
-  }
+  /** The budget for re-batching, for all topics and destinations of the process. */
+  readonly budget?: SharedLimit;
+  /** How far a replica of another cluster's store can lag. Sealed segments are kept for so long. Default: one minute. */
+  readonly maxReplicaLagMs?: number;
 }

@@ -3,7 +3,7 @@ import { createServer, type Server } from 'node:http';
 import { json } from 'node:stream/consumers';
 import type { Broker } from './broker.js';
 
-/** Each request must end, because a copy without an answer blocks the cursor of its queue. */
+/** Each request must end, because a request without a response holds up its segment. */
 const TIMEOUT_MS = 10_000;
 
 export function serverFor(cluster: string, broker: Broker): Server {
@@ -33,8 +33,8 @@ export function connect(cluster: string, address: string): Broker {
   }
 
   return {
-    segments: (request) => call('segments', request),
-    store: (copies) => call('store', copies),
+    describe: (request) => call('describe', request),
+    store: (request) => call('store', request),
     exchange: (request) => call('exchange', request),
     produce: (messages) => call('produce', messages),
     consume: () => call('consume'),

@@ -1,15 +1,35 @@
-/** A durable store in a folder. It needs the package `lmdb`. */
+/** A durable store in a folder, for one process at a time. It needs the package `lmdb`. */
+import { closeSync, fsyncSync, mkdirSync, openSync } from 'node:fs';
+import { dirname, resolve } from 'node:path';
 import { open } from 'lmdb';
-import type { Store } from './store.js';
+import { localStore, type Reads, type Store } from './store.js';
 
 export function lmdbStore(folder: string): Store {
+  const path = resolve(folder);
+  const firstCreated = mkdirSync(path, { recursive: true });
   // Without `overlappingSync`, a transaction is on disk before anything can read it.
-  const db = open<string, string>({ path: folder, noSubdir: false, encoding: 'string', overlappingSync: false });
-  return {
-    get: (key) => db.get(key),
-    put: (key, text) => db.putSync(key, text),
-    remove: (key) => db.removeSync(key),
-    keys: (prefix) => [...db.getKeys({ start: prefix, end: `${prefix}\u{10ffff}` })],
-    transaction: (work) => db.transactionSync(work),
+  const db = open<string, string>({ path, noSubdir: false, encoding: 'string', overlappingSync: false });
+  flushFolders(path, firstCreated === undefined ? path : dirname(firstCreated));
+
+  const reads: Reads = {
+    get: async (key) => db.get(key),
+    keys: async (prefix) => [...db.getKeys({ start: prefix, end: `${prefix}\u{10ffff}` })],
   };
+  return localStore(reads, (changes) => {
+    db.transactionSync(() => {
+      for (const [key, text] of changes) {
+        if (text === undefined) db.removeSync(key);
+        else db.putSync(key, text);
+      }
+    });
+  });
+}
+
+/** A new file or folder survives a power failure only when the folder above it is flushed. Windows cannot flush a folder. */
+function flushFolders(folder: string, top: string): void {
+  if (process.platform === 'win32') return;
+  const descriptor = openSync(folder, 'r');
+  fsyncSync(descriptor);
+  closeSync(descriptor);
+  if (folder !== top) flushFolders(dirname(folder), top);
 }

@@ -1,5 +1,5 @@
 /** The message format. isthmus never looks into a payload, so you can use any format here. */
-import { bucketHash, hashKey, type Stamp, segmentHash } from 'isthmus/send-queue';
+import { type BatchFormat, bucketHash, hashKey, type Stamp, segmentHash } from 'isthmus/send-queue';
 
 export interface Message {
   readonly key: string;
@@ -21,7 +21,7 @@ export interface Batch {
   readonly payload: string;
 }
 
-/** The high 16 bits of a key's hash choose its segment, and the low 16 bits its bucket. */
+/** `hashKey` is Murmur3. The high 16 bits of the hash choose the segment of a key, and the low 16 bits its bucket. */
 export function withHashes(message: Message): HashedMessage {
   const hash = hashKey(message.key);
   return { ...message, segmentHash: segmentHash(hash), bucketHash: bucketHash(hash) };
@@ -36,4 +36,13 @@ export function encodeBatch(origin: string, messages: readonly HashedMessage[]):
 
 export function decodeBatch(batch: Batch): Message[] {
   return JSON.parse(batch.payload);
+}
+
+/** What isthmus needs to know about the batches of this cluster. */
+export function formatOf(cluster: string): BatchFormat<Batch, HashedMessage> {
+  return {
+    decode: (batch) => decodeBatch(batch).map(withHashes),
+    encode: (messages) => encodeBatch(cluster, messages),
+    sizeOf: (batch) => Buffer.byteLength(batch.payload),
+  };
 }

@@ -1,22 +1,24 @@
 /** Deletes the sealed segments that no reader needs any more. */
-import { canPrune, pruneSegment } from 'isthmus';
-import { CONSUMER } from './clients.js';
-import { commitLayout } from './layout.js';
-import type { Replicator } from './replicator.js';
+import { canPrune, formatLayout, pruneSegment } from 'isthmus';
+import type { TopicReplication } from 'isthmus/send-queue';
+import { countAcknowledged } from './clients.js';
 import type { Topic } from './topic.js';
 
-/** `replicators` must have a replicator for each destination, also for a destination that is down. */
-export function prune(topic: Topic, replicators: readonly Replicator[]): void {
-  let layout = topic.layout();
-  for (const segmentId of [...layout.segments.keys()]) {
-    const isConsumed = topic.cursor(segmentId, CONSUMER) === topic.segment(segmentId).length;
-    // Ask the queues, and not their cursors. An empty segment is at its end, but its children still wait for its parents.
-    const areDrained = replicators.map((replicator) => replicator.isDrained(segmentId));
+/** `replications` must have a loop for each destination, also for a destination that is down. */
+export function prune(topic: Topic, replications: readonly TopicReplication[]): Promise<void> {
+  return topic.transaction(async (writer) => {
+    let layout = await writer.layout();
+    for (const segmentId of [...layout.segments.keys()]) {
+      const segment = layout.segments.get(segmentId);
+      if (segment?.state !== 'sealed') continue;
+      const isConsumed = (await countAcknowledged(writer, segmentId)) === (await writer.segment(segmentId)).length;
+      const areDrained = replications.map((replication) => replication.isDrained(segment));
 
-    // `canPrune` also checks that the segment is sealed, and that its parents are gone.
-    const segment = layout.segments.get(segmentId);
-    if (segment === undefined || !canPrune(segment, [isConsumed, ...areDrained])) continue;
-    commitLayout(topic, layout.epoch, pruneSegment(layout, segmentId));
-    layout = topic.layout();
-  }
+      // `canPrune` also checks that the parents of the segment are gone.
+      if (!canPrune(segment, [isConsumed, ...areDrained])) continue;
+      layout = pruneSegment(layout, segmentId);
+      await writer.deleteSegment(segmentId);
+      await writer.write('layout', formatLayout(layout));
+    }
+  });
 }

@@ -20,14 +20,16 @@ if (!ports.has(cluster) || ![...ports.values()].every(Number.isInteger)) {
 
 // 2. Start the broker. It needs no shutdown, because it is safe to kill the process at any time.
 const host: Host = {
-  budget: new SharedLimit({ bytesPerSecond: 10_000_000 }),
   wait,
   onError: (error) => console.error(`${cluster}: ${error}`),
   signal: new AbortController().signal,
+  budget: new SharedLimit({ bytesPerSecond: 10_000_000 }),
+  // A folder has no replica. Leave this line out if the stores of your clusters can fail over.
+  maxReplicaLagMs: 0,
 };
 const others = [...ports].filter(([name]) => name !== cluster);
 const peers = new Map(others.map(([name, port]) => [name, connect(name, `http://127.0.0.1:${port}`)]));
-const broker = await startBroker(host, openTopic(cluster, lmdbStore(folder)), peers);
+const broker = await startBroker(host, await openTopic(cluster, lmdbStore(folder)), peers);
 
 // 3. Serve its requests.
 serverFor(cluster, broker).listen(ports.get(cluster), '127.0.0.1', () => console.log(`${cluster} is ready`));

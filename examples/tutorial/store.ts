@@ -1,33 +1,74 @@
 /** What the broker needs from a database: rows of text, and transactions. */
-export interface Store {
-  get(key: string): string | undefined;
-  put(key: string, text: string): void;
-  remove(key: string): void;
+
+export interface Reads {
+  get(key: string): Promise<string | undefined>;
   /** The keys that begin with `prefix`, in any order. */
-  keys(prefix: string): string[];
+  keys(prefix: string): Promise<string[]>;
+}
+
+/** A transaction reads its own writes. */
+export interface Transaction extends Reads {
+  put(key: string, text: string): Promise<void>;
+  remove(key: string): Promise<void>;
+}
+
+/** Outside a transaction, a read sees only what is committed. */
+export interface Store extends Reads {
   /**
-   * Stores all writes of `work`, or none if it throws, and returns when they are durable. `work` reads its own writes.
-   * The broker writes only within a transaction, and never nests two.
+   * Runs `work` as if no other transaction ran beside it, and on one server. It stores all writes of `work`, or none if `work` throws,
+   * and resolves when they are durable. A store without locks may run `work` again after a conflict.
    */
-  transaction<Result>(work: () => Result): Result;
+  transaction<Result>(work: (transaction: Transaction) => Promise<Result>): Promise<Result>;
+}
+
+/** The new text of each row that a transaction has changed, or undefined if it has removed the row. */
+export type Changes = ReadonlyMap<string, string | undefined>;
+
+/** A store for rows that only this process uses. Its transactions take turns, and `commit` gets their writes at the end. */
+export function localStore(rows: Reads, commit: (changes: Changes) => void): Store {
+  let lastTurn: Promise<unknown> = Promise.resolve();
+
+  async function run<Result>(work: (transaction: Transaction) => Promise<Result>): Promise<Result> {
+    const changes = new Map<string, string | undefined>();
+    const result = await work(collecting(rows, changes));
+    if (changes.size > 0) commit(changes);
+    return result;
+  }
+
+  return {
+    ...rows,
+    transaction(work) {
+      const turn = lastTurn.then(() => run(work));
+      lastTurn = turn.catch(() => undefined);
+      return turn;
+    },
+  };
+}
+
+/** A transaction that only collects its writes in `changes`. */
+export function collecting(rows: Reads, changes: Map<string, string | undefined>): Transaction {
+  return {
+    get: async (key) => (changes.has(key) ? changes.get(key) : rows.get(key)),
+    async keys(prefix) {
+      const unchanged = (await rows.keys(prefix)).filter((key) => !changes.has(key));
+      const written = [...changes.keys()].filter((key) => key.startsWith(prefix) && changes.get(key) !== undefined);
+      return [...unchanged, ...written];
+    },
+    put: async (key, text) => void changes.set(key, text),
+    remove: async (key) => void changes.set(key, undefined),
+  };
 }
 
 /** A store for experiments and tests. `lmdb-store.ts` has a durable store. */
-export function memoryStore(): Store {
-  let rows = new Map<string, string>();
-  return {
-    get: (key) => rows.get(key),
-    put: (key, text) => rows.set(key, text),
-    remove: (key) => rows.delete(key),
-    keys: (prefix) => [...rows.keys()].filter((key) => key.startsWith(prefix)),
-    transaction(work) {
-      const before = new Map(rows);
-      try {
-        return work();
-      } catch (error) {
-        rows = before;
-        throw error;
-      }
-    },
+export function memoryStore(rows = new Map<string, string>()): Store {
+  const reads: Reads = {
+    get: async (key) => rows.get(key),
+    keys: async (prefix) => [...rows.keys()].filter((key) => key.startsWith(prefix)),
   };
+  return localStore(reads, (changes) => {
+    for (const [key, text] of changes) {
+      if (text === undefined) rows.delete(key);
+      else rows.set(key, text);
+    }
+  });
 }

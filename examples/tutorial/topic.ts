@@ -1,124 +1,130 @@
-/** The rows of one topic on one cluster. Nothing is kept in memory, so a rollback or a restart leaves nothing outdated. */
-import { formatLayout, type Layout, parseLayout } from 'isthmus';
-import { DedupWindow } from 'isthmus/dedup-keys';
+/** The rows of one topic on one cluster. Nothing is kept in memory, so a rollback or a failover leaves nothing outdated. */
+import { type Layout, parseLayout } from 'isthmus';
+import { comparePositions } from 'isthmus/dedup-keys';
+import type { DedupSnapshot, SourcePosition, StoredWindow } from 'isthmus/send-queue';
 import type { Batch } from './message.js';
-import type { Store } from './store.js';
+import type { Reads, Store, Transaction } from './store.js';
 
 export interface SegmentRow {
   /** The number of its batches. */
   readonly length: number;
   /** A sealed segment takes no more writes, because a split or a merge replaces it. */
   readonly isSealed: boolean;
+  /** The time of its last batch. */
+  readonly timeMs?: number;
 }
 
-export class Topic {
+export interface LoggedBatch {
+  readonly position: SourcePosition;
+  readonly batch: Batch;
+}
+
+class TopicReader {
+  private readonly rows: Reads;
+
+  constructor(rows: Reads) {
+    this.rows = rows;
+  }
+
+  async read<Row>(key: string): Promise<Row | undefined> {
+    const text = await this.rows.get(key);
+    return text === undefined ? undefined : JSON.parse(text);
+  }
+
+  async layout(): Promise<Layout> {
+    return parseLayout(await this.read('layout'));
+  }
+
+  async segment(segmentId: number): Promise<SegmentRow> {
+    const row = await this.read<SegmentRow>(`segment/${segmentId}/state`);
+    if (row === undefined) throw new Error(`there is no segment ${segmentId}`);
+    return row;
+  }
+
+  /** A position is the time of the write and the index. A failover frees indexes, but the time keeps new positions apart from lost ones. */
+  async batch(segmentId: number, index: number): Promise<LoggedBatch> {
+    const row = await this.read<Batch & { timeMs?: number }>(`segment/${segmentId}/batch/${index}`);
+    if (row === undefined) throw new Error(`segment ${segmentId} has no batch ${index}`);
+    const { timeMs = 0, ...batch } = row;
+    return { position: { ledgerId: BigInt(timeMs), entryId: BigInt(index) }, batch };
+  }
+
+  /** The index of the first batch after a position. After a failover, new batches can have the indexes of lost ones. */
+  async indexAfter(segmentId: number, position: SourcePosition | undefined): Promise<number> {
+    if (position === undefined) return 0;
+    let index = Math.min(Number(position.entryId) + 1, (await this.segment(segmentId)).length);
+    while (index > 0 && comparePositions((await this.batch(segmentId, index - 1)).position, position) > 0) index--;
+    return index;
+  }
+
+  /** There is one dedup window for each segment and producer key. */
+  window(segmentId: number, producer: string): Promise<DedupSnapshot | undefined> {
+    return this.read(`segment/${segmentId}/window/${producer}`);
+  }
+
+  async windows(segmentId: number): Promise<StoredWindow[]> {
+    const prefix = `segment/${segmentId}/window/`;
+    const windows: StoredWindow[] = [];
+    for (const key of await this.rows.keys(prefix)) {
+      const snapshot = await this.read<DedupSnapshot>(key);
+      if (snapshot !== undefined) windows.push({ segmentId, producer: key.slice(prefix.length), snapshot });
+    }
+    return windows;
+  }
+}
+
+export class Topic extends TopicReader {
   readonly cluster: string;
-  readonly store: Store;
+  private readonly store: Store;
 
   constructor(cluster: string, store: Store) {
+    super(store);
     this.cluster = cluster;
     this.store = store;
   }
 
-  // The layout
+  /** Within `work`, use only the writer. */
+  transaction<Result>(work: (writer: TopicWriter) => Promise<Result>): Promise<Result> {
+    return this.store.transaction((transaction) => work(new TopicWriter(transaction)));
+  }
+}
 
-  exists(): boolean {
-    return this.store.get('layout') !== undefined;
+/** The topic within a transaction. */
+export class TopicWriter extends TopicReader {
+  private readonly transaction: Transaction;
+
+  constructor(transaction: Transaction) {
+    super(transaction);
+    this.transaction = transaction;
   }
 
-  layout(): Layout {
-    return parseLayout(this.read('layout'));
+  write(key: string, row: unknown): Promise<void> {
+    return this.transaction.put(key, JSON.stringify(row));
   }
 
-  putLayout(layout: Layout): void {
-    this.write('layout', formatLayout(layout));
+  createSegment(segmentId: number): Promise<void> {
+    return this.write(`segment/${segmentId}/state`, { length: 0, isSealed: false });
   }
 
-  /** Returns a higher number with each call, also after a restart. */
-  nextTerm(): number {
-    const term = (this.read<number>('term') ?? 0) + 1;
-    this.write('term', term);
-    return term;
+  async seal(segmentId: number): Promise<void> {
+    await this.write(`segment/${segmentId}/state`, { ...(await this.segment(segmentId)), isSealed: true });
   }
 
-  // Segments and their batches
-
-  findSegment(segmentId: number): SegmentRow | undefined {
-    return this.read(`segment/${segmentId}/state`);
+  /** Also deletes its batches, its windows, and the progress of its readers. */
+  async deleteSegment(segmentId: number): Promise<void> {
+    for (const key of await this.transaction.keys(`segment/${segmentId}/`)) await this.transaction.remove(key);
   }
 
-  segment(segmentId: number): SegmentRow {
-    const row = this.findSegment(segmentId);
-    if (row === undefined) throw new Error(`${this.cluster} has no segment ${segmentId}`);
-    return row;
-  }
-
-  createSegment(segmentId: number): void {
-    this.write(`segment/${segmentId}/state`, { length: 0, isSealed: false });
-  }
-
-  seal(segmentId: number): void {
-    this.write(`segment/${segmentId}/state`, { ...this.segment(segmentId), isSealed: true });
-  }
-
-  /** Also deletes its batches, windows and cursors. */
-  deleteSegment(segmentId: number): void {
-    for (const key of this.store.keys(`segment/${segmentId}/`)) this.store.remove(key);
-  }
-
-  append(segmentId: number, batch: Batch): void {
-    const { length, isSealed } = this.segment(segmentId);
+  async append(segmentId: number, batch: Batch): Promise<void> {
+    const { length, isSealed, timeMs: lastMs = 0 } = await this.segment(segmentId);
     if (isSealed) throw new Error(`segment ${segmentId} is sealed: try again when it is replaced`);
-    this.write(`segment/${segmentId}/batch/${length}`, batch);
-    this.write(`segment/${segmentId}/state`, { length: length + 1, isSealed });
+    // Positions must rise, even if the clock is set back.
+    const timeMs = Math.max(Date.now(), lastMs);
+    await this.write(`segment/${segmentId}/batch/${length}`, { ...batch, timeMs });
+    await this.write(`segment/${segmentId}/state`, { length: length + 1, isSealed, timeMs });
   }
 
-  batch(segmentId: number, index: number): Batch {
-    const batch = this.read<Batch>(`segment/${segmentId}/batch/${index}`);
-    if (batch === undefined) throw new Error(`segment ${segmentId} has no batch ${index}`);
-    return batch;
-  }
-
-  // Dedup windows: one for each segment and producer key
-
-  window(segmentId: number, producer: string): DedupWindow {
-    const snapshot = this.read(`segment/${segmentId}/window/${producer}`);
-    return snapshot === undefined ? new DedupWindow() : DedupWindow.restore(snapshot);
-  }
-
-  putWindow(segmentId: number, producer: string, window: DedupWindow): void {
-    this.write(`segment/${segmentId}/window/${producer}`, window.snapshot());
-  }
-
-  /** The producer keys for which a segment has a window. */
-  producers(segmentId: number): string[] {
-    const prefix = `segment/${segmentId}/window/`;
-    return this.store.keys(prefix).map((key) => key.slice(prefix.length));
-  }
-
-  // Cursors: the number of batches that a reader has finished. A reader is the consumer, or the name of another cluster.
-
-  cursor(segmentId: number, reader: string): number {
-    return this.read<number>(`segment/${segmentId}/cursor/${reader}`) ?? 0;
-  }
-
-  putCursor(segmentId: number, reader: string, count: number): void {
-    this.write(`segment/${segmentId}/cursor/${reader}`, count);
-  }
-
-  /** The number of batches that a reader has not finished. */
-  backlog(reader: string): number {
-    let count = 0;
-    for (const id of this.layout().segments.keys()) count += this.segment(id).length - this.cursor(id, reader);
-    return count;
-  }
-
-  private read<Row>(key: string): Row | undefined {
-    const text = this.store.get(key);
-    return text === undefined ? undefined : JSON.parse(text);
-  }
-
-  private write(key: string, row: unknown): void {
-    this.store.put(key, JSON.stringify(row));
+  putWindow({ segmentId, producer, snapshot }: StoredWindow): Promise<void> {
+    return this.write(`segment/${segmentId}/window/${producer}`, snapshot);
   }
 }

@@ -1,12 +1,10 @@
 /** What the steps need to tell their story. The broker uses none of this. */
 import { setTimeout as wait } from 'node:timers/promises';
-import { SharedLimit } from 'isthmus';
 import { formatShape, shapeOf } from 'isthmus/join-lattice';
+import type { TopicReplication } from 'isthmus/send-queue';
 import { consume } from '../clients.js';
 import type { Host } from '../host.js';
-import { decodeBatch, type Message } from '../message.js';
-import { fillQueue, openQueue, type PlannedCopy, type Queue } from '../queue.js';
-import { describeSegments } from '../receive.js';
+import type { Message } from '../message.js';
 import type { Topic } from '../topic.js';
 
 const PATIENCE_MS = 60_000;
@@ -16,20 +14,10 @@ export function messagesFor(keys: readonly string[], value: string): Message[] {
   return keys.map((key) => ({ key, value }));
 }
 
-/** A new queue for an active segment without parents, filled and started. */
-export function startQueue(source: Topic, segmentId: number, destination: Topic): Queue {
-  const segment = source.layout().segments.get(segmentId);
-  if (segment === undefined) throw new Error(`${source.cluster} has no segment ${segmentId}`);
-  const queue = openQueue(source, segment, destination.cluster, []);
-  fillQueue(source, segmentId, queue);
-  queue.start(describeSegments(destination, queue.producer));
-  return queue;
-}
-
-/** A host whose budget has no limit, unless you give one. */
-export function newHost(budget = new SharedLimit({})): { host: Host; stop: () => void } {
+/** A host whose steps need not wait for a minute before they prune. */
+export function newHost(onError: Host['onError'] = console.error): { host: Host; stop: () => void } {
   const controller = new AbortController();
-  const host = { budget, wait, onError: console.error, signal: controller.signal };
+  const host = { wait, onError, signal: controller.signal, maxReplicaLagMs: 0 };
   return { host, stop: () => controller.abort() };
 }
 
@@ -41,22 +29,24 @@ export async function until(condition: () => boolean | Promise<boolean>): Promis
   }
 }
 
-export function copyText(copy: PlannedCopy): string {
-  const messages = copy.kind === 'verbatim' ? decodeBatch(copy.data) : copy.messages;
-  return `${copy.kind} to segment ${copy.segmentId} (${messagesText(messages)})`;
+/** Waits until the destination has all that the source has now. */
+export function untilCaughtUp(replication: TopicReplication): Promise<void> {
+  replication.wake();
+  return until(() => replication.status().isCaughtUp);
 }
 
-export function shapeText(topic: Topic): string {
-  return formatShape(shapeOf(topic.layout()));
+export function countsText(replication: TopicReplication): string {
+  const { verbatim, rebatched } = replication.status();
+  return `${verbatim.copies} verbatim, ${rebatched.copies} parts`;
+}
+
+export async function shapeText(topic: Topic): Promise<string> {
+  return formatShape(shapeOf(await topic.layout()));
 }
 
 /** The unacknowledged messages, sorted by key. The messages of one key stay in the order of their delivery. */
-export function consumedText(topic: Topic): string {
-  const messages = consume(topic).flatMap((delivery) => delivery.messages);
+export async function consumedText(topic: Topic): Promise<string> {
+  const messages = (await consume(topic)).flatMap((delivery) => delivery.messages);
   messages.sort((a, b) => a.key.localeCompare(b.key));
-  return `the consumer on ${topic.cluster} gets: ${messagesText(messages)}`;
-}
-
-function messagesText(messages: readonly Message[]): string {
-  return messages.map(({ key, value }) => `${key} ${value}`).join(', ');
+  return `the consumer on ${topic.cluster} gets: ${messages.map(({ key, value }) => `${key} ${value}`).join(', ')}`;
 }

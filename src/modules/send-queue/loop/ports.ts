@@ -48,7 +48,8 @@ export interface ReplicationSource<Data> {
   layout(): Promise<Layout>;
   /**
    * Returns the next committed batches in their order: at most `maxBatches`, and none only if there are none. `after` is undefined
-   * for the start of the segment. It need not be the position of a batch, so compare whole positions.
+   * for the start of the segment. It need not be the position of a batch, so compare whole positions. Use one statement or one transaction,
+   * so that a failover cannot fall between the rows of a read.
    */
   read(segment: Segment, after: SourcePosition | undefined, maxBatches: number): Promise<readonly StoredBatch<Data>[]>;
   /** Returns what `saveProgress` has stored for this segment and destination, or undefined or null. */

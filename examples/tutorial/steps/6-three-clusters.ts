@@ -1,4 +1,4 @@
-/** Step 8: three processes on LMDB, each with a producer. One is killed while the layout changes. */
+/** Step 6: three processes on LMDB, each with a producer. One is killed while the layout changes. */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -6,7 +6,7 @@ import type { Status } from '../broker.js';
 import { messagesFor, until } from './helpers.js';
 import { type Cluster, planClusters } from './processes.js';
 
-console.log('8. Three clusters');
+console.log('6. Three clusters');
 
 const folder = mkdtempSync(join(tmpdir(), 'isthmus-tutorial-'));
 const clusterOf = await planClusters(folder, ['east', 'west', 'north']);
@@ -72,15 +72,15 @@ function untilSettled(): Promise<void> {
     const now = await statuses();
     const shapes = new Set(now.map(({ shape }) => shape));
     const destinations = now.flatMap((status) => status.destinations);
-    return shapes.size === 1 && destinations.every(({ backlog }) => backlog === 0);
+    return shapes.size === 1 && destinations.every(({ isCaughtUp }) => isCaughtUp);
   });
 }
 
 async function countCopies(): Promise<{ verbatim: number; part: number }> {
   const total = { verbatim: 0, part: 0 };
-  for (const { verbatim, part } of (await statuses()).flatMap((status) => status.destinations)) {
-    total.verbatim += verbatim;
-    total.part += part;
+  for (const { verbatim, rebatched } of (await statuses()).flatMap((status) => status.destinations)) {
+    total.verbatim += verbatim.copies;
+    total.part += rebatched.copies;
   }
   return total;
 }

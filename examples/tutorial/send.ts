@@ -1,0 +1,46 @@
+/** The sending side: the loop of isthmus reads the topic through these four functions. */
+import {
+  type ReplicationDestination,
+  type ReplicationSource,
+  replicateTopic,
+  type StoredBatch,
+  type TopicReplication,
+} from 'isthmus/send-queue';
+import type { Host } from './host.js';
+import { type Batch, formatOf } from './message.js';
+import type { Topic } from './topic.js';
+
+/** Copies the topic to the cluster with the name `to`, until the signal of the host aborts. */
+export function replicate(
+  host: Host,
+  topic: Topic,
+  to: string,
+  destination: ReplicationDestination<Batch>,
+): TopicReplication {
+  return replicateTopic(sourceOf(topic, to), destination, { ...host, format: formatOf(topic.cluster) });
+}
+
+function sourceOf(topic: Topic, to: string): ReplicationSource<Batch> {
+  return {
+    cluster: topic.cluster,
+    layout: () => topic.layout(),
+
+    // All rows of one read must come from the same server, so a read of several rows needs a transaction.
+    read: ({ segmentId }, after, maxBatches) =>
+      topic.transaction(async (rows) => {
+        const start = await rows.indexAfter(segmentId, after);
+        const end = Math.min(start + maxBatches, (await rows.segment(segmentId)).length);
+        const batches: StoredBatch<Batch>[] = [];
+        for (let index = start; index < end; index++) {
+          const { position, batch } = await rows.batch(segmentId, index);
+          batches.push({ position, data: batch, stamp: batch.stamp, isCopy: batch.origin !== topic.cluster });
+        }
+        return batches;
+      }),
+
+    // The progress is one JSON value for each segment and destination. Only the loop needs to understand it.
+    loadProgress: ({ segmentId }) => topic.read(`segment/${segmentId}/progress/${to}`),
+    saveProgress: ({ segmentId }, progress) =>
+      topic.transaction((writer) => writer.write(`segment/${segmentId}/progress/${to}`, progress)),
+  };
+}
