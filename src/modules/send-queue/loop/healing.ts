@@ -33,8 +33,8 @@ export async function healOwnCopies<Data, Message extends MessageHashes>(
     oldest === undefined ||
     isAfter(oldest.position, batchOf(kept ?? progress.first ?? lastLost ?? oldest.position))
   ) {
-    const rest = oldest === undefined ? 'all batches' : `the batches before ${textOf(oldest.position)}`;
-    run.report('trimmed', `the destination has lost ${copies}, and the source has deleted ${rest}. ${ADVICE}`, span);
+    const rest = oldest === undefined ? 'any batch' : `the batches before ${textOf(oldest.position)}`;
+    run.report('trimmed', `the destination has lost ${copies}, and the source no longer has ${rest}. ${ADVICE}`, span);
   }
   source.progress.update(progress);
 }

@@ -1,0 +1,489 @@
+import { formatSourcePosition } from 'isthmus/dedup-keys';
+import { describe, expect, it } from 'vitest';
+import { HALVES, never, newStage, numbers } from './stage.js';
+
+/** With this option, only the mechanism under test can find a restore. */
+const NO_IDLE_CHECK = { checkEveryMs: 3_600_000 };
+
+type Stage = ReturnType<typeof newStage>;
+const positionIn = ({ east }: Stage, index: number, segmentId = 0) =>
+  formatSourcePosition(east.log(segmentId)[index]?.position ?? { ledgerId: 0n, entryId: 0n });
+
+describe('a restored destination', () => {
+  it('gets its lost copies before the next copy, and the report names them', async () => {
+    const stage = newStage();
+    stage.start(NO_IDLE_CHECK);
+    await stage.copy('0');
+    const restore = stage.west.backUp();
+    await stage.copy('1');
+    await stage.copy('2');
+    restore();
+    await stage.copy('3');
+    expect(stage.west.values()).toEqual(numbers(4));
+    const span = { after: positionIn(stage, 0), upTo: positionIn(stage, 2) };
+    expect(stage.reports).toMatchObject([{ code: 'restored', segmentId: 0, ...span }]);
+  });
+
+  it('is healed on an idle topic, under a running loop', async () => {
+    const stage = newStage();
+    stage.start();
+    const restore = stage.west.backUp();
+    await stage.copy('0');
+    restore();
+    await stage.pass(11_000);
+    expect([stage.west.values(), stage.codes()]).toEqual([['0'], ['restored']]);
+  });
+
+  it('is healed by a new process, which finds the evidence beside the cursor', async () => {
+    const stage = newStage();
+    const first = stage.start();
+    const restore = stage.west.backUp();
+    await stage.copy('0');
+    first.stop();
+    restore();
+    stage.start(NO_IDLE_CHECK);
+    await stage.pass(1_000);
+    expect([stage.west.values(), stage.codes()]).toEqual([['0'], ['restored']]);
+  });
+
+  it('is healed if the loop has only seen the lost copies in a view, and never sent them', async () => {
+    const stage = newStage();
+    const restore = stage.west.backUp();
+    const first = stage.start();
+    await stage.copy('0');
+    first.stop();
+    stage.east.rows.progress.clear();
+    stage.start();
+    await stage.pass(1_000);
+    restore();
+    await stage.pass(11_000);
+    expect(stage.west.values()).toEqual(['0']);
+  });
+
+  it('refuses the first offer after a view that the restore has outdated', async () => {
+    const stage = newStage();
+    const first = stage.start();
+    await stage.copy('0');
+    const restore = stage.west.backUp();
+    await stage.copy('1');
+    first.stop();
+    stage.start(NO_IDLE_CHECK);
+    await stage.pass(1_000);
+    restore();
+    await stage.copy('2');
+    expect(stage.west.values()).toEqual(numbers(3));
+  });
+
+  it('refuses a copy for a segment whose id now belongs to a segment with other keys', async () => {
+    const stage = newStage();
+    const restore = stage.west.backUp();
+    stage.west.reshape(HALVES);
+    stage.start(NO_IDLE_CHECK);
+    await stage.pass(1_000);
+    restore();
+    stage.west.reshape([0x4000]);
+    await stage.copy('0');
+    expect([stage.west.values(), stage.codes()]).toEqual([['0'], []]);
+  });
+
+  it.each([
+    ['a parent', [HALVES]],
+    ['a grandparent, although the parent has no copy', [HALVES, []]],
+  ])('gets the lost copies of %s before the first copy of a child', async (_, shapes) => {
+    const stage = newStage();
+    stage.start(NO_IDLE_CHECK);
+    const restore = stage.west.backUp();
+    await stage.copy('0');
+    for (const shape of shapes) stage.east.reshape(shape);
+    await stage.pass(1_000);
+    restore();
+    await stage.copy('1');
+    expect([stage.west.values(), stage.codes()]).toEqual([['0', '1'], ['restored']]);
+  });
+
+  it('gets nothing from the dropped queue of a child, while the parent is sent again', async () => {
+    const stage = newStage();
+    stage.start();
+    const restore = stage.west.backUp();
+    await stage.copy('0');
+    stage.east.reshape([], 2);
+    await stage.pass(1_000);
+
+    // The check before the first copy is answered before the restore, but its response arrives after the idle check.
+    stage.faults.describe = async (request) => {
+      stage.faults = {};
+      const view = await stage.real.describe(request);
+      await stage.time.wait(12_000);
+      return view;
+    };
+    await stage.copy('1');
+    restore();
+    stage.faults.read = (segment, ...rest) => (segment.segmentId === 0 ? never() : stage.real.read(segment, ...rest));
+    await stage.pass(20_000);
+    expect(stage.west.values()).toEqual([]);
+  });
+
+  it('gets the copies of a parent even if the first copy of its sealed child has crossed the restore', async () => {
+    const stage = newStage();
+    stage.start(NO_IDLE_CHECK);
+    const restore = stage.west.backUp();
+    await stage.copy('0');
+    stage.east.reshape(HALVES);
+    await stage.pass(1_000);
+    stage.faults.store = (request) => {
+      stage.faults = {};
+      restore();
+      return stage.real.store(request);
+    };
+    stage.east.produce(['anna'], '1');
+    stage.east.reshape([0x4000, 0x8000]);
+    await stage.pass(2_000);
+    expect(stage.west.values().sort()).toEqual(['0', '1']);
+  });
+
+  it('is healed on an idle topic while the only child of the segment waits for another parent', async () => {
+    const stage = newStage(HALVES);
+    stage.faults.read = (segment, ...rest) => (segment.segmentId === 1 ? never() : stage.real.read(segment, ...rest));
+    stage.start();
+    const restore = stage.west.backUp();
+    await stage.copy('0');
+    stage.east.reshape([]);
+    await stage.pass(1_000);
+    restore();
+    await stage.pass(11_000);
+    expect(stage.west.values()).toEqual(['0']);
+  });
+
+  it('gets the rest of a batch of which its backup has only one part', async () => {
+    const stage = newStage([], [], 4);
+    const keys = numbers(20);
+    let restore = () => {};
+    stage.faults.store = async (request) => {
+      stage.faults = {};
+      await stage.real.store({ ...request, copies: request.copies.slice(0, 1) });
+      restore = stage.west.backUp();
+      return stage.real.store(request);
+    };
+    stage.start();
+    await stage.copy('0', keys);
+    restore();
+    await stage.pass(11_000);
+    expect(
+      stage.west
+        .messages()
+        .map(({ key }) => Number(key))
+        .sort((a, b) => a - b),
+    ).toEqual(keys.map(Number));
+  });
+
+  it('costs only the reads of the batches after its backup, and none of older segments', async () => {
+    const stage = newStage();
+    stage.start();
+    for (const shape of [HALVES, [], HALVES, []]) {
+      await stage.copy('old');
+      stage.east.reshape(shape);
+    }
+    for (let i = 0; i < 1_000; i++) stage.east.produce(['anna'], 'old');
+    await stage.pass(1_000);
+    const restore = stage.west.backUp();
+    await stage.copy('lost');
+    restore();
+    const read: number[] = [];
+    stage.faults.read = async (segment, ...rest) => {
+      const batches = await stage.real.read(segment, ...rest);
+      read.push(...batches.map(() => segment.segmentId));
+      return batches;
+    };
+    await stage.pass(11_000);
+    expect(stage.west.values()).toEqual(stage.east.values());
+    expect(new Set(read)).toEqual(new Set([6]));
+    expect(read.length).toBeLessThan(10);
+  });
+});
+
+describe('a destination that has lost what the source has deleted', () => {
+  it.each(['a running loop', 'a new process'])(
+    'is reported by %s, once, and the other copies are healed',
+    async (who) => {
+      const stage = newStage();
+      let loop = stage.start();
+      const restore = stage.west.backUp();
+      await stage.copy('pruned');
+      stage.east.reshape([], 2);
+      await stage.copy('kept');
+      expect(loop.isDrained(stage.east.segment(0))).toBe(true);
+      stage.east.prune(0);
+      await stage.pass(1_000);
+      restore();
+      if (who === 'a new process') {
+        loop.stop();
+        loop = stage.start();
+      }
+      await stage.pass(40_000);
+      expect([stage.west.values(), stage.codes()]).toEqual([['kept'], ['trimmed', 'restored']]);
+      expect(stage.reports[0]?.message).toMatch(
+        /copies of pulsar.repl.east.0@1000 .* The source has pruned that segment/,
+      );
+      expect(loop.status().isCaughtUp).toBe(true);
+    },
+  );
+
+  it.each([
+    ['before its first copy', 0],
+    ['after its first copy', 1],
+  ])('is reported for the deleted batches of an active segment, with a backup from %s', async (_, kept) => {
+    const stage = newStage();
+    stage.start();
+    for (let i = 0; i < kept; i++) await stage.copy('kept');
+    const restore = stage.west.backUp();
+    await stage.copy('deleted');
+    await stage.copy('healed');
+    stage.east.log(0).splice(0, kept + 1);
+    restore();
+    await stage.pass(11_000);
+    expect([stage.west.values().slice(kept), stage.codes()]).toEqual([['healed'], ['restored', 'trimmed']]);
+  });
+
+  it('is not reported if its backup has all that the source has pruned and deleted', async () => {
+    const stage = newStage();
+    stage.start();
+    await stage.copy('0');
+    stage.east.reshape([], 2);
+    await stage.copy('1');
+    await stage.copy('2');
+    stage.east.prune(0);
+    stage.east.log(1).shift();
+    const restore = stage.west.backUp();
+    await stage.copy('3');
+    restore();
+    await stage.pass(11_000);
+    expect([stage.west.values(), stage.codes()]).toEqual([numbers(4), ['restored']]);
+  });
+});
+
+describe('a restored source', () => {
+  it('has its new batches copied, and is reported under traffic', async () => {
+    const stage = newStage();
+    stage.start(NO_IDLE_CHECK);
+    await stage.copy('0');
+    const restore = stage.east.backUp();
+    await stage.copy('lost');
+    const upTo = positionIn(stage, 1);
+    restore();
+    for (const value of ['1', '2']) await stage.copy(value);
+    expect(stage.west.values()).toEqual(['0', 'lost', '1', '2']);
+    expect(stage.reports).toMatchObject([{ code: 'sourceRestored', segmentId: 0, upTo }]);
+  });
+
+  it.each([
+    ['a running loop', 1],
+    ['a running loop', 0],
+    ['a new process', 1],
+    ['a new process', 0],
+  ])('is reported once on an idle topic by %s, with %i batches in the backup', async (who, kept) => {
+    const stage = newStage();
+    const loop = stage.start();
+    for (let i = 0; i < kept; i++) await stage.copy('kept');
+    const restore = stage.east.backUp();
+    await stage.copy('lost');
+    restore();
+    if (who === 'a new process') {
+      loop.stop();
+      stage.start();
+    }
+    await stage.pass(60_000);
+    expect(stage.codes()).toEqual(['sourceRestored']);
+  });
+
+  it.each([
+    ['is active again', false],
+    ['is sealed again', true],
+  ])('has the new batches of a drained segment copied, if that segment %s', async (_, isSealedAgain) => {
+    const stage = newStage();
+    const loop = stage.start(NO_IDLE_CHECK);
+    await stage.copy('0');
+    const restore = stage.east.backUp();
+    stage.east.reshape(HALVES);
+    await stage.pass(1_000);
+    const firstSeal = stage.east.segment(0);
+    restore();
+    stage.east.produce(['anna'], '1');
+    // The new children get other ids, so only the time of the seal shows the restore.
+    stage.east.rows.layout = { ...stage.east.rows.layout, nextSegmentId: 10 };
+    if (isSealedAgain) stage.east.reshape(HALVES);
+    expect([loop.isDrained(firstSeal), loop.isDrained(stage.east.segment(0))]).toEqual([true, false]);
+    await stage.copy('2');
+    expect([stage.west.values(), stage.codes()]).toEqual([numbers(3), ['sourceRestored']]);
+  });
+
+  it('has a segment read again that is stored as drained under an earlier seal', async () => {
+    const stage = newStage();
+    const loop = stage.start();
+    const restore = stage.east.backUp();
+    stage.east.reshape(HALVES);
+    await stage.pass(1_000);
+    loop.stop();
+    // This host keeps the progress in another store.
+    const { progress } = stage.east.rows;
+    restore();
+    stage.east.rows = { ...stage.east.rows, progress };
+    stage.east.produce(['anna'], '0');
+    stage.east.reshape(HALVES);
+    stage.start();
+    await stage.pass(1_000);
+    expect(stage.west.values()).toEqual(['0']);
+  });
+
+  it('has no batch sent under the name of a lost segment with the same id', async () => {
+    const stage = newStage();
+    stage.start(NO_IDLE_CHECK);
+    const restore = stage.east.backUp();
+    stage.east.reshape(HALVES);
+    await stage.pass(1_000);
+    // The restore falls between a read of the layout and a read of the segment.
+    stage.faults.read = (segment, ...rest) => {
+      stage.faults = {};
+      restore();
+      stage.east.reshape(HALVES);
+      stage.east.produce(['anna', 'dan'], '0');
+      return stage.real.read(segment, ...rest);
+    };
+    await stage.pass(1_000);
+    expect([stage.west.values('anna'), stage.west.values('dan')]).toEqual([['0'], ['0']]);
+  });
+
+  it('does not give a new segment the stored cursor of a lost segment with the same id', async () => {
+    const stage = newStage();
+    stage.east.produce(['anna'], '0');
+    stage.east.rows.progress.set('0 west', { producer: 'pulsar.repl.east.0@1', cursor: '9999:9' } as object);
+    stage.start();
+    await stage.pass(1_000);
+    expect(stage.west.values()).toEqual(['0']);
+  });
+
+  it('heals the destination from a pruned segment that it brings back', async () => {
+    const stage = newStage();
+    stage.start();
+    const restoreWest = stage.west.backUp();
+    await stage.copy('0');
+    stage.east.reshape(HALVES);
+    await stage.pass(1_000);
+    const restoreEast = stage.east.backUp();
+    stage.east.prune(0);
+    await stage.pass(1_000);
+    restoreEast();
+    restoreWest();
+    await stage.copy('1');
+    expect([stage.west.values(), stage.codes()]).toEqual([numbers(2), ['sourceRestored', 'restored']]);
+  });
+
+  it.each(['a running loop', 'a new process'])('whose positions return is reported by %s', async (who) => {
+    const stage = newStage();
+    stage.east.hasTimeInPositions = false;
+    const loop = stage.start();
+    await stage.copy('0');
+    const restore = stage.east.backUp();
+    for (const value of ['lost', 'lost']) await stage.copy(value);
+    restore();
+    if (who === 'a new process') {
+      loop.stop();
+      stage.start();
+    }
+    await stage.pass(11_000);
+    await stage.copy('dropped');
+    await stage.pass(30_000);
+    expect(stage.reports).toMatchObject([
+      { code: 'sourceRestored' },
+      { code: 'reusedPositions', after: '0:0', upTo: '0:2' },
+    ]);
+  });
+});
+
+describe('a healthy cluster', () => {
+  it('draws no report if a view arrives after later copies were confirmed', async () => {
+    const stage = newStage();
+    stage.start();
+    await stage.copy('0');
+    stage.faults.describe = async (request) => {
+      const view = await stage.real.describe(request);
+      await stage.time.wait(5_000);
+      return view;
+    };
+    const views = await stage.count('describe', async () => {
+      for (let i = 1; i < 20; i++) await stage.copy(`${i}`);
+    });
+    expect([stage.west.values(), stage.codes(), views]).toEqual([numbers(20), [], 3]);
+  });
+
+  it('draws no report if one view misses the windows of a segment that is pruned meanwhile', async () => {
+    const stage = newStage();
+    const loop = stage.start();
+    await stage.copy('0');
+    loop.stop();
+    stage.faults.describe = async (request) => {
+      stage.faults = {};
+      return (await stage.real.describe(request)).map((segment) => ({ ...segment, windows: [] }));
+    };
+    stage.start();
+    await stage.copy('1');
+    expect([stage.west.values(), stage.codes()]).toEqual([numbers(2), []]);
+  });
+
+  it('draws no report if a slow response has an older layout than a later response', async () => {
+    const stage = newStage();
+    stage.start();
+    await stage.copy('0');
+    stage.faults.layout = async () => {
+      stage.faults = {};
+      const { layout } = stage.east.rows;
+      await stage.time.wait(5_000);
+      return layout;
+    };
+    await stage.pass(200);
+    stage.east.reshape(HALVES);
+    await stage.copy('1');
+    expect(stage.west.values()).toEqual(numbers(2));
+    await stage.pass(10_000);
+    expect(stage.codes()).toEqual([]);
+  });
+
+  it('draws no report if the source deletes each batch as soon as it is confirmed', async () => {
+    const stage = newStage();
+    const loop = stage.start();
+    for (let i = 0; i < 100; i++) {
+      stage.east.produce(['anna'], `${i}`);
+      await stage.pass(200);
+      expect(loop.status().isCaughtUp).toBe(true);
+      // The last batch is deleted too, but the next position must rise.
+      const log = stage.east.log(0);
+      log.splice(0, log.length);
+    }
+    await stage.pass(30_000);
+    expect([stage.west.values(), stage.codes()]).toEqual([numbers(100), []]);
+  });
+
+  it('draws no report if the destination deletes the windows of a pruned segment whose keys have had later copies', async () => {
+    const stage = newStage();
+    stage.start();
+    await stage.copy('0');
+    stage.east.reshape([], 2);
+    await stage.copy('1');
+    stage.east.prune(0);
+    await stage.pass(1_000);
+    expect(stage.west.rows.windows.delete('0 pulsar.repl.east.0@1000')).toBe(true);
+    await stage.pass(30_000);
+    expect(stage.codes()).toEqual([]);
+  });
+
+  it('draws no report if the read of a segment fails because another process has pruned it', async () => {
+    const stage = newStage();
+    stage.east.reshape(HALVES);
+    stage.faults.read = (segment, ...rest) => {
+      if (segment.segmentId === 0) stage.east.prune(0);
+      return stage.real.read(segment, ...rest);
+    };
+    stage.start();
+    await stage.copy('0');
+    expect([stage.west.values(), stage.codes()]).toEqual([['0'], []]);
+  });
+});
