@@ -9,7 +9,7 @@ export const MAIN = {
   'isthmus/re-batcher': words('planParts rebatch Part'),
   'isthmus/dedup-keys': words('producerKey SourcePosition DedupWindow'),
   'isthmus/merge-rule': words('nextShape ColdMarks'),
-  'isthmus/send-queue': words('SendQueue SendQueueOptions CopyToSend'),
+  'isthmus/send-queue': words('replicateTopic describeSegments copiesBySegment admitCopies inheritedWindows SendQueue'),
   'isthmus/forwarding': words('forwardTopic admitSpans forwardLog admitSpan createForwarder admitOffer inheritWindows'),
   isthmus: words('createSupervisor Supervisor BrokerStorage createReplicator createLayoutController IsthmusError'),
   'isthmus/core': words('createLayout writeEntry readEntry hashKey SegmentReplicator'),

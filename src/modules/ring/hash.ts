@@ -78,7 +78,7 @@ function hashText(text: string): number {
 type WellFormed = string & { isWellFormed?(): boolean };
 
 /**
- * The raw 32-bit hash of a key, unsigned. Bytes are hashed unchanged, also those of base64 text. A string is hashed as
+ * The Murmur3 hash of a key (x86, 32 bits, seed 0), unsigned. Bytes are hashed unchanged, also those of base64 text. A string is hashed as
  * UTF-8, with `?` for a lone surrogate, as in the Java client.
  *
  * @example
