@@ -14,6 +14,7 @@ import { hostRows } from './hosts.js';
 import { startPeer } from './java-peer.js';
 import { kafkaRows } from './kafka.js';
 import { layoutRows } from './layout.js';
+import { loopRows } from './loop.js';
 import { memoryRows } from './memory.js';
 import { postgresRows } from './postgres.js';
 import { postgresTopicRows } from './postgres-topics.js';
@@ -36,6 +37,7 @@ const suites = {
   convergence: convergenceRows,
   dedup: dedupRows,
   queue: sendQueueRows,
+  loop: loopRows,
   replicator: replicatorRows,
   hosts: hostRows,
   spans: spanRows,

@@ -13,6 +13,7 @@ import { GUARD_MUTANTS } from './guard-mutants.js';
 import { HEALTH_MUTANTS } from './health-mutants.js';
 import { IDENTITY_MUTANTS } from './identity-mutants.js';
 import { KAFKA_MUTANTS } from './kafka-mutants.js';
+import { LOOP_MUTANTS } from './loop-mutants.js';
 import { SIMULATED_LOSS_MUTANTS, TESTED_LOSS_MUTANTS } from './loss-mutants.js';
 import { MENDED_MUTANTS } from './mended-mutants.js';
 import { MOVE_MUTANTS, TESTED_MOVE_MUTANTS } from './move-mutants.js';
@@ -881,6 +882,7 @@ export const ALL_MUTANTS = [
   ...ENDING_MUTANTS,
   ...REPAIR_MUTANTS,
   ...FORWARDING_MUTANTS,
+  ...LOOP_MUTANTS,
   ...SUITE_MUTANTS,
   ...KAFKA_MUTANTS,
   ...BYSTANDER_MUTANTS,

@@ -3,13 +3,13 @@ import fc from 'fast-check';
 import { createLayout } from 'isthmus';
 import { applyShape } from 'isthmus/core';
 import { formatOffer, producerKey } from 'isthmus/dedup-keys';
-import { shapeOf } from 'isthmus/join-lattice';
+import { type Shape, shapeOf } from 'isthmus/join-lattice';
 import { expect, it } from 'vitest';
 import { planCopies } from '../../../examples/guide/plan-copies.js';
 import { consume, produce } from '../../../examples/tutorial/clients.js';
 import { commitLayout, openTopic } from '../../../examples/tutorial/layout.js';
 import { decodeBatch, encodeBatch, type Message, withHashes } from '../../../examples/tutorial/message.js';
-import { describeSegments, receive } from '../../../examples/tutorial/receive.js';
+import { destinationOf } from '../../../examples/tutorial/receive.js';
 import { memoryStore, type Store } from '../../../examples/tutorial/store.js';
 import type { Topic } from '../../../examples/tutorial/topic.js';
 import { cases } from '../../support/cases.js';
@@ -22,8 +22,8 @@ function storeOf(beforeCommit: () => void): Store {
   return {
     ...store,
     transaction: (work) =>
-      store.transaction(() => {
-        const result = work();
+      store.transaction(async (transaction) => {
+        const result = await work(transaction);
         beforeCommit();
         return result;
       }),
@@ -31,26 +31,32 @@ function storeOf(beforeCommit: () => void): Store {
 }
 
 /** Sends each copy twice. */
-function replicate(east: Topic, west: Topic): void {
-  for (const [segmentId, segment] of east.layout().segments) {
+async function replicate(east: Topic, west: Topic): Promise<void> {
+  const receiver = destinationOf(west);
+  for (const [sourceId, segment] of (await east.layout()).segments) {
     const producer = producerKey('east', segment);
-    for (let index = east.cursor(segmentId, 'west'); index < east.segment(segmentId).length; index++) {
-      const whole = east.batch(segmentId, index);
-      const position = { ledgerId: 0n, entryId: BigInt(index) };
-      const decode = () => decodeBatch(whole).map(withHashes);
-      const source = { producer, sourceRange: segment.range, position, stamp: whole.stamp, decode };
-      for (const { segmentId, offer, part } of planCopies(source, describeSegments(west, producer))) {
-        const copy = {
-          segmentId,
-          producer,
-          offer: formatOffer(offer),
-          batch: part ? encodeBatch('east', part) : whole,
-        };
-        expect(receive(west, [copy, copy])).toEqual(['stored', 'duplicate']);
+    const { length } = await east.segment(sourceId);
+    for (let index = (await east.read<number>(`cursor/${sourceId}`)) ?? 0; index < length; index++) {
+      const { position, batch } = await east.batch(sourceId, index);
+      const decode = () => decodeBatch(batch).map(withHashes);
+      const source = { producer, sourceRange: segment.range, position, stamp: batch.stamp, decode };
+      const view = await receiver.describe({ sources: [{ producer, range: segment.range }] });
+      const segments = view.map((one) => ({ ...one, snapshot: one.windows[0]?.snapshot ?? { producers: {} } }));
+      for (const { segmentId, offer, part } of planCopies(source, segments)) {
+        const createdAtMs = view.find((one) => one.segmentId === segmentId)?.createdAtMs ?? 0;
+        const data = part ? encodeBatch('east', part) : batch;
+        const copy = { segmentId, createdAtMs, offer: formatOffer(offer), data };
+        const response = await receiver.store({ producer, copies: [copy, copy] });
+        expect(response).toEqual([{ segmentId, answers: ['stored', 'duplicate'] }]);
       }
-      east.store.transaction(() => east.putCursor(segmentId, 'west', index + 1));
+      await east.transaction((writer) => writer.write(`cursor/${sourceId}`, index + 1));
     }
   }
+}
+
+async function reshape(topic: Topic, shape: Shape, nowMs: number): Promise<void> {
+  const layout = await topic.layout();
+  await commitLayout(topic, layout.epoch, applyShape(layout, shape, { nowMs }));
 }
 
 const arbShape = fc
@@ -60,34 +66,34 @@ const arbRound = fc.record({ eastShape: arbShape, westShape: arbShape, commits: 
 
 const byKey = (messages: readonly Message[]): Message[] => messages.toSorted((a, b) => a.key.localeCompare(b.key));
 
-it('a sender on planCopies stores each message once and in order through rollbacks, restarts, splits and merges', () => {
-  const property = fc.property(fc.array(arbRound, { minLength: 1, maxLength: 6 }), (rounds) => {
+it('a sender on planCopies stores each message once and in order through rollbacks, restarts, splits and merges', async () => {
+  const property = fc.asyncProperty(fc.array(arbRound, { minLength: 1, maxLength: 6 }), async (rounds) => {
     let commitsLeft = Infinity;
     function beforeCommit(): void {
       if (commitsLeft === 0) throw new Crash();
       commitsLeft -= 1;
     }
-    const east = openTopic('east', storeOf(beforeCommit));
-    const west = openTopic('west', storeOf(beforeCommit));
+    const east = await openTopic('east', storeOf(beforeCommit));
+    const west = await openTopic('west', storeOf(beforeCommit));
     const sent: Message[] = [];
 
     for (const [round, { eastShape, westShape, commits }] of rounds.entries()) {
-      commitLayout(east, east.layout().epoch, applyShape(east.layout(), eastShape, { nowMs: round }));
-      commitLayout(west, west.layout().epoch, applyShape(west.layout(), westShape, { nowMs: round }));
+      await reshape(east, eastShape, round);
+      await reshape(west, westShape, round);
       const messages = Array.from({ length: 16 }, (_, i) => ({ key: `key ${i % 12}`, value: `${round}/${i}` }));
-      produce(east, messages);
+      await produce(east, messages);
       sent.push(...messages);
       commitsLeft = commits;
       try {
-        replicate(east, west);
+        await replicate(east, west);
       } catch (error) {
         if (!(error instanceof Crash)) throw error;
       }
       commitsLeft = Infinity;
     }
 
-    replicate(east, west);
-    expect(byKey(consume(west).flatMap(({ messages }) => messages))).toEqual(byKey(sent));
+    await replicate(east, west);
+    expect(byKey((await consume(west)).flatMap(({ messages }) => messages))).toEqual(byKey(sent));
   });
-  fc.assert(property, { numRuns: cases(400) });
+  await fc.assert(property, { numRuns: cases(400) });
 });

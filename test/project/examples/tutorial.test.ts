@@ -1,5 +1,4 @@
-/** The broker of the tutorial in one process. The folder `tutorial` has the tests with three processes. */
-import { SharedLimit } from 'isthmus';
+/** The broker of the tutorial in one process. The folder `tutorial` has the tests with three processes, and those on Redis. */
 import { mergeSegments, splitSegment } from 'isthmus/core';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { acknowledge, consume, produce } from '../../../examples/tutorial/clients.js';
@@ -8,176 +7,132 @@ import type { Host } from '../../../examples/tutorial/host.js';
 import { commitLayout, openTopic } from '../../../examples/tutorial/layout.js';
 import { prune } from '../../../examples/tutorial/prune.js';
 import { destinationOf } from '../../../examples/tutorial/receive.js';
-import { Replicator } from '../../../examples/tutorial/replicator.js';
+import { replicate } from '../../../examples/tutorial/send.js';
 import { messagesFor } from '../../../examples/tutorial/steps/helpers.js';
-import { memoryStore, type Store } from '../../../examples/tutorial/store.js';
+import { memoryStore } from '../../../examples/tutorial/store.js';
 import type { Topic } from '../../../examples/tutorial/topic.js';
-import { virtualTime } from '../../runtime/supervisor/stage.js';
+import { Time } from '../../modules/send-queue/loop/stage.js';
 import { blocksOf } from '../manual.js';
 
 it('the steps of the tutorial print what its page shows', async () => {
   const log = vi.spyOn(console, 'log').mockImplementation(() => undefined);
   onTestFinished(() => log.mockRestore());
   await import('../../../examples/tutorial/main.js');
-  // The check of the package runs step 8, because it needs processes.
-  const shown = blocksOf('docs/library/tutorial.md', 'text').filter(({ text }) => /^[1-7]\. /.test(text));
+  // The check of the package runs step 6, because it needs processes.
+  const shown = blocksOf('docs/library/tutorial.md', 'text').filter(({ text }) => /^[1-5]\. /.test(text));
   expect(`${log.mock.calls.join('\n')}\n`).toBe(shown.map(({ text }) => text).join(''));
 });
 
 /** A host in virtual time. Each error fails the test. */
-function virtualHost(bytesPerSecond?: number): { host: Host; advance: (ms: number) => Promise<unknown> } {
-  const { timeline, clock } = virtualTime();
+function virtualHost(): { host: Host; time: Time } {
+  const time = new Time();
   const stop = new AbortController();
   const errors: unknown[] = [];
   onTestFinished(() => {
     stop.abort();
     expect(errors).toEqual([]);
   });
-  const host: Host = {
-    budget: new SharedLimit({ bytesPerSecond }, clock),
-    wait: (ms) => clock.sleep(ms, new AbortController().signal),
-    onError: (error) => errors.push(error),
-    signal: stop.signal,
-  };
-  return { host, advance: (ms) => timeline.advance(ms) };
-}
-
-function replicate(host: Host, source: Topic, destination: Topic): Replicator {
-  const replicator = new Replicator(host, source, destination.cluster, destinationOf(destination));
-  replicator.start();
-  return replicator;
+  const onError = (error: unknown) => errors.push(error);
+  return { host: { wait: time.wait, onError, signal: stop.signal, maxReplicaLagMs: 0 }, time };
 }
 
 /** Splits the only segment, or merges the two segments. */
-function reshape(topic: Topic): void {
-  const layout = topic.layout();
+async function reshape(topic: Topic): Promise<void> {
+  const layout = await topic.layout();
   const [first = 0, second] = layout.active.map(({ segmentId }) => segmentId);
   const options = { nowMs: Date.now() };
   const next =
     second === undefined ? splitSegment(layout, first, options) : mergeSegments(layout, first, second, options);
-  commitLayout(topic, layout.epoch, next);
+  await commitLayout(topic, layout.epoch, next);
 }
 
-/** The counts after each pass. The batches of anna do not fit west and north, and each has 100 bytes. */
-async function countsWith(bytesPerSecond: number | undefined, passes: number) {
-  const { host, advance } = virtualHost(bytesPerSecond);
-  const east = openTopic('east', memoryStore(), [0x8000]);
-  for (let i = 0; i < 200; i++) produce(east, messagesFor(['anna', 'dan'], 'x'.repeat(96)));
-  const replicators = ['west', 'north'].map((name) =>
-    replicate(host, east, openTopic(name, memoryStore(), [0x4000, 0x8000])),
-  );
-  const counts: { verbatim: number[]; parts: number[] }[] = [];
-  for (let pass = 0; pass < passes; pass++) {
-    await advance(20);
-    counts.push({
-      verbatim: replicators.map((one) => one.counts.verbatim),
-      parts: replicators.map((one) => one.counts.part),
-    });
-  }
-  return counts;
-}
-
-it('a throttled re-batch delays no verbatim copy of another segment', async () => {
-  const [free, throttled] = [await countsWith(undefined, 20), await countsWith(10, 20)];
-  expect(throttled.map(({ verbatim }) => verbatim)).toEqual(free.map(({ verbatim }) => verbatim));
-  expect(free.at(-1)).toEqual({ verbatim: [200, 200], parts: [200, 200] });
-  expect(throttled.at(-1)).toEqual({ verbatim: [200, 200], parts: [32, 16] });
-});
-
-it('the queues of all destinations share one budget in equal parts, and lose nothing by it', async () => {
-  const counts = await countsWith(8_000, 300);
-  // In 2 s, the budget allows 160 batches. Each queue can be ahead by two takes of 16 batches.
-  const [toWest = 0, toNorth = 0] = counts[99]?.parts ?? [];
-  expect(toWest + toNorth).toBeGreaterThanOrEqual(160);
-  expect(toWest + toNorth).toBeLessThanOrEqual(160 + 64);
-  expect(Math.abs(toWest - toNorth)).toBeLessThanOrEqual(16);
-  expect(counts.at(-1)?.parts).toEqual([200, 200]);
-});
+const segmentIds = async (topic: Topic) => [...(await topic.layout()).segments.keys()];
+const consumeAll = async (topic: Topic) => acknowledge(topic, await consume(topic));
 
 it('a copy writes about as many bytes after 1,000 layout changes as after 10', async () => {
   let written = 0;
-  const store = memoryStore();
-  const counting: Store = {
-    ...store,
-    put(key, text) {
+  class CountingRows extends Map<string, string> {
+    override set(key: string, text: string): this {
       written += key.length + text.length;
-      store.put(key, text);
-    },
-    // Nothing is rolled back here, so the store need not copy its rows.
-    transaction: (work) => work(),
-  };
-  const { host, advance } = virtualHost();
-  const [east, west] = [openTopic('east', memoryStore()), openTopic('west', counting)];
-  const replicator = replicate(host, east, west);
+      return super.set(key, text);
+    }
+  }
+  const { host, time } = virtualHost();
+  const eastRows = new Map<string, string>();
+  const east = await openTopic('east', memoryStore(eastRows));
+  const west = await openTopic('west', memoryStore(new CountingRows()));
+  const toWest = replicate(host, east, 'west', destinationOf(west));
 
   const bytesOfCopy = new Map<number, number>();
   for (let change = 1; change <= 1_000; change++) {
-    reshape(east);
+    await reshape(east);
     // West changes too, so its windows are inherited ones. It has two segments at both measurements.
-    if (change % 100 === 5 || (change % 100 === 6 && change > 100)) reshape(west);
+    if (change % 100 === 5 || (change % 100 === 6 && change > 100)) await reshape(west);
     written = 0;
-    produce(east, messagesFor(['anna', 'dan'], 'ordered'));
-    await advance(60);
+    await produce(east, messagesFor(['anna', 'dan'], 'ordered'));
+    await time.pass(100);
     bytesOfCopy.set(change, written / 2);
-    for (const topic of [east, west]) acknowledge(topic, topic === east || change % 100 === 0 ? consume(topic) : []);
-    prune(east, [replicator]);
+    await consumeAll(east);
+    await prune(east, [toWest]);
   }
 
   const [young = 0, old = 0] = [bytesOfCopy.get(10), bytesOfCopy.get(1_000)];
-  expect(replicator.counts.verbatim + replicator.counts.part).toBeGreaterThanOrEqual(2_000 - 10);
-  expect(west.producers(west.layout().active[0]?.segmentId ?? 0).length).toBeGreaterThan(1_000);
+  const { verbatim, rebatched } = toWest.status();
+  expect(verbatim.copies + rebatched.copies).toBeGreaterThanOrEqual(2_000 - 10);
+  expect((await west.windows((await west.layout()).active[0]?.segmentId ?? 0)).length).toBeGreaterThan(1_000);
   expect(young).toBeGreaterThan(200);
   expect(old / young).toBeLessThan(1.1);
-  expect(east.store.keys('').length, 'the rows that pruning has left').toBeLessThan(10);
+  expect(eastRows.size, 'the rows that pruning has left').toBeLessThan(10);
 });
 
-it('an empty sealed segment stays while its parent is not drained, so that its child does not overtake the parent', async () => {
-  const { host, advance } = virtualHost();
-  const [east, west] = [openTopic('east', memoryStore()), openTopic('west', memoryStore())];
-  for (let i = 0; i < 100; i++) produce(east, messagesFor(['anna'], `${i}`));
-  reshape(east);
-  reshape(east);
-  produce(east, messagesFor(['anna'], '100'));
-  acknowledge(east, consume(east));
+it('a consumed segment stays until the destination has it, and so does its empty child', async () => {
+  const { host, time } = virtualHost();
+  const east = await openTopic('east', memoryStore());
+  const west = await openTopic('west', memoryStore());
+  await produce(east, messagesFor(['anna'], '0'));
+  await reshape(east);
+  await reshape(east);
+  await produce(east, messagesFor(['anna'], '1'));
+  await consumeAll(east);
 
-  const replicator = replicate(host, east, west);
-  await advance(40);
-  prune(east, [replicator]);
-  expect([...east.layout().segments.keys()]).toEqual([0, 1, 2, 3]);
-  await advance(1_000);
-  prune(east, [replicator]);
-  expect([...east.layout().segments.keys()]).toEqual([3]);
-  const values = consume(west).flatMap(({ messages }) => messages.map(({ value }) => Number(value)));
-  expect(values).toEqual([...Array(101).keys()]);
+  const receiver = destinationOf(west);
+  const store: typeof receiver.store = (request) => time.wait(500).then(() => receiver.store(request));
+  const toWest = replicate(host, east, 'west', { ...receiver, store });
+  await time.pass(400);
+  await prune(east, [toWest]);
+  expect(await segmentIds(east)).toEqual([0, 1, 2, 3]);
+  await time.pass(1_000);
+  await prune(east, [toWest]);
+  expect(await segmentIds(east)).toEqual([3]);
+  expect((await consume(west)).flatMap(({ messages }) => messages.map(({ value }) => value))).toEqual(['0', '1']);
 });
 
 it('after a crash between the seal and the commit of a layout, the next start replaces the sealed segment', async () => {
   const { host } = virtualHost();
-  const east = openTopic('east', memoryStore());
-  east.store.transaction(() => east.seal(0));
-  expect(() => produce(east, messagesFor(['anna'], 'ordered'))).toThrow('segment 0 is sealed');
+  const east = await openTopic('east', memoryStore());
+  await east.transaction((writer) => writer.seal(0));
+  await expect(produce(east, messagesFor(['anna'], 'ordered'))).rejects.toThrow('segment 0 is sealed');
   await startController(host, east, new Map<string, LayoutPeer>());
-  produce(east, messagesFor(['anna'], 'ordered'));
-  expect(consume(east)).toMatchObject([{ segmentId: 1, index: 0 }]);
+  await produce(east, messagesFor(['anna'], 'ordered'));
+  expect(await consume(east)).toMatchObject([{ segmentId: 1, index: 0 }]);
 });
 
-it('a sealed segment stays until the consumer has acknowledged it', () => {
-  const east = openTopic('east', memoryStore());
-  produce(east, [{ key: 'anna', value: 'ordered' }]);
-  commitLayout(east, east.layout().epoch, splitSegment(east.layout(), 0, { nowMs: Date.now() }));
-  prune(east, []);
-  const deliveries = consume(east);
-  expect(deliveries.flatMap(({ messages }) => messages)).toEqual([{ key: 'anna', value: 'ordered' }]);
-  acknowledge(east, deliveries);
-  prune(east, []);
-  expect(east.findSegment(0)).toBeUndefined();
+it('a layout change that was planned before a pruning is a conflict, and changes nothing', async () => {
+  const east = await openTopic('east', memoryStore());
+  await reshape(east);
+  const outdated = await east.layout();
+  await prune(east, []);
+  expect(await commitLayout(east, outdated.epoch, splitSegment(outdated, 1, { nowMs: Date.now() }))).toBe('conflict');
+  expect(await segmentIds(east)).toEqual([1, 2]);
 });
 
-it('a layout change that was planned before a pruning is a conflict, and changes nothing', () => {
-  const east = openTopic('east', memoryStore());
-  commitLayout(east, east.layout().epoch, splitSegment(east.layout(), 0, { nowMs: Date.now() }));
-  const outdated = east.layout();
-  prune(east, []);
-  expect(commitLayout(east, outdated.epoch, splitSegment(outdated, 1, { nowMs: Date.now() }))).toBe('conflict');
-  expect([...east.layout().segments.keys()]).toEqual([1, 2]);
+it('positions rise within a segment while the clock is set back', async () => {
+  const now = vi.spyOn(Date, 'now');
+  onTestFinished(() => now.mockRestore());
+  const east = await openTopic('east', memoryStore());
+  for (const nowMs of [2_000, 1_000]) {
+    now.mockReturnValue(nowMs);
+    await produce(east, messagesFor(['anna'], 'ordered'));
+  }
+  expect((await east.batch(0, 1)).position).toEqual({ ledgerId: 2_000n, entryId: 1n });
 });

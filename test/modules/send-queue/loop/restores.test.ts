@@ -409,10 +409,11 @@ describe('a healthy cluster', () => {
       await stage.time.wait(5_000);
       return view;
     };
-    const views = await stage.count('describe', async () => {
-      for (let i = 1; i < 20; i++) await stage.copy(`${i}`);
-    });
-    expect([stage.west.values(), stage.codes(), views]).toEqual([numbers(20), [], 3]);
+    for (let i = 1; i < 20; i++) {
+      await stage.copy(`${i}`);
+      expect(stage.west.values(), 'no copy waits for a second view').toEqual(numbers(i + 1));
+    }
+    expect(stage.codes()).toEqual([]);
   });
 
   it('draws no report if one view misses the windows of a segment that is pruned meanwhile', async () => {

@@ -21,7 +21,7 @@ const DAMAGES: Readonly<Record<Rule, (archive: Archive) => unknown>> = {
   order: (archive) => [...archive.segments.values()].map(({ batches }) => batches.reverse()),
   bucket: (archive) => lastBatches(archive).push(joined(lastBatches(archive).splice(0))),
   layouts: (archive) => Object.assign(archive.layout[0] ?? {}, { entryBucketSplits: [7] }),
-  verbatim: ({ rows }) => [...rows].map(([key, text]) => rows.set(key, text.replace(/"(0:\d+)"/, '"$1:65535"'))),
+  verbatim: ({ rows }) => [...rows].map(([key, text]) => rows.set(key, text.replace(/"(\d+:\d+)"/, '"$1:65535"'))),
   pruning: ({ rows }) => rows.set('segment/0/batch/0', '{}'),
 };
 

@@ -119,7 +119,7 @@ export async function runWithKills(server: string, cycles: number, patienceMs = 
   }
 
   async function isCaughtUp(): Promise<boolean> {
-    return (await statuses()).every(({ destinations }) => destinations.every(({ backlog }) => backlog === 0));
+    return (await statuses()).every(({ destinations }) => destinations.every((status) => status.isCaughtUp));
   }
 
   let producers: Promise<unknown> = Promise.resolve();

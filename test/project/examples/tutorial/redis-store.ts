@@ -15,7 +15,8 @@ const COMMIT = `
 export function redisStore(call: Call, hash: string): Store {
   const reads: Reads = {
     get: async (key) => (await call<string | null>(['HGET', hash, key])) ?? undefined,
-    keys: async (prefix) => (await call<string[]>(['HKEYS', hash])).filter((key) => key !== '' && key.startsWith(prefix)),
+    keys: async (prefix) =>
+      (await call<string[]>(['HKEYS', hash])).filter((key) => key !== '' && key.startsWith(prefix)),
   };
 
   async function run<Result>(work: (transaction: Transaction) => Promise<Result>): Promise<Result> {
