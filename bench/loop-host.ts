@@ -64,7 +64,7 @@ export class LoopDestination implements ReplicationDestination<SizedBatch> {
   constructor(private readonly onStored: (batch: SizedBatch) => void) {}
 
   describe(request: DescribeRequest): Promise<DescribedSegment[]> {
-    return describeSegments(request, LAYOUT, () => this.#snapshot);
+    return describeSegments(request, 'west', LAYOUT, () => this.#snapshot);
   }
 
   async store(request: CopyRequest<SizedBatch>): Promise<SegmentResponse[]> {

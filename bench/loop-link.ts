@@ -78,7 +78,14 @@ export async function runOnLink({ load, isOrdered, maxRequestsInFlight }: LinkCa
         return carry(bytes, () => receiver.store(request));
       },
     },
-    { format: FORMAT, wait, signal: stop.signal, onError: console.error, maxRequestsInFlight },
+    {
+      destinationCluster: 'west',
+      format: FORMAT,
+      wait,
+      signal: stop.signal,
+      onError: console.error,
+      maxRequestsInFlight,
+    },
   );
 
   while (clock.nowMs < END_MS) {

@@ -14,7 +14,13 @@ type Copy = (source: LoopSource, destination: LoopDestination, allStored: Promis
 
 const withLoop: Copy = async (source, destination, allStored) => {
   const stop = new AbortController();
-  replicateTopic(source, destination, { format: FORMAT, wait, signal: stop.signal, onError: console.error });
+  replicateTopic(source, destination, {
+    destinationCluster: 'west',
+    format: FORMAT,
+    wait,
+    signal: stop.signal,
+    onError: console.error,
+  });
   await allStored;
   stop.abort();
 };

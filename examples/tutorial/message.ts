@@ -38,7 +38,7 @@ export function decodeBatch(batch: Batch): Message[] {
   return JSON.parse(batch.payload);
 }
 
-/** What isthmus needs to know about the batches of this cluster. */
+/** The three functions through which isthmus handles the batches of this cluster. */
 export function formatOf(cluster: string): BatchFormat<Batch, HashedMessage> {
   return {
     decode: (batch) => decodeBatch(batch).map(withHashes),

@@ -14,9 +14,8 @@ import type { Topic, TopicWriter } from './topic.js';
 export function destinationOf(topic: Topic): ReplicationDestination<Batch> {
   return {
     async describe(request) {
-      return describeSegments(request, await topic.layout(), (segmentId, producer) =>
-        topic.window(segmentId, producer),
-      );
+      const readWindow = (segmentId: number, producer: string) => topic.window(segmentId, producer);
+      return describeSegments(request, topic.cluster, await topic.layout(), readWindow);
     },
     async store(request) {
       const responses: SegmentResponse[] = [];

@@ -17,7 +17,9 @@ export function replicate(
   to: string,
   destination: ReplicationDestination<Batch>,
 ): TopicReplication {
-  return replicateTopic(sourceOf(topic, to), destination, { ...host, format: formatOf(topic.cluster) });
+  // `host` has the options `wait`, `onError` and `signal`. For `wait`, take `setTimeout` of `node:timers/promises`.
+  const options = { ...host, destinationCluster: to, format: formatOf(topic.cluster) };
+  return replicateTopic(sourceOf(topic, to), destination, options);
 }
 
 function sourceOf(topic: Topic, to: string): ReplicationSource<Batch> {
@@ -25,7 +27,7 @@ function sourceOf(topic: Topic, to: string): ReplicationSource<Batch> {
     cluster: topic.cluster,
     layout: () => topic.layout(),
 
-    // All rows of one read must come from the same server, so a read of several rows needs a transaction.
+    // All rows of one read must come from the same server, so a read with several statements needs a transaction.
     read: ({ segmentId }, after, maxBatches) =>
       topic.transaction(async (rows) => {
         const start = await rows.indexAfter(segmentId, after);

@@ -122,7 +122,7 @@ const ROWS: readonly Row[] = [
   [
     'a pruned segment returns unnoticed',
     'loop/layout-changes.ts',
-    'if (parentId !== undefined)',
+    'if (segmentId < highestId)',
     'if (false)',
     RESTORES,
     'that it brings back',
@@ -175,14 +175,7 @@ const ROWS: readonly Row[] = [
     RESTORES,
     'costs only the reads',
   ],
-  [
-    'deleted batches go unreported',
-    'loop/healing.ts',
-    ' ?? progress.first',
-    '',
-    RESTORES,
-    'deleted batches of an active segment',
-  ],
+  ['deleted batches go unreported', 'loop/losses.ts', ' ?? first ??', ' ??', RESTORES, 'has deleted the first batch'],
   [
     'a restored source goes unnoticed under traffic',
     'loop/source-watch.ts',
@@ -238,6 +231,22 @@ const ROWS: readonly Row[] = [
     'run.nowMs >=',
     COPYING,
     'for a minute and a check',
+  ],
+  [
+    'a request that has timed out is repeated at its size',
+    'loop/copier.ts',
+    'this.#size.takeFailure(bytes);',
+    '',
+    COPYING,
+    'smaller requests after a timeout',
+  ],
+  [
+    'a pause looks like deleted batches',
+    'loop/losses.ts',
+    'pauses.copyAfter(range, kept)',
+    'undefined',
+    RESTORES,
+    'knows the first lost copy',
   ],
 ];
 

@@ -117,7 +117,7 @@ export class SendQueue<Data, Message extends MessageHashes> {
   /**
    * Returns the copies that are new since the last call; none while the queue waits for `start` or for its parents.
    * Copies may arrive in any order, but a copy that overtakes another one is refused, and costs a new start.
-   * It also passes the batches that need no copy, so read on if `size` has fallen: no response will tell you to.
+   * It also passes the batches that need no copy, without any request, so read on at once if `size` has fallen.
    * After a start, all batches are new again, so pass `maxBatches` to get the copies of only so many batches.
    *
    * A batch that cannot be planned blocks the queue. Once the copies before that batch are taken, each call tries the

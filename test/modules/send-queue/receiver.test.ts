@@ -93,8 +93,8 @@ describe('describeSegments', () => {
 
   it('reads only the windows whose keys overlap a source, and returns only that source of each', async () => {
     const asked: number[] = [];
-    const request = { sources: [{ producer: 'east', range: { start: 0, end: 9 } }] };
-    const segments = await describeSegments(request, layout, async (segmentId) => {
+    const request = { cluster: 'west', sources: [{ producer: 'east', range: { start: 0, end: 9 } }] };
+    const segments = await describeSegments(request, 'west', layout, async (segmentId) => {
       asked.push(segmentId);
       return { producers: { east: '0:1', north: '0:2' } };
     });
@@ -114,10 +114,13 @@ describe('describeSegments', () => {
 
   it.each<[unknown, string]>([
     [{ producer: 'east' }, 'the sources of the request is undefined'],
+    [{ cluster: 'north', sources: [] }, 'the request is for the cluster "north", and has reached "west"'],
     [{ sources: [null] }, 'sources[0].producer is undefined'],
     [{ sources: [{ producer: 'east', range: { end: 9 } }] }, 'sources[0].range is {"end":9}'],
   ])('rejects the request %j', async (request, message) => {
-    await expect(describeSegments(request as never, layout, () => undefined)).rejects.toThrow(message);
+    await expect(
+      describeSegments({ cluster: 'west', ...(request as object) } as never, 'west', layout, () => undefined),
+    ).rejects.toThrow(message);
   });
 });
 

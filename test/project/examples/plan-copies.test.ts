@@ -40,7 +40,7 @@ async function replicate(east: Topic, west: Topic): Promise<void> {
       const { position, batch } = await east.batch(sourceId, index);
       const decode = () => decodeBatch(batch).map(withHashes);
       const source = { producer, sourceRange: segment.range, position, stamp: batch.stamp, decode };
-      const view = await receiver.describe({ sources: [{ producer, range: segment.range }] });
+      const view = await receiver.describe({ cluster: 'west', sources: [{ producer, range: segment.range }] });
       const segments = view.map((one) => ({ ...one, snapshot: one.windows[0]?.snapshot ?? { producers: {} } }));
       for (const { segmentId, offer, part } of planCopies(source, segments)) {
         const createdAtMs = view.find((one) => one.segmentId === segmentId)?.createdAtMs ?? 0;

@@ -6,11 +6,13 @@ import { Changes } from '../../tasks/index.js';
 import { SendQueue } from '../queue.js';
 import type { CopyAnswer } from '../receiver/messages.js';
 import { type Claim, intersection, spans, withClaims } from './evidence.js';
-import { answersTo, Outbox, type Outgoing, requestedCopy } from './outbox.js';
+import { answersTo, Outbox, type Outgoing, previousOf, requestedCopy } from './outbox.js';
 import { Parts } from './parts.js';
 import { Reader } from './reader.js';
 import type { ReadBatch } from './reads.js';
+import { RequestSize } from './request-size.js';
 import type { Run } from './run.js';
+import { COPY_BYTES } from './settings.js';
 import type { Shared } from './shared.js';
 import type { SourceSegment } from './source-segment.js';
 import type { ReplicatedSegment } from './status.js';
@@ -38,6 +40,7 @@ export class Copier<Data, Message extends MessageHashes> {
   readonly reader: Reader<Data, Message>;
   readonly #queue: SendQueue<Data, Message>;
   readonly #parts: Parts<Data, Message>;
+  readonly #size: RequestSize;
   readonly #changes = new Changes();
   /** True if something has happened since the attempt has last looked for work. */
   #hasNews = false;
@@ -54,6 +57,7 @@ export class Copier<Data, Message extends MessageHashes> {
   ) {
     const { cursor, first, evidence } = source.progress.current;
     this.#seeksFirst = first === undefined && (cursor === undefined || evidence.length === 0);
+    this.#size = new RequestSize(shared.settings.maxRequestBytes);
     this.#parts = new Parts(shared, () => this.#notify());
     this.#queue = new SendQueue({
       sourceCluster: shared.source.cluster,
@@ -110,7 +114,7 @@ export class Copier<Data, Message extends MessageHashes> {
     for (;;) {
       this.#hasNews = false;
       const hasRoom = attempt.inFlight < this.shared.settings.maxRequestsInFlight;
-      const request = hasRoom && attempt.failure === undefined ? outbox.nextRequest() : [];
+      const request = hasRoom && attempt.failure === undefined ? outbox.nextRequest(this.#size.bytes) : [];
       this.#record([]);
       if (request.length > 0) {
         if (request.some(({ target }) => this.#couldOvertakeAncestor(target))) await this.#look();
@@ -136,17 +140,29 @@ export class Copier<Data, Message extends MessageHashes> {
   }
 
   async #send(attempt: Attempt, request: readonly Outgoing<Data, Message>[]): Promise<void> {
-    const { producer } = this.source;
+    const { producer, pauses } = this.source;
+    const startMs = this.run.nowMs;
+    let bytes = 0;
+    for (const outgoing of request) {
+      bytes += outgoing.bytes + COPY_BYTES;
+      pauses.takeCopy(outgoing.target, previousOf(outgoing), outgoing.copy.offer.position, startMs);
+    }
     const outcome = await this.run.call('store', async () => {
       return answersTo(request, await this.shared.destination.store({ producer, copies: request.map(requestedCopy) }));
     });
     if (this.run.isOver) return;
     attempt.inFlight--;
     if ('value' in outcome) {
+      this.#size.takeResponse(bytes, this.run.nowMs - startMs);
       this.#settle(attempt, request, outcome.value);
     } else {
       attempt.failure = 'callFailed';
-      this.run.report('callFailed', 'store has failed', outcome);
+      this.#size.takeFailure(bytes);
+      const isOversized = bytes > this.shared.settings.maxRequestBytes;
+      const hint = isOversized
+        ? ` for ${bytes} bytes of one key, which cannot be divided, so the transport must accept them`
+        : '';
+      this.run.report('callFailed', `store has failed${hint}`, outcome);
     }
     this.#notify();
   }

@@ -1,9 +1,9 @@
 /** Makes the progress of a segment true again after the destination has lost copies, and reports what has happened. */
-import { formatSourcePosition, isAfter, type SourcePosition } from '../../entry/index.js';
+import { formatSourcePosition, type SourcePosition } from '../../entry/index.js';
 import type { MessageHashes } from '../../re-batcher/index.js';
 import { formatRange } from '../../ring/index.js';
 import { batchOf, type Claim, type InheritedClaim } from './evidence.js';
-import { rewind } from './losses.js';
+import { harmOf, rewind } from './losses.js';
 import { readBatches } from './reads.js';
 import type { Run } from './run.js';
 import type { Shared } from './shared.js';
@@ -11,7 +11,8 @@ import type { SourceSegment } from './source-segment.js';
 import type { View } from './view.js';
 
 const RESTORED = 'its store was restored or has failed over';
-const ADVICE = 'Produce those messages again, and keep batches for longer than a backup or a replica can lag';
+const ADVICE =
+  'Compare the clusters, and produce the missing messages again. Keep batches for longer than a backup or a replica can lag';
 
 /** Moves the cursor back to what the destination still has. */
 export async function healOwnCopies<Data, Message extends MessageHashes>(
@@ -23,18 +24,21 @@ export async function healOwnCopies<Data, Message extends MessageHashes>(
   const { segment, producer } = source;
   const [oldest] = await readBatches(shared, run, { segment, after: undefined, maxBatches: 1 });
   if (run.isOver) return;
-  const { progress, kept, lastLost } = rewind(source.progress.current, lost, view.evidenceOf(producer, segment.range));
+  const shown = view.evidenceOf(producer, segment.range);
+  const { progress, kept, lastLost } = rewind(source.progress.current, lost, shown);
   const span = { after: textOf(kept), upTo: textOf(lastLost) };
   const copies = `the copies ${span.after === undefined ? '' : `after ${span.after} `}up to ${span.upTo}`;
   run.report('restored', `the destination has lost ${copies}: ${RESTORED}. They are sent again`, span);
 
-  // Positions may have gaps. So only a batch that is no later than the last kept copy shows that the source has deleted none.
-  if (
-    oldest === undefined ||
-    isAfter(oldest.position, batchOf(kept ?? progress.first ?? lastLost ?? oldest.position))
-  ) {
+  const harm = harmOf(lost, shown, { oldest: oldest?.position, first: progress.first, pauses: source.pauses });
+  if (harm !== 'none') {
     const rest = oldest === undefined ? 'any batch' : `the batches before ${textOf(oldest.position)}`;
-    run.report('trimmed', `the destination has lost ${copies}, and the source no longer has ${rest}. ${ADVICE}`, span);
+    const problem = `the destination has lost ${copies}, and the source no longer has ${rest}`;
+    run.report(
+      'trimmed',
+      `${problem}. Some messages ${harm === 'certain' ? 'are' : 'can be'} missing. ${ADVICE}`,
+      span,
+    );
   }
   source.progress.update(progress);
 }

@@ -4,7 +4,7 @@ import type { SegmentSender, State } from './segment-sender.js';
 import type { SegmentTree } from './segment-tree.js';
 import type { Shared } from './shared.js';
 import { SharedCall } from './shared-call.js';
-import { View } from './view.js';
+import { askForView } from './view.js';
 
 /** Limits the size of a response. */
 const SEGMENTS_PER_REQUEST = 64;
@@ -51,7 +51,7 @@ export class IdleCheck<Data, Message extends MessageHashes> {
     for (let i = 0; i < checked.length && !this.shared.run.isOver; i += SEGMENTS_PER_REQUEST) {
       const some = checked.slice(i, i + SEGMENTS_PER_REQUEST);
       const sources = some.flatMap(({ sender, progress }) => sender.source.sourcesOf(progress));
-      const view = new View(await this.shared.destination.describe({ sources }));
+      const view = await askForView(this.shared, sources);
       suspects.push(...some.filter(({ sender, progress }) => sender.source.lossesIn(view, progress) !== undefined));
     }
     return { startMs, suspects };

@@ -15,15 +15,18 @@ export function checkedLayout(layout: Layout): Layout {
 
 /** Says how the layout shows a restore, or returns undefined if splits, merges and pruning explain it. */
 export function describeRestore(before: ReadonlyMap<number, Segment>, after: Layout): string | undefined {
-  for (const [segmentId, known] of before) {
-    const segment = after.segments.get(segmentId);
-    if (segment === undefined) continue;
+  let highestId = -1;
+  for (const segmentId of before.keys()) highestId = Math.max(highestId, segmentId);
+  for (const [segmentId, segment] of after.segments) {
+    const known = before.get(segmentId);
+    if (known === undefined) {
+      if (segmentId < highestId) return `the pruned segment ${segmentId} is back`;
+      continue;
+    }
     if (segment.createdAtMs !== known.createdAtMs) return `the id ${segmentId} belongs to another segment now`;
     // The segment may have been sealed again since, with other batches.
     const isSameSeal = segment.state === 'sealed' && segment.sealedAtMs === known.sealedAtMs;
     if (known.state === 'sealed' && !isSameSeal) return `the seal of segment ${segmentId} is undone`;
-    const parentId = segment.parentIds.find((id) => after.segments.has(id) && !before.has(id));
-    if (parentId !== undefined) return `the pruned segment ${parentId} is back`;
   }
   return undefined;
 }

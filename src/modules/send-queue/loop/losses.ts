@@ -1,7 +1,8 @@
 /** Compares the progress of a segment with a view of the destination. */
-import { earliest, type SourcePosition } from '../../entry/index.js';
+import { earliest, isAfter, type SourcePosition } from '../../entry/index.js';
 import type { DescribedSource } from '../receiver/messages.js';
 import {
+  batchOf,
   type Claim,
   commonPosition,
   cursorAt,
@@ -11,6 +12,7 @@ import {
   rangesOf,
   spans,
 } from './evidence.js';
+import type { Pauses } from './pauses.js';
 import type { Progress } from './progress.js';
 import type { View } from './view.js';
 
@@ -61,4 +63,30 @@ export function rewind(progress: Progress, lost: readonly Claim[], shown: readon
   const kept = commonPosition(shown, rangesOf(lost));
   const cursor = earliest(progress.cursor, kept && cursorAt(kept));
   return { progress: { ...progress, cursor, evidence: shown }, kept, lastLost: highestOf(lost) };
+}
+
+/** The facts about a source segment that show whether it can heal a loss. */
+export interface Retention {
+  /** The first batch that the segment has now. */
+  readonly oldest: SourcePosition | undefined;
+  /** The first batch that it has ever sent, if that is known. */
+  readonly first: SourcePosition | undefined;
+  readonly pauses: Pauses;
+}
+
+/** Says whether the source has deleted batches whose copies are lost. Positions may have gaps, so that is not always known. */
+export function harmOf(
+  lost: readonly Claim[],
+  shown: readonly Claim[],
+  { oldest, first, pauses }: Retention,
+): 'none' | 'possible' | 'certain' {
+  const isDeleted = (position: SourcePosition): boolean => oldest === undefined || isAfter(oldest, batchOf(position));
+  const harms = lost.map(({ range, upTo }) => {
+    const kept = commonPosition(shown, [range]);
+    const firstLost = pauses.copyAfter(range, kept);
+    if (isDeleted(firstLost ?? upTo)) return 'certain';
+    return isDeleted(firstLost ?? kept ?? first ?? upTo) ? 'possible' : 'none';
+  });
+  if (harms.includes('certain')) return 'certain';
+  return harms.includes('possible') ? 'possible' : 'none';
 }

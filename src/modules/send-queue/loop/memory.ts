@@ -2,7 +2,7 @@
 import type { Settings } from './settings.js';
 
 export class Memory {
-  /** The bytes of each reader: its unconfirmed batches, and the room for a read under way. */
+  /** The bytes of each reader: its unconfirmed batches, and the reserve for a read under way. */
   readonly #held = new Map<object, number>();
   #sum = 0;
 

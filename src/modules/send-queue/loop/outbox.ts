@@ -1,5 +1,5 @@
 /** Plans the copies of a queue for one view of the destination, and packs them into requests. */
-import { formatOffer } from '../../dedup-keys/index.js';
+import { formatOffer, type SourcePosition } from '../../dedup-keys/index.js';
 import { IsthmusError, isRecord, refuseArgument, show } from '../../errors.js';
 import type { MessageHashes } from '../../re-batcher/index.js';
 import type { SendQueue } from '../queue.js';
@@ -24,7 +24,7 @@ export class Outbox<Data, Message extends MessageHashes> {
   /** The error of the batch that could not be planned. Later batches must wait for it. */
   blockage: { readonly cause: unknown } | undefined;
   readonly #targets: ReadonlyMap<number, Target>;
-  /** The copies that the last request had no room for. */
+  /** The copies that did not fit into the last request. */
   readonly #planned: Outgoing<Data, Message>[] = [];
 
   /** Starts the queue again. Throws if the view does not suit it. */
@@ -39,15 +39,15 @@ export class Outbox<Data, Message extends MessageHashes> {
   }
 
   /** Returns all copies that wait, up to the limit of a request. Planning also passes the batches that need no copy. */
-  nextRequest(): Outgoing<Data, Message>[] {
+  nextRequest(maxBytes: number): Outgoing<Data, Message>[] {
     const request: Outgoing<Data, Message>[] = [];
-    let room = this.shared.settings.maxRequestBytes;
+    let bytes = 0;
     for (;;) {
       if (this.#planned.length === 0) this.#planBatch();
       const next = this.#planned[0];
       if (next === undefined) return request;
-      room -= next.bytes + COPY_BYTES;
-      if (room < 0 && request.length > 0) return request;
+      bytes += next.bytes + COPY_BYTES;
+      if (bytes > maxBytes && request.length > 0) return request;
       request.push(next);
       this.#planned.shift();
     }
@@ -76,9 +76,14 @@ export class Outbox<Data, Message extends MessageHashes> {
   }
 }
 
-export function requestedCopy<Data, Message>({ copy, target, data }: Outgoing<Data, Message>): RequestedCopy<Data> {
-  // The first offer names the watermark of the view, so a restore after that view gives a gap.
-  const offer = formatOffer({ ...copy.offer, previous: copy.offer.previous ?? target.watermark });
+/** The first offer names the watermark of the view, so a restore after that view gives a gap. */
+export function previousOf<Data, Message>({ copy, target }: Outgoing<Data, Message>): SourcePosition | undefined {
+  return copy.offer.previous ?? target.watermark;
+}
+
+export function requestedCopy<Data, Message>(outgoing: Outgoing<Data, Message>): RequestedCopy<Data> {
+  const { copy, target, data } = outgoing;
+  const offer = formatOffer({ ...copy.offer, previous: previousOf(outgoing) });
   return { segmentId: target.segmentId, createdAtMs: target.createdAtMs, offer, data };
 }
 

@@ -1,4 +1,4 @@
-/** What a host gives to `replicateTopic`: its format, its store and its transport. `Data` is a batch in the format of the host. */
+/** The ports of `replicateTopic`: the host's format, its store and its transport. `Data` is a batch in the format of the host. */
 import type { SourcePosition } from '../../dedup-keys/index.js';
 import type { Stamp } from '../../fit-checks/index.js';
 import type { Layout, Segment } from '../../layout/index.js';
@@ -85,6 +85,8 @@ export interface RebatchBudget {
 
 /** The options of `replicateTopic`. */
 export interface ReplicateTopicOptions<Data, Message> {
+  /** The name of the destination. Its `describeSegments` checks the name, so a wrong address cannot confirm any copy. */
+  readonly destinationCluster: string;
   readonly format: BatchFormat<Data, Message>;
   /** The only clock of the loop. */
   readonly wait: Wait;
@@ -97,7 +99,7 @@ export interface ReplicateTopicOptions<Data, Message> {
   /**
    * The limit for one request: the `sizeOf` of its batches, and 256 bytes for the other fields of each copy. A larger batch is
    * re-batched. If you set the limit, a batch that cannot be divided blocks its segment; by default, such a batch is sent alone. The default
-   * is 2.5 MiB, which fits into 4 MB even as base64.
+   * is 2.5 MiB, which fits into 4 MB even as base64. After a failed request, the loop tries smaller requests.
    */
   readonly maxRequestBytes?: number | undefined;
   /**

@@ -33,7 +33,7 @@ export const NO_PROGRESS: Progress = {
   drainedSeal: undefined,
 };
 
-/** What the children of a drained segment inherit. */
+/** The claims that the children of a drained segment inherit. */
 export function bequestOf(producer: string, { evidence, inherited }: Progress): readonly InheritedClaim[] {
   return [...evidence.map((claim) => ({ ...claim, producer })), ...outside(inherited, rangesOf(evidence))];
 }

@@ -9,8 +9,10 @@ import { COPY_BYTES } from './settings.js';
 import type { Shared } from './shared.js';
 import type { SourceSegment } from './source-segment.js';
 
-/** Limits a read whose batches are much larger than those of the read before. */
-const MAX_BATCHES = 256;
+/** The next batches can be much larger than the last ones. So a read asks for at most twice as many as the last read has got. */
+const READ_BATCHES = { least: 8, most: 256 };
+/** While a read takes longer, the end of the segment is unknown. */
+const SLOW_READ_MS = 5_000;
 const FIRST_GUESS_BYTES = 256 * 1024;
 
 export class Reader<Data, Message extends MessageHashes> {
@@ -19,13 +21,16 @@ export class Reader<Data, Message extends MessageHashes> {
   /** The batches in the queue, in their order. */
   readonly #held: { readonly position: SourcePosition; readonly bytes: number }[] = [];
   #heldBytes = 0;
-  /** The room that the read under way may fill. */
+  /** The memory that the read under way may fill. */
   #reservedBytes = 0;
-  /** The largest batch of the last read. Hosts limit a read by a count, so this turns room into a count. */
+  /** The largest batch of the last read. Hosts limit a read by a count, so this turns bytes into a count. */
   #guessBytes = FIRST_GUESS_BYTES;
   /** Why the next read should start: the source has said or shown that it has `news`, or it is time for a `poll`. */
   #due: 'news' | 'poll' | undefined = 'news';
   #hasFoundEnd = false;
+  #lastCount = 0;
+  /** The start of the read under way. */
+  #readSinceMs: number | undefined;
 
   /** `onRead` gets the batches that the queue has taken. It is also called when the queue has ended. */
   constructor(
@@ -45,7 +50,8 @@ export class Reader<Data, Message extends MessageHashes> {
 
   /** True if the last read was empty, and the host has announced nothing since that read began. */
   get isAtEnd(): boolean {
-    return this.#hasFoundEnd;
+    const { nowMs } = this.run;
+    return this.#hasFoundEnd && nowMs - (this.#readSinceMs ?? nowMs) < SLOW_READ_MS;
   }
 
   wake(): void {
@@ -98,11 +104,15 @@ export class Reader<Data, Message extends MessageHashes> {
 
   async #read(isSealed: boolean): Promise<readonly ReadBatch<Data>[]> {
     const room = this.shared.memory.roomFor(this);
-    const maxBatches = Math.max(1, Math.min(MAX_BATCHES, Math.floor(room / this.#guessBytes)));
+    const doubled = Math.min(READ_BATCHES.most, Math.max(READ_BATCHES.least, 2 * this.#lastCount));
+    const maxBatches = Math.max(1, Math.min(doubled, Math.floor(room / this.#guessBytes)));
     this.#reservedBytes = Math.max(0, Math.min(room, maxBatches * this.#guessBytes));
     this.#account();
     const read = { segment: this.source.segment, after: this.queue.readAfter, maxBatches, isPoll: !isSealed };
+    this.#readSinceMs = this.run.nowMs;
     const batches = await readBatches(this.shared, this.run, read);
+    this.#readSinceMs = undefined;
+    this.#lastCount = batches.length;
     this.#reservedBytes = 0;
     this.#account();
     if (batches.length > 0)
@@ -112,7 +122,7 @@ export class Reader<Data, Message extends MessageHashes> {
     return added;
   }
 
-  /** Adds the first batch, and as many more as there is room for. The others are read again. */
+  /** Adds the first batch, and as many more as the memory allows. The others are read again. */
   #add(batches: readonly ReadBatch<Data>[]): readonly ReadBatch<Data>[] {
     const limit = this.#heldBytes + this.shared.memory.roomFor(this);
     for (const [i, { position, data, stamp, isCopy, bytes: size }] of batches.entries()) {

@@ -1,4 +1,4 @@
-/** The loop for one topic and destination: what its segments share, the work that it repeats, and what it tells its host. */
+/** The loop for one topic and destination: the parts that its segments share, the work that it repeats, and its status. */
 import { checkInteger, checkObject } from '../../errors.js';
 import type { Segment } from '../../layout/index.js';
 import type { MessageHashes } from '../../re-batcher/index.js';
@@ -32,7 +32,7 @@ const LAYOUT_PATIENCE_MS = 1_000;
  *   format: BatchFormat<Data, Message>,
  * ) {
  *   const wait = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
- *   return replicateTopic(source, destination, { format, wait, onError: console.error });
+ *   return replicateTopic(source, destination, { destinationCluster: 'west', format, wait, onError: console.error });
  * }
  * ```
  */
@@ -42,7 +42,7 @@ export function replicateTopic<Data, Message extends MessageHashes>(
   options: ReplicateTopicOptions<Data, Message>,
 ): TopicReplication {
   checkPorts(source, destination);
-  const settings = settingsOf(options);
+  const settings = settingsOf(options, source.cluster);
   const run = new Run(options);
   const layout = new SharedCall(run, {
     name: 'layout',
@@ -79,8 +79,8 @@ export function replicateTopic<Data, Message extends MessageHashes>(
 
   function wake(segmentId?: number): void {
     const sender = segmentId === undefined ? undefined : tree.get(checkInteger('segmentId', segmentId));
-    // An id that the loop does not know belongs to a new segment.
-    if (sender === undefined) awaitedLayout = layout.refresh();
+    // A write to an unknown or a drained segment shows that the layout has changed.
+    if (sender?.state.type !== 'copying') awaitedLayout = layout.refresh();
     for (const { state } of sender === undefined ? tree.senders : [sender]) {
       if (state.type === 'copying') state.copier.reader.wake();
     }

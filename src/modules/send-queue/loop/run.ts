@@ -5,7 +5,7 @@ import type { ReplicationReport } from './status.js';
 
 type Facts = Pick<ReplicationReport, 'after' | 'upTo' | 'cause'>;
 
-/** These reports last until the job succeeds again. The others tell of an event. */
+/** These reports last until the job succeeds again. The others report an event. */
 const FAILURES: readonly ReplicationReport['code'][] = ['callFailed', 'callOverdue', 'refused', 'blocked'];
 
 export class Run extends Tasks<ReplicationReport, Facts> {

@@ -22,7 +22,7 @@ export type State<Data, Message extends MessageHashes> =
   | { readonly type: 'copying'; readonly run: Run; readonly copier: Copier<Data, Message> }
   | { readonly type: 'drained'; readonly sinceMs: number };
 
-/** What a segment needs from the other segments of its topic. */
+/** The other segments of the topic, as one segment needs them. */
 export interface Family<Sender> {
   parentsOf(sender: Sender): readonly Sender[];
   /** Lets a segment go on, and then the descendants that have waited for it. */

@@ -10,6 +10,7 @@ export const COPY_BYTES = 256;
 const DEFAULT_REQUEST_BYTES = 2.5 * 2 ** 20;
 
 export interface Settings {
+  readonly destinationCluster: string;
   readonly maxRequestBytes: number;
   /** True if the host has set `maxRequestBytes`. */
   readonly isRequestLimitStrict: boolean;
@@ -28,13 +29,20 @@ export function checkPorts<Data>(source: ReplicationSource<Data>, destination: R
   checkFunctions('destination', destination, ['describe', 'store']);
 }
 
-export function settingsOf<Data, Message>(options: ReplicateTopicOptions<Data, Message>): Settings {
+export function settingsOf<Data, Message>(
+  options: ReplicateTopicOptions<Data, Message>,
+  sourceCluster: string,
+): Settings {
   checkFunctions('options', options, ['wait', 'onError']);
-  const { format, budget, signal, maxRequestBytes } = options;
+  const { destinationCluster, format, budget, signal, maxRequestBytes } = options;
   checkFunctions('options.format', format, ['decode', 'encode', 'sizeOf']);
   if (budget !== undefined) checkFunctions('options.budget', budget, ['acquire', 'release']);
   if (signal !== undefined && typeof signal?.aborted !== 'boolean') refuseArgument('signal', signal, 'an AbortSignal');
+  if (typeof destinationCluster !== 'string' || ['', sourceCluster].includes(destinationCluster)) {
+    refuseArgument('options.destinationCluster', destinationCluster, 'the name of another cluster');
+  }
   return {
+    destinationCluster,
     maxRequestBytes: checkInteger('maxRequestBytes', maxRequestBytes ?? DEFAULT_REQUEST_BYTES, 2 * COPY_BYTES),
     isRequestLimitStrict: maxRequestBytes !== undefined,
     maxRequestsInFlight: checkInteger('maxRequestsInFlight', options.maxRequestsInFlight ?? 1, 1, 64),

@@ -4,12 +4,13 @@ import type { Segment } from '../../layout/index.js';
 import type { MessageHashes } from '../../re-batcher/index.js';
 import type { DescribedSource } from '../receiver/messages.js';
 import { type Losses, lossesIn, sourcesOf } from './losses.js';
+import { Pauses } from './pauses.js';
 import type { Progress } from './progress.js';
 import { ProgressKeeper } from './progress-keeper.js';
 import type { Run } from './run.js';
 import type { Shared } from './shared.js';
 import { SourceWatch } from './source-watch.js';
-import { View } from './view.js';
+import { askForView, type View } from './view.js';
 
 export interface Comparison {
   readonly view: View;
@@ -20,6 +21,7 @@ export class SourceSegment<Data, Message extends MessageHashes> {
   readonly producer: string;
   readonly progress: ProgressKeeper<Data>;
   readonly watch: SourceWatch<Data, Message>;
+  readonly pauses: Pauses;
 
   /** `segment` follows the layout. Its id, creation time and range stay the same. */
   constructor(
@@ -29,6 +31,7 @@ export class SourceSegment<Data, Message extends MessageHashes> {
     this.producer = producerKey(shared.source.cluster, segment);
     this.progress = new ProgressKeeper(this.newJob(), shared.source, this);
     this.watch = new SourceWatch(shared, this);
+    this.pauses = new Pauses(segment.range);
   }
 
   newJob(): Run {
@@ -39,7 +42,7 @@ export class SourceSegment<Data, Message extends MessageHashes> {
   compare(run: Run): Promise<Comparison> {
     return run.insist('describe', async () => {
       const progress = this.progress.current;
-      const view = new View(await this.shared.destination.describe({ sources: this.sourcesOf(progress) }));
+      const view = await askForView(this.shared, this.sourcesOf(progress));
       return { view, losses: this.lossesIn(view, progress) };
     });
   }

@@ -1,4 +1,4 @@
-/** What a host learns from `replicateTopic`. Positions are text, so that a report or a status can be logged as JSON. */
+/** The reports and the status of `replicateTopic`. Positions are text, so that a report or a status can be logged as JSON. */
 import type { Segment } from '../../layout/index.js';
 
 /** An `Error` that says what has happened, and where. The loop goes on after each report. */
@@ -13,7 +13,7 @@ export interface ReplicationReport extends Error {
     | 'blocked'
     /** The destination has lost copies, by a restore or a failover. They are sent again. */
     | 'restored'
-    /** The destination has lost copies, and the source no longer has them all. */
+    /** The destination has lost copies, and the source has deleted batches that were, or can have been, among them. */
     | 'trimmed'
     /** The source has lost batches or a layout change, by a restore or a failover. Their copies stay on the destination. */
     | 'sourceRestored'
@@ -45,7 +45,7 @@ export interface ReplicatedSegment {
   readonly confirmed: string | undefined;
   /** The batches that are read, and not yet confirmed. The backlog in your store can be larger. */
   readonly unconfirmedBytes: number;
-  /** What holds the segment up: its `parents`, the `budget`, a `batch` that cannot be re-batched, or calls of one side. */
+  /** The segment can be blocked by its `parents`, the `budget`, a `batch` that cannot be re-batched, or calls of one side. */
   readonly blockedBy: 'parents' | 'budget' | 'batch' | 'source' | 'destination' | undefined;
   /** The text of the report, if a failure blocks the segment. */
   readonly failure: string | undefined;

@@ -3,9 +3,10 @@ import { type DedupSnapshot, DedupWindow, type SourcePosition } from '../../dedu
 import { checkInteger, checkList, checkObject } from '../../errors.js';
 import type { HashRange } from '../../ring/index.js';
 import { layoutOf } from '../planner.js';
-import type { DescribedSegment } from '../receiver/messages.js';
+import type { DescribedSegment, DescribedSource } from '../receiver/messages.js';
 import type { DestinationSegment } from '../types.js';
 import { type Claim, within } from './evidence.js';
+import type { Shared } from './shared.js';
 
 const NO_WINDOW: DedupSnapshot = { producers: {} };
 
@@ -17,6 +18,13 @@ export interface Target extends DestinationSegment {
 
 interface ViewedSegment extends Omit<DescribedSegment, 'windows'> {
   readonly windows: ReadonlyMap<string, DedupWindow>;
+}
+
+export async function askForView<Data, Message>(
+  { destination, settings }: Shared<Data, Message>,
+  sources: readonly DescribedSource[],
+): Promise<View> {
+  return new View(await destination.describe({ cluster: settings.destinationCluster, sources }));
 }
 
 export class View {
@@ -45,7 +53,7 @@ export class View {
     });
   }
 
-  /** What the destination has of a source segment, for these keys. */
+  /** The copies of a source segment that the destination has, for these keys. */
   evidenceOf(producer: string, keys: HashRange): Claim[] {
     const claims = this.#segments.flatMap(({ range, windows }) => {
       const window = windows.get(producer);

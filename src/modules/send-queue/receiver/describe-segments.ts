@@ -1,6 +1,6 @@
-/** Tells a sender which segments the destination has, and what they have stored. */
+/** Describes the segments of the destination, and their windows, to a sender. */
 import { type DedupSnapshot, DedupWindow } from '../../dedup-keys/index.js';
-import { checkFunction, checkList, checkObject } from '../../errors.js';
+import { checkFunction, checkList, checkObject, IsthmusError, refuseArgument, show } from '../../errors.js';
 import type { Layout } from '../../layout/index.js';
 import { checkRange, overlaps } from '../../ring/index.js';
 import { checkLayout, checkProducerKey } from './checks.js';
@@ -15,14 +15,17 @@ export type ReadWindow = (
 /**
  * Answers a `DescribeRequest`. It reads the necessary windows one after the other, and needs no transaction. Read the layout
  * and the windows from the primary of your store, because old values look like a restore. Rejects with
- * `invalidArgument` for a malformed request, and with each error of `readWindow`.
+ * `invalidArgument` for a malformed request or a request for another cluster, and with each error of `readWindow`.
+ *
+ * @param cluster - The name of this cluster.
  */
 export async function describeSegments(
   request: DescribeRequest,
+  cluster: string,
   layout: Layout,
   readWindow: ReadWindow,
 ): Promise<DescribedSegment[]> {
-  checkRequest(request);
+  checkRequest(request, cluster);
   checkLayout('layout', layout);
   checkFunction('readWindow', readWindow);
   const segments: DescribedSegment[] = [];
@@ -38,8 +41,13 @@ export async function describeSegments(
   return segments;
 }
 
-function checkRequest(request: DescribeRequest): void {
+function checkRequest(request: DescribeRequest, cluster: string): void {
   checkObject('the request', request);
+  if (typeof cluster !== 'string') refuseArgument('cluster', cluster, 'the name of this cluster');
+  if (request.cluster !== cluster) {
+    const found = `the request is for the cluster ${show(request.cluster)}, and has reached ${show(cluster)}`;
+    throw new IsthmusError('invalidArgument', `${found}: check the address that the sender uses`);
+  }
   checkList('the sources of the request', request.sources);
   for (const [i, source] of request.sources.entries()) {
     checkProducerKey(`sources[${i}].producer`, source?.producer);

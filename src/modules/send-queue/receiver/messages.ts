@@ -11,10 +11,12 @@ export interface DescribedSource {
 
 /** Asks for the active segments of the destination. Pass it to `describeSegments`. */
 export interface DescribeRequest {
+  /** The cluster that the sender means to reach. */
+  readonly cluster: string;
   readonly sources: readonly DescribedSource[];
 }
 
-/** What one segment of the destination has stored of one source segment. Store one for each segment and producer key. */
+/** The dedup window of one segment of the destination, for one source segment. Store one for each segment and producer key. */
 export interface StoredWindow {
   readonly segmentId: number;
   readonly producer: string;

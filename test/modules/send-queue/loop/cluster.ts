@@ -161,7 +161,8 @@ export class Cluster {
     const windowOf = (segmentId: number, producer: string) =>
       this.rows.windows.get(`${segmentId} ${producer}`)?.snapshot;
     return {
-      describe: async (request) => overJson(await describeSegments(overJson(request), this.rows.layout, windowOf)),
+      describe: async (request) =>
+        overJson(await describeSegments(overJson(request), this.name, this.rows.layout, windowOf)),
       store: async (request) =>
         copiesBySegment(overJson(request)).map((copies) => {
           const { segmentId, producer } = copies;

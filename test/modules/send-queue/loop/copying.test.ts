@@ -177,6 +177,7 @@ describe('the loop', () => {
 
   it.each([
     [{ format: { ...FORMAT, sizeOf: undefined } }, 'options.format.sizeOf is undefined: must be a function'],
+    [{ destinationCluster: 'east' }, 'options.destinationCluster is "east": must be the name of another cluster'],
     [{ wait: undefined }, 'options.wait is undefined'],
     [{ budget: {} }, 'options.budget.acquire is undefined'],
     [{ signal: new AbortController() }, 'must be an AbortSignal'],
@@ -192,7 +193,7 @@ describe('the loop', () => {
 
   it('refuses a source without a name', () => {
     const { real, time } = newStage();
-    const options = { format: FORMAT, wait: time.wait, onError() {} };
+    const options = { destinationCluster: 'west', format: FORMAT, wait: time.wait, onError() {} };
     expect(() => replicateTopic({ ...real, cluster: '' }, real, options)).toThrow('source.cluster is ""');
   });
 });
@@ -251,7 +252,67 @@ describe('requests', () => {
   });
 });
 
+describe('a slow link', () => {
+  /** A request that needs more than 10 s fails at its timeout. */
+  function limitLink(stage: Stage, bytesPerMs: number): void {
+    stage.faults.store = async (request) => {
+      const neededMs = Math.ceil(bytesOf(request) / bytesPerMs);
+      await stage.time.wait(Math.min(neededMs, 10_000));
+      if (neededMs > 10_000) throw new Error('timeout');
+      return stage.real.store(request);
+    };
+  }
+
+  it('gets smaller requests after a timeout, and a backlog uses most of it', async () => {
+    const stage = newStage();
+    limitLink(stage, 125);
+    for (let i = 0; i < 3_000; i++) stage.east.produce(['anna'], `${i}`, 10_000);
+    stage.start();
+    // The link needs 246 s for these batches.
+    await stage.pass(360_000);
+    expect(stage.west.values()).toEqual(numbers(3_000));
+  });
+
+  it('gets full requests again soon after its failures have ended', async () => {
+    const stage = newStage();
+    stage.faults.store = () => Promise.reject(new Error('down'));
+    for (let i = 0; i < 300; i++) stage.east.produce(['anna'], `${i}`, 100_000);
+    stage.start();
+    await stage.pass(60_000);
+    const seen = watchRequests(stage, 50);
+    await stage.pass(7_000);
+    expect(seen.bytes.slice(0, 7).map((bytes) => bytes / 100_256)).toEqual([1, 2, 4, 8, 16, 26, 26]);
+  });
+});
+
 describe('a failure', () => {
+  it('to carry a message above the limit says why the request is so large', async () => {
+    const stage = newStage();
+    stage.faults.store = () => Promise.reject(new Error('too large'));
+    stage.east.produce(['anna'], '0', 5 * MB);
+    stage.start();
+    await stage.pass(0);
+    expect(stage.reports[0]?.message).toMatch(/5243136 bytes of one key, which cannot be divided/);
+  });
+
+  it('to reach the right cluster is reported, and no other cluster confirms a copy', async () => {
+    const stage = newStage();
+    stage.faults = stage.east.destination();
+    const loop = stage.start();
+    await stage.copy('0');
+    expect([stage.east.values(), loop.status().isCaughtUp]).toEqual([['0'], false]);
+    expect(stage.reports[0]?.message).toMatch(/for the cluster "west", and has reached "east"/);
+  });
+
+  it('to answer a poll ends isCaughtUp long before the report', async () => {
+    const stage = newStage();
+    const loop = stage.start();
+    await stage.copy('0');
+    stage.faults.read = never;
+    await stage.pass(6_000);
+    expect(loop.status().isCaughtUp).toBe(false);
+  });
+
   const isOfFirst = (call: Call, [argument]: unknown[]) =>
     call === 'store' || call === 'describe'
       ? JSON.stringify(argument).includes('east.0@') && !JSON.stringify(argument).includes('east.1@')
@@ -515,6 +576,21 @@ describe('the cost', () => {
       sizes.push(JSON.stringify(stage.east.rows.progress.get(`${i + 1} west`)).length);
     }
     expect(sizes[199]).toBeLessThan((sizes[10] ?? 0) + 10);
+  });
+
+  it('of a read stays small when large batches follow a small batch', async () => {
+    const stage = newStage();
+    let mostBytes = 0;
+    stage.faults.read = async (...args) => {
+      const batches = await stage.real.read(...args);
+      mostBytes = Math.max(mostBytes, FORMAT.sizeOf(batches.flatMap(({ data }) => data)));
+      return batches;
+    };
+    stage.start();
+    await stage.copy('small');
+    for (let i = 0; i < 300; i++) stage.east.produce(['anna'], `${i}`, MB);
+    await stage.pass(1_000);
+    expect([stage.west.values().length, mostBytes]).toEqual([301, 8 * MB]);
   });
 
   it('in memory stays within twice maxBytesInFlight through a backlog and an outage', async () => {

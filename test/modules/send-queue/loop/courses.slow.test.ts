@@ -57,6 +57,7 @@ class Process {
     this.#controller = new AbortController();
     const source = this.unreliable(this.cluster.source(peer.cluster.name), 60, 60);
     this.loop = replicateTopic(source, peer.unreliable(peer.cluster.destination(), 200, 20), {
+      destinationCluster: peer.cluster.name,
       format: FORMAT,
       wait: this.time.wait,
       signal: this.#controller.signal,

@@ -244,6 +244,39 @@ describe('a destination that has lost what the source has deleted', () => {
     expect([stage.west.values().slice(kept), stage.codes()]).toEqual([['healed'], ['restored', 'trimmed']]);
   });
 
+  it.each([
+    ['a running loop, which knows the first lost copy', []],
+    ['a new process, as a doubt', [expect.stringContaining('Some messages can be missing')]],
+  ])('is judged after a pause that is longer than the retention by %s', async (who, trimmed) => {
+    const stage = newStage();
+    const loop = stage.start();
+    await stage.copy('old');
+    stage.east.log(0).shift();
+    const restore = stage.west.backUp();
+    for (const value of ['0', '1']) await stage.copy(value);
+    restore();
+    if (who.startsWith('a new process')) {
+      loop.stop();
+      stage.start();
+    }
+    await stage.pass(11_000);
+    expect(stage.west.values()).toEqual(['old', '0', '1']);
+    expect(stage.reports.filter(({ code }) => code === 'trimmed').map(({ message }) => message)).toEqual(trimmed);
+  });
+
+  it('is reported by a new process if the source has deleted the first batch, and the backup has no copy', async () => {
+    const stage = newStage();
+    const loop = stage.start();
+    const restore = stage.west.backUp();
+    for (const value of ['deleted', 'healed']) await stage.copy(value);
+    loop.stop();
+    stage.east.log(0).shift();
+    restore();
+    stage.start();
+    await stage.pass(1_000);
+    expect([stage.west.values(), stage.codes()]).toEqual([['healed'], ['restored', 'trimmed']]);
+  });
+
   it('is not reported if its backup has all that the source has pruned and deleted', async () => {
     const stage = newStage();
     stage.start();
@@ -358,6 +391,32 @@ describe('a restored source', () => {
     stage.east.rows.progress.set('0 west', { producer: 'pulsar.repl.east.0@1', cursor: '9999:9' } as object);
     stage.start();
     await stage.pass(1_000);
+    expect(stage.west.values()).toEqual(['0']);
+  });
+
+  it('is reported if it goes back to before a split whose parent is pruned', async () => {
+    const stage = newStage();
+    stage.start();
+    const restore = stage.east.backUp();
+    stage.east.reshape(HALVES);
+    await stage.copy('lost');
+    stage.east.prune(0);
+    await stage.pass(1_000);
+    restore();
+    await stage.copy('0');
+    expect([stage.west.values(), stage.codes()]).toEqual([['lost', '0'], ['sourceRestored']]);
+  });
+
+  it('is noticed without a poll when the host wakes a drained segment', async () => {
+    const stage = newStage();
+    const restore = stage.east.backUp();
+    stage.east.reshape(HALVES);
+    const loop = stage.start({ pollMs: 60_000 });
+    await stage.pass(1_000);
+    restore();
+    stage.east.produce(['anna'], '0');
+    loop.wake(0);
+    await stage.pass(0);
     expect(stage.west.values()).toEqual(['0']);
   });
 

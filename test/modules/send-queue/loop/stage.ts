@@ -66,6 +66,7 @@ export function newStage(east: readonly number[] = [], west: readonly number[] =
         { ...source, loadProgress: port('loadProgress'), saveProgress: port('saveProgress') },
         { describe: port('describe'), store: port('store') },
         {
+          destinationCluster: 'west',
           format: FORMAT,
           wait: time.wait,
           onError: (report) => stage.reports.push(report),

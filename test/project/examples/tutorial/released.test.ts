@@ -52,7 +52,7 @@ function newRequestsOn(topic: OldTopic): ReplicationDestination<Batch> {
     return response;
   }
   return {
-    describe: (request) => describeSegments(request, topic.layout(), windowOf),
+    describe: (request) => describeSegments(request, 'west', topic.layout(), windowOf),
     store: async (request) => topic.store.transaction(() => copiesBySegment(request).map(storeOnce)),
   };
 }
@@ -61,7 +61,10 @@ function oldRequestsOn(topic: Topic) {
   const receiver = destinationOf(topic);
   return {
     async segments({ producer }: { producer: string }) {
-      const segments = await receiver.describe({ sources: [{ producer, range: { start: 0, end: 0xffff } }] });
+      const segments = await receiver.describe({
+        cluster: 'east',
+        sources: [{ producer, range: { start: 0, end: 0xffff } }],
+      });
       return segments.map((segment) => ({ ...segment, snapshot: segment.windows[0]?.snapshot ?? { producers: {} } }));
     },
     async store(copies: { segmentId: number; producer: string; offer: OfferJson; batch: Batch }[]) {
