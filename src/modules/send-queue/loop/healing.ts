@@ -1,6 +1,5 @@
 /** Makes the progress of a segment true again after the destination has lost copies, and reports what has happened. */
 import { formatSourcePosition, type SourcePosition } from '../../entry/index.js';
-import type { MessageHashes } from '../../re-batcher/index.js';
 import { formatRange } from '../../ring/index.js';
 import { batchOf, type Claim, type InheritedClaim } from './evidence.js';
 import { harmOf, rewind } from './losses.js';
@@ -15,7 +14,7 @@ const ADVICE =
   'Compare the clusters, and produce the missing messages again. Keep batches for longer than a backup or a replica can lag';
 
 /** Moves the cursor back to what the destination still has. */
-export async function healOwnCopies<Data, Message extends MessageHashes>(
+export async function healOwnCopies<Data, Message>(
   shared: Shared<Data, Message>,
   source: SourceSegment<Data, Message>,
   run: Run,
@@ -44,7 +43,7 @@ export async function healOwnCopies<Data, Message extends MessageHashes>(
 }
 
 /** Reports the lost copies of pruned ancestors, and then expects only what the destination still has of them. */
-export function giveUpAncestors<Data, Message extends MessageHashes>(
+export function giveUpAncestors<Data, Message>(
   source: SourceSegment<Data, Message>,
   run: Run,
   { view, lost }: { readonly view: View; readonly lost: readonly InheritedClaim[] },

@@ -1,7 +1,6 @@
 /** One segment of the source, with all that lasts for as long as the layout has it. */
 import { producerKey } from '../../dedup-keys/index.js';
 import type { Segment } from '../../layout/index.js';
-import type { MessageHashes } from '../../re-batcher/index.js';
 import type { DescribedSource } from '../receiver/messages.js';
 import { type Losses, lossesIn, sourcesOf } from './losses.js';
 import { Pauses } from './pauses.js';
@@ -17,7 +16,7 @@ export interface Comparison {
   readonly losses: Losses | undefined;
 }
 
-export class SourceSegment<Data, Message extends MessageHashes> {
+export class SourceSegment<Data, Message> {
   readonly producer: string;
   readonly progress: ProgressKeeper<Data>;
   readonly watch: SourceWatch<Data, Message>;
@@ -30,7 +29,7 @@ export class SourceSegment<Data, Message extends MessageHashes> {
   ) {
     this.producer = producerKey(shared.source.cluster, segment);
     this.progress = new ProgressKeeper(this.newJob(), shared.source, this);
-    this.watch = new SourceWatch(shared, this);
+    this.watch = new SourceWatch(this.newJob(), shared, this);
     this.pauses = new Pauses(segment.range);
   }
 

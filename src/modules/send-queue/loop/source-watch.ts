@@ -3,13 +3,13 @@
  * return, a restored source needs no other care. A restore removes the last batches, whereas retention removes the first ones.
  */
 import { formatSourcePosition, isAfter, isSameEntry, type SourcePosition } from '../../entry/index.js';
-import type { MessageHashes } from '../../re-batcher/index.js';
+import type { Segment } from '../../layout/index.js';
 import { Changes } from '../../tasks/index.js';
 import { batchOf, somewhereBefore } from './evidence.js';
+import type { ProgressKeeper } from './progress-keeper.js';
 import { readBatches } from './reads.js';
 import type { Run } from './run.js';
 import type { Shared } from './shared.js';
-import type { SourceSegment } from './source-segment.js';
 
 /** A watch whose reads hang or lag drops further positions. */
 const MAX_WAITING = 100;
@@ -21,8 +21,7 @@ interface Hole {
   readonly upTo: SourcePosition;
 }
 
-export class SourceWatch<Data, Message extends MessageHashes> {
-  readonly run: Run;
+export class SourceWatch<Data, Message> {
   readonly #changes = new Changes();
   /** The positions to look for. */
   readonly #waiting: SourcePosition[] = [];
@@ -34,11 +33,11 @@ export class SourceWatch<Data, Message extends MessageHashes> {
   #hole: Hole | undefined;
 
   constructor(
+    readonly run: Run,
     private readonly shared: Shared<Data, Message>,
-    private readonly source: SourceSegment<Data, Message>,
+    private readonly source: { readonly segment: Segment; readonly progress: ProgressKeeper<Data> },
   ) {
-    this.run = source.newJob();
-    this.run.start(() => this.#keepWatching());
+    run.start(() => this.#keepWatching());
   }
 
   /** Takes the last copy that the destination shows at a start. The source may have been restored while no loop was running. */
