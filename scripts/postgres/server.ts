@@ -23,11 +23,17 @@ export interface PostgresServer {
   backUp(): Promise<() => Promise<void>>;
   /** Dumps one database. The returned function puts the dump back with `pg_restore --clean`, while the server runs. */
   dump(database: string): Promise<() => Promise<unknown>>;
-  /** Starts PgBouncer in transaction mode before all databases of the server. `stop` ends it too. `login` is a further role. */
-  startPooler(login?: {
-    readonly name: string;
-    readonly password: string;
-  }): Promise<{ readonly url: string; log(): string }>;
+  /**
+   * Starts PgBouncer in transaction mode before all databases of the server. `stop` ends it too. `login` is a further role.
+   * `settings` are further lines of its configuration, which win over the defaults.
+   */
+  startPooler(
+    login?: {
+      readonly name: string;
+      readonly password: string;
+    },
+    settings?: readonly string[],
+  ): Promise<{ readonly url: string; log(): string }>;
   /** Ends the server, and deletes its data. */
   stop(): Promise<void>;
 }
@@ -108,12 +114,12 @@ export async function startPostgres(
       await runTool('pg_dump', [target, '--format=custom', `--file=${file}`]);
       return () => runTool('pg_restore', [target, '--clean', file]);
     },
-    startPooler: async (login) => {
+    startPooler: async (login, settings = []) => {
       const own = await freePort();
       const logins = [{ name: 'isthmus', password }, ...(login === undefined ? [] : [login])];
       const users = logins.map((one) => `"${one.name}" "${one.password}"\n`).join('');
       writeFileSync(join(folder, 'users'), users, { mode: 0o644 });
-      writeFileSync(join(folder, 'pooler.ini'), poolerSettings(port, own), { mode: 0o644 });
+      writeFileSync(join(folder, 'pooler.ini'), poolerSettings(port, own) + settings.join('\n'), { mode: 0o644 });
       const env = { ...how.env, PATH: `${how.env.PATH}${delimiter}/usr/sbin` };
       const pooler = spawn('pgbouncer', ['pooler.ini'], { ...how, env, stdio: ['ignore', 'ignore', 'pipe'] });
       poolers.push(pooler);

@@ -1,5 +1,6 @@
 /** What the storage and the destination need from a client of a pool, before their first statement on it. */
-import { EventEmitter } from 'node:events';
+import { EventEmitter, once } from 'node:events';
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import type pg from 'pg';
 import { IsthmusError } from '../../modules/errors.js';
 import { orAborted, systemClock, withTimeLimit } from '../../platform/index.js';
@@ -26,7 +27,6 @@ const SERVER = `SELECT extract(epoch FROM pg_postmaster_start_time())::numeric::
   pg_is_in_recovery()::text AS standby`;
 /** The SQLSTATE classes of a missing privilege, function or feature. */
 const WILL_NOT_TELL = /^(42|0A)...$/;
-const SET_UP_POLL_MS = 1;
 
 export async function loadDriver(): Promise<typeof pg> {
   const { default: driver } = await import('pg').catch((cause: unknown) => {
@@ -65,6 +65,21 @@ export function clientBeside(driver: typeof pg, pool: ClientPool, limits?: pg.Cl
   return new Client({ ...options, password: options?.password, ...limits });
 }
 
+/**
+ * Creates a client with the address and the login of a connected client. Returns undefined if a wrapper hides them, or if
+ * the connection runs through a `stream` of the host, which its address does not describe.
+ */
+export function clientLike(client: pg.PoolClient): pg.Client | undefined {
+  const parameters: pg.ClientConfig | undefined = Reflect.get(client, 'connectionParameters');
+  if (!(client instanceof EventEmitter) || parameters === undefined) return undefined;
+  const isLocalSocket = parameters.host?.startsWith('/') === true;
+  if (!isLocalSocket && Reflect.get(client.connection?.stream ?? {}, 'remotePort') !== parameters.port)
+    return undefined;
+  const Client = client.constructor as typeof pg.Client;
+  // The password is not enumerable.
+  return new Client({ ...parameters, password: parameters.password });
+}
+
 /** The same object for each use of one connection, also if a wrapper makes a new client each time. */
 export function connectionOf(client: pg.PoolClient): object {
   return client.connection ?? client;
@@ -90,13 +105,17 @@ export function identify(client: pg.ClientBase, timeoutMs: number): Promise<Reac
 
 /**
  * A pool does not await the listeners of its event `connect`, so their later statements would run inside our
- * transaction, and a rollback would undo them. A listener sends its next statement before any timer can fire.
+ * transaction, and a rollback would undo them. A listener sends its next statement within one turn of the event loop.
+ * This waits for no timer, because the tests of a host may have stopped the timers.
  */
 async function awaitSetUp(client: pg.ClientBase, signal: AbortSignal): Promise<void> {
   // In a copy of a client's fields, the flag never changes.
   const isBusy = (): boolean => client instanceof EventEmitter && Reflect.get(client, 'readyForQuery') === false;
-  do await systemClock.sleep(SET_UP_POLL_MS, signal);
-  while (isBusy());
+  await nextTurn();
+  while (isBusy()) {
+    await once(client, 'drain', { signal }).catch(() => Promise.reject(signal.reason));
+    await nextTurn();
+  }
 }
 
 async function askServer(client: pg.ClientBase): Promise<Reached> {

@@ -40,6 +40,10 @@ export class Primary {
   #probing: Probing | undefined;
   /** True if the last probe has reached a primary, and no new connection has reached a standby since. */
   #leadsToPrimary = false;
+  /** True if the last probe has outlasted the patience, as behind a full pooler. Calls do not wait for the next one. */
+  #wasLate = false;
+  /** False until the pool has counted a connection. The `totalCount` of a wrapper may always be 0. */
+  #hasCounted = false;
 
   constructor(private readonly pool: ClientPool) {}
 
@@ -48,11 +52,16 @@ export class Primary {
     timeoutMs: number,
     take: () => Promise<pg.PoolClient> = () => connectWithin(this.pool, timeoutMs),
   ): Promise<pg.PoolClient> {
-    if (this.#probing !== undefined || systemClock.now() - this.#probedAtMs >= PROBE_EVERY_MS)
-      await this.#probe(timeoutMs).inTime;
+    // The next connection of an empty pool is new, so it shows where the address leads.
+    if (this.#hasCounted && this.pool.totalCount === 0) this.#probedAtMs = systemClock.now();
+    else if (this.#probing !== undefined || systemClock.now() - this.#probedAtMs >= PROBE_EVERY_MS) {
+      const { inTime } = this.#probe(timeoutMs);
+      if (!this.#wasLate) await inTime;
+    }
     // So many connections may be older than this call, although they were never used here.
     for (let unseen = this.pool.totalCount; ; ) {
       const client = await take();
+      this.#hasCounted ||= this.pool.totalCount > 0;
       const server = this.#servers.get(connectionOf(client));
       if (server !== undefined && server === this.#current) return client;
       client.on('error', ignoreError);
@@ -108,8 +117,17 @@ export class Primary {
     if (this.#probing !== undefined) return this.#probing;
     const result = this.#runProbe(timeoutMs);
     const inTime = new Promise<Reached | undefined>((resolve) => {
-      const cancel = after(systemClock, patienceOf(timeoutMs), () => resolve(undefined));
-      void result.then(resolve).finally(cancel);
+      let isLate = false;
+      const cancel = after(systemClock, patienceOf(timeoutMs), () => {
+        isLate = true;
+        this.#wasLate = true;
+        resolve(undefined);
+      });
+      void result.then((reached) => {
+        cancel();
+        this.#wasLate = isLate;
+        resolve(reached);
+      });
     });
     this.#probing = { result, inTime };
     return this.#probing;

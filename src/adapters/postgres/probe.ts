@@ -1,10 +1,11 @@
-/** Opens one extra connection, to see where the address of a pool leads now. No other connection is given up for it. */
+/** Opens one extra connection, to see where the address of a pool leads now. */
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type pg from 'pg';
 import { orAborted, systemClock, withTimeLimit } from '../../platform/index.js';
 import {
   type ClientPool,
   clientBeside,
+  clientLike,
   close,
   connectionOf,
   connectWithin,
@@ -19,17 +20,20 @@ import {
 const MOST_REQUESTS = 1_000;
 
 /** Returns undefined if no new connection can be opened. `isKnown` tells the connections that were used before. */
-export function probe(
+export async function probe(
   pool: ClientPool,
   isKnown: (client: pg.PoolClient) => boolean,
   timeoutMs: number,
 ): Promise<Reached | undefined> {
-  const probing = showsAddress(pool) ? probeBeside(pool, timeoutMs) : probeThrough(pool, isKnown, timeoutMs);
-  return probing.catch(() => undefined);
+  try {
+    if (showsAddress(pool)) return await probeBeside(clientBeside(await loadDriver(), pool), timeoutMs);
+    return await probeThrough(pool, isKnown, timeoutMs);
+  } catch {
+    return undefined;
+  }
 }
 
-async function probeBeside(pool: ClientPool, timeoutMs: number): Promise<Reached> {
-  const client = clientBeside(await loadDriver(), pool);
+async function probeBeside(client: pg.Client, timeoutMs: number): Promise<Reached> {
   client.on('error', ignoreError);
   try {
     await withTimeLimit(systemClock, timeoutMs, (signal) => orAborted(client.connect(), signal));
@@ -49,21 +53,38 @@ async function probeThrough(
   isKnown: (client: pg.PoolClient) => boolean,
   timeoutMs: number,
 ): Promise<Reached | undefined> {
-  const client = await takeNew(pool, isKnown, timeoutMs);
-  if (client === undefined) return undefined;
+  const taken = await takeNew(pool, isKnown, timeoutMs);
+  if (taken === undefined) return undefined;
+  const { client, isNew } = taken;
   // In the pool, the extra connection would be used next, in place of a session that the host may have set up.
-  return identify(client, timeoutMs).finally(() => close(client));
+  if (isNew) return identify(client, timeoutMs).finally(() => close(client));
+  const extra = clientLike(client);
+  if (extra !== undefined) {
+    giveBack(client);
+    return probeBeside(extra, timeoutMs);
+  }
+  // Nothing shows the address of this full pool, so only a closed connection makes room. If no new one can be opened,
+  // calls fail with the cause. That is better than writes to a former primary, which nothing would report.
+  close(client);
+  const next = await connectWithin(pool, timeoutMs);
+  next.on('error', ignoreError);
+  const reached = await identify(next, timeoutMs).catch((error: unknown) => {
+    close(next);
+    throw error;
+  });
+  giveBack(next);
+  return reached;
 }
 
 /**
  * A pool opens a connection only if it has no idle one. So this takes the idle connections, each for a few turns of the
- * event loop, and never while it waits for the server. Returns undefined if the pool is full.
+ * event loop, and never while it waits for the server. A full pool gives a connection that is not new.
  */
 async function takeNew(
   pool: ClientPool,
   isKnown: (client: pg.PoolClient) => boolean,
   timeoutMs: number,
-): Promise<pg.PoolClient | undefined> {
+): Promise<{ readonly client: pg.PoolClient; readonly isNew: boolean } | undefined> {
   const before = pool.totalCount;
   const requests: Promise<pg.PoolClient | undefined>[] = [];
   const given: pg.PoolClient[] = [];
@@ -88,9 +109,7 @@ async function takeNew(
   if (client === undefined) return undefined;
   const connections = given.map(connectionOf);
   const isRepeated = connections.filter((one) => one === connectionOf(client)).length > 1;
-  if (!isKnown(client) && !isRepeated && (isOpening || new Set(connections).size > before)) return client;
-  giveBack(client);
-  return undefined;
+  return { client, isNew: !isKnown(client) && !isRepeated && (isOpening || new Set(connections).size > before) };
 }
 
 function giveBack(client: pg.PoolClient | undefined): void {

@@ -1,9 +1,10 @@
 /** Which connections of a pool are kept, with the real pool of `pg` and clients that need no server. */
 import { EventEmitter } from 'node:events';
+import { PassThrough } from 'node:stream';
 import { setTimeout as wait } from 'node:timers/promises';
 import pg from 'pg';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { type ClientPool, clientBeside } from '../../../src/adapters/postgres/clients.js';
+import { type ClientPool, clientBeside, clientLike } from '../../../src/adapters/postgres/clients.js';
 import { Primary } from '../../../src/adapters/postgres/primary.js';
 import { deferred, systemClock } from '../../../src/platform/index.js';
 
@@ -178,13 +179,48 @@ it('a full pool without a host in its options follows a switchover if its wrappe
   expect(await serversAt(30)).toBe('b');
 });
 
-it('a full pool in a wrapper keeps its connection, and follows the address once that connection has ended', async () => {
-  const { address, opened, borrowAt } = stage(counting, 1);
+it('a full pool whose wrapper and clients show no address gives up a connection to follow a switchover', async () => {
+  const { address, borrowAt, openCount } = stage(counting, 1);
   await borrowAt(0);
   address.server = 'b';
-  expect(await borrowAt(30)).toEqual(['a0']);
+  expect([await borrowAt(30), await borrowAt(31), openCount()]).toEqual([['b1'], ['b1'], 1]);
+});
+
+it.each(POOLS.slice(0, 2))('if %s is empty, its next connection serves as the probe', async (_, wrap) => {
+  const { address, opened, borrowAt, onMoved } = stage(wrap);
+  await borrowAt(0);
+  address.server = 'b';
   opened[0]?.emit('error', new Error('terminated'));
-  expect(await borrowAt(31)).toEqual(['b1']);
+  expect([await borrowAt(35), await borrowAt(36), opened.length]).toEqual([['b1'], ['b1'], 2]);
+  expect(onMoved).toHaveBeenCalledOnce();
+});
+
+it('after a late probe, no call waits for the next one, until a probe is in time again', async () => {
+  const { address, primary, serversAt, onMoved } = stage((pool) => pool);
+  await serversAt(0);
+  const first = deferred<void>();
+  address.opening = () => first.promise;
+  await serversAt(30);
+  first.resolve();
+  await primary.canReconnect(3_000);
+
+  // With stopped timers, a call that waits for this probe would never end.
+  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
+  onTestFinished(() => void vi.useRealTimers());
+  const second = deferred<void>();
+  Object.assign(address, { server: 'b', opening: () => second.promise });
+  expect(await serversAt(60)).toBe('a');
+  second.resolve();
+  await primary.canReconnect(3_000);
+  expect(onMoved).toHaveBeenCalledOnce();
+
+  address.server = 'c';
+  expect(await serversAt(90)).toBe('c');
+});
+
+it('no client is modelled on a connection that runs through a stream of the host', () => {
+  const client = new pg.Client({ host: '127.0.0.1', stream: () => new PassThrough() });
+  expect(clientLike(client as pg.PoolClient)).toBeUndefined();
 });
 
 it('probes do not make a busy pool in a wrapper grow', async () => {

@@ -99,6 +99,8 @@ describe.each<[string, (url: string) => Promise<Write>, string]>([
   ['a storage with a wrapped pool', (url) => storageOn({ pool: wrapped(quietPool(url)) }), KEYS],
   ['a destination', (url) => destinationOn(quietPool(url)), ORDERS],
   ['a destination with a wrapped pool', (url) => destinationOn(wrapped(quietPool(url))), ORDERS],
+  ['a storage with a full, wrapped pool', (url) => storageOn({ pool: wrapped(quietPool(url, { max: 1 })) }), KEYS],
+  ['a destination with a full, wrapped pool', (url) => destinationOn(wrapped(quietPool(url, { max: 1 }))), ORDERS],
 ])('%s', (_, start, count) => {
   it('keeps writing after its password has changed', async () => {
     const { name, url, admin } = await createDatabase();
@@ -155,6 +157,61 @@ describe.each<[string, (url: string) => Promise<Write>, string]>([
     await eachMinute(3, write);
     expect([await sql(former.admin, count), await sql(next.admin, count)]).toEqual([[0], [3]]);
   });
+});
+
+it('sends that are so rare that the pool is empty log in once each', async () => {
+  const { url } = await createDatabase();
+  const { hostname: host, port, username: user } = new URL(url);
+  const password = vi.fn(() => 'winter');
+  const pool = new pg.Pool({ host, port: Number(port), user, password, idleTimeoutMillis: 1 });
+  onTestFinished(() => pool.end());
+  const write = await storageOn({ pool, listen: false });
+  password.mockClear();
+  await eachMinute(4, () =>
+    expect
+      .poll(() => pool.totalCount)
+      .toBe(0)
+      .then(write),
+  );
+  expect(password).toHaveBeenCalledTimes(4);
+});
+
+it('behind a full PgBouncer in session mode, no send waits for a probe after one has timed out', async () => {
+  const { name, admin } = await createDatabase();
+  const login = { name, password: 'winter' };
+  const pooler = await first.startPooler(login, ['pool_mode = session', 'default_pool_size = 1']);
+  const url = changed(pooler.url, { username: name, password: 'winter', pathname: name });
+  const write = await storageOn({ url, maxConnections: 1, listen: false });
+  // With stopped timers, a send that waits for a probe would never end.
+  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
+  onTestFinished(() => void vi.useRealTimers());
+  const writing = eachMinute(1, write);
+  await vi.advanceTimersByTimeAsync(1_000);
+  await writing;
+  for (let round = 0; round < 3; round++) {
+    // The probe gives up.
+    await vi.advanceTimersByTimeAsync(9_500);
+    await eachMinute(1, write);
+  }
+  expect(await sql(admin, KEYS)).toEqual([4]);
+});
+
+it('a crash behind PgBouncer blames no record', async () => {
+  const { name, admin } = await createDatabase(second);
+  let seconds = 60;
+  const destination = await openPostgresDestination(quietPool(secondPooler(name)), {
+    name: 'orders',
+    source: { positionOf: ({ id }: { id: number }) => id },
+    write: (client) => client.query('insert into orders select 0 from pg_sleep($1)', [seconds]),
+  });
+  const failure = offer(destination, [{ id: 0 }]).catch((error: unknown) => error);
+  const sleepers = () => sql(admin, "select pid from pg_stat_activity where wait_event = 'PgSleep'");
+  await expect.poll(sleepers).toHaveLength(1);
+  seconds = 0;
+  process.kill(Number((await sleepers())[0]), 'SIGKILL');
+  expect(await failure).toMatchObject({ code: '08P01', message: expect.not.stringContaining('for the record') });
+  await expect.poll(() => offer(destination, [{ id: 0 }]), { timeout: 60_000 }).toBeDefined();
+  expect(await sql(admin, ORDERS)).toEqual([1]);
 });
 
 it('a destination keeps its connection to PgBouncer through a restart of the server', async () => {

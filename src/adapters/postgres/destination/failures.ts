@@ -4,6 +4,7 @@ import { IsthmusError, isError, messageOf } from '../../../modules/errors.js';
 /** An error that the server has sent. `code` is its SQLSTATE. */
 export type ServerError = Error & {
   readonly code: string;
+  readonly severity: string;
   readonly constraint?: string | undefined;
   readonly routine?: string | undefined;
   /** Where the fault is in the text of the statement. */
@@ -62,7 +63,12 @@ export function isTooSlow(error: unknown): boolean {
 
 /** True if the next call would probably wait, and then fail too. */
 export function isOutage(error: unknown): boolean {
-  return error instanceof Disconnected || isLockTimeout(error) || isTooSlow(error);
+  return isConnectionLost(error) || isLockTimeout(error) || isTooSlow(error);
+}
+
+/** PgBouncer reports a lost server as 08P01. Only the severity distinguishes that from a statement with too many parameters. */
+function isConnectionLost(error: unknown): boolean {
+  return error instanceof Disconnected || serverErrorOf(error)?.severity === 'FATAL';
 }
 
 /** True for a demoted server and an outdated prepared statement. Each retry on this connection would fail too. */

@@ -31,9 +31,14 @@ export function planOf<Item>(
   return { batches, answers, changes: windows.length === 0 ? [] : changesOf(rows, windows, place) };
 }
 
-/** The changes in the usual case, in which the window of each shard stands just before its first offer. */
+/**
+ * The changes in the usual case, in which the window of each shard stands just before its first offer. An offer that may
+ * open a window is no such case. A wrong guess would lock its row, which uses a transaction id even if nothing changes.
+ */
 export function expectedChanges<Item>(offers: readonly SpanOffer<Item>[], host: AdmitSpanOptions<Item>): Change[] {
-  const moving = offers.filter(({ after, upTo }) => after !== upTo).map((offer) => ({ ...offer, records: [] }));
+  const moving = offers
+    .filter(({ after, upTo, isFirst }) => after !== upTo && !isFirst)
+    .map((offer) => ({ ...offer, records: [] }));
   const openers = moving.map((offer) => ({ ...offer, upTo: offer.after, isFirst: true, parents: [], ended: false }));
   const { windows } = admitSpans<Item>(openers, [], host);
   const states = new Map(windows.map(({ source, floors }) => [source, floors]));
