@@ -47,3 +47,21 @@ jobs:
         with:
           node-version: ${{ matrix.node }}
       - run: npm test
+
+  # The tests need a POSIX shell. The first two commands of the README do not.
+  systems:
+    runs-on: ${{ matrix.system }}
+    timeout-minutes: 30
+    strategy:
+      fail-fast: false
+      matrix:
+        system: [windows-latest, macos-latest]
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - uses: actions/setup-node@v4
+        with:
+          node-version: "22"
+      - run: npm pack
+      - run: npm run demo

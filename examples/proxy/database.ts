@@ -75,7 +75,8 @@ async function postgres(url: string): Promise<Driver> {
 
 async function sqlite(file: string): Promise<Driver> {
   const db = new (await import('better-sqlite3')).default(file);
-  db.exec('PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL');
+  // With these settings, a commit survives a power failure. Only macOS needs `fullfsync`.
+  db.exec('PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL; PRAGMA fullfsync = ON');
   const query: Query = async <Row>(sql: string, ...values: readonly (string | number)[]) => {
     const statement = db.prepare<[object], Row>(sql);
     const named = Object.fromEntries(values.map((value, i) => [i + 1, value]));

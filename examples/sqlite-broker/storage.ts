@@ -3,8 +3,8 @@ import Database from 'better-sqlite3';
 import type { BrokerStorage, LogEntry } from 'isthmus';
 
 export function sqliteStorage(file: string, db = new Database(file)): BrokerStorage {
-  // With `synchronous = FULL`, a commit survives a power failure.
-  db.exec(`PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL;
+  // With `synchronous = FULL`, a commit survives a power failure. On macOS, that also needs `fullfsync`.
+  db.exec(`PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL; PRAGMA fullfsync = ON;
     CREATE TABLE IF NOT EXISTS records (key TEXT PRIMARY KEY, value TEXT);
     CREATE TABLE IF NOT EXISTS logs (log TEXT, "index" INTEGER, bytes BLOB, PRIMARY KEY (log, "index"))`);
 
