@@ -34,6 +34,16 @@ const shard: TopicShard<Message> = {
 // 2. Open the destination with the functions of the recipe. With Kafka, `source` is the opened topic.
 const recipe = await import(`./${name}.js`);
 const pool = new pg.Pool({ connectionString, connectionTimeoutMillis: 10_000 });
+// The `tables.sql` of 0.10.0 had fewer columns and tables. This names their migration before a recipe fails on them.
+const older = await pool.query(`select from pg_attribute where attrelid = to_regclass('rejected')
+  having bool_and(attname <> 'kafka_offset')`);
+if (older.rowCount === 1) {
+  console.error(
+    'These tables are from isthmus 0.10.0. Migrate them with the SQL in CHANGELOG.md, under 0.11.0: "To change to the new recipes".',
+  );
+  // The other recipes need the migration only to set a record aside.
+  if (name === 'mirror' || name === 'foreign-key') process.exit(1);
+}
 const tables = await openPostgresDestination(pool, {
   name,
   schema: 'replication',
