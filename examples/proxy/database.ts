@@ -55,7 +55,9 @@ async function postgres(url: string): Promise<Driver> {
   pool.on('error', () => undefined).on('connect', (client) => client.on('error', () => undefined));
   return {
     // Each statement must see what was committed while an earlier one waited for a lock.
-    begin: 'BEGIN ISOLATION LEVEL READ COMMITTED',
+    // A client never resends a confirmed batch, so a commit must be durable even if the server's default is otherwise.
+    begin: `BEGIN ISOLATION LEVEL READ COMMITTED;
+      SELECT set_config('synchronous_commit', 'on', true) WHERE current_setting('synchronous_commit') = 'off'`,
     close: () => pool.end(),
     async connect() {
       const client = await pool.connect();
