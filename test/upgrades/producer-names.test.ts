@@ -90,3 +90,18 @@ it('a name that the release has left shrinks, and the release can use it before 
   for (const id of [150, 151]) await send(topics.release, id, 2);
   expect(await stored()).toEqual(upTo(152));
 });
+
+it('release 0.11.0 refuses reused numbers of a name that has shrunk today, and continues that name', async () => {
+  const { storage, clock, topics, stored } = await bothVersions();
+  for (const id of upTo(150)) await send(topics.today, id);
+  for (const days of [0, 7]) {
+    clock.aheadMs += days * 24 * 3_600_000;
+    await topics.today.prune();
+  }
+  const openLast = await releasedBroker('dd2ca7a3');
+  const topic = (await openLast(storage, { cluster: 'east', remotes: [] })).openTopic('orders');
+  const reuse = topic.producer('shop').send(numbered(7, 1), { sequence: 1 });
+  await expect(reuse).rejects.toMatchObject({ code: 'invalidState' });
+  for (const id of upTo(151)) await send(topic, id, 2);
+  expect(await stored()).toEqual(upTo(151));
+});

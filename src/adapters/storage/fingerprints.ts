@@ -12,6 +12,11 @@ import type { Records, Transaction } from './records.js';
 const SENDS_PER_RECORD = 100;
 const RECORDS = 101;
 const FINGERPRINT_LENGTH = 8;
+/**
+ * The hashes of so many first sends stay for good, because a job that has lost its counter begins there. One would not be
+ * enough, because each run may begin with the same header.
+ */
+const FIRST_SENDS = 10;
 
 /**
  * Depends only on the payloads and the keys, with the flags that say how to read them. A correct retry can have another
@@ -45,6 +50,24 @@ export function fingerprintKeys(topic: TopicKeys, producer: string, sequences: r
   return Array.from(new Set(sequences.map(blockOf)), (block) => topic.fingerprints(producer, block % RECORDS));
 }
 
+/** The record that a silent name keeps in place of this one: only the hashes of its first sends, if the record has them. */
+export function shrunk(
+  record: FingerprintRecord | undefined,
+  generation: number | undefined,
+): FingerprintRecord | undefined {
+  if (record === undefined || record.generation !== generation) return undefined;
+  const sends = firstSendsIn(record);
+  return sends && { generation: record.generation, contentBlock: 0, sends };
+}
+
+export function isShrunk({ contentBlock, sends, seen }: FingerprintRecord): boolean {
+  return contentBlock === 0 && sends.length <= FIRST_SENDS && seen === undefined;
+}
+
+function firstSendsIn({ contentBlock, sends, first }: FingerprintRecord): FingerprintRecord['first'] {
+  return contentBlock === 0 ? sends.slice(0, FIRST_SENDS) : first;
+}
+
 /** The fingerprints of one producer name within one transaction. */
 export class Fingerprints {
   private readonly blocks = new Map<number, (string | null)[]>();
@@ -57,9 +80,11 @@ export class Fingerprints {
     private readonly generation: number,
   ) {}
 
-  /** False also if the stored send is too old, if its name has long been silent, or if an earlier release has stored it. */
+  /** False also if an earlier release has stored the send, or if its hash is gone. Those of the first sends never go. */
   differs(sequence: number, fingerprint: string): boolean {
-    return (this.sendsOf(blockOf(sequence))[indexOf(sequence)] ?? fingerprint) !== fingerprint;
+    const stored =
+      this.sendsOf(blockOf(sequence))[indexOf(sequence)] ?? this.firstIn(blockOf(sequence))?.[sequence - 1];
+    return (stored ?? fingerprint) !== fingerprint;
   }
 
   add(sequence: number, fingerprint: string): void {
@@ -69,8 +94,16 @@ export class Fingerprints {
 
   save(): void {
     const { transaction, generation } = this;
-    for (const block of this.changed)
-      transaction.put(this.keyOf(block), { generation, contentBlock: block, sends: this.sendsOf(block) });
+    for (const block of this.changed) {
+      const first = block > 0 ? this.firstIn(block) : undefined;
+      const sends = this.sendsOf(block);
+      transaction.put(this.keyOf(block), { generation, contentBlock: block, sends, ...(first && { first }) });
+    }
+  }
+
+  /** The hashes of the first sends, if the record of this block has them. */
+  private firstIn(block: number): FingerprintRecord['first'] {
+    return shrunk(this.transaction.get(this.keyOf(block)), this.generation)?.sends;
   }
 
   private sendsOf(block: number): (string | null)[] {

@@ -71,6 +71,8 @@ export interface FingerprintRecord extends OfTopic {
    */
   readonly contentBlock?: number;
   readonly sends: readonly (string | null)[];
+  /** The hashes of the name's first sends, once a later block has taken the record of block 0. */
+  readonly first?: readonly (string | null)[];
   /** When pruning first saw this last sequence number of the name. The next send into this record removes the field. */
   readonly seen?: { readonly last: number; readonly atMs: number };
 }

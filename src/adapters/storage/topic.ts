@@ -45,7 +45,8 @@ export interface BrokerTopic {
    * A topic without a consumer's subscription keeps everything, unless the broker has `pruneWithoutConsumers`. Returns
    * the ids of the deleted segments. It works in short transactions, and a call that fails keeps its progress.
    *
-   * Once a day, it also shrinks each producer name that has been silent for a week to its last sequence number.
+   * Once a day, it also shrinks each producer name that has been silent for a week to its last sequence number and
+   * the hashes of its first ten sends.
    */
   prune(): Promise<readonly number[]>;
   source(remote: string): EntrySource;

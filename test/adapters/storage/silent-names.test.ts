@@ -1,4 +1,4 @@
-/** Pruning shrinks a producer name that has long been silent to its last number. */
+/** Pruning shrinks a producer name that has long been silent to its last number and the hashes of its first sends. */
 import type { BrokerStorage } from 'isthmus';
 import { memoryStorage } from 'isthmus/adapters/memory';
 import { expect, it } from 'vitest';
@@ -7,6 +7,7 @@ import { brokerOn, drain, intercepted, numbered, upTo } from '../../support/stor
 
 const DAY_MS = 24 * 3_600_000;
 const REFUSED = { code: 'invalidState' };
+const FIRST_RECORD = 'topic/orders/producers/shop/0';
 const SMALLEST_LIMITS = { maxOperations: 16, maxBytes: 65_536 };
 
 async function stage(limits: Pick<BrokerStorage, 'updateLimits'> = {}) {
@@ -72,9 +73,50 @@ it.each([
   for (const [i, name] of names.entries()) await sendMany(name, countOf(i));
   await pruneAfterDays(0);
   await pruneAfterDays(7);
-  expect(hashRecords()).toEqual([]);
+  expect(hashRecords()).toHaveLength(names.length);
   expect(bytes() / names.length).toBeLessThan(1_000);
   expect(await Promise.all(names.map((name) => topic.producer(name).lastSequence()))).toEqual(upTo(600).map(countOf));
+});
+
+it.each([1, 50, 300, 10_150, 10_250])(
+  'after %i sends and a silent month, a job that numbers other messages from 1 is refused, and a retry is not',
+  async (count) => {
+    const { topic, send, sendMany, pruneAfterDays } = await stage();
+    await sendMany('shop', count);
+    for (const _ of upTo(30)) await pruneAfterDays(1);
+    await expect(send('shop', 1, 7)).rejects.toMatchObject(REFUSED);
+    await sendMany('shop', count + 1);
+    await expect(send('shop', 1, 7)).rejects.toMatchObject(REFUSED);
+    expect(await drain(await topic.subscribe('s'))).toEqual(upTo(count + 1).map((i) => i + 1));
+  },
+);
+
+it('such a job is also refused if each run begins with the same messages', async () => {
+  const { send, sendMany, pruneAfterDays } = await stage();
+  await sendMany('shop', 300);
+  for (const days of [0, 30]) await pruneAfterDays(days);
+  await sendMany('shop', 9);
+  await expect(send('shop', 10, 7)).rejects.toMatchObject(REFUSED);
+});
+
+it('a longest name with all its first hashes leaves less than 1 kB', async () => {
+  const { send, sendMany, pruneAfterDays, bytes } = await stage();
+  // These names fill the shared record, so the next name needs records of its own.
+  for (const i of upTo(40)) await send(`${i}`.padEnd(200, 'x'), 1);
+  await pruneAfterDays(0);
+  const before = bytes();
+  await sendMany('y'.repeat(200), 150);
+  for (const days of [1, 7]) await pruneAfterDays(days);
+  expect(bytes() - before).toBeLessThan(1_000);
+});
+
+it('a name that has shrunk is not written again', async () => {
+  const { sendMany, pruneAfterDays, sizes } = await stage();
+  await sendMany('shop', 50);
+  for (const days of [0, 7]) await pruneAfterDays(days);
+  expect(sizes.delete(FIRST_RECORD)).toBe(true);
+  for (const days of [1, 7, 1]) await pruneAfterDays(days);
+  expect(sizes.has(FIRST_RECORD)).toBe(false);
 });
 
 it('a name that comes back can retry and continue, is protected again, and shrinks again', async () => {
@@ -86,10 +128,10 @@ it('a name that comes back can retry and continue, is protected again, and shrin
   await expect(send('shop', 251, 7)).rejects.toMatchObject(REFUSED);
   await expect(send('shop', 253)).rejects.toMatchObject({ code: 'invalidArgument' });
   expect(await drain(await topic.subscribe('s'))).toEqual(upTo(251).map((i) => i + 1));
-  expect(hashRecords()).toHaveLength(1);
+  expect(hashRecords()).toHaveLength(2);
   await pruneAfterDays(1);
   await pruneAfterDays(7);
-  expect(hashRecords()).toEqual([]);
+  expect(hashRecords()).toEqual([FIRST_RECORD]);
 });
 
 it('a name that sends every six days keeps all its hashes', async () => {
@@ -99,20 +141,20 @@ it('a name that sends every six days keeps all its hashes', async () => {
     await send('shop', sequence);
     for (const _ of upTo(6)) await pruneAfterDays(1);
   }
-  await expect(send('shop', 1, 7)).rejects.toMatchObject(REFUSED);
+  await expect(send('shop', 50, 7)).rejects.toMatchObject(REFUSED);
 });
 
 it('a send that had no room for its hash also ends the silence of its name', async () => {
   const { broker, pruneAfterDays } = await stage({ updateLimits: { ...SMALLEST_LIMITS, maxOperations: 17 } });
   const topic = await broker.createTopic('wide', { segments: 8 });
   const producer = topic.producer('shop');
-  await producer.send(numbered(0, 1), { sequence: 1 });
+  for (const id of upTo(20)) await producer.send(numbered(id, 1), { sequence: id + 1 });
   await topic.prune();
   await pruneAfterDays(6);
-  await producer.send(numbered(1, 200, 200), { sequence: 2 });
+  await producer.send(numbered(20, 200, 200), { sequence: 21 });
   await pruneAfterDays(1);
   await topic.prune();
-  await expect(producer.send(numbered(7, 1), { sequence: 1 })).rejects.toMatchObject(REFUSED);
+  await expect(producer.send(numbered(7, 1), { sequence: 20 })).rejects.toMatchObject(REFUSED);
 });
 
 it('a send at any step of the shrinking keeps its hash', async () => {
@@ -140,15 +182,15 @@ it('after a failure at any step of the shrinking, the next call finishes it', as
     );
     intercept(() => undefined);
     await pruneAfterDays(0);
-    expect(hashRecords()).toEqual([]);
+    expect(hashRecords()).toEqual([FIRST_RECORD]);
   }
 });
 
 it('a clock that was a year ahead does not keep a name from shrinking', async () => {
   const { sendMany, pruneAfterDays, hashRecords } = await stage();
-  await sendMany('shop', 1);
+  await sendMany('shop', 150);
   for (const days of [365, -365, 7]) await pruneAfterDays(days);
-  expect(hashRecords()).toEqual([]);
+  expect(hashRecords()).toEqual([FIRST_RECORD]);
 });
 
 it('between two daily searches, pruning makes as many calls with 1,000 names as with 10', async () => {
