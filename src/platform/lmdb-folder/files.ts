@@ -14,7 +14,7 @@ import {
   rmSync,
   writeFileSync,
 } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { dirname, join, resolve } from 'node:path';
 import { IsthmusError, messageOf, show } from '../../modules/errors.js';
 
 /** The number that identifies an LMDB file. It comes after the header of the first page and before the format version. */
@@ -31,7 +31,7 @@ const NEW_FOLDER_BYTES = 64 * 1024;
 export function preparedFolder(path: string): string {
   let folder: string;
   try {
-    mkdirSync(path, { recursive: true });
+    createFolder(path);
     folder = realpathSync(path);
     accessSync(folder, constants.R_OK | constants.W_OK);
     const files = FILES.map((name) => join(folder, name)).filter((file) => existsSync(file));
@@ -81,20 +81,30 @@ function checkRoom(folder: string): void {
   }
 }
 
+/** Creates the missing folders of a path. The name of each is stored in its parent, so that parent is synced. */
+function createFolder(path: string): void {
+  const missing: string[] = [];
+  for (let one = resolve(path); !existsSync(one) && one !== dirname(one); one = dirname(one)) missing.push(one);
+  mkdirSync(path, { recursive: true });
+  for (const one of missing) syncNames(dirname(one));
+}
+
 /** Syncs the folder and its parent, so that the new file exists after a power failure. LMDB syncs only the file. */
 export function syncFolder(folder: string): void {
-  for (const path of [folder, dirname(folder)]) {
+  for (const path of [folder, dirname(folder)]) syncNames(path);
+}
+
+function syncNames(folder: string): void {
+  try {
+    const file = openSync(folder, 'r');
     try {
-      const file = openSync(path, 'r');
-      try {
-        fsyncSync(file);
-      } finally {
-        closeSync(file);
-      }
-    } catch {
-      // Syncing a directory is best effort. Windows neither supports nor needs it, and this process may lack permission to read
-      // the store's parent directory.
+      fsyncSync(file);
+    } finally {
+      closeSync(file);
     }
+  } catch {
+    // Syncing a directory is best effort. Windows neither supports nor needs it, and this process may lack permission to read
+    // the store's parent directory.
   }
 }
 

@@ -64,6 +64,7 @@ export async function openFolder<Tables>(plan: FolderPlan<Tables>): Promise<Fold
   const context: TableContext = { draft: undefined, compareKeys: lmdb.compareKeys };
   const all: AnyTable[] = [];
   let tables: Tables;
+  let room: Room;
   try {
     if (readerIds(root).includes(process.pid)) await checkProcessId(lmdb, () => openRoot(plan));
     tables = plan.tables(root, <V, K extends Lmdb.Key>(name?: string, options: TableOptions = {}) => {
@@ -72,6 +73,7 @@ export async function openFolder<Tables>(plan: FolderPlan<Tables>): Promise<Fold
       all.push(table);
       return table;
     });
+    room = new Room(path, () => usageOf(all));
   } catch (error) {
     // Report the first error, also if closing fails.
     await root.close().catch(() => undefined);
@@ -87,7 +89,6 @@ export async function openFolder<Tables>(plan: FolderPlan<Tables>): Promise<Fold
   });
   const refresh = () => root.resetReadTxn();
   const writes = new WriteLoop(writer, context, refresh);
-  const room = new Room(path, () => usageOf(all));
   let closing: Promise<void> | undefined;
   const transact = (work: () => void) =>
     closing === undefined ? writes.transact(work) : Promise.reject(new Error(`the folder ${show(path)} is closed`));
@@ -103,7 +104,10 @@ export async function openFolder<Tables>(plan: FolderPlan<Tables>): Promise<Fold
     transact: (work) => room.withClaims(() => transact(work)),
     close() {
       // The thread closes first, because lmdb-js forgets the memory maps of only the thread that closes last.
-      closing ??= writes.close().then(() => root.close());
+      closing ??= writes
+        .close()
+        .then(() => root.close())
+        .finally(() => room.close());
       return closing;
     },
   };

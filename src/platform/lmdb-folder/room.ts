@@ -2,9 +2,9 @@
  * Keeps room in the data file that new records cannot use. LMDB copies a page before it changes the page, so even
  * deleting records needs room. The room is in the file itself, where no other program on the disk can take it.
  */
-import { constants } from 'node:fs';
-import { appendFile, stat } from 'node:fs/promises';
+import { appendFile, closeSync, constants, fstatSync, openSync } from 'node:fs';
 import { join } from 'node:path';
+import { promisify } from 'node:util';
 import { messageOf, show } from '../../modules/errors.js';
 import { Sequence } from '../index.js';
 
@@ -14,7 +14,10 @@ const SPARE_PAGES = 96;
 const SPARE_SHARE = 1 / 64;
 /** The key of a record in the database, and what is stored around its content. */
 const RECORD_OVERHEAD_BYTES = 128;
-const STEP_BYTES = 256 * 1024;
+/** Each step makes a transaction run again, so the steps grow with the file. */
+const STEP = { share: 1 / 8, leastBytes: 256 * 1024, mostBytes: 16 * 1024 * 1024 };
+/** Small writes keep the file from being locked for long, because a commit may need it. */
+const ZEROS = new Uint8Array(STEP.leastBytes);
 
 /** The size of a page, and the number of pages that the tables fill. */
 export interface PageUsage {
@@ -45,7 +48,9 @@ class FileTooSmall extends Error {
 }
 
 export class Room {
-  private readonly file: string;
+  /** The data file stays open, because the process may lose its path, its privileges or its last free descriptor. */
+  private readonly file: number;
+  private isClosed = false;
   /** The last known size of the file, which never shrinks. */
   private fileBytes = 0;
   /** Calls take turns, because each would otherwise add a step of its own. */
@@ -57,7 +62,7 @@ export class Room {
     private readonly folder: string,
     private readonly usage: () => PageUsage,
   ) {
-    this.file = join(folder, 'data.mdb');
+    this.file = openSync(join(folder, 'data.mdb'), constants.O_WRONLY | constants.O_APPEND);
   }
 
   /** Enlarges the file until it has room for the records, and the spare room. Rejects with the error of the disk. */
@@ -87,22 +92,33 @@ export class Room {
     }
   }
 
+  /** Waits for an enlargement that is under way. */
+  close(): Promise<void> {
+    return this.turns.run(async () => {
+      this.isClosed = true;
+      closeSync(this.file);
+    });
+  }
+
   private async enlarge(needed: number): Promise<void> {
     if (this.fileBytes >= needed) return;
     await this.turns.run(async () => {
-      while (this.fileBytes < needed) {
-        this.fileBytes = (await stat(this.file)).size;
-        if (this.fileBytes < needed) await this.addStep(needed);
+      // The number of the descriptor may belong to another file by now. The transaction itself reports the closed folder.
+      if (this.isClosed) return;
+      if (this.measure() >= needed) return;
+      const step = Math.min(STEP.mostBytes, needed * STEP.share);
+      try {
+        // LMDB ignores bytes after its last page. An append cannot overwrite a page, even during a commit.
+        do await promisify(appendFile)(this.file, ZEROS);
+        while (this.measure() < needed + step);
+      } catch (error) {
+        if (this.measure() < needed) throw error;
       }
     });
   }
 
-  private async addStep(needed: number): Promise<void> {
-    try {
-      // LMDB ignores bytes after its last page. An append cannot overwrite a page, even during a commit.
-      await appendFile(this.file, Buffer.alloc(STEP_BYTES), { flag: constants.O_WRONLY | constants.O_APPEND });
-    } catch (error) {
-      if ((await stat(this.file)).size < needed) throw error;
-    }
+  private measure(): number {
+    this.fileBytes = fstatSync(this.file).size;
+    return this.fileBytes;
   }
 }
