@@ -8,7 +8,7 @@ import type { Transaction } from './records.js';
 import { clearOutdatedSequences } from './sequences.js';
 import { subscriptionKeys } from './subscription.js';
 import type { TopicStore } from './topic-store.js';
-import { trimLog, updateIf } from './trim.js';
+import { trimLogs, updateIf } from './trim.js';
 
 /** After this, the topic does not exist. Rejects with `invalidOperation` if it did not exist before. */
 export async function markDeleted(topic: TopicStore): Promise<void> {
@@ -56,7 +56,9 @@ export async function clearDeleted(topic: TopicStore): Promise<void> {
   const marker = { key: keys.deleted, text };
   const basis = { ...marker, absent: keys.topic };
   const segments = topic.segmentKeys(parseLayout(record.layout));
-  for (const key of segments) await trimLog(records, basis, key, Number.POSITIVE_INFINITY);
+  const logs = await records.read(segments);
+  const trims = segments.map((key) => ({ key, start: logs.get(key)?.start ?? 0, before: logs.get(key)?.end ?? 0 }));
+  await trimLogs(records, basis, trims);
   await clearFingerprints(records, keys, record.sequences ?? []);
   await clearOutdatedSequences(records, keys);
   const all = [

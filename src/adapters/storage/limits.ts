@@ -18,6 +18,8 @@ export interface Limits {
   readonly write: ReadLimits;
   /** The most entries that one transaction deletes. */
   readonly trim: number;
+  /** The most logs among which it divides them. */
+  readonly logsPerTrim: number;
   /** The size of a dedup window above which it keeps fewer floors. */
   readonly windowBytes: number;
 }
@@ -34,6 +36,7 @@ export function limitsOf({ updateLimits }: BrokerStorage): Limits {
     keysPerRead: Math.min(500, operations),
     write: { maxEntries: Math.min(1_000, entries), maxBytes: Math.min(4 * MIB, Math.floor(bytes / 2)) },
     trim: Math.min(10_000, operations - OTHER_WRITES),
+    logsPerTrim: updateLimits ? 1 : 64,
     // The largest entry leaves a quarter of a MiB for records.
     windowBytes: updateLimits ? Math.min(MIB, bytes) / 8 : Infinity,
   };

@@ -1,4 +1,4 @@
-/** Deletes the entries and the sealed segments that no subscription needs any more, one segment after the other. */
+/** Deletes the entries and the sealed segments that no subscription needs any more. */
 
 import { canPrune, recordOf } from '../../core/replication/index.js';
 import { pruneSegment } from '../../modules/layout/index.js';
@@ -7,7 +7,7 @@ import { parentsFirst, replaceLayout } from './layouts.js';
 import type { Values } from './records.js';
 import { subscriptionKeys } from './subscription.js';
 import type { TopicState, TopicStore } from './topic-store.js';
-import { trimLog, updateIf } from './trim.js';
+import { type Trim, trimLogs, updateIf } from './trim.js';
 
 /** Returns the ids of the deleted segments. */
 export async function prune(topic: TopicStore, withoutConsumers: boolean): Promise<number[]> {
@@ -27,8 +27,13 @@ export async function prune(topic: TopicStore, withoutConsumers: boolean): Promi
       ...subscriptionKeys(topic, state),
       ...cursors,
     ]);
+    const segmentIds = parentsFirst(state.layout).flatMap(({ segmentId }) =>
+      finished.has(segmentId) ? [] : segmentId,
+    );
+    const trims = segmentIds.flatMap((segmentId) => trimOf(topic, state, values, segmentId) ?? []);
+    if (!(await trimLogs(records, { key: keys.topic, text: state.text }, trims))) continue;
     let outcome: Outcome = 'kept';
-    for (const { segmentId } of parentsFirst(state.layout).filter(({ segmentId }) => !finished.has(segmentId))) {
+    for (const segmentId of segmentIds) {
       outcome = await pruneOne(topic, state, values, segmentId);
       if (outcome !== 'changed') finished.add(segmentId);
       if (outcome === 'deleted') pruned.push(segmentId);
@@ -42,21 +47,29 @@ export async function prune(topic: TopicStore, withoutConsumers: boolean): Promi
 /** After `changed` and `deleted`, the state of the topic is outdated. */
 type Outcome = 'kept' | 'deleted' | 'changed';
 
+/** The entries of a segment that all subscriptions have passed. */
+function trimOf(topic: TopicStore, state: TopicState, values: Values, segmentId: number): Trim | undefined {
+  const key = topic.keys.segment(segmentId);
+  const stored = values.get(key);
+  if (stored === undefined) return undefined;
+  const positions = subscriptionKeys(topic, state).map(
+    (subscription) => values.get(subscription)?.next[segmentId] ?? 0,
+  );
+  return { key, start: stored.start, before: Math.max(stored.start, Math.min(stored.end, ...positions)) };
+}
+
+/** Deletes a segment that has ended, after its entries. */
 async function pruneOne(topic: TopicStore, state: TopicState, values: Values, segmentId: number): Promise<Outcome> {
   const { keys, records } = topic;
   const [key, basis] = [keys.segment(segmentId), { key: keys.topic, text: state.text }];
   const [stored, segment] = [values.get(key), state.layout.segments.get(segmentId)];
   if (stored === undefined || segment === undefined) return 'kept';
-  const positions = subscriptionKeys(topic, state).map(
-    (subscription) => values.get(subscription)?.next[segmentId] ?? 0,
-  );
-  const needed = Math.max(stored.start, Math.min(stored.end, ...positions));
-  if (needed > stored.start && !(await trimLog(records, basis, key, needed))) return 'changed';
+  const isEmpty = trimOf(topic, state, values, segmentId)?.before === stored.end;
   // An acknowledgement of the last entry is not enough for a replicator: it must also have seen that the segment has ended.
   const drained = state.remotes.map(
     (remote) => recordOf(segment, cursorsOf(values.get(keys.cursors(remote))))?.drained,
   );
-  if (!canPrune(segment, [stored.sealed, needed === stored.end, ...drained])) return 'kept';
+  if (!canPrune(segment, [stored.sealed, isEmpty, ...drained])) return 'kept';
   const outcome = await updateIf(records, basis, [key], (transaction): Outcome => {
     replaceLayout(topic, transaction, state, pruneSegment(state.layout, segmentId));
     return 'deleted';
