@@ -16,9 +16,14 @@ export async function bothVersions<Sdk>(today: Sdk, folders: readonly string[]):
   ];
 }
 
+/** The clients of HTTP and Pulsar have always needed `setImmediate`, to join the requests of one turn of the event loop. */
+export const BUT_IMMEDIATES: Parameters<typeof vi.useFakeTimers>[0] = {
+  toFake: ['setTimeout', 'clearTimeout', 'setInterval', 'clearInterval', 'Date', 'performance'],
+};
+
 /** No timer fires until the test ends. */
-export function stopTimers(): void {
-  vi.useFakeTimers();
+export function stopTimers(options?: Parameters<typeof vi.useFakeTimers>[0]): void {
+  vi.useFakeTimers(options);
   onTestFinished(() => void vi.useRealTimers());
 }
 

@@ -134,7 +134,7 @@ it.each(RELEASES.slice(10))('the floors in a cursor of release %s are read whole
 });
 
 it.each(RELEASES.slice(11))('the results of a first start in the cursors of release %s are read whole', (release) => {
-  const stored: unknown[] = json(release, 'cursor-first-start.json');
+  const stored = json(release, 'cursor-first-start.json') as unknown[];
   expect(stored.map((one) => parseCursor(one))).toEqual(CURSORS_OF_FIRST_START);
 });
 

@@ -7,7 +7,7 @@ import { formatLayout, type Layout, parseLayout } from '../../modules/layout/ind
 import type { SegmentHash } from '../../modules/ring/index.js';
 import { systemRandom } from '../../platform/index.js';
 import type { ReadLimits, StoredEntry } from '../../ports/index.js';
-import { type SegmentRecord, TopicKeys, type TopicRecord } from './format.js';
+import { type Key, type SegmentRecord, TopicKeys, type TopicRecord } from './format.js';
 import type { Records, Transaction, Values } from './records.js';
 
 export interface TopicSettings {
@@ -89,7 +89,7 @@ export class TopicStore {
     transaction.put(this.keys.topic, { generation, consumers, remotes, layout, revision, prunedEntries });
   }
 
-  segmentKeys({ segments }: Layout): string[] {
+  segmentKeys({ segments }: Layout): Key<SegmentRecord>[] {
     return Array.from(segments.keys(), (segmentId) => this.keys.segment(segmentId));
   }
 
