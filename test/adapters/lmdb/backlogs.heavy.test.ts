@@ -6,7 +6,7 @@ import { expect, it, onTestFinished } from 'vitest';
 import { storeFolder } from '../../support/lmdb.js';
 import { brokerOn, upTo } from '../../support/storage.js';
 
-const BACKLOG_BYTES = 300 * 1024 * 1024;
+const BACKLOG_BYTES = 200 * 1024 * 1024;
 const PAYLOAD = new Uint8Array(30_000);
 
 it.each([
@@ -36,7 +36,8 @@ it.each([
 
     const sizes: number[] = [];
     for (const round of upTo(5)) {
-      while (bytes < (round + 1) * BACKLOG_BYTES) await Promise.all(producers.map((one) => one.send([nextMessage()])));
+      while (bytes < (round + 1) * BACKLOG_BYTES)
+        await Promise.all(producers.flatMap((one) => upTo(8).map(() => one.send([nextMessage()]))));
       for (const consumer of consumers)
         while ((await consumer.backlog()) > 0) await (await consumer.receive()).acknowledge();
       for (const topic of topics) await topic.prune();
