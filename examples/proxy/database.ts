@@ -55,7 +55,9 @@ async function postgres(url: string): Promise<Driver> {
   pool.on('error', () => undefined).on('connect', (client) => client.on('error', () => undefined));
   return {
     // Each statement must see what was committed while an earlier one waited for a lock.
-    begin: 'BEGIN ISOLATION LEVEL READ COMMITTED',
+    // A client never resends a confirmed batch, so a commit must be durable even if the server's default is otherwise.
+    begin: `BEGIN ISOLATION LEVEL READ COMMITTED;
+      SELECT set_config('synchronous_commit', 'on', true) WHERE current_setting('synchronous_commit') = 'off'`,
     close: () => pool.end(),
     async connect() {
       const client = await pool.connect();
@@ -75,7 +77,8 @@ async function postgres(url: string): Promise<Driver> {
 
 async function sqlite(file: string): Promise<Driver> {
   const db = new (await import('better-sqlite3')).default(file);
-  db.exec('PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL');
+  // With these settings, a commit survives a power failure. Only macOS needs `fullfsync`.
+  db.exec('PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL; PRAGMA fullfsync = ON');
   const query: Query = async <Row>(sql: string, ...values: readonly (string | number)[]) => {
     const statement = db.prepare<[object], Row>(sql);
     const named = Object.fromEntries(values.map((value, i) => [i + 1, value]));
