@@ -17,9 +17,11 @@ export interface Hooks {
 
 // At READ COMMITTED, a statement sees all that was committed while an earlier statement waited for a lock.
 // The timeouts are set on the server. With a timeout in the client alone, each retry would leave a waiting connection there.
+// The loop takes a commit as proof that records are stored, so it must be durable even if the server's default is otherwise.
 const BEGIN = `BEGIN ISOLATION LEVEL READ COMMITTED;
   SET LOCAL statement_timeout = '20s';
-  SET LOCAL idle_in_transaction_session_timeout = '20s'`;
+  SET LOCAL idle_in_transaction_session_timeout = '20s';
+  SELECT set_config('synchronous_commit', 'on', true) WHERE current_setting('synchronous_commit') = 'off'`;
 
 export function openDatabase(url: string, hooks: Hooks = {}): Database {
   const pool = new pg.Pool({ connectionString: url, connectionTimeoutMillis: 30_000, query_timeout: 30_000 });

@@ -49,9 +49,11 @@ async function step({ pool, topic }: RelayJob): Promise<boolean> {
 
   // 3. Give the next number to the oldest rows, unless another instance has done that. A row that commits late is
   // still in the outbox, so it joins a later send.
+  // RETURNING makes this commit durable on any server. Otherwise a crash could give the same number to other rows.
   const next = await pool.query(
     `UPDATE outbox_send SET sequence = sequence + 1, ids = ARRAY(SELECT id FROM outbox ORDER BY id LIMIT 100)
-     WHERE sequence = $1 AND EXISTS (SELECT FROM outbox)`,
+     WHERE sequence = $1 AND EXISTS (SELECT FROM outbox)
+     RETURNING (SELECT set_config('synchronous_commit', 'on', true) WHERE current_setting('synchronous_commit') = 'off')`,
     [sequence],
   );
   return next.rowCount === 1;

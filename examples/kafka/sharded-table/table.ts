@@ -16,6 +16,9 @@ const SCHEMA = `
   create table set_aside (kafka_partition int, kafka_offset int8, key bytea, value bytea, reason text)`;
 export const WINDOWS =
   'select segment::float8 as "segmentId", source, floors, seen_ms::float8 as "seenAtMs" from windows';
+/** The loop takes a commit as proof, and a consumer remembers the ids that it has seen. So a crash must undo no commit. */
+const BE_DURABLE =
+  "select set_config('synchronous_commit', 'on', true) where current_setting('synchronous_commit') = 'off'";
 
 /** `forwardTopic` only reports a call that hangs, so each has a time limit. A pipeline sends several statements in one round trip. */
 export function connect(connectionString: string): pg.Pool {
@@ -34,7 +37,7 @@ export function transactionsOf(pool: pg.Pool): Transact {
     const client = await pool.connect();
     const query: Query = async (text, ...values) => (await client.query(text, values)).rows;
     try {
-      await query('begin isolation level read committed');
+      await Promise.all([query('begin isolation level read committed'), query(BE_DURABLE)]);
       const result = await work(query);
       await query('commit');
       client.release();
