@@ -2,6 +2,7 @@
 import type { KafkaRecord } from 'isthmus/adapters/kafka';
 import { binaryArray } from 'isthmus/adapters/postgres';
 import type pg from 'pg';
+import { logSetAside } from './set-aside-log.js';
 
 // Write records with your own SQL. Its effects commit once for each record, so it can add to a total.
 // Totals are locked in the order of their customers, so that two processes do not deadlock.
@@ -16,7 +17,9 @@ const INSERT = `
   insert into totals select customer, sum(cents) from added group by customer order by customer
   on conflict (customer) do update set cents = totals.cents + excluded.cents`;
 
-export async function write(client: pg.PoolClient, records: readonly KafkaRecord[]): Promise<void> {
+type Order = Pick<KafkaRecord, 'key' | 'value' | 'timestampMs'>;
+
+export async function write(client: pg.PoolClient, records: readonly Order[]): Promise<void> {
   const customers = records.map(({ key }) => key);
   const values = records.map(({ value }) => value);
   const times = records.map(({ timestampMs }) => timestampMs);
@@ -24,8 +27,17 @@ export async function write(client: pg.PoolClient, records: readonly KafkaRecord
   await client.query(INSERT, [binaryArray('text', customers), binaryArray('text', values), binaryArray('int8', times)]);
 }
 
+const HAS_TIME = "select from pg_attribute where attrelid = 'rejected'::regclass and attname = 'timestamp_ms'";
+const COLUMNS = 'topic_id, kafka_partition, kafka_offset, key, value, reason';
+const SET_ASIDE = `insert into rejected (${COLUMNS}, timestamp_ms) values ($1, $2, $3, $4, $5, $6, $7)`;
+const SET_ASIDE_WITHOUT_TIME = `insert into rejected (${COLUMNS}) values ($1, $2, $3, $4, $5, $6)`;
+
 // A record that PostgreSQL rejects, such as broken JSON, comes here. Without this function, it blocks its partition.
 export async function onRejected(client: pg.PoolClient, record: KafkaRecord, error: Error): Promise<void> {
   const row = [record.topicId, record.partition, record.offset, record.key, record.value, error.message];
-  await client.query('insert into rejected values ($1, $2, $3, $4, $5, $6)', row);
+  // bring-back.ts needs the time. A table from before version 0.12.0 has no column for it.
+  const hasTime = (await client.query(HAS_TIME)).rowCount === 1;
+  if (hasTime) await client.query(SET_ASIDE, [...row, record.timestampMs]);
+  else await client.query(SET_ASIDE_WITHOUT_TIME, row);
+  logSetAside('rejected', record.partition, error);
 }

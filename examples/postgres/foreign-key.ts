@@ -8,7 +8,13 @@ export const startsEmpty = ['orders', 'rejected_orders'];
 export const onRejected = setAsideIn('rejected_orders');
 
 // The ids have the same order as in the mirror, so the two copies cannot deadlock.
-const ADD_PLACEHOLDERS = 'insert into customers (id) select unnest($1::text[]) order by 1 on conflict do nothing';
+// Known customers are left out, because `on conflict` would wait for each transaction that changes them, such as a refill.
+const ADD_PLACEHOLDERS = `
+  insert into customers (id)
+  select id from unnest($1::text[]) as given (id)
+  where not exists (select from customers where customers.id = given.id)
+  order by id
+  on conflict do nothing`;
 const ADD_ORDERS = `
   insert into orders (customer, body, kafka_partition, kafka_offset)
   select unnest($1::text[]), unnest($2::text[])::jsonb, unnest($3::int4[]), unnest($4::int8[])`;

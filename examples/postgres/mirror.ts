@@ -10,14 +10,16 @@ export const onRejected = setAsideIn('rejected_customers');
 
 // All copies lock the customers in the order of their ids, so they cannot deadlock.
 const UPSERT = `
-  insert into customers as stored (id, body, kafka_partition, newest_ms)
-  select id, body::jsonb, kafka_partition, newest_ms
-  from unnest($1::text[], $2::text[], $3::int4[], $4::int8[]) as given (id, body, kafka_partition, newest_ms)
+  insert into customers as stored (id, body, kafka_partition, newest_ms, kafka_offset)
+  select id, body::jsonb, kafka_partition, newest_ms, kafka_offset
+  from unnest($1::text[], $2::text[], $3::int4[], $4::int8[], $5::int8[])
+    as given (id, body, kafka_partition, newest_ms, kafka_offset)
   order by id
   on conflict (id) do update
   set body = excluded.body,
     kafka_partition = excluded.kafka_partition,
-    newest_ms = greatest(stored.newest_ms, excluded.newest_ms)
+    newest_ms = greatest(stored.newest_ms, excluded.newest_ms),
+    kafka_offset = excluded.kafka_offset
   where stored.kafka_partition is null -- a placeholder
     or stored.kafka_partition = excluded.kafka_partition
     or (stored.newest_ms, stored.kafka_partition) < (excluded.newest_ms, excluded.kafka_partition)`;
@@ -41,11 +43,13 @@ export async function write(client: pg.PoolClient, messages: readonly Message[])
   const bodies = rows.map((row) => row.value);
   const partitions = rows.map((row) => row.partition);
   const timestamps = rows.map((row) => row.timestampMs);
+  const offsets = rows.map((row) => row.offset);
   await client.query(UPSERT, [
     binaryArray('text', ids),
     binaryArray('text', bodies),
     binaryArray('int4', partitions),
     binaryArray('int8', timestamps),
+    binaryArray('int8', offsets),
   ]);
 
   // 3. If the list has a key in several partitions, each further partition gets its own statement.

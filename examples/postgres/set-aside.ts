@@ -1,12 +1,35 @@
 import type pg from 'pg';
 import type { Message } from './message.js';
 
+/** A wrong constraint rejects each message, so the log gets at most one line a minute for each table. */
+const QUIET_MS = 60_000;
+
 /** Returns an `onRejected` for this table. It stores a message as bytes, which no table refuses. */
 export function setAsideIn(table: string) {
-  const insert = `insert into ${table} (key, value, reason, kafka_partition, kafka_offset) values ($1, $2, $3, $4, $5)`;
+  const columns = 'key, value, reason, kafka_partition, kafka_offset';
+  const insert = `insert into ${table} (${columns}, timestamp_ms) values ($1, $2, $3, $4, $5, $6)`;
+  const insertWithoutTime = `insert into ${table} (${columns}) values ($1, $2, $3, $4, $5)`;
+  let quietUntilMs = 0;
+
   return async (client: pg.PoolClient, message: Message, error: Error): Promise<void> => {
-    await client.query(insert, [message.key, message.value, error.message, message.partition, message.offset]);
+    // 1. Store all that `bringBack` needs. A table from before version 0.12.0 has no column for the time.
+    const row = [message.key, message.value, error.message, message.partition, message.offset];
+    if (await hasColumn(client, table, 'timestamp_ms')) await client.query(insert, [...row, message.timestampMs]);
+    else await client.query(insertWithoutTime, row);
+
+    // 2. Log it, because the destination sends no report for this message.
+    if (performance.now() < quietUntilMs) return;
+    quietUntilMs = performance.now() + QUIET_MS;
+    console.error(
+      `setAside: a record of partition ${message.partition} goes to the table ${table}: ${error.message}. Further records are not logged for a minute.`,
+    );
   };
 }
 
 export const setAside = setAsideIn('rejected');
+
+export async function hasColumn(client: pg.Pool | pg.PoolClient, table: string, column: string): Promise<boolean> {
+  const sql = 'select from pg_attribute where attrelid = $1::regclass and attname = $2';
+  const { rowCount } = await client.query(sql, [table, column]);
+  return rowCount === 1;
+}

@@ -1,9 +1,9 @@
 -- The progress gets a schema of its own, which tools for migrations leave alone.
 create schema replication;
-create table rejected (key bytea, value bytea, reason text, kafka_partition int, kafka_offset int8);
+create table rejected (key bytea, value bytea, reason text, kafka_partition int, kafka_offset int8, timestamp_ms int8);
 
 -- mirror.ts
-create table customers (id text primary key, body jsonb, kafka_partition int, newest_ms int8);
+create table customers (id text primary key, body jsonb, kafka_partition int, newest_ms int8, kafka_offset int8);
 create view live_customers as select id, body from customers where body is not null;
 create table rejected_customers (like rejected);
 

@@ -2,6 +2,7 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { admitSpans, hashKey, type TopicDestination } from 'isthmus/forwarding';
 import pg from 'pg';
+import { logSetAside } from '../set-aside-log.js';
 import { putWindows, type Query, type Transact, WINDOWS, type Window } from './table.js';
 
 export type KafkaRecord = { partition: number; position: bigint; key: Buffer | null; value: Buffer | null };
@@ -36,12 +37,23 @@ async function insertOrSetAside(query: Query, rows: readonly Row[]): Promise<voi
   await insert(query, rows).catch(async (error: unknown) => {
     if (!(error instanceof pg.DatabaseError && /^2[23]/.test(error.code ?? ''))) throw error;
     await query('rollback to attempt');
-    if (rows.length === 1)
-      return query('insert into set_aside values ($1, $2, $3, $4, $5)', ...columnsOf(rows).flat(), error.message);
+    const [first, second] = rows;
+    if (first !== undefined && second === undefined) {
+      await query('insert into set_aside values ($1, $2, $3, $4, $5)', ...columnsOf(rows).flat(), error.message);
+      return logSetAside('set_aside', first[1].partition, error);
+    }
     await insertOrSetAside(query, rows.slice(0, rows.length >> 1));
     return insertOrSetAside(query, rows.slice(rows.length >> 1));
   });
   await query('release attempt');
+}
+
+/** Appends a record that was set aside to the present segment of its key. The windows have counted it already. */
+export async function storeLate(query: Query, record: KafkaRecord): Promise<void> {
+  const lock = 'select id::float8 from segments where $1 between lo and hi and not sealed for update';
+  const [segment] = await query<{ id: number }>(lock, hashOf(record));
+  if (segment === undefined) throw new Error('a split or a merge has just replaced its segment, so try again');
+  await insert(query, [[segment.id, record]]);
 }
 
 async function store(query: Query, calls: readonly Call[], write: (query: Query, rows: Row[]) => Promise<unknown>) {
