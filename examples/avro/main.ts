@@ -1,8 +1,9 @@
-/** Mirrors a Kafka topic with Avro values in the table `customers`. */
+/** Mirrors a Kafka topic with Avro records in the table `customers`. */
 import { openKafkaTopic } from 'isthmus/adapters/kafka';
 import { openPostgresDestination } from 'isthmus/adapters/postgres';
 import pg from 'pg';
 import { onRejected, startsEmpty } from '../postgres/mirror.js';
+import { hasColumn } from '../postgres/set-aside.js';
 import { Schemas } from './schemas.js';
 import { write } from './write.js';
 
@@ -24,6 +25,10 @@ const schemas = new Schemas({ baseURLs: [registryUrl] }, `${name}-value`);
 
 // 3. Open the database. `write` sets undecodable records aside, and `onRejected` those that the table refuses.
 const pool = new pg.Pool({ connectionString: postgresUrl, connectionTimeoutMillis: 10_000, idleTimeoutMillis: 60_000 });
+if (!(await hasColumn(pool, 'customers', 'kafka_offset'))) {
+  console.error('The tables are from isthmus 0.11.0. Run: ALTER TABLE customers ADD kafka_offset int8');
+  process.exit(1);
+}
 const tables = await openPostgresDestination(pool, {
   // The SQL of a refill has this name too.
   name: 'customers',

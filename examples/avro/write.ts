@@ -1,19 +1,27 @@
-/** Decodes Avro values to JSON, and passes them to the recipe for a mirror. The key of a record is text. */
+/** Decodes Avro records, and passes them to the recipe for a mirror. */
 import type { KafkaRecord } from 'isthmus/adapters/kafka';
 import type pg from 'pg';
+import type { Message } from '../postgres/message.js';
 import * as mirror from '../postgres/mirror.js';
+import * as mirrorLate from '../postgres/mirror-late.js';
 import { decoderOf } from './decode.js';
 import type { Schemas } from './schemas.js';
 
 export async function write(client: pg.PoolClient, records: readonly KafkaRecord[], schemas: Schemas): Promise<void> {
   const decode = decoderOf(schemas);
-  const messages: KafkaRecord[] = [];
+  const messages: Message[] = [];
   for (const record of records) {
     // Do not catch this error. It rolls the transaction back, and the records are retried.
     const decoded = await decode(record);
     if (decoded.kind === 'undecodable') await mirror.onRejected(client, record, new Error(decoded.reason));
-    else if (decoded.kind === 'tombstone') messages.push(record);
-    else messages.push({ ...record, value: Buffer.from(JSON.stringify(decoded.value)) });
+    else messages.push(decoded.message);
   }
   await mirror.write(client, messages);
+}
+
+/** Stores a record that was set aside. The table of rejected records has its Avro bytes. */
+export async function storeLate(client: pg.PoolClient, record: Message, schemas: Schemas): Promise<void> {
+  const decoded = await decoderOf(schemas)(record);
+  if (decoded.kind === 'undecodable') throw new Error(decoded.reason);
+  await mirrorLate.storeLate(client, decoded.message);
 }

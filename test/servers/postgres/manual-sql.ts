@@ -10,6 +10,7 @@ function blockOf(page: string, part: string): string {
 export const RECIPE_TABLES = read('examples/postgres/tables.sql');
 export const REFILL_ORDERS = blockOf('postgres.md', 'TRUNCATE');
 export const NEXT_OFFSETS = blockOf('postgres.md', 'next_offset');
-export const REFILL_MIRROR = blockOf('postgres-recipes.md', 'TRUNCATE');
+export const REFILL_MIRROR = blockOf('postgres-recipes.md', 'SET body = NULL');
 export const FORGET_PARTITIONS = blockOf('postgres-recipes.md', 'SET kafka_partition');
 export const MISSING_CUSTOMERS = blockOf('postgres-recipes.md', 'kafka_partition IS NULL');
+export const DEBEZIUM_VIEW = blockOf('kafka-avro.md', 'customer_rows');

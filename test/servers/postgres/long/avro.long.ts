@@ -1,4 +1,4 @@
-/** The Avro recipe, in a folder with its packages, on a real registry. Confluent's serializer makes the good records. */
+/** The Avro recipe, in a folder with its packages, on a real registry. Confluent's serializer and Avro's Java library make the good records. */
 import { execFile } from 'node:child_process';
 import { cpSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
@@ -10,19 +10,25 @@ import type { KafkaRecord } from 'isthmus/adapters/kafka';
 import { openPostgresDestination } from 'isthmus/adapters/postgres';
 import { forwardTopic, type TopicShard } from 'isthmus/forwarding';
 import type pg from 'pg';
-import { afterAll, beforeAll, beforeEach, expect, it, onTestFinished } from 'vitest';
+import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
+import { bringBack } from '../../../../examples/postgres/bring-back.js';
 import * as foreignKey from '../../../../examples/postgres/foreign-key.js';
+import type { Message } from '../../../../examples/postgres/message.js';
 import { onRejected, startsEmpty } from '../../../../examples/postgres/mirror.js';
 import { installRecipePackages } from '../../../../scripts/postgres/recipe-packages.js';
 import { type SchemaRegistry, startSchemaRegistry } from '../../../../scripts/postgres/schema-registry.js';
 import { poolOf, Stage } from '../destination-stage.js';
-import { RECIPE_TABLES, REFILL_MIRROR } from '../manual-sql.js';
+import { DEBEZIUM_VIEW, RECIPE_TABLES, REFILL_MIRROR } from '../manual-sql.js';
+import { writeWithJava } from './avro-java/writer.js';
 import { type Fault, startRegistryProxy } from './registry-proxy.js';
+import { startStandInRegistry } from './stand-in-registry.js';
 
 /** The project has no types for the packages of the recipe. */
 interface Recipe {
   readonly Schemas: new (config: object, subject: string) => unknown;
   write(client: pg.PoolClient, records: readonly KafkaRecord[], schemas: unknown): Promise<void>;
+  storeLate(client: pg.PoolClient, record: Message, schemas: unknown): Promise<void>;
+  readonly overrides: { schemas: Record<number, unknown>; idOfKey?: ((key: Buffer) => string) | undefined };
 }
 interface Confluent {
   readonly SchemaRegistryClient: new (config: object) => { register(subject: string, info: object): Promise<number> };
@@ -64,7 +70,7 @@ class Partition {
 
   constructor(private readonly partition = 0) {}
 
-  add(key: string | null, value: Buffer | null, more: Partial<KafkaRecord> = {}): this {
+  add(key: string | Buffer | null, value: Buffer | null, more: Partial<KafkaRecord> = {}): this {
     const offset = BigInt(this.records.length);
     const place = { topicId: 'id', partition: this.partition, offset, position: offset };
     this.records.push({
@@ -80,8 +86,10 @@ class Partition {
 }
 
 /** Copies the partitions as `main.ts` does, until the test ends. Returns the messages of the reports. */
-async function copy(url: string, ...partitions: Partition[]): Promise<string[]> {
-  const schemas = new recipe.Schemas({ baseURLs: [url] }, SUBJECT);
+const copy = (url: string, ...partitions: Partition[]) => copyWith(schemasOf(url), ...partitions);
+const schemasOf = (url: string, subject = SUBJECT) => new recipe.Schemas({ baseURLs: [url] }, subject);
+
+async function copyWith(schemas: unknown, ...partitions: Partition[]): Promise<string[]> {
   const tables = await openPostgresDestination(poolOf(stage.url), {
     name: 'customers',
     source: { positionOf: (record: KafkaRecord) => record.position, hashOf: () => 0 },
@@ -118,7 +126,8 @@ const rejected = () =>
 beforeAll(async () => {
   folder = await installRecipePackages('', 'avro');
   for (const name of ['avro', 'postgres']) cpSync(join('examples', name), join(folder, name), { recursive: true });
-  recipe = { ...(await import(join(folder, 'avro/schemas.ts'))), ...(await import(join(folder, 'avro/write.ts'))) };
+  const load = (file: string) => import(join(folder, 'avro', file));
+  recipe = { ...(await load('schemas.ts')), ...(await load('write.ts')), ...(await load('overrides.ts')) };
   confluent = createRequire(`${folder}/`)('@confluentinc/schemaregistry');
   registry = await startSchemaRegistry();
   client = new confluent.SchemaRegistryClient({ baseURLs: [registry.url] });
@@ -130,6 +139,7 @@ afterAll(async () => {
   rmSync(folder, { recursive: true });
 });
 beforeEach(async () => {
+  Object.assign(recipe.overrides, { schemas: {}, idOfKey: undefined });
   await stage.sql('drop table orders, rejected; drop schema if exists replication');
   await stage.sql(`${RECIPE_TABLES}${readFileSync('examples/avro/tables.sql', 'utf8')}`);
 });
@@ -350,4 +360,268 @@ it('a good record that the recipe cannot read blocks its partition, and is not s
   await expect.poll(() => reports.join()).toContain('the schema id is in a header');
   await expect.poll(() => reports.join()).toContain('the schema has rules');
   expect([await customers(), await rejected()]).toEqual([[], []]);
+});
+
+const bodies = () => stage.sql('select id, body from live_customers order by id');
+const record = (name: string, fields: Record<string, unknown>, more: object = {}) => ({
+  type: 'record',
+  name,
+  fields: Object.entries(fields).map(([name, type]) => ({ name, type })),
+  ...more,
+});
+const referenceTo = (name: string, subject: string) => ({ name, subject, version: 1 });
+
+describe("a record that Avro's Java library has written", () => {
+  const COUNTRY = { type: 'enum', name: 'Country', namespace: 'shop', symbols: ['DE', 'FR'] };
+  const ADDRESS = record('Address', { country: 'Country' }, { namespace: 'shop' });
+  const BOX = record('Box', { size: 'int' });
+
+  /** The last field of each case is the JSON in `body`, if it differs from Avro's JSON. */
+  it.each<[string, object, unknown, unknown?]>([
+    ['a field with the name default', { type: record('Flags', { default: 'boolean' }) }, { default: true }],
+    ['an alias with a hyphen', { type: { ...BOX, aliases: ['old-shop.Box'] } }, { size: 1 }],
+    ['a hyphen in a namespace', { type: { ...BOX, namespace: 'my-shop.2024' } }, { size: 1 }],
+    ['a name that is not ASCII', { type: { ...BOX, name: 'Größe' } }, { size: 1 }],
+    [
+      'a type without a namespace that is used within a namespace',
+      { type: record('Pair', { a: BOX, b: record('shop.Inner', { box: 'Box' }) }) },
+      { a: { size: 1 }, b: { box: { size: 2 } } },
+    ],
+    [
+      'a name in the place of a definition',
+      { type: record('Pair', { a: BOX, b: { type: 'Box' } }) },
+      { a: { size: 1 }, b: { size: 2 } },
+    ],
+    ['a union of null and one record', { type: ['null', BOX] }, { Box: { size: 1 } }, { size: 1 }],
+    [
+      'a union of several records',
+      { type: ['null', BOX, record('Bag', { size: 'int' }, { namespace: 'my-shop' })] },
+      { 'my-shop.Bag': { size: 1 } },
+      { 'my_shop.Bag': { size: 1 } },
+    ],
+    ['a union of two kinds of numbers', { type: ['int', 'double'] }, { double: 1.5 }],
+    ['a union of a text and a number', { type: ['string', 'int'] }, { int: 1 }, 1],
+  ])('is stored if its schema has %s', async (title, field, value, expected = value) => {
+    const schema = customerWith({ name: 'extra', ...field });
+    const id = await register(title.replaceAll(' ', '-'), schema);
+    const [bytes = []] = await writeWithJava([schema], [{ name: 'Anna', extra: value }]);
+    const reports = await copy(registry.url, new Partition().add('a', framed(id, ...bytes)));
+    await expect.poll(async () => [await bodies(), reports]).toEqual([['a', { name: 'Anna', extra: expected }], []]);
+  });
+
+  it.each<[string, object, unknown, unknown?]>([
+    ['the default null after a string', { type: ['string', 'null'], default: null }, { string: 'a' }, 'a'],
+    ['a default of the second branch', { type: ['null', 'string'], default: 'basic' }, { string: 'gold' }, 'gold'],
+    ['the default null without a union', { type: 'string', default: null }, 'a'],
+  ])('is stored if its schema has %s, which a strict parser refuses', async (_, field, value, expected = value) => {
+    const schema = customerWith({ name: 'extra', ...field });
+    const url = await startStandInRegistry([{ subject: SUBJECT, schema }]);
+    const [bytes = []] = await writeWithJava([schema], [{ name: 'Anna', extra: value }]);
+    const reports = await copy(url, new Partition().add('a', framed(1, ...bytes)));
+    await expect.poll(async () => [await bodies(), reports]).toEqual([['a', { name: 'Anna', extra: expected }], []]);
+  });
+
+  it('is stored if its references have references, of which one is shared', async () => {
+    const schema = customerWith({ name: 'home', type: 'shop.Address' }, { name: 'born', type: 'shop.Country' });
+    const [address, country] = [referenceTo('shop.Address', 'address'), referenceTo('shop.Country', 'country')];
+    await register('country', COUNTRY);
+    await register('address', ADDRESS, { references: [country] });
+    const id = await register('with-address', schema, { references: [address, country] });
+    const value = { name: 'Anna', home: { country: 'FR' }, born: 'DE' };
+    const [bytes = []] = await writeWithJava([COUNTRY, ADDRESS, schema], [value]);
+    const reports = await copy(registry.url, new Partition().add('a', framed(id, ...bytes)));
+    await expect.poll(async () => [await bodies(), reports]).toEqual([['a', value], []]);
+  });
+
+  it('is mirrored if it has the shape of a change event of Debezium, with its key and its tombstone', async () => {
+    const namespace = 'pg-1.inventory.customers';
+    const optional = (name: string, type: unknown) => ({ name, type: ['null', type], default: null });
+    const micros = { type: 'long', 'connect.version': 1, 'connect.name': 'io.debezium.time.MicroTimestamp' };
+    const id = { name: 'id', type: { type: 'int', 'connect.default': 0 }, default: 0 };
+    const row = { type: 'record', name: 'Value', fields: [id, NAME, optional('born', micros)] };
+    const snapshot = {
+      name: 'snapshot',
+      type: [{ type: 'string', 'connect.default': 'false' }, 'null'],
+      default: 'false',
+    };
+    const source = {
+      type: 'record',
+      name: 'Source',
+      namespace: 'io.debezium.connector.postgresql',
+      fields: [snapshot, optional('lsn', 'long')],
+    };
+    const fields = [
+      optional('before', row),
+      optional('after', 'Value'),
+      { name: 'source', type: source },
+      { name: 'op', type: 'string' },
+    ];
+    const envelope = { type: 'record', name: 'Envelope', namespace, fields, 'connect.name': `${namespace}.Envelope` };
+    const key = { type: 'record', name: 'Key', namespace, fields: [id], 'connect.name': `${namespace}.Key` };
+    const [valueId, keyId] = [await register('debezium-value', envelope), await register('debezium-key', key)];
+
+    const rowOf = (id: number, name: string) => ({ [`${namespace}.Value`]: { id, name, born: { long: 5 } } });
+    const event = (op: string, before: unknown, after: unknown) => ({
+      before,
+      after,
+      op,
+      source: { snapshot: null, lsn: { long: 7 } },
+    });
+    const changes = [
+      event('c', null, rowOf(1001, 'Anna')),
+      event('c', null, rowOf(1002, 'Ben')),
+      event('u', rowOf(1001, 'Anna'), rowOf(1001, 'Anne')),
+      event('d', rowOf(1002, 'Ben'), null),
+    ];
+    const values = (await writeWithJava([envelope], changes)).map((bytes) => framed(valueId, ...bytes));
+    const keys = await writeWithJava(
+      [key],
+      [1001, 1002, 1001, 1002, 1002].map((id) => ({ id })),
+    );
+    const partition = new Partition();
+    for (const [i, bytes] of keys.entries()) partition.add(framed(keyId, ...bytes), values[i] ?? null);
+
+    await stage.sql(`drop table customers, orders, rejected, rejected_customers, rejected_orders, records, events cascade;
+      drop schema replication; ${RECIPE_TABLES}; ${DEBEZIUM_VIEW}`);
+    const reports = await copy(registry.url, partition);
+    await expect.poll(() => stage.sql('select count(*)::int from customers where kafka_offset in (2, 4)')).toEqual([2]);
+    const [before, after] = ['Anna', 'Anne'].map((name) => ({ id: 1001, name, born: '5' }));
+    expect(await bodies()).toEqual(['{"id":"1001"}', { before, after, op: 'u', source: { snapshot: null, lsn: '7' } }]);
+    expect([await stage.sql('table customer_rows'), await rejected(), reports]).toEqual([[1001, 'Anne'], [], []]);
+  });
+});
+
+describe('a key', () => {
+  const anna = () => serialize(first, { name: 'Anna' });
+
+  it('in Avro becomes the id, which stays the same in a new version of its schema', async () => {
+    const [text, int, long] = [
+      await register('text-key', 'string'),
+      await register('int-key', 'int'),
+      await register('long-key', 'long'),
+    ];
+    const [narrow, wide] = [
+      await register('id-key', record('Key', { id: 'int' })),
+      await register('id-key', record('Key', { id: 'long' })),
+    ];
+    const ben = await serialize(first, { name: 'Ben' });
+    const partition = new Partition().add(framed(text, 2, 97), await anna());
+    partition.add(framed(int, 14), await anna()).add(framed(long, 14), ben);
+    partition.add(framed(narrow, 2), await anna()).add(framed(wide, 2), ben);
+    partition.add(framed(narrow, 4), await anna()).add(framed(wide, 4), null);
+    const reports = await copy(registry.url, partition);
+    await expect.poll(async () => (await customers()).toSorted()).toEqual(['7 Ben', 'a Anna', '{"id":"1"} Ben']);
+    expect([await rejected(), reports]).toEqual([[], []]);
+  });
+
+  it('that does not fit its schema sets its record aside, and so does any key beside a damaged value', async () => {
+    const text = await register('text-key', 'string');
+    const partition = new Partition().add(framed(text, 8, 97), await anna()).add(Buffer.of(0xff), Buffer.of(0xff));
+    const reports = await copy(registry.url, partition.add('last', await anna()));
+    await expect.poll(customers).toEqual(['last Anna']);
+    const reasons = await stage.sql('select reason from rejected_customers order by kafka_offset');
+    expect([reasons, reports]).toEqual([
+      [expect.stringContaining('the key do not fit'), 'no magic byte and schema id'],
+      [],
+    ]);
+  });
+
+  it.each([
+    ["Kafka's LongSerializer", '00000000000003e8'],
+    ['a binary UUID', 'f81d4fae7dec11d0a76500a0c91e6bf6'],
+  ])('of %s blocks with its cause, until overrides.ts has idOfKey', async (_, hex) => {
+    const reports = await copy(registry.url, new Partition().add(Buffer.from(hex, 'hex'), await anna()));
+    await expect.poll(() => reports.join()).toMatch(/the key is neither text nor Avro: .*idOfKey in overrides.ts/);
+    recipe.overrides.idOfKey = (key) => key.toString('hex');
+    await expect.poll(customers).toEqual([`${hex} Anna`]);
+    expect(await rejected()).toEqual([]);
+  });
+
+  it('waits during an outage of the registry, although the schema of its value is known', async () => {
+    const proxy = await startRegistryProxy(registry.url);
+    const text = await register('text-key', 'string');
+    proxy.fail(response(503), `/schemas/ids/${text}?`);
+    const reports = await copy(proxy.url, new Partition().add(framed(text, 2, 97), await anna()));
+    await expect.poll(() => reports.join()).toContain(`cannot get schema ${text}`);
+    proxy.recover();
+    await expect.poll(customers).toEqual(['a Anna']);
+    expect(await rejected()).toEqual([]);
+  });
+});
+
+describe('in a context of the registry', () => {
+  const level = { type: 'enum', name: 'Level', symbols: ['low', 'high'] };
+  const prospect = record('Prospect', { name: 'string', level: 'Level' });
+
+  it('several types in one topic, their keys and their references are read', async () => {
+    const url = await startStandInRegistry([
+      { subject: ':.prod:shop.Customer', schema: customerWith() },
+      { subject: ':.prod:shop.Prospect', schema: prospect, references: [referenceTo('Level', 'level')] },
+      { subject: ':.prod:customers-key', schema: 'string' },
+      { subject: ':.prod:level', schema: level },
+      { subject: 'level', schema: { ...level, symbols: ['other', 'context'] } },
+    ]);
+    const partition = new Partition().add('a', framed(1, 2, 65)).add(framed(3, 2, 98), framed(2, 2, 66, 2));
+    const reports = await copyWith(schemasOf(url, ':.prod:shop.Customer'), partition);
+    await expect.poll(bodies).toEqual(['a', { name: 'A' }, 'b', { name: 'B', level: 'high' }]);
+    expect([await rejected(), reports]).toEqual([[], []]);
+  });
+
+  it('the subjects of the topic are found without the name of the context', async () => {
+    const url = await startStandInRegistry([
+      { subject: ':.prod:customers-value', schema: customerWith() },
+      { subject: ':.prod:customers-key', schema: 'string' },
+    ]);
+    await copy(url, new Partition().add(framed(2, 2, 97), framed(1, 2, 65)));
+    await expect.poll(customers).toEqual(['a A']);
+  });
+});
+
+describe('a schema that the recipe cannot use', () => {
+  const withField = (name: string) => customerWith({ name, type: 'int' });
+
+  /** Java takes any letter in the name of a field, and `avsc` does not. Returns the id, and the partition that it blocks. */
+  async function block() {
+    const id = await register('umlaut', withField('größe'));
+    const proxy = await startRegistryProxy(registry.url);
+    const blocked = new Partition().add('a', framed(id, 2, 65, 6)).add('b', framed(first, 2, 66));
+    const healthy = new Partition(1);
+    const reports = await copy(proxy.url, blocked, healthy);
+    await expect
+      .poll(() => reports.join())
+      .toContain(`the recipe cannot use schema ${id}: Error: invalid field name: größe`);
+    return { id, blocked, healthy, reports, proxy };
+  }
+
+  it('blocks only its partition, is fetched once, and is not blamed on the registry', async () => {
+    const { healthy, reports, proxy } = await block();
+    healthy.add('c', framed(second, 2, 67, 2));
+    await expect.poll(customers).toEqual(['c C 1']);
+    expect(reports.filter((report) => report.includes('registry'))).toEqual([]);
+    expect([await rejected(), proxy.requests.length]).toEqual([[], 2]);
+  });
+
+  it('is replaced through overrides.ts', async () => {
+    const { id, blocked } = await block();
+    recipe.overrides.schemas[id] = withField('size');
+    await copy(registry.url, blocked);
+    await expect.poll(bodies).toEqual(['a', { name: 'A', size: 3 }, 'b', { name: 'B' }]);
+  });
+
+  it('has its records set aside through overrides.ts, and they come back later without an old value', async () => {
+    const { id, blocked } = await block();
+    const text = await register('text-key', 'string');
+    blocked.add(framed(text, 2, 99), framed(id, 2, 67, 6)).add('c', framed(first, 2, 68));
+    recipe.overrides.schemas[id] = 'set aside';
+    await copy(registry.url, blocked);
+    await expect.poll(customers).toEqual(['b B', 'c D']);
+    expect(await rejected()).toHaveLength(2);
+
+    recipe.overrides.schemas[id] = withField('size');
+    const schemas = schemasOf(registry.url);
+    const counts = await bringBack(poolOf(stage.url), 'rejected_customers', (connection, late) =>
+      recipe.storeLate(connection, late, schemas),
+    );
+    expect([counts, await customers()]).toEqual([{ done: 2, failed: 0 }, ['a A', 'b B', 'c D']]);
+  });
 });
