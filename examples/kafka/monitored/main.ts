@@ -6,6 +6,7 @@ import { openKafkaTopic } from 'isthmus/adapters/kafka';
 import { openPostgresDestination } from 'isthmus/adapters/postgres';
 import pg from 'pg';
 import { onRejected, write } from '../orders.js';
+import { countSetAside } from './count-set-aside.js';
 import { createMonitor } from './monitor.js';
 
 const { values: flags } = parseArgs({
@@ -26,7 +27,8 @@ if (!flags.brokers || !flags.topic || !flags.postgres || !/^\d+$/.test(flags['ma
   process.exit(2);
 }
 
-// 1. Open the topic and the database.
+// 1. Open the topic and the database. The monitor learns of each list that is written, and each record that is rejected.
+const monitor = createMonitor(flags.topic, 1_000 * Number(flags['max-stalled-seconds']));
 const topic = await openKafkaTopic({
   topic: flags.topic,
   client: { bootstrapBrokers: flags.brokers.split(',') },
@@ -38,20 +40,26 @@ const tables = await openPostgresDestination(pool, {
   name: flags.topic,
   source: topic,
   startsEmpty: ['orders', 'totals', 'rejected'],
-  write,
-  onRejected,
+  async write(client, records) {
+    await write(client, records);
+    monitor.onWritten();
+  },
+  async onRejected(client, record, error) {
+    await onRejected(client, record, error);
+    monitor.onRejected(error);
+  },
 });
 
 // 2. Serve /health and /metrics. The server starts after the opening, so a process that cannot open never looks healthy.
-const monitor = createMonitor(flags.topic, 1_000 * Number(flags['max-stalled-seconds']));
 const server = createServer(monitor.onRequest).listen(Number(flags.port), flags.host);
 await once(server, 'listening');
 console.log(`serving /health and /metrics on ${flags.host}, port ${flags.port}`);
 
-// 3. Copy until a signal comes, and give each status to the monitor.
+// 3. Copy until a signal comes. Give each status to the monitor, and the number of rejected records.
 const stop = new AbortController();
 process.once('SIGINT', () => stop.abort());
 process.once('SIGTERM', () => stop.abort());
+const counting = countSetAside(flags.postgres, monitor.onSetAsideRows, stop.signal);
 await topic.forwardTo(tables, { signal: stop.signal, onStatus: monitor.onStatus });
 server.close();
-await pool.end();
+await Promise.all([counting, pool.end()]);

@@ -129,7 +129,8 @@ export interface KafkaPartitionStatus {
   readonly stop: KafkaReport | undefined;
   /**
    * For how long the partition has not moved, although it lags, its lag is unknown, or it is stopped. It is absent while the partition
-   * moves or has no lag, so idle time never counts. A wait for a producer's open transaction counts.
+   * moves or has no lag, so idle time never counts. A wait for a producer's open transaction counts, and so does the wait for
+   * a turn in a backlog, which can last for one write of each other partition.
    */
   readonly stalledMs?: number | undefined;
   /**

@@ -5,15 +5,18 @@ import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { buildSync } from 'esbuild';
 import type { KafkaForwardOptions, KafkaTopicOptions } from 'isthmus/adapters/kafka';
-import { afterAll, beforeAll, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { installMonitoredExample } from '../../../scripts/kafka/monitored.js';
-import { fail, MINUTE_MS, pass, Stage } from '../../adapters/kafka/stage.js';
+import { fail, MINUTE_MS, pass, Stage, wait } from '../../adapters/kafka/stage.js';
 import { expectAlerts } from '../../support/promtool.js';
 
 const RULES = 'examples/kafka/monitored/alerts.yaml';
 
 /** The types of the example need its library. */
 interface Monitor extends Pick<KafkaForwardOptions, 'onStatus'> {
+  onSetAsideRows(count: number): void;
+  onRejected(error: Error): void;
+  onWritten(): void;
   onRequest(request: { url: string }, response: object): Promise<void>;
 }
 
@@ -22,15 +25,16 @@ let createMonitor: (topic: string, maxStalledMs: number) => Monitor;
 beforeAll(async () => {
   folder = await installMonitoredExample();
   const outfile = join(folder, 'monitor.cjs');
-  buildSync({ entryPoints: [join(folder, 'monitored/monitor.ts')], outfile, format: 'cjs' });
+  const entryPoints = [join(folder, 'monitored/monitor.ts')];
+  buildSync({ entryPoints, outfile, format: 'cjs', bundle: true, packages: 'external' });
   ({ createMonitor } = createRequire(import.meta.url)(outfile));
 }, 300_000);
 afterAll(() => rmSync(folder, { recursive: true }));
 
-function monitored(options: Partial<KafkaTopicOptions> = {}) {
-  const stage = new Stage(2);
+function monitored(options: Partial<KafkaTopicOptions> = {}, stage = new Stage(2), limits: KafkaForwardOptions = {}) {
   const monitor = createMonitor('orders', 5 * MINUTE_MS);
-  stage.copy({ onStatus: monitor.onStatus }, stage.open(options));
+  monitor.onSetAsideRows(0);
+  stage.copy({ ...limits, onStatus: monitor.onStatus }, stage.open(options));
   const scrapes: string[] = [];
 
   async function get(url: string) {
@@ -112,4 +116,94 @@ it('KafkaCopyMissing fires if no process has a partition', async () => {
   monitor.onStatus?.([]);
   const { text } = await get('/metrics');
   expectAlerts([...scrapes, ...Array<string>(7).fill(text)], ['KafkaCopyMissing'], RULES);
+});
+
+it('KafkaCopySetAside fires for one record, also in a new process, and ends when the table is empty', async () => {
+  const { monitor, get, expectAfter } = monitored();
+  // The first scrape already has the count, so an alert on its increase would stay quiet.
+  monitor.onSetAsideRows(1);
+  monitor.onRejected(new Error('no JSON'));
+  await pass(MINUTE_MS);
+  expectAlerts([(await get('/metrics')).text], ['KafkaCopySetAside'], RULES);
+  expect((await get('/health')).code).toBe(200);
+  monitor.onSetAsideRows(0);
+  await expectAfter(1, []);
+});
+
+it('the health check fails while each record is set aside, until a write succeeds or the table is empty', async () => {
+  const { monitor, get, expectAfter } = monitored();
+  for (const recover of [monitor.onWritten, () => monitor.onSetAsideRows(0)]) {
+    for (let i = 0; i < 10; i++) monitor.onRejected(new Error('region is null'));
+    monitor.onSetAsideRows(10);
+    await expectAfter(1, ['KafkaCopySetAside']);
+    expect((await get('/health')).text).toBe('the last 10 records were all set aside: region is null');
+    recover();
+    expect((await get('/health')).code).toBe(200);
+  }
+});
+
+describe('a slow backlog of 48 partitions, with 8 s for the write of each', () => {
+  /** Each simulated batch has one record, which stands for a batch of 4,000. */
+  const BATCH_BYTES = 72;
+
+  /** The destination has one segment, and writes one list at a time. It fails the lists that `isBlocked` chooses. */
+  function backlog(rounds: number, isBlocked = (_partition: number) => false) {
+    const stage = new Stage(48);
+    stage.segments.pop();
+    for (const log of stage.logs) log.append(rounds);
+    let queue = Promise.resolve();
+    stage.beforeWrite = (records) => {
+      if (records.some(({ partition }) => isBlocked(partition))) fail('no JSON');
+      queue = queue.then(() => wait(8_000 * records.length));
+      return queue;
+    };
+    // As with large batches, a write has two batches, and eight batches fit into the memory.
+    return monitored({}, stage, { maxJoinedBytes: 2 * BATCH_BYTES, maxBytesInFlight: 8 * BATCH_BYTES });
+  }
+  const longestStall = (scrapes: string[]) =>
+    Math.max(
+      ...Array.from(scrapes.join('').matchAll(/^kafka_copy_stalled_seconds.* (.+)$/gm), (one) => Number(one[1])),
+    );
+
+  it.each([1, 3])(
+    'fires no alert in %i rounds, although partitions wait for more than five minutes',
+    async (rounds) => {
+      const { stage, scrapes, expectAfter } = backlog(rounds);
+      for (let minute = 0; minute < 7 * rounds; minute++) await expectAfter(1, []);
+      expect(stage.records).toHaveLength(48 * rounds);
+      expect(longestStall(scrapes)).toBeGreaterThan(300);
+    },
+  );
+
+  it('fires KafkaCopyStalled for one blocked partition, while the others still advance', async () => {
+    const { stage, get, expectAfter } = backlog(5, (partition) => partition === 7);
+    await expectAfter(20, ['KafkaCopyStalled']);
+    expect((await get('/health')).text).toMatch(/^partition 7 has not moved .*no JSON$/);
+    expect(stage.records.length).toBeLessThan(47 * 5);
+  });
+
+  it('fires KafkaCopyStalled five minutes after the database has begun to hang', async () => {
+    const { stage, expectAfter } = backlog(5);
+    await expectAfter(8, []);
+    stage.blockWrites();
+    await expectAfter(6, ['KafkaCopyStalled']);
+  });
+});
+
+it('KafkaCopyStalled fires for an open transaction, while another partition has traffic', async () => {
+  const { stage, expectAfter } = monitored();
+  stage.log(0).append(1, 'transactional');
+  const traffic = setInterval(() => stage.log(1).append(1), 1_000);
+  await expectAfter(6, ['KafkaCopyStalled']);
+  clearInterval(traffic);
+});
+
+it('KafkaCopyStalled keeps firing for a blocked partition when another blocked partition is fixed', async () => {
+  const { stage, expectAfter } = monitored();
+  const blocked = new Set([0, 1]);
+  stage.beforeWrite = (records) => records.some(({ partition }) => blocked.has(partition)) && fail('no JSON');
+  for (const log of stage.logs) log.append(1);
+  await expectAfter(6, ['KafkaCopyStalled']);
+  blocked.delete(1);
+  await expectAfter(1, ['KafkaCopyStalled']);
 });

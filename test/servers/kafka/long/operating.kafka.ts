@@ -118,7 +118,8 @@ describe('a copy with untilEnd', () => {
   });
 });
 
-it('the monitored example is unhealthy during a missing table, a blocked write and a hung broker, and only then', async () => {
+/** Starts the monitored example on a topic with two partitions. */
+async function startMonitored(name: string) {
   const folder = await installMonitoredExample();
   onTestFinished(() => rmSync(folder, { recursive: true }));
   const outfile = join(folder, 'main.mjs');
@@ -126,7 +127,7 @@ it('the monitored example is unhealthy during a missing table, a blocked write a
   const entryPoints = [pathOf('examples/kafka/monitored/main.ts')];
   const tsconfig = pathOf('tsconfig.json');
   await build({ entryPoints, outfile, tsconfig, bundle: true, format: 'esm', platform: 'node', external });
-  const { stage, flags, countOrders } = await openShop('monitored', 2);
+  const { stage, flags, countOrders } = await openShop(name, 2);
   const { port } = await freePorts('port');
   const example = stage.start(servers.kafka.node, [outfile, ...flags, `--port=${port}`, '--max-stalled-seconds=3']);
   await stage.prints(example, /^serving .* on 127\.0\.0\.1/);
@@ -140,6 +141,41 @@ it('the monitored example is unhealthy during a missing table, a blocked write a
     };
     await stage.until(`${pattern}`, matches).catch((cause) => Promise.reject(new Error(last, { cause })));
   }
+  return { stage, example, countOrders, awaitResponse };
+}
+
+it('the monitored example shows orders that a migration sets aside, until they are brought back', async () => {
+  const { stage, example, countOrders, awaitResponse } = await startMonitored('migrated');
+  await stage.send(30, { format: 'order' });
+  await stage.until('30 orders', async () => (await countOrders()) === 30);
+  await awaitResponse('/metrics', /^kafka_copy_set_aside_records\{topic="migrated"\} 0$/m);
+
+  await stage.query(
+    "alter table orders add region text not null default ''; alter table orders alter region drop default",
+  );
+  await stage.send(300, { format: 'order' });
+  await awaitResponse('/metrics', /^kafka_copy_set_aside_records\{topic="migrated"\} 300$/m);
+  await awaitResponse('/health', /^503 the last 300 records were all set aside: .*"region"/m);
+  const logged = example.lines.filter((line) => /^setAside: .*"region"/.test(line));
+  expect(logged.length).toBeGreaterThan(0);
+  expect(logged.length).toBeLessThan(10);
+
+  await stage.query("alter table orders alter region set default ''");
+  const program = stage.start(servers.kafka.node, [
+    await bundle('examples/kafka/bring-back.ts'),
+    'rejected',
+    stage.url,
+  ]);
+  expect([await stage.exitCodeOf(program), await countOrders()]).toEqual([0, 330]);
+  expect(await stage.query('select sum(cents) from totals')).toEqual(
+    await stage.query('select sum(cents) from orders'),
+  );
+  await awaitResponse('/metrics', /^kafka_copy_set_aside_records\{topic="migrated"\} 0$/m);
+  await awaitResponse('/health', /^200 ok$/);
+});
+
+it('the monitored example is unhealthy during a missing table, a blocked write and a hung broker, and only then', async () => {
+  const { stage, example, countOrders, awaitResponse } = await startMonitored('monitored');
   const sendOrder = () => stage.send(1, { format: 'order', partition: 1 });
   await awaitResponse('/metrics', /^kafka_copy_lag_offsets\{topic="monitored",partition="1"\} 0$/m);
   await awaitResponse('/health', /^200 ok$/);
