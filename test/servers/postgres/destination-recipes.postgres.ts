@@ -262,7 +262,7 @@ describe('the refill of the manual', () => {
 });
 
 describe('a refill beside another copy', () => {
-  /** Starts a `pg_dump` that keeps its locks, because its output is not read. The returned function lets it finish. */
+  /** Starts a `pg_dump` that keeps its locks, because its output is not read. The returned function reads the rest. */
   async function startDump(): Promise<() => Promise<unknown>> {
     await stage.sql('create table big as select md5(n::text) from generate_series(1, 50000) as n');
     const programs = dirname(realpathSync(join(`${findPostgres()}`, 'initdb')));

@@ -10,6 +10,8 @@ import { type Options, offer, open, ordersOf, Stage } from '../destination-stage
 
 const stage = new Stage();
 const TABLES = readFileSync('examples/postgres/tables.sql', 'utf8');
+/** The program has logged that it sets records aside, and nothing else. */
+const ONLY_SET_ASIDE = /^(setAside: .*\n)+$/;
 let folder: string;
 
 // Prisma must neither check for updates, nor download its engine for migrations, which `generate` does not use.
@@ -45,7 +47,7 @@ it('the recipes compile in strict TypeScript', async () => {
 });
 
 it('the mirror gives the result of the README, and orders can refer to it', async () => {
-  expect(await runRecipe('mirror', [readFileSync('examples/postgres/messages.txt', 'utf8')])).toBe('');
+  expect(await runRecipe('mirror', [readFileSync('examples/postgres/messages.txt', 'utf8')])).toMatch(ONLY_SET_ASIDE);
   expect(await stage.sql("select id, body->>'city' from live_customers order by id")).toEqual([
     'anna',
     'Rome',
@@ -62,7 +64,7 @@ it.each(['drizzle', 'kysely', 'knex', 'prisma'])(
   async (name) => {
     await stage.sql("alter table events add check (key <> 'refused')");
     const lines = [...linesOf(34_000), '7 again', 'refused text', 'binary \0', 'last text'];
-    expect(await runRecipe(name, lines)).toBe('');
+    expect(await runRecipe(name, lines)).toMatch(ONLY_SET_ASIDE);
     expect(await stage.sql('select count(*)::int from events')).toEqual([34_001]);
     expect(await rejectedKeys()).toEqual(['7', 'refused', 'binary']);
   },
@@ -75,7 +77,7 @@ it('a transaction that Prisma begins stays inside the transaction of the destina
   const changed = recipe.replace('prisma.event.createMany({ data })', (call) => `prisma.$transaction([${call}])`);
   expect(changed).not.toBe(recipe);
   writeFileSync(file, changed);
-  expect(await runRecipe('prisma', [...linesOf(3), '1 again', '3 text'])).toBe('');
+  expect(await runRecipe('prisma', [...linesOf(3), '1 again', '3 text'])).toMatch(ONLY_SET_ASIDE);
   expect(await stage.sql('select key from events order by id')).toEqual([...'0123']);
   expect(await rejectedKeys()).toEqual(['1']);
 });
@@ -83,7 +85,7 @@ it('a transaction that Prisma begins stays inside the transaction of the destina
 it('COPY stores each byte, and sets records aside at the start, in the middle and at the end of a stream', async () => {
   const value = 'ü\t\\\0'.repeat(200);
   const lines = linesOf(20_000, value).with(0, 'first').with(9_000, 'middle').with(19_999, 'last');
-  expect(await runRecipe('copy', lines)).toBe('');
+  expect(await runRecipe('copy', lines)).toMatch(ONLY_SET_ASIDE);
   const right = 'select value, count(*)::int from records where kafka_offset::text::bytea = key group by value';
   expect(await stage.sql(right)).toEqual([Buffer.from(value), 19_997]);
   expect(await rejectedKeys()).toEqual(['first', 'middle', 'last']);
