@@ -229,8 +229,8 @@ export const TESTED_RESTORE_MUTANTS: readonly TestedMutant[] = [
   {
     what: 'restore: floors are not compared with the source',
     file: CHECK,
-    from: '[window, ...(window.floors ?? [])]',
-    to: '[window]',
+    from: '[window, last, ...(window.floors ?? [])]',
+    to: '[window, last]',
     test: 'runtime/replicator/floors.test.ts',
   },
   {
@@ -271,7 +271,7 @@ export const TESTED_RESTORE_MUTANTS: readonly TestedMutant[] = [
   {
     what: 'restore: a check looks for old copies only under the new producer name',
     file: 'runtime/restores/producer-names.ts',
-    from: '? present : older',
+    from: '? present : { ...older, ...last }',
     to: '? present : present',
     test: BOTH_RESTORED,
   },

@@ -32,5 +32,6 @@ export class EmptyWindows {
 }
 
 function showsNothing(result: WatermarkResult): boolean {
-  return result.type === 'known' && result.watermark === undefined && (result.floors ?? []).length === 0;
+  if (result.type !== 'known' || result.last !== undefined) return false;
+  return result.watermark === undefined && (result.floors ?? []).length === 0;
 }

@@ -141,6 +141,16 @@ it('a sender makes its requests as small as the handler needs, and names the opt
   });
 });
 
+it('a sender gets the last stored send, which an incomplete chunked message hides from the watermark', async () => {
+  const { remote } = await (await connect()).follow('orders');
+  await resultsOf(remote, [1, 1], { completeTo: null, incomplete: [{ ledgerId: 0n, entryId: 0n }] });
+  expect(await remote.watermark(SOURCE, 0)).toEqual({
+    type: 'known',
+    floors: [],
+    last: { position: { ledgerId: 0n, entryId: 1n }, checksum: 77 },
+  });
+});
+
 it('a sender gets the cause if the destination cannot write', async () => {
   const store = (await (await brokerOn(memoryStorage())).createTopic('orders')).copyStore();
   const full: CopyStore = { ...store, update: () => Promise.reject(new Error('No space left on device\nat line 7')) };

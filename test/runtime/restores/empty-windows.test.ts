@@ -31,6 +31,7 @@ it('remembers an empty answer of a sealed segment, and none of an active one', a
 it.each<[string, () => Promise<WatermarkResult>]>([
   ['a watermark', async () => ({ type: 'known', watermark })],
   ['a floor', async () => ({ type: 'known', floors: [{ range: FULL_RANGE, watermark }] })],
+  ['only a hidden copy', async () => ({ type: 'known', last: { position: watermark } })],
   ['no answer', async () => ({ type: 'unavailable', reason: 'down' })],
   ['an error', () => Promise.reject(new Error('down'))],
 ])('forgets it if the next question gets %s', async (_, ask) => {
