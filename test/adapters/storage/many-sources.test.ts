@@ -13,11 +13,11 @@ const nameOf = (client: number) => producerKey('proxy', { segmentId: client, cre
 async function afterClients(count: number, storage = memoryStorage()) {
   const clock = new HandClock();
   const topic = await (await brokerOn(storage, { clock })).createTopic('orders');
-  const push = async (client: number, entryId = 0n, segmentId = 0) => {
+  const push = async (client: number, entryId = 0n, segmentId = 0, sourceRange = FULL_RANGE) => {
     let type = '';
     await topic.copyStore().update?.(segmentId, (snapshot) => {
       const window = DedupWindow.restore(snapshot);
-      const answer = window.offer(nameOf(client), { position: { ledgerId: 0n, entryId }, sourceRange: FULL_RANGE });
+      const answer = window.offer(nameOf(client), { position: { ledgerId: 0n, entryId }, sourceRange });
       if (answer.type === 'accept') answer.commit();
       type = answer.type;
       return { entries: [], window: window.snapshot() };
@@ -43,6 +43,19 @@ it('after an hour, the old clients that have stored nothing are forgotten, and o
   clock.aheadMs = HOUR_MS;
   await push(139, 1n);
   expect(await known()).toEqual([3, ...upTo(140).slice(11)].map(nameOf));
+});
+
+it('a segment forgets first the sources that were replaced first, and not those that began first', async () => {
+  const { clock, push } = await afterClients(0);
+  const left = { start: 0, end: 0x7fff };
+  const right = { start: 0x8000, end: 0xffff };
+  // Source 0 stays active while its neighbour is replaced 139 times.
+  await push(0, 0n, 0, left);
+  for (const client of upTo(141).slice(1)) await push(client, 0n, 0, right);
+  await push(141, 0n, 0, left);
+  clock.aheadMs = 2 * HOUR_MS;
+  await push(141, 1n, 0, left);
+  expect([await push(0, 0n, 0, left), await push(1, 0n, 0, right)]).toEqual(['duplicate', 'accept']);
 });
 
 it('the idle time runs on through a split and a merge, unless the client has written to a parent', async () => {
