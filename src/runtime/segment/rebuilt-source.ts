@@ -23,22 +23,21 @@ export async function entryAtCursor(
   if (!hasReached(last, settled)) return 'gone';
   const first = await nextEntry(source, segmentId, acknowledged, settled, signal);
   if (first === undefined || !hasReached(settled, first.position)) return 'deleted';
-  // Only Pulsar is known to seek right. Other sources get a position that they have returned; the subscription is close to the cursor.
-  const found = await (source.retention?.entryAt
-    ? nextEntry(source, segmentId, positionBefore(settled), settled, signal)
-    : entryReaching(source, segmentId, acknowledged, settled, signal));
+  const found = await entryReaching(source, segmentId, acknowledged, settled, signal);
   if (found === undefined || !isSameEntry(found.position, settled)) return 'gone';
   return settledAtMs === undefined || parseEntry(found.bytes).metadata.publishTimeMs === settledAtMs ? 'same' : 'gone';
 }
 
-/** Reads on after `from`, and returns the first entry at or after `position`; undefined if there is none. */
-async function entryReaching(
+/** Returns the first entry at or after `position`; undefined if there is none. `from` is a position that the source has returned. */
+export async function entryReaching(
   source: Source,
   segmentId: number,
   from: SourcePosition | undefined,
   position: SourcePosition,
   signal: AbortSignal,
 ): Promise<StoredEntry | undefined> {
+  // Only Pulsar is known to seek right. Other sources are read from `from` on.
+  if (source.retention?.entryAt) return nextEntry(source, segmentId, positionBefore(position), position, signal);
   for (let after = from; !hasReached(after, position); ) {
     const { entries, gap, ended }: EntryRead = await source.read(segmentId, after, { ...PAGE, signal });
     const found = entries.find((entry) => hasReached(entry.position, position));

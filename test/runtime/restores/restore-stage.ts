@@ -87,6 +87,13 @@ export class RestoreStage {
     await this.write();
   }
 
+  /** Writes a message with the key `LOW` and a given publish time. */
+  async writeAt(publishTimeMs: number): Promise<void> {
+    const outer = { producerName: 'p', publishTimeMs, sequenceId: 0n, partitionKey: `${LOW}` };
+    this.source.append(0, encodeMessage(Buffer.from(String(this.written++)), { outer }));
+    await this.write();
+  }
+
   /** Stores the copy of the last message, like a replicator that then dies before it has written its cursor. */
   async copyLast(segmentId: number): Promise<void> {
     const entry = this.source.entries(0).at(-1);
