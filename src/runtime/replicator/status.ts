@@ -4,7 +4,7 @@ import { timeOfDay } from '../../platform/index.js';
 import type { SegmentDriver, SegmentStatus } from '../segment/driver.js';
 import type { BacklogPolls } from './backlog-polls.js';
 import type { OwnershipHost } from './ownership.js';
-import { stepBacksOf } from './reports.js';
+import { hasOpenReports, stepBacksOf } from './reports.js';
 import type { ReplicatorStatus } from './types.js';
 
 /** For this time after its creation, a segment may lack a measurement, in milliseconds. */
@@ -15,19 +15,25 @@ export function segmentsStatus(
   unclaimed: ReadonlySet<number>,
   backlogs: BacklogPolls,
   hasDrained: (segmentId: number) => boolean | undefined,
+  /** The epoch of the first source layout that this run has seen. */
+  firstEpoch: number,
 ): Omit<ReplicatorStatus, 'remote' | 'state' | 'counters'> {
   const own = Array.from(drivers.values(), (driver) => {
-    const status = backlogs.current(ownStatus(driver));
+    const measured = backlogs.current(ownStatus(driver));
+    const { createdAtEpoch = 0, createdAtMs = 0 } = sourceLayout()?.segments.get(measured.segmentId) ?? {};
+    // A segment that was created during this run has sent nothing while it waits for its parents.
+    const isUnsent = createdAtEpoch > firstEpoch && !driver.knowsStart;
+    const status = isUnsent || driver.isBacklogProven ? measured : withoutCompleteTime(measured);
     if (status.state === 'drained' || status.completeBeforeMs !== undefined) return status;
-    const { createdAtEpoch = 0, createdAtMs = 0 } = sourceLayout()?.segments.get(status.segmentId) ?? {};
     return createdAtEpoch > 0 && Math.abs(timeOfDay(clock) - createdAtMs) < NEW_MS
       ? { ...status, isNew: true }
       : status;
   });
-  const others = Array.from(unclaimed, (id) => ({
-    ...unclaimedStatus(id, hasDrained(id)),
-    ...backlogs.statusOfOther(id),
-  }));
+  const others = Array.from(unclaimed, (id) => {
+    const status = { ...unclaimedStatus(id, hasDrained(id)), ...backlogs.statusOfOther(id) };
+    // Only the owner of a segment can tell whether a reported restore has taken its copies too.
+    return status.completeBeforeMs !== undefined && hasOpenReports(records) ? withoutCompleteTime(status) : status;
+  });
   const losses = lossesOf(records, own);
   const isPinned = (id: number) => hasDrained(id) !== true && sourceLayout()?.segments.get(id)?.state === 'sealed';
   return {
@@ -36,6 +42,10 @@ export function segmentsStatus(
     ...stepBacksOf(records),
     pinnedSegments: own.map(({ segmentId }) => segmentId).filter(isPinned),
   };
+}
+
+function withoutCompleteTime({ completeBeforeMs: _, ...status }: SegmentStatus): SegmentStatus {
+  return status;
 }
 
 /** A drained segment may have new entries until its cursor is compared with the source. */

@@ -71,6 +71,7 @@ export class TopicReplicator implements Run {
   /** See `SegmentContext.withoutCursor`. */
   private readonly withoutCursor = new Map<number, Takeover>();
   private sourceLayout: Layout | undefined;
+  private firstSourceEpoch: number | undefined;
   private remoteLayout: RemoteTopicLayout | undefined;
   private readonly tasks: Tasks;
   private readonly clock: Clock;
@@ -318,7 +319,7 @@ export class TopicReplicator implements Run {
       ...(checkFailure === undefined ? {} : { checkFailure }),
       ...(this.recreatedOn === undefined ? {} : { recreatedOn: this.recreatedOn }),
       counters: copyOfCounters(this.shared.counters),
-      ...segmentsStatus(this.host, this.ownership.unclaimed, this.backlogs, hasDrained),
+      ...segmentsStatus(this.host, this.ownership.unclaimed, this.backlogs, hasDrained, this.firstSourceEpoch ?? 0),
     };
   }
 
@@ -458,6 +459,7 @@ export class TopicReplicator implements Run {
         recovered();
         if (this.routing !== undefined && !this.route(this.routing.see({ source: layout }))) return;
         this.sourceLayout = layout;
+        this.firstSourceEpoch ??= layout.epoch;
         this.firstNew.of(this.records, layout);
         this.pacing.wake();
         await this.deleted.keepSigns(layout);
@@ -534,14 +536,14 @@ export class TopicReplicator implements Run {
     }
   }
 
-  /** True if all entries are replicated, and no segment waits for another process. */
+  /** True if all entries are replicated, and no segment waits for another process or for its first check. */
   private get isIdle(): boolean {
     const isOpen = (id: number) => this.sourceLayout?.segments.get(id)?.state === 'sealed' && !this.hasDrained(id);
     return (
       this.waiting.size === 0 &&
       ![...this.ownership.unclaimed].some(isOpen) &&
       this.backlogs.areOthersQuiet &&
-      [...this.segments.values()].every(({ backlog }) => backlog.isQuiet)
+      [...this.segments.values()].every((one) => one.backlog.isQuiet && (one.isDrained || one.isBacklogProven))
     );
   }
 

@@ -28,6 +28,8 @@ export class StepBackChecker {
   private isPolling = false;
   private failed: { readonly reason: string; readonly atMs: number } | undefined;
   private remoteAskedAtMs = Number.NEGATIVE_INFINITY;
+  /** What the checks have shown about the copies of the segment and of its ancestors. A found restore is final. */
+  private verdict: 'unchecked' | 'intact' | 'restored' = 'unchecked';
 
   constructor(
     private readonly context: CheckerContext,
@@ -48,6 +50,11 @@ export class StepBackChecker {
     return failed !== undefined && context.clock.now() - failed.atMs < FAILURE_MS ? failed.reason : undefined;
   }
 
+  /** True if a check has found all copies on the remote, and nothing has hinted at a restore since. */
+  get hasFoundCopies(): boolean {
+    return this.verdict === 'intact' && !this.check.isSearching && !this.evidence.hasUndoneCopy;
+  }
+
   /** Rejects if the source has gone back in time, or does not answer. */
   async checkSource(): Promise<void> {
     if (this.context.source.history !== undefined) this.act(await this.check.run(false, true));
@@ -59,7 +66,9 @@ export class StepBackChecker {
     const hasLayout = this.context.remoteLayout() !== undefined;
     if (!hasLayout && this.evidence.lastCopies.length > 0) throw new Error("the remote's layout is not known yet");
     this.act(await this.check.run(hasLayout, asksSource, isSent));
-    if (hasLayout) this.remoteAskedAtMs = askedAtMs;
+    if (!hasLayout) return;
+    this.remoteAskedAtMs = askedAtMs;
+    if (this.verdict === 'unchecked') this.verdict = 'intact';
   }
 
   /** No later check covers a drained segment. If it never had an entry, only its children need the copies of its parents. */
@@ -144,6 +153,7 @@ export class StepBackChecker {
 
   private act(rewinds: Rewinds): void {
     if (rewinds.size === 0) return;
+    this.verdict = 'restored';
     if (!this.ending.aborted) this.context.wentBack(this.segment.segmentId, rewinds);
     throw new Error('a cluster was restored');
   }

@@ -298,6 +298,14 @@ export class SegmentDriver {
     return this.backlog.isResending || this.isRestoreSuspected;
   }
 
+  /**
+   * True if the entries that the subscription has passed are known to be on the remote, or count as backlog again. A restore leaves
+   * the subscription where it was. Only the start shows that the cursor has gone back, and only a check that copies are lost.
+   */
+  get isBacklogProven(): boolean {
+    return this.knowsStart && this.checker.hasFoundCopies;
+  }
+
   private get isRestoreSuspected(): boolean {
     return !this.isDrained && this.checker.evidence.hasUndoneCopy;
   }

@@ -1,0 +1,114 @@
+/** A restore leaves the subscription on the source where it was. Its empty backlog must not count as proof of the copies. */
+import { createReplicator, type ReplicatorPorts } from 'isthmus';
+import { describe, expect, it } from 'vitest';
+import { lagOfSegments } from '../../../src/core/health/index.js';
+import { deferred } from '../../../src/platform/index.js';
+import { HIGH, LOW, RestoreStage } from './restore-stage.js';
+
+/** The time that the gauge and the status show for the direction. */
+function completeBeforeMs({ replicator }: RestoreStage): number | undefined {
+  const segments = replicator?.status().segments ?? [];
+  return lagOfSegments({ topic: 't', from: 'a', to: 'b' }, segments, true, 0)?.completeBeforeMs;
+}
+
+function startWith(stage: RestoreStage, change: (ports: ReplicatorPorts) => Partial<ReplicatorPorts>): void {
+  stage.start({}, (ports, options) => createReplicator({ ...ports, ...change(ports) }, options));
+}
+
+async function expectNoClaimUntil(stage: RestoreStage, release: () => void, kept: number[], all: number[]) {
+  await stage.settle();
+  expect([stage.copies, completeBeforeMs(stage)]).toEqual([kept, undefined]);
+  release();
+  await stage.settle();
+  expect([stage.copies, completeBeforeMs(stage)]).toEqual([all, expect.any(Number)]);
+}
+
+describe.each(['window', 'readBack'] as const)('with dedup by %s', (dedup) => {
+  it('a direction has no recovery point while its parent is sent again and a child has not started', async () => {
+    const stage = new RestoreStage('remote', dedup);
+    stage.start();
+    await stage.write();
+    const restore = stage.backUp('remote');
+    await stage.write(LOW);
+    stage.split(0, 'source');
+    await stage.write(HIGH);
+    await stage.stop();
+    restore();
+    const answers = deferred<void>();
+    startWith(stage, ({ source }) => ({
+      source: {
+        ...source,
+        async acknowledged(segmentId, options) {
+          if (segmentId === 2) await answers.promise;
+          return source.acknowledged(segmentId, options);
+        },
+      },
+    }));
+    await expectNoClaimUntil(stage, answers.resolve, [0], [0, 1]);
+  });
+
+  it('a direction has no recovery point until the first check of the remote has passed', async () => {
+    const stage = new RestoreStage('own store', dedup);
+    const restore = stage.backUp('remote');
+    stage.start();
+    await stage.write(LOW);
+    await stage.stop();
+    restore();
+    const answers = deferred<void>();
+    const { port } = stage;
+    stage.start({
+      watermark: (...call) => answers.promise.then(() => port.watermark(...call)),
+      holds: (...call) => answers.promise.then(async () => (await port.holds?.(...call)) === true),
+    });
+    await expectNoClaimUntil(stage, answers.resolve, [], [0]);
+  });
+
+  it('a direction loses its recovery point when a check finds a restore, before the cursor is stored', async () => {
+    const stage = new RestoreStage('own store', dedup);
+    const restore = stage.backUp('remote');
+    let turn = Promise.resolve();
+    startWith(stage, ({ cursors }) => ({
+      cursors: { ...cursors, write: (records) => turn.then(() => cursors.write(records)) },
+    }));
+    await stage.write(LOW);
+    await stage.settle();
+    expect(completeBeforeMs(stage)).toBeDefined();
+    const writes = deferred<void>();
+    turn = writes.promise;
+    restore();
+    await stage.settle();
+    await expectNoClaimUntil(stage, writes.resolve, [], [0]);
+  });
+
+  it('a healthy direction keeps its recovery point while new segments wait for their parent', async () => {
+    const stage = new RestoreStage('own store', dedup);
+    stage.start();
+    await stage.write(LOW);
+    await stage.settle();
+    stage.replicator?.pause(0);
+    await stage.write(LOW);
+    stage.split(0, 'source');
+    await stage.settle();
+    expect([stage.copies, completeBeforeMs(stage)]).toEqual([[0], expect.any(Number)]);
+  });
+});
+
+it('a direction has no recovery point while a check searches for the last copy that a restore has left', async () => {
+  const stage = new RestoreStage('own store', 'readBack');
+  let turn = Promise.resolve();
+  stage.start({
+    async *readBack(...call) {
+      await turn;
+      yield* stage.port.readBack(...call);
+    },
+  });
+  await stage.write(LOW);
+  const restore = stage.backUp('remote');
+  await stage.write(LOW);
+  await stage.settle();
+  const reads = deferred<void>();
+  turn = reads.promise;
+  restore();
+  await stage.settle();
+  await expectNoClaimUntil(stage, reads.resolve, [0], [0, 1]);
+});
