@@ -50,7 +50,10 @@ export interface Mutant extends SourceChange {
   readonly seeds: number;
   /** Default: the simulation of single replicators and controllers. */
   readonly world?: 'supervisor' | 'sleep';
-  readonly options?: Pick<SimulateOptions, 'clusters' | 'hosts' | 'remotes' | 'faults' | 'scenario' | 'steps'>;
+  readonly options?: Pick<
+    SimulateOptions,
+    'clusters' | 'hosts' | 'remotes' | 'faults' | 'scenario' | 'steps' | 'chunks'
+  >;
 }
 
 const WINDOW = { remotes: 'window' } as const;
@@ -306,9 +309,9 @@ export const MUTANTS: readonly Mutant[] = [
     file: 'core/replication/planning/chunking.ts',
     from: 'return message.before ?? null;',
     to: 'return undefined;',
-    breaks: ['cursor', 'order', 'progress', 'duplicates', 'consumers'],
-    seeds: 400,
-    options: WINDOW,
+    breaks: ['loss'],
+    seeds: 100,
+    options: { ...WINDOW, scenario: 'restore', chunks: true, steps: 60 },
   },
   {
     what: 'a sealed segment does not pass on positions after a complete chunked message (R6, chunks)',

@@ -72,5 +72,6 @@ describe.each(Object.entries(DESTINATIONS))('%s', (_, create) => {
     await produce(east, 10, 30);
     await arrived(40 + count);
     expect(leader.problems()).toEqual(['clusterWentBack']);
+    await leader.stop();
   });
 });

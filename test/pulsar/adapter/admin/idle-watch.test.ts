@@ -1,19 +1,8 @@
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { IdleWatch, type TopicActivity } from '../../../../src/pulsar/adapter/admin/idle-watch.js';
 
-// Test files share a process, so a loop of an earlier file can still be running. Its timers must not be counted or advanced here.
-beforeEach(() => {
-  const real = setTimeout;
-  vi.useFakeTimers({ toFake: ['setTimeout', 'performance'] });
-  const fake = setTimeout;
-  // The first two frames are this function and the stub.
-  const isOwn = () => (new Error().stack?.match(/idle-watch/g)?.length ?? 0) > 2;
-  vi.stubGlobal('setTimeout', (...given: Parameters<typeof setTimeout>) => (isOwn() ? fake : real)(...given));
-});
-afterEach(() => {
-  vi.unstubAllGlobals();
-  vi.useRealTimers();
-});
+beforeEach(() => void vi.useFakeTimers());
+afterEach(() => void vi.useRealTimers());
 
 const IDLE: TopicActivity = { messages: 7, caughtUp: ['pin'] };
 
