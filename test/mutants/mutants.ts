@@ -8,6 +8,7 @@ import { ADAPTER_MUTANTS } from './adapter-mutants.js';
 import { AUDIT_MUTANTS } from './audit-mutants.js';
 import { BYSTANDER_MUTANTS } from './bystander-mutants.js';
 import { ENDING_MUTANTS } from './ending-mutants.js';
+import { FIRST_START_MUTANTS } from './first-start-mutants.js';
 import { FORWARDING_MUTANTS } from './forwarding-mutants.js';
 import { GUARD_MUTANTS } from './guard-mutants.js';
 import { HEALTH_MUTANTS } from './health-mutants.js';
@@ -880,6 +881,7 @@ export const ALL_MUTANTS = [
   ...IDENTITY_MUTANTS,
   ...TESTED_LOSS_MUTANTS,
   ...TESTED_RESTORE_MUTANTS,
+  ...FIRST_START_MUTANTS,
   ...MENDED_MUTANTS,
   ...ENDING_MUTANTS,
   ...REPAIR_MUTANTS,

@@ -5,6 +5,11 @@ const CHECK = 'runtime/restores/check.ts';
 const REWINDS = 'core/replication/continuity/rewinds.ts';
 const NEWER = 'runtime/restores/newer-entries.ts';
 const HIDDEN = 'runtime/restores/hidden-copies.ts';
+const CHECKER = 'runtime/restores/checker.ts';
+const START = 'runtime/segment/start.ts';
+const SOURCE_CHUNKS = 'runtime/restores/restored-source-chunks.test.ts';
+const EARLY = 'runtime/restores/early-timestamps.test.ts';
+const RECOVERY_POINT = 'runtime/restores/restored-recovery-point.test.ts';
 const CHUNK_SEEDS = 'simulator/restored-chunks.slow.test.ts';
 const BACK_IN_TIME = 'runtime/restores/back-in-time.test.ts';
 const BOTH_RESTORED = 'runtime/restores/both-restored.test.ts';
@@ -80,7 +85,7 @@ export const RESTORE_MUTANTS: readonly Mutant[] = [
   }),
   withRestores('readBack', {
     what: 'restore: a cursor that has gone back with the remote skips to the subscription',
-    file: 'runtime/segment/start.ts',
+    file: START,
     from: 'if (hasReached(deletedUpTo, acknowledged))',
     to: 'if (true)',
   }),
@@ -214,7 +219,7 @@ export const TESTED_RESTORE_MUTANTS: readonly TestedMutant[] = [
   },
   {
     what: 'restore: the cursor of an undone segment explains the subscription of a new one with the same id',
-    file: 'runtime/segment/start.ts',
+    file: START,
     from: '(stored?.createdAtMs ?? createdAtMs) === createdAtMs',
     to: 'true',
     test: BACK_IN_TIME,
@@ -348,5 +353,83 @@ export const TESTED_RESTORE_MUTANTS: readonly TestedMutant[] = [
     to: 'if (false)',
     test: CHUNK_SEEDS,
     title: 'replaces its floors',
+  },
+  {
+    what: 'restore: the last send of a window is not compared with the source',
+    file: CHECK,
+    from: '[window, last, ',
+    to: '[window, ',
+    test: SOURCE_CHUNKS,
+  },
+  {
+    what: 'restore: the last send under a new producer name is dropped',
+    file: 'runtime/restores/producer-names.ts',
+    from: '{ ...older, ...last }',
+    to: 'older',
+    test: SOURCE_CHUNKS,
+  },
+  {
+    what: 'restore: a sealed window with only hidden copies counts as empty',
+    file: 'runtime/restores/empty-windows.ts',
+    from: ' || result.last !== undefined',
+    to: '',
+    test: 'runtime/restores/empty-windows.test.ts',
+  },
+  {
+    what: 'restore: one early message makes all messages leftovers',
+    file: START,
+    from: 'last === undefined || last.publishTimeMs < segment.createdAtMs',
+    to: 'true',
+    test: EARLY,
+  },
+  {
+    what: 'restore: an early last message makes all messages leftovers',
+    file: START,
+    from: ' || first.publishTimeMs >= segment.createdAtMs',
+    to: '',
+    test: EARLY,
+  },
+  {
+    what: 'restore: a segment has a recovery point before its start',
+    file: 'runtime/segment/driver.ts',
+    from: 'this.knowsStart && this.checker',
+    to: 'this.checker',
+    test: RECOVERY_POINT,
+  },
+  {
+    what: 'restore: a segment has a recovery point before its first check',
+    file: CHECKER,
+    from: "this.verdict === 'intact'",
+    to: "this.verdict !== 'restored'",
+    test: RECOVERY_POINT,
+  },
+  {
+    what: 'restore: a segment keeps its recovery point after it has found a restore',
+    file: CHECKER,
+    from: "this.verdict = 'restored';",
+    to: '',
+    test: RECOVERY_POINT,
+  },
+  {
+    what: 'restore: a segment keeps its recovery point while it searches for its last copy',
+    file: CHECKER,
+    from: ' && !this.check.isSearching',
+    to: '',
+    test: RECOVERY_POINT,
+  },
+  {
+    what: 'restore: a new segment that waits for its parent has no recovery point',
+    file: 'runtime/replicator/status.ts',
+    from: 'isUnsent || ',
+    to: '',
+    test: RECOVERY_POINT,
+  },
+  {
+    what: 'restore: a window forgets its sources in the order of their first entries',
+    file: 'adapters/storage/window-size.ts',
+    from: '.sort((a, b) => a.by - b.by)',
+    to: '',
+    test: 'adapters/storage/many-sources.test.ts',
+    title: 'replaced first',
   },
 ];

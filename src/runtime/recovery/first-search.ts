@@ -1,9 +1,18 @@
 /**
  * Shortens the search of a source segment that is older than the cursors. It changes only which entries are read: each lane still
- * opens its producer, writes its barrier and looks for a later session. `firstStartOf` in the core has the proof.
+ * opens its producer, writes its barrier and looks for a later session. The core has the proof and the states.
  */
 
-import { firstStartOf, type Takeover } from '../../core/replication/index.js';
+import {
+  type FirstStartState,
+  firstStartOf,
+  isFirstSearch,
+  proofOf,
+  stateAfterSend,
+  stateAtStart,
+  stateWhenLoaded,
+  type Takeover,
+} from '../../core/replication/index.js';
 import { hasReached, type SourcePosition } from '../../modules/entry/index.js';
 import type { Layout, Segment } from '../../modules/layout/index.js';
 import type { CursorRecord, CursorStore, RemoteTopic } from '../../ports/index.js';
@@ -22,44 +31,46 @@ export interface FirstSearchContext {
   sourceLayout(): Layout | undefined;
 }
 
+/** A survey that is under way. All lanes wait for the same one. */
+interface Surveying {
+  readonly ended: Promise<void>;
+}
+
 export class FirstSearch {
-  /** True if no process has sent an entry of the segment since the cursors began. Only then are reads left out. */
+  /** See `isFirstSearch`. Only a first search leaves reads out. */
   readonly isFirst: boolean;
-  /** Only the children of segments that were sealed before the start can use a survey. A record with a checkpoint is past it. */
-  private readonly wantsSurvey: boolean;
-  private firstStart: CursorRecord['firstStart'];
-  private hasNoCopies = false;
-  private surveying: Promise<void> | undefined;
+  private state: FirstStartState | Surveying;
 
   constructor(
     private readonly context: FirstSearchContext,
     private readonly segmentId: number,
     private readonly record: CursorRecord,
   ) {
-    const { readBack, stepBack, checkpoints, firstStart } = record;
-    const mustSearch = context.remote.supports.dedup === 'readBack' && readBack === undefined && stepBack === undefined;
-    // A process that stops during its survey leaves a cursor without a checkpoint.
-    this.isFirst = mustSearch && (context.withoutCursor.has(segmentId) || checkpoints.size === 0);
     const layout = context.sourceLayout();
-    this.wantsSurvey = mustSearch && checkpoints.size === 0 && layout?.segments.size !== layout?.active.length;
-    // A restore may have brought this cursor back, so the segment must show again that it has to send.
-    this.firstStart = firstStart && 'foundNoCopy';
+    const hasSealed = layout?.segments.size !== layout?.active.length;
+    this.isFirst = isFirstSearch(context.remote.supports.dedup, record);
+    this.state = stateWhenLoaded({ isFirst: this.isFirst, stored: record.firstStart, hasSealed });
+  }
+
+  /** A survey proves nothing until it has ended. */
+  private get known(): FirstStartState {
+    return typeof this.state === 'string' ? this.state : 'surveyDue';
   }
 
   /**
-   * Call this when the parents are drained. `isResent` is true if the subscription has passed entries of the segment. Then a process
-   * has sent them, and the cursor store has gone back to before that.
+   * Call this if `isFirst`, when the parents are drained. `isResent` is true if the subscription has passed entries of the segment.
+   * Then a process has sent them, and the cursor store has gone back to before that.
    */
   async begin(isResent: boolean): Promise<void> {
     const { source, cursors, records, withoutCursor } = this.context;
-    if (!this.isFirst || isResent || this.shownBy(records) === undefined) return;
+    if (isResent || this.shownBy(records) === undefined) return;
     // The cursors of other processes stay in memory, even if the store has lost them.
     const stored = source.claims === undefined ? records : await cursors.load();
-    const shown = this.shownBy(stored);
-    const isUnsent = withoutCursor.get(this.segmentId) === 'beforeStart' && !stored.has(this.segmentId);
-    this.hasNoCopies = isUnsent && shown === 'wentFurther';
-    // A segment that must search passes only the survey on to its children, until it sends.
-    this.firstStart = this.hasNoCopies ? shown : shown && 'foundNoCopy';
+    this.state = stateAtStart(this.known, {
+      shown: this.shownBy(stored),
+      takeover: withoutCursor.get(this.segmentId),
+      hasCursor: stored.has(this.segmentId),
+    });
   }
 
   /**
@@ -67,41 +78,48 @@ export class FirstSearch {
    * Returns undefined if that is known, or of no use.
    */
   survey(reader: PartReader): Promise<void> | undefined {
-    if (!this.wantsSurvey || this.firstStart !== undefined) return undefined;
-    this.surveying ??= this.readRemote(reader).catch((error: unknown) => {
-      this.surveying = undefined;
-      throw error;
-    });
-    return this.surveying;
+    if (this.state === 'surveyDue') {
+      const ended = this.hasNoCopy(reader).then(
+        (hasNoCopy) => {
+          this.state = hasNoCopy ? 'foundNoCopy' : 'unproven';
+        },
+        (error: unknown) => {
+          this.state = 'surveyDue';
+          throw error;
+        },
+      );
+      this.state = { ended };
+    }
+    return typeof this.state === 'string' ? undefined : this.state.ended;
   }
 
-  private async readRemote(reader: PartReader): Promise<void> {
+  private async hasNoCopy(reader: PartReader): Promise<boolean> {
     const { source, cursors, copyFree } = this.context;
     // A start at the end of the source reads nothing.
-    if (hasReached(this.record.settled, await source.lastPosition(this.segmentId))) return;
+    if (hasReached(this.record.settled, await source.lastPosition(this.segmentId))) return false;
     // The copies can be those of a segment that has finished its survey earlier. It has stored the result before it sent.
-    const hadNoCopy = (await copyFree.isWholeRemote(reader)) || this.shownBy(await cursors.load()) !== undefined;
-    if (hadNoCopy) this.firstStart = 'foundNoCopy';
+    return (await copyFree.isWholeRemote(reader)) || this.shownBy(await cursors.load()) !== undefined;
   }
 
   /** Only if `isFirst`, and for a remote segment to which this process has not sent. */
   async copiesIn(segment: Segment, through: SourcePosition | 'end', reader: PartReader): Promise<CopiesBegin> {
-    return this.hasNoCopies ? 'nowhere' : this.context.copyFree.copiesIn(segment, through, reader);
+    return this.state === 'unsent' ? 'nowhere' : this.context.copyFree.copiesIn(segment, through, reader);
   }
 
   /** Like `copiesIn` for a whole sealed segment, but without a read. */
   isKnownCopyFree(segment: Segment): boolean {
-    return this.hasNoCopies || this.context.copyFree.isWholeSegment(segment);
+    return this.state === 'unsent' || this.context.copyFree.isWholeSegment(segment);
   }
 
   /** Call this when the remote has stored a send. */
   stored(): void {
-    if (this.firstStart !== undefined) this.firstStart = 'wentFurther';
+    this.state = stateAfterSend(this.known);
   }
 
   /** Adds what is known to a record of the state machine. */
   addTo(record: CursorRecord): CursorRecord {
-    return this.firstStart === undefined ? record : { ...record, firstStart: this.firstStart };
+    const firstStart = proofOf(this.known);
+    return firstStart === undefined ? record : { ...record, firstStart };
   }
 
   private shownBy(records: ReadonlyMap<number, CursorRecord>): CursorRecord['firstStart'] {

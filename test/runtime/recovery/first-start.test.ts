@@ -106,6 +106,24 @@ describe.each<StageOptions>([
       await expectEachOnce(stage);
     });
 
+    it('the copies in one remote segment are found, although the other segments have none', async () => {
+      const stage = new OldTopicStage(options);
+      stage.write(stage.source, MESSAGES);
+      const { process } = stage.start();
+      await stage.replicated();
+      stage.reshape(stage.remote);
+      stage.reshape(stage.source);
+      stage.write(stage.source, MESSAGES);
+      await stage.replicated();
+      process.die();
+      await stage.timeline.advance(100);
+      await removeCursors(stage);
+      stage.reshape(stage.remote);
+      stage.remote.change((layout) => pruneSegment(layout, 0));
+      stage.start();
+      await expectEachOnce(stage);
+    });
+
     it.each(['first segment', 'child of a segment that has only copies from the remote'])(
       'the first sends of a dead process for a %s are found, although they arrive after the survey',
       async (sender) => {
