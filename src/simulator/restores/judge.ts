@@ -1,7 +1,7 @@
 /** Judges a world with restores by what the two topics hold at its end, and by what the replicator has reported. */
 import type { MemoryTopic } from '../../adapters/memory/index.js';
 import { UNCHECKED_PRUNING } from '../../core/replication/index.js';
-import { hasReached } from '../../modules/entry/index.js';
+import { hasReached, parseEntry } from '../../modules/entry/index.js';
 import { messageOf } from '../../modules/errors.js';
 import type { HashRange } from '../../modules/ring/index.js';
 import type { CursorRecord, CursorStore, RemoteSupport, StoredEntry } from '../../ports/index.js';
@@ -24,6 +24,13 @@ interface JudgedWorld {
   nowMs(): number;
   count(what: string): void;
   broken(message: string): void;
+}
+
+/** A message that the source has, and whose copy a restore has removed. */
+export interface OwedCopy {
+  readonly number: number;
+  readonly segmentId: number;
+  readonly writtenMs: number;
 }
 
 /** Two restores are at least this far apart, in milliseconds, so that the first one is noticed before the second. */
@@ -259,6 +266,21 @@ export class RestoreJudge {
     if (event.type !== 'wentBack') return;
     world.count(`noticed ${event.side}`);
     if (this.restoredAtMs === undefined) world.broken(`reports: a step back of the ${event.side} that did not happen`);
+  }
+
+  /** The copies of the latest restore of the remote that are still missing, and that no excuse can cover. */
+  owed(): OwedCopy[] {
+    const [source] = this.world.topics;
+    const copies = new Set(this.copies());
+    const { always, hidden } = this.namedLosses;
+    const isOwed = (number: number) =>
+      this.takenBack.has(number) && ![copies, this.staysLost, always, hidden].some((some) => some.has(number));
+    return [...source.layout.segments.keys()].flatMap((segmentId) =>
+      source.entries(segmentId).flatMap((entry) => {
+        const writtenMs = parseEntry(entry.bytes).metadata.publishTimeMs;
+        return numbersIn(entry).flatMap((number) => (isOwed(number) ? { number, segmentId, writtenMs } : []));
+      }),
+    );
   }
 
   /** Returns the first message of the source that the remote lacks, and that no reported loss covers. */

@@ -21,6 +21,7 @@ import { CHUNK_EXPIRY_MS } from './chunks.js';
 import { RestoreJudge } from './judge.js';
 import { payloadOf } from './messages.js';
 import { delayedCursors, delayedRemote, delayedSource } from './ports.js';
+import { RecoveryPointJudge } from './recovery-point.js';
 
 const OPTIONS = { maxReadEntries: 4, cursorEntries: 6, cursorDelayMs: 30, retryInitialMs: 8, retryMaxMs: 120 };
 const PERIODS = { drainDelayMs: 400, backlogDelayMs: 2_000, pinDelayMs: 500, stopTimeoutMs: 1_000 };
@@ -41,6 +42,7 @@ export class RestoreWorld implements ProcessHost {
   /** The topic whose cluster keeps the cursors. */
   private readonly keeper: MemoryTopic;
   private readonly claims = new Claims();
+  private readonly recoveryPoint = new RecoveryPointJudge(this, () => this.judge.owed());
   private readonly backups = new Map<MemoryTopic, (records: ReadonlyMap<number, CursorRecord>) => void>();
   private readonly codecs: Codecs;
   private processes = 0;
@@ -149,6 +151,7 @@ export class RestoreWorld implements ProcessHost {
         () => `${process.name}: ${event.type} ${event.segmentId} ${'error' in event ? messageOf(event.error) : ''}`,
       );
       this.judge.heard(process.name, event);
+      if (event.type === 'wentBack') this.recoveryPoint.reportedRestore(process);
       // The first write of a process that has just died can arrive late, and fence a sole successor. An operator restarts that one.
       const isTakenOver = event.type === 'stoppedBy' && event.reason === 'fenced' && this.schedule.processes === 1;
       if (!isTakenOver || this.nowMs() - this.crashedAtMs > LATE_WRITE_MS) continue;
@@ -279,6 +282,7 @@ export class RestoreWorld implements ProcessHost {
     this.count(`restore of ${topic.cluster}`);
     this.backups.delete(topic);
     undo(await this.cursors.load());
+    this.recoveryPoint.restored(topic === this.topics[0] ? 'source' : 'remote');
     if (topic !== this.keeper || topic === this.topics[0]) return;
     void this.cursors.load().then((records) => this.judge.cursorsRestored(records));
   }
