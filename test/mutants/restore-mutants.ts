@@ -399,14 +399,14 @@ export const TESTED_RESTORE_MUTANTS: readonly TestedMutant[] = [
   {
     what: 'restore: a segment has a recovery point before its first check',
     file: CHECKER,
-    from: "this.verdict === 'intact'",
-    to: "this.verdict !== 'restored'",
+    from: 'this.hasPassed && ',
+    to: '',
     test: RECOVERY_POINT,
   },
   {
     what: 'restore: a segment keeps its recovery point after it has found a restore',
-    file: CHECKER,
-    from: "this.verdict = 'restored';",
+    file: 'runtime/replicator/topic-replicator.ts',
+    from: 'this.hasFoundRestore = true;',
     to: '',
     test: RECOVERY_POINT,
   },

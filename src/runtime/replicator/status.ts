@@ -10,20 +10,27 @@ import type { ReplicatorStatus } from './types.js';
 /** For this time after its creation, a segment may lack a measurement, in milliseconds. */
 const NEW_MS = 30_000;
 
+interface RunFacts {
+  /** The epoch of the first source layout that this run has seen. */
+  readonly firstEpoch: number;
+  /** True from a check that has found a restore until the next run. The other segments may not have noticed it yet. */
+  readonly hasFoundRestore: boolean;
+}
+
 export function segmentsStatus(
   { drivers, records, sourceLayout, clock }: OwnershipHost,
   unclaimed: ReadonlySet<number>,
   backlogs: BacklogPolls,
   hasDrained: (segmentId: number) => boolean | undefined,
-  /** The epoch of the first source layout that this run has seen. */
-  firstEpoch: number,
+  { firstEpoch, hasFoundRestore }: RunFacts,
 ): Omit<ReplicatorStatus, 'remote' | 'state' | 'counters'> {
   const own = Array.from(drivers.values(), (driver) => {
     const measured = backlogs.current(ownStatus(driver));
     const { createdAtEpoch = 0, createdAtMs = 0 } = sourceLayout()?.segments.get(measured.segmentId) ?? {};
     // A segment that was created during this run has sent nothing while it waits for its parents.
     const isUnsent = createdAtEpoch > firstEpoch && !driver.knowsStart;
-    const status = isUnsent || driver.isBacklogProven ? measured : withoutCompleteTime(measured);
+    const isProven = !hasFoundRestore && (isUnsent || driver.isBacklogProven);
+    const status = isProven ? measured : withoutCompleteTime(measured);
     if (status.state === 'drained' || status.completeBeforeMs !== undefined) return status;
     return createdAtEpoch > 0 && Math.abs(timeOfDay(clock) - createdAtMs) < NEW_MS
       ? { ...status, isNew: true }
@@ -32,7 +39,8 @@ export function segmentsStatus(
   const others = Array.from(unclaimed, (id) => {
     const status = { ...unclaimedStatus(id, hasDrained(id)), ...backlogs.statusOfOther(id) };
     // Only the owner of a segment can tell whether a reported restore has taken its copies too.
-    return status.completeBeforeMs !== undefined && hasOpenReports(records) ? withoutCompleteTime(status) : status;
+    const isDoubted = status.completeBeforeMs !== undefined && (hasFoundRestore || hasOpenReports(records));
+    return isDoubted ? withoutCompleteTime(status) : status;
   });
   const losses = lossesOf(records, own);
   const isPinned = (id: number) => hasDrained(id) !== true && sourceLayout()?.segments.get(id)?.state === 'sealed';

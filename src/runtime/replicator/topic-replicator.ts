@@ -84,6 +84,7 @@ export class TopicReplicator implements Run {
   private readonly firstNew = new FirstNewSegment();
   private readonly routing: MoveRouting | undefined;
   private isStarted = false;
+  private hasFoundRestore = false;
   private pinFailure: string | undefined;
   private awaitsAcceptance = false;
   /** The latest error message of each call that is being retried. */
@@ -216,6 +217,7 @@ export class TopicReplicator implements Run {
     const sessions = new Map(Array.from(this.segments, ([id, driver]) => [id, driver.latestRecord.session]));
     const least = sessions.get(finderId) ?? 0;
     const records = new Map<number, CursorRecord>();
+    this.hasFoundRestore = true;
     this.segments.get(finderId)?.abandon();
     const isNew = (segmentId: number, { stepBack }: CursorRecord) =>
       stepBack !== undefined && stepBack.atMs !== this.records.get(segmentId)?.stepBack?.atMs;
@@ -311,6 +313,7 @@ export class TopicReplicator implements Run {
     const failure = this.refusal ?? firstFailure;
     const checkFailure = [...this.segments.values()].find(({ checker }) => checker.failure)?.checker.failure;
     const hasDrained = (segmentId: number) => this.hasDrained(segmentId);
+    const facts = { firstEpoch: this.firstSourceEpoch ?? 0, hasFoundRestore: this.hasFoundRestore };
     return {
       remote: this.ports.remote.cluster,
       state: this.tasks.signal.aborted ? 'stopped' : !this.isStarted ? 'idle' : this.isPaused() ? 'paused' : 'running',
@@ -319,7 +322,7 @@ export class TopicReplicator implements Run {
       ...(checkFailure === undefined ? {} : { checkFailure }),
       ...(this.recreatedOn === undefined ? {} : { recreatedOn: this.recreatedOn }),
       counters: copyOfCounters(this.shared.counters),
-      ...segmentsStatus(this.host, this.ownership.unclaimed, this.backlogs, hasDrained, this.firstSourceEpoch ?? 0),
+      ...segmentsStatus(this.host, this.ownership.unclaimed, this.backlogs, hasDrained, facts),
     };
   }
 

@@ -28,8 +28,7 @@ export class StepBackChecker {
   private isPolling = false;
   private failed: { readonly reason: string; readonly atMs: number } | undefined;
   private remoteAskedAtMs = Number.NEGATIVE_INFINITY;
-  /** What the checks have shown about the copies of the segment and of its ancestors. A found restore is final. */
-  private verdict: 'unchecked' | 'intact' | 'restored' = 'unchecked';
+  private hasPassed = false;
 
   constructor(
     private readonly context: CheckerContext,
@@ -50,9 +49,9 @@ export class StepBackChecker {
     return failed !== undefined && context.clock.now() - failed.atMs < FAILURE_MS ? failed.reason : undefined;
   }
 
-  /** True if a check has found all copies on the remote, and nothing has hinted at a restore since. */
+  /** True if a check has found all copies on the remote, and no later check is about to find a restore. */
   get hasFoundCopies(): boolean {
-    return this.verdict === 'intact' && !this.check.isSearching && !this.evidence.hasUndoneCopy;
+    return this.hasPassed && !this.check.isSearching && !this.evidence.hasUndoneCopy;
   }
 
   /** Rejects if the source has gone back in time, or does not answer. */
@@ -68,7 +67,7 @@ export class StepBackChecker {
     this.act(await this.check.run(hasLayout, asksSource, isSent));
     if (!hasLayout) return;
     this.remoteAskedAtMs = askedAtMs;
-    if (this.verdict === 'unchecked') this.verdict = 'intact';
+    this.hasPassed = true;
   }
 
   /** No later check covers a drained segment. If it never had an entry, only its children need the copies of its parents. */
@@ -153,7 +152,6 @@ export class StepBackChecker {
 
   private act(rewinds: Rewinds): void {
     if (rewinds.size === 0) return;
-    this.verdict = 'restored';
     if (!this.ending.aborted) this.context.wentBack(this.segment.segmentId, rewinds);
     throw new Error('a cluster was restored');
   }

@@ -112,13 +112,13 @@ describe.each<StageOptions>([
       const { process } = stage.start();
       await stage.replicated();
       stage.reshape(stage.remote);
+      stage.reshape(stage.remote);
       stage.reshape(stage.source);
       stage.write(stage.source, MESSAGES);
       await stage.replicated();
       process.die();
       await stage.timeline.advance(100);
       await removeCursors(stage);
-      stage.reshape(stage.remote);
       stage.remote.change((layout) => pruneSegment(layout, 0));
       stage.start();
       await expectEachOnce(stage);

@@ -80,6 +80,29 @@ describe.each(['window', 'readBack'] as const)('with dedup by %s', (dedup) => {
     await expectNoClaimUntil(stage, writes.resolve, [], [0]);
   });
 
+  it('a segment loses its recovery point when another segment of its process finds a restore', async () => {
+    const stage = new RestoreStage('own store', dedup);
+    stage.split(0, 'source');
+    let turn = Promise.resolve();
+    startWith(stage, ({ cursors }) => ({
+      cursors: { ...cursors, write: (records) => turn.then(() => cursors.write(records)) },
+    }));
+    await stage.write(HIGH);
+    const restore = stage.backUp('remote');
+    await stage.write(LOW);
+    await stage.settle();
+    const timeOfOther = () =>
+      stage.replicator?.status().segments.find(({ segmentId }) => segmentId === 2)?.completeBeforeMs;
+    expect(timeOfOther()).toBeDefined();
+    const writes = deferred<void>();
+    turn = writes.promise;
+    restore();
+    await stage.settle();
+    await stage.settle();
+    expect(timeOfOther()).toBeUndefined();
+    writes.resolve();
+  });
+
   it('a healthy direction keeps its recovery point while new segments wait for their parent', async () => {
     const stage = new RestoreStage('own store', dedup);
     stage.start();
