@@ -355,6 +355,14 @@ export const TESTED_RESTORE_MUTANTS: readonly TestedMutant[] = [
     title: 'replaces its floors',
   },
   {
+    what: 'restore: a watermark between two overlapping chunked messages is no evidence',
+    file: 'runtime/restores/evidence.ts',
+    from: 'else if (completeTo && ',
+    to: 'else if (false && ',
+    test: 'runtime/restores/restored-chunks.test.ts',
+    title: 'overlapping',
+  },
+  {
     what: 'restore: the last send of a window is not compared with the source',
     file: CHECK,
     from: '[window, last, ',

@@ -82,8 +82,11 @@ export class SegmentEvidence {
     // A duplicate shows no watermark: its first send may have been a part of a chunked message that was given up since.
     if (result.type !== 'stored') return;
     if (this.hasWindows) {
-      // The watermark of an incomplete chunked message is before its first chunk.
-      if (send.completeTo === undefined) this.confirmed(segmentId, send.position);
+      const { position, completeTo } = send;
+      if (completeTo === undefined) this.confirmed(segmentId, position);
+      // The watermark is now before the oldest incomplete message. If chunked messages overlap, it moves on with the cursor, although
+      // no send is complete. A position up to a renaming is evidence under the first name only.
+      else if (completeTo && isAfter(completeTo, this.record.renamed?.after)) this.confirmed(segmentId, completeTo);
     } else if (result.at !== undefined && this.remote.holds !== undefined) {
       this.newest.set(segmentId, { at: result.at, send });
     }

@@ -80,8 +80,8 @@ export class RestoreStage {
   }
 
   /** Writes one of the two chunks of a message with the key `LOW`. Each chunk gets a number of its own. */
-  async writeChunk(chunkId: 0 | 1): Promise<void> {
-    const chunk = { uuid: 'large', chunkId, numChunks: 2, totalSize: 2 };
+  async writeChunk(chunkId: 0 | 1, uuid = 'large'): Promise<void> {
+    const chunk = { uuid, chunkId, numChunks: 2, totalSize: 2 };
     const outer = { producerName: 'p', publishTimeMs: this.clock.now(), sequenceId: 0n, partitionKey: `${LOW}`, chunk };
     this.source.append(0, encodeMessage(Buffer.from(String(this.written++)), { outer }));
     await this.write();

@@ -27,6 +27,18 @@ it.each([false, true])('the lost chunk and the message after it are sent again (
   expect([stage.copies, stage.reports]).toEqual([[0, 1, 2, 3], ['remote']]);
 });
 
+it('copies that the cursor has passed between two overlapping chunked messages are sent again after a restart', async () => {
+  const { stage, restore } = await betweenChunks();
+  await stage.writeChunk(0, 'other');
+  await stage.writeChunk(1);
+  await stage.stop();
+  restore();
+  stage.start();
+  await stage.writeChunk(1, 'other');
+  await stage.settle();
+  expect([stage.copies, stage.reports]).toEqual([[0, 1, 2, 3, 4, 5], ['remote']]);
+});
+
 it('a healthy remote that loses its connection between two chunks is not reported', async () => {
   const { stage } = await betweenChunks();
   stage.remote.disconnect();
