@@ -58,6 +58,22 @@ export class ChunkedMessages {
     this.open.delete(producer);
   }
 
+  /** Returns the first chunk of each message that begins among these messages of a segment, and does not end among them. */
+  unfinishedIn(numbers: readonly number[]): number[] {
+    return numbers.filter((number) => {
+      const message = this.messages.get(number);
+      return message?.numbers[0] === number && !numbers.includes(message.numbers[message.numChunks - 1] ?? -1);
+    });
+  }
+
+  get isEmpty(): boolean {
+    return this.messages.size === 0;
+  }
+
+  isChunk(number: number): boolean {
+    return this.messages.has(number);
+  }
+
   /** The numbers in these segments. After a seal, a message is sent again from its first chunk, and those repeats are left out. */
   withoutResent(segments: Segments): number[] {
     const earlier = new Set<number>();

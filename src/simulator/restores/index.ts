@@ -188,6 +188,10 @@ export async function simulateRestores(schedule: SimulationSchedule, settings: S
     if (ms > SETTLE_LIMIT_MS) throw new BrokenInvariant(missing);
   }
   await timeline.advance(2 * STEP_MS);
+  // A message that may stay missing can still arrive or be reported, so it counts as lost only after a further round of checks.
+  const silentLosses = async () => judge.silentLosses(await world.cursors.load());
+  if ((await silentLosses()).length > 0) await timeline.advance(APART_MS);
+  for (const fault of await silentLosses()) world.met(fault);
   const misplaced = judge.misplaced();
   if (misplaced !== undefined) throw new BrokenInvariant(misplaced);
   return { counts: world.counts, steps: world.clock.steps };

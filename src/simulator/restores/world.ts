@@ -19,6 +19,7 @@ import { Timeline } from '../timeline.js';
 import type { SimulationSchedule, SimulationSettings } from '../worlds/schedule.js';
 import { CHUNK_EXPIRY_MS } from './chunks.js';
 import { RestoreJudge } from './judge.js';
+import { KNOWN_FAULTS, type KnownFault } from './known-faults.js';
 import { payloadOf } from './messages.js';
 import { delayedCursors, delayedRemote, delayedSource } from './ports.js';
 import { RecoveryPointJudge } from './recovery-point.js';
@@ -115,6 +116,11 @@ export class RestoreWorld implements ProcessHost {
   count(what: string): void {
     this.counts.set(what, (this.counts.get(what) ?? 0) + 1);
     this.trace(() => what);
+  }
+
+  /** Counts a known fault, once for each world. */
+  met(fault: KnownFault): void {
+    if (!this.counts.has(KNOWN_FAULTS[fault])) this.count(KNOWN_FAULTS[fault]);
   }
 
   broken(message: string): void {
