@@ -49,7 +49,7 @@ if (values.supervisor || values.health) {
     sleeps: values.sleep,
     ...(values.trace ? { onTrace: console.log } : {}),
   });
-  printCounts('seen', counts);
+  printSeen(counts);
   console.log(failure === undefined ? `${seeds} seeds, no violation` : `seed ${failure.seed}: ${failure.message}`);
   process.exit(failure === undefined ? 0 : 1);
 }
@@ -72,7 +72,7 @@ const report = await simulate({
 });
 show(report, true);
 printCounts('faults', report.faults);
-printCounts('seen', report.counts);
+printSeen(report.counts);
 if (report.failure === undefined) console.log(`${report.schedules} seeds, no violation`);
 else {
   console.log(`\n${describeFailure(report.failure)}`);
@@ -87,6 +87,13 @@ function show({ schedules, happenings, steps: ran }: SimulationReport, isLast: b
   const line = `${schedules} of ${seeds} schedules, ${happenings} happenings, ${ran} steps, ${rate} seeds per second`;
   if (process.stdout.isTTY) process.stdout.write(`\r${line}${isLast ? '\n' : ''}`);
   else console.log(line);
+}
+
+/** A world counts each known fault once. Those are no failures, so they get a list of their own. */
+function printSeen(counts: ReadonlyMap<string, number>): void {
+  const known = [...counts].filter(([what]) => what.startsWith('known fault'));
+  printCounts('seen', new Map([...counts].filter(([what]) => !what.startsWith('known fault'))));
+  if (known.length > 0) printCounts('seeds that meet a known fault', new Map(known));
 }
 
 function printCounts(title: string, counts: ReadonlyMap<string, number>): void {

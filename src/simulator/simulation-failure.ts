@@ -10,7 +10,7 @@ export interface SimulationFailure {
   readonly seed: number;
   /**
    * The invariant that was broken: `loss`, `order`, `affinity`, `loops`, `duplicates`, `verbatim`, `cursor`, `drained`,
-   * `checkpoint`, `reading`, `budget`, `progress`, `garbage`, `convergence`, `theorem`, `ids`, `consumers` or `cutover`;
+   * `checkpoint`, `reading`, `budget`, `progress`, `garbage`, `convergence`, `theorem`, `ids`, `consumers`, `cutover` or `status`;
    * `error` if production code has thrown.
    */
   readonly invariant: string;

@@ -107,6 +107,15 @@ export const RESTORE_MUTANTS: readonly Mutant[] = [
     from: 'if (this.isDoubted(segment.segmentId)) return false;',
     to: 'this.doubts.delete(segment.segmentId);',
   }),
+  {
+    ...withRestores('readBack', {
+      what: 'restore: the status takes an empty backlog for proof while a restore heals',
+      file: 'runtime/replicator/status.ts',
+      from: 'isProven ? measured',
+      to: 'true ? measured',
+    }),
+    breaks: ['status'],
+  },
   ...(['readBack', 'window'] as const).map((remotes) =>
     withRestores(remotes, {
       what: `restore: a pruned segment that a backup brings back has no cursor, with dedup by ${remotes}`,

@@ -1,6 +1,7 @@
-/** Simulated restores with chunked messages. The seeds are fixed, because some others meet a known fault of `docs/internals/restores.md`. */
+/** Simulated restores with chunked messages. */
 import { simulate } from 'isthmus/simulator';
 import { expect, it } from 'vitest';
+import { KNOWN_FAULTS, type KnownFault } from '../../src/simulator/restores/known-faults.js';
 
 const WITH_CHUNKS = { scenario: 'restore', chunks: true, steps: 20, shrinks: false } as const;
 
@@ -26,3 +27,16 @@ it.each(['window', 'readBack'] as const)(
     expect([...counts.keys()]).toEqual(expect.arrayContaining(['wrote chunk', 'gave up chunks', 'noticed remote']));
   },
 );
+
+// These are the seeds of `docs/internals/restores.md`. If one stops showing its fault, find another seed, or remove the row.
+it.each<[KnownFault, 'window' | 'readBack', number]>([
+  ['hidden', 'window', 1_620_151],
+  ['underEarlierName', 'window', 11],
+  ['rewoundCursor', 'window', 5],
+  ['looksRestored', 'window', 1_621_232],
+  ['earlyPruning', 'window', 43],
+  ['unmovedCursor', 'readBack', 1_620_112],
+])('a run counts the known fault %s, and does not fail', async (fault, remotes, seed) => {
+  const { failure, counts } = await simulate({ ...WITH_CHUNKS, steps: 60, remotes, seeds: [seed] });
+  expect([failure?.message, counts.get(KNOWN_FAULTS[fault])]).toEqual([undefined, 1]);
+});

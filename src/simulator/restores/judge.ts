@@ -1,13 +1,14 @@
 /** Judges a world with restores by what the two topics hold at its end, and by what the replicator has reported. */
 import type { MemoryTopic } from '../../adapters/memory/index.js';
 import { UNCHECKED_PRUNING } from '../../core/replication/index.js';
-import { hasReached, isSameEntry, parseEntry } from '../../modules/entry/index.js';
+import { hasReached, parseEntry } from '../../modules/entry/index.js';
 import { messageOf } from '../../modules/errors.js';
 import type { HashRange } from '../../modules/ring/index.js';
 import type { CursorRecord, CursorStore, RemoteSupport, StoredEntry } from '../../ports/index.js';
 import type { ReplicatorEvent } from '../../runtime/index.js';
 import { ChunkedMessages } from './chunks.js';
-import { faultOfDuplicate, faultOfUnchecked, type KnownFault } from './known-faults.js';
+import { FaultFacts } from './fault-facts.js';
+import { faultOfDuplicate, faultOfFalseRestore, faultOfUnchecked, type KnownFault } from './known-faults.js';
 import { entriesOn, numbersIn, numbersOn } from './messages.js';
 import {
   atReusedPositions,
@@ -38,11 +39,9 @@ export interface OwedCopy {
 /** Two restores are at least this far apart, in milliseconds, so that the first one is noticed before the second. */
 export const APART_MS = 75_000;
 
-/** The manual forbids a pruning for this time after a restore, in milliseconds. */
-const NO_PRUNING_MS = 60_000;
-
 export class RestoreJudge {
   readonly chunked = new ChunkedMessages();
+  readonly facts: FaultFacts;
   /** The key of each message, by its number. */
   private readonly keys: string[] = [];
   /** The entries that the source has deleted after they were acknowledged. */
@@ -87,15 +86,29 @@ export class RestoreJudge {
   private hasPruned = false;
   private restoredAtMs: number | undefined;
   private remoteBackupMs = 0;
-  private remoteRestoredAtMs: number | undefined;
-  private hasBackupAmidChunks = false;
-  /** Undefined unless the remote has pruned a segment too soon after its restore. */
-  private earlyPruning: { readonly hadUnfinishedChunks: boolean } | undefined;
+  private isRemoteRestored = false;
 
   constructor(
     private readonly world: JudgedWorld,
     private readonly dedup: RemoteSupport['dedup'],
-  ) {}
+  ) {
+    const { chunked, givenUp, sourceRestores } = this;
+    this.facts = new FaultFacts({
+      dedup,
+      chunked,
+      givenUp,
+      sourceRestores,
+      areCursorsOnRemote: () => world.cursors.isOnRemote === true,
+      nowMs: () => world.nowMs(),
+      written: () => this.written(),
+    });
+  }
+
+  /** Counts a known fault. Without one, the run fails with the message. */
+  private knownOrBroken(fault: KnownFault | undefined, message: string): void {
+    if (fault === undefined) this.world.broken(message);
+    else this.world.met(fault);
+  }
 
   /** Returns the number of a new message. */
   newMessage(key: string): number {
@@ -126,32 +139,12 @@ export class RestoreJudge {
   /** Call this before the remote prunes a segment. */
   prunedOnRemote(segmentId: number): void {
     this.hasPruned = true;
-    if (this.world.nowMs() - (this.remoteRestoredAtMs ?? Number.NEGATIVE_INFINITY) < NO_PRUNING_MS)
-      this.earlyPruning = { hadUnfinishedChunks: this.givenUp.length > 0 || this.hasUnfinishedChunks() };
+    this.facts.remotePruned();
     // A held floor must now show the loss, unless a later copy has covered that floor.
     const later = this.written().filter(({ number }) => number >= this.nextAfterRemoval);
     for (const copy of this.removed.filter(({ number }) => this.hiddenIn.get(number) === segmentId))
       if (!later.some((one) => one.segmentId === copy.segmentId)) this.namedLosses.hidden.delete(copy.number);
     this.consumed = new Map([...this.consumed, [segmentId, this.world.topics[1].entries(segmentId)]]);
-  }
-
-  private get isRemoteRestored(): boolean {
-    return this.remoteRestoredAtMs !== undefined;
-  }
-
-  /** The chunked messages that are unfinished after these messages of one segment, and were not given up before the message `next`. */
-  private unfinishedIn(messages: readonly RemovedCopy[], next: number): readonly RemovedCopy[] {
-    const firsts = this.chunked.unfinishedIn(messages.map(({ number }) => number));
-    const isGivenUp = ({ number, segmentId, position }: RemovedCopy) =>
-      this.givenUp.some(
-        (one) =>
-          one.segmentId === segmentId && isSameEntry(one.position, position) && number < one.next && one.next <= next,
-      );
-    return messages.filter((message) => firsts.includes(message.number) && !isGivenUp(message));
-  }
-
-  private hasUnfinishedChunks(): boolean {
-    return !this.chunked.isEmpty && this.unfinishedIn(this.written(), this.keys.length).length > 0;
   }
 
   private copies(): number[] {
@@ -174,7 +167,7 @@ export class RestoreJudge {
     const { deleted, consumed, sourceRestores } = this;
     const backupMs = this.world.nowMs();
     const unacknowledged = unacknowledgedOn(source);
-    const isAmidChunks = topic !== source && this.hasUnfinishedChunks();
+    const noteRestore = topic === source ? undefined : this.facts.remoteBackedUp();
     const resent = [...source.layout.segments.keys()].flatMap((id) =>
       source.entries(id).filter(({ position }) => saved?.has(id) && !hasReached(saved.get(id)?.settled, position)),
     );
@@ -184,11 +177,12 @@ export class RestoreJudge {
     return (records) => {
       this.restoredAtMs = this.world.nowMs();
       if (topic !== source) {
-        this.hasBackupAmidChunks ||= isAmidChunks;
+        noteRestore?.();
         this.takeBack(new Set(this.copies().filter((number) => !copied.has(number))));
         if (saved === undefined) this.cursorsOutlastRestore(records);
         return this.remoteRestored(backupMs, consumed);
       }
+      if (saved === undefined) this.facts.sourceRestored(records);
       sourceRestores.push({ atMs: this.restoredAtMs, next: this.keys.length });
       const pruned = this.deleted.filter(({ segmentId }) => !source.layout.segments.has(segmentId));
       if (hasLostSegment(records)) for (const number of pruned.flatMap(numbersIn)) this.lostOnce.add(number);
@@ -248,7 +242,7 @@ export class RestoreJudge {
   }
 
   private remoteRestored(backupMs: number, consumed: RestoreJudge['consumed']): void {
-    this.remoteRestoredAtMs = this.world.nowMs();
+    this.isRemoteRestored = true;
     this.remoteBackupMs = backupMs;
     for (const number of this.copies()) this.staysLost.delete(number);
     this.consumed = consumed;
@@ -296,7 +290,9 @@ export class RestoreJudge {
     }
     if (event.type !== 'wentBack') return;
     world.count(`noticed ${event.side}`);
-    if (this.restoredAtMs === undefined) world.broken(`reports: a step back of the ${event.side} that did not happen`);
+    if (this.restoredAtMs !== undefined) return;
+    const fault = event.side === 'remote' ? faultOfFalseRestore(this.facts.ofWorld) : undefined;
+    this.knownOrBroken(fault, `reports: a step back of the ${event.side} that did not happen`);
   }
 
   /** The copies of the latest restore of the remote that are still missing, and that no excuse can cover. */
@@ -323,7 +319,11 @@ export class RestoreJudge {
       losses?.some(({ cause }) => cause === UNCHECKED_PRUNING),
     );
     const cannotTell = this.dedup === 'readBack' && !this.world.cursors.isOnRemote && this.hasPruned;
-    if (isUnchecked && !cannotTell) this.judgeUnchecked();
+    if (isUnchecked && !cannotTell)
+      this.knownOrBroken(
+        faultOfUnchecked(this.facts.ofWorld),
+        'reports: a pruned segment whose copies could be checked',
+      );
     if (isUnchecked) this.world.count('reported unchecked');
     const isExcused = (number: number) =>
       (isUnchecked && this.takenBack.has(number)) ||
@@ -355,44 +355,24 @@ export class RestoreJudge {
     return lost && `reports: message ${numbersIn(lost)[0]} is lost without a report`;
   }
 
-  private judgeUnchecked(): void {
-    const { dedup, earlyPruning, world } = this;
-    const hadUnfinishedChunks = earlyPruning?.hadUnfinishedChunks === true;
-    const fault = faultOfUnchecked({ dedup, hasPrunedEarly: earlyPruning !== undefined, hadUnfinishedChunks });
-    if (fault === undefined) world.broken('reports: a pruned segment whose copies could be checked');
-    else world.met(fault);
-  }
-
   /** The known faults whose conditions cover a message that is missing, and that no report names. */
   silentLosses(records: ReadonlyMap<number, CursorRecord>): KnownFault[] {
     const [source] = this.world.topics;
     const copies = new Set(this.copies());
-    const kept = new Set(numbersOn(source));
-    const isReported = ({ number, segmentId, position }: RemovedCopy) =>
-      !kept.has(number) &&
-      (records
-        .get(segmentId)
-        ?.losses?.some(({ from, to }) => !hasReached(from, position) && hasReached(to, position)) ||
-        (!source.layout.segments.has(segmentId) && hasLostSegment(records)));
+    const isReported = ({ segmentId, position }: RemovedCopy) => {
+      const { losses = [] } = records.get(segmentId) ?? {};
+      const isInRange = losses.some(({ from, to }) => !hasReached(from, position) && hasReached(to, position));
+      return isInRange || (!source.layout.segments.has(segmentId) && hasLostSegment(records));
+    };
     const lost = this.written().filter((message) => !copies.has(message.number) && !isReported(message));
     const faults = ['hidden', 'always', 'deleted', 'pruned'] as const;
     return faults.filter((fault) => lost.some(({ number }) => this.namedLosses[fault].has(number)));
   }
 
   /** True if a known fault explains the second copy of a message. That fault is then counted. */
-  private isKnownDuplicate(number: number): boolean {
-    const written = this.written();
-    const segmentId = written.find((one) => one.number === number)?.segmentId;
-    const upTo = written.filter((one) => one.segmentId === segmentId && one.number <= number);
-    const remoteAtMs = this.remoteRestoredAtMs ?? Number.NEGATIVE_INFINITY;
-    const fault = faultOfDuplicate({
-      dedup: this.dedup,
-      areCursorsOnRemote: this.world.cursors.isOnRemote === true,
-      isWithinChunks: this.chunked.isChunk(number) || this.unfinishedIn(upTo, number).length > 0,
-      precedesBothRestores: this.sourceRestores.some(({ atMs, next }) => number < next && atMs < remoteAtMs),
-      wasPruned: [...this.consumed.values()].flat().flatMap(numbersIn).includes(number),
-      hasBackupAmidChunks: this.hasBackupAmidChunks,
-    });
+  private meetsKnownDuplicate(number: number): boolean {
+    const wasPruned = [...this.consumed.values()].flat().flatMap(numbersIn).includes(number);
+    const fault = faultOfDuplicate(this.facts.ofWorld, this.facts.ofDuplicate(number, wasPruned));
     if (fault !== undefined) this.world.met(fault);
     return fault !== undefined;
   }
@@ -407,7 +387,7 @@ export class RestoreJudge {
     const repeatable = this.dedup === 'window' ? this.repeatable : unfindable;
     const segments = entriesOn(this.world.topics[1], this.consumed);
     const whole = this.chunked.wholeIn(segments);
-    const mayRepeat = (number: number) => repeatable.has(number) || this.isKnownDuplicate(number);
+    const mayRepeat = (number: number) => repeatable.has(number) || this.meetsKnownDuplicate(number);
     const twice = whole.find((first, i) => whole.indexOf(first) < i && !mayRepeat(first));
     if (twice !== undefined) return `duplicates: the remote has all chunks of message ${twice} twice`;
     for (const number of this.chunked.withoutResent(segments)) {

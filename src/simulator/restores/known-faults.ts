@@ -6,51 +6,59 @@ import type { RemoteSupport } from '../../ports/index.js';
 
 /** The names under which a run counts them. The last four are losses without a report, whose conditions are in `named-losses.ts`. */
 export const KNOWN_FAULTS = {
-  underEarlierName:
-    'known fault: copies within a chunked message are repeated after restores of the source and the remote',
-  unmovedCursor: 'known fault: the copies of a pruned segment are repeated after a restore amid chunks',
-  earlyPruning: 'known fault: a pruning right after a restore amid chunks is reported as unchecked',
-  hidden: 'known fault: a restore loses copies within a chunked message that is given up',
-  always: 'known fault: a restore loses copies from between two restores of the source',
-  deleted: 'known fault: restores of both clusters lose deleted messages at reused positions',
-  pruned: 'known fault: a restore loses the copies of a pruned segment whose successors have sent nothing',
+  underEarlierName: 'known fault: hidden copies through several restores',
+  rewoundCursor: 'known fault: a source that is restored while a restored remote heals',
+  looksRestored: 'known fault: a healthy remote looks restored',
+  earlyPruning: 'known fault: a pruning right after a restore amid chunks',
+  unmovedCursor: 'known fault: a cursor that has not moved',
+  hidden: 'known fault, without a report: lost copies within a chunked message that is given up',
+  always: 'known fault, without a report: lost copies from between two restores of the source',
+  deleted: 'known fault, without a report: deleted messages at reused positions',
+  pruned: 'known fault, without a report: lost copies of a pruned segment whose successors have sent nothing',
 } as const;
 
 export type KnownFault = keyof typeof KNOWN_FAULTS;
 
-/** The facts about a message that the remote has stored twice. */
-export interface DuplicateFacts {
+/** What has happened in a world so far. */
+export interface WorldFacts {
   readonly dedup: RemoteSupport['dedup'];
   readonly areCursorsOnRemote: boolean;
+  readonly isSourceRestored: boolean;
+  /** The remote has merged segments while a chunked message was unfinished, and has pruned since. */
+  readonly hasPrunedMergeAmidChunks: boolean;
+  /** After a chunked message that is unfinished or given up, the remote has pruned within a minute of its restore. */
+  readonly hasPrunedEarlyAfterChunks: boolean;
+  /** The remote has got a backup from a time when a chunked message was unfinished. */
+  readonly hasBackupAmidChunks: boolean;
+}
+
+/** The facts about a message that the remote has stored twice. */
+export interface DuplicateFacts {
   /** It is a chunk, or its source segment had an unfinished chunked message when it was written. */
   readonly isWithinChunks: boolean;
   /** The source was restored after the message was written, and the remote after that. */
   readonly precedesBothRestores: boolean;
+  /** At a restore of the source, its cursor had gone back for a restore of the remote, and had not passed it again. */
+  readonly wasBeingResent: boolean;
   /** A segment that the remote has pruned had a copy. */
   readonly wasPruned: boolean;
-  /** The remote got a backup from a time when a chunked message was unfinished. */
-  readonly hasBackupAmidChunks: boolean;
 }
 
-export function faultOfDuplicate(facts: DuplicateFacts): KnownFault | undefined {
-  if (facts.dedup === 'window')
-    return facts.isWithinChunks && facts.precedesBothRestores ? 'underEarlierName' : undefined;
-  return facts.areCursorsOnRemote && facts.wasPruned && facts.hasBackupAmidChunks ? 'unmovedCursor' : undefined;
+export function faultOfDuplicate(world: WorldFacts, message: DuplicateFacts): KnownFault | undefined {
+  if (world.dedup === 'readBack')
+    return world.areCursorsOnRemote && world.hasBackupAmidChunks && message.wasPruned ? 'unmovedCursor' : undefined;
+  if (message.isWithinChunks && message.precedesBothRestores) return 'underEarlierName';
+  if (message.wasBeingResent) return 'rewoundCursor';
+  // Under a new producer name, the window accepts what the false report sends again.
+  return message.isWithinChunks && world.isSourceRestored ? faultOfFalseRestore(world) : undefined;
 }
 
-/** The facts about a report that the remote has pruned a segment before its copies were checked. */
-export interface UncheckedFacts {
-  readonly dedup: RemoteSupport['dedup'];
-  /** The remote has pruned a segment within a minute of its restore, which the manual forbids. */
-  readonly hasPrunedEarly: boolean;
-  /** Before that pruning, a chunked message was unfinished or given up. */
-  readonly hadUnfinishedChunks: boolean;
+/** For a reported restore of the remote that did not happen. */
+export function faultOfFalseRestore(world: WorldFacts): KnownFault | undefined {
+  return world.dedup === 'window' && world.hasPrunedMergeAmidChunks ? 'looksRestored' : undefined;
 }
 
-export function faultOfUnchecked({
-  dedup,
-  hasPrunedEarly,
-  hadUnfinishedChunks,
-}: UncheckedFacts): KnownFault | undefined {
-  return dedup === 'window' && hasPrunedEarly && hadUnfinishedChunks ? 'earlyPruning' : undefined;
+/** For a report that the remote has pruned a segment before its copies were checked, although the remote has floors. */
+export function faultOfUnchecked(world: WorldFacts): KnownFault | undefined {
+  return world.dedup === 'window' && world.hasPrunedEarlyAfterChunks ? 'earlyPruning' : undefined;
 }

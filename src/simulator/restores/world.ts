@@ -231,6 +231,7 @@ export class RestoreWorld implements ProcessHost {
       const merges = right !== undefined && (pick % 2 === 0 || active.length >= MAX_SEGMENTS);
       if (!merges && active.length >= MAX_SEGMENTS) return layout;
       this.count(`${merges ? 'merge' : 'split'} on ${topic.cluster}`);
+      if (merges && topic === this.topics[1]) this.judge.facts.remoteMerged();
       return merges
         ? mergeSegments(layout, left.segmentId, right.segmentId, options)
         : splitSegment(layout, left.segmentId, options);

@@ -3,8 +3,11 @@ import { forwardTopic, type TopicDestination } from 'isthmus/forwarding';
 import { seededRandom } from 'isthmus/testing';
 import { type Row, shardOf, stageOf } from './stage.js';
 
-/** Returns the faults after an operator has followed each `repartitioned`. Keys move, so their order is not judged. */
-export async function runGrowingWorld(seed: number) {
+/**
+ * Returns the faults after an operator has followed each `repartitioned`. Keys move, so their order is not judged. Each of the `steps`
+ * adds partitions, and starts a further process.
+ */
+export async function runGrowingWorld(seed: number, steps = 1) {
   const random = seededRandom(seed);
   const below = (count: number) => Math.floor(random() * count);
   const partitions = 1 + below(3);
@@ -27,9 +30,11 @@ export async function runGrowingWorld(seed: number) {
 
   topic.produce(60);
   send();
-  await pass(below(500));
-  store.partitions = partitions + 1 + below(2);
-  send();
+  for (let step = 0; step < steps; step++) {
+    await pass(below(500));
+    store.partitions += 1 + below(2);
+    send();
+  }
   await pass(500);
   topic.produce(30);
   await pass(below(4_000));

@@ -1,0 +1,77 @@
+/** Shows each known fault of `docs/internals/restores.md` that has no seed. If a test fails because its fault is gone, remove the row too. */
+import { createLayout, createReplicator } from 'isthmus';
+import { MemoryTopic } from 'isthmus/adapters/memory';
+import { encodeMessage } from 'isthmus/core';
+import { runSimulation } from 'isthmus/simulator';
+import { expect, it } from 'vitest';
+import type { CursorStore } from '../../../src/ports/index.js';
+import { runGrowingWorld } from '../../modules/forwarding/growing-world.js';
+import { LOW, RestoreStage } from './restore-stage.js';
+
+it('a copy is lost without a report if the remote is restored before its cursor is written, and prunes at once', async () => {
+  const stage = new RestoreStage('remote', 'readBack');
+  const store = stage.keeper.cursors('b');
+  const restores: (() => void)[] = [];
+  const write: CursorStore['write'] = (changes) => {
+    const restore = stage.copies.includes(1) ? restores.shift() : undefined;
+    if (restore !== undefined) {
+      restore();
+      stage.split(0);
+      stage.prune();
+    }
+    // Unlike `store`, a new connection does not refuse the first write after a restore.
+    return stage.keeper.cursors('b').write(changes);
+  };
+  stage.start({}, (ports, options) => createReplicator({ ...ports, cursors: { ...store, write } }, options));
+  await stage.write(LOW);
+  await stage.settle();
+  restores.push(stage.backUp('remote'));
+  await stage.write(LOW);
+  await stage.settle();
+  expect([stage.copies, stage.reports, stage.losses]).toEqual([[0], [], []]);
+});
+
+it('a loss is reported that did not happen if a topic is rebuilt right after other changes', async () => {
+  const world = runSimulation({
+    seed: 280,
+    segments: [3, 2],
+    buckets: [4, 1],
+    hosts: ['plan', 'atomic'],
+    classic: -1,
+    remotes: 'readBack',
+    directions: 'all',
+    failStop: true,
+    tellsTogether: false,
+    tellsWatermarks: true,
+    processes: 1,
+    begunMs: 300,
+    delayMs: 12,
+    ttlMs: 0,
+    happenings: [
+      { type: 'elect', at: 4, pick: 0, afterMs: 0 },
+      { type: 'orderedBatch', at: 2, pick: 0, afterMs: 0 },
+      { type: 'askSplit', at: 2, pick: 0, afterMs: 3 },
+      { type: 'rebuild', at: 2, pick: 0, afterMs: 0 },
+    ],
+  });
+  await expect(world).rejects.toThrow(/^reports: .* a loss .* that did not happen/);
+});
+
+it('records are stored twice if partitions are added twice during the first start of a shard', async () => {
+  const { lost, doubled } = await runGrowingWorld(68, 2);
+  expect([lost, doubled > 0]).toEqual([0, true]);
+});
+
+it('a deleted barrier is reported as lost if the remote is created again', async () => {
+  const stage = new RestoreStage();
+  const outer = { producerName: 'p', sequenceId: 0n, publishTimeMs: 1, markerType: 10 };
+  stage.source.append(0, encodeMessage(new Uint8Array(), { outer }));
+  stage.start();
+  await stage.write(LOW);
+  await stage.stop();
+  expect(stage.source.trim(0, { ledgerId: 0n, entryId: 0n })).toBe(1);
+  const created = new MemoryTopic({ cluster: 'b', layout: createLayout({ segments: 1, nowMs: 2 }) });
+  stage.start(created.remote('a'));
+  await stage.settle();
+  expect([created.entries(0).length, stage.losses.length]).toEqual([1, 1]);
+});
