@@ -10,6 +10,7 @@ const START = 'runtime/segment/start.ts';
 const SOURCE_CHUNKS = 'runtime/restores/restored-source-chunks.test.ts';
 const EARLY = 'runtime/restores/early-timestamps.test.ts';
 const RECOVERY_POINT = 'runtime/restores/restored-recovery-point.test.ts';
+const GIVEN_UP = 'runtime/restores/given-up-chunks.test.ts';
 const CHUNK_SEEDS = 'simulator/restored-chunks.slow.test.ts';
 const BACK_IN_TIME = 'runtime/restores/back-in-time.test.ts';
 const BOTH_RESTORED = 'runtime/restores/both-restored.test.ts';
@@ -352,16 +353,14 @@ export const TESTED_RESTORE_MUTANTS: readonly TestedMutant[] = [
     file: HIDDEN,
     from: 'return { range, watermark: position, heldIn };',
     to: 'return undefined;',
-    test: CHUNK_SEEDS,
-    title: 'a held floor',
+    test: GIVEN_UP,
   },
   {
     what: 'restore: a copy stays evidence although a send has replaced its floor',
     file: HIDDEN,
     from: 'if (floors.length > 0)',
     to: 'if (false)',
-    test: CHUNK_SEEDS,
-    title: 'replaces its floors',
+    test: GIVEN_UP,
   },
   {
     what: 'restore: a watermark between two overlapping chunked messages is no evidence',

@@ -38,7 +38,7 @@ export function segmentsStatus(
   });
   const others = Array.from(unclaimed, (id) => {
     const status = { ...unclaimedStatus(id, hasDrained(id)), ...backlogs.statusOfOther(id) };
-    // Only the owner of a segment can tell whether a reported restore has taken its copies too.
+    // Only the owner of a segment can check whether a reported restore has taken its copies too.
     const isDoubted = status.completeBeforeMs !== undefined && (hasFoundRestore || hasOpenReports(records));
     return isDoubted ? withoutCompleteTime(status) : status;
   });

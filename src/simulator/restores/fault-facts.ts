@@ -1,11 +1,11 @@
-/** Collects the facts by which `known-faults.ts` tells a known fault from a new one. */
+/** Collects the facts by which `known-faults.ts` distinguishes a known fault from a new one. */
 import { hasReached, isSameEntry } from '../../modules/entry/index.js';
 import type { CursorRecord } from '../../ports/index.js';
 import type { ChunkedMessages } from './chunks.js';
 import type { DuplicateFacts, WorldFacts } from './known-faults.js';
 import type { GivenUp, RemovedCopy, SourceRestore } from './named-losses.js';
 
-/** What the judge knows of a world. */
+/** The records of the judge. */
 interface History extends Pick<WorldFacts, 'dedup'> {
   readonly chunked: ChunkedMessages;
   readonly givenUp: readonly GivenUp[];

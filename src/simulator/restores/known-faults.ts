@@ -19,7 +19,7 @@ export const KNOWN_FAULTS = {
 
 export type KnownFault = keyof typeof KNOWN_FAULTS;
 
-/** What has happened in a world so far. */
+/** The facts about a world so far. */
 export interface WorldFacts {
   readonly dedup: RemoteSupport['dedup'];
   readonly areCursorsOnRemote: boolean;

@@ -1,4 +1,4 @@
-/** The remote and its cursors go back to before the first copy. Only publish times tell that from the leftovers of a deleted topic. */
+/** The remote and its cursors go back to before the first copy. Only publish times distinguish that from the leftovers of a deleted topic. */
 import { describe, expect, it } from 'vitest';
 import { RestoreStage } from './restore-stage.js';
 

@@ -38,7 +38,7 @@ export function stateWhenLoaded({ isFirst, stored, hasSealed }: LoadedFacts): Fi
 
 /** The facts from after the parents were drained. */
 export interface StartFacts {
-  /** What the stored cursors prove, see `firstStartOf`. */
+  /** The proof in the stored cursors, see `firstStartOf`. */
   readonly shown: CursorRecord['firstStart'];
   /** Undefined if the segment had a cursor when this process took it up. */
   readonly takeover: Takeover | undefined;
