@@ -371,6 +371,14 @@ export const TESTED_RESTORE_MUTANTS: readonly TestedMutant[] = [
     title: 'overlapping',
   },
   {
+    what: 'restore: the first send after a restart does not name the hidden copy of the cursor',
+    file: 'runtime/restores/evidence.ts',
+    from: 'later(stored, this.hidden',
+    to: 'later(undefined, this.hidden',
+    test: GIVEN_UP,
+    title: 'at the next copy',
+  },
+  {
     what: 'restore: the last send of a window is not compared with the source',
     file: CHECK,
     from: '[window, last, ',

@@ -17,7 +17,7 @@ const NOTHING: Facts = {
   isSourceRestored: false,
   hasPrunedMergeAmidChunks: false,
   hasPrunedEarlyAfterChunks: false,
-  hasBackupAmidChunks: false,
+  isRestoredAmidChunks: false,
   isWithinChunks: false,
   precedesBothRestores: false,
   wasBeingResent: false,
@@ -31,7 +31,7 @@ it.each<[KnownFault, Facts['dedup'], (facts: Facts) => KnownFault | undefined, (
   ['looksRestored', 'window', ofDuplicate, ['isWithinChunks', 'isSourceRestored', 'hasPrunedMergeAmidChunks']],
   ['looksRestored', 'window', faultOfFalseRestore, ['hasPrunedMergeAmidChunks']],
   ['earlyPruning', 'window', faultOfUnchecked, ['hasPrunedEarlyAfterChunks']],
-  ['unmovedCursor', 'readBack', ofDuplicate, ['areCursorsOnRemote', 'hasBackupAmidChunks', 'wasPruned']],
+  ['unmovedCursor', 'readBack', ofDuplicate, ['areCursorsOnRemote', 'isRestoredAmidChunks', 'wasPruned']],
 ])('%s with dedup by %s is not named if one part of its condition is missing', (fault, dedup, faultOf, parts) => {
   const whole: Facts = { ...NOTHING, dedup, ...Object.fromEntries(parts.map((part) => [part, true])) };
   expect(faultOf(whole)).toBe(fault);

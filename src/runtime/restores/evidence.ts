@@ -182,6 +182,17 @@ export class SegmentEvidence {
     return isAfter(position, this.record.renamed?.after) ? position : this.underNewName.get(segmentId);
   }
 
+  /** The last hidden copy in a remote segment under the present producer name. A held floor has that of an earlier process. */
+  hiddenIn(segmentId: number): SourcePosition | undefined {
+    const { floors = [], renamed } = this.record;
+    const segment = this.layout()?.segments.get(segmentId);
+    const held = floors.find(
+      ({ heldIn }) => segment && heldIn?.segmentId === segmentId && heldIn.createdAtMs === createdAtMsOf(segment),
+    );
+    const stored = isAfter(held?.watermark, renamed?.after) ? held?.watermark : undefined;
+    return later(stored, this.hidden.lastIn(segmentId));
+  }
+
   /** True if the layout has gone back to before a copy in a dedup window. A check first waits for a newer layout. */
   get hasUndoneCopy(): boolean {
     const layout = this.layout();

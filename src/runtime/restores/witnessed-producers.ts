@@ -18,7 +18,7 @@ export function witnessedOpen(remote: RemoteTopic, evidence: SegmentEvidence): R
     const earlierDoubt = doubts.get(segmentId);
     let openedAt: SourcePosition | undefined;
     let answers = 0;
-    const lastCopy = () => later(evidence.confirmedIn(segmentId), evidence.hidden.lastIn(segmentId));
+    const lastCopy = () => later(evidence.confirmedIn(segmentId), evidence.hiddenIn(segmentId));
 
     /**
      * A send of an earlier producer can arrive after this one has opened. If the cursor passed that copy without

@@ -23,20 +23,20 @@ export class FaultFacts {
   private remoteRestoredAtMs = Number.NEGATIVE_INFINITY;
   private mergeAmidChunks: 'none' | 'kept' | 'pruned' = 'none';
   private hasPrunedEarlyAfterChunks = false;
-  private hasBackupAmidChunks = false;
+  private isRestoredAmidChunks = false;
   private readonly beingResent = new Set<number>();
 
   constructor(private readonly history: History) {}
 
   get ofWorld(): WorldFacts {
-    const { history, hasPrunedEarlyAfterChunks, hasBackupAmidChunks } = this;
+    const { history, hasPrunedEarlyAfterChunks, isRestoredAmidChunks } = this;
     return {
       dedup: history.dedup,
       areCursorsOnRemote: history.areCursorsOnRemote(),
       isSourceRestored: history.sourceRestores.length > 0,
       hasPrunedMergeAmidChunks: this.mergeAmidChunks === 'pruned',
       hasPrunedEarlyAfterChunks,
-      hasBackupAmidChunks,
+      isRestoredAmidChunks,
     };
   }
 
@@ -55,10 +55,10 @@ export class FaultFacts {
 
   /** Returns the function to call when this backup is restored. */
   remoteBackedUp(): () => void {
-    const { isAmidChunks } = this;
+    const wasAmidChunks = this.isAmidChunks;
     return () => {
       this.remoteRestoredAtMs = this.history.nowMs();
-      this.hasBackupAmidChunks ||= isAmidChunks;
+      this.isRestoredAmidChunks ||= wasAmidChunks || this.isAmidChunks;
     };
   }
 

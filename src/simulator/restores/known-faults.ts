@@ -28,8 +28,8 @@ export interface WorldFacts {
   readonly hasPrunedMergeAmidChunks: boolean;
   /** After a chunked message that is unfinished or given up, the remote has pruned within a minute of its restore. */
   readonly hasPrunedEarlyAfterChunks: boolean;
-  /** The remote has got a backup from a time when a chunked message was unfinished. */
-  readonly hasBackupAmidChunks: boolean;
+  /** A chunked message was unfinished at a restore of the remote, or at the time of its backup. */
+  readonly isRestoredAmidChunks: boolean;
 }
 
 /** The facts about a message that the remote has stored twice. */
@@ -46,7 +46,7 @@ export interface DuplicateFacts {
 
 export function faultOfDuplicate(world: WorldFacts, message: DuplicateFacts): KnownFault | undefined {
   if (world.dedup === 'readBack')
-    return world.areCursorsOnRemote && world.hasBackupAmidChunks && message.wasPruned ? 'unmovedCursor' : undefined;
+    return world.areCursorsOnRemote && world.isRestoredAmidChunks && message.wasPruned ? 'unmovedCursor' : undefined;
   if (message.isWithinChunks && message.precedesBothRestores) return 'underEarlierName';
   if (message.wasBeingResent) return 'rewoundCursor';
   // Under a new producer name, the window accepts what the false report sends again.

@@ -25,6 +25,7 @@ async function play(stage: RestoreStage, history: string): Promise<void> {
 
 describe.each(['own store', 'remote'] as const)('with the cursors on: %s', (keeper) => {
   it.each([
+    'chunk low giveUp wait stop start low',
     'chunk split wait giveUp prune',
     'chunk split wait giveUp stop prune start',
     'chunk split wait prune giveUp stop start',
@@ -101,6 +102,20 @@ it.each([
     stage.merge(2, 3);
     await play(stage, 'prune settle');
     expect([[...new Set(stage.copies)], stage.reports]).toEqual([all, ['remote']]);
+  },
+);
+
+it.each(['low', 'stop start low'])(
+  'copies within a message that is given up are sent again at the next copy after a restore and: %s',
+  async (history) => {
+    const stage = new RestoreStage();
+    stage.start();
+    await play(stage, 'low');
+    const restore = stage.backUp('remote');
+    await play(stage, 'chunk low giveUp wait');
+    restore();
+    await play(stage, `${history} settle`);
+    expect([stage.copies, stage.reports]).toEqual([[0, 1, 2, 3], ['remote']]);
   },
 );
 
