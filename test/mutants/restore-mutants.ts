@@ -379,6 +379,14 @@ export const TESTED_RESTORE_MUTANTS: readonly TestedMutant[] = [
     title: 'at the next copy',
   },
   {
+    what: 'restore: the cursor goes back only to the middle of a chunked message',
+    file: 'runtime/restores/lost-copies.ts',
+    from: 'cut === undefined ? upTo',
+    to: 'true ? upTo',
+    test: 'runtime/restores/restored-read-back.test.ts',
+    title: 'from its first chunk',
+  },
+  {
     what: 'restore: the last send of a window is not compared with the source',
     file: CHECK,
     from: '[window, last, ',

@@ -44,7 +44,7 @@ export * from './rate-limit.js';
 export type { Decoding } from './recovery/fingerprint.js';
 export { firstStartOf, type Takeover, takeoverOf } from './recovery/first-start.js';
 export * from './recovery/first-start-state.js';
-export { type FoundCopy, isCopyOf, originalPositionOf, readCopy } from './recovery/found.js';
+export { completeCopies, type FoundCopy, isCopyOf, originalPositionOf, readCopy } from './recovery/found.js';
 export * from './recovery/pin-places.js';
 export { FirstNewSegment, resumedRecord } from './recovery/resume.js';
 export type * from './remote-values.js';

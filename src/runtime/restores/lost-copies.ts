@@ -2,6 +2,7 @@
 
 import {
   type CopyPlace,
+  completeCopies,
   copyPlacesOf,
   type Decoding,
   entryFact,
@@ -26,6 +27,7 @@ import {
   comparePositions,
   earliest,
   hasReached,
+  isAfter,
   positionBefore,
   type SourcePosition,
 } from '../../modules/entry/index.js';
@@ -274,20 +276,39 @@ export class Copies {
     if (segment === undefined || through === undefined) return undefined;
     const named = cursor?.lastCopies?.find((copy) => copy.segmentId === segmentId);
     let copies: FoundCopy[] = [];
+    let chunks: FoundCopy[] = [];
     for await (const stored of remote.readBack(segmentId, { after: undefined, through }, signal)) {
       if (named !== undefined && stored.some((entry) => entryFact(named, entry) === 'same')) return cursor?.settled;
       const found = stored.flatMap((entry) => readCopy(entry, segment, source.cluster, options) ?? []);
-      const settled = found.filter(({ position, chunk }) => !chunk && hasReached(this.record.settled, position));
-      copies = [...copies, ...settled].slice(-COMPARED_COPIES);
+      const settled = found.filter(({ position }) => hasReached(this.record.settled, position));
+      copies = [...copies, ...settled.filter(({ chunk }) => !chunk)].slice(-COMPARED_COPIES);
+      chunks = [...chunks, ...settled.filter(({ chunk }) => chunk)].slice(-COMPARED_COPIES);
     }
-    const deletedUpTo = await source.retention?.deletedUpTo(this.segment.segmentId);
-    for (const copy of copies.reverse()) {
-      if (source.retention === undefined || hasReached(deletedUpTo, copy.position)) continue;
-      const before = positionBefore(copy.position);
+    const last = await this.firstOwn([...copies].reverse());
+    if (last === undefined) return undefined;
+    // A message whose last chunks are lost must be sent whole, because its segment can be sealed. A message that began before the
+    // compared copies was most likely never completed, and would only move the cursor far back.
+    const oldest = copies.length < COMPARED_COPIES ? undefined : copies[0]?.at;
+    const complete = new Set(completeCopies(chunks));
+    const isCut = (copy: FoundCopy) => copy.chunk?.chunkId === 0 && !complete.has(copy) && isAfter(copy.at, oldest);
+    const cut = await this.firstOwn(chunks.filter(isCut));
+    const upTo = last.rectangle ? positionBefore(last.position) : last.position;
+    return cut === undefined ? upTo : earliest(upTo, positionBefore(cut.position));
+  }
+
+  /** Returns the first of these copies whose original the source segment still has. */
+  private async firstOwn(copies: readonly FoundCopy[]): Promise<FoundCopy | undefined> {
+    const { source, options } = this.ports;
+    const { segmentId } = this.segment;
+    if (source.retention === undefined || copies.length === 0) return undefined;
+    const deletedUpTo = await source.retention.deletedUpTo(segmentId);
+    for (const copy of copies) {
+      if (hasReached(deletedUpTo, copy.position)) continue;
       const entry = source.retention.entryAt
-        ? await source.retention.entryAt(this.segment.segmentId, copy.position)
-        : (await source.read(this.segment.segmentId, before, { ...ONE_ENTRY, signal })).entries[0];
-      if (entry !== undefined && isCopyOf(copy, entry, options)) return copy.rectangle ? before : copy.position;
+        ? await source.retention.entryAt(segmentId, copy.position)
+        : (await source.read(segmentId, positionBefore(copy.position), { ...ONE_ENTRY, signal: this.signal }))
+            .entries[0];
+      if (entry !== undefined && isCopyOf(copy, entry, options)) return copy;
     }
     return undefined;
   }

@@ -206,7 +206,10 @@ export class RestoreJudge {
     this.nextAfterRemoval = this.keys.length;
     this.hiddenIn.clear();
     const holders = [...this.world.topics[1].layout.segments.keys()];
-    for (const { number } of this.givenUp.flatMap((one) => this.excuseHidden(one))) {
+    // A later message has raised the watermark only if it was copied before the restore.
+    const copies = new Set(this.copies());
+    const copied = this.written().filter(({ number }) => copies.has(number));
+    for (const { number } of this.givenUp.flatMap((one) => this.excuseHidden(one, copied))) {
       const holder = holders.find((id) => this.world.topics[1].entries(id).flatMap(numbersIn).includes(number));
       if (holder !== undefined) this.hiddenIn.set(number, holder);
     }
@@ -224,9 +227,9 @@ export class RestoreJudge {
   }
 
   /** These copies may stay missing, or arrive late after a further restore. */
-  private excuseHidden(givenUp: GivenUp): readonly RemovedCopy[] {
+  private excuseHidden(givenUp: GivenUp, written = this.written()): readonly RemovedCopy[] {
     if (this.dedup !== 'window') return [];
-    const hidden = withinGivenUp(this.removed, givenUp, this.nextAfterRemoval, this.written());
+    const hidden = withinGivenUp(this.removed, givenUp, this.nextAfterRemoval, written);
     for (const { number } of hidden) {
       this.namedLosses.hidden.add(number);
       this.returned.add(number);

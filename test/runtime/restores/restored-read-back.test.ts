@@ -230,3 +230,18 @@ describe('a restore leaves out the cursors of the remote', () => {
     expect(stage.copies).toEqual([0, 1, 7, 8, 9]);
   });
 });
+
+it('a chunked message is sent again from its first chunk if the backup has only that chunk, and its segment is sealed', async () => {
+  const stage = new RestoreStage('own store', 'readBack');
+  stage.start();
+  await stage.writeChunk(0);
+  await stage.write(LOW);
+  const restore = stage.backUp('remote');
+  await stage.writeChunk(1);
+  await stage.stop();
+  restore();
+  stage.split(0);
+  stage.start();
+  await stage.settle();
+  expect([stage.arrivals, stage.reports]).toEqual([[0, 1, 0, 2], ['remote']]);
+});
