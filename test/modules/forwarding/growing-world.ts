@@ -32,7 +32,7 @@ export async function runGrowingWorld(seed: number, steps = 1) {
   send();
   for (let step = 0; step < steps; step++) {
     await pass(below(500));
-    store.partitions += 1 + below(2);
+    store.partitions = (store.partitions ?? partitions) + 1 + below(2);
     send();
   }
   await pass(500);
