@@ -387,6 +387,14 @@ export const TESTED_RESTORE_MUTANTS: readonly TestedMutant[] = [
     title: 'from its first chunk',
   },
   {
+    what: 'restore: a hidden copy of a parent vouches for the older ancestors',
+    file: CHECK,
+    from: 'own.filter(isShown)',
+    to: 'own',
+    test: GIVEN_UP,
+    title: 'older ancestors',
+  },
+  {
     what: 'restore: the last send of a window is not compared with the source',
     file: CHECK,
     from: '[window, last, ',

@@ -337,7 +337,8 @@ export class RestoreJudge {
     );
     if (kept !== undefined) return `loss: the remote lacks message ${kept}, which the source has`;
     const whole = this.chunked.wholeIn(entriesOn(this.world.topics[1], this.consumed));
-    const isCut = (chunks: readonly number[]) => !chunks.some((number) => whole.includes(number) || isExcused(number));
+    const isCut = (chunks: readonly number[]) =>
+      !chunks.some((number) => whole.includes(number) || this.staysLost.has(number) || isExcused(number));
     const cut = this.chunked.owedBy(entriesOn(source)).find(isCut);
     if (cut !== undefined) return `loss: no remote segment has all the chunks ${cut.join(', ')}`;
     const hasStepBack = [...records.values()].some(({ stepBack }) => stepBack !== undefined);

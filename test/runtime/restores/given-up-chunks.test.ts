@@ -1,5 +1,6 @@
 /** A chunked message that is never completed keeps the watermark of a healthy remote below the floors that its copy has replaced. */
 import type { RemoteTopic } from 'isthmus';
+import { mergeSegments } from 'isthmus/core';
 import { describe, expect, it } from 'vitest';
 import { HIGH, LOW, RestoreStage } from './restore-stage.js';
 
@@ -118,6 +119,21 @@ it.each(['low', 'stop start low'])(
     expect([stage.copies, stage.reports]).toEqual([[0, 1, 2, 3], ['remote']]);
   },
 );
+
+it('a parent that has only a hidden copy does not keep its children from checking the older ancestors', async () => {
+  const stage = new RestoreStage();
+  stage.start();
+  const restore = stage.backUp('remote');
+  await play(stage, 'low');
+  stage.split(0, 'source');
+  stage.source.change((layout) => mergeSegments(layout, 1, 2, { nowMs: 2 ** 41 }));
+  await play(stage, 'chunk');
+  stage.split(3, 'source');
+  await play(stage, 'giveUp settle');
+  restore();
+  await play(stage, 'settle');
+  expect([stage.copies.includes(0), stage.reports]).toEqual([true, ['remote']]);
+});
 
 it('a copy within a chunked message adds no `remoteCreatedAtMs`, for which 0.9.0 would report a possible loss', async () => {
   const stage = new RestoreStage();

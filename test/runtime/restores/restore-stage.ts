@@ -83,7 +83,7 @@ export class RestoreStage {
   async writeChunk(chunkId: 0 | 1, uuid = 'large'): Promise<void> {
     const chunk = { uuid, chunkId, numChunks: 2, totalSize: 2 };
     const outer = { producerName: 'p', publishTimeMs: this.clock.now(), sequenceId: 0n, partitionKey: `${LOW}`, chunk };
-    this.source.append(0, encodeMessage(Buffer.from(String(this.written++)), { outer }));
+    this.source.append(this.source.route(LOW).segmentId, encodeMessage(Buffer.from(String(this.written++)), { outer }));
     await this.write();
   }
 
