@@ -3,7 +3,7 @@ import type { MemoryTopic } from '../../adapters/memory/index.js';
 import { UNCHECKED_PRUNING } from '../../core/replication/index.js';
 import { hasReached, parseEntry } from '../../modules/entry/index.js';
 import { messageOf } from '../../modules/errors.js';
-import type { HashRange } from '../../modules/ring/index.js';
+import { type HashRange, overlaps } from '../../modules/ring/index.js';
 import type { CursorRecord, CursorStore, RemoteSupport, StoredEntry } from '../../ports/index.js';
 import type { ReplicatorEvent } from '../../runtime/index.js';
 import { ChunkedMessages } from './chunks.js';
@@ -38,6 +38,9 @@ export interface OwedCopy {
 
 /** Two restores are at least this far apart, in milliseconds, so that the first one is noticed before the second. */
 export const APART_MS = 75_000;
+
+/** The longest time from the last response of a check to the arrival of the cursor write after it, in milliseconds. */
+const IN_FLIGHT_MS = 200;
 
 export class RestoreJudge {
   readonly chunked = new ChunkedMessages();
@@ -83,6 +86,8 @@ export class RestoreJudge {
   private readonly takenBack = new Set<number>();
   /** By session number: the name of the process that was the first to write it. */
   private readonly sessions = new Map<number, string>();
+  /** The cursors at the latest restore of the remote, if they are kept elsewhere. */
+  private outlasting: { readonly atMs: number; readonly records: ReadonlyMap<number, CursorRecord> } | undefined;
   private hasPruned = false;
   private restoredAtMs: number | undefined;
   private remoteBackupMs = 0;
@@ -140,11 +145,19 @@ export class RestoreJudge {
   prunedOnRemote(segmentId: number): void {
     this.hasPruned = true;
     this.facts.remotePruned();
-    // A held floor must now show the loss, unless a later copy has covered that floor.
+    // A held floor must now show the loss, unless a later copy has covered that floor. A descendant with copies checks no ancestor.
+    this.noteRanges();
     const later = this.written().filter(({ number }) => number >= this.nextAfterRemoval);
     for (const copy of this.removed.filter(({ number }) => this.hiddenIn.get(number) === segmentId))
-      if (!later.some((one) => one.segmentId === copy.segmentId)) this.namedLosses.hidden.delete(copy.number);
+      if (!later.some((one) => this.isSameOrDescendant(one.segmentId, copy.segmentId)))
+        this.namedLosses.hidden.delete(copy.number);
     this.consumed = new Map([...this.consumed, [segmentId, this.world.topics[1].entries(segmentId)]]);
+  }
+
+  private isSameOrDescendant(segmentId: number, ancestorId: number): boolean {
+    const range = this.ranges.get(segmentId);
+    const ancestor = this.ranges.get(ancestorId);
+    return segmentId >= ancestorId && range !== undefined && ancestor !== undefined && overlaps(range, ancestor);
   }
 
   private copies(): number[] {
@@ -239,9 +252,19 @@ export class RestoreJudge {
 
   private cursorsOutlastRestore(records: ReadonlyMap<number, CursorRecord>): void {
     const { removed, namedLosses } = this;
+    this.outlasting = { atMs: this.world.nowMs(), records };
     this.noteRanges();
     for (const { number } of withSilentSuccessors(removed, records, this.ranges)) namedLosses.pruned.add(number);
     for (const { number } of underDroppedName(removed, records, this.sourceRestores)) namedLosses.always.add(number);
+  }
+
+  /** A write that was on its way at the restore calls a segment drained, although its check has seen the remote before the restore. */
+  private drained(segmentId: number, record: CursorRecord): void {
+    const { outlasting } = this;
+    if (outlasting === undefined || this.world.nowMs() - outlasting.atMs > IN_FLIGHT_MS) return;
+    const records = new Map([...outlasting.records, [segmentId, record]]);
+    for (const { number } of withSilentSuccessors(this.removed, records, this.ranges))
+      this.namedLosses.pruned.add(number);
   }
 
   private remoteRestored(backupMs: number, consumed: RestoreJudge['consumed']): void {
@@ -262,6 +285,7 @@ export class RestoreJudge {
       write: (changes) => {
         for (const record of changes.values())
           if (record !== undefined && !this.sessions.has(record.session)) this.sessions.set(record.session, process);
+        for (const [segmentId, record] of changes) if (record?.drained) this.drained(segmentId, record);
         return cursors.write(changes);
       },
     };
