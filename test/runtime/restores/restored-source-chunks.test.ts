@@ -1,5 +1,7 @@
 /** The source is restored while a dedup window has a part of a chunked message. New entries then get the positions of hidden copies. */
 import { describe, expect, it } from 'vitest';
+import { sessionRecord } from '../../../src/core/replication/index.js';
+import { askUnderBothNames } from '../../../src/runtime/restores/producer-names.js';
 import { LOW, RestoreStage } from './restore-stage.js';
 
 /** Takes a backup, writes `before` messages, a first chunk and two more messages, and restores. Returns the next message number. */
@@ -50,6 +52,16 @@ it('no new message is dropped if the chunk is the first send after an earlier re
   await stage.settle();
   await expectNewMessages(stage, await loseChunk(stage, 0, 2));
   expect(stage.reports).toEqual(['source', 'source']);
+});
+
+it('a check gets the last send under the present producer name, although the first name has the higher watermark', async () => {
+  const at = (entryId: bigint) => ({ ledgerId: 0n, entryId });
+  const record = { ...sessionRecord(1), createdAtMs: 1, renamed: { atMs: 2, after: at(5n) } };
+  const last = { position: at(9n), checksum: 7 };
+  const window = await askUnderBothNames(0, record, async ({ createdAtMs }) =>
+    createdAtMs === 2 ? { type: 'known', watermark: at(2n), last } : { type: 'known', watermark: at(4n) },
+  );
+  expect(window).toEqual({ type: 'known', watermark: at(4n), last });
 });
 
 it('a restart between two chunks draws no report if the source is healthy', async () => {
