@@ -8,6 +8,7 @@ import { ADAPTER_MUTANTS } from './adapter-mutants.js';
 import { AUDIT_MUTANTS } from './audit-mutants.js';
 import { BYSTANDER_MUTANTS } from './bystander-mutants.js';
 import { ENDING_MUTANTS } from './ending-mutants.js';
+import { FIRST_START_MUTANTS } from './first-start-mutants.js';
 import { FORWARDING_MUTANTS } from './forwarding-mutants.js';
 import { GUARD_MUTANTS } from './guard-mutants.js';
 import { HEALTH_MUTANTS } from './health-mutants.js';
@@ -51,7 +52,10 @@ export interface Mutant extends SourceChange {
   readonly seeds: number;
   /** Default: the simulation of single replicators and controllers. */
   readonly world?: 'supervisor' | 'sleep';
-  readonly options?: Pick<SimulateOptions, 'clusters' | 'hosts' | 'remotes' | 'faults' | 'scenario' | 'steps'>;
+  readonly options?: Pick<
+    SimulateOptions,
+    'clusters' | 'hosts' | 'remotes' | 'faults' | 'scenario' | 'steps' | 'chunks'
+  >;
 }
 
 const WINDOW = { remotes: 'window' } as const;
@@ -307,9 +311,9 @@ export const MUTANTS: readonly Mutant[] = [
     file: 'core/replication/planning/chunking.ts',
     from: 'return message.before ?? null;',
     to: 'return undefined;',
-    breaks: ['cursor', 'order', 'progress', 'duplicates', 'consumers'],
-    seeds: 400,
-    options: WINDOW,
+    breaks: ['loss'],
+    seeds: 100,
+    options: { ...WINDOW, scenario: 'restore', chunks: true, steps: 60 },
   },
   {
     what: 'a sealed segment does not pass on positions after a complete chunked message (R6, chunks)',
@@ -878,6 +882,7 @@ export const ALL_MUTANTS = [
   ...IDENTITY_MUTANTS,
   ...TESTED_LOSS_MUTANTS,
   ...TESTED_RESTORE_MUTANTS,
+  ...FIRST_START_MUTANTS,
   ...MENDED_MUTANTS,
   ...ENDING_MUTANTS,
   ...REPAIR_MUTANTS,

@@ -5,6 +5,12 @@ const CHECK = 'runtime/restores/check.ts';
 const REWINDS = 'core/replication/continuity/rewinds.ts';
 const NEWER = 'runtime/restores/newer-entries.ts';
 const HIDDEN = 'runtime/restores/hidden-copies.ts';
+const CHECKER = 'runtime/restores/checker.ts';
+const START = 'runtime/segment/start.ts';
+const SOURCE_CHUNKS = 'runtime/restores/restored-source-chunks.test.ts';
+const EARLY = 'runtime/restores/early-timestamps.test.ts';
+const RECOVERY_POINT = 'runtime/restores/restored-recovery-point.test.ts';
+const GIVEN_UP = 'runtime/restores/given-up-chunks.test.ts';
 const CHUNK_SEEDS = 'simulator/restored-chunks.slow.test.ts';
 const BACK_IN_TIME = 'runtime/restores/back-in-time.test.ts';
 const BOTH_RESTORED = 'runtime/restores/both-restored.test.ts';
@@ -80,7 +86,7 @@ export const RESTORE_MUTANTS: readonly Mutant[] = [
   }),
   withRestores('readBack', {
     what: 'restore: a cursor that has gone back with the remote skips to the subscription',
-    file: 'runtime/segment/start.ts',
+    file: START,
     from: 'if (hasReached(deletedUpTo, acknowledged))',
     to: 'if (true)',
   }),
@@ -102,6 +108,15 @@ export const RESTORE_MUTANTS: readonly Mutant[] = [
     from: 'if (this.isDoubted(segment.segmentId)) return false;',
     to: 'this.doubts.delete(segment.segmentId);',
   }),
+  {
+    ...withRestores('readBack', {
+      what: 'restore: the status takes an empty backlog for proof while a restore heals',
+      file: 'runtime/replicator/status.ts',
+      from: 'isProven ? measured',
+      to: 'true ? measured',
+    }),
+    breaks: ['status'],
+  },
   ...(['readBack', 'window'] as const).map((remotes) =>
     withRestores(remotes, {
       what: `restore: a pruned segment that a backup brings back has no cursor, with dedup by ${remotes}`,
@@ -214,7 +229,7 @@ export const TESTED_RESTORE_MUTANTS: readonly TestedMutant[] = [
   },
   {
     what: 'restore: the cursor of an undone segment explains the subscription of a new one with the same id',
-    file: 'runtime/segment/start.ts',
+    file: START,
     from: '(stored?.createdAtMs ?? createdAtMs) === createdAtMs',
     to: 'true',
     test: BACK_IN_TIME,
@@ -229,8 +244,8 @@ export const TESTED_RESTORE_MUTANTS: readonly TestedMutant[] = [
   {
     what: 'restore: floors are not compared with the source',
     file: CHECK,
-    from: '[window, ...(window.floors ?? [])]',
-    to: '[window]',
+    from: '[window, last, ...(window.floors ?? [])]',
+    to: '[window, last]',
     test: 'runtime/replicator/floors.test.ts',
   },
   {
@@ -271,7 +286,7 @@ export const TESTED_RESTORE_MUTANTS: readonly TestedMutant[] = [
   {
     what: 'restore: a check looks for old copies only under the new producer name',
     file: 'runtime/restores/producer-names.ts',
-    from: '? present : older',
+    from: '? present : { ...older, ...last }',
     to: '? present : present',
     test: BOTH_RESTORED,
   },
@@ -338,15 +353,123 @@ export const TESTED_RESTORE_MUTANTS: readonly TestedMutant[] = [
     file: HIDDEN,
     from: 'return { range, watermark: position, heldIn };',
     to: 'return undefined;',
-    test: CHUNK_SEEDS,
-    title: 'a held floor',
+    test: GIVEN_UP,
   },
   {
     what: 'restore: a copy stays evidence although a send has replaced its floor',
     file: HIDDEN,
     from: 'if (floors.length > 0)',
     to: 'if (false)',
-    test: CHUNK_SEEDS,
-    title: 'replaces its floors',
+    test: GIVEN_UP,
+  },
+  {
+    what: 'restore: a watermark between two overlapping chunked messages is no evidence',
+    file: 'runtime/restores/evidence.ts',
+    from: 'else if (completeTo && ',
+    to: 'else if (false && ',
+    test: 'runtime/restores/restored-chunks.test.ts',
+    title: 'overlapping',
+  },
+  {
+    what: 'restore: the first send after a restart does not name the hidden copy of the cursor',
+    file: 'runtime/restores/evidence.ts',
+    from: 'later(stored, this.hidden',
+    to: 'later(undefined, this.hidden',
+    test: GIVEN_UP,
+    title: 'at the next copy',
+  },
+  {
+    what: 'restore: the cursor goes back only to the middle of a chunked message',
+    file: 'runtime/restores/lost-copies.ts',
+    from: 'cut === undefined ? upTo',
+    to: 'true ? upTo',
+    test: 'runtime/restores/restored-read-back.test.ts',
+    title: 'from its first chunk',
+  },
+  {
+    what: 'restore: a hidden copy of a parent vouches for the older ancestors',
+    file: CHECK,
+    from: 'own.filter(isShown)',
+    to: 'own',
+    test: GIVEN_UP,
+    title: 'older ancestors',
+  },
+  {
+    what: 'restore: the last send of a window is not compared with the source',
+    file: CHECK,
+    from: '[window, last, ',
+    to: '[window, ',
+    test: SOURCE_CHUNKS,
+  },
+  {
+    what: 'restore: the last send under a new producer name is dropped',
+    file: 'runtime/restores/producer-names.ts',
+    from: '{ ...older, ...last }',
+    to: 'older',
+    test: SOURCE_CHUNKS,
+  },
+  {
+    what: 'restore: a sealed window with only hidden copies counts as empty',
+    file: 'runtime/restores/empty-windows.ts',
+    from: ' || result.last !== undefined',
+    to: '',
+    test: 'runtime/restores/empty-windows.test.ts',
+  },
+  {
+    what: 'restore: one early message makes all messages leftovers',
+    file: START,
+    from: 'last === undefined || last.publishTimeMs < segment.createdAtMs',
+    to: 'true',
+    test: EARLY,
+  },
+  {
+    what: 'restore: an early last message makes all messages leftovers',
+    file: START,
+    from: ' || first.publishTimeMs >= segment.createdAtMs',
+    to: '',
+    test: EARLY,
+  },
+  {
+    what: 'restore: a segment has a recovery point before its start',
+    file: 'runtime/segment/driver.ts',
+    from: 'this.knowsStart && this.checker',
+    to: 'this.checker',
+    test: RECOVERY_POINT,
+  },
+  {
+    what: 'restore: a segment has a recovery point before its first check',
+    file: CHECKER,
+    from: 'this.hasPassed && ',
+    to: '',
+    test: RECOVERY_POINT,
+  },
+  {
+    what: 'restore: a segment keeps its recovery point after it has found a restore',
+    file: 'runtime/replicator/topic-replicator.ts',
+    from: 'this.hasFoundRestore = true;',
+    to: '',
+    test: RECOVERY_POINT,
+  },
+  {
+    what: 'restore: a segment keeps its recovery point while it searches for its last copy',
+    file: CHECKER,
+    from: ' && !this.check.isSearching',
+    to: '',
+    test: RECOVERY_POINT,
+  },
+  {
+    what: 'restore: a new segment that waits for its parent has no recovery point',
+    file: 'runtime/replicator/status.ts',
+    from: 'isUnsent || ',
+    to: '',
+    test: RECOVERY_POINT,
+  },
+  {
+    what: 'restore: a window forgets its sources in the order of their first entries',
+    file: 'adapters/storage/window-size.ts',
+    from: '.sort((a, b) => a.by - b.by)',
+    to: '',
+    test: 'adapters/storage/many-sources.test.ts',
+    title: 'replaced first',
   },
 ];

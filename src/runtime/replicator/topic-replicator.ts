@@ -71,6 +71,7 @@ export class TopicReplicator implements Run {
   /** See `SegmentContext.withoutCursor`. */
   private readonly withoutCursor = new Map<number, Takeover>();
   private sourceLayout: Layout | undefined;
+  private firstSourceEpoch: number | undefined;
   private remoteLayout: RemoteTopicLayout | undefined;
   private readonly tasks: Tasks;
   private readonly clock: Clock;
@@ -83,6 +84,7 @@ export class TopicReplicator implements Run {
   private readonly firstNew = new FirstNewSegment();
   private readonly routing: MoveRouting | undefined;
   private isStarted = false;
+  private hasFoundRestore = false;
   private pinFailure: string | undefined;
   private awaitsAcceptance = false;
   /** The latest error message of each call that is being retried. */
@@ -215,6 +217,7 @@ export class TopicReplicator implements Run {
     const sessions = new Map(Array.from(this.segments, ([id, driver]) => [id, driver.latestRecord.session]));
     const least = sessions.get(finderId) ?? 0;
     const records = new Map<number, CursorRecord>();
+    this.hasFoundRestore = true;
     this.segments.get(finderId)?.abandon();
     const isNew = (segmentId: number, { stepBack }: CursorRecord) =>
       stepBack !== undefined && stepBack.atMs !== this.records.get(segmentId)?.stepBack?.atMs;
@@ -310,6 +313,7 @@ export class TopicReplicator implements Run {
     const failure = this.refusal ?? firstFailure;
     const checkFailure = [...this.segments.values()].find(({ checker }) => checker.failure)?.checker.failure;
     const hasDrained = (segmentId: number) => this.hasDrained(segmentId);
+    const facts = { firstEpoch: this.firstSourceEpoch ?? 0, hasFoundRestore: this.hasFoundRestore };
     return {
       remote: this.ports.remote.cluster,
       state: this.tasks.signal.aborted ? 'stopped' : !this.isStarted ? 'idle' : this.isPaused() ? 'paused' : 'running',
@@ -318,7 +322,7 @@ export class TopicReplicator implements Run {
       ...(checkFailure === undefined ? {} : { checkFailure }),
       ...(this.recreatedOn === undefined ? {} : { recreatedOn: this.recreatedOn }),
       counters: copyOfCounters(this.shared.counters),
-      ...segmentsStatus(this.host, this.ownership.unclaimed, this.backlogs, hasDrained),
+      ...segmentsStatus(this.host, this.ownership.unclaimed, this.backlogs, hasDrained, facts),
     };
   }
 
@@ -458,6 +462,7 @@ export class TopicReplicator implements Run {
         recovered();
         if (this.routing !== undefined && !this.route(this.routing.see({ source: layout }))) return;
         this.sourceLayout = layout;
+        this.firstSourceEpoch ??= layout.epoch;
         this.firstNew.of(this.records, layout);
         this.pacing.wake();
         await this.deleted.keepSigns(layout);
@@ -534,14 +539,14 @@ export class TopicReplicator implements Run {
     }
   }
 
-  /** True if all entries are replicated, and no segment waits for another process. */
+  /** True if all entries are replicated, and no segment waits for another process or for its first check. */
   private get isIdle(): boolean {
     const isOpen = (id: number) => this.sourceLayout?.segments.get(id)?.state === 'sealed' && !this.hasDrained(id);
     return (
       this.waiting.size === 0 &&
       ![...this.ownership.unclaimed].some(isOpen) &&
       this.backlogs.areOthersQuiet &&
-      [...this.segments.values()].every(({ backlog }) => backlog.isQuiet)
+      [...this.segments.values()].every((one) => one.backlog.isQuiet && (one.isDrained || one.isBacklogProven))
     );
   }
 

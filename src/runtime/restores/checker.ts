@@ -28,6 +28,7 @@ export class StepBackChecker {
   private isPolling = false;
   private failed: { readonly reason: string; readonly atMs: number } | undefined;
   private remoteAskedAtMs = Number.NEGATIVE_INFINITY;
+  private hasPassed = false;
 
   constructor(
     private readonly context: CheckerContext,
@@ -48,6 +49,11 @@ export class StepBackChecker {
     return failed !== undefined && context.clock.now() - failed.atMs < FAILURE_MS ? failed.reason : undefined;
   }
 
+  /** True if a check has found all copies on the remote, and no later check is about to find a restore. */
+  get hasFoundCopies(): boolean {
+    return this.hasPassed && !this.check.isSearching && !this.evidence.hasUndoneCopy;
+  }
+
   /** Rejects if the source has gone back in time, or does not answer. */
   async checkSource(): Promise<void> {
     if (this.context.source.history !== undefined) this.act(await this.check.run(false, true));
@@ -59,7 +65,9 @@ export class StepBackChecker {
     const hasLayout = this.context.remoteLayout() !== undefined;
     if (!hasLayout && this.evidence.lastCopies.length > 0) throw new Error("the remote's layout is not known yet");
     this.act(await this.check.run(hasLayout, asksSource, isSent));
-    if (hasLayout) this.remoteAskedAtMs = askedAtMs;
+    if (!hasLayout) return;
+    this.remoteAskedAtMs = askedAtMs;
+    this.hasPassed = true;
   }
 
   /** No later check covers a drained segment. If it never had an entry, only its children need the copies of its parents. */

@@ -1,12 +1,14 @@
 /** Judges a world with restores by what the two topics hold at its end, and by what the replicator has reported. */
 import type { MemoryTopic } from '../../adapters/memory/index.js';
 import { UNCHECKED_PRUNING } from '../../core/replication/index.js';
-import { hasReached } from '../../modules/entry/index.js';
+import { hasReached, parseEntry } from '../../modules/entry/index.js';
 import { messageOf } from '../../modules/errors.js';
-import type { HashRange } from '../../modules/ring/index.js';
+import { type HashRange, overlaps } from '../../modules/ring/index.js';
 import type { CursorRecord, CursorStore, RemoteSupport, StoredEntry } from '../../ports/index.js';
 import type { ReplicatorEvent } from '../../runtime/index.js';
 import { ChunkedMessages } from './chunks.js';
+import { FaultFacts } from './fault-facts.js';
+import { faultOfDuplicate, faultOfFalseRestore, faultOfUnchecked, type KnownFault } from './known-faults.js';
 import { entriesOn, numbersIn, numbersOn } from './messages.js';
 import {
   atReusedPositions,
@@ -24,13 +26,25 @@ interface JudgedWorld {
   nowMs(): number;
   count(what: string): void;
   broken(message: string): void;
+  met(fault: KnownFault): void;
+}
+
+/** A message that the source has, and whose copy a restore has removed. */
+export interface OwedCopy {
+  readonly number: number;
+  readonly segmentId: number;
+  readonly writtenMs: number;
 }
 
 /** Two restores are at least this far apart, in milliseconds, so that the first one is noticed before the second. */
 export const APART_MS = 75_000;
 
+/** The longest time from the last response of a check to the arrival of the cursor write after it, in milliseconds. */
+const IN_FLIGHT_MS = 200;
+
 export class RestoreJudge {
   readonly chunked = new ChunkedMessages();
+  readonly facts: FaultFacts;
   /** The key of each message, by its number. */
   private readonly keys: string[] = [];
   /** The entries that the source has deleted after they were acknowledged. */
@@ -72,6 +86,8 @@ export class RestoreJudge {
   private readonly takenBack = new Set<number>();
   /** By session number: the name of the process that was the first to write it. */
   private readonly sessions = new Map<number, string>();
+  /** The cursors at the latest restore of the remote, if they are kept elsewhere. */
+  private outlasting: { readonly atMs: number; readonly records: ReadonlyMap<number, CursorRecord> } | undefined;
   private hasPruned = false;
   private restoredAtMs: number | undefined;
   private remoteBackupMs = 0;
@@ -80,7 +96,24 @@ export class RestoreJudge {
   constructor(
     private readonly world: JudgedWorld,
     private readonly dedup: RemoteSupport['dedup'],
-  ) {}
+  ) {
+    const { chunked, givenUp, sourceRestores } = this;
+    this.facts = new FaultFacts({
+      dedup,
+      chunked,
+      givenUp,
+      sourceRestores,
+      areCursorsOnRemote: () => world.cursors.isOnRemote === true,
+      nowMs: () => world.nowMs(),
+      written: () => this.written(),
+    });
+  }
+
+  /** Counts a known fault. Without one, the run fails with the message. */
+  private knownOrBroken(fault: KnownFault | undefined, message: string): void {
+    if (fault === undefined) this.world.broken(message);
+    else this.world.met(fault);
+  }
 
   /** Returns the number of a new message. */
   newMessage(key: string): number {
@@ -111,11 +144,20 @@ export class RestoreJudge {
   /** Call this before the remote prunes a segment. */
   prunedOnRemote(segmentId: number): void {
     this.hasPruned = true;
-    // A held floor must now show the loss, unless a later copy has covered that floor.
+    this.facts.remotePruned();
+    // A held floor must now show the loss, unless a later copy has covered that floor. A descendant with copies checks no ancestor.
+    this.noteRanges();
     const later = this.written().filter(({ number }) => number >= this.nextAfterRemoval);
     for (const copy of this.removed.filter(({ number }) => this.hiddenIn.get(number) === segmentId))
-      if (!later.some((one) => one.segmentId === copy.segmentId)) this.namedLosses.hidden.delete(copy.number);
+      if (!later.some((one) => this.isSameOrDescendant(one.segmentId, copy.segmentId)))
+        this.namedLosses.hidden.delete(copy.number);
     this.consumed = new Map([...this.consumed, [segmentId, this.world.topics[1].entries(segmentId)]]);
+  }
+
+  private isSameOrDescendant(segmentId: number, ancestorId: number): boolean {
+    const range = this.ranges.get(segmentId);
+    const ancestor = this.ranges.get(ancestorId);
+    return segmentId >= ancestorId && range !== undefined && ancestor !== undefined && overlaps(range, ancestor);
   }
 
   private copies(): number[] {
@@ -138,6 +180,7 @@ export class RestoreJudge {
     const { deleted, consumed, sourceRestores } = this;
     const backupMs = this.world.nowMs();
     const unacknowledged = unacknowledgedOn(source);
+    const noteRestore = topic === source ? undefined : this.facts.remoteBackedUp();
     const resent = [...source.layout.segments.keys()].flatMap((id) =>
       source.entries(id).filter(({ position }) => saved?.has(id) && !hasReached(saved.get(id)?.settled, position)),
     );
@@ -147,10 +190,12 @@ export class RestoreJudge {
     return (records) => {
       this.restoredAtMs = this.world.nowMs();
       if (topic !== source) {
+        noteRestore?.();
         this.takeBack(new Set(this.copies().filter((number) => !copied.has(number))));
         if (saved === undefined) this.cursorsOutlastRestore(records);
         return this.remoteRestored(backupMs, consumed);
       }
+      if (saved === undefined) this.facts.sourceRestored(records);
       sourceRestores.push({ atMs: this.restoredAtMs, next: this.keys.length });
       const pruned = this.deleted.filter(({ segmentId }) => !source.layout.segments.has(segmentId));
       if (hasLostSegment(records)) for (const number of pruned.flatMap(numbersIn)) this.lostOnce.add(number);
@@ -174,7 +219,10 @@ export class RestoreJudge {
     this.nextAfterRemoval = this.keys.length;
     this.hiddenIn.clear();
     const holders = [...this.world.topics[1].layout.segments.keys()];
-    for (const { number } of this.givenUp.flatMap((one) => this.excuseHidden(one))) {
+    // A later message has raised the watermark only if it was copied before the restore.
+    const copies = new Set(this.copies());
+    const copied = this.written().filter(({ number }) => copies.has(number));
+    for (const { number } of this.givenUp.flatMap((one) => this.excuseHidden(one, copied))) {
       const holder = holders.find((id) => this.world.topics[1].entries(id).flatMap(numbersIn).includes(number));
       if (holder !== undefined) this.hiddenIn.set(number, holder);
     }
@@ -192,9 +240,9 @@ export class RestoreJudge {
   }
 
   /** These copies may stay missing, or arrive late after a further restore. */
-  private excuseHidden(givenUp: GivenUp): readonly RemovedCopy[] {
+  private excuseHidden(givenUp: GivenUp, written = this.written()): readonly RemovedCopy[] {
     if (this.dedup !== 'window') return [];
-    const hidden = withinGivenUp(this.removed, givenUp, this.nextAfterRemoval, this.written());
+    const hidden = withinGivenUp(this.removed, givenUp, this.nextAfterRemoval, written);
     for (const { number } of hidden) {
       this.namedLosses.hidden.add(number);
       this.returned.add(number);
@@ -204,9 +252,19 @@ export class RestoreJudge {
 
   private cursorsOutlastRestore(records: ReadonlyMap<number, CursorRecord>): void {
     const { removed, namedLosses } = this;
+    this.outlasting = { atMs: this.world.nowMs(), records };
     this.noteRanges();
     for (const { number } of withSilentSuccessors(removed, records, this.ranges)) namedLosses.pruned.add(number);
     for (const { number } of underDroppedName(removed, records, this.sourceRestores)) namedLosses.always.add(number);
+  }
+
+  /** A write that was on its way at the restore calls a segment drained, although its check has seen the remote before the restore. */
+  private drained(segmentId: number, record: CursorRecord): void {
+    const { outlasting } = this;
+    if (outlasting === undefined || this.world.nowMs() - outlasting.atMs > IN_FLIGHT_MS) return;
+    const records = new Map([...outlasting.records, [segmentId, record]]);
+    for (const { number } of withSilentSuccessors(this.removed, records, this.ranges))
+      this.namedLosses.pruned.add(number);
   }
 
   private remoteRestored(backupMs: number, consumed: RestoreJudge['consumed']): void {
@@ -227,6 +285,7 @@ export class RestoreJudge {
       write: (changes) => {
         for (const record of changes.values())
           if (record !== undefined && !this.sessions.has(record.session)) this.sessions.set(record.session, process);
+        for (const [segmentId, record] of changes) if (record?.drained) this.drained(segmentId, record);
         return cursors.write(changes);
       },
     };
@@ -258,7 +317,25 @@ export class RestoreJudge {
     }
     if (event.type !== 'wentBack') return;
     world.count(`noticed ${event.side}`);
-    if (this.restoredAtMs === undefined) world.broken(`reports: a step back of the ${event.side} that did not happen`);
+    if (this.restoredAtMs !== undefined) return;
+    const fault = event.side === 'remote' ? faultOfFalseRestore(this.facts.ofWorld) : undefined;
+    this.knownOrBroken(fault, `reports: a step back of the ${event.side} that did not happen`);
+  }
+
+  /** The copies of the latest restore of the remote that are still missing, and that no excuse can cover. */
+  owed(): OwedCopy[] {
+    const [source] = this.world.topics;
+    const copies = new Set(this.copies());
+    const { always, hidden } = this.namedLosses;
+    // A pruning ends the excuse of a hidden copy, but only the next check can find that loss.
+    const excuses = [copies, this.staysLost, always, hidden, this.hiddenIn];
+    const isOwed = (number: number) => this.takenBack.has(number) && !excuses.some((some) => some.has(number));
+    return [...source.layout.segments.keys()].flatMap((segmentId) =>
+      source.entries(segmentId).flatMap((entry) => {
+        const writtenMs = parseEntry(entry.bytes).metadata.publishTimeMs;
+        return numbersIn(entry).flatMap((number) => (isOwed(number) ? { number, segmentId, writtenMs } : []));
+      }),
+    );
   }
 
   /** Returns the first message of the source that the remote lacks, and that no reported loss covers. */
@@ -269,7 +346,11 @@ export class RestoreJudge {
       losses?.some(({ cause }) => cause === UNCHECKED_PRUNING),
     );
     const cannotTell = this.dedup === 'readBack' && !this.world.cursors.isOnRemote && this.hasPruned;
-    if (isUnchecked && !cannotTell) this.world.broken('reports: a pruned segment whose copies could be checked');
+    if (isUnchecked && !cannotTell)
+      this.knownOrBroken(
+        faultOfUnchecked(this.facts.ofWorld),
+        'reports: a pruned segment whose copies could be checked',
+      );
     if (isUnchecked) this.world.count('reported unchecked');
     const isExcused = (number: number) =>
       (isUnchecked && this.takenBack.has(number)) ||
@@ -280,7 +361,8 @@ export class RestoreJudge {
     );
     if (kept !== undefined) return `loss: the remote lacks message ${kept}, which the source has`;
     const whole = this.chunked.wholeIn(entriesOn(this.world.topics[1], this.consumed));
-    const isCut = (chunks: readonly number[]) => !chunks.some((number) => whole.includes(number) || isExcused(number));
+    const isCut = (chunks: readonly number[]) =>
+      !chunks.some((number) => whole.includes(number) || this.staysLost.has(number) || isExcused(number));
     const cut = this.chunked.owedBy(entriesOn(source)).find(isCut);
     if (cut !== undefined) return `loss: no remote segment has all the chunks ${cut.join(', ')}`;
     const hasStepBack = [...records.values()].some(({ stepBack }) => stepBack !== undefined);
@@ -301,6 +383,28 @@ export class RestoreJudge {
     return lost && `reports: message ${numbersIn(lost)[0]} is lost without a report`;
   }
 
+  /** The known faults whose conditions cover a message that is missing, and that no report names. */
+  silentLosses(records: ReadonlyMap<number, CursorRecord>): KnownFault[] {
+    const [source] = this.world.topics;
+    const copies = new Set(this.copies());
+    const isReported = ({ segmentId, position }: RemovedCopy) => {
+      const { losses = [] } = records.get(segmentId) ?? {};
+      const isInRange = losses.some(({ from, to }) => !hasReached(from, position) && hasReached(to, position));
+      return isInRange || (!source.layout.segments.has(segmentId) && hasLostSegment(records));
+    };
+    const lost = this.written().filter((message) => !copies.has(message.number) && !isReported(message));
+    const faults = ['hidden', 'always', 'deleted', 'pruned'] as const;
+    return faults.filter((fault) => lost.some(({ number }) => this.namedLosses[fault].has(number)));
+  }
+
+  /** True if a known fault explains the second copy of a message. That fault is then counted. */
+  private meetsKnownDuplicate(number: number): boolean {
+    const wasPruned = [...this.consumed.values()].flat().flatMap(numbersIn).includes(number);
+    const fault = faultOfDuplicate(this.facts.ofWorld, this.facts.ofDuplicate(number, wasPruned));
+    if (fault !== undefined) this.world.met(fault);
+    return fault !== undefined;
+  }
+
   /** Returns the first copy that is out of order, or is stored twice without a known cause. */
   misplaced(): string | undefined {
     const seen = new Set<number>();
@@ -311,11 +415,12 @@ export class RestoreJudge {
     const repeatable = this.dedup === 'window' ? this.repeatable : unfindable;
     const segments = entriesOn(this.world.topics[1], this.consumed);
     const whole = this.chunked.wholeIn(segments);
-    const twice = whole.find((first, i) => whole.indexOf(first) < i && !repeatable.has(first));
+    const mayRepeat = (number: number) => repeatable.has(number) || this.meetsKnownDuplicate(number);
+    const twice = whole.find((first, i) => whole.indexOf(first) < i && !mayRepeat(first));
     if (twice !== undefined) return `duplicates: the remote has all chunks of message ${twice} twice`;
     for (const number of this.chunked.withoutResent(segments)) {
       if (seen.has(number)) {
-        if (!repeatable.has(number)) return `duplicates: the remote has message ${number} twice`;
+        if (!mayRepeat(number)) return `duplicates: the remote has message ${number} twice`;
         this.world.count('storedTwice');
         continue;
       }
