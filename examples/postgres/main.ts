@@ -44,6 +44,8 @@ if (older.rowCount === 1) {
   // The other recipes need the migration only to set a record aside.
   if (name === 'mirror' || name === 'foreign-key') process.exit(1);
 }
+// The `tables.sql` of 0.11.0 lacked this column of the mirror.
+if (name === 'mirror') await pool.query('alter table if exists customers add if not exists kafka_offset int8');
 const tables = await openPostgresDestination(pool, {
   name,
   schema: 'replication',

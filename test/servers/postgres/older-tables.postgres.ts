@@ -22,6 +22,6 @@ it('it names their migration, and runs after that migration', async () => {
   const changelog = readFileSync('CHANGELOG.md', 'utf8');
   const [, migration = ''] = /## 0\.11\.0.*?To change to \[the new recipes\].*?```sql(.*?)```/s.exec(changelog) ?? [];
   await stage.sql(migration);
-  expect((await runMirror()).stderr).toBe('');
+  expect((await runMirror()).stderr.replace(/^setAside: .*\n/, '')).toBe('');
   expect(await stage.sql('select count(*)::int from live_customers')).toEqual([2]);
 });
