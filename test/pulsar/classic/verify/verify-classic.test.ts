@@ -1,9 +1,10 @@
 import { describe, expect, it } from 'vitest';
+import { encodeFields, joinBuffers } from '../../../../src/modules/entry/index.js';
 import { replicationOf } from '../../../../src/pulsar/classic/topics/classic-topics.js';
 import { coveredBy, verifyReplicated } from '../../../../src/pulsar/classic/verify/index.js';
 import type { ClassicVerification } from '../../../../src/pulsar/classic/verify/verify-classic.js';
 import { type DirectionVerdict, verifyClassicTopic } from '../../../../src/pulsar/classic/verify/verify-classic.js';
-import { batch, ENCRYPTED, gapOf, message, Pair, TOPIC } from '../pair.js';
+import { batch, ENCRYPTED, gapOf, message, NOW_MS, Pair, TOPIC } from '../pair.js';
 
 /** The verdict on the direction from `a` to `b`. */
 async function verdictOn(pair: Pair, more: Partial<ClassicVerification> = {}): Promise<DirectionVerdict | undefined> {
@@ -37,6 +38,20 @@ describe('the verdict on a compacted view', () => {
     expect((await verdictOn(compacted([keyed('x'), keyed('y')])))?.result).toMatchObject({
       result: 'equal',
       compactedKeys: { compared: 2, missing: 0, unread: 0 },
+    });
+  });
+
+  const outer = { producerName: 'app', sequenceId: 0n, publishTimeMs: NOW_MS };
+  const deletion = { payload: new Uint8Array(0), partitionKey: 'y' };
+
+  it.each([
+    ['an empty message', message('', { partitionKey: 'y' })],
+    ['a null value', message('ciphertext', { partitionKey: 'y', nullValue: true, ...ENCRYPTED })],
+    ['an empty message of a batch', joinBuffers(encodeFields([deletion], { outer, compression: 'none', codecs: {} }))],
+  ])('is "equal" if only the view of the source has %s, which deletes its key', async (_, entry) => {
+    expect((await verdictOn(compacted([keyed('x')], [entry])))?.result).toMatchObject({
+      result: 'equal',
+      compactedKeys: { compared: 1, missing: 0, unread: 0 },
     });
   });
 
