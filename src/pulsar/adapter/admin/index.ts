@@ -62,6 +62,7 @@ export {
   offersScalablePolicies,
   ownPolicies,
   recentScalablePolicy,
+  retentionMinutesOf,
   scalablePolicies,
   scalablePolicyPath,
   scalableValues,

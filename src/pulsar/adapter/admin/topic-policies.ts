@@ -3,7 +3,7 @@ import { namespaceOf } from '../../../core/selection/index.js';
 import { ConcurrencyLimit } from '../../../platform/index.js';
 import type { PulsarAdmin } from './admin.js';
 import { isAbsent } from './answers.js';
-import { type Values, valuesOf } from './limits.js';
+import { type Known, type Values, valuesOf } from './limits.js';
 import { persistentPath, plainName, topicPath } from './paths.js';
 import { POLICIES, type Policy, policyNamed, policyValue, SCALABLE_POLICIES } from './policy-table.js';
 import { TimedCache } from './timed-cache.js';
@@ -171,4 +171,14 @@ export function appliedPolicies(namespace: Values, own: TopicPolicies): Values {
     applied[key] = part === undefined ? value : { ...(part !== 'cluster' && valuesOf(applied[key])), [part]: value };
   }
   return applied;
+}
+
+/** For how long acknowledged messages are kept at most; infinite without a time limit. `settings` are those of the brokers. */
+export function retentionMinutesOf(policies: Values, settings: Values | undefined): Known<number> {
+  const retention = policies.retention_policies ?? (settings && policyNamed('retention').ofBroker?.(settings));
+  if (retention === undefined) return 'unknown';
+  const { retentionTimeInMinutes, retentionSizeInMB } = valuesOf(retention);
+  if (retentionSizeInMB === 0) return 0;
+  const minutes = Number(retentionTimeInMinutes);
+  return minutes < 0 ? Number.POSITIVE_INFINITY : minutes;
 }

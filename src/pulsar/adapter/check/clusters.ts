@@ -24,6 +24,7 @@ import {
   unknownName,
 } from '../connection/index.js';
 import { checkMoves } from '../move/index.js';
+import { auditRetentionFindings } from './audit-retention.js';
 import { checkClassicTopics } from './classic.js';
 import { each } from './each.js';
 import { leftovers } from './leftovers.js';
@@ -83,6 +84,7 @@ export async function checkClusters(
     ofTopics,
     await each(sound, (topic) => scalingFindings(found, topic)),
     await each(sound, (topic) => legacyFindings(found, topic)),
+    await auditRetentionFindings(found, sound, moved.moves),
     await creationRights(selection, usable, namespaces),
     await each(namespaces, (namespace) => checkNamespace(found, namespace)),
     await each(isEmpty ? [] : usable.values(), checkStatePolicies),

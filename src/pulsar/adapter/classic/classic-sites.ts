@@ -14,6 +14,7 @@ import {
   policyNamed,
   readNamespace,
   resultOf,
+  retentionMinutesOf,
   rulesOf,
   topicPolicies,
   type Values,
@@ -76,10 +77,8 @@ const OWN_POLICIES = [
 ].map(policyNamed);
 
 function hasRetention(policies: Values, settings: Values | undefined): Known<boolean> {
-  const retention = policies.retention_policies ?? (settings && policyNamed('retention').ofBroker?.(settings));
-  if (retention === undefined) return 'unknown';
-  const { retentionTimeInMinutes, retentionSizeInMB } = valuesOf(retention);
-  return retentionTimeInMinutes !== 0 && retentionSizeInMB !== 0;
+  const minutes = retentionMinutesOf(policies, settings);
+  return minutes === 'unknown' ? minutes : minutes > 0;
 }
 
 export class Sites {

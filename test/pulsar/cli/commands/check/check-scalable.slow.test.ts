@@ -42,6 +42,43 @@ describe('merges', () => {
   );
 });
 
+describe('the retention of an audit', () => {
+  const EVENTS = `${NAMESPACE}/events`;
+  const ADVICE =
+    /^advice: (.*): (.*), and the audit cannot compare.*\n {2}note: set a retention of at least (\d+) min/gm;
+  const adviceIn = (text: string) => Array.from(text.matchAll(ADVICE), ([, ...parts]) => parts);
+  const minutes = (retentionTimeInMinutes: number) => ({ retentionTimeInMinutes, retentionSizeInMB: -1 });
+  const ON_B = `topic ${EVENTS} on cluster b`;
+
+  it.each([
+    ['none', undefined, { audit: true }, [[ON_B, 'it has no retention', '2']]],
+    [
+      'a short one',
+      minutes(5),
+      { audit: true, auditIntervalSeconds: 600 },
+      [[ON_B, 'its retention is only 5 min', '30']],
+    ],
+    ['enough', minutes(2), { audit: true }, []],
+    ['none, and no audit', undefined, {}, []],
+  ])('check names the cluster that lacks it, if one has %s', (_, retention, settings, expected) =>
+    onStage({ senders: [], retaining: ['a'] }, async (stage) => {
+      for (const { controller } of Object.values(stage.brokers)) controller.create(EVENTS, 1);
+      if (retention !== undefined) stage.setPolicies('b', { retention });
+      expect(adviceIn(await check(stage, EVENTS, settings))).toEqual(expected);
+    }),
+  );
+
+  it.each([true, false])('it is %s that the plan of a move names it, if that is the value of audit', (audit) =>
+    onStage({ senders: [], retaining: [] }, async (stage) => {
+      stage.broker('b').deleteTopic(stage.topic('b').name);
+      const config = { moves: { [TOPIC]: { from: 'a', to: 'b' } }, defaults: { audit } };
+      const { exit, lines } = await runCommand(stage, { line: 'check', config });
+      const text = lines.join('\n');
+      expect([exit, text.includes('it has no retention, and the audit cannot compare')], text).toEqual([0, audit]);
+    }),
+  );
+});
+
 describe('a topic that Pulsar has migrated in place', () => {
   const WARNING = `advice: topic ${TOPIC} from a to b: its legacy segments have messages`;
 
