@@ -1,6 +1,9 @@
 /** The status in the simulator. `npm run simulate -- --health` runs more seeds. */
 import { expect, it } from 'vitest';
 import { simulateHealth } from './health/index.js';
+import { checkStatus } from './health/invariants.js';
+import { KNOWN_FAULT } from './health/known-fault.js';
+import { HealthWorld } from './health/world.js';
 
 it('the status is never green while messages are overdue, names every loss, and raises no false alarm', {
   timeout: 300_000,
@@ -19,4 +22,36 @@ it('entries that were copied just before a crash, and have expired since, are no
 it('entries that expire while a read waits are not lost in silence if that read then fails', async () => {
   const { failure, counts } = await simulateHealth({ seeds: [9060], steps: 6 });
   expect([failure, counts.has('expire')]).toEqual([undefined, true]);
+});
+
+it.each(['statisticsRefused', 'statisticsHang'] as const)(
+  'segments that no process can claim are a problem, also with %s',
+  async (fault) => {
+    const world = new HealthWorld(1, true);
+    world.set('segmentsLocked');
+    world.set(fault);
+    const { supervisor } = world.start();
+    world.write(3);
+    await world.timeline.advance(120_000);
+    const codes = () => supervisor.status().problems.map(({ code }) => code);
+    expect(codes()).toEqual(['lagUnknown']);
+    world.set('segmentsLocked', false);
+    world.set(fault, false);
+    await world.timeline.advance(120_000);
+    expect([codes(), world.missing()]).toEqual([[], []]);
+  },
+);
+
+it(`a seed still shows the ${KNOWN_FAULT}`, async () => {
+  const { failure, counts } = await simulateHealth({ seeds: [1041100002], steps: 6 });
+  expect([failure, counts.get(KNOWN_FAULT)]).toEqual([undefined, 1]);
+});
+
+it('a dispatch rate alone excuses no message that the status calls replicated', async () => {
+  const world = new HealthWorld(2, false);
+  world.start();
+  world.set('dispatchRate');
+  await world.timeline.advance(60_000);
+  world.written.push({ id: 0, segmentId: 0, atMs: world.clock.nowMs - 3_600_000, isDropped: false });
+  expect(() => checkStatus(world)).toThrow(/^up to date: .* but message 0 is not/);
 });

@@ -95,7 +95,8 @@ function* lateness({ topic, from, to, lag, segments }: DirectionFacts, isMoving:
   const stalled = segments.find((segment) => isStalled(segment, isMoving));
   if (stalled !== undefined) yield { code: 'stalled', place, cause: `nothing is replicated: ${causeOf(stalled)}` };
   // A possible loss makes the state unknown too, but has a problem of its own.
-  if (lag?.state === 'unknown' && (lag.loss === undefined || lag.backlog === undefined) && !lacksOnlyNew(segments)) {
+  const isUnknown = lag?.state === 'unknown' && (lag.loss === undefined || lag.backlog === undefined);
+  if ((isUnknown && !lacksOnlyNew(segments)) || segments.some(mayBeAbandoned)) {
     const { backlogFailure } = segments.find((segment) => segment.backlogFailure !== undefined) ?? {};
     const general = segments.length === 0 ? 'replication has not started' : `${from} has not reported its backlog`;
     yield { code: 'lagUnknown', place, cause: backlogFailure ?? general };
@@ -105,6 +106,11 @@ function* lateness({ topic, from, to, lag, segments }: DirectionFacts, isMoving:
   const worst = late.find(({ waitingFor }) => waitingFor.for !== 'parents') ?? late[0];
   const why = worst === undefined ? 'replication has not started' : causeOf(worst);
   yield { code: 'lagging', place, cause: `messages have waited for more than a minute: ${why}` };
+}
+
+/** The lag leaves out the segments of other processes. Only the backlog of such a segment shows whether any process replicates it. */
+function mayBeAbandoned({ waitingFor, backlogFailure, lagMs }: SegmentFacts): boolean {
+  return waitingFor.for === 'claim' && backlogFailure !== undefined && lagMs === undefined;
 }
 
 /**

@@ -15,6 +15,7 @@ import type { OwnershipHost } from './ownership.js';
 
 /** If the source has not answered within this time, its earlier answers no longer count, in milliseconds. */
 const OVERDUE_MS = 15_000;
+const NO_ANSWER = 'the source does not answer the request for its backlog';
 /** The age that the knowledge of `EntrySource.whileIdle` may have, in milliseconds. */
 const IDLE_REPORT_MS = 120_000;
 
@@ -147,20 +148,28 @@ export class BacklogPolls {
     if (this.watchedSinceMs !== undefined && atMs >= this.watchedSinceMs) this.idleAtMs = atMs;
   }
 
-  /** The figures of another process's segment. They are left to that process unless it has made no progress for some time. */
+  /**
+   * The figures of another process's segment. They are left to that process unless it has made no progress for some time. A failure
+   * to get them is kept, because nothing else would show that no process has the segment.
+   */
   statusOfOther(segmentId: number): BacklogStatus {
     const status = this.others.get(segmentId)?.backlog.status() ?? {};
-    return (status.stillMs ?? 0) > BEHIND_MS ? status : {};
+    if ((status.stillMs ?? 0) > BEHIND_MS) return status;
+    const backlogFailure = this.isOverdue ? NO_ANSWER : status.backlogFailure;
+    return backlogFailure === undefined ? {} : { backlogFailure };
+  }
+
+  private get isOverdue(): boolean {
+    return this.begunAtMs !== undefined && this.host.clock.now() - this.begunAtMs > OVERDUE_MS;
   }
 
   /** Removes the figures of a segment that are no longer current, and adds what the source knows of an idle topic. */
   current<Status extends BacklogStatus>(status: Status): Status {
     const { clock } = this.host;
     const nowMs = clock.now();
-    if (this.begunAtMs !== undefined && nowMs - this.begunAtMs > OVERDUE_MS) {
+    if (this.isOverdue) {
       const { backlog: _, lagMs, ...rest } = status;
-      const backlogFailure = 'the source does not answer the request for its backlog';
-      return { ...rest, ...(lagMs ? { lagMs } : {}), backlogFailure } as Status;
+      return { ...rest, ...(lagMs ? { lagMs } : {}), backlogFailure: NO_ANSWER } as Status;
     }
     this.noteIdle();
     const { completeBeforeMs } = status;

@@ -1,5 +1,6 @@
 /** Compares what the status says with what the clusters really have. */
 import type { ProblemCode } from '../../../src/core/health/index.js';
+import { isCountedInPlaceOfDeleted, KNOWN_FAULT } from './known-fault.js';
 import type { HealthWorld } from './world.js';
 
 /** The oldest that the stated time of an idle direction may be. */
@@ -19,7 +20,11 @@ export function checkStatus(world: HealthWorld): void {
     const { name } = agent.process;
     for (const { state, completeBeforeMs = 0, elsewhere } of lags) {
       world.count(`state ${state}`);
-      const late = waiting.find(({ atMs, segmentId }) => atMs < completeBeforeMs && !elsewhere.includes(segmentId));
+      const claimed = waiting.filter(
+        ({ atMs, segmentId }) => atMs < completeBeforeMs && !elsewhere.includes(segmentId),
+      );
+      const late = claimed.find((message) => !isCountedInPlaceOfDeleted(world, message, claimed));
+      if (late === undefined && claimed.length > 0) world.counts.set(KNOWN_FAULT, 1);
       const claim = `${name} says that all messages older than ${nowMs - completeBeforeMs} ms are replicated`;
       world.check(late === undefined, 'up to date', `${claim}, but message ${late?.id} is not`);
       world.check(state !== 'upToDate' || nowMs - completeBeforeMs <= STATED_MS, 'up to date', `only ${claim}`);

@@ -23,6 +23,8 @@ export interface WrittenMessage {
   isDropped: boolean;
   /** True if an operator has accepted its loss. */
   isAccepted?: boolean;
+  /** When it arrived, if it did so after the source had deleted it. A read under way can still deliver it. */
+  arrivedDeletedAtMs?: number;
 }
 
 export interface HealthProcess {
@@ -122,11 +124,17 @@ export class HealthWorld implements Stage, Clusters {
     for (const segmentId of this.west.layout.segments.keys()) {
       const entries = this.west.entries(segmentId);
       for (const { bytes } of entries.slice(this.seen.get(segmentId) ?? 0)) {
-        for (const { sequenceId } of readEntry(bytes, {})) this.copies.add(Number(sequenceId));
+        for (const { sequenceId } of readEntry(bytes, {})) this.noteCopy(Number(sequenceId));
       }
       this.seen.set(segmentId, entries.length);
     }
     return this.written.filter(({ id }) => !this.copies.has(id));
+  }
+
+  private noteCopy(id: number): void {
+    this.copies.add(id);
+    const message = this.written[id];
+    if (message?.isDropped) message.arrivedDeletedAtMs ??= this.clock.nowMs;
   }
 
   delayMs(): number {
