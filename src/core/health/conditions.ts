@@ -1,3 +1,4 @@
+import { isAboutCopies } from '../comparison/index.js';
 import { catchUpConditions, pairKey, queueConditions } from './catch-up.js';
 import { directionConditions, isOnlySlow } from './direction-conditions.js';
 import type { DirectionFacts, HealthFacts, TopicFacts } from './facts.js';
@@ -50,9 +51,15 @@ export function* auditConditions(
   const place = { topic, from, to };
   const command = commandFor('verify', place);
   if (difference !== undefined) yield { code: 'copiesDiffer', place, cause: difference, command };
-  if (unverified !== undefined)
-    yield { code: 'messagesNotVerified', place, cause: unverified, command: commandFor('accept-loss', place) };
+  if (unverified !== undefined) yield unverifiedCondition(place, unverified);
   if (failure !== undefined) yield { code: 'auditStalled', place, cause: failure };
+}
+
+function unverifiedCondition(place: Pick<DirectionAudit, 'topic' | 'from' | 'to'>, cause: string): Condition {
+  const code = 'messagesNotVerified';
+  if (!isAboutCopies(cause)) return { code, place, cause, command: commandFor('accept-loss', place) };
+  const remedy = `nothing, unless applications have begun to write on ${place.from}: ${place.to} may then lack their first messages. The warning ends an hour after the last deletion`;
+  return { code, place, cause, remedy };
 }
 
 /** Messages that an audit could not compare are reported for this time, in milliseconds. */

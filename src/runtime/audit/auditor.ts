@@ -212,8 +212,8 @@ export class Auditor {
     return round;
   }
 
-  private withFound(stored: FoundDifferences | undefined, { found }: Round): FoundDifferences | undefined {
-    const earlier = recentDifferences(stored, timeOfDay(this.options.clock));
+  private withFound(stored: FoundDifferences | undefined, { found, withdraws }: Round): FoundDifferences | undefined {
+    const earlier = withdraws ? undefined : recentDifferences(stored, timeOfDay(this.options.clock));
     if (found === undefined) return earlier;
     const sum = (kind: Exclude<keyof typeof found, 'example'>) => found[kind] + (earlier?.[kind] ?? 0);
     return {

@@ -96,17 +96,23 @@ export function createdAtMsOf({ active: [first] }: Layout): number {
   return first?.createdAtMs ?? 0;
 }
 
+/** A partition that does not exist yet has no creation time, and proves nothing. */
+export function isCreatedAgain(trace: Trace, layout: Layout): boolean {
+  const createdAtMs = createdAtMsOf(layout);
+  return trace.createdAtMs !== 0 && createdAtMs !== 0 && createdAtMs !== trace.createdAtMs;
+}
+
+export function createdAgainText(cluster: string): string {
+  return `${continuity('segment', { segment: 'replaced' }).reason} on ${cluster}`;
+}
+
 /** Returns why a classic topic does not continue the one that was read; undefined if it does. */
 export async function whyBroken(
   topic: AuditedTopic,
   trace: Trace,
   options: ReaderOptions,
 ): Promise<string | undefined> {
-  const times = [trace.createdAtMs, createdAtMsOf(await new TopicReader(topic, options).layout())];
-  const { answer, reason } = continuity('segment', {
-    segment: times.includes(0) || times[0] === times[1] ? 'same' : 'replaced',
-  });
-  if (answer !== 'continues') return `${reason} on ${topic.cluster}`;
+  if (isCreatedAgain(trace, await new TopicReader(topic, options).layout())) return createdAgainText(topic.cluster);
   return (await holds(topic, trace.witnesses, true, options)) ? undefined : `${topic.cluster} was restored`;
 }
 

@@ -5,6 +5,7 @@ import {
   type FoundDifferences,
   formatAuditProgress,
   messagesIn,
+  openUnverified,
   parseAuditProgress,
 } from '../../core/comparison/index.js';
 import type { DirectionAudit } from '../../core/health/index.js';
@@ -17,8 +18,6 @@ export type Findings = Pick<AuditProgress, 'differences' | 'gaps' | 'confirmedAf
 const SAVING_MS = 3_000;
 /** A difference is reported for this time after the latest one, unless an operator repairs the topic. A gap has no such limit. */
 const KEEP_DIFFERENCES_MS = 24 * 3_600_000;
-/** An audit that keeps no messages only lacks a retention. It reports deleted messages for this time after the latest case. */
-const KEEP_UNVERIFIED_MS = 3_600_000;
 const NONE = { missing: 0, changed: 0, extra: 0, outOfOrder: 0, unexamined: 0 };
 
 export async function loadProgress(store: AuditStore): Promise<AuditProgress | undefined> {
@@ -35,10 +34,10 @@ export function openFindings(
   progress: AuditProgress,
   nowMs: number,
 ): Pick<DirectionAudit, 'difference' | 'unverified'> {
-  const { differences, gaps, unverified, traces } = progress;
+  const { differences, gaps } = progress;
   const difference = describeFindings({ differences: recentDifferences(differences, nowMs), gaps });
-  const isOpen = unverified !== undefined && (traces !== undefined || nowMs - unverified.atMs < KEEP_UNVERIFIED_MS);
-  return { ...(difference !== undefined && { difference }), ...(isOpen && { unverified: unverified.cause }) };
+  const unverified = openUnverified(progress, nowMs);
+  return { ...(difference !== undefined && { difference }), ...(unverified && { unverified: unverified.cause }) };
 }
 
 /** Undefined if no difference was found. */

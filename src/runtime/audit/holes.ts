@@ -83,6 +83,11 @@ export class Holes {
     return [...this.holes].find(([id, hole]) => hadEntries(hole, signsOf(id)))?.[0] ?? this.withCopy;
   }
 
+  /** True if a hole had a message that is no copy: the destination has its copy, or it has waited for the replicator. */
+  hadOriginals(): boolean {
+    return this.withCopy !== undefined || [...this.holes.keys()].some((id) => this.before.waiting?.has(id));
+  }
+
   /** The first segment that has lost entries since this comparison read them. A difference among them cannot be examined any more. */
   async deletedMeanwhile(): Promise<number | undefined> {
     const { comparison, readers } = this.compare;

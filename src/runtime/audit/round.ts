@@ -5,8 +5,10 @@ import {
   CopyMarks,
   type Difference,
   type DifferenceCounts,
+  deletionText,
   GapTracker,
   hasDifferences,
+  isAboutCopies,
   joinSpans,
   type LateCopy,
   type MovedCopy,
@@ -21,6 +23,7 @@ import { entryKey, hasReached, LAST_ID, later, positionBefore, type SegmentPlace
 import type { Layout } from '../../modules/layout/index.js';
 import { createdAtMsOf, whyBroken, withWitnesses } from './bookmark.js';
 import { Compare, type ComparedPorts, type CompareOptions, timeOfDay } from './compare.js';
+import { hasSourceFollowed, isEmptiedOnBoth, lostCopyText } from './created-again.js';
 import { Holes, type SourceListing } from './holes.js';
 import { type Snapshot, TopicReader } from './reader.js';
 import { type Listed, SparingReads } from './sparing-reads.js';
@@ -34,6 +37,8 @@ export interface RoundPorts extends ComparedPorts {
   readonly frontiers?: Places;
   /** Present for a classic source. */
   readonly listing?: SourceListing;
+  /** True if the brokers of the destination replicate to the source too, so that the source can be a standby. */
+  readonly receivesCopies?: boolean;
   /** Present if the audit keeps messages on the source. Says in a sentence why a partition has deleted some. Never rejects. */
   readonly whyDropped?: (partition: number) => Promise<string>;
 }
@@ -60,6 +65,8 @@ export interface Round {
   /** The new progress, without differences. */
   readonly progress: AuditProgress;
   readonly found?: DifferenceCounts & { readonly example: string };
+  /** True if the stored differences have turned out to be none. */
+  readonly withdraws?: boolean;
   /** True if the source has more entries than the comparison has covered. */
   readonly isCut: boolean;
   /** Absent if no entry waits for the replicator. */
@@ -145,6 +152,7 @@ export async function auditRound(
     inDoubt.length === 0 && !hasDifferences(found) && notCompared.every(({ reason }) => reason !== 'incomplete');
   const upToMs = isCut ? before.upToMs : Math.max(before.upToMs, source.atMs);
   const deletedIn = holes.withEntries() ?? (found.unexamined > 0 ? await holes.deletedMeanwhile() : undefined);
+  const hasOnlySeenCopies = spans.length === 0 && !holes.hadOriginals() && isStandby(ports, before);
   const hasGap = holes.isPassed || deletedIn !== undefined;
   const progress: AuditProgress = {
     source: marksOf(source.layout, (id) => ({ after: reached.get(id) })),
@@ -157,7 +165,8 @@ export async function auditRound(
     gaps: tracker?.gaps,
     confirmedAfter: tracker && isConfirmed ? confirmedAfter(before, source.layout) : undefined,
     waiting: holes.waiting(reached),
-    unverified: deletedIn === undefined ? before.unverified : await unverifiedOf(deletedIn, ports, options),
+    unverified:
+      deletedIn === undefined ? before.unverified : await unverifiedOf(deletedIn, hasOnlySeenCopies, ports, options),
     upToMs,
     compared: before.compared + compared,
     notCompared: inDoubt.reduce((sum, { messages }) => sum + messages, before.notCompared),
@@ -170,6 +179,16 @@ export async function auditRound(
     ...(readers.source.extents.size > 0 && { entries: spans.length > 0 || isCut ? 'own' : 'others' }),
     ...(hasDifferences(found) && { found: { ...found, example } }),
   };
+}
+
+/** True if the source receives copies, and no earlier comparison has found a sign of its own messages. */
+function isStandby(
+  { receivesCopies = false }: RoundPorts,
+  { compared, notCompared, unverified }: AuditProgress,
+): boolean {
+  return (
+    receivesCopies && compared + notCompared === 0 && (unverified === undefined || isAboutCopies(unverified.cause))
+  );
 }
 
 /** A partition whose confirmed range has ended begins a new one with this comparison. */
@@ -243,26 +262,31 @@ function tracesOf(
 
 /**
  * Begins again if a classic topic was created again or restored. On the destination that is a difference, because the brokers do
- * not send the lost copies again.
+ * not send the lost copies again. It is none if the topic was emptied on both clusters.
  */
 async function restartIfBroken(
   ports: RoundPorts,
   before: AuditProgress,
   options: RoundOptions,
 ): Promise<Round | undefined> {
-  if (before.traces === undefined) return undefined;
-  const example = await whyBroken(ports.destination, before.traces.destination, options);
+  const { traces } = before;
+  if (traces === undefined) return undefined;
+  const ofDestination = await whyBroken(ports.destination, traces.destination, options);
+  // A partition of a new source may have come into being only with the subscription of the audit.
+  if (ofDestination !== undefined) ports.forgetLayouts?.();
   const ofSource =
-    (await whyBroken(ports.source, before.traces.source, options)) ?? (await whyShorter(ports, before, options));
-  if (example === undefined && ofSource === undefined) return undefined;
+    (await whyBroken(ports.source, traces.source, options)) ?? (await whyShorter(ports, before, options));
+  if (ofDestination === undefined && ofSource === undefined) return undefined;
+  const isLost = ofDestination !== undefined && !(await isEmptiedOnBoth(ports, { ...before, traces }, options));
   const progress = await firstProgress(await Compare.begin(ports, options), before, options);
   // The positions of the gaps can mean other entries now, so only their number is still reported.
   const missing = ofSource === undefined ? 0 : messagesIn(before.gaps);
-  const counts = { missing, changed: 0, extra: 0, outOfOrder: 0, unexamined: example === undefined ? 0 : 1 };
+  const counts = { missing, changed: 0, extra: 0, outOfOrder: 0, unexamined: isLost ? 1 : 0 };
   return {
     progress: ofSource === undefined ? progress : { ...progress, gaps: undefined },
     isCut: false,
-    ...(hasDifferences(counts) && { found: { ...counts, example: `a lost copy: ${example ?? ofSource}` } }),
+    withdraws: await hasSourceFollowed(ports, { ...before, traces }, options),
+    ...(hasDifferences(counts) && { found: { ...counts, example: lostCopyText(`${ofDestination ?? ofSource}`) } }),
   };
 }
 
@@ -330,11 +354,15 @@ function marksOf<Mark>({ segments }: Layout, of: (segmentId: number) => Mark) {
   return new Map(Array.from(segments, ([id, segment]) => [id, { ...markOf(segment), ...of(id) }]));
 }
 
-async function unverifiedOf(segmentId: number, ports: RoundPorts, { clock }: RoundOptions): Promise<Unverified> {
+async function unverifiedOf(
+  segmentId: number,
+  hasOnlySeenCopies: boolean,
+  ports: RoundPorts,
+  { clock }: RoundOptions,
+): Promise<Unverified> {
   const [from, to] = [ports.source.cluster, ports.destination.cluster];
   const why = (await ports.whyDropped?.(segmentId)) ?? `The retention on ${from} is too short for the audit`;
-  const cause = `${from} has deleted messages before the audit compared them, so ${to} may lack them. ${why}`;
-  return { atMs: timeOfDay(clock), cause };
+  return { atMs: timeOfDay(clock), cause: deletionText({ from, to, why, hasOnlySeenCopies }) };
 }
 
 function exampleOf(

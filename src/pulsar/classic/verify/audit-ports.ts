@@ -48,6 +48,7 @@ export async function classicAuditPorts(
     ...{ brokerCopies: new BrokerCopies(from), floors: copy.floors, forgetLayouts: () => layouts.clear() },
     frontiers: new Map(Array.from(original.floors, ([id, floor]) => [id, later(floor, original.ends.get(id))])),
     sparing: { ledgers: original.ledgers, destinationEnds: copy.ends, isSampled: options.isSampled },
+    receivesCopies: cursorsIn(copy, from).size > 0,
     listing: { ledgers: original.ledgers, floors: original.floors, keptAfter: keptOn('source') },
   };
   // A subscription begins at the end. If it came after the comparison, nothing would keep the entries that were stored meanwhile.

@@ -1,4 +1,5 @@
 /** Reads what the stored record of an audit has found, also if no auditor runs. */
+import { openUnverified } from '../../../core/comparison/index.js';
 import type { DirectionAudit } from '../../../core/health/index.js';
 import { messageOf } from '../../../modules/errors.js';
 import type { AuditStore, Clock } from '../../../ports/index.js';
@@ -25,7 +26,8 @@ export async function readAuditRecord(store: AuditStore, clock: Clock): Promise<
 
 /** The report of messages that the source has deleted before their comparison. `accept` leaves a later report open. */
 export async function unverifiedIn(store: AuditStore, clock: Clock) {
-  const { unverified: shown } = (await loadProgress(store)) ?? {};
+  const progress = await loadProgress(store);
+  const shown = progress && openUnverified(progress, timeOfDay(clock));
   if (shown === undefined) return undefined;
   const accept = () =>
     changeFindings(store, clock, ({ unverified }) =>

@@ -4,13 +4,13 @@ import { parseAuditProgress } from '../../../../src/core/comparison/index.js';
 import { systemClock } from '../../../../src/platform/index.js';
 import { unverifiedIn } from '../../../../src/pulsar/classic/verify/index.js';
 import { verifiedText } from '../../../../src/pulsar/cli/status/overview-text.js';
-import { openFindings } from '../../../../src/runtime/audit/index.js';
+import { changeFindings, openFindings } from '../../../../src/runtime/audit/index.js';
 import { onStage, pass, type Stage, TOPIC } from '../stage.js';
 import { AUDITED, codesOf, DELETING, settingsOf, started } from './audit-scene.js';
 
 /** Drops the backlog of all subscriptions and of the replicator, as a time to live or `clear-backlog` does. */
-function clearBacklog(stage: Stage): void {
-  const { subscriptions, ledgers } = stage.topic('a');
+function clearBacklog(stage: Stage, cluster = 'a'): void {
+  const { subscriptions, ledgers } = stage.topic(cluster);
   for (const subscription of subscriptions.values()) subscription.acknowledgeUpTo(ledgers.last, 'operator');
 }
 
@@ -195,6 +195,74 @@ it('the report of a classic topic does not end by itself', () => {
   });
   expect(openFindings(progress, 365 * 86_400_000)).toEqual({ unverified: 'deleted' });
 });
+
+const BOTH_WAYS = { ...DELETING, senders: ['a', 'b'] };
+
+/** While isthmus is down, `writer` stores messages, and `b` loses them or their copies before the comparison. */
+async function clearStandby(stage: Stage, writer: string): Promise<void> {
+  await stage.write(writer, 4);
+  stage.roll('b');
+  await stage.write('a', 1);
+  clearBacklog(stage, 'b');
+  stage.topic('b').trim();
+}
+
+it.each([true, 'positions'] as const)(
+  'with audit: %s, a cleared standby that has only had copies gets a warning that ends by itself',
+  (audit) =>
+    onStage(BOTH_WAYS, async (stage) => {
+      const file = { classicTopics: { [TOPIC]: { audit } } };
+      const first = await started(file);
+      await stage.write('a', 2);
+      await pass(40_000);
+      await first.stop();
+      await clearStandby(stage, 'a');
+      const supervisor = await started(file);
+      const fromStandby = () => supervisor.status().problems.filter(({ place }) => place.from === 'b');
+      expect(fromStandby()).toMatchObject([{ code: 'messagesNotVerified', remedy: expect.stringMatching(/^nothing/) }]);
+      expect(fromStandby()[0]).not.toHaveProperty('command');
+      const anHourAgoMs = Date.now() - 3_600_000;
+      await changeFindings(stage.connect('a').classicTopics.auditStore(TOPIC, 'b'), systemClock, ({ unverified }) => ({
+        unverified: unverified && { ...unverified, atMs: anHourAgoMs },
+      }));
+      // A later failover does not bring the warning back.
+      await stage.write('b', 1);
+      await pass(100_000);
+      expect(fromStandby()).toEqual([]);
+      expect((await stage.call(`verify ${TOPIC} --from b --to a`, file)).code).toBe(0);
+    }),
+);
+
+const NEEDS_OPERATOR = { code: 'messagesNotVerified', command: expect.arrayContaining(['accept-loss']) };
+
+/** Each event loses the first messages of `b` before their comparison. */
+const FAILOVERS: readonly (readonly [string, object, (stage: Stage) => Promise<unknown>])[] = [
+  ['no sign of them is left', { code: 'messagesNotVerified' }, (stage) => withoutCopies(stage)],
+  ['later messages follow', NEEDS_OPERATOR, (stage) => withoutCopies(stage, 1)],
+  ['some of them have arrived', NEEDS_OPERATOR, (stage) => clearStandby(stage, 'b')],
+];
+
+/** `later` messages are in the next ledger, which the source keeps. */
+async function withoutCopies(stage: Stage, later = 0): Promise<void> {
+  const topic = stage.topic('b');
+  for (let i = 0; i < 4; i++) topic.append(stage.entry());
+  stage.roll('b');
+  for (let i = 0; i < later; i++) topic.append(stage.entry());
+  clearBacklog(stage, 'b');
+  topic.trim();
+  await pass(5_000);
+}
+
+it.each(FAILOVERS)('the first messages after a failover are reported if %s', (_, problem, event) =>
+  onStage(BOTH_WAYS, async (stage) => {
+    await stage.write('a', 2);
+    await (await started()).stop();
+    await event(stage);
+    const { problems } = (await started()).status();
+    const reports = problems.filter(({ code, place }) => code === 'messagesNotVerified' && place.from === 'b');
+    expect(reports).toMatchObject([problem]);
+  }),
+);
 
 it('a healthy topic without a retention stays green over ledger changes, unloads, idle times and restarts', () =>
   onStage({ ...DELETING, senders: ['a', 'b'] }, async (stage) => {
