@@ -42,6 +42,25 @@ it.each(['statisticsRefused', 'statisticsHang'] as const)(
   },
 );
 
+it('a reported loss does not hide that the lag is unknown', async () => {
+  const world = new HealthWorld(2, false);
+  const { supervisor } = world.start();
+  world.write(20);
+  await world.timeline.advance(20_000);
+  world.pause();
+  await world.timeline.advance(10_000);
+  world.write(20);
+  world.expire();
+  world.pause(false);
+  world.write(20);
+  await world.timeline.advance(60_000);
+  const codes = () => supervisor.status().problems.map(({ code }) => code);
+  expect(codes()).toEqual(['messagesLost']);
+  world.set('statisticsRefused');
+  await world.timeline.advance(420_000);
+  expect(codes()).toEqual(['messagesLost', 'lagUnknown']);
+});
+
 it(`a seed still shows the ${KNOWN_FAULT}`, async () => {
   const { failure, counts } = await simulateHealth({ seeds: [1041100002], steps: 6 });
   expect([failure, counts.get(KNOWN_FAULT)]).toEqual([undefined, 1]);

@@ -94,8 +94,8 @@ function* lateness({ topic, from, to, lag, segments }: DirectionFacts, isMoving:
   const place = { topic, from, to };
   const stalled = segments.find((segment) => isStalled(segment, isMoving));
   if (stalled !== undefined) yield { code: 'stalled', place, cause: `nothing is replicated: ${causeOf(stalled)}` };
-  // A possible loss makes the state unknown too, but has a problem of its own.
-  const isUnknown = lag?.state === 'unknown' && (lag.loss === undefined || lag.backlog === undefined);
+  // A loss sets the state, and has a problem of its own. Only the backlog then shows whether the lag is known.
+  const isUnknown = lag?.loss === undefined ? lag?.state === 'unknown' : lag.backlog === undefined;
   if ((isUnknown && !lacksOnlyNew(segments)) || segments.some(mayBeAbandoned)) {
     const { backlogFailure } = segments.find((segment) => segment.backlogFailure !== undefined) ?? {};
     const general = segments.length === 0 ? 'replication has not started' : `${from} has not reported its backlog`;
