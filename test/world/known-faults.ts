@@ -1,20 +1,32 @@
 /**
- * The faults of the product that worlds find, and that are not mended yet. A search passes over them. A test runs the seed of each,
- * and fails when it no longer shows the fault, so that its row is removed.
+ * The faults that worlds find, and that are not mended. A judge names one only if the world shows its whole condition, and a search
+ * then counts it apart from the failures. `known-faults.heavy.test.ts` fails when a fault no longer shows, so that its row is removed.
  */
-import type { Rule, Violation } from './judges/violation.js';
-import type { Plan } from './plan/plan.js';
+import type { Violation } from './judges/violation.js';
 
-export interface KnownFault {
-  readonly what: string;
-  readonly seed: number;
-  readonly rules: readonly Rule[];
-  /** True if the plan, or another violation in its world, shows that this fault can be the cause. */
-  explains(plan: Plan, violations: readonly Violation[]): boolean;
-}
+export const KNOWN_FAULTS = {
+  inheritedPin:
+    'a new segment has inherited a pin that was deleted during the seal, and keeps it while the topic sleeps',
+  unreadLimits:
+    'an overloaded source does not tell its limits for 30 s, so a change of ledger is reported as a possible loss',
+  unrecordedMirror:
+    'a topic leaves the file before a process has recorded its new mirror, so nothing watches that mirror',
+  tracelessDrop: 'the source stores messages, drops them and deletes their ledger between two comparisons of the audit',
+  interruptedComparison:
+    'a typo ends the audit before it has compared a whole loss, so a repair leaves the rest in doubt',
+} as const;
 
-export const KNOWN_FAULTS: readonly KnownFault[] = [];
+export type KnownFault = keyof typeof KNOWN_FAULTS;
 
-export function knownFault(plan: Plan, violations: readonly Violation[], rule: Rule): KnownFault | undefined {
-  return KNOWN_FAULTS.find(({ rules, explains }) => rules.includes(rule) && explains(plan, violations));
+/** The first violation that is a failure, and the counts with the known faults. With `isStrict`, those are failures too. */
+export function apartFromKnown(
+  violations: readonly Violation[],
+  counts: ReadonlyMap<string, number>,
+  isStrict: boolean,
+) {
+  const names = violations.flatMap(({ known }) => (known === undefined ? [] : `known fault: ${KNOWN_FAULTS[known]}`));
+  return {
+    violation: violations.find(({ known }) => isStrict || known === undefined),
+    counts: new Map([...counts, ...names.map((name) => [name, 1] as const)]),
+  };
 }

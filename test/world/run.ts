@@ -1,5 +1,6 @@
 /** Runs one world: a start, the happenings, a last message in each segment, and the time in which all must settle. */
 import type { SupervisorStatus } from '../../src/index.js';
+import { noteAudits, restingAudits } from './judges/audits.js';
 import { judgePauses } from './judges/commands.js';
 import { leftAfterEnd, leftovers, mayAwaitChunks } from './judges/leftovers.js';
 import { judgeMemory, unreturnedMemory } from './judges/memory.js';
@@ -93,6 +94,7 @@ async function live(world: World, { mix, happenings }: Plan): Promise<void> {
     ...unreportedLosses(world, all),
     ...(mayAwaitChunks(world) ? [] : leftovers(world, all)),
     ...unreturnedMemory(world),
+    ...restingAudits(world, healthy),
   ]);
   if (mayAwaitChunks(world)) await settle(world, ({ all }) => leftovers(world, all), CHUNK_WAIT_MS + SETTLE_MS);
   if (world.broken.size === 0) for (const topic of mix.topics) world.operator.verify(topic);
@@ -208,6 +210,7 @@ async function observe(world: World): Promise<Statuses> {
   world.report(judgeMessages(world));
   for (const program of world.programs) {
     program.askStatus((status) => {
+      noteAudits(world, status);
       world.report(judgeStatus(world, program.name, status));
       world.report(judgeMemory(world, program, status));
       all.push(status);

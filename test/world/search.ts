@@ -1,5 +1,5 @@
 /** Runs the worlds of many seeds. */
-import { knownFault } from './known-faults.js';
+import { apartFromKnown } from './known-faults.js';
 import { drawPlan, type Plan } from './plan/plan.js';
 import { runWorld } from './run.js';
 import type { AnyPlan, Failure } from './shrink.js';
@@ -20,13 +20,8 @@ export interface Result<P extends AnyPlan = Plan> {
 export async function* search(first: number, seeds: number, isStrict = false): AsyncIterable<Result> {
   for (let seed = first; seed < first + seeds; seed++) {
     const plan = drawPlan(seed);
-    const { violations, counts } = await runWorld(plan);
-    const known = violations.flatMap(({ rule }) => knownFault(plan, violations, rule) ?? []);
-    const violation = violations.find(({ rule }) => isStrict || knownFault(plan, violations, rule) === undefined);
-    yield {
-      seed,
-      failure: violation && { plan, violation },
-      counts: new Map([...counts, ...known.map(({ what }) => [`known fault: ${what}`, 1] as const)]),
-    };
+    const outcome = await runWorld(plan);
+    const { violation, counts } = apartFromKnown(outcome.violations, outcome.counts, isStrict);
+    yield { seed, failure: violation && { plan, violation }, counts };
   }
 }

@@ -27,7 +27,9 @@ export async function shrinkWith<P extends AnyPlan>(
     for (let end = shortest.plan.happenings.length; end > 0 && runs++ < maxRuns; end -= size) {
       const happenings = shortest.plan.happenings.filter((_, i) => i < end - size || i >= end);
       const plan = { ...shortest.plan, happenings };
-      const violation = (await run(plan)).violations.find(({ rule }) => rule === failure.violation.rule);
+      const violation = (await run(plan)).violations.find(
+        ({ rule, known }) => rule === failure.violation.rule && known === failure.violation.known,
+      );
       if (violation !== undefined) shortest = { plan, violation };
     }
   }

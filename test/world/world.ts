@@ -86,7 +86,9 @@ export class World {
 
   report(violations: Iterable<Violation>): void {
     for (const violation of violations) {
-      if (this.violations.has(violation.rule)) continue;
+      // A known fault must not hide a failure of the same rule.
+      const earlier = this.violations.get(violation.rule);
+      if (earlier !== undefined && (earlier.known === undefined || violation.known !== undefined)) continue;
       this.loop.trace(() => `VIOLATION ${violation.rule}: ${violation.text}`);
       this.violations.set(violation.rule, violation);
     }

@@ -4,6 +4,7 @@ import { BY_OPERATOR } from '../broker/subscription.js';
 import { uses } from '../plan/features.js';
 import { NAMESPACE } from '../plan/mix.js';
 import type { World } from '../world.js';
+import { hasDeletedUnverified } from './audits.js';
 import { type Missing, missingOf, showMessages } from './copies.js';
 import { type Direction, isAt, showDirection } from './record.js';
 import type { Rule, Violation } from './violation.js';
@@ -12,6 +13,10 @@ import type { Rule, Violation } from './violation.js';
 const OVERDUE_MS = 200_000;
 /** The manual: no report if a quota that evicts holds less than this time of messages. */
 const QUOTA_MS = 60_000;
+
+/** For this time, a replicator that has found a gap asks for the limits of its source. Then it warns, and goes on. */
+const LIMITS_MS = 30_000;
+const BUSY = /its limits cannot be read: .*too busy/;
 
 const LIMIT = /time to live|quota|deletes subscriptions/;
 
@@ -33,7 +38,9 @@ export function* judgeStatus(world: World, process: string, { lags, problems }: 
     for (const { code, cause, place } of problems) {
       const rule = FALSE_REPORTS[code];
       if (rule === undefined || !isAt(place, direction) || hasCause(world, direction, where, code, cause)) continue;
-      yield { rule, text: `${where}: ${code} without a cause: ${cause}` };
+      const isUnread =
+        code === 'messagesMaybeLost' && BUSY.test(cause) && world.record.wasOverloaded(direction.from, LIMITS_MS);
+      yield { rule, text: `${where}: ${code} without a cause: ${cause}`, known: isUnread ? 'unreadLimits' : undefined };
     }
     const lag = lags.find((one) => isAt(one, direction));
     const sinceMs = world.loop.nowMs - OVERDUE_MS;
@@ -63,7 +70,7 @@ export function* judgeStatus(world: World, process: string, { lags, problems }: 
 function hasCause(world: World, direction: Direction, where: string, code: string, text: string): boolean {
   const { record, mix } = world;
   const sinceMs = (record.soundAtMs.get(where) ?? 0) - OVERDUE_MS;
-  if (code === 'messagesNotVerified') return mix.policies.retention?.retentionTimeInMinutes === 0;
+  if (code === 'messagesNotVerified') return hasDeletedUnverified(world, direction);
   // The audit compares each message once, and can come to it late.
   if (record.effectsOf(direction).some(({ atMs }) => atMs > sinceMs || code === 'copiesDiffer')) return true;
   // The judge of messages decides whether a second copy is excused. To report one is right.

@@ -1,3 +1,5 @@
+import type { KnownFault } from '../known-faults.js';
+
 /** The rules of the judges, each as `judge: what went wrong`. */
 export type Rule =
   | 'messages: duplicate'
@@ -36,6 +38,7 @@ export type Rule =
   | 'truth: check'
   | 'progress: stuck'
   | 'progress: command'
+  | 'progress: audit'
   | 'progress: address'
   | 'progress: no subscription'
   | 'progress: terminated segment'
@@ -52,4 +55,6 @@ export type Rule =
 export interface Violation {
   readonly rule: Rule;
   readonly text: string;
+  /** Present if the world shows the whole condition of a known fault. */
+  readonly known?: KnownFault | undefined;
 }

@@ -113,7 +113,8 @@ export const FAULTS = {
     asFrame: 2,
     isSudden: true,
     fits: (mix) => uses(mix, 'limits'),
-    apply({ loop }, { ms }, broker) {
+    apply({ loop, record }, { ms }, broker) {
+      record.noteOverload(broker.name, ms);
       broker.overloadedUntilMs = Math.max(broker.overloadedUntilMs, loop.nowMs + ms);
     },
   },

@@ -8,6 +8,7 @@ import { cursorName } from '../broker/replicator.js';
 import { BILLING } from '../plan/mix.js';
 import { messagesOn, partitionsOf, type Stored } from './disks.js';
 import { NOTICE_MS } from './judge-harm.js';
+import { isKeptByPulsar } from './last-act/judge-mirrors.js';
 import type { SubscriptionRecord } from './record.js';
 import type { World } from './world.js';
 
@@ -129,8 +130,11 @@ export class BalanceJudge {
       const isBlocking = partition.isOverQuota && partition.quotas.slowest?.name === BILLING && first === backlog[0];
       const isNamed = world.mix.processes.some((name) => world.product.activeOf(name) === broker.name);
       const isDue = nowMs - world.policyAtMs > NOTICE_MS.policy;
+      // The manual: a mirror that Pulsar keeps current gives nothing up, and the operator decides.
+      const isLeftToOperator = isKeptByPulsar(world) && problems.some(({ code }) => code === 'standbyNearQuota');
       if (
         isBlocking &&
+        !isLeftToOperator &&
         record.isOurs &&
         known.has(record) &&
         !isNamed &&

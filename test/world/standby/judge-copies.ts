@@ -4,6 +4,7 @@ import type { Acknowledged } from '../broker/broker.js';
 import type { Entry } from '../broker/disk.js';
 import { BY_REPLICATOR, cursorName, isReplicator, remoteOf } from '../broker/replicator.js';
 import type { Direction } from '../judges/record.js';
+import type { Violation } from '../judges/violation.js';
 import { NAMESPACE } from '../plan/mix.js';
 import { countOf, historyOf, idOf, messagesOn, partitionsOf } from './disks.js';
 import { isOfIsthmus } from './record.js';
@@ -19,9 +20,17 @@ interface Verdict extends Omit<Direction, 'topic'> {
 }
 
 const NOTICE_MS = 120_000;
+/** A running audit has begun a complete comparison within this time, even if its source only receives copies. */
+const COMPARED_MS = 150_000;
 
 export const keyOf = ({ topic, from, to }: Direction) => `${topic} ${from} ${to}`;
 const messagesIn = (entries: readonly Entry[]) => countOf(entries.map((entry) => ({ entry })));
+
+/** 0 before the first comparison. */
+function verifiedUpToMs(statuses: readonly SupervisorStatus[], direction: Direction): number {
+  const own = statuses.flatMap(({ audits }) => audits).filter((audit) => keyOf(audit) === keyOf(direction));
+  return Math.max(0, ...own.map((audit) => audit.verifiedUpToMs ?? 0));
+}
 
 function tally(ids: readonly string[]): Map<string, number> {
   const counts = new Map<string, number>();
@@ -32,7 +41,9 @@ function tally(ids: readonly string[]): Map<string, number> {
 export class CopyJudge {
   /** As `FROM TO PAYLOAD`: what was taken out of the backlog of a replicator. A copy may have been on its way, though. */
   private readonly dropped = new Set<string>();
-  /** By direction: since when the audit keeps the messages on both clusters. */
+  /** By direction: since when the audit has had its subscriptions. */
+  private readonly subscribedAtMs = new Map<string, number>();
+  /** By direction: since when the audit has stored its start, and keeps the messages on both clusters. */
   private readonly keptSinceMs = new Map<string, number>();
   /** The clusters on which a policy has taken messages from the audit, or the audit has given way to a quota. */
   private readonly unaudited = new Set<string>();
@@ -101,21 +112,42 @@ export class CopyJudge {
     }
   }
 
-  /** Call this once in a second. */
-  noteKept(): void {
+  /** Call this once in a second. A first comparison that fails leaves its subscriptions, and the next one begins at the end again. */
+  noteKept(statuses: readonly SupervisorStatus[]): void {
     const { world } = this;
-    if (world.losses.mayEndAudits) return this.keptSinceMs.clear();
-    for (const direction of world.mix.audit ? this.directions() : []) {
-      const { topic, from, to } = direction;
-      const keeps = (cluster: string, name: string) => {
-        const partitions = partitionsOf(world.broker(cluster), topic);
-        return (
-          partitions.length > 0 && partitions.every(({ subscriptions }) => subscriptions.has(`isthmus.audit.${name}`))
-        );
-      };
-      if (!this.keptSinceMs.has(keyOf(direction)) && keeps(from, `to-${to}`) && keeps(to, `from-${from}`))
-        this.keptSinceMs.set(keyOf(direction), world.loop.nowMs);
+    if (world.losses.mayEndAudits) {
+      this.subscribedAtMs.clear();
+      return this.keptSinceMs.clear();
     }
+    for (const direction of world.mix.audit ? this.directions() : []) {
+      const key = keyOf(direction);
+      if (this.keptSinceMs.has(key) || !this.isKept(direction)) continue;
+      const subscribedAtMs = this.subscribedAtMs.get(key) ?? world.loop.nowMs;
+      this.subscribedAtMs.set(key, subscribedAtMs);
+      const startedAtMs = verifiedUpToMs(statuses, direction);
+      if (startedAtMs > 0) this.keptSinceMs.set(key, Math.max(subscribedAtMs, startedAtMs));
+    }
+  }
+
+  /** Each audit of the file keeps the messages, and has compared lately and since the last typo. The other demands rely on that. */
+  *restingAudits(statuses: readonly SupervisorStatus[]): Iterable<Violation> {
+    const { world } = this;
+    const sinceMs = Math.max(world.loop.nowMs - COMPARED_MS, world.losses.typoEndsAtMs);
+    for (const direction of world.mix.audit ? this.directions() : []) {
+      if (world.lacksPositions(direction.from)) continue;
+      if (!this.isKept(direction) || verifiedUpToMs(statuses, direction) < sinceMs)
+        yield { rule: 'progress: audit', text: `the audit of ${keyOf(direction)} does not run` };
+    }
+  }
+
+  private isKept({ topic, from, to }: Direction): boolean {
+    const keeps = (cluster: string, name: string) => {
+      const partitions = partitionsOf(this.world.broker(cluster), topic);
+      return (
+        partitions.length > 0 && partitions.every(({ subscriptions }) => subscriptions.has(`isthmus.audit.${name}`))
+      );
+    };
+    return keeps(from, `to-${to}`) && keeps(to, `from-${from}`);
   }
 
   lostIn(direction: Direction): Entry[] {
@@ -136,7 +168,7 @@ export class CopyJudge {
 
   judgeStatus(statuses: readonly SupervisorStatus[]): void {
     const { world } = this;
-    this.noteKept();
+    this.noteKept(statuses);
     for (const direction of world.mix.audit ? this.directions() : []) {
       const { from, to } = direction;
       if (world.isOff(from, to)) this.judgeSwitchedOff(statuses, direction);
@@ -152,18 +184,17 @@ export class CopyJudge {
   }
 
   /** When all is calm, the audit has reported each difference among the messages that it has kept, and keeps only gaps. */
-  *unsettled(
-    statuses: readonly SupervisorStatus[],
-  ): Iterable<['truth: silent loss' | 'progress: problem stays', string]> {
+  *unsettled(statuses: readonly SupervisorStatus[]): Iterable<Violation> {
     const { world } = this;
     for (const direction of world.mix.audit ? this.directions() : []) {
       const { from, to } = direction;
       if (world.lacksPositions(from)) continue;
       const stalled = this.problemOf(statuses, direction, 'auditStalled');
       if (stalled !== undefined)
-        yield ['progress: problem stays', `the audit of ${keyOf(direction)}: ${stalled.cause}`];
+        yield { rule: 'progress: problem stays', text: `the audit of ${keyOf(direction)}: ${stalled.cause}` };
       const kept = this.keptWithoutGap(direction, this.problemOf(statuses, direction, 'copiesDiffer') !== undefined);
-      if (kept !== undefined) yield ['progress: problem stays', `the audit of ${keyOf(direction)} keeps ${kept.id}`];
+      if (kept !== undefined)
+        yield { rule: 'progress: problem stays', text: `the audit of ${keyOf(direction)} keeps ${kept.id}` };
       // A setback takes the subscriptions of the audit.
       if ([from, to].some((name) => this.unaudited.has(name) || this.wasSetBack(name))) continue;
       const { lost, doubled, rulesDeletionOut } = this.truthOf(direction);
@@ -175,7 +206,10 @@ export class CopyJudge {
       const uncounted = (this.counted.get(keyOf(direction)) ?? 0) < messagesIn(audited) ? audited : [];
       const unseen = [...lost, ...uncounted].find((entry) => entry.publishedAtMs > sinceMs && !isNamed(entry));
       if (unseen !== undefined && !this.reported.has(keyOf(direction)))
-        yield ['truth: silent loss', `the audit of ${keyOf(direction)} says nothing about ${idOf(unseen)}`];
+        yield {
+          rule: 'truth: silent loss',
+          text: `the audit of ${keyOf(direction)} says nothing about ${idOf(unseen)}`,
+        };
     }
   }
 

@@ -2,6 +2,7 @@
 import type { SupervisorStatus } from '../../../src/index.js';
 import type { Entry } from '../broker/disk.js';
 import type { Direction } from '../judges/record.js';
+import type { Violation } from '../judges/violation.js';
 import { idOf } from './disks.js';
 import { keyOf } from './judge-copies.js';
 import type { World } from './world.js';
@@ -26,7 +27,8 @@ export class LossJudge {
   private readonly found = new Map<string, Set<Entry>>();
   /** By direction: the messages whose loss the operator has accepted. */
   private readonly accepted = new Map<string, readonly Entry[]>();
-  private correctedAtMs = 0;
+  /** When the operator corrects the last typo. */
+  typoEndsAtMs = Number.NEGATIVE_INFINITY;
   /** By setback: when all was first calm after it. The audit has begun again by then. */
   private readonly recoveredAtMs = new Map<object, number>();
 
@@ -34,11 +36,11 @@ export class LossJudge {
 
   /** True while a wrong file may end an audit that has no finding. */
   get mayEndAudits(): boolean {
-    return this.world.loop.nowMs < this.correctedAtMs;
+    return this.world.loop.nowMs < this.typoEndsAtMs + CORRECTED_MS;
   }
 
   onTypo(ms: number): void {
-    this.correctedAtMs = this.world.loop.nowMs + ms + CORRECTED_MS;
+    this.typoEndsAtMs = this.world.loop.nowMs + ms;
     if (this.world.copies.directions().some((one) => this.foundIn(one).length > 0))
       this.world.count('typo:during a finding');
   }
@@ -52,6 +54,7 @@ export class LossJudge {
 
   judgeStatus(statuses: readonly SupervisorStatus[]): void {
     const { world } = this;
+    world.tracelessDrops.noteComparisons(statuses);
     for (const setback of world.loop.nowMs < world.calmAtMs ? [] : world.setbacks)
       if (!this.recoveredAtMs.has(setback)) this.recoveredAtMs.set(setback, world.loop.nowMs);
     for (const direction of world.mix.audit ? world.copies.directions() : []) {
@@ -62,13 +65,19 @@ export class LossJudge {
   }
 
   /** When all is calm, the status shows each loss under the audit, also if the source has deleted the messages. */
-  *unsettled(statuses: readonly SupervisorStatus[]): Iterable<['truth: silent loss', string]> {
-    const { copies, mix } = this.world;
+  *unsettled(statuses: readonly SupervisorStatus[]): Iterable<Violation> {
+    const { copies, mix, tracelessDrops } = this.world;
     for (const direction of mix.audit ? copies.directions() : []) {
       if (lossProblems(statuses, direction).length > 0) continue;
-      const [first] = [...this.open(direction, copies.lostUnderAudit(direction)), ...this.foundIn(direction)];
-      if (first !== undefined)
-        yield ['truth: silent loss', `${keyOf(direction)} has lost ${idOf(first)}, and the status shows no loss`];
+      const lost = this.open(direction, copies.lostUnderAudit(direction));
+      const [seen] = [
+        ...lost.filter((entry) => !tracelessDrops.explains(direction, entry)),
+        ...this.foundIn(direction),
+      ];
+      const first = seen ?? lost[0];
+      if (first === undefined) continue;
+      const text = `${keyOf(direction)} has lost ${idOf(first)}, and the status shows no loss`;
+      yield { rule: 'truth: silent loss', text, known: seen === undefined ? 'tracelessDrop' : undefined };
     }
   }
 

@@ -46,6 +46,8 @@ export class SubscriptionRecord {
   private readonly ownPartitions = new Set<string>();
   /** True once a command has let it become a mirror. */
   wasGivenUp = false;
+  /** When a command has last done so. */
+  orderedAtMs = Number.NEGATIVE_INFINITY;
   /** True once a command may have stored its cluster as the active one. */
   wasDeclaredActive = false;
   /** True while isthmus must treat it as a mirror of the active cluster: no consumer can have acknowledged since it became one. */
@@ -126,6 +128,7 @@ export class SubscriptionRecord {
   giveUp(): void {
     this.use = undefined;
     this.wasGivenUp = true;
+    this.orderedAtMs = this.world.loop.nowMs;
     this.onlyCopies.clear();
   }
 

@@ -1,5 +1,6 @@
 /** Runs one world whose topics Pulsar replicates: a start, the happenings, calm traffic on each cluster, and the last commands. */
 import type { SupervisorStatus } from '../../../src/index.js';
+import type { Violation } from '../judges/violation.js';
 import { Loop } from '../machine/loop.js';
 import { type Outcome, runGuarded } from '../run.js';
 import { adviceIn, follow } from './advice.js';
@@ -114,12 +115,17 @@ async function settle(world: World): Promise<void> {
   for (const endMs = world.loop.nowMs + SETTLE_MS; world.violations.size === 0; ) {
     const statuses = await observe(world);
     const [line] = world.consumers.unsettled(statuses);
-    const [left] =
+    const all: readonly Violation[] =
       line === undefined
-        ? [...world.copies.unsettled(statuses), ...world.losses.unsettled(statuses)]
-        : [['progress: problem stays', line] as const];
+        ? [
+            ...world.copies.unsettled(statuses),
+            ...world.copies.restingAudits(statuses),
+            ...world.losses.unsettled(statuses),
+          ]
+        : [{ rule: 'progress: problem stays', text: line }];
+    const left = all.find(({ known }) => known === undefined) ?? all[0];
     if (left === undefined) return;
-    if (world.loop.nowMs >= endMs) world.report(left[0], left[1]);
+    if (world.loop.nowMs >= endMs) world.report(left.rule, left.text, left.known);
   }
 }
 

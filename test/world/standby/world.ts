@@ -6,6 +6,7 @@ import { introduce, routeBetween } from '../broker/replication.js';
 import { BY_OPERATOR, type Subscription } from '../broker/subscription.js';
 import type { Topic } from '../broker/topic.js';
 import type { Rule, Violation } from '../judges/violation.js';
+import type { KnownFault } from '../known-faults.js';
 import type { Loop } from '../machine/loop.js';
 import { Network } from '../machine/network.js';
 import type { Happening } from '../plan/happening.js';
@@ -26,6 +27,7 @@ import type { Mix } from './plan.js';
 import { retentionOf } from './policies.js';
 import { Product, READER } from './product.js';
 import { isOfIsthmus, ROUND_MS, SubscriptionRecord } from './record.js';
+import { TracelessDrops } from './traceless-drops.js';
 
 /** After a disturbance has ended, a broker may need a minute to drop a silent leader, and the next one has to find the topics. */
 const RECOVER_MS = 90_000;
@@ -47,6 +49,7 @@ export class World {
   readonly consumers = new ConsumerJudge(this);
   readonly copies = new CopyJudge(this);
   readonly losses = new LossJudge(this);
+  readonly tracelessDrops = new TracelessDrops(this);
   readonly recoveryPoint = new RecoveryPointJudge(this);
   readonly violations = new Map<Rule, Violation>();
   readonly counts = new Map<string, number>();
@@ -197,10 +200,12 @@ export class World {
     this.counts.set(event, (this.counts.get(event) ?? 0) + 1);
   }
 
-  report(rule: Rule, text: string): void {
-    if (this.violations.has(rule)) return;
+  report(rule: Rule, text: string, known?: KnownFault): void {
+    // A known fault must not hide a failure of the same rule.
+    const earlier = this.violations.get(rule);
+    if (earlier !== undefined && (earlier.known === undefined || known !== undefined)) return;
     this.loop.trace(() => `VIOLATION ${rule}: ${text}`);
-    this.violations.set(rule, { rule, text });
+    this.violations.set(rule, { rule, text, known });
   }
 
   happen(happening: Happening): void {
@@ -290,6 +295,7 @@ export class World {
         },
         onDeleted: (entries, topic) => {
           this.changes++;
+          this.tracelessDrops.onDeleted(name, entries);
           // Without the subscription, a broker deletes messages that no cursor has passed.
           if (topic.includes(NAMESPACE) && broker.disk.topics.get(topic)?.cursors.has(BILLING) === false)
             this.recordOf({ broker, name: topic }).onAcknowledged(
@@ -313,6 +319,7 @@ export class World {
   private onAcknowledged(broker: Broker, acknowledged: Acknowledged): void {
     const { topic: name, subscription, payloads, by } = acknowledged;
     this.copies.onAcknowledged(broker.name, acknowledged);
+    this.tracelessDrops.onAcknowledged(broker.name, acknowledged);
     if (subscription !== BILLING || payloads.length === 0) return;
     const record = this.recordOf({ broker, name });
     this.changes++;

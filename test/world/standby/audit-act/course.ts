@@ -45,10 +45,14 @@ class Course {
     await this.clearEarlierLosses();
     for (const broker of world.brokers) world.setPolicies(broker, retentionOf(0));
     await this.staysGreen();
-    if (act.drop !== undefined) return this.loseAndRecover(act.drop);
-    await this.mistype();
-    await this.staysGreen();
-    world.count('audit act:a healthy topic stays green');
+    if (act.drop !== undefined) await this.loseAndRecover(act.drop);
+    else {
+      await this.mistype();
+      await this.staysGreen();
+      world.count('audit act:a healthy topic stays green');
+    }
+    const resting = () => [...world.copies.restingAudits(this.statuses)];
+    await this.until(() => resting().length === 0, 'progress: audit', resting()[0]?.text ?? '');
   }
 
   private get audits() {
@@ -71,6 +75,11 @@ class Course {
     return this.problems.some(({ place }) => place.from !== undefined);
   }
 
+  /** True if a complete comparison has begun after the last lost message. */
+  private get isAllCompared(): boolean {
+    return this.audits.some(({ verifiedUpToMs = 0 }) => verifiedUpToMs > this.lastLostAtMs);
+  }
+
   private async clearEarlierLosses(): Promise<void> {
     await this.pass(COMPARED_SECONDS);
     this.earlierNotCompared = this.notCompared;
@@ -84,18 +93,21 @@ class Course {
     const kept = this.storedAmong(lost);
     if (drop === 'replicator' && kept.length < lost.length)
       world.report('harm: message', `the audit keeps only ${kept.length} of ${lost.length} lost entries`);
+    const isInterrupted = act.typo !== undefined && !this.isAllCompared;
     await this.mistype();
     await this.pass(act.ignoredSeconds);
     if (drop === 'replicator') this.trim();
-    const isAllCompared = this.audits.some(({ verifiedUpToMs = 0 }) => verifiedUpToMs > this.lastLostAtMs);
+    const { isAllCompared } = this;
     await this.command('verify', '--repair');
     if (drop === 'replicator' && !isAllCompared) await this.repairRest();
     if (world.violations.size > 0) return;
     const copies = historyOf(world.broker('b'), this.direction.topic).map(idOf);
+    const isInDoubt = this.notCompared - this.earlierNotCompared >= lost.filter((id) => !copies.includes(id)).length;
+    const known = isInterrupted && isInDoubt && this.isReported ? 'interruptedComparison' : undefined;
     for (const id of drop === 'replicator' ? lost : []) {
       const count = copies.filter((one) => one === id).length;
-      if (count !== 1)
-        world.report(count ? 'messages: duplicate' : 'messages: lost', `the repair leaves ${count} copies of ${id}`);
+      if (count === 0) world.report('messages: lost', `the repair leaves no copy of ${id}`, known);
+      if (count > 1) world.report('messages: duplicate', `the repair leaves ${count} copies of ${id}`);
     }
     if (drop === 'replicator') {
       await this.until(() => !this.isReported, 'progress: problem stays', 'a repaired loss is still reported');
@@ -194,7 +206,7 @@ class Course {
     for (let second = 0; second < seconds && world.violations.size === 0; second++) {
       each?.(second);
       this.statuses = await this.tick();
-      world.copies.noteKept();
+      world.copies.noteKept(this.statuses);
       world.losses.judgeStatus(this.statuses);
     }
   }

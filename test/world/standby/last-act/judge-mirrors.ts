@@ -2,6 +2,8 @@
 import type { SupervisorStatus } from '../../../../src/index.js';
 import { BILLING } from '../../plan/mix.js';
 import { historyOf, partitionsOf } from '../disks.js';
+import { NOTICE_MS } from '../judge-harm.js';
+import { READER } from '../product.js';
 import { isOfIsthmus, type SubscriptionRecord } from '../record.js';
 import type { World } from '../world.js';
 import { advisesRemoval, isConditional, type Problem } from './obedient-operator.js';
@@ -11,6 +13,10 @@ import { SHIPPING } from './second-installation.js';
 const START_MS = 60_000;
 /** The time in which a process applies a new file, and in which each one reads a stored count. */
 const APPLY_MS = 10_000;
+/** A failure on the line of a subscription becomes the warning `failoverAtRisk` after this time. */
+const WARNING_MS = 60_000;
+/** A process has recorded the topic of a mirror this long after the command that has ordered it. */
+const RECORD_MS = 35_000;
 
 interface Working {
   readonly record: SubscriptionRecord;
@@ -27,6 +33,8 @@ export class MirrorJudge {
   /** By mirror: the messages whose loss the operator has accepted, and since when the status has shown too few of the others. */
   private readonly accepted = new Map<SubscriptionRecord, ReadonlySet<string>>();
   private readonly uncountedSinceMs = new Map<SubscriptionRecord, number>();
+
+  private readonly fullSinceMs = new Map<SubscriptionRecord, number>();
 
   /** `mirrors` are those that the first installation keeps current. */
   constructor(
@@ -72,7 +80,7 @@ export class MirrorJudge {
       const own = problems.filter(({ place }) => isAt(place, record, BILLING));
       const isReady = ofFirst.length > 0 && this.world.loop.nowMs - this.startedAtMs >= START_MS;
       this.judgeCount(record, own, isReady);
-      if (isReady) this.judgeFullQuota(record, own);
+      if (isReady) this.judgeFullQuota(record, own, ofFirst);
     }
   }
 
@@ -129,14 +137,28 @@ export class MirrorJudge {
   }
 
   /** A subscription that is gone or in use fills no quota. */
-  private judgeFullQuota({ broker, topic }: SubscriptionRecord, problems: readonly Problem[]): void {
-    const { world } = this;
+  private judgeFullQuota(
+    record: SubscriptionRecord,
+    problems: readonly Problem[],
+    statuses: readonly SupervisorStatus[],
+  ): void {
+    const { world, fullSinceMs } = this;
+    const { broker, topic } = record;
+    const { nowMs } = world.loop;
     const isFull = partitionsOf(broker, topic).some(
       ({ isOverQuota, quotas }) => isOverQuota && quotas.slowest?.name === BILLING,
     );
-    if (!isFull) return;
-    if (problems.some(({ code }) => code !== 'messagesGivenUp')) world.count('mirror:blocks with an alert');
-    else world.report('truth: green', `no problem names the mirror of ${topic} that fills the quota of ${broker.name}`);
+    if (!isFull) return void fullSinceMs.delete(record);
+    const sinceMs = fullSinceMs.get(record) ?? nowMs;
+    fullSinceMs.set(record, sinceMs);
+    if (problems.some(({ code }) => code !== 'messagesGivenUp')) return world.count('mirror:blocks with an alert');
+    // Without the policy, isthmus does not know that the quota blocks. The line says so at the next look, and a warning follows.
+    const limitMs = NOTICE_MS.backlog + (showsQuota(statuses, record) ? WARNING_MS : 0);
+    if (world.product.role === READER && nowMs - sinceMs <= limitMs) return;
+    const isUnrecorded =
+      world.product.deselection === 'removed' && this.deselectedAtMs - record.orderedAtMs < RECORD_MS;
+    const text = `no problem names the mirror of ${topic} that fills the quota of ${broker.name}`;
+    world.report('truth: green', text, isUnrecorded ? 'unrecordedMirror' : undefined);
   }
 }
 
@@ -153,6 +175,15 @@ export function mirrorsIn(world: World, statuses: readonly SupervisorStatus[], n
         .map(({ to }) => world.record(world.broker(to), topic)),
     );
   return [...new Set(mirrors)];
+}
+
+function showsQuota(statuses: readonly SupervisorStatus[], { topic, broker }: SubscriptionRecord): boolean {
+  const lines = statuses.flatMap(({ topics }) =>
+    topics.flatMap((one) => (one.topic === topic ? one.subscriptions : [])),
+  );
+  return lines.some(
+    ({ subscription, to, failure }) => subscription === BILLING && to === broker.name && failure?.includes('quota'),
+  );
 }
 
 function isAt(place: Problem['place'], { topic, broker }: SubscriptionRecord, subscription: string): boolean {

@@ -1,0 +1,40 @@
+/** The judge of the audit on a scalable topic: it runs while it is selected, and warns of deleted messages only if there are some. */
+import type { SupervisorStatus } from '../../../src/index.js';
+import type { World } from '../world.js';
+import { type Direction, isAt, showDirection } from './record.js';
+import type { Violation } from './violation.js';
+
+/** Call this with each status. */
+export function noteAudits({ record, loop }: World, { audits }: SupervisorStatus): void {
+  for (const { verifiedUpToMs: upToMs, ...audit } of audits) {
+    const earlier = record.verified.get(showDirection(audit)) ?? [];
+    if (upToMs !== undefined && upToMs > (earlier.at(-1)?.upToMs ?? 0))
+      record.verified.set(showDirection(audit), [...earlier, { upToMs, shownAtMs: loop.nowMs }]);
+  }
+}
+
+/** True if the source has deleted a message before any status called it verified. A retention only delays that. */
+export function hasDeletedUnverified(world: World, direction: Direction): boolean {
+  const { record } = world;
+  const verified = record.verified.get(showDirection(direction)) ?? [];
+  return world.broker(direction.from).disk.history.some(({ topic, entry, atMs: storedAtMs }) => {
+    const deletions = entry.payloads.flatMap((payload) => record.messages.get(payload)?.deletions ?? []);
+    return (
+      topic === direction.topic &&
+      deletions.some(
+        ({ cluster, atMs }) =>
+          cluster === direction.from && !verified.some((one) => one.shownAtMs <= atMs && one.upToMs > storedAtMs),
+      )
+    );
+  });
+}
+
+/** A demand for the end of a world: each audit has compared since the last fault. That of a move ends with the cut-over. */
+export function* restingAudits(world: World, statuses: readonly SupervisorStatus[]): Iterable<Violation> {
+  const { mix, broken, calmAtMs } = world;
+  const audits = statuses.flatMap((status) => status.audits);
+  for (const direction of mix.audit && mix.move === undefined && broken.size === 0 ? world.directions : []) {
+    if (!audits.some((audit) => isAt(audit, direction) && (audit.verifiedUpToMs ?? 0) > calmAtMs))
+      yield { rule: 'progress: audit', text: `the audit of ${showDirection(direction)} does not compare` };
+  }
+}

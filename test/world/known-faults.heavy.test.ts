@@ -1,0 +1,56 @@
+/** Each known fault still shows, and its judge names it. If one no longer shows, remove it here, in `known-faults.ts` and in the manual. */
+import { expect, it } from 'vitest';
+import { buildStandbyWorlds, buildWorlds, type Worlds } from './command-line.js';
+import { apartFromKnown, KNOWN_FAULTS, type KnownFault } from './known-faults.js';
+import { at, PLAIN } from './plan/plain.js';
+import { type Outcome, runWorld } from './run.js';
+import { PLAIN as STANDBY } from './standby/plain.js';
+import { runWorld as runStandbyWorld } from './standby/run.js';
+import { THRESHOLD_CHANGES, useThresholds } from './thresholds.js';
+
+/** As `npm run world` runs it. */
+async function runSeed(build: typeof buildWorlds | typeof buildStandbyWorlds, seed: number): Promise<Outcome> {
+  const worlds: Worlds = await build(...THRESHOLD_CHANGES);
+  useThresholds(seed);
+  return worlds.runWorld(worlds.drawPlan(seed));
+}
+
+const WORLDS: Readonly<Record<KnownFault, () => Promise<Outcome>>> = {
+  inheritedPin: () =>
+    runWorld({
+      seed: 1,
+      mix: {
+        ...PLAIN,
+        directions: [
+          ['a', 'b'],
+          ['b', 'a'],
+        ],
+        sleepAfterMs: 10_000,
+        broker: { ...PLAIN.broker, sealMs: 20_000 },
+      },
+      // The seal begins while the topic falls asleep, and the next messages come right after it.
+      happenings: [at(1, 'produce', 'a'), at(11.64, 'split', 'b'), at(16.95, 'produce', 'b')],
+    }),
+  unreadLimits: () => runSeed(buildWorlds, 1620200055),
+  unrecordedMirror: () => runSeed(buildStandbyWorlds, 1270105010),
+  tracelessDrop: () =>
+    runStandbyWorld({
+      seed: 25,
+      mix: { ...STANDBY, follows: false, audit: true, retentionMinutes: 0 },
+      happenings: [
+        at(50, 'dropAllBacklogs', 'a', { ms: 1_000, choice: 2 }),
+        at(51.5, 'traffic', 'a', { ms: 2_000, choice: 2 }),
+      ],
+    }),
+  interruptedComparison: () => runSeed(buildStandbyWorlds, 1270105228),
+};
+
+for (const name of Object.keys(WORLDS) as KnownFault[]) {
+  it(`a world still shows that ${KNOWN_FAULTS[name]}`, { timeout: 300_000 }, async () => {
+    const { violations } = await WORLDS[name]();
+    expect(violations.map(({ known, text }) => known ?? text)).toEqual([name]);
+    const counted = apartFromKnown(violations, new Map(), false);
+    expect([counted.violation, [...counted.counts]]).toEqual([undefined, [[`known fault: ${KNOWN_FAULTS[name]}`, 1]]]);
+    expect(apartFromKnown(violations, new Map(), true).violation).toBe(violations[0]);
+  });
+}

@@ -1,0 +1,65 @@
+/** Recognises the one loss that the audit cannot see. The limits of `docs/operating/verifying.md` have its condition. */
+import type { SupervisorStatus } from '../../../src/index.js';
+import type { Acknowledged } from '../broker/broker.js';
+import type { Entry } from '../broker/disk.js';
+import type { Direction } from '../judges/record.js';
+import { historyOf, idOf } from './disks.js';
+import { keyOf } from './judge-copies.js';
+import { isOfIsthmus } from './record.js';
+import type { World } from './world.js';
+
+/** A running audit begins a comparison at least this often, even if its source only receives copies. */
+const LONGEST_PAUSE_MS = 90_000;
+
+interface Drop {
+  readonly cluster: string;
+  readonly topic: string;
+  readonly subscription: string;
+  readonly id: string;
+  readonly atMs: number;
+}
+
+export class TracelessDrops {
+  /** Each entry that a person or a policy has taken out of the backlog of an audit. */
+  private readonly drops: Drop[] = [];
+  /** By `CLUSTER ID`. */
+  private readonly deletions = new Map<string, { readonly atMs: number; readonly wasCalm: boolean }>();
+  /** By direction: when its complete comparisons have begun. */
+  private readonly comparedAtMs = new Map<string, Set<number>>();
+
+  constructor(private readonly world: World) {}
+
+  onAcknowledged(cluster: string, { topic, subscription, payloads: [id], by }: Acknowledged): void {
+    if (id !== undefined && subscription.startsWith('isthmus.audit.to-') && !isOfIsthmus(by))
+      this.drops.push({ cluster, topic, subscription, id, atMs: this.world.loop.nowMs });
+  }
+
+  onDeleted(cluster: string, entries: readonly Entry[]): void {
+    const { nowMs: atMs } = this.world.loop;
+    for (const entry of entries)
+      this.deletions.set(`${cluster} ${idOf(entry)}`, { atMs, wasCalm: atMs >= this.world.calmAtMs });
+  }
+
+  noteComparisons(statuses: readonly SupervisorStatus[]): void {
+    for (const { verifiedUpToMs, ...audit } of statuses.flatMap(({ audits }) => audits)) {
+      const times = this.comparedAtMs.get(keyOf(audit)) ?? new Set();
+      if (verifiedUpToMs !== undefined) this.comparedAtMs.set(keyOf(audit), times.add(verifiedUpToMs));
+    }
+  }
+
+  /** True if the entry was written, dropped and deleted between two comparisons, and its drop has left no copy and no stored entry. */
+  explains(direction: Direction, lost: Entry): boolean {
+    const { topic, from, to } = direction;
+    const drops = this.drops.filter((one) => one.cluster === from && one.subscription === `isthmus.audit.to-${to}`);
+    const drop = drops.find(({ id }) => id === idOf(lost));
+    const deletion = this.deletions.get(`${from} ${idOf(lost)}`);
+    if (drop === undefined || deletion === undefined) return false;
+    const comparisons = [...(this.comparedAtMs.get(keyOf(direction)) ?? [])];
+    if (comparisons.some((atMs) => atMs > lost.publishedAtMs && atMs < deletion.atMs)) return false;
+    if (deletion.wasCalm && deletion.atMs - lost.publishedAtMs > LONGEST_PAUSE_MS) return false;
+    const copies = historyOf(this.world.broker(to), topic).filter(({ origin }) => origin === from);
+    const copied = new Set(copies.map(idOf));
+    const together = drops.filter((one) => one.topic === drop.topic && one.atMs === drop.atMs);
+    return together.every(({ id }) => this.deletions.get(`${from} ${id}`)?.atMs === deletion.atMs && !copied.has(id));
+  }
+}
