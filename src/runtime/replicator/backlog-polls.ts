@@ -155,19 +155,19 @@ export class BacklogPolls {
   statusOfOther(segmentId: number): BacklogStatus {
     const status = this.others.get(segmentId)?.backlog.status() ?? {};
     if ((status.stillMs ?? 0) > BEHIND_MS) return status;
-    const backlogFailure = this.isOverdue ? NO_ANSWER : status.backlogFailure;
+    const backlogFailure = this.isOverdue(this.host.clock.now()) ? NO_ANSWER : status.backlogFailure;
     return backlogFailure === undefined ? {} : { backlogFailure };
   }
 
-  private get isOverdue(): boolean {
-    return this.begunAtMs !== undefined && this.host.clock.now() - this.begunAtMs > OVERDUE_MS;
+  private isOverdue(nowMs: number): boolean {
+    return this.begunAtMs !== undefined && nowMs - this.begunAtMs > OVERDUE_MS;
   }
 
   /** Removes the figures of a segment that are no longer current, and adds what the source knows of an idle topic. */
   current<Status extends BacklogStatus>(status: Status): Status {
     const { clock } = this.host;
     const nowMs = clock.now();
-    if (this.isOverdue) {
+    if (this.isOverdue(nowMs)) {
       const { backlog: _, lagMs, ...rest } = status;
       return { ...rest, ...(lagMs ? { lagMs } : {}), backlogFailure: NO_ANSWER } as Status;
     }
