@@ -6,7 +6,7 @@ import { ledgerOf } from '../broker/position.js';
 import { cursorName } from '../broker/replicator.js';
 import { BILLING } from '../plan/mix.js';
 import { historyOf, messagesOn, partitionsOf } from './disks.js';
-import type { SubscriptionRecord } from './record.js';
+import { ROUND_MS, type SubscriptionRecord } from './record.js';
 import type { World } from './world.js';
 
 /** Judges an acknowledgement of isthmus. */
@@ -65,6 +65,11 @@ function givesWay(record: SubscriptionRecord, payload: string): boolean {
   const lacks = (other: Broker) => !historyOf(other, topic).some(({ payloads }) => payloads.includes(payload));
   const { segmentId = 0 } = broker.disk.history.find(({ entry }) => entry.payloads.includes(payload)) ?? {};
   const isOrphan = (other: Broker) => partitionsOf(other, topic)[segmentId]?.subscriptions.has(BILLING) === false;
-  const isUnowed = onlyCopies.has(payload) || others.some((other) => lacks(other.broker) || isOrphan(other.broker));
+  // Giving up a part of a replicated subscription makes Pulsar create the deleted original again. A round under way cannot know that.
+  const isJustRevived = ({ revivedAtMs }: SubscriptionRecord) =>
+    record.gaveUpAtMs !== undefined && broker.loop.nowMs - (revivedAtMs.get(segmentId) ?? 0) <= ROUND_MS;
+  const isUnowed =
+    onlyCopies.has(payload) ||
+    others.some((other) => lacks(other.broker) || isOrphan(other.broker) || isJustRevived(other));
   return isCreated && isUnowed && record.wasNearQuota(segmentId);
 }

@@ -131,7 +131,8 @@ export class BalanceJudge {
       const isNamed = world.mix.processes.some((name) => world.product.activeOf(name) === broker.name);
       const isDue = nowMs - world.policyAtMs > NOTICE_MS.policy;
       // The manual: a mirror that Pulsar keeps current gives nothing up, and the operator decides.
-      const isLeftToOperator = isKeptByPulsar(world) && problems.some(({ code }) => code === 'standbyNearQuota');
+      const isLeftToOperator =
+        isKeptByPulsar(world) && originals.includes(true) && problems.some(({ code }) => code === 'standbyNearQuota');
       if (
         isBlocking &&
         !isLeftToOperator &&

@@ -61,6 +61,8 @@ export class SubscriptionRecord {
   gaveUpAtMs: number | undefined;
   /** The messages that it has given up. While the subscription is synced, a processed message is not among them. */
   readonly givenUp = new Set<string>();
+  /** By partition: when Pulsar has last created the subscription, for an acknowledgement on another cluster. */
+  readonly revivedAtMs = new Map<number, number>();
   /** By partition: when the backlog was last near a quota that blocks producers. */
   private readonly nearQuotaAtMs = new Map<number, number>();
 

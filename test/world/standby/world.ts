@@ -339,6 +339,7 @@ export class World {
     const record = this.recordOf({ broker, name: topic });
     record.onSubscribed(topic, isOfIsthmus(by));
     const { segmentId } = partsOf(topic);
+    if (isByPulsar) record.revivedAtMs.set(segmentId, this.loop.nowMs);
     const orphans = record.others.filter((one) => this.balance.isOrphan(one, broker, segmentId));
     this.changes++;
     this.loop.after(0, () => {
