@@ -21,5 +21,4 @@ export * from './quota.js';
 export * from './read-pace.js';
 export type { KeptSegment } from './retention.js';
 export * from './slice.js';
-export { deletionText, isAboutCopies, openUnverified } from './unverified.js';
 export * from './verdict.js';

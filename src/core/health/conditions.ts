@@ -1,4 +1,3 @@
-import { isAboutCopies } from '../comparison/index.js';
 import { catchUpConditions, pairKey, queueConditions } from './catch-up.js';
 import { directionConditions, isOnlySlow } from './direction-conditions.js';
 import type { DirectionFacts, HealthFacts, TopicFacts } from './facts.js';
@@ -8,6 +7,7 @@ import { commandFor } from './remedies.js';
 import type { Condition, DirectionAudit } from './types.js';
 import { uncoveredFindings } from './uncovered.js';
 import { unsyncedConditions } from './unsynced.js';
+import { isAboutCopies } from './unverified.js';
 
 const LAYOUT_UNKNOWN_MS = 300_000;
 

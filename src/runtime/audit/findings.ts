@@ -5,10 +5,10 @@ import {
   type FoundDifferences,
   formatAuditProgress,
   messagesIn,
-  openUnverified,
   parseAuditProgress,
+  type Unverified,
 } from '../../core/comparison/index.js';
-import type { DirectionAudit } from '../../core/health/index.js';
+import { type DirectionAudit, isAboutCopies } from '../../core/health/index.js';
 import { entryKey } from '../../modules/entry/index.js';
 import type { AuditStore, Clock } from '../../ports/index.js';
 
@@ -18,6 +18,8 @@ export type Findings = Pick<AuditProgress, 'differences' | 'gaps' | 'confirmedAf
 const SAVING_MS = 3_000;
 /** A difference is reported for this time after the latest one, unless an operator repairs the topic. A gap has no such limit. */
 const KEEP_DIFFERENCES_MS = 24 * 3_600_000;
+/** Deleted messages that need no operator are reported for this time after the latest case. */
+const KEEP_UNVERIFIED_MS = 3_600_000;
 const NONE = { missing: 0, changed: 0, extra: 0, outOfOrder: 0, unexamined: 0 };
 
 export async function loadProgress(store: AuditStore): Promise<AuditProgress | undefined> {
@@ -27,6 +29,13 @@ export async function loadProgress(store: AuditStore): Promise<AuditProgress | u
 
 export function recentDifferences(found: FoundDifferences | undefined, nowMs: number): FoundDifferences | undefined {
   return found && nowMs - found.atMs < KEEP_DIFFERENCES_MS ? found : undefined;
+}
+
+/** An audit without traces keeps no messages, so it only lacks a retention. Any other report of own messages needs an operator. */
+export function openUnverified({ unverified, traces }: AuditProgress, nowMs: number): Unverified | undefined {
+  if (unverified === undefined) return undefined;
+  const endsByItself = traces === undefined || isAboutCopies(unverified.cause);
+  return endsByItself && nowMs - unverified.atMs >= KEEP_UNVERIFIED_MS ? undefined : unverified;
 }
 
 /** The findings that are still reported, in words. */

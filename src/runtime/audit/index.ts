@@ -3,7 +3,14 @@ export { Auditor, type AuditorOptions, type AuditSettings, clearDifferences, typ
 export { createdAtMsOf, whyBroken } from './bookmark.js';
 export type { CompareStep } from './compare.js';
 export { type ComparedPorts, type DifferingEntry, timeOfDay } from './compare.js';
-export { changeFindings, describeFindings, type Findings, loadProgress, openFindings } from './findings.js';
+export {
+  changeFindings,
+  describeFindings,
+  type Findings,
+  loadProgress,
+  openFindings,
+  openUnverified,
+} from './findings.js';
 export { type ReaderOptions, TopicReader } from './reader.js';
 export { type Spool, withSpool } from './spool.js';
 export {

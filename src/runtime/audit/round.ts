@@ -5,10 +5,8 @@ import {
   CopyMarks,
   type Difference,
   type DifferenceCounts,
-  deletionText,
   GapTracker,
   hasDifferences,
-  isAboutCopies,
   joinSpans,
   type LateCopy,
   type MovedCopy,
@@ -18,6 +16,7 @@ import {
   summaryOf,
   type Unverified,
 } from '../../core/comparison/index.js';
+import { deletionText, isAboutCopies } from '../../core/health/index.js';
 import { lastStepBackMs, recordOf } from '../../core/replication/index.js';
 import { entryKey, hasReached, LAST_ID, later, positionBefore, type SegmentPlace } from '../../modules/entry/index.js';
 import type { Layout } from '../../modules/layout/index.js';

@@ -1,9 +1,8 @@
 /** Reads what the stored record of an audit has found, also if no auditor runs. */
-import { openUnverified } from '../../../core/comparison/index.js';
 import type { DirectionAudit } from '../../../core/health/index.js';
 import { messageOf } from '../../../modules/errors.js';
 import type { AuditStore, Clock } from '../../../ports/index.js';
-import { changeFindings, loadProgress, openFindings, timeOfDay } from '../../../runtime/audit/index.js';
+import { changeFindings, loadProgress, openFindings, openUnverified, timeOfDay } from '../../../runtime/audit/index.js';
 import type { AuditRemains } from '../decide/index.js';
 
 export interface AuditRecord extends Pick<DirectionAudit, 'difference' | 'unverified'> {

@@ -1,8 +1,4 @@
-/** The report of messages that the source has deleted before their comparison: what it says, and how long it lasts. */
-import type { AuditProgress, Unverified } from './audit-progress.js';
-
-/** A report that needs no operator lasts for this time after the latest case. */
-const WARNING_MS = 3_600_000;
+/** The words in which an audit reports messages that the source has deleted before their comparison. */
 
 /** The end of a stored cause. It marks the report as one that ends by itself, so a later version must still know these words. */
 const PROBABLY_COPIES = 'Until then it had only stored copies from other clusters, so these were probably copies too';
@@ -24,11 +20,4 @@ export function deletionText({ from, to, why, hasOnlySeenCopies }: Deletion): st
 
 export function isAboutCopies(cause: string): boolean {
   return cause.endsWith(PROBABLY_COPIES);
-}
-
-/** An audit without traces keeps no messages, so it only lacks a retention. Any other report of own messages needs an operator. */
-export function openUnverified({ unverified, traces }: AuditProgress, nowMs: number): Unverified | undefined {
-  if (unverified === undefined) return undefined;
-  const endsByItself = traces === undefined || isAboutCopies(unverified.cause);
-  return endsByItself && nowMs - unverified.atMs >= WARNING_MS ? undefined : unverified;
 }
