@@ -12,7 +12,7 @@ export * from './deleted-unread.js';
 export * from './expected-directions.js';
 export { GapTracker } from './gap-tracker.js';
 export * from './gaps.js';
-export type { NotCompared, NotComparedReason } from './left-out.js';
+export { type NotCompared, type NotComparedReason, whyLeftOut } from './left-out.js';
 export * from './message-differences.js';
 export * from './observer-costs.js';
 export { isOldSample } from './old-sample.js';

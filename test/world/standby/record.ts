@@ -46,6 +46,8 @@ export class SubscriptionRecord {
   private readonly ownPartitions = new Set<string>();
   /** True once a command has let it become a mirror. */
   wasGivenUp = false;
+  /** When a command has last done so. */
+  orderedAtMs = Number.NEGATIVE_INFINITY;
   /** True once a command may have stored its cluster as the active one. */
   wasDeclaredActive = false;
   /** True while isthmus must treat it as a mirror of the active cluster: no consumer can have acknowledged since it became one. */
@@ -59,6 +61,8 @@ export class SubscriptionRecord {
   gaveUpAtMs: number | undefined;
   /** The messages that it has given up. While the subscription is synced, a processed message is not among them. */
   readonly givenUp = new Set<string>();
+  /** By partition: when Pulsar has last created the subscription, for an acknowledgement on another cluster. */
+  readonly revivedAtMs = new Map<number, number>();
   /** By partition: when the backlog was last near a quota that blocks producers. */
   private readonly nearQuotaAtMs = new Map<number, number>();
 
@@ -126,6 +130,7 @@ export class SubscriptionRecord {
   giveUp(): void {
     this.use = undefined;
     this.wasGivenUp = true;
+    this.orderedAtMs = this.world.loop.nowMs;
     this.onlyCopies.clear();
   }
 

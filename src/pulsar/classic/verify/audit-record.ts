@@ -2,7 +2,7 @@
 import type { DirectionAudit } from '../../../core/health/index.js';
 import { messageOf } from '../../../modules/errors.js';
 import type { AuditStore, Clock } from '../../../ports/index.js';
-import { changeFindings, loadProgress, openFindings, timeOfDay } from '../../../runtime/audit/index.js';
+import { changeFindings, loadProgress, openFindings, openUnverified, timeOfDay } from '../../../runtime/audit/index.js';
 import type { AuditRemains } from '../decide/index.js';
 
 export interface AuditRecord extends Pick<DirectionAudit, 'difference' | 'unverified'> {
@@ -25,7 +25,8 @@ export async function readAuditRecord(store: AuditStore, clock: Clock): Promise<
 
 /** The report of messages that the source has deleted before their comparison. `accept` leaves a later report open. */
 export async function unverifiedIn(store: AuditStore, clock: Clock) {
-  const { unverified: shown } = (await loadProgress(store)) ?? {};
+  const progress = await loadProgress(store);
+  const shown = progress && openUnverified(progress, timeOfDay(clock));
   if (shown === undefined) return undefined;
   const accept = () =>
     changeFindings(store, clock, ({ unverified }) =>
