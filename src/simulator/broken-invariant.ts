@@ -1,4 +1,1 @@
-/** The error of a simulation that breaks an invariant. Its message begins with the name of the invariant and a colon. */
-export class BrokenInvariant extends Error {
-  override readonly name = 'BrokenInvariant';
-}
+export { BrokenInvariant } from '../testing/internal.js';

@@ -1,11 +1,21 @@
 /**
- * For tests of your own code: the laws of the five modules, an acceptance suite for each port, fast-check arbitraries for common
- * values, and a virtual clock. Needs the package `fast-check`.
+ * For tests of your own code: the laws of the five modules, a test of a whole broker, an acceptance suite for each port, fast-check
+ * arbitraries for common values, and a virtual clock. Needs the package `fast-check`.
  * Pass `it` or `test` of your test runner to a suite.
  *
  * @packageDocumentation
  */
 export { type AuditedTopicSetup, testAuditedTopic } from './audited-suite.js';
+export {
+  type BrokerFactory,
+  type BrokerMessage,
+  type BrokerProcess,
+  type BrokerSetup,
+  type BrokerTestOptions,
+  type ConsumedBatch,
+  type OpenBroker,
+  testBroker,
+} from './broker/index.js';
 export { type ClockFactory, type ClockSetup, type RandomFactory, testClock, testRandom } from './clock-suite.js';
 export { type CopyStoreFactory, type CopyStoreSetup, testCopyStore } from './copy-suite.js';
 export { type CursorStoreFactory, type CursorStoreSetup, testCursorStore } from './cursor-suite.js';
@@ -66,7 +76,7 @@ export {
   testSchemaTranslator,
 } from './schema-suite.js';
 export { type EntrySourceFactory, type EntrySourceSetup, testEntrySource } from './source-suite.js';
-export type { StepSetup } from './steps.js';
+export type { BackUpSetup, StepSetup } from './steps.js';
 export { type BrokerStorageFactory, type BrokerStorageSetup, testBrokerStorage } from './storage-suite.js';
 export type { RegisterTest, SuiteSetup, WithOptionalSplit } from './suite/index.js';
 export { type SupervisedClusterSetup, testSupervisedCluster } from './supervised-suite.js';

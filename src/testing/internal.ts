@@ -1,6 +1,10 @@
-/** The parts of the acceptance suites that `testHost` shares. */
+/** The parts of the acceptance suites that the simulator and `testHost` share. */
 export { checkInheritedWindows, entryOf, mergeUnequalParents, windowUpTo } from './copy-suite.js';
 export { insist } from './forwarding/span-trial.js';
+export { BrokenInvariant } from './histories/broken-invariant.js';
+export { checkedSeeds, type Failure, type Shrinking, searchHistories } from './histories/search.js';
+export { seedsOf } from './histories/seeds.js';
+export { leaveOutSteps } from './histories/shrink.js';
 export { isAtomic } from './layout-suites.js';
 export { ENDS_EARLY, PLENTY, Reader } from './source-reader.js';
 export { type Racing, raceEachStep } from './steps.js';

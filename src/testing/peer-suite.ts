@@ -67,15 +67,16 @@ export function testPeerChannel(setup: PeerChannelFactory, test: RegisterTest): 
   });
 
   it('a call to an unreachable peer returns a failure, and succeeds once the peer is reachable again', async (made) => {
-    const { channel, setReachable } = made;
+    const { channel, setReachable, eventually } = made;
     const nobody = await call(channel, [requestOf('t')], 'nobody');
     check(nobody.type === 'failed', `a call to an unknown peer is ${nobody.type}`);
     await setReachable(false);
     const cut = await call(channel, [requestOf('t')]);
     check(cut.type === 'failed', `a call to an unreachable peer is ${cut.type}`);
     await setReachable(true);
-    const again = await call(channel, [requestOf('t')]);
-    check(again.type === 'answered', `a call to a peer that is reachable again is ${again.type}`);
+    // A channel may need some time to reconnect.
+    const isAnswered = async () => (await call(channel, [requestOf('t')])).type === 'answered';
+    await eventually(isAnswered, 'a call to a peer that is reachable again is failed, also after `patienceMs`');
   });
 }
 

@@ -11,6 +11,16 @@ export interface StepSetup {
   readonly intercept?: (step: () => Promise<void> | undefined) => void;
 }
 
+/** The optional hook with which `testHost` and `testBroker` take a cluster back to an earlier state. */
+export interface BackUpSetup {
+  /**
+   * Copies all that the cluster stores, including the subscription of `consume`. The returned function puts the copy back.
+   * `testHost` calls it between `close` and `open`, and its source then needs `holds` and `deletedUpTo`. `testBroker` also calls it
+   * under a running broker, as in a failover to a replica that lags.
+   */
+  readonly backUp?: () => Promise<() => Promise<void> | void> | (() => Promise<void> | void);
+}
+
 /** The hooks that report steps. Those of `interceptCommit` are the commits that have taken effect. */
 interface StepHooks extends StepSetup {
   readonly interceptCommit?: StepSetup['intercept'] | undefined;

@@ -53,7 +53,7 @@ type Reply = (reply: ExchangeReply) => ExchangeReply;
 function broken(change: (channel: PeerChannel) => PeerChannel['exchange']) {
   return (peer: ExchangeHandler): PeerChannelSetup => {
     const made = inMemory(peer);
-    return { ...made, channel: { exchange: change(made.channel) } };
+    return { ...made, channel: { exchange: change(made.channel) }, patienceMs: 0 };
   };
 }
 
@@ -212,4 +212,22 @@ it.each<[string, (peer: ExchangeHandler) => PeerChannelSetup, RegExp]>([
 
 it('the PeerChannel suite accepts a correct channel', async () => {
   expect(await verdictOf((test) => testPeerChannel(inMemory, test))).toBe('accepted');
+});
+
+it('the PeerChannel suite accepts a channel that fails its first calls after the peer is back', async () => {
+  const reconnecting = (peer: ExchangeHandler): PeerChannelSetup => {
+    const { channel, setReachable } = inMemory(peer);
+    let failingCalls = 0;
+    return {
+      channel: {
+        exchange: async (...call) =>
+          failingCalls-- > 0 ? { type: 'failed', reason: 'still connecting' } : channel.exchange(...call),
+      },
+      setReachable(isReachable) {
+        failingCalls = isReachable ? 30 : 0;
+        return setReachable(isReachable);
+      },
+    };
+  };
+  expect(await verdictOf((test) => testPeerChannel(reconnecting, test))).toBe('accepted');
 });

@@ -1,19 +1,14 @@
 import { IsthmusError, show } from '../../modules/errors.js';
 import type { CopyStore, CursorStore, EntrySource, LayoutHost } from '../../ports/index.js';
-import type { StepSetup, SuiteSetup } from '../../testing/index.js';
+import type { BackUpSetup, StepSetup, SuiteSetup } from '../../testing/index.js';
 
 /** One cluster of `testHost`: a new topic without entries. */
-export interface HostSetup extends SuiteSetup, StepSetup {
+export interface HostSetup extends SuiteSetup, StepSetup, BackUpSetup {
   /**
    * Opens the topic, at the start and after each crash. Take nothing over from the memory of the earlier one. If you can, also drop
    * the writes that were not flushed, as a power failure does.
    */
   open(): Promise<OpenHost>;
-  /**
-   * Copies all that the cluster stores, including the subscription of `consume`. The returned function puts the copy back, between
-   * `close` and `open`. The source then needs `holds` and `deletedUpTo`.
-   */
-  readonly backUp?: () => Promise<() => Promise<void> | void> | (() => Promise<void> | void);
 }
 
 /** An open topic of `testHost`: its ports, a producer and a consumer. */

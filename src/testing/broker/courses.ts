@@ -1,0 +1,307 @@
+/** The random histories of `testBroker`. Most bugs show only after several steps, which chance alone rarely puts together. */
+import { seededRandom } from '../lossy-network.js';
+import { type Chance, either, listOf, oneOf, someOf, upTo } from './chance.js';
+import {
+  type Action,
+  CLUSTERS,
+  type ClusterName,
+  type History,
+  KEYS,
+  othersOf,
+  type Pause,
+  type PlainAction,
+  type Step,
+  type Target,
+} from './history.js';
+import { LINK_FAULTS, type LinkFault } from './link.js';
+
+const request = upTo(840);
+
+function plain(...types: PlainAction['type'][]): Chance<Action> {
+  return (random) => ({ type: oneOf(...types)(random) });
+}
+
+function writing(keys: Chance<readonly string[]>, times: Chance<number>): Chance<Action> {
+  return (random) => ({ type: 'write', keys: keys(random), times: times(random) });
+}
+const write = writing(listOf(oneOf(...KEYS), 1, 5), oneOf(1, 1, 2, 3));
+const writeAll = writing(oneOf(KEYS), oneOf(1, 1, 2));
+/** More batches than one read or one request usually has. */
+const writeMany = writing(oneOf(['anna'], ['anna', 'dan']), oneOf(20, 70, 300));
+
+function reshaping(boundaries: Chance<readonly number[]>, buckets: Chance<number>): Chance<Action> {
+  return (random) => ({ type: 'reshape', form: { boundaries: boundaries(random), buckets: buckets(random) } });
+}
+const reshape = reshaping(someOf([0x4000, 0x8000, 0xc000]), oneOf(1, 1, 2, 4));
+const reshapeTo = (...boundaries: number[]) => reshaping(oneOf(boundaries), oneOf(1));
+
+function strike(...faults: LinkFault[]): Chance<Action> {
+  const [fault, lateness] = [oneOf(...faults), oneOf(2, 3, 12)];
+  return (random) => ({ type: 'strike', fault: fault(random), request: request(random), lateness: lateness(random) });
+}
+
+function unreliable(type: 'unreliableLink' | 'unreliableStore'): Chance<Action> {
+  return (random) => ({ type, seed: upTo(2 ** 31)(random) });
+}
+
+function failInTurn(target: Chance<Exclude<Target, 'loops'>>): Chance<Action> {
+  return (random) => ({ type: 'failInTurn', target: target(random) });
+}
+
+/** A call has a few statements in one broker, and dozens in another. */
+function trap(type: 'hold' | 'crashWithin', target: Chance<Target>): Chance<Action> {
+  const statements = either(upTo(4), upTo(8), upTo(24));
+  return (random) => ({ type, target: target(random), statements: statements(random) });
+}
+
+/** The steps of the source concern its requests to the destination, and the other way round. */
+type Role = 'source' | 'destination' | 'third';
+type Part = readonly [on: Role, action: Chance<Action>, pause?: Chance<Pause>];
+type Roles = Readonly<Record<Role, ClusterName>>;
+
+const atOnce = oneOf<Pause>('none');
+const soon = oneOf<Pause>('none', 'short');
+const anyTime = oneOf<Pause>('none', 'short', 'usual', 'usual', 'long');
+const long = oneOf<Pause>('long');
+
+const anyRoles: Chance<Roles> = (random) => {
+  const source = oneOf(...CLUSTERS)(random);
+  const [destination = source, third = source] = random() < 0.5 ? othersOf(source) : othersOf(source).reverse();
+  return { source, destination, third };
+};
+
+/** Steps that follow each other, with new roles for the clusters. */
+function stepsOf(parts: readonly Part[], random: () => number): Step[] {
+  const roles = anyRoles(random);
+  return parts.map(([on, action, pause]) => {
+    const peer = on === 'destination' ? roles.source : roles.destination;
+    return { ...action(random), cluster: roles[on], peer, pause: pause?.(random) ?? 'usual' };
+  });
+}
+
+function course(weight: number, ...parts: readonly Part[]): (readonly Part[])[] {
+  return Array.from({ length: weight }, () => parts);
+}
+
+/** A course begins without a backlog or a retry, so that its fault strikes the intended request. */
+const calm: Part = ['source', plain('catchUp'), atOnce];
+
+function pruning(on: Role): Part[] {
+  return [
+    [on, plain('consume'), atOnce],
+    [on, plain('prune'), soon],
+  ];
+}
+
+const SINGLE_STEPS = [
+  // The consumer has not read a segment that is sealed and replicated.
+  course(1, ['source', writeAll], ['source', reshape, long], ['source', plain('prune'), atOnce]),
+  course(4, ['source', write, anyTime]),
+  course(3, ['source', reshape, anyTime]),
+  course(2, ['source', plain('consume', 'prune', 'crash'), anyTime]),
+  course(2, ['source', strike(...LINK_FAULTS), atOnce], ['source', write, anyTime]),
+  course(2, ['source', unreliable('unreliableLink'), atOnce], ['source', writeAll, anyTime]),
+];
+
+const NETWORK = [
+  // A later copy overtakes an earlier one.
+  course(
+    3,
+    calm,
+    ['source', strike('loseRequest', 'delayRequest', 'delayRequest', 'timeOut'), atOnce],
+    ['source', writeAll],
+    ['source', writeAll],
+  ),
+  // A later copy goes to a new segment of the destination, while an earlier one is still on its way to the old segment.
+  course(
+    2,
+    calm,
+    ['source', strike('loseRequest', 'delayRequest'), atOnce],
+    ['source', writeAll],
+    ['destination', reshape, atOnce],
+    ['source', writeAll],
+  ),
+  // A child segment could overtake its parent, also through an empty segment that is pruned.
+  course(
+    2,
+    calm,
+    ['source', strike('loseRequest', 'delayRequest'), atOnce],
+    ['source', writeAll, soon],
+    ['source', reshape, soon],
+    ['source', reshape, soon],
+    ...pruning('source'),
+    ['source', writeAll],
+  ),
+  // The source crashes with unconfirmed copies, which may or may not have arrived.
+  course(
+    2,
+    calm,
+    ['source', strike('loseRequest', 'loseResponse'), atOnce],
+    ['source', writeAll],
+    ['source', plain('crash')],
+  ),
+  // Copies come again after their segment has gone.
+  course(
+    2,
+    calm,
+    ['source', strike('loseResponse', 'timeOut', 'delayRequest'), atOnce],
+    ['source', writeAll],
+    ['destination', reshape, soon],
+    ...pruning('destination'),
+    ['source', either(plain('crash'), writeAll)],
+  ),
+  // One half of the destination stores its part of a batch, and the other half is sealed. Then the halves merge.
+  course(
+    2,
+    ['source', reshapeTo(), atOnce],
+    ['destination', reshapeTo(0x8000), atOnce],
+    ['source', writeAll, atOnce],
+    calm,
+    ['destination', either(reshapeTo(0x8000, 0xc000), reshapeTo(0x4000, 0x8000)), atOnce],
+    ['source', strike('loseResponse', 'delayResponse'), atOnce],
+    ['source', writeAll],
+    ['destination', reshapeTo()],
+  ),
+  // A view of the destination is outdated when it arrives.
+  course(
+    1,
+    ['source', strike('delayResponse'), atOnce],
+    ['source', plain('crash'), soon],
+    ['source', writeAll],
+    ['destination', reshape],
+  ),
+  // One destination is away, while the source prunes, and the third cluster could pass copies on.
+  course(
+    2,
+    ['source', plain('cut'), atOnce],
+    ['source', either(writeAll, writeMany)],
+    ['source', reshape],
+    ['source', write],
+    ...pruning('source'),
+    ...pruning('destination'),
+    ['source', plain('heal', 'crash'), anyTime],
+  ),
+  // A message of the source follows a long run of copies.
+  course(1, ['source', plain('cut'), atOnce], ['third', writeMany], ['source', write], calm),
+];
+
+const STORE = [
+  course(2, calm, ['destination', failInTurn(request), atOnce], ['source', writeAll]),
+  course(1, ['source', failInTurn(oneOf('produce', 'prune')), atOnce], ['source', write], ...pruning('source')),
+  course(1, calm, ['destination', trap('crashWithin', request), atOnce], ['source', writeAll]),
+  course(1, ['source', trap('crashWithin', oneOf('produce', 'loops')), atOnce], ['source', writeAll]),
+  course(
+    1,
+    ['source', unreliable('unreliableStore'), atOnce],
+    ['source', writeAll],
+    ['source', reshape, soon],
+    ['source', writeAll, long],
+  ),
+  // A layout change fails halfway, and copies come again.
+  course(
+    2,
+    calm,
+    ['source', strike('loseResponse'), atOnce],
+    ['source', writeAll],
+    ['destination', either(failInTurn(oneOf('reshape')), trap('crashWithin', oneOf('reshape'))), atOnce],
+    ['destination', reshape],
+  ),
+  // A request races with its own repetition, with a producer, or with a layout change.
+  course(1, calm, ['source', strike('repeat'), atOnce], ['source', writeAll]),
+  course(
+    3,
+    calm,
+    ['destination', trap('hold', request), atOnce],
+    ['source', strike('loseResponse'), atOnce],
+    ['source', writeAll],
+    ['destination', either(reshape, reshape, writeAll)],
+  ),
+  // A layout change races with copies and a producer.
+  course(
+    2,
+    calm,
+    ['destination', trap('hold', oneOf('reshape')), atOnce],
+    ['destination', reshape, atOnce],
+    ['source', strike('loseResponse'), atOnce],
+    ['source', writeAll, soon],
+    ['destination', writeAll],
+  ),
+  // A producer races with copies and a layout change.
+  course(
+    2,
+    ['source', trap('hold', oneOf('produce')), atOnce],
+    ['source', writeAll, soon],
+    ['destination', writeAll],
+    ['source', reshape],
+  ),
+  // A read races with the last write of a segment, and its seal.
+  course(3, calm, ['source', trap('hold', oneOf('loops')), atOnce], ['source', writeAll, atOnce], ['source', reshape]),
+  // A batch must be opened, and cannot be.
+  course(
+    2,
+    ['source', reshapeTo(), atOnce],
+    ['destination', reshapeTo(0x8000), atOnce],
+    ['source', plain('breakDecode'), atOnce],
+    ['source', writeAll, long],
+    ['source', writeAll, long],
+  ),
+];
+
+/** Here, the cluster that goes back has the role `destination`. */
+const BEFORE_RESTORE: readonly Part[] = [
+  ['destination', plain('backUp'), atOnce],
+  ['source', either(writeAll, write), anyTime],
+  ['destination', writeAll, anyTime],
+];
+const AROUND_RESTORE: readonly Part[] = [
+  ['source', write, anyTime],
+  ['source', reshape, anyTime],
+  ['source', plain('crash', 'catchUp'), anyTime],
+  ['source', strike(...LINK_FAULTS), atOnce],
+  ['third', write, anyTime],
+  ['destination', write, anyTime],
+  ['destination', reshape, anyTime],
+  ['destination', reshape, anyTime],
+  ['destination', plain('consume', 'prune', 'crash'), anyTime],
+];
+
+/**
+ * The other clusters do not prune after the backup, because only they can replace what the restore removes. A history has at most
+ * one restore, because a second one can reorder a key.
+ */
+const restore: Chance<Part[]> = (random) => {
+  const around = listOf(oneOf(...AROUND_RESTORE), 0, 5);
+  const goBack: Part = ['destination', plain('restore', 'failOver'), soon];
+  // Without a new message of the source, only its check of an idle topic can notice the restore.
+  const wakeSource = someOf<Part>([['source', writeAll]]);
+  return [
+    ...BEFORE_RESTORE,
+    ...around(random),
+    goBack,
+    ...around(random),
+    ['destination', writeAll, anyTime],
+    ...wakeSource(random),
+  ];
+};
+
+const START: readonly Part[] = [
+  ['source', reshape, atOnce],
+  ['destination', reshape, atOnce],
+  ['third', reshape],
+];
+
+/** A window or a cursor that is ahead shows only with the next message. */
+const LAST_WRITES: readonly Part[] = [
+  calm,
+  ['source', writeAll, atOnce],
+  ['destination', writeAll, atOnce],
+  ['third', writeAll, atOnce],
+];
+
+const courses = listOf(oneOf(...[...SINGLE_STEPS, ...NETWORK, ...STORE].flat()), 12, 16);
+
+export function historyOf(seed: number): History {
+  const random = seededRandom(seed);
+  const all = [START, ...courses(random), LAST_WRITES, restore(random)];
+  return { steps: all.flatMap((parts) => stepsOf(parts, random)) };
+}

@@ -1,0 +1,92 @@
+/** The steps of a history of `testBroker`. All faults are steps, so a history without its needless steps explains a failure. */
+import type { Shape } from '../../modules/join-lattice/index.js';
+import type { LinkFault } from './link.js';
+
+export const CLUSTERS = ['east', 'west', 'north'] as const;
+export type ClusterName = (typeof CLUSTERS)[number];
+
+export function othersOf(cluster: ClusterName): ClusterName[] {
+  return CLUSTERS.filter((other) => other !== cluster);
+}
+
+export function forEachCluster<Value>(make: (cluster: ClusterName) => Value): Record<ClusterName, Value> {
+  return { east: make('east'), west: make('west'), north: make('north') };
+}
+
+/** With Murmur3, each quarter of the segment hashes has keys of both halves of the bucket hashes. */
+export const KEYS: readonly string[] = [
+  'carla',
+  'emil',
+  'pia',
+  'ben',
+  'anna',
+  'otto',
+  'jan',
+  'eve',
+  'dan',
+  'eva',
+  'lea',
+];
+
+/** A number chooses one of the requests that the broker is known to make. `loops` are the statements outside any call. */
+export type Target = 'produce' | 'reshape' | 'prune' | 'loops' | number;
+
+/** The segments begin at 0 and at each boundary. All have that many buckets of equal width. */
+export interface Form {
+  readonly boundaries: readonly number[];
+  readonly buckets: number;
+}
+
+export interface PlainAction {
+  readonly type:
+    | 'consume'
+    | 'prune'
+    | 'crash'
+    | 'cut'
+    | 'heal'
+    | 'catchUp'
+    | 'backUp'
+    | 'restore'
+    | 'failOver'
+    | 'breakDecode';
+}
+
+/** `lateness` counts usual pauses. */
+export type Action =
+  | { readonly type: 'write'; readonly keys: readonly string[]; readonly times: number }
+  | { readonly type: 'reshape'; readonly form: Form }
+  | PlainAction
+  | { readonly type: 'unreliableLink' | 'unreliableStore'; readonly seed: number }
+  | { readonly type: 'strike'; readonly fault: LinkFault; readonly request: number; readonly lateness: number }
+  | { readonly type: 'failInTurn'; readonly target: Exclude<Target, 'loops'> }
+  | { readonly type: 'hold' | 'crashWithin'; readonly target: Target; readonly statements: number };
+
+/** A usual pause is enough for a copy to arrive, and a long one for a retry. */
+export type Pause = 'none' | 'short' | 'usual' | 'long';
+
+/** `peer` is the other end of a link. */
+export type Step = Action & { readonly cluster: ClusterName; readonly peer: ClusterName; readonly pause: Pause };
+
+export interface History {
+  readonly steps: readonly Step[];
+}
+
+export function shapeOfForm({ boundaries, buckets }: Form): Shape {
+  const entryBucketSplits = Array.from({ length: buckets - 1 }, (_, i) => ((i + 1) * 0x10000) / buckets);
+  const cells = [0, ...boundaries].map((start, i) => {
+    return { range: { start, end: (boundaries[i] ?? 0x10000) - 1 }, entryBucketSplits };
+  });
+  return { cells };
+}
+
+/** What a run without faults has shown about a broker. */
+export interface Habits {
+  /** The names of its requests. Those that carry copies are listed more often, so that more faults strike them. */
+  readonly requests: readonly string[];
+  /** The length of a tick. A copy needs a few. */
+  readonly tickMs: number;
+}
+
+export function requestOf({ requests }: Habits, pick: number): string {
+  return requests[pick % requests.length] ?? '';
+}

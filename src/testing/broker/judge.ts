@@ -1,0 +1,133 @@
+/** Numbers the messages of `testBroker`, and checks what each consumer gets. It knows only the hash of a key, and no planner. */
+import { show } from '../../modules/errors.js';
+import { BrokenInvariant } from '../histories/broken-invariant.js';
+import { CLUSTERS, type ClusterName, forEachCluster } from './history.js';
+import type { BrokerMessage, ConsumedBatch } from './setup.js';
+
+interface Written extends BrokerMessage {
+  readonly number: number;
+  readonly origin: ClusterName;
+  /** For each cluster, its contacts with the origin before the message was written. */
+  readonly contacts: Readonly<Record<ClusterName, number>>;
+  /**
+   * A message is `due` on all clusters once its producer has a confirmation, or any consumer has got it. It is `undone` if its
+   * origin has gone back to an earlier backup. The other clusters may then have it or not, at any place in the order.
+   */
+  state: 'unconfirmed' | 'due' | 'undone';
+}
+
+interface Consumer {
+  readonly received: Set<Written>;
+  /** For each origin and key. Only these messages have an order. */
+  readonly lastOfStream: Map<string, Written>;
+}
+
+export class BrokerJudge {
+  /** Rises whenever a consumer gets a message. */
+  deliveries = 0;
+  private readonly written = new Map<string, Written>();
+  private readonly consumers = forEachCluster((): Consumer => ({ received: new Set(), lastOfStream: new Map() }));
+
+  /** `contactsOf` counts the requests and responses that have arrived between two clusters. */
+  constructor(
+    private readonly hashKey: (key: string) => number,
+    private readonly contactsOf: (one: ClusterName, other: ClusterName) => number,
+  ) {}
+
+  newMessage(origin: ClusterName, key: string): BrokerMessage {
+    const number = this.written.size + 1;
+    // A wrong character set, or a length in characters, damages the last letters.
+    const value = `message ${number} é€`;
+    const contacts = forEachCluster((cluster) => this.contactsOf(origin, cluster));
+    this.written.set(value, { key, value, number, origin, contacts, state: 'unconfirmed' });
+    return { key, value };
+  }
+
+  confirmed(messages: readonly BrokerMessage[]): void {
+    for (const { value } of messages) makeDue(this.written.get(value));
+  }
+
+  consumed(cluster: ClusterName, batch: ConsumedBatch): void {
+    const messages = batch.messages.map((message) => this.identify(cluster, message));
+    for (const message of messages) this.receive(cluster, message);
+    this.checkPlace(cluster, batch.segment, messages);
+  }
+
+  /** Describes the first message that a consumer still lacks. */
+  missing(): string | undefined {
+    for (const message of this.written.values()) {
+      const cluster = message.state === 'due' && CLUSTERS.find((one) => !this.consumers[one].received.has(message));
+      if (cluster) return `loss: the consumer on ${cluster} never gets ${nameOf(message)}`;
+    }
+    return undefined;
+  }
+
+  /** Call the result when the cluster has gone back to this moment. */
+  backUp(cluster: ClusterName): () => void {
+    const { received, lastOfStream } = this.consumers[cluster];
+    const consumer = { received: new Set(received), lastOfStream: new Map(lastOfStream) };
+    const count = this.written.size;
+    return () => {
+      this.consumers[cluster] = consumer;
+      for (const message of this.written.values()) {
+        if (message.origin === cluster && message.number > count) message.state = 'undone';
+      }
+    };
+  }
+
+  private identify(cluster: ClusterName, { key, value }: BrokerMessage): Written {
+    const message = this.written.get(value);
+    if (message !== undefined && message.key === key) return message;
+    throw new BrokenInvariant(
+      `unknown: the consumer on ${cluster} gets ${show({ key, value })}, which nobody has produced`,
+    );
+  }
+
+  private receive(cluster: ClusterName, message: Written): void {
+    const { received, lastOfStream } = this.consumers[cluster];
+    const { origin, key } = message;
+    const gets = `the consumer on ${cluster} gets ${nameOf(message)}`;
+    if (cluster === origin && (received.has(message) || message.state === 'undone')) {
+      throw new BrokenInvariant(`loops: ${gets} again, so a copy has returned to its origin`);
+    }
+    if (cluster !== origin && this.contactsOf(origin, cluster) === message.contacts[cluster]) {
+      throw new BrokenInvariant(`loops: ${gets} without a request between the two, so a copy has travelled on`);
+    }
+    if (received.has(message)) throw new BrokenInvariant(`duplicates: ${gets} twice`);
+    received.add(message);
+    this.deliveries++;
+    makeDue(message);
+    if (message.state === 'undone') return;
+    const last = lastOfStream.get(`${origin} ${key}`);
+    if (last !== undefined && last.state !== 'undone' && last.number > message.number) {
+      throw new BrokenInvariant(`order: ${gets} after message ${last.number}`);
+    }
+    lastOfStream.set(`${origin} ${key}`, message);
+  }
+
+  private checkPlace(cluster: ClusterName, segment: ConsumedBatch['segment'], messages: readonly Written[]): void {
+    const { range, entryBucketSplits } = segment;
+    const place = `the segment of ${cluster} for the hashes ${range.start} to ${range.end}`;
+    const bucketOf = ({ key }: Written) =>
+      entryBucketSplits.filter((split) => split <= (this.hashKey(key) & 0xffff)).length;
+    for (const message of messages) {
+      const hash = this.hashKey(message.key) >>> 16;
+      if (hash < range.start || hash > range.end) {
+        throw new BrokenInvariant(`placement: ${place} has ${nameOf(message)}, whose hash is ${hash}`);
+      }
+      const [first = message] = messages;
+      if (bucketOf(first) !== bucketOf(message)) {
+        const both = `${nameOf(first)} and ${nameOf(message)}`;
+        throw new BrokenInvariant(`placement: one batch in ${place} has ${both}, which belong to different buckets`);
+      }
+    }
+  }
+}
+
+function makeDue(message: Written | undefined): void {
+  if (message?.state === 'unconfirmed') message.state = 'due';
+}
+
+function nameOf({ number, key, origin }: Written): string {
+  return `message ${number} (key ${key}, from ${origin})`;
+}

@@ -1,0 +1,89 @@
+/** Puts a history of `testBroker` into plain words. */
+import {
+  type Form,
+  type Habits,
+  type History,
+  KEYS,
+  type Pause,
+  requestOf,
+  type Step,
+  type Target,
+} from './history.js';
+import type { LinkFault } from './link.js';
+
+const FATES: Readonly<Record<LinkFault, string>> = {
+  loseRequest: 'will be lost',
+  loseResponse: 'will arrive, but its response will be lost',
+  delayRequest: 'will arrive late',
+  delayResponse: 'will get its response late',
+  timeOut: 'will time out, and arrive late',
+  repeat: 'will arrive twice at the same time',
+};
+
+const PAUSES: Readonly<Record<Pause, string>> = {
+  none: '',
+  short: '; a moment passes',
+  usual: '; some time passes',
+  long: '; a long time passes',
+};
+
+export function describeHistory({ steps }: History, habits: Habits): string[] {
+  const lines = steps.map((step, i) => `${i + 1}. ${textOf(step, habits)}${PAUSES[step.pause]}`);
+  return [...lines, 'Then all faults end, and the clusters catch up.'];
+}
+
+function textOf(step: Step, habits: Habits): string {
+  const { cluster, peer } = step;
+  switch (step.type) {
+    case 'write': {
+      const keys =
+        step.keys.join() === KEYS.join() ? 'keys of all segments and buckets' : `the keys ${step.keys.join(', ')}`;
+      return `a producer writes to ${cluster}${step.times === 1 ? '' : ` ${step.times} times`}, with ${keys}`;
+    }
+    case 'reshape':
+      return `${cluster} changes its layout to ${textOfForm(step.form)}`;
+    case 'prune':
+      return `${cluster} prunes`;
+    case 'consume':
+      return `the consumer on ${cluster} reads all that is there`;
+    case 'crash':
+      return `${cluster} crashes, and starts again`;
+    case 'cut':
+      return `${cluster} and ${peer} can no longer reach each other`;
+    case 'heal':
+      return `the network between ${cluster} and ${peer} works again`;
+    case 'catchUp':
+      return 'all faults end, and the clusters catch up';
+    case 'backUp':
+      return `${cluster} is backed up`;
+    case 'restore':
+      return `${cluster} stops, goes back to its backup, and starts again`;
+    case 'failOver':
+      return `the store of ${cluster} goes back to its backup, under the running broker`;
+    case 'breakDecode':
+      return `${cluster} can no longer decode a batch`;
+    case 'unreliableLink':
+      return `from now on, some requests from ${cluster} to ${peer} or their responses are lost, late or repeated`;
+    case 'unreliableStore':
+      return `from now on, some statements fail in the loops of ${cluster}`;
+    case 'strike':
+      return `the next request \`${requestOf(habits, step.request)}\` from ${cluster} to ${peer} ${FATES[step.fault]}`;
+    case 'failInTurn':
+      return `each statement of ${textOfTarget(step.target, step, habits)} will fail in turn, and the call will be repeated`;
+    case 'hold':
+      return `statement ${step.statements + 1} of ${textOfTarget(step.target, step, habits)} will wait for the next steps`;
+    case 'crashWithin':
+      return `${cluster} will crash before statement ${step.statements + 1} of ${textOfTarget(step.target, step, habits)}`;
+  }
+}
+
+function textOfTarget(target: Target, { cluster }: Step, habits: Habits): string {
+  if (typeof target === 'number') return `the next request \`${requestOf(habits, target)}\` to ${cluster}`;
+  return target === 'loops' ? `the loops of ${cluster}` : `the next \`${target}\` on ${cluster}`;
+}
+
+function textOfForm({ boundaries, buckets }: Form): string {
+  const starts = boundaries.map((boundary) => `0x${boundary.toString(16)}`).join(', ');
+  const segments = boundaries.length === 0 ? 'one segment' : `segments that meet at ${starts}`;
+  return buckets === 1 ? segments : `${segments}, with ${buckets} buckets`;
+}

@@ -1,0 +1,288 @@
+/** Runs one history on three clusters of a broker. */
+import { hashKey } from '../../modules/ring/index.js';
+import { BrokenInvariant } from '../histories/broken-invariant.js';
+import { seededRandom } from '../lossy-network.js';
+import { BrokerCluster } from './cluster.js';
+import {
+  type ClusterName,
+  forEachCluster,
+  type Habits,
+  othersOf,
+  type Pause,
+  requestOf,
+  type Step,
+  shapeOfForm,
+  type Target,
+} from './history.js';
+import { BrokerJudge } from './judge.js';
+import { Link } from './link.js';
+import { atMost, Pace } from './pace.js';
+import type { BrokerSetup } from './setup.js';
+import { LOOPS } from './store-faults.js';
+
+const USUAL_TICKS = 8;
+/** The number of ticks in each pause, and how much longer than usual they are. */
+const PAUSES: Readonly<Record<Pause, readonly [ticks: number, stretch: number]>> = {
+  none: [0, 1],
+  short: [2, 1],
+  usual: [USUAL_TICKS, 1],
+  long: [USUAL_TICKS, 8],
+};
+/** A held statement waits for this many usual pauses. */
+const HELD_PAUSES = 3;
+const STATEMENT_FAILURE_RATE = 0.15;
+
+/**
+ * How long a wait lasts without progress. The broker's time must cover its longest backoff, and the check of an idle topic. Real
+ * time must cover `slowestCalls` times its slowest call.
+ */
+const PATIENCE = { brokerMs: 120_000, realMs: 2_000, realMsWithOwnTimers: 20_000, slowestCalls: 50 };
+const HURRY = { brokerMs: 30_000, share: 0.1 };
+/** Without progress, the ticks grow to this length. */
+const LONGEST_TICK_MS = 1_000;
+/** A position or a segment may have the real time in it, so that time must move on around a restore. */
+const RESTORE_MS = 5;
+
+export class BrokerWorld {
+  readonly pace: Pace;
+  readonly clusters: Readonly<Record<ClusterName, BrokerCluster>>;
+  /** By the caller, and then by the cluster that it calls. */
+  private readonly links: Readonly<Record<ClusterName, Readonly<Record<ClusterName, Link>>>>;
+  private readonly judge: BrokerJudge;
+  private readonly patienceMs: number | undefined;
+  private putBack: (() => Promise<void>) | undefined;
+
+  constructor(
+    setups: Readonly<Record<ClusterName, BrokerSetup<object>>>,
+    private readonly habits: Habits,
+    private readonly isInHurry: boolean,
+  ) {
+    this.patienceMs = setups.east.patienceMs;
+    const pace = new Pace(habits.tickMs, this.patienceMs);
+    const links = forEachCluster(() => forEachCluster(() => new Link(pace)));
+    const contactsOf = (one: ClusterName, other: ClusterName) =>
+      links[one][other].arrivals + links[other][one].arrivals;
+    const judge = new BrokerJudge(setups.east.hashKey ?? hashKey, contactsOf);
+    this.clusters = forEachCluster((from) => {
+      const send = (to: ClusterName, name: string, args: readonly unknown[]) =>
+        links[from][to].carry(name, () => this.clusters[to].serve(name, args));
+      return new BrokerCluster(from, setups[from], { pace, judge, send });
+    });
+    [this.pace, this.links, this.judge] = [pace, links, judge];
+  }
+
+  /** The names of the requests from one cluster to another one, in order. */
+  requestsOf(from: ClusterName, to: ClusterName): readonly string[] {
+    return this.links[from][to].names;
+  }
+
+  async open(): Promise<void> {
+    for (const cluster of this.all) await cluster.open();
+  }
+
+  /** Closes all clusters, also after an error. */
+  async close(): Promise<void> {
+    this.endFaults();
+    for (const link of this.allLinks) link.isCut = true;
+    const errors: unknown[] = [];
+    for (const cluster of this.all) await cluster.close().catch((error: unknown) => errors.push(error));
+    // A held statement may keep a lock or a connection, for which the teardown would wait.
+    while (this.pace.isHolding) await this.pace.tick();
+    if (errors.length > 0) throw errors[0];
+  }
+
+  /** Rejects with the first broken invariant. */
+  async run(steps: readonly Step[]): Promise<void> {
+    for (const step of steps) {
+      await this.take(step);
+      await this.pass(step.pause);
+    }
+    await this.catchUp();
+    // A copy that travels on needs one more hop.
+    await this.pass('usual');
+    await this.catchUp();
+  }
+
+  /** Ends all faults, and waits until each consumer has every message, and nothing is left to send. */
+  async catchUp(): Promise<void> {
+    this.endFaults();
+    await this.restartCrashed();
+    await this.until(async () => {
+      let obstacle: string | undefined;
+      let backlog = 0;
+      const isBusy = this.pace.isHolding || this.allLinks.some((link) => link.isBusy);
+      for (const cluster of this.all) {
+        const failing = await cluster.retryCalls();
+        const left = await cluster.backlog();
+        obstacle ??= failing ?? (left === 0 ? undefined : `progress: ${cluster.name} keeps a backlog of ${left}`);
+        backlog += left;
+      }
+      // Consume last, so that the consumers also get a duplicate that was stored before the backlog ended.
+      for (const cluster of this.all) await cluster.consume();
+      return { obstacle: this.judge.missing() ?? obstacle, backlog, isBusy };
+    });
+  }
+
+  private get all(): BrokerCluster[] {
+    return Object.values(this.clusters);
+  }
+
+  private get allLinks(): Link[] {
+    return Object.values(this.links).flatMap((links) => Object.values(links));
+  }
+
+  private get usualMs(): number {
+    return USUAL_TICKS * this.habits.tickMs;
+  }
+
+  private async take(step: Step): Promise<void> {
+    const cluster = this.clusters[step.cluster];
+    const { faults } = cluster;
+    const [link, wayBack] = [this.links[step.cluster][step.peer], this.links[step.peer][step.cluster]];
+    switch (step.type) {
+      case 'write':
+        for (let i = 0; i < step.times; i++) await cluster.produce(step.keys);
+        return;
+      case 'reshape':
+        return cluster.reshape(shapeOfForm(step.form));
+      case 'consume':
+        return cluster.consume();
+      case 'prune':
+        return cluster.prune();
+      case 'crash':
+        await cluster.close();
+        return cluster.open();
+      case 'cut':
+        for (const one of [link, wayBack]) one.isCut = true;
+        return;
+      case 'heal':
+        for (const one of [link, wayBack]) one.heal();
+        return;
+      case 'catchUp':
+        return this.catchUp();
+      case 'backUp':
+        return this.backUp(cluster);
+      case 'restore':
+      case 'failOver':
+        return this.restore(cluster, step.type === 'restore');
+      case 'breakDecode':
+        faults.isDecodeBroken = true;
+        return;
+      case 'unreliableLink':
+        return link.makeUnreliable(seededRandom(step.seed), 2 * this.usualMs);
+      case 'unreliableStore':
+        return faults.failInLoops(STATEMENT_FAILURE_RATE, seededRandom(step.seed));
+      case 'strike':
+        return link.strikeNext(requestOf(this.habits, step.request), {
+          fault: step.fault,
+          lateMs: step.lateness * this.usualMs,
+        });
+      case 'failInTurn':
+        return faults.failInTurn(this.callOf(step.target));
+      case 'crashWithin':
+        return faults.crash(this.callOf(step.target), step.statements);
+      case 'hold':
+        faults.hold(this.callOf(step.target), step.statements, HELD_PAUSES * this.usualMs);
+        // The next step must find a loop in the middle of its work.
+        for (let i = 0; step.target === 'loops' && faults.isArmed && i < USUAL_TICKS; i++) await this.pace.tick();
+    }
+  }
+
+  private callOf(target: Target): string {
+    if (typeof target === 'number') return requestOf(this.habits, target);
+    return target === 'loops' ? LOOPS : target;
+  }
+
+  private async pass(pause: Pause): Promise<void> {
+    const [ticks, stretch] = PAUSES[pause];
+    for (let i = 0; i < ticks; i++) await this.pace.tick(stretch * this.habits.tickMs);
+    await this.restartCrashed();
+  }
+
+  private async restartCrashed(): Promise<void> {
+    for (const cluster of this.all.filter(({ faults }) => faults.isCrashed)) {
+      await cluster.close();
+      await cluster.open();
+    }
+  }
+
+  private endFaults(): void {
+    for (const link of this.allLinks) link.heal();
+    for (const { faults } of this.all) faults.end();
+  }
+
+  private async backUp(cluster: BrokerCluster): Promise<void> {
+    const { setup } = cluster;
+    if (setup.backUp === undefined) return;
+    // No call may be half done: its messages would be on neither side of the backup, and a pruning would come after the backup.
+    for (const { faults } of this.all) faults.end();
+    await this.restartCrashed();
+    for (const one of this.all) await this.until(async () => ({ obstacle: await one.retryCalls() }));
+    const putBack = await cluster.spared('backUp', () => setup.backUp?.());
+    const putBackJudge = this.judge.backUp(cluster.name);
+    this.putBack = async () => {
+      await cluster.spared('the function from `backUp`', () => putBack?.());
+      putBackJudge();
+    };
+  }
+
+  /** The cluster is out of reach for a while, and no request from before the restore arrives after it. */
+  private async restore(cluster: BrokerCluster, stops: boolean): Promise<void> {
+    const { putBack } = this;
+    if (putBack === undefined) return;
+    const links = othersOf(cluster.name).flatMap((other) => [
+      this.links[cluster.name][other],
+      this.links[other][cluster.name],
+    ]);
+    for (const link of links) {
+      link.isCut = true;
+      link.disconnect();
+    }
+    await (stops ? cluster.close() : cluster.finishCalls());
+    await this.pass('short');
+    await atMost(RESTORE_MS);
+    await putBack();
+    await atMost(RESTORE_MS);
+    if (stops) await cluster.open();
+    await this.pass('long');
+    for (const link of links) link.isCut = false;
+  }
+
+  /** Waits until `look` finds no obstacle. If the obstacle stays, and nothing moves, it is the broken invariant. */
+  private async until(look: () => Promise<Look>): Promise<void> {
+    const { pace, judge } = this;
+    let leastBacklog = Number.POSITIVE_INFINITY;
+    let since = { deliveries: -1, brokerMs: 0, realMs: 0 };
+    for (;;) {
+      const { obstacle, backlog = 0, isBusy = false } = await look();
+      if (obstacle === undefined && !isBusy) return;
+      if (backlog < leastBacklog || judge.deliveries > since.deliveries) {
+        since = { deliveries: judge.deliveries, brokerMs: pace.nowMs, realMs: performance.now() };
+        leastBacklog = Math.min(leastBacklog, backlog);
+      }
+      const idleMs = pace.nowMs - since.brokerMs;
+      const isBrokerTimeOver = !pace.isWaitUsed || idleMs >= (this.isInHurry ? HURRY : PATIENCE).brokerMs;
+      if (isBrokerTimeOver && obstacle !== undefined && performance.now() - since.realMs >= this.realPatienceMs) {
+        throw new BrokenInvariant([obstacle, ...this.all.flatMap(({ lastError }) => lastError ?? [])].join('; '));
+      }
+      const grownMs = pace.isWaitUsed ? Math.min(LONGEST_TICK_MS, Math.ceil(idleMs / 4)) : 0;
+      await pace.tick(Math.max(pace.tickMs, grownMs));
+    }
+  }
+
+  private get realPatienceMs(): number {
+    const { isWaitUsed, slowestMs } = this.pace;
+    const ms = Math.max(
+      this.patienceMs ?? (isWaitUsed ? PATIENCE.realMs : PATIENCE.realMsWithOwnTimers),
+      PATIENCE.slowestCalls * slowestMs,
+    );
+    return this.isInHurry ? HURRY.share * ms : ms;
+  }
+}
+
+interface Look {
+  readonly obstacle: string | undefined;
+  readonly backlog?: number;
+  /** True while a late request or a held statement can still do harm. */
+  readonly isBusy?: boolean;
+}

@@ -1,0 +1,143 @@
+/** `testBroker` must pass correct brokers of any design, and explain what is wrong with a broker or its setup. */
+import { type BrokerFactory, type OpenBroker, testBroker } from 'isthmus/testing';
+import { beforeEach, expect, it, onTestFinished, vi } from 'vitest';
+import { pulling } from './brokers/pulling.js';
+import { released, releasedWithBackUp } from './brokers/released.js';
+import { verdictOn } from './brokers/verdict.js';
+
+let warnings: unknown[];
+beforeEach(() => {
+  warnings = [];
+  const warn = vi.spyOn(console, 'warn').mockImplementation((line) => warnings.push(line));
+  onTestFinished(() => warn.mockRestore());
+});
+
+/** Replaces functions of the open broker. */
+function changed<Requests extends object>(
+  setup: BrokerFactory<Requests>,
+  change: (broker: OpenBroker<Requests>) => object,
+): BrokerFactory<Requests> {
+  return async (cluster) => {
+    const made = await setup(cluster);
+    return {
+      ...made,
+      async open(process) {
+        const broker = await made.open(process);
+        return { ...broker, ...change(broker) };
+      },
+    };
+  };
+}
+
+it('testBroker passes the broker of 0.11.0, and names restores as unchecked', async () => {
+  expect(await verdictOn(await released(), { seeds: 5 })).toBe('accepted');
+  expect(warnings).toEqual(['Broker: NOT CHECKED with this setup: restores (needs `backUp`)']);
+});
+
+it('with the hook `backUp`, testBroker finds that the broker of 0.11.0 does not heal a restore', async () => {
+  expect(await verdictOn(await releasedWithBackUp())).toMatch(/^loss: .*is backed up.*goes back to its backup/s);
+});
+
+it('testBroker passes a broker that fetches its copies, and names each missing hook', async () => {
+  expect(await verdictOn(pulling(), { seeds: 10 })).toBe('accepted');
+  const duties = [
+    'splits, merges and buckets (needs `reshape`)',
+    'deleted segments (needs `prune`)',
+    'failures and races within a call (needs `intercept`)',
+    'batches that cannot be opened (needs `interceptDecode`)',
+    'restores (needs `backUp`)',
+  ];
+  expect(warnings).toEqual([`Broker: NOT CHECKED with this setup: ${duties.join('; ')}`]);
+});
+
+it('testBroker passes a broker with its own timers', async () => {
+  const setup = pulling({ hasOwnTimers: true });
+  const patient: typeof setup = async (cluster) => ({ ...(await setup(cluster)), patienceMs: 20_000 });
+  expect(await verdictOn(patient, { seeds: 1 })).toBe('accepted');
+});
+
+it('testBroker waits for a slow broker for as long as messages arrive, also without any patience', async () => {
+  expect(await verdictOn(pulling({ isSlow: true }), { seeds: 1 })).toBe('accepted');
+});
+
+it('testBroker finds a copy that travels on, even if no cluster stores it twice', async () => {
+  expect(await verdictOn(pulling({ passesOn: true }))).toMatch(/^loops: .* a copy has travelled on/);
+});
+
+it('testBroker checks the segment of each message by the hash of the setup', async () => {
+  const hashKey = (key: string) => key.length << 16;
+  const setup = pulling({
+    segmentOf: ({ length }) => ({ range: { start: length, end: length }, entryBucketSplits: [] }),
+  });
+  expect(await verdictOn(setup, { seeds: 1 })).toMatch(/^placement: .*\nThis happens without any fault/);
+  expect(await verdictOn(async (cluster) => ({ ...(await setup(cluster)), hashKey }), { seeds: 1 })).toBe('accepted');
+});
+
+it('a failure has a few steps in plain words, and its seed gives the same failure again', async () => {
+  const setup = await released(['examples/tutorial/layout.ts', 'topic.putWindow(segmentId, producer, window);', '']);
+  const verdict = await verdictOn(setup);
+  expect(verdict).toMatchInlineSnapshot(`
+    "duplicates: the consumer on east gets message 2 (key carla, from north) twice
+    1. east changes its layout to segments that meet at 0x8000
+    2. a producer writes to north, with the keys carla
+    3. all faults end, and the clusters catch up
+    4. east changes its layout to segments that meet at 0x8000, 0xc000
+    5. the next request \`segments\` from north to east will get its response late
+    6. a producer writes to north, with keys of all segments and buckets; some time passes
+    7. east changes its layout to one segment
+    Then all faults end, and the clusters catch up.
+    To run it again, give testBroker the option { seeds: [1] }."
+  `);
+  expect(await verdictOn(setup, { seeds: [Number(/seeds: \[(\d+)\]/.exec(verdict)?.[1])] })).toBe(verdict);
+});
+
+const refuse = () => Promise.reject(new Error('the disk is full'));
+
+it.each<[string, (broker: OpenBroker<object>) => object, RegExp]>([
+  ['has no `backlog`', () => ({ backlog: undefined }), /^`backlog` of the broker is undefined: must be a function$/],
+  ['has no `requests`', () => ({ requests: undefined }), /^`requests` of the broker is undefined: must be an object$/],
+  ['returns its backlog as text', () => ({ backlog: () => '0' }), /^the result of `backlog` is "0": must be a number$/],
+  [
+    'consumes bare messages',
+    () => ({ consume: () => [{ key: 'anna' }] }),
+    /^`messages` of a consumed batch is undefined/,
+  ],
+  ['takes no writes', () => ({ produce: refuse }), /^progress: `produce` on east keeps failing; .*the disk is full/],
+  [
+    'never changes its layout',
+    () => ({ reshape: refuse }),
+    /^progress: `reshape` on \w+ keeps failing; .*the disk is full/,
+  ],
+  ['lacks a request', () => ({ requests: {} }), /^loss: .*`requests` of east has no method `fetch`/],
+  [
+    'changes a message',
+    (broker) => ({ produce: () => broker.produce([{ key: 'anna', value: 'other' }]) }),
+    /^unknown: the consumer on east gets .*other/,
+  ],
+])('testBroker says what is wrong with a broker that %s', async (_, change, expected) => {
+  expect(await verdictOn(changed(pulling(), change))).toMatch(expected);
+});
+
+it('testBroker closes each process and tears down each cluster, also after a failure', async () => {
+  const open = new Set<unknown>();
+  const setup = pulling({ passesOn: true });
+  const counting: typeof setup = async (cluster) => {
+    const made = await setup(cluster);
+    open.add(made);
+    return {
+      async open(process) {
+        open.add(process);
+        return { ...(await made.open(process)), close: () => process.signal.aborted && open.delete(process) };
+      },
+      teardown: () => void open.delete(made),
+    };
+  };
+  expect(await verdictOn(counting)).toMatch(/^loops/);
+  expect(open.size).toBe(0);
+});
+
+it.each([[0], [[]], [[1.5]]])('testBroker refuses the seeds %j before it registers a test', (seeds) => {
+  const test = vi.fn();
+  expect(() => testBroker(pulling(), test, { seeds })).toThrow(/seed/);
+  expect(test).not.toHaveBeenCalled();
+});
