@@ -88,14 +88,21 @@ const calm: Part = ['source', plain('catchUp'), atOnce];
 
 function pruning(on: Role): Part[] {
   return [
-    [on, plain('consume'), atOnce],
+    [on, plain('consume'), either(atOnce, atOnce, anyTime, oneOf('long', 'minute'))],
     [on, plain('prune'), soon],
   ];
 }
 
 const SINGLE_STEPS = [
-  // The consumer has not read a segment that is sealed and replicated.
-  course(1, ['source', writeAll], ['source', reshape, long], ['source', plain('prune'), atOnce]),
+  // Segments are sealed and replicated. Only one cluster has consumed them.
+  course(
+    2,
+    ['source', writeAll],
+    ['destination', reshape, atOnce],
+    ['source', reshape, oneOf('long', 'minute')],
+    ['source', plain('prune'), atOnce],
+    ...pruning('destination'),
+  ),
   course(4, ['source', write, anyTime]),
   course(3, ['source', reshape, anyTime]),
   course(2, ['source', plain('consume', 'prune', 'crash'), anyTime]),

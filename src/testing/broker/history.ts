@@ -61,8 +61,8 @@ export type Action =
   | { readonly type: 'failInTurn'; readonly target: Exclude<Target, 'loops'> }
   | { readonly type: 'hold' | 'crashWithin'; readonly target: Target; readonly statements: number };
 
-/** A usual pause is enough for a copy to arrive, and a long one for a retry. */
-export type Pause = 'none' | 'short' | 'usual' | 'long';
+/** A usual pause is enough for a copy to arrive, and a long one for a retry. A broker may keep a drained segment for a `minute`. */
+export type Pause = 'none' | 'short' | 'usual' | 'long' | 'minute';
 
 /** `peer` is the other end of a link. */
 export type Step = Action & { readonly cluster: ClusterName; readonly peer: ClusterName; readonly pause: Pause };

@@ -108,7 +108,7 @@ async function survey(setup: BrokerFactory<object>): Promise<{ habits: Habits; l
     const requests = world.requestsOf('east', 'west');
     const [count, startMs] = [requests.length, pace.nowMs];
     await east.produce(KEYS);
-    await world.catchUp();
+    await world.deliver();
     const carriers = [...new Set(requests.slice(count))];
     const leastMs = pace.isWaitUsed ? TICK_MS.withWait : TICK_MS.withOwnTimers;
     const habits = {

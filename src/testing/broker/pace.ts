@@ -1,5 +1,5 @@
 /**
- * The time of one history. It passes in ticks, and a loop that waits runs at most once in a tick.
+ * The time of one history. It passes in ticks.
  *
  * For a broker in memory that uses `wait`, a tick takes no real time, and each run of a history is the same. For a store on a
  * server, a tick lasts about as long as a call of the broker, so that a slow store causes no timeouts. For a broker with its own
@@ -12,6 +12,9 @@ import { VirtualClock } from '../virtual-clock.js';
 /** A call of the test that takes longer than this hangs, unless the setup has more patience. In real milliseconds. */
 const CALL_MS = 30_000;
 
+/** A wait lasts at least a tick, or this long, which saves polls. Longer waits are exact, because a loop may count them as its clock. */
+const EXACT_MS = 100;
+
 /** The weight of the newest call in the average latency. */
 const SMOOTHING = 0.2;
 
@@ -21,7 +24,7 @@ export class Pace {
   /** The longest call so far, in real milliseconds. */
   slowestMs = 0;
   private readonly clock = new VirtualClock(0);
-  private tickEndMs = 0;
+  private leastWaitMs = 1;
   private latencyMs = 0;
   private readonly running = new Set<Promise<unknown>>();
   /** While the test holds a statement, other calls may wait for its locks. Their duration then says nothing about the store. */
@@ -40,9 +43,9 @@ export class Pace {
     return this.holds.begun > this.holds.ended;
   }
 
-  /** Resolves after `ms`, but not within the present tick. */
+  /** Resolves after `ms`, or a little later. */
   sleep(ms: number): Promise<void> {
-    const delayMs = Math.max(Math.ceil(ms) || 0, this.tickEndMs + 1 - this.nowMs);
+    const delayMs = Math.max(Math.ceil(ms) || 0, this.leastWaitMs);
     return new Promise((resolve) => this.clock.schedule(delayMs, resolve));
   }
 
@@ -98,12 +101,13 @@ export class Pace {
   private async advance(ms: number, takesItsTime: boolean): Promise<void> {
     const { clock } = this;
     await turn();
-    this.tickEndMs = clock.nowMs + ms;
-    while ((clock.nextAtMs ?? Number.POSITIVE_INFINITY) <= this.tickEndMs) {
+    this.leastWaitMs = Math.min(ms, EXACT_MS);
+    const endMs = clock.nowMs + ms;
+    while ((clock.nextAtMs ?? Number.POSITIVE_INFINITY) <= endMs) {
       clock.runNext();
       await turn();
     }
-    clock.advance(this.tickEndMs - clock.nowMs);
+    clock.advance(endMs - clock.nowMs);
     if (!takesItsTime) return;
     if (!this.isWaitUsed) return atMost(ms);
     if (this.latencyMs > 0) await atMost(Math.min(ms, this.latencyMs));

@@ -25,6 +25,7 @@ const PAUSES: Readonly<Record<Pause, string>> = {
   short: '; a moment passes',
   usual: '; some time passes',
   long: '; a long time passes',
+  minute: '; more than a minute passes',
 };
 
 export function describeHistory({ steps }: History, habits: Habits): string[] {

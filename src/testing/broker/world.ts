@@ -22,12 +22,14 @@ import { LOOPS } from './store-faults.js';
 
 const USUAL_TICKS = 8;
 /** The number of ticks in each pause, and how much longer than usual they are. */
-const PAUSES: Readonly<Record<Pause, readonly [ticks: number, stretch: number]>> = {
+const PAUSES: Readonly<Record<Exclude<Pause, 'minute'>, readonly [ticks: number, stretch: number]>> = {
   none: [0, 1],
   short: [2, 1],
   usual: [USUAL_TICKS, 1],
   long: [USUAL_TICKS, 8],
 };
+/** Only a broker that uses `wait` gets this pause. For others, it is a long one. */
+const MINUTE = { ticks: 30, tickMs: 2_500 };
 /** A held statement waits for this many usual pauses. */
 const HELD_PAUSES = 3;
 const STATEMENT_FAILURE_RATE = 0.15;
@@ -36,8 +38,8 @@ const STATEMENT_FAILURE_RATE = 0.15;
  * How long a wait lasts without progress. The broker's time must cover its longest backoff, and the check of an idle topic. Real
  * time must cover `slowestCalls` times its slowest call.
  */
-const PATIENCE = { brokerMs: 120_000, realMs: 2_000, realMsWithOwnTimers: 20_000, slowestCalls: 50 };
-const HURRY = { brokerMs: 30_000, share: 0.1 };
+const PATIENCE = { brokerMs: 70_000, realMs: 2_000, realMsWithOwnTimers: 20_000, slowestCalls: 50 };
+const HURRY = { brokerMs: 15_000, share: 0.1 };
 /** Without progress, the ticks grow to this length. */
 const LONGEST_TICK_MS = 1_000;
 /** A position or a segment may have the real time in it, so that time must move on around a restore. */
@@ -123,6 +125,14 @@ export class BrokerWorld {
     });
   }
 
+  /** Waits until each consumer has every message. A stored cursor may need much longer. */
+  deliver(): Promise<void> {
+    return this.until(async () => {
+      for (const cluster of this.all) await cluster.consume();
+      return { obstacle: this.judge.missing() };
+    });
+  }
+
   private get all(): BrokerCluster[] {
     return Object.values(this.clusters);
   }
@@ -194,8 +204,10 @@ export class BrokerWorld {
   }
 
   private async pass(pause: Pause): Promise<void> {
-    const [ticks, stretch] = PAUSES[pause];
-    for (let i = 0; i < ticks; i++) await this.pace.tick(stretch * this.habits.tickMs);
+    const { pace } = this;
+    const [ticks, stretch] = PAUSES[pause === 'minute' ? 'long' : pause];
+    for (let i = 0; i < ticks; i++) await pace.tick(stretch * pace.tickMs);
+    if (pause === 'minute' && pace.isWaitUsed) for (let i = 0; i < MINUTE.ticks; i++) await pace.tick(MINUTE.tickMs);
     await this.restartCrashed();
   }
 
