@@ -164,7 +164,7 @@ export class BrokerCluster {
   }
 
   private newProcess(signal: AbortSignal): BrokerProcess<object> {
-    const { pace, send } = this.world;
+    const { pace, judge, send } = this.world;
     const request = async (to: ClusterName, name: string, args: readonly unknown[]) => {
       const checkAlive = () => {
         if (signal.aborted || this.faults.isCrashed) throw new Injected(`${this.name} has crashed`);
@@ -190,7 +190,12 @@ export class BrokerCluster {
             resolve();
           });
         }),
-      onError: (error) => this.note(`a loop of ${this.name}`, error),
+      onError: (error) => {
+        // The store of a crashed process may return anything.
+        if (signal.aborted) return;
+        judge.reported(this.name, error);
+        this.note(`a loop of ${this.name}`, error);
+      },
       signal,
     };
   }

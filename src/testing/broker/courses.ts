@@ -48,9 +48,9 @@ function failInTurn(target: Chance<Exclude<Target, 'loops'>>): Chance<Action> {
   return (random) => ({ type: 'failInTurn', target: target(random) });
 }
 
-/** A call has a few statements in one broker, and dozens in another. */
+/** A call has a few statements in one broker, and dozens in another. Most often, its first read is outside a lock. */
 function trap(type: 'hold' | 'crashWithin', target: Chance<Target>): Chance<Action> {
-  const statements = either(upTo(4), upTo(8), upTo(24));
+  const statements = either(oneOf(1), upTo(4), upTo(8), upTo(24));
   return (random) => ({ type, target: target(random), statements: statements(random) });
 }
 
@@ -213,36 +213,6 @@ const STORE = [
     ['destination', either(failInTurn(oneOf('reshape')), trap('crashWithin', oneOf('reshape'))), atOnce],
     ['destination', reshape],
   ),
-  // A request races with its own repetition, with a producer, or with a layout change.
-  course(1, calm, ['source', strike('repeat'), atOnce], ['source', writeAll]),
-  course(
-    3,
-    calm,
-    ['destination', trap('hold', request), atOnce],
-    ['source', strike('loseResponse'), atOnce],
-    ['source', writeAll],
-    ['destination', either(reshape, reshape, writeAll)],
-  ),
-  // A layout change races with copies and a producer.
-  course(
-    2,
-    calm,
-    ['destination', trap('hold', oneOf('reshape')), atOnce],
-    ['destination', reshape, atOnce],
-    ['source', strike('loseResponse'), atOnce],
-    ['source', writeAll, soon],
-    ['destination', writeAll],
-  ),
-  // A producer races with copies and a layout change.
-  course(
-    2,
-    ['source', trap('hold', oneOf('produce')), atOnce],
-    ['source', writeAll, soon],
-    ['destination', writeAll],
-    ['source', reshape],
-  ),
-  // A read races with the last write of a segment, and its seal.
-  course(3, calm, ['source', trap('hold', oneOf('loops')), atOnce], ['source', writeAll, atOnce], ['source', reshape]),
   // A batch must be opened, and cannot be.
   course(
     2,
@@ -254,12 +224,41 @@ const STORE = [
   ),
 ];
 
-/** Here, the cluster that goes back has the role `destination`. */
-const BEFORE_RESTORE: readonly Part[] = [
-  ['destination', plain('backUp'), atOnce],
-  ['source', either(writeAll, write), anyTime],
-  ['destination', writeAll, anyTime],
+const RACES = [
+  // A request races with its own repetition, with a producer, or with a layout change.
+  course(1, calm, ['source', strike('repeat'), atOnce], ['source', writeAll]),
+  course(
+    3,
+    calm,
+    ['destination', trap('hold', request), atOnce],
+    ['source', strike('loseResponse'), atOnce],
+    ['source', writeAll],
+    ['destination', either(reshape, reshape, writeAll)],
+  ),
+  // A layout change races with copies, a producer and a pruning.
+  course(
+    2,
+    calm,
+    ['destination', trap('hold', oneOf('reshape')), atOnce],
+    ['destination', reshape, atOnce],
+    ['source', strike('loseResponse'), atOnce],
+    ['source', writeAll, soon],
+    ['destination', either(writeAll, writeAll, plain('prune'))],
+  ),
+  // A producer races with copies and a layout change.
+  course(
+    3,
+    calm,
+    ['source', trap('hold', oneOf('produce')), atOnce],
+    ['source', writeAll, atOnce],
+    ['destination', writeAll, oneOf('none', 'usual')],
+    ['source', reshape],
+  ),
+  // A read races with the last write of a segment, and its seal.
+  course(2, calm, ['source', trap('hold', oneOf('loops')), atOnce], ['source', writeAll, atOnce], ['source', reshape]),
 ];
+
+/** Here, the cluster that goes back has the role `destination`. */
 const AROUND_RESTORE: readonly Part[] = [
   ['source', write, anyTime],
   ['source', reshape, anyTime],
@@ -277,19 +276,38 @@ const AROUND_RESTORE: readonly Part[] = [
  * one restore, because a second one can reorder a key.
  */
 const restore: Chance<Part[]> = (random) => {
-  const around = listOf(oneOf(...AROUND_RESTORE), 0, 5);
-  const goBack: Part = ['destination', plain('restore', 'failOver'), soon];
-  // Without a new message of the source, only its check of an idle topic can notice the restore.
-  const wakeSource = someOf<Part>([['source', writeAll]]);
+  const perhaps = (part: Part) => someOf([part])(random);
+  const around = () => listOf(oneOf(...AROUND_RESTORE), 0, 2)(random);
   return [
-    ...BEFORE_RESTORE,
-    ...around(random),
-    goBack,
-    ...around(random),
-    ['destination', writeAll, anyTime],
-    ...wakeSource(random),
+    ['destination', plain('backUp'), atOnce],
+    ...perhaps(['destination', reshape, soon]),
+    ['destination', writeAll, atOnce],
+    ['source', writeAll, anyTime],
+    ...perhaps(['source', reshape]),
+    ...around(),
+    ['destination', plain('restore', 'failOver', 'failOver'), atOnce],
+    // New segments take the ids of lost ones, and new batches their indexes.
+    ...perhaps(['destination', reshape, atOnce]),
+    ...around(),
+    ['destination', writing(oneOf(KEYS), oneOf(1, 3)), soon],
+    // Without a new message of the source, only its check of an idle topic can notice the restore.
+    ...perhaps(['source', writeAll]),
   ];
 };
+
+/** The source still knows a segment that the restore has removed, and whose id a segment with another range takes. */
+const REUSED_ID: readonly Part[] = [
+  ['source', reshapeTo(), atOnce],
+  ['destination', reshapeTo(), atOnce],
+  ['source', writeAll, atOnce],
+  calm,
+  ['destination', plain('backUp'), atOnce],
+  ['destination', reshapeTo(0x8000), atOnce],
+  ['source', writing(oneOf(['anna']), oneOf(1))],
+  ['destination', plain('restore', 'failOver'), atOnce],
+  ['destination', reshapeTo(0xc000), atOnce],
+  ['source', writeAll],
+];
 
 const START: readonly Part[] = [
   ['source', reshape, atOnce],
@@ -305,10 +323,11 @@ const LAST_WRITES: readonly Part[] = [
   ['third', writeAll, atOnce],
 ];
 
-const courses = listOf(oneOf(...[...SINGLE_STEPS, ...NETWORK, ...STORE].flat()), 12, 16);
+const courses = listOf(oneOf(...[...SINGLE_STEPS, ...NETWORK, ...STORE].flat()), 9, 12);
+const races = listOf(oneOf(...RACES.flat()), 4, 6);
 
 export function historyOf(seed: number): History {
   const random = seededRandom(seed);
-  const all = [START, ...courses(random), LAST_WRITES, restore(random)];
+  const all = [START, ...courses(random), ...races(random), LAST_WRITES, random() < 0.2 ? REUSED_ID : restore(random)];
   return { steps: all.flatMap((parts) => stepsOf(parts, random)) };
 }

@@ -1,5 +1,5 @@
 /** Numbers the messages of `testBroker`, and checks what each consumer gets. It knows only the hash of a key, and no planner. */
-import { show } from '../../modules/errors.js';
+import { isRecord, messageOf, show } from '../../modules/errors.js';
 import { BrokenInvariant } from '../histories/broken-invariant.js';
 import { CLUSTERS, type ClusterName, forEachCluster } from './history.js';
 import type { BrokerMessage, ConsumedBatch } from './setup.js';
@@ -22,9 +22,14 @@ interface Consumer {
   readonly lastOfStream: Map<string, Written>;
 }
 
+/** The codes with which `replicateTopic` reports that a store has lost what it had confirmed. */
+const RESTORE_CODES: readonly unknown[] = ['restored', 'trimmed', 'sourceRestored', 'reusedPositions'];
+
 export class BrokerJudge {
   /** Rises whenever a consumer gets a message. */
   deliveries = 0;
+  private hasRestored = false;
+  private falseReport: string | undefined;
   private readonly written = new Map<string, Written>();
   private readonly consumers = forEachCluster((): Consumer => ({ received: new Set(), lastOfStream: new Map() }));
 
@@ -53,6 +58,17 @@ export class BrokerJudge {
     this.checkPlace(cluster, batch.segment, messages);
   }
 
+  /** The loop heals a write that a store has confirmed and then lost, so only its report shows that bug. */
+  reported(cluster: ClusterName, error: unknown): void {
+    if (this.hasRestored || !isRecord(error) || !RESTORE_CODES.includes(error.code)) return;
+    const cause = 'so a store has lost a write, or has returned a wrong window or progress';
+    this.falseReport ??= `reports: ${cluster} reports \`${error.code}\` without a restore, ${cause}: ${messageOf(error)}`;
+  }
+
+  checkReports(): void {
+    if (this.falseReport !== undefined) throw new BrokenInvariant(this.falseReport);
+  }
+
   /** Describes the first message that a consumer still lacks. */
   missing(): string | undefined {
     for (const message of this.written.values()) {
@@ -62,12 +78,13 @@ export class BrokerJudge {
     return undefined;
   }
 
-  /** Call the result when the cluster has gone back to this moment. */
+  /** Call the result just before the cluster goes back to this moment. */
   backUp(cluster: ClusterName): () => void {
     const { received, lastOfStream } = this.consumers[cluster];
     const consumer = { received: new Set(received), lastOfStream: new Map(lastOfStream) };
     const count = this.written.size;
     return () => {
+      this.hasRestored = true;
       this.consumers[cluster] = consumer;
       for (const message of this.written.values()) {
         if (message.origin === cluster && message.number > count) message.state = 'undone';

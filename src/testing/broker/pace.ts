@@ -121,7 +121,7 @@ export class Pace {
 }
 
 /** Lets all promise callbacks run. */
-function turn(): Promise<void> {
+export function turn(): Promise<void> {
   return new Promise((resolve) => setImmediate(resolve));
 }
 

@@ -32,7 +32,10 @@ export interface BrokerProcess<Requests extends object> {
   readonly peers: ReadonlyMap<string, Requests>;
   /** Give this to your loops, so that their pauses take no real time. Loops with their own timers work too, but more slowly. */
   readonly wait: (ms: number) => Promise<void>;
-  /** Give this the errors that your loops retry. They fail no test, but a failure shows the last one. */
+  /**
+   * Give this the errors and reports of your loops. A failure shows the last one. They fail the test only if `replicateTopic` reports
+   * a restore that has not happened.
+   */
   readonly onError: (error: unknown) => void;
   /** Aborts at a crash, and at the end. */
   readonly signal: AbortSignal;

@@ -1,5 +1,5 @@
 /** Fails and holds the statements of one cluster's store, through the hooks `intercept` and `interceptDecode`. */
-import type { Pace } from './pace.js';
+import { type Pace, turn } from './pace.js';
 
 /** An error that the test has caused. */
 export class Injected extends Error {}
@@ -125,6 +125,8 @@ export class StoreFaults {
     try {
       return await this.pace.track(call);
     } finally {
+      // A broker that responds too early sends its commit only now.
+      if (this.trap?.within === name) await turn();
       this.calls.splice(this.calls.indexOf(name), 1);
     }
   }

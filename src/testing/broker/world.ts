@@ -233,12 +233,12 @@ export class BrokerWorld {
     const putBack = await cluster.spared('backUp', () => setup.backUp?.());
     const putBackJudge = this.judge.backUp(cluster.name);
     this.putBack = async () => {
-      await cluster.spared('the function from `backUp`', () => putBack?.());
       putBackJudge();
+      await cluster.spared('the function from `backUp`', () => putBack?.());
     };
   }
 
-  /** The cluster is out of reach for a while, and no request from before the restore arrives after it. */
+  /** The cluster is out of reach for a moment, and no request from before the restore arrives after it. */
   private async restore(cluster: BrokerCluster, stops: boolean): Promise<void> {
     const { putBack } = this;
     if (putBack === undefined) return;
@@ -256,7 +256,7 @@ export class BrokerWorld {
     await putBack();
     await atMost(RESTORE_MS);
     if (stops) await cluster.open();
-    await this.pass('long');
+    await this.pass('short');
     for (const link of links) link.isCut = false;
   }
 
@@ -267,6 +267,7 @@ export class BrokerWorld {
     let since = { deliveries: -1, brokerMs: 0, realMs: 0 };
     for (;;) {
       const { obstacle, backlog = 0, isBusy = false } = await look();
+      judge.checkReports();
       if (obstacle === undefined && !isBusy) return;
       if (backlog < leastBacklog || judge.deliveries > since.deliveries) {
         since = { deliveries: judge.deliveries, brokerMs: pace.nowMs, realMs: performance.now() };

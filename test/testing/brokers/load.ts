@@ -9,6 +9,9 @@ import type { BrokerFactory } from 'isthmus/testing';
 /** A file of the repository, a text in that file, and the text that replaces it. */
 export type Edit = readonly [file: string, before: string, after: string];
 
+/** A name, the invariants of which the bug must break one, and its edits. */
+export type Bug = readonly [name: string, breaks: RegExp, ...edits: Edit[]];
+
 export interface Source {
   /** The file that exports `setup`. */
   readonly entry: string;

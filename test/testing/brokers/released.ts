@@ -1,9 +1,6 @@
 /** The tutorial's broker of release 0.11.0, and bugs to plant in it. Its files never change, so the edits stay valid. */
 import type { BrokerFactory } from 'isthmus/testing';
-import { type Edit, loadBroker } from './load.js';
-
-/** A name, the invariants of which the bug must break one, and its edits. */
-export type Bug = readonly [name: string, breaks: RegExp, ...edits: Edit[]];
+import { type Bug, type Edit, loadBroker } from './load.js';
 
 const LAYOUT = 'examples/tutorial/layout.ts';
 const PRUNE = 'examples/tutorial/prune.ts';

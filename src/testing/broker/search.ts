@@ -1,0 +1,112 @@
+/** How `testBroker` gets to know a broker, runs a history on it, and simplifies a history that fails. */
+import { messageOf } from '../../modules/errors.js';
+import { isInvalidSetup, type Search, type Shrinking } from '../histories/search.js';
+import { historyOf } from './courses.js';
+import { CLUSTERS, type ClusterName, type Habits, type History, KEYS, type Step } from './history.js';
+import { type BrokerFactory, type BrokerSetup, checkSetup } from './setup.js';
+import { describeHistory } from './words.js';
+import { BrokerWorld } from './world.js';
+
+/** The shortest tick. It costs real time only if the broker has its own timers. */
+const TICK_MS = { withWait: 25, withOwnTimers: 2 };
+
+/** `lacking` has the names of the missing hooks. Rejects if the broker fails without any fault. */
+export async function searchOn(setup: BrokerFactory<object>): Promise<{ search: Search<History>; lacking: string[] }> {
+  const { habits, lacking } = await survey(setup);
+  const search: Search<History> = {
+    suite: 'testBroker',
+    historyOf,
+    async failureOf(history, isInHurry) {
+      const outcome = await inWorld(setup, habits, isInHurry, (world) => world.run(history.steps));
+      return 'error' in outcome ? { history, error: outcome.error } : undefined;
+    },
+    simplify,
+    describe: (history) => describeHistory(history, habits),
+  };
+  return { search, lacking };
+}
+
+/** Runs `work` on three new clusters. Rejects only if the setup or the teardown fails. */
+async function inWorld<Result>(
+  setup: BrokerFactory<object>,
+  habits: Habits,
+  isInHurry: boolean,
+  work: (world: BrokerWorld) => Promise<Result>,
+): Promise<{ readonly result: Result } | { readonly error: unknown }> {
+  const made: BrokerSetup<object>[] = [];
+  const create = async (cluster: ClusterName) => {
+    const one = await setup(cluster);
+    checkSetup(one);
+    made.push(one);
+    return one;
+  };
+  try {
+    const setups = { east: await create('east'), west: await create('west'), north: await create('north') };
+    const world = new BrokerWorld(setups, habits, isInHurry);
+    try {
+      await world.open();
+      const result = await work(world);
+      await world.close();
+      return { result };
+    } catch (error) {
+      // An error of `close` must not hide the first one.
+      await Promise.allSettled([world.close()]);
+      return { error };
+    }
+  } finally {
+    for (const one of made) await one.teardown?.();
+  }
+}
+
+/** Writes to each cluster without any fault, to learn the names of the broker's requests, its speed, and the missing hooks. */
+async function survey(setup: BrokerFactory<object>): Promise<{ habits: Habits; lacking: string[] }> {
+  const outcome = await inWorld(setup, { requests: [], tickMs: TICK_MS.withOwnTimers }, false, async (world) => {
+    const { pace, clusters } = world;
+    const { east } = clusters;
+    for (const cluster of CLUSTERS) await clusters[cluster].produce(KEYS);
+    await world.catchUp();
+
+    // Now the senders know their destinations, so most of the next requests carry copies.
+    const requests = world.requestsOf('east', 'west');
+    const [count, startMs] = [requests.length, pace.nowMs];
+    await east.produce(KEYS);
+    await world.deliver();
+    const carriers = [...new Set(requests.slice(count))];
+    const leastMs = pace.isWaitUsed ? TICK_MS.withWait : TICK_MS.withOwnTimers;
+    const habits = {
+      requests: [...new Set(requests), ...carriers, ...carriers, ...carriers],
+      tickMs: Math.max(leastMs, Math.ceil((pace.nowMs - startMs) / 4)),
+    };
+
+    const { intercept, interceptDecode, backUp } = east.setup;
+    const hooks = { reshape: east.has('reshape'), prune: east.has('prune'), intercept, interceptDecode, backUp };
+    return { habits, lacking: Object.entries(hooks).flatMap(([name, hook]) => (hook ? [] : [name])) };
+  });
+  if ('result' in outcome) return outcome.result;
+  const { error } = outcome;
+  if (isInvalidSetup(error)) throw error;
+  throw new Error(`${messageOf(error)}\nThis happens without any fault, when a producer writes to each cluster.`, {
+    cause: error,
+  });
+}
+
+/** Tries fewer messages and shorter pauses in each step. */
+async function simplify({ best, accepts, leaveOutSteps }: Shrinking<History>): Promise<void> {
+  const tryFirst = async (i: number, choicesOf: (step: Step) => readonly Step[]) => {
+    const { steps } = best();
+    const step = steps[i];
+    for (const choice of step === undefined ? [] : choicesOf(step)) {
+      if (await accepts({ steps: steps.with(i, choice) })) return;
+    }
+  };
+  await leaveOutSteps();
+  for (const i of best().steps.keys()) {
+    await tryFirst(i, (step) => (step.pause === 'none' ? [] : [{ ...step, pause: 'none' }]));
+    await tryFirst(i, (step) => (step.type === 'write' && step.times > 1 ? [{ ...step, times: 1 }] : []));
+    await tryFirst(i, (step) => {
+      if (step.type !== 'write' || step.keys.length === 1) return [];
+      return [...new Set([step.keys[0], step.keys.at(-1)])].flatMap((key) => (key ? [{ ...step, keys: [key] }] : []));
+    });
+  }
+  await leaveOutSteps();
+}

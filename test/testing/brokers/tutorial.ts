@@ -1,0 +1,119 @@
+/** Bugs to plant in today's tutorial, whose store is asynchronous, and whose loop heals a restore. */
+import type { BrokerFactory } from 'isthmus/testing';
+import { type Bug, type Edit, loadBroker } from './load.js';
+
+const fileOf = (name: string) => `examples/tutorial/${name}.ts`;
+const CLIENTS = fileOf('clients');
+const LAYOUT = fileOf('layout');
+const MESSAGE = fileOf('message');
+const PRUNE = fileOf('prune');
+const RECEIVE = fileOf('receive');
+const SEND = fileOf('send');
+const STORE = fileOf('store');
+const TOPIC = fileOf('topic');
+
+export function tutorial(...edits: Edit[]): Promise<BrokerFactory<object>> {
+  return loadBroker({ entry: 'test/testing/brokers/tutorial-setup.ts', edits });
+}
+
+const WRONG_MESSAGES = /^(loss|duplicates|order|progress|reports)/;
+const STORE_ONCE = 'responses.push(await topic.transaction((writer) => storeOnce(writer, copies)));';
+
+export const RETURNING_POSITIONS: Bug = [
+  'gives new batches the positions of those that a restore has removed',
+  /^loss/,
+  [TOPIC, 'Math.max(Date.now(), lastMs)', '0'],
+];
+
+export const STORE_BUGS: readonly Bug[] = [
+  RETURNING_POSITIONS,
+  ['runs its transactions without a lock', WRONG_MESSAGES, [STORE, 'lastTurn.then(() => run(work))', 'run(work)']],
+  [
+    'reads the window before its transaction',
+    WRONG_MESSAGES,
+    [RECEIVE, STORE_ONCE, `copies.window = await topic.window(copies.segmentId, copies.producer); ${STORE_ONCE}`],
+    [RECEIVE, 'await writer.window(segmentId, producer)', 'copies.window'],
+  ],
+  [
+    'reads the seal before its transaction',
+    WRONG_MESSAGES,
+    [
+      RECEIVE,
+      STORE_ONCE,
+      `copies.state = await topic.segment(copies.segmentId).catch(() => ({ isSealed: true })); ${STORE_ONCE}`,
+    ],
+    [RECEIVE, '(await writer.segment(segmentId)).isSealed', 'copies.state.isSealed'],
+    [TOPIC, 'if (isSealed) throw', 'if (false) throw'],
+  ],
+  [
+    'lets a producer write to a segment that has just been sealed',
+    WRONG_MESSAGES,
+    [
+      CLIENTS,
+      'return topic.transaction(async (writer) => {\n    const segments',
+      'return topic.layout().then(({ active }) => topic.transaction(async (writer) => {\n    const segments',
+    ],
+    [CLIENTS, 'active: (await writer.layout()).active', 'active'],
+    [CLIENTS, 'part.messages));\n    }\n  });', 'part.messages));\n    }\n  }));'],
+    [TOPIC, 'if (isSealed) throw', 'if (false) throw'],
+  ],
+  [
+    'reads the windows of the parents before their seal',
+    WRONG_MESSAGES,
+    [LAYOUT, 'export function commitLayout', 'export async function commitLayout'],
+    [
+      LAYOUT,
+      'return topic.transaction(async (writer) => {\n    const before',
+      `const early = new Map();
+      for (const { segmentId } of (await topic.layout()).active) early.set(segmentId, await topic.windows(segmentId));
+      return topic.transaction(async (writer) => {
+        writer.windows = async (segmentId) => early.get(segmentId) ?? [];
+        const before`,
+    ],
+  ],
+  [
+    'responds before its commit',
+    WRONG_MESSAGES,
+    [
+      RECEIVE,
+      STORE_ONCE,
+      'responses.push(await new Promise((resolve, reject) => topic.transaction((writer) => storeOnce(writer, copies).then(resolve)).catch(reject)));',
+    ],
+  ],
+  [
+    'finds the next batch by its index alone after a failover',
+    WRONG_MESSAGES,
+    [TOPIC, 'while (index > 0 &&', 'while (false &&'],
+  ],
+  [
+    'takes a segment with the same id for the same segment after a restore',
+    /^(placement|loss|duplicates|order)/,
+    [RECEIVE, 'createdAtMs: segment.createdAtMs', 'createdAtMs: copies.copies[0].createdAtMs'],
+  ],
+  [
+    'inherits only the windows of the last parent',
+    WRONG_MESSAGES,
+    [LAYOUT, 'windows.concat(await writer.windows(segmentId))', 'await writer.windows(segmentId)'],
+  ],
+  [
+    'keeps one progress for all destinations',
+    /^reports/,
+    [SEND, 'return {\n    cluster:', "to = 'all';\n  return {\n    cluster:"],
+  ],
+  ['stamps a batch with the hash of one message', /^placement/, [MESSAGE, 'hashes.at(-1)', 'hashes.at(0)']],
+  ['prunes when one destination is drained', WRONG_MESSAGES, [PRUNE, '...areDrained]', 'areDrained.includes(true)]']],
+  [
+    'deletes segment 10 together with segment 1',
+    /there is no segment \d\d|^(loss|duplicates|progress)/,
+    [TOPIC, '/`)) await this.transaction.remove', '`)) await this.transaction.remove'],
+  ],
+  [
+    'caches its layout beyond a failover',
+    WRONG_MESSAGES,
+    [
+      SEND,
+      'layout: () => topic.layout(),',
+      'layout: async () => { const layout = await topic.layout(); return layout.epoch > (topic.cached?.epoch ?? -1) ? (topic.cached = layout) : topic.cached; },',
+    ],
+  ],
+];
