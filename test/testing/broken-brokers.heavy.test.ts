@@ -21,12 +21,14 @@ describe.each([
   ['the broker of 0.11.0', [...BROKER_BUGS, ...SENDER_BUGS], released],
   ["the tutorial's broker", STORE_BUGS, tutorial],
 ])('in %s', (_, bugs, load) => {
-  it.each(bugs)('each set of seeds finds that the broker %s', { timeout: 900_000 }, async (_, breaks, ...edits) => {
-    const setup = await load(...edits);
-    const failures: (string | undefined)[] = [];
-    for (let set = 0; set < 10; set++) failures.push(await firstFailure(setup, set).catch(messageOf));
-    // Another history can show the same bug through another invariant.
-    expect(failures).toEqual(Array(10).fill(expect.stringMatching(/^[a-z]+: |^there is no segment/)));
-    expect(failures).toContainEqual(expect.stringMatching(breaks));
-  });
+  for (const [name, breaks, ...edits] of bugs) {
+    it(`each set of seeds finds that the broker ${name}`, { timeout: 900_000 }, async () => {
+      const setup = await load(...edits);
+      const failures: (string | undefined)[] = [];
+      for (let set = 0; set < 10; set++) failures.push(await firstFailure(setup, set).catch(messageOf));
+      // Another history can show the same bug through another invariant.
+      expect(failures).toEqual(Array(10).fill(expect.stringMatching(/^[a-z]+: |^there is no segment/)));
+      expect(failures).toContainEqual(expect.stringMatching(breaks));
+    });
+  }
 });
