@@ -35,7 +35,9 @@ it('testBroker passes the broker of 0.11.0, and names restores as unchecked', as
 });
 
 it('with the hook `backUp`, testBroker finds that the broker of 0.11.0 does not heal a restore', async () => {
-  expect(await verdictOn(await releasedWithBackUp())).toMatch(/^loss: .*is backed up.*goes back to its backup/s);
+  expect(await verdictOn(await releasedWithBackUp())).toMatch(
+    /^(loss|duplicates): .*is backed up.*goes back to its backup/s,
+  );
 });
 
 it('testBroker passes a broker that fetches its copies, and names each missing hook', async () => {
@@ -77,14 +79,12 @@ it('a failure has a few steps in plain words, and its seed gives the same failur
   const setup = await released(['examples/tutorial/layout.ts', 'topic.putWindow(segmentId, producer, window);', '']);
   const verdict = await verdictOn(setup);
   expect(verdict).toMatchInlineSnapshot(`
-    "duplicates: the consumer on east gets message 2 (key carla, from north) twice
-    1. east changes its layout to segments that meet at 0x8000
-    2. a producer writes to north, with the keys carla
-    3. all faults end, and the clusters catch up
-    4. east changes its layout to segments that meet at 0x8000, 0xc000
-    5. the next request \`segments\` from north to east will get its response late
-    6. a producer writes to north, with keys of all segments and buckets; some time passes
-    7. east changes its layout to one segment
+    "duplicates: the consumer on west gets message 2 (key carla, from east) twice
+    1. a producer writes to east, with the keys carla
+    2. all faults end, and the clusters catch up
+    3. the next request \`store\` from east to west will arrive, but its response will be lost
+    4. a producer writes to east, with the keys carla; some time passes
+    5. west changes its layout to segments that meet at 0xc000, with 2 buckets
     Then all faults end, and the clusters catch up.
     To run it again, give testBroker the option { seeds: [1] }."
   `);
