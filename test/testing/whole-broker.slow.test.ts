@@ -118,6 +118,11 @@ it.each<[string, (broker: OpenBroker<object>) => object, RegExp]>([
   expect(await verdictOn(changed(pulling(), change))).toMatch(expected);
 });
 
+it('testBroker refuses a hook `intercept` that never calls `step`, because no fault would strike the store', async () => {
+  const verdict = await verdictOn(async (cluster) => ({ ...(await pulling()(cluster)), intercept: () => undefined }));
+  expect(verdict).toMatch(/^the hook `intercept` does not report any statement/);
+});
+
 it('testBroker closes each process and tears down each cluster, also after a failure', async () => {
   const open = new Set<unknown>();
   const setup = pulling({ passesOn: true });

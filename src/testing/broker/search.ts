@@ -1,6 +1,7 @@
 /** How `testBroker` gets to know a broker, runs a history on it, and simplifies a history that fails. */
 import { messageOf } from '../../modules/errors.js';
 import { isInvalidSetup, type Search, type Shrinking } from '../histories/search.js';
+import { check } from '../suite/index.js';
 import { historyOf } from './courses.js';
 import { CLUSTERS, type ClusterName, type Habits, type History, KEYS, type Step } from './history.js';
 import { type BrokerFactory, type BrokerSetup, checkSetup } from './setup.js';
@@ -79,6 +80,7 @@ async function survey(setup: BrokerFactory<object>): Promise<{ habits: Habits; l
     };
 
     const { intercept, interceptDecode, backUp } = east.setup;
+    check(!intercept || east.faults.hasSeenStatement, 'the hook `intercept` does not report any statement');
     const hooks = { reshape: east.has('reshape'), prune: east.has('prune'), intercept, interceptDecode, backUp };
     return { habits, lacking: Object.entries(hooks).flatMap(([name, hook]) => (hook ? [] : [name])) };
   });
