@@ -21,14 +21,14 @@ export function setup(cluster) {
         produce: (messages) => produce(topic, messages),
         consume() {
           const deliveries = consume(topic);
-          acknowledge(topic, deliveries);
+          void acknowledge(topic, deliveries);
           const { segments } = topic.layout();
           return deliveries.map(({ segmentId, messages }) => ({ segment: segments.get(segmentId), messages }));
         },
         backlog: () => replicators.reduce((sum, { to }) => sum + topic.backlog(to), 0),
         reshape(shape) {
           const layout = topic.layout();
-          commitLayout(topic, layout.epoch, applyShape(layout, shape, { nowMs: Date.now() }));
+          return commitLayout(topic, layout.epoch, applyShape(layout, shape, { nowMs: Date.now() }));
         },
         prune: () => prune(topic, replicators),
       };
