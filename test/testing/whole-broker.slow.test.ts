@@ -1,5 +1,6 @@
 /** `testBroker` must pass correct brokers of any design, and explain what is wrong with a broker or its setup. */
-import { type BrokerFactory, type OpenBroker, testBroker } from 'isthmus/testing';
+import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
+import { type BrokerFactory, type BrokerMessage, type OpenBroker, testBroker } from 'isthmus/testing';
 import { beforeEach, expect, it, onTestFinished, vi } from 'vitest';
 import { pulling } from './brokers/pulling.js';
 import { released, releasedWithBackUp } from './brokers/released.js';
@@ -60,6 +61,31 @@ it('testBroker passes a broker with its own timers', async () => {
 
 it('testBroker waits for a slow broker for as long as messages arrive, also without any patience', async () => {
   expect(await verdictOn(pulling({ isSlow: true }), { seeds: 1 })).toBe('accepted');
+});
+
+it.each([
+  ['waits five minutes for a call whose statements go on', true, /^accepted$/],
+  ['gives up a call without statements', false, /^progress: `consume` on east does not return within/],
+])('testBroker %s', async (_, hasStatements, expected) => {
+  let nowMs = 0;
+  const clock = vi.spyOn(performance, 'now').mockImplementation(() => nowMs);
+  onTestFinished(() => clock.mockRestore());
+  let step = (): unknown => undefined;
+  const slow = changed(pulling(), (broker) => ({
+    async produce(messages: BrokerMessage[]) {
+      // The first call shows that the store takes real time.
+      if (nowMs === 0) nowMs = await sleep(1).then(() => nextTurn(1));
+      return broker.produce(messages);
+    },
+    async consume() {
+      for (; nowMs < 300_000; nowMs += 10_000) await sleep(5, hasStatements && step());
+      return broker.consume();
+    },
+  }));
+  const intercept = (given: typeof step) => {
+    step = given;
+  };
+  expect(await verdictOn(async (cluster) => ({ ...(await slow(cluster)), intercept }), { seeds: 1 })).toMatch(expected);
 });
 
 it('testBroker finds a copy that travels on, even if no cluster stores it twice', async () => {

@@ -9,8 +9,11 @@ import { BrokenInvariant } from '../histories/broken-invariant.js';
 import { watched } from '../suite/index.js';
 import { VirtualClock } from '../virtual-clock.js';
 
-/** A call of the test that takes longer than this hangs, unless the setup has more patience. In real milliseconds. */
-const CALL_MS = 30_000;
+/**
+ * A call hangs if it takes longer than the setup's patience, than `leastMs` of real time, and than `slowestCalls` times the slowest
+ * call. While a real store runs statements, the call may take `busyFactor` times as long. The statements may be those of a loop.
+ */
+const CALL = { leastMs: 30_000, slowestCalls: 50, busyFactor: 20 };
 
 /** A wait lasts at least a tick, or this long, which saves polls. Longer waits are exact, because a loop may count them as its clock. */
 const EXACT_MS = 100;
@@ -23,6 +26,8 @@ export class Pace {
   isWaitUsed = false;
   /** The longest call so far, in real milliseconds. */
   slowestMs = 0;
+  /** The real time of the last statement that the hook `intercept` has reported. */
+  lastStatementMs: number | undefined;
   private readonly clock = new VirtualClock(0);
   private leastWaitMs = 1;
   private latencyMs = 0;
@@ -77,11 +82,9 @@ export class Pace {
   /** Lets time pass until `work` has ended, or until `isEnough` returns true. `name` is for the error if it hangs. */
   async until(name: string, work: Promise<unknown>, isEnough = () => false): Promise<void> {
     const { isSettled } = watched(work);
-    const limitMs = Math.max(CALL_MS, this.patienceMs ?? 0);
-    const endMs = performance.now() + limitMs;
+    const startMs = performance.now();
     for (await turn(); !isSettled() && !isEnough(); ) {
-      if (performance.now() > endMs)
-        throw new BrokenInvariant(`progress: ${name} does not return within ${limitMs} ms`);
+      this.checkHang(name, startMs);
       if (!this.isHolding) await atMost(this.tickMs, work);
       if (!isSettled()) await this.advance(this.tickMs, this.isHolding);
     }
@@ -112,6 +115,14 @@ export class Pace {
     if (!this.isWaitUsed) return atMost(ms);
     if (this.latencyMs > 0) await atMost(Math.min(ms, this.latencyMs));
     if (this.running.size > 0 && !this.isHolding) await atMost(ms, Promise.allSettled(this.running));
+  }
+
+  private checkHang(name: string, startMs: number): void {
+    const nowMs = performance.now();
+    const limitMs = Math.max(CALL.leastMs, this.patienceMs ?? 0, CALL.slowestCalls * this.slowestMs);
+    const isStoreBusy = this.slowestMs > 0 && nowMs - (this.lastStatementMs ?? startMs) < limitMs;
+    if (nowMs - startMs <= (isStoreBusy ? CALL.busyFactor : 1) * limitMs) return;
+    throw new BrokenInvariant(`progress: ${name} does not return within ${Math.round(nowMs - startMs)} ms`);
   }
 
   private measured(ms: number): void {

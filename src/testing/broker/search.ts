@@ -80,7 +80,7 @@ async function survey(setup: BrokerFactory<object>): Promise<{ habits: Habits; l
     };
 
     const { intercept, interceptDecode, backUp } = east.setup;
-    check(!intercept || east.faults.hasSeenStatement, 'the hook `intercept` does not report any statement');
+    check(!intercept || pace.lastStatementMs !== undefined, 'the hook `intercept` does not report any statement');
     const hooks = { reshape: east.has('reshape'), prune: east.has('prune'), intercept, interceptDecode, backUp };
     return { habits, lacking: Object.entries(hooks).flatMap(([name, hook]) => (hook ? [] : [name])) };
   });

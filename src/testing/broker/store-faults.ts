@@ -17,8 +17,6 @@ interface Trap {
 export class StoreFaults {
   /** If true, each decoding fails. */
   isDecodeBroken = false;
-  /** True once the hook `intercept` has reported a statement. */
-  hasSeenStatement = false;
   private trap: Trap | undefined;
   /** The name of the call that `failInTurn` has chosen, and the index of its next failing statement. */
   private sweep: { readonly within: string; index: number } | undefined;
@@ -42,7 +40,7 @@ export class StoreFaults {
   }
 
   readonly step = (): Promise<void> | undefined => {
-    this.hasSeenStatement = true;
+    this.pace.lastStatementMs = performance.now();
     if (this.sparedCalls > 0) return undefined;
     if (this.hasCrashed) return fail();
     const { trap, flakiness } = this;
