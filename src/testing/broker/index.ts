@@ -1,0 +1,53 @@
+/** One property for a whole broker in any format: three of its clusters replicate to each other through random histories. */
+import { checkedSeeds, searchHistories } from '../histories/search.js';
+import { lackOfHook, printUnchecked, type RegisterTest } from '../suite/index.js';
+import { searchOn } from './search.js';
+import type { BrokerFactory } from './setup.js';
+
+export type { BrokerFactory, BrokerMessage, BrokerProcess, BrokerSetup, ConsumedBatch, OpenBroker } from './setup.js';
+
+/** The options of `testBroker`. */
+export interface BrokerTestOptions {
+  /** The number of histories, or a list of their seeds. Default: 30. */
+  readonly seeds?: number | readonly number[];
+}
+
+export const DEFAULT_SEEDS = 30;
+
+const DUTIES: Readonly<Record<string, string>> = {
+  reshape: 'splits, merges and buckets',
+  interceptDecode: 'batches that cannot be opened',
+};
+
+/**
+ * Registers the test of a whole broker in any format, with the loop of isthmus or with its own sender. Three clusters take writes,
+ * change their layouts, prune and crash, while requests between them are lost, late and repeated. Each consumer must get each
+ * message once, in the order of its key, and in its segment and bucket. No copy may travel on, and no backlog may stay. A failure
+ * is shrunk to a few steps.
+ *
+ * `setup` creates the store of the named cluster, anew for each history. Give the test a time limit of two minutes, or more for a
+ * store on a server. Throws `invalidArgument` for invalid seeds.
+ *
+ * @example
+ * ```ts
+ * testBroker((cluster) => {
+ *   const store = newStore();
+ *   return { open: (process) => startMyBroker(cluster, store, process) };
+ * }, it);
+ * ```
+ */
+export function testBroker<Requests extends object>(
+  setup: BrokerFactory<Requests>,
+  test: RegisterTest,
+  options: BrokerTestOptions = {},
+): void {
+  const seeds = checkedSeeds(options.seeds ?? DEFAULT_SEEDS);
+  test('Broker: through all faults, each message arrives once, in order, and in its segment and bucket', async () => {
+    const { search, lacking } = await searchOn(setup);
+    await searchHistories(search, seeds);
+    printUnchecked(
+      'Broker',
+      lacking.map((hook) => lackOfHook(hook, DUTIES[hook])),
+    );
+  });
+}
