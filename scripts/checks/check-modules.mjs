@@ -16,10 +16,12 @@ const LIMITS = {
   're-batcher': 42,
   'dedup-keys': 15,
   'merge-rule': 14,
-  'send-queue': 32,
+  'send-queue': 66,
   forwarding: 62,
 };
-/** The same with gzip, where the manual states it. */
+/** A program that imports only `SendQueue` must not get the loop of the same entry point. */
+const BARE_QUEUE_LIMIT = 32;
+/** The limits with gzip, where the manual states it. */
 const GZIP_LIMITS = { forwarding: 22 };
 
 const project = resolve(process.argv[2]);
@@ -48,6 +50,12 @@ for (const [name, limit] of Object.entries(LIMITS)) {
   if (printed === '' || printed !== onNode)
     throw new Error(`the example of ${name} prints on Node:\n${onNode}and without it:\n${printed}`);
 }
+
+const bareQueue = join(project, 'bare-queue.js');
+writeFileSync(bareQueue, "export { SendQueue } from 'isthmus/send-queue';");
+const queueSize = Buffer.byteLength(await bundle(bareQueue, 'iife')) / 1_000;
+console.log(`SendQueue alone: ${queueSize.toFixed(1)} kB minified`);
+if (queueSize > BARE_QUEUE_LIMIT) throw new Error(`SendQueue has ${queueSize} kB; the limit is ${BARE_QUEUE_LIMIT} kB`);
 
 /** Returns one minified script. Throws if the entry needs a module of Node or another package. */
 async function bundle(entry, format) {

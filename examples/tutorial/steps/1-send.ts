@@ -6,7 +6,7 @@ import { replicate } from '../send.js';
 import { memoryStore } from '../store.js';
 import { consumedText, countsText, messagesFor, newHost, shapeText, untilCaughtUp } from './helpers.js';
 
-console.log('1. Replicate');
+console.log('1. Send and receive');
 
 // Both clusters have a boundary at 0x8000. West has another at 0x4000, between the keys carla and anna.
 const east = await openTopic('east', memoryStore(), [0x8000]);
