@@ -122,7 +122,8 @@ function checkTutorial() {
     return execFileSync(process.execPath, [fileURLToPath(import.meta.resolve('tsx/cli')), ...args], how);
   };
   run('--test', 'tutorial/replicator.test.ts');
-  const printed = run('tutorial/steps/6-three-clusters.ts');
+  // This file of an earlier manual runs the last step.
+  const printed = run('tutorial/steps/8-three-clusters.ts');
   if (!readFileSync(join(installed, 'docs/library/tutorial.md'), 'utf8').includes(`\`\`\`text\n${printed}\`\`\``))
     throw new Error(`the page of the tutorial does not show what its last step prints:\n${printed}`);
 }

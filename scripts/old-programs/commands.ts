@@ -12,7 +12,7 @@ const ROOT = fileURLToPath(new URL('../..', import.meta.url));
 const TSX = fileURLToPath(import.meta.resolve('tsx/cli'));
 
 /** These need a server or a further package. Other checks run them: the tests of each example, and `checkTutorial`. */
-const NEEDS_MORE = /^(kafka|postgres|sql-copier|sqlite-broker)\/|\.test\.ts$/;
+const NEEDS_MORE = /^(avro|kafka|postgres|sql-copier|sqlite-broker)\/|^tutorial\/(server|steps\/8-)|\.test\.ts$/;
 
 const git = (...args: readonly string[]): string => execFileSync('git', args, { cwd: ROOT, encoding: 'utf8' });
 
