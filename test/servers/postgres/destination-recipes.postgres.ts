@@ -22,6 +22,7 @@ import {
   RECIPE_TABLES,
   REFILL_MIRROR,
   REFILL_ORDERS,
+  REFILL_ORDERS_BY_DELETE,
 } from './manual-sql.js';
 
 type Recipe = Pick<PostgresDestinationOptions<Message, pg.PoolClient>, 'write' | 'onRejected' | 'startsEmpty'>;
@@ -251,6 +252,78 @@ describe('the refill of the manual', () => {
     expect(await orderBodies()).toEqual([1, 2]);
   });
 
+  describe.each(['read committed', 'repeatable read'])('in a session whose default is %s', (isolation) => {
+    /** Runs a refill, and lets a write go on after the first `count` of its statements. */
+    async function refillAround(statements: readonly string[], count: number, finishWrite: () => Promise<unknown>) {
+      const session = await poolOf(stage.url).connect();
+      try {
+        await session.query(`set default_transaction_isolation = '${isolation}'`);
+        for (const statement of statements.slice(0, count)) await session.query(statement);
+        let hasEnded = false;
+        const writing = finishWrite().finally(() => {
+          hasEnded = true;
+        });
+        const isWaiting = async () => (await stage.sql('select 1 from pg_locks where not granted')).length > 0;
+        await expect.poll(async () => hasEnded || (await isWaiting()), { interval: 5 }).toBe(true);
+        for (const statement of statements.slice(count)) await session.query(statement);
+        await writing;
+      } finally {
+        session.release(true);
+      }
+    }
+
+    it.each<[string, string, string, Recipe, string]>([
+      ['TRUNCATE', 'orders', REFILL_ORDERS, foreignKey, 'orders'],
+      ['DELETE', 'orders', REFILL_ORDERS_BY_DELETE, foreignKey, 'orders'],
+      ['a mirror', 'customers', REFILL_MIRROR, mirror, 'live_customers'],
+    ])(
+      'of %s loses and repeats no first record of a partition, whenever it commits',
+      async (_, name, sql, recipe, table) => {
+        const statements = sql.split(';').filter((statement) => statement.trim() !== '');
+        // Without `startsEmpty`, no refusal can hide a duplicate.
+        const unguarded = { ...recipe, startsEmpty: [] };
+        for (const value of ['1', '{'])
+          for (let count = 0; count <= statements.length; count++) {
+            await (await openRecipe(name, unguarded))([], 1);
+            await refillAround(statements, count, await beginFirstWrite(name, unguarded, value));
+            await (await openRecipe(name, unguarded))([['anna', value]]);
+            const stored = [
+              ...(await stage.sql(`select body::text from ${table}`)),
+              ...(await rejectedIn(`rejected_${name}`)),
+            ];
+            expect(stored, `after ${count} statements`).toEqual([value]);
+            await stage.sql(sql);
+          }
+      },
+    );
+  });
+
+  /** Begins the write or the rejection of the first record of partition 0, which pauses before its insert. */
+  async function beginFirstWrite(name: string, recipe: Recipe, value: string): Promise<() => Promise<unknown>> {
+    let finish: (() => void) | undefined;
+    const pause = () =>
+      new Promise<void>((resolve) => {
+        finish = resolve;
+      });
+    const store = await openRecipe(name, {
+      ...recipe,
+      async write(client, messages) {
+        if (value !== '{') await pause();
+        await recipe.write(client, messages);
+      },
+      async onRejected(client, message, error) {
+        await pause();
+        await recipe.onRejected?.(client, message, error);
+      },
+    });
+    const writing = store([['anna', value]]);
+    await expect.poll(() => finish, { interval: 5 }).toBeDefined();
+    return () => {
+      finish?.();
+      return writing;
+    };
+  }
+
   it('allows another number of databases, and stores a rejected record once', async () => {
     await (await openRecipe('orders', foreignKey))(ORDERS);
     await expect(openRecipe('orders', foreignKey, stage.urls)).rejects.toThrow('was first used as');
@@ -310,7 +383,7 @@ describe('a refill beside another copy', () => {
     await session.query('rollback');
     expect(await orderBodies()).toEqual([1]);
 
-    await session.query(REFILL_ORDERS.replace(/TRUNCATE (\w+), (\w+);/, 'DELETE FROM $1; DELETE FROM $2;'));
+    await session.query(REFILL_ORDERS_BY_DELETE);
     expect(await orderBodies()).toEqual([]);
     await (await openRecipe('orders', foreignKey))([['anna', '1']]);
     expect([await orderBodies(), await finishDump()]).toEqual([[1], 0]);

@@ -9,6 +9,10 @@ function blockOf(page: string, part: string): string {
 
 export const RECIPE_TABLES = read('examples/postgres/tables.sql');
 export const REFILL_ORDERS = blockOf('postgres.md', 'TRUNCATE');
+export const REFILL_ORDERS_BY_DELETE = REFILL_ORDERS.replace(
+  /TRUNCATE .*;/,
+  blockOf('postgres.md', 'DELETE FROM orders'),
+);
 export const NEXT_OFFSETS = blockOf('postgres.md', 'next_offset');
 export const REFILL_MIRROR = blockOf('postgres-recipes.md', 'SET body = NULL');
 export const FORGET_PARTITIONS = blockOf('postgres-recipes.md', 'SET kafka_partition');
