@@ -19,15 +19,12 @@ export const OUTBOX_SCHEMA = `
 
 /** Call this at the end of your application's transaction, because other appends wait until that transaction ends. */
 export async function append(query: Query, key: string, value: string): Promise<void> {
-  // 1. Make this commit durable before a reader sees it. Otherwise a crash could give its position to another record.
-  await query(
-    "SELECT set_config('synchronous_commit', 'on', true) WHERE current_setting('synchronous_commit') = 'off'",
-  );
-
-  // 2. The update locks the counter until the commit, so no later position can become visible before this position.
+  // The update locks the counter until the commit, so no later position can become visible before this position.
+  // RETURNING makes the commit durable before a reader sees it. Otherwise a crash could give its position to another record.
   await query(
     `WITH head AS (UPDATE outbox_head SET last_position = last_position + 1 RETURNING last_position)
-     INSERT INTO outbox SELECT last_position, $1, $2 FROM head`,
+     INSERT INTO outbox SELECT last_position, $1, $2 FROM head
+     RETURNING (SELECT set_config('synchronous_commit', 'on', true) WHERE current_setting('synchronous_commit') = 'off')`,
     [key, value],
   );
 }

@@ -64,15 +64,15 @@ function storeIn(values: string[]): TopicDestination<Item> {
   };
 }
 
-it('the outbox reader copies each record from after a crash, also if the application has its own transactions', async () => {
-  const url = await server.createDatabase('outbox');
+it.each(['inside', 'outside'])('the outbox reader loses no append %s a transaction in a crash', async (where) => {
+  const url = await server.createDatabase(`outbox_${where}`);
   await run(url, OUTBOX_SCHEMA);
   await run(url, 'CHECKPOINT');
   const write = (values: readonly string[]) =>
     asApplication(url, async (query) => {
-      await query('BEGIN');
+      if (where === 'inside') await query('BEGIN');
       for (const value of values) await append(query, 'anna', value);
-      await query('COMMIT');
+      if (where === 'inside') await query('COMMIT');
     });
   const database = openDatabase(url);
   const outbox = await openOutbox(database);
