@@ -42,6 +42,8 @@ const tables = await openPostgresDestination(pool, {
   startsEmpty: ['orders', 'totals', 'rejected'],
   async write(client, records) {
     await write(client, records);
+    // A deferred constraint would otherwise reject the records only at the commit, after the monitor has counted them as written.
+    await client.query('set constraints all immediate');
     monitor.onWritten();
   },
   async onRejected(client, record, error) {

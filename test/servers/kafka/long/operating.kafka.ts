@@ -174,6 +174,15 @@ it('the monitored example shows orders that a migration sets aside, until they a
   await awaitResponse('/health', /^200 ok$/);
 });
 
+it('the monitored example is unhealthy if a deferred constraint sets each order aside', async () => {
+  const { stage, awaitResponse } = await startMonitored('deferred');
+  await stage.query(`create table known (name text primary key);
+    alter table orders add foreign key (customer) references known deferrable initially deferred`);
+  await stage.send(30, { format: 'order' });
+  await awaitResponse('/metrics', /^kafka_copy_set_aside_records\{topic="deferred"\} 30$/m);
+  await awaitResponse('/health', /^503 the last 30 records were all set aside: .*foreign key/m);
+});
+
 it('the monitored example is unhealthy during a missing table, a blocked write and a hung broker, and only then', async () => {
   const { stage, example, countOrders, awaitResponse } = await startMonitored('monitored');
   const sendOrder = () => stage.send(1, { format: 'order', partition: 1 });
