@@ -297,6 +297,11 @@ export class TopicReplicator implements Run {
       this.continues(source.cluster, this.sourceLayout, layout) ? this.status().segments : [];
     const mayOweCopies = (segmentId: number) => {
       const driver = this.segments.get(segmentId);
+      if (this.awaitsCheck(driver)) {
+        // The next regular poll can be seconds away. It is early enough for a check that has failed.
+        if (driver?.knowsStart && this.remoteLayout && !driver.checker.failure) driver.checker.poll(false);
+        return true;
+      }
       // A later run follows a restore. With claims, a segment may never start in this process.
       return driver?.knowsStart ? driver.mayOweCopies : !this.shared.isFirst && source.claims === undefined;
     };
@@ -306,6 +311,14 @@ export class TopicReplicator implements Run {
       if (!stopping.aborted) throw error;
       throw new IsthmusError('invalidState', this.refusal ?? 'the replicator has stopped before all was replicated');
     });
+  }
+
+  /** True until this run knows whether a restore has removed copies of a segment. The subscription on the source does not show that. */
+  private awaitsCheck(driver: SegmentDriver | undefined): boolean {
+    // With claims, another process may have the segment.
+    if (driver === undefined) return this.isStarted && this.source.claims === undefined;
+    // A segment that has stopped checks nothing any more. Its successor moves the subscription.
+    return (this.hasFoundRestore || !driver.isBacklogProven) && driver.status().state !== 'stopped';
   }
 
   status(): ReplicatorStatus {

@@ -144,7 +144,8 @@ export interface Replicator extends AsyncIterable<ReplicatorEvent> {
   /**
    * Resolves when each entry that the source has now is stored on the remote, or was left out, for example because it has expired.
    * It keeps waiting while the remote is down, a segment is paused or an entry is held. Rejects when the signal aborts, and with
-   * `invalidState` if the replicator stops first.
+   * `invalidState` if the replicator stops first. After `start`, it also waits until each segment of this process has checked
+   * whether a restore has removed its copies. For a segment that this process has not claimed, it trusts the source's subscription.
    */
   untilReplicated(signal?: AbortSignal): Promise<void>;
   status(): ReplicatorStatus;

@@ -1,0 +1,54 @@
+/** A job starts a replicator, waits until all is replicated, and stops. After a restore, the subscription on the source misleads it. */
+import { describe, expect, it } from 'vitest';
+import { HIGH, type Keeper, LOW, RestoreStage } from './restore-stage.js';
+
+/** The copies at the moment at which `untilReplicated` resolves; undefined if it has not resolved after three seconds. */
+async function copiesWhenReplicated(stage: RestoreStage): Promise<number[] | undefined> {
+  let copies: number[] | undefined;
+  stage.replicator?.untilReplicated().then(
+    () => (copies = stage.copies),
+    () => undefined,
+  );
+  await stage.write();
+  return copies;
+}
+
+const KEEPERS: readonly Keeper[] = ['own store', 'source', 'remote'];
+
+describe.each(['window', 'readBack'] as const)('untilReplicated with dedup by %s', (dedup) => {
+  it.each(KEEPERS)('waits for the copies that were lost before the start, with cursors on: %s', async (keeper) => {
+    const stage = new RestoreStage(keeper, dedup);
+    stage.start();
+    await stage.write(LOW);
+    const restore = stage.backUp('remote');
+    await stage.write(LOW, HIGH);
+    await stage.stop();
+    restore();
+    stage.start();
+    expect(await copiesWhenReplicated(stage)).toEqual([0, 1, 2]);
+  });
+
+  it('waits for the lost copies of a drained segment, whose children have no entries', async () => {
+    const stage = new RestoreStage('own store', dedup);
+    stage.start();
+    await stage.write(LOW);
+    const restore = stage.backUp('remote');
+    await stage.write(LOW, HIGH);
+    stage.split(0, 'source');
+    await stage.settle();
+    await stage.stop();
+    restore();
+    stage.start();
+    expect(await copiesWhenReplicated(stage)).toEqual([0, 1, 2]);
+  });
+
+  it.each([false, true])('does not wait for a poll after a healthy restart (paused: %s)', async (isPaused) => {
+    const stage = new RestoreStage('own store', dedup);
+    stage.start();
+    await stage.write(LOW, HIGH);
+    await stage.stop();
+    stage.start();
+    if (isPaused) stage.replicator?.pause();
+    expect(await copiesWhenReplicated(stage)).toEqual([0, 1]);
+  });
+});
