@@ -4,8 +4,8 @@
  */
 import { type AuditProgress, copyIn, whyLeftOut } from '../../core/comparison/index.js';
 import { type Entry, hasReached, parseEntry, type SourcePosition } from '../../modules/entry/index.js';
-import type { Segment } from '../../modules/layout/index.js';
-import { createdAgainText, isCreatedAgain } from './bookmark.js';
+import type { Layout, Segment } from '../../modules/layout/index.js';
+import { createdAgainText, createdAtMsOf, isCreatedAgain } from './bookmark.js';
 import { type ComparedPorts, timeOfDay } from './compare.js';
 import { type ReaderOptions, TopicReader } from './reader.js';
 
@@ -20,10 +20,14 @@ type Traced = AuditProgress & { readonly traces: NonNullable<AuditProgress['trac
 export async function isEmptiedOnBoth(ports: ComparedPorts, before: Traced, options: ReaderOptions): Promise<boolean> {
   const source = new TopicReader(ports.source, options);
   const destination = new TopicReader(ports.destination, options);
-  if (!isCreatedAgain(before.traces.destination, await destination.layout())) return false;
+  const destinationLayout = await destination.layout();
+  if (!isCreatedAgain(before.traces.destination, destinationLayout)) return false;
   const layout = await source.layout();
-  const hasComparedCopies = before.spans.length > 0 && !isCreatedAgain(before.traces.source, layout);
-  if (hasComparedCopies) return false;
+  if (!isCreatedAgain(before.traces.source, layout)) {
+    const hasComparedCopies = before.spans.length > 0;
+    // An old source can have sent messages before the audit began, and have deleted them since.
+    if (hasComparedCopies || isFromEarlierStep(layout, destinationLayout)) return false;
+  }
   // An application can have written to the new source while the old destination still took the copies.
   const cursors = await ports.cursors.load();
   for (const segment of layout.segments.values()) {
@@ -31,6 +35,12 @@ export async function isEmptiedOnBoth(ports: ComparedPorts, before: Traced, opti
     if (original !== undefined && (await isCopiedToOldTopic(original, destination, ports))) return false;
   }
   return true;
+}
+
+/** A partition that does not exist yet has no creation time, and has sent nothing. */
+function isFromEarlierStep(source: Layout, destination: Layout): boolean {
+  const createdAtMs = createdAtMsOf(source);
+  return createdAtMs !== 0 && createdAtMsOf(destination) - createdAtMs > ONE_STEP_MS;
 }
 
 /** True if the only stored difference is a new destination, and the source has followed it. */

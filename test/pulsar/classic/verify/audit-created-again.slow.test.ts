@@ -51,6 +51,21 @@ it.each([
   }),
 );
 
+it.each([
+  ['a', 'b'],
+  ['b', 'a'],
+])('an old topic is no loss either if it is created again on %s, and some comparisons later on %s', (first, second) =>
+  onStage(BOTH_WAYS, async (stage) => {
+    const { problems } = await withCompared(stage);
+    await pass(11 * 60_000);
+    createAgain(stage, first);
+    await pass(COMPARED_MS);
+    createAgain(stage, second);
+    await pass(COMPARED_MS);
+    expect(problems()).toEqual([]);
+  }),
+);
+
 it('a destination alone that is created again is a loss, also if its source follows much later', () =>
   onStage(BOTH_WAYS, async (stage) => {
     const { problems } = await withCompared(stage);
@@ -62,7 +77,8 @@ it('a destination alone that is created again is a loss, also if its source foll
     expect(problems()).toEqual(['copiesDiffer a b']);
     createAgain(stage, 'a');
     await pass(COMPARED_MS);
-    expect(problems()).toEqual(['copiesDiffer a b']);
+    // For the other direction, `a` is now a destination alone too.
+    expect(problems()).toEqual(['copiesDiffer a b', 'copiesDiffer b a']);
   }));
 
 it('a destination that is created again is a loss if it had copies of a new source, which no comparison has seen', () =>
@@ -75,4 +91,17 @@ it('a destination that is created again is a loss if it had copies of a new sour
     await stage.write('a', 1);
     const { problems } = (await started()).status();
     expect(problems).toMatchObject([{ code: 'copiesDiffer', place: { from: 'a', to: 'b' } }]);
+  }));
+
+it('a destination alone that is created again is a loss if its copies are older than the audit, and the source has deleted them', () =>
+  onStage(BOTH_WAYS, async (stage) => {
+    await stage.write('a', 5);
+    stage.roll('a');
+    await pass(5_000);
+    stage.topic('a').trim();
+    const supervisor = await started();
+    await pass(11 * 60_000);
+    createAgain(stage, 'b');
+    await pass(COMPARED_MS);
+    expect(supervisor.status().problems).toMatchObject([{ code: 'copiesDiffer', place: { from: 'a', to: 'b' } }]);
   }));
