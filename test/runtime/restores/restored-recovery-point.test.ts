@@ -1,5 +1,5 @@
 /** A restore leaves the subscription on the source where it was. Its empty backlog must not count as proof of the copies. */
-import { createReplicator, type ReplicatorPorts } from 'isthmus';
+import { createReplicator, type RemoteTopic, type ReplicatorPorts } from 'isthmus';
 import { describe, expect, it } from 'vitest';
 import { lagOfSegments } from '../../../src/core/health/index.js';
 import { deferred } from '../../../src/platform/index.js';
@@ -134,4 +134,23 @@ it('a direction has no recovery point while a check searches for the last copy t
   restore();
   await stage.settle();
   await expectNoClaimUntil(stage, reads.resolve, [0], [0, 1]);
+});
+
+it('an idle direction gets its recovery point when a remote that has failed the first checks answers again', async () => {
+  const stage = new RestoreStage('own store', 'readBack');
+  stage.start();
+  await stage.write(LOW);
+  await stage.stop();
+  let isDown = true;
+  const holds: RemoteTopic['holds'] = async (...call) => {
+    if (isDown) throw new Error('down');
+    return (await stage.port.holds?.(...call)) === true;
+  };
+  const whileIdle = () => deferred<void>().promise;
+  startWith(stage, ({ source, remote }) => ({ source: { ...source, whileIdle }, remote: { ...remote, holds } }));
+  await stage.settle();
+  expect(completeBeforeMs(stage)).toBeUndefined();
+  isDown = false;
+  await stage.settle();
+  expect(completeBeforeMs(stage)).toBeDefined();
 });

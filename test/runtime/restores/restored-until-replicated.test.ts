@@ -1,5 +1,7 @@
 /** A job starts a replicator, waits until all is replicated, and stops. After a restore, the subscription on the source misleads it. */
+import { createReplicator } from 'isthmus';
 import { describe, expect, it } from 'vitest';
+import { deferred } from '../../../src/platform/index.js';
 import { HIGH, type Keeper, LOW, RestoreStage } from './restore-stage.js';
 
 /** The copies at the moment at which `untilReplicated` resolves; undefined if it has not resolved after three seconds. */
@@ -51,4 +53,23 @@ describe.each(['window', 'readBack'] as const)('untilReplicated with dedup by %s
     if (isPaused) stage.replicator?.pause();
     expect(await copiesWhenReplicated(stage)).toEqual([0, 1]);
   });
+});
+
+it('untilReplicated waits while the cursor of a restore that was found is not stored yet', async () => {
+  const stage = new RestoreStage();
+  const restore = stage.backUp('remote');
+  let turn = Promise.resolve();
+  stage.start({}, ({ cursors, ...ports }, options) => {
+    const write: typeof cursors.write = (records) => turn.then(() => cursors.write(records));
+    return createReplicator({ ...ports, cursors: { ...cursors, write } }, options);
+  });
+  await stage.write(LOW);
+  await stage.settle();
+  const writes = deferred<void>();
+  turn = writes.promise;
+  restore();
+  await stage.settle();
+  expect(await copiesWhenReplicated(stage)).toBeUndefined();
+  writes.resolve();
+  expect(await copiesWhenReplicated(stage)).toEqual([0]);
 });

@@ -1,5 +1,7 @@
 /** The audit of a classic topic that is deleted and created again, on both clusters or only on the destination. */
 import { expect, it } from 'vitest';
+import { systemClock } from '../../../../src/platform/index.js';
+import { changeFindings } from '../../../../src/runtime/audit/index.js';
 import { onStage, pass, type Stage, TOPIC } from '../stage.js';
 import { DELETING, started } from './audit-scene.js';
 
@@ -104,4 +106,15 @@ it('a destination alone that is created again is a loss if its copies are older 
     createAgain(stage, 'b');
     await pass(COMPARED_MS);
     expect(supervisor.status().problems).toMatchObject([{ code: 'copiesDiffer', place: { from: 'a', to: 'b' } }]);
+  }));
+
+it('a source that is created again withdraws no difference of another kind', () =>
+  onStage(BOTH_WAYS, async (stage) => {
+    const { problems } = await withCompared(stage);
+    const counts = { missing: 0, changed: 1, extra: 0, outOfOrder: 0, unexamined: 0 };
+    const differences = { ...counts, example: 'a changed copy', atMs: Date.now() };
+    await changeFindings(stage.connect('b').classicTopics.auditStore(TOPIC, 'a'), systemClock, () => ({ differences }));
+    createAgain(stage, 'a');
+    await pass(COMPARED_MS);
+    expect(problems()).toEqual(['copiesDiffer a b']);
   }));
