@@ -75,6 +75,10 @@ export class RestoreJudge {
   private readonly hiddenIn = new Map<number, number>();
   /** The copies that the latest restore of the remote has removed. */
   private removed: readonly RemovedCopy[] = [];
+  /** By message: the remote segment that had its last copy just before that restore. */
+  private readonly holders = new Map<number, number>();
+  /** The messages whose copies have outlasted that restore. */
+  private keptCopies: ReadonlySet<number> = new Set();
   /** The number of the first message after that restore. */
   private nextAfterRemoval = 0;
   /** The ranges of the source's segments, also of the pruned ones. */
@@ -160,6 +164,17 @@ export class RestoreJudge {
     return segmentId >= ancestorId && range !== undefined && ancestor !== undefined && overlaps(range, ancestor);
   }
 
+  /** True if the remote segment of a lost copy has got a later one from the same source segment since. That send must find the loss. */
+  private hasFurtherCopy(number: number): boolean {
+    const lost = this.removed.find((one) => one.number === number);
+    const holder = this.holders.get(number);
+    if (lost === undefined || holder === undefined) return false;
+    const [, remote] = this.world.topics;
+    const stored = remote.layout.segments.has(holder) ? remote.entries(holder) : (this.consumed.get(holder) ?? []);
+    const further = new Set(stored.flatMap(numbersIn).filter((one) => one > number && !this.keptCopies.has(one)));
+    return this.written().some((one) => one.segmentId === lost.segmentId && further.has(one.number));
+  }
+
   private copies(): number[] {
     return numbersOn(this.world.topics[1], this.consumed);
   }
@@ -218,12 +233,16 @@ export class RestoreJudge {
     this.removed = this.written().filter(({ number }) => numbers.has(number));
     this.nextAfterRemoval = this.keys.length;
     this.hiddenIn.clear();
-    const holders = [...this.world.topics[1].layout.segments.keys()];
+    const [, remote] = this.world.topics;
+    this.holders.clear();
+    for (const id of remote.layout.segments.keys())
+      for (const number of remote.entries(id).flatMap(numbersIn)) this.holders.set(number, id);
     // A later message has raised the watermark only if it was copied before the restore.
     const copies = new Set(this.copies());
+    this.keptCopies = new Set([...copies].filter((number) => !numbers.has(number)));
     const copied = this.written().filter(({ number }) => copies.has(number));
     for (const { number } of this.givenUp.flatMap((one) => this.excuseHidden(one, copied))) {
-      const holder = holders.find((id) => this.world.topics[1].entries(id).flatMap(numbersIn).includes(number));
+      const holder = this.holders.get(number);
       if (holder !== undefined) this.hiddenIn.set(number, holder);
     }
   }
@@ -355,7 +374,7 @@ export class RestoreJudge {
     const isExcused = (number: number) =>
       (isUnchecked && this.takenBack.has(number)) ||
       this.namedLosses.always.has(number) ||
-      this.namedLosses.hidden.has(number);
+      (this.namedLosses.hidden.has(number) && !this.hasFurtherCopy(number));
     const kept = numbersOn(source).find(
       (number) => !copies.has(number) && !this.staysLost.has(number) && !isExcused(number),
     );
