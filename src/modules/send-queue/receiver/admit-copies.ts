@@ -76,6 +76,19 @@ function checkedCopy<Data>(name: string, copy: RequestedCopy<Data>): CheckedCopy
  *
  * @param segment - Undefined if the destination has no segment with this id.
  * @param snapshot - The stored window of the segment for `copies.producer`. Undefined or null if there is none.
+ *
+ * @example
+ * ```ts
+ * const log: string[] = [];
+ * const stored = new Map<string, DedupSnapshot>();
+ * function storeOnce(copies: SegmentCopies<string>, segment: ReceivingSegment | undefined): SegmentResponse {
+ *   const key = `${copies.segmentId}/${copies.producer}`;
+ *   const { batches, snapshot, response } = admitCopies(copies, segment, stored.get(key));
+ *   log.push(...batches);
+ *   if (snapshot !== undefined) stored.set(key, snapshot);
+ *   return response;
+ * }
+ * ```
  */
 export function admitCopies<Data>(
   copies: SegmentCopies<Data>,
