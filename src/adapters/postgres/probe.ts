@@ -63,16 +63,20 @@ async function probeThrough(
     giveBack(client);
     return probeBeside(extra, timeoutMs);
   }
-  // Nothing shows the address of this full pool, so only a closed connection makes room. If no new one can be opened,
-  // calls fail with the cause. That is better than writes to a former primary, which nothing would report.
+  // Nothing shows the address of this full pool, so only a closed connection makes room. The pool is then no longer full,
+  // so it loses no second one if logins fail. Otherwise, writes could go to a former primary, and nothing would report it.
   close(client);
-  const next = await connectWithin(pool, timeoutMs);
-  next.on('error', ignoreError);
-  const reached = await identify(next, timeoutMs).catch((error: unknown) => {
-    close(next);
+  const next = await takeNew(pool, isKnown, timeoutMs);
+  if (next?.isNew !== true) {
+    // Another caller has taken the room.
+    giveBack(next?.client);
+    return undefined;
+  }
+  const reached = await identify(next.client, timeoutMs).catch((error: unknown) => {
+    close(next.client);
     throw error;
   });
-  giveBack(next);
+  giveBack(next.client);
   return reached;
 }
 

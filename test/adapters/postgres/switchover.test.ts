@@ -179,11 +179,37 @@ it('a full pool without a host in its options follows a switchover if its wrappe
   expect(await serversAt(30)).toBe('b');
 });
 
-it('a full pool whose wrapper and clients show no address gives up a connection to follow a switchover', async () => {
-  const { address, borrowAt, openCount } = stage(counting, 1);
-  await borrowAt(0);
-  address.server = 'b';
-  expect([await borrowAt(30), await borrowAt(31), openCount()]).toEqual([['b1'], ['b1'], 1]);
+describe('a full pool whose wrapper and clients show no address', () => {
+  const refusing = () => Promise.reject(new Error('wrong password'));
+
+  it('gives up a connection to follow a switchover', async () => {
+    const { address, borrowAt, openCount } = stage(counting, 1);
+    await borrowAt(0);
+    address.server = 'b';
+    expect([await borrowAt(30), await borrowAt(31), openCount()]).toEqual([['b1'], ['b1'], 1]);
+  });
+
+  it.each([2, 3])('follows at the first probe, also if %i old connections are idle', async (max) => {
+    const { address, serversAt } = stage(counting, max);
+    await serversAt(0, max);
+    address.server = 'b';
+    expect(await serversAt(30)).toBe('b');
+  });
+
+  it.each([2, 3])('loses only one of %i connections while logins fail', async (max) => {
+    const { address, serversAt, openCount } = stage(counting, max);
+    await serversAt(0, max);
+    address.opening = refusing;
+    for (const second of [30, 60, 90, 120]) expect(await serversAt(second)).toBe('a');
+    expect(openCount()).toBe(max - 1);
+  });
+
+  it('does not take an old connection for proof that a login works', async () => {
+    const { address, primary, serversAt } = stage(counting, 2);
+    await serversAt(0, 2);
+    address.opening = refusing;
+    expect(await primary.canReconnect(3_000)).toBe(false);
+  });
 });
 
 it.each(POOLS.slice(0, 2))('if %s is empty, its next connection serves as the probe', async (_, wrap) => {
