@@ -56,11 +56,8 @@ const OPTIONS = {
   overlappingSync: false,
   // If lmdb-js batched writes by itself, a failed commit would be an unhandled rejection.
   eventTurnBatching: false,
-  // Pruning one of many topics leaves single free pages between those of the others, whatever the order of its steps. lmdb-js sorts
-  // its list of free pages for nearly each commit, in quadratic time. With its defaults, which are ten times as large, that takes
-  // 200 ms. These two options are not documented. A version that ignores them is only slower.
-  maxFreeSpaceToLoad: 5_000,
-  maxFreeSpaceToRetain: 7_500,
+  // Keep the defaults of `maxFreeSpaceToLoad` and `maxFreeSpaceToRetain`. Lower values speed up commits among many scattered free
+  // pages, but LMDB then overlooks free room, and the file grows with each backlog.
 } as const;
 
 export async function openFolder<Tables>(plan: FolderPlan<Tables>): Promise<Folder<Tables>> {
