@@ -1,4 +1,4 @@
-/** LMDB loads only a part of its list of free pages. The file must still reuse the room of a pruned backlog. */
+/** The data file reuses the room of a pruned backlog, although its free pages are scattered. */
 import { statSync } from 'node:fs';
 import { join } from 'node:path';
 import { lmdbStorage } from 'isthmus/adapters/lmdb';
@@ -8,6 +8,11 @@ import { brokerOn, upTo } from '../../support/storage.js';
 
 const BACKLOG_BYTES = 200 * 1024 * 1024;
 const PAYLOAD = new Uint8Array(30_000);
+
+/** Most payloads fit one page, and some need eight. */
+function payloadOf(serial: number): Uint8Array {
+  return PAYLOAD.subarray(0, 200 + Math.floor((((serial * 7_919) % 1_000) / 1_000) ** 4 * 29_000));
+}
 
 it.each([
   [1, 16],
@@ -27,11 +32,10 @@ it.each([
     );
     const producers = topics.flatMap((topic) => upTo(48 / count).map((i) => topic.producer(`shop-${i}`)));
     let [sent, bytes] = [0, 0];
-    // Most messages fit one page, and some need eight.
     const nextMessage = () => {
-      const size = 200 + Math.floor((((++sent * 7_919) % 1_000) / 1_000) ** 4 * 29_000);
-      bytes += size;
-      return { partitionKey: `key ${sent}`, payload: PAYLOAD.subarray(0, size) };
+      const payload = payloadOf(++sent);
+      bytes += payload.length;
+      return { partitionKey: `key ${sent}`, payload };
     };
 
     const sizes: number[] = [];
@@ -46,3 +50,26 @@ it.each([
     expect(Math.max(...sizes) / Math.min(...sizes)).toBeLessThan(1.25);
   },
 );
+
+it('the file stops growing while backlogs in 16 logs come and go', { timeout: 600_000 }, async () => {
+  const { path, remove } = storeFolder();
+  onTestFinished(remove);
+  const storage = await lmdbStorage(path);
+  onTestFinished(storage.close);
+  const logs = upTo(16).map((i) => `log ${i}`);
+  const nothing = { puts: [], deletes: [], appends: [], trims: [] };
+  let [end, serial] = [0, 0];
+  const sizes: number[] = [];
+  while (sizes.length < 10) {
+    const start = end;
+    for (; end < start + 2_000; end += 10) {
+      const appends = upTo(10).flatMap((i) => logs.map((log) => ({ log, index: end + i, bytes: payloadOf(++serial) })));
+      await storage.update(logs, () => ({ ...nothing, appends }));
+    }
+    for (const log of logs)
+      for (let before = start + 500; before <= end; before += 500)
+        await storage.update([log], () => ({ ...nothing, trims: [{ log, before }] }));
+    sizes.push(statSync(join(path, 'data.mdb')).size);
+  }
+  expect(Math.max(...sizes) / Math.min(...sizes.slice(4))).toBeLessThan(1.1);
+});

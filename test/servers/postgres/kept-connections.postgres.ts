@@ -1,4 +1,5 @@
 /** A working connection stays until another server is the primary, and the host's set-up of a session is never undone. */
+import { Socket } from 'node:net';
 import { openPostgresDestination, openPostgresStorage, type PostgresPool } from 'isthmus/adapters/postgres';
 import pg from 'pg';
 import { afterAll, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
@@ -156,6 +157,34 @@ describe.each<[string, (url: string) => Promise<Write>, string]>([
     relay.moveTo(secondPooler(next.name));
     await eachMinute(3, write);
     expect([await sql(former.admin, count), await sql(next.admin, count)]).toEqual([[0], [3]]);
+  });
+});
+
+describe('a full, wrapped pool of two connections with its own stream', () => {
+  async function start(url: string): Promise<Write> {
+    const pool = quietPool(url, { max: 2, idleTimeoutMillis: 0, stream: () => new Socket() });
+    for (const client of await Promise.all([pool.connect(), pool.connect()])) client.release();
+    return destinationOn(wrapped(pool));
+  }
+
+  it('keeps writing after its password has changed', async () => {
+    const { name, url, admin } = await createDatabase();
+    const write = await start(url);
+    await sql(admin, `alter role ${name} password 'spring'`);
+    await eachMinute(3, write);
+    expect(await sql(admin, ORDERS)).toEqual([3]);
+  });
+
+  it('follows a switchover at the first probe', async () => {
+    const former = await createDatabase();
+    const next = await createDatabase(second, former.name);
+    await start(next.url);
+    const relay = await startRelay(former.url);
+    onTestFinished(relay.close);
+    const write = await start(relay.url);
+    relay.moveTo(next.url);
+    await eachMinute(3, write);
+    expect([await sql(former.admin, ORDERS), await sql(next.admin, ORDERS)]).toEqual([[0], [3]]);
   });
 });
 
