@@ -1,7 +1,7 @@
 /** With its default settings, `testBroker` must find each planted bug, and shrink its history. The heavy test has more bugs. */
 import { expect, it } from 'vitest';
 import { BROKER_BUGS, released, SENDER_BUGS } from './brokers/released.js';
-import { RETURNING_POSITIONS, tutorial } from './brokers/tutorial.js';
+import { RETURNING_POSITIONS, SIZE_BUGS, SMALL_MESSAGES, SMALL_REQUESTS, tutorial } from './brokers/tutorial.js';
 import { verdictOn } from './brokers/verdict.js';
 
 for (const bug of [...BROKER_BUGS, ...SENDER_BUGS, RETURNING_POSITIONS]) {
@@ -13,3 +13,13 @@ for (const bug of [...BROKER_BUGS, ...SENDER_BUGS, RETURNING_POSITIONS]) {
     expect(verdict.match(/^\d+\. /gm)?.length ?? 0).toBeLessThanOrEqual(10);
   });
 }
+
+for (const [name, breaks, ...edits] of SIZE_BUGS) {
+  it(`testBroker rejects a broker that ${name}`, async () => {
+    expect(await verdictOn(await tutorial(...edits), { seeds: 1 })).toMatch(breaks);
+  });
+}
+
+it('testBroker passes a broker with small requests, if its `produce` refuses large messages', async () => {
+  expect(await verdictOn(await tutorial(SMALL_REQUESTS, SMALL_MESSAGES), { seeds: 1 })).toBe('accepted');
+});

@@ -97,6 +97,17 @@ export class BrokerCluster {
     });
   }
 
+  /** Writes one padded message. A broker may refuse its size, so the test does not try again. */
+  async offer(key: string, padding: string): Promise<void> {
+    const { judge } = this.world;
+    await this.begin('produce', async (broker) => {
+      const message = judge.newMessage(this.name, key, padding);
+      await broker.produce([message]);
+      judge.confirmed([message]);
+    });
+    this.failed.delete('produce');
+  }
+
   reshape(shape: Shape): Promise<void> {
     return this.begin('reshape', (broker) => broker.reshape?.(shape));
   }

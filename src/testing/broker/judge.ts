@@ -39,10 +39,10 @@ export class BrokerJudge {
     private readonly contactsOf: (one: ClusterName, other: ClusterName) => number,
   ) {}
 
-  newMessage(origin: ClusterName, key: string): BrokerMessage {
+  newMessage(origin: ClusterName, key: string, padding = ''): BrokerMessage {
     const number = this.written.size + 1;
     // A wrong character set, or a length in characters, damages the last letters.
-    const value = `message ${number} é€`;
+    const value = `message ${number} é€${padding}`;
     const contacts = forEachCluster((cluster) => this.contactsOf(origin, cluster));
     this.written.set(value, { key, value, number, origin, contacts, state: 'unconfirmed' });
     return { key, value };

@@ -11,9 +11,16 @@ import { BrokerWorld } from './world.js';
 /** The shortest tick. It costs real time only if the broker has its own timers. */
 const TICK_MS = { withWait: 25, withOwnTimers: 2 };
 
+/**
+ * 120 kB exceed a length of 16 bits, and the 100 kB that many HTTP servers accept. A stream carries them in several chunks, which
+ * end within a character.
+ */
+const LARGE = { padding: '€'.repeat(40_000), size: '120 kB' };
+
 /** `lacking` has the names of the missing hooks. Rejects if the broker fails without any fault. */
 export async function searchOn(setup: BrokerFactory<object>): Promise<{ search: Search<History>; lacking: string[] }> {
   const { habits, lacking } = await survey(setup);
+  await tryLargeMessages(setup, habits);
   const search: Search<History> = {
     suite: 'testBroker',
     historyOf,
@@ -85,11 +92,26 @@ async function survey(setup: BrokerFactory<object>): Promise<{ habits: Habits; l
     return { habits, lacking: Object.entries(hooks).flatMap(([name, hook]) => (hook ? [] : [name])) };
   });
   if ('result' in outcome) return outcome.result;
-  const { error } = outcome;
-  if (isInvalidSetup(error)) throw error;
-  throw new Error(`${messageOf(error)}\nThis happens without any fault, when a producer writes to each cluster.`, {
-    cause: error,
+  throw withoutFault(outcome.error, 'a producer writes to each cluster.');
+}
+
+/** What `produce` accepts must also arrive. The histories have only small messages, which keeps them fast. */
+async function tryLargeMessages(setup: BrokerFactory<object>, habits: Habits): Promise<void> {
+  const outcome = await inWorld(setup, habits, false, async (world) => {
+    for (const cluster of Object.values(world.clusters)) {
+      await cluster.offer('anna', LARGE.padding);
+      await cluster.produce(['anna']);
+    }
+    await world.catchUp();
   });
+  if ('result' in outcome) return;
+  const advice = 'If that is too large for your broker, `produce` must throw.';
+  throw withoutFault(outcome.error, `a producer writes a message of ${LARGE.size}. ${advice}`);
+}
+
+function withoutFault(error: unknown, when: string): unknown {
+  if (isInvalidSetup(error)) return error;
+  return new Error(`${messageOf(error)}\nThis happens without any fault, when ${when}`, { cause: error });
 }
 
 /** Tries fewer messages and shorter pauses in each step. */

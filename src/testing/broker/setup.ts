@@ -45,7 +45,10 @@ export interface BrokerProcess<Requests extends object> {
 export interface OpenBroker<Requests extends object> {
   /** Serves the other clusters. The test does not look into arguments or results. */
   readonly requests: Requests;
-  /** Stores the messages of a producer, in order. If it throws, each of them may or may not be stored. */
+  /**
+   * Stores the messages of a producer, in order. If it throws, each of them may or may not be stored. A few messages have 120 kB:
+   * throw if your broker cannot store or replicate that size.
+   */
   produce(messages: readonly BrokerMessage[]): unknown;
   /**
    * Returns the next batches that one subscription gets, in the order of delivery, and acknowledges them. None if it has all. Keep

@@ -19,10 +19,51 @@ export function tutorial(...edits: Edit[]): Promise<BrokerFactory<object>> {
 const WRONG_MESSAGES = /^(loss|duplicates|order|progress|reports)/;
 const STORE_ONCE = 'responses.push(await topic.transaction((writer) => storeOnce(writer, copies)));';
 
+export const SMALL_REQUESTS: Edit = [
+  RECEIVE,
+  'async store(request) {',
+  `async store(request) {
+    if (Buffer.byteLength(JSON.stringify(request)) > 102_400) throw new Error('the request is too large');`,
+];
+
+export const SMALL_MESSAGES: Edit = [
+  CLIENTS,
+  'const segments = {',
+  `if (messages.some(({ value }) => value.length > 1_000)) throw new Error('the message is too large');
+  const segments = {`,
+];
+
 export const RETURNING_POSITIONS: Bug = [
   'gives new batches the positions of those that a restore has removed',
   /^loss/,
   [TOPIC, 'Math.max(Date.now(), lastMs)', '0'],
+];
+
+/** Bugs that show without any fault. */
+export const SIZE_BUGS: readonly Bug[] = [
+  [
+    'takes the number of characters of a payload for its number of bytes',
+    /^Unterminated string in JSON.*\n.*a producer writes to each cluster/,
+    [MESSAGE, 'stamp, payload };', "stamp, payload: Buffer.from(payload).toString('utf8', 0, payload.length) };"],
+  ],
+  [
+    'accepts larger messages from a producer than from another cluster',
+    /^loss: .*the request is too large.*\n.*a message of 120 kB/,
+    SMALL_REQUESTS,
+  ],
+  [
+    'decodes each chunk of a request on its own',
+    /^unknown: .{0,300}\n.*a message of 120 kB/,
+    [
+      RECEIVE,
+      'async store(request) {',
+      `async store(sent) {
+        const bytes = Buffer.from(JSON.stringify(sent));
+        let body = '';
+        for (let at = 0; at < bytes.length; at += 16_384) body += bytes.subarray(at, at + 16_384);
+        const request = JSON.parse(body);`,
+    ],
+  ],
 ];
 
 export const STORE_BUGS: readonly Bug[] = [
@@ -106,6 +147,21 @@ export const STORE_BUGS: readonly Bug[] = [
     'deletes segment 10 together with segment 1',
     /there is no segment \d\d|^(loss|duplicates|progress)/,
     [TOPIC, '/`)) await this.transaction.remove', '`)) await this.transaction.remove'],
+  ],
+  [
+    'delivers batch 10 before batch 9',
+    /^order/,
+    [
+      CLIENTS,
+      'for (let index = await countAcknowledged(rows, segmentId); index < length; index++) {',
+      `const first = await countAcknowledged(rows, segmentId);
+      for (const index of Array.from({ length: length - first }, (_, i) => first + i).sort()) {`,
+    ],
+  ],
+  [
+    'leaves the copies out of a read after it has applied the limit',
+    /^(loss|progress)/,
+    [SEND, 'return batches;', 'return batches.filter(({ isCopy }) => !isCopy);'],
   ],
   [
     'caches its layout beyond a failover',
