@@ -1,6 +1,6 @@
 /** `testBroker` must pass correct brokers of any design, and explain what is wrong with a broker or its setup. */
 import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
-import { type BrokerFactory, type BrokerMessage, type OpenBroker, testBroker } from 'isthmus/testing';
+import { type BrokerFactory, type BrokerMessage, type BrokerSetup, type OpenBroker, testBroker } from 'isthmus/testing';
 import { beforeEach, expect, it, onTestFinished, vi } from 'vitest';
 import { pulling } from './brokers/pulling.js';
 import { released, releasedWithBackUp } from './brokers/released.js';
@@ -90,6 +90,19 @@ it.each([
 
 it('testBroker finds a copy that travels on, even if no cluster stores it twice', async () => {
   expect(await verdictOn(pulling({ passesOn: true }))).toMatch(/^loops: .* a copy has travelled on/);
+});
+
+it('testBroker fails a broker whose loop reports a restore that has not happened', async () => {
+  const reporting: BrokerFactory<object> = async (cluster) => {
+    const made: BrokerSetup<object> = await pulling()(cluster);
+    return {
+      open(process) {
+        process.onError(Object.assign(new Error('the destination has lost copies'), { code: 'restored' }));
+        return made.open(process);
+      },
+    };
+  };
+  expect(await verdictOn(reporting, { seeds: 1 })).toMatch(/^reports: east reports `restored` without a restore/);
 });
 
 it('testBroker checks the segment of each message by the hash of the setup', async () => {
