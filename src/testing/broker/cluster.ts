@@ -88,24 +88,13 @@ export class BrokerCluster {
   }
 
   /** Each attempt has new messages, because a broker need not deduplicate the retries of its producers. */
-  produce(keys: readonly string[]): Promise<void> {
+  produce(keys: readonly string[], padding = ''): Promise<void> {
     const { judge } = this.world;
     return this.begin('produce', async (broker) => {
-      const messages = keys.map((key) => judge.newMessage(this.name, key));
+      const messages = keys.map((key) => judge.newMessage(this.name, key, padding));
       await broker.produce([...messages]);
       judge.confirmed(messages);
     });
-  }
-
-  /** Writes one padded message. A broker may refuse its size, so the test does not try again. */
-  async offer(key: string, padding: string): Promise<void> {
-    const { judge } = this.world;
-    await this.begin('produce', async (broker) => {
-      const message = judge.newMessage(this.name, key, padding);
-      await broker.produce([message]);
-      judge.confirmed([message]);
-    });
-    this.failed.delete('produce');
   }
 
   reshape(shape: Shape): Promise<void> {

@@ -39,7 +39,7 @@ export class BrokerJudge {
     private readonly contactsOf: (one: ClusterName, other: ClusterName) => number,
   ) {}
 
-  newMessage(origin: ClusterName, key: string, padding = ''): BrokerMessage {
+  newMessage(origin: ClusterName, key: string, padding: string): BrokerMessage {
     const number = this.written.size + 1;
     // A wrong character set, or a length in characters, damages the last letters.
     const value = `message ${number} é€${padding}`;

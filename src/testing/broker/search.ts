@@ -99,7 +99,8 @@ async function survey(setup: BrokerFactory<object>): Promise<{ habits: Habits; l
 async function tryLargeMessages(setup: BrokerFactory<object>, habits: Habits): Promise<void> {
   const outcome = await inWorld(setup, habits, false, async (world) => {
     for (const cluster of Object.values(world.clusters)) {
-      await cluster.offer('anna', LARGE.padding);
+      await cluster.produce(['anna'], LARGE.padding);
+      // Only the last call is repeated after a failure, so a broker may refuse the large message.
       await cluster.produce(['anna']);
     }
     await world.catchUp();
