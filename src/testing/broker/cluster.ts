@@ -88,10 +88,10 @@ export class BrokerCluster {
   }
 
   /** Each attempt has new messages, because a broker need not deduplicate the retries of its producers. */
-  produce(keys: readonly string[]): Promise<void> {
+  produce(keys: readonly string[], padding = ''): Promise<void> {
     const { judge } = this.world;
     return this.begin('produce', async (broker) => {
-      const messages = keys.map((key) => judge.newMessage(this.name, key));
+      const messages = keys.map((key) => judge.newMessage(this.name, key, padding));
       await broker.produce([...messages]);
       judge.confirmed(messages);
     });
