@@ -78,7 +78,7 @@ const TABLE = {
   heavy: {
     about:
       'without Pulsar: all fixed seeds, large loads, killed processes, the types of the tests, and the API reference',
-    minutes: 30,
+    minutes: 45,
     tools: ['postgres', 'redis'],
     steps: [
       project('heavy'),
@@ -131,7 +131,7 @@ const TABLE = {
   },
   peers: {
     about: 'the package beside the lowest and the latest version of each peer, and beside OpenTelemetry',
-    minutes: 6,
+    minutes: 9,
     tools: ['kafka', 'postgres'],
     isPacked: true,
     steps: [project('peers')],

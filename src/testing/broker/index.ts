@@ -30,10 +30,13 @@ const DUTIES: Readonly<Record<string, string>> = {
  *
  * @example
  * ```ts
- * testBroker((cluster) => {
- *   const store = newStore();
- *   return { open: (process) => startMyBroker(cluster, store, process) };
- * }, it);
+ * type Store = Map<string, string>;
+ * function test<Requests extends object>(start: (store: Store, process: BrokerProcess<Requests>) => OpenBroker<Requests>) {
+ *   testBroker<Requests>(() => {
+ *     const store: Store = new Map();
+ *     return { open: (process) => start(store, process) };
+ *   }, it);
+ * }
  * ```
  */
 export function testBroker<Requests extends object>(
