@@ -1,5 +1,6 @@
 /** The status in the simulator. `npm run simulate -- --health` runs more seeds. */
 import { expect, it } from 'vitest';
+import { splitSegment } from '../../src/modules/layout/index.js';
 import { simulateHealth } from './health/index.js';
 import { checkStatus } from './health/invariants.js';
 import { KNOWN_FAULT } from './health/known-fault.js';
@@ -61,8 +62,43 @@ it('a reported loss does not hide that the lag is unknown', async () => {
   expect(codes()).toEqual(['messagesLost', 'lagUnknown']);
 });
 
-it(`a seed still shows the ${KNOWN_FAULT}`, async () => {
-  const { failure, counts } = await simulateHealth({ seeds: [1041100002], steps: 6 });
+it.each([
+  ['one process', false, false],
+  ['one process that restarts', false, true],
+  ['a process that shares the segments', true, false],
+])(
+  'the first entries of a new segment that expire during a pause are a loss, for %s',
+  async (_, isShared, restarts) => {
+    const world = new HealthWorld(2, isShared);
+    const { agent } = world.start();
+    world.write(20);
+    await world.timeline.advance(20_000);
+    world.pause();
+    await world.timeline.advance(10_000);
+    for (const { segmentId } of world.east.layout.active) {
+      world.east.change((layout) => splitSegment(layout, segmentId, { nowMs: world.clock.nowMs }));
+    }
+    await world.timeline.advance(10_000);
+    world.write(20);
+    await world.timeline.advance(10_000);
+    if (restarts) agent.process.die();
+    world.expire();
+    if (restarts) world.start();
+    world.pause(false);
+    await world.timeline.advance(120_000);
+    const problems = world.processes.flatMap(({ supervisor }) => supervisor.status().problems);
+    expect([world.missing().length, new Set(problems.map(({ code }) => code))]).toEqual([
+      20,
+      new Set(['messagesLost']),
+    ]);
+  },
+);
+
+it.each([
+  ['is copied', 1041100002, 6],
+  ['is reported as lost', 1620310114, 60],
+])(`a seed still shows the ${KNOWN_FAULT}, if that entry %s`, { timeout: 120_000 }, async (_, seed, steps) => {
+  const { failure, counts } = await simulateHealth({ seeds: [seed], steps });
   expect([failure, counts.get(KNOWN_FAULT)]).toEqual([undefined, 1]);
 });
 

@@ -485,13 +485,9 @@ export class TopicReplicator implements Run {
     isTrusted: boolean,
   ): CursorRecord {
     if (this.sourceLayout === undefined) return record;
-    const { source } = this;
     const { remote } = this.ports;
     const firstNew = this.firstNew.of(records, this.sourceLayout);
-    if (remote.supports.dedup !== 'readBack') {
-      const canLoseUnseen = source.claims !== undefined || source.limits !== undefined;
-      return canLoseUnseen ? { ...record, firstNewSegmentId: firstNew } : record;
-    }
+    if (remote.supports.dedup !== 'readBack') return { ...record, firstNewSegmentId: firstNew };
     const isStored = recordOf(segment, records) !== undefined;
     if (isStored || segment.segmentId >= firstNew) this.withoutCursor.delete(segment.segmentId);
     else this.withoutCursor.set(segment.segmentId, takeoverOf(segment, this.sourceLayout, records, isTrusted));

@@ -2,7 +2,13 @@
 
 import type { MemoryTopic } from '../../../src/adapters/memory/index.js';
 import type { Notifier } from '../../../src/platform/index.js';
-import type { DirectionConnection, EntrySource, RemoteTopic, SupervisedCluster } from '../../../src/ports/index.js';
+import type {
+  DirectionConnection,
+  EntrySource,
+  RemoteTopic,
+  StoredEntry,
+  SupervisedCluster,
+} from '../../../src/ports/index.js';
 import type { Claims } from '../../../src/simulator/link/claims.js';
 import { Outage } from '../../../src/simulator/process.js';
 import type { Agent } from '../supervision/agent.js';
@@ -41,6 +47,8 @@ export interface Clusters {
   readonly pauses: ReadonlySet<undefined>;
   /** Wakes when a fault or a pause begins or ends. */
   readonly changes: Notifier;
+  /** Is called with each entry that a read returns under a dispatch rate. */
+  noteThrottled(segmentId: number, entry: StoredEntry): void;
 }
 
 /** Under a dispatch rate, a segment delivers one entry in this time. */
@@ -117,11 +125,12 @@ class Ports {
       const { signal } = options;
       await this.pass('read', signal);
       const result = await source.read(segmentId, after, options);
-      const { entries } = result;
       await this.pass('read', signal);
-      if (!world.faults.has('dispatchRate') || entries.length === 0) return result;
+      const [first] = result.entries;
+      if (!world.faults.has('dispatchRate') || first === undefined) return result;
       await agent.clock.sleep(DISPATCH_MS, signal);
-      return { entries: entries.slice(0, 1), ended: false };
+      world.noteThrottled(segmentId, first);
+      return { entries: [first], ended: false };
     };
     return {
       cluster: 'east',

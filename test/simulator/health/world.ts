@@ -1,8 +1,9 @@
 /** One topic that supervisors replicate from `east` to `west`, on clusters whose calls can be refused, delayed or swallowed. */
 import { MemoryTopic } from '../../../src/adapters/memory/index.js';
-import { readEntry, writeEntry } from '../../../src/modules/entry/index.js';
+import { hasReached, readEntry, writeEntry } from '../../../src/modules/entry/index.js';
 import { createLayout } from '../../../src/modules/layout/index.js';
 import { Notifier } from '../../../src/platform/index.js';
+import type { StoredEntry } from '../../../src/ports/index.js';
 import { acceptLosses, type Supervisor } from '../../../src/runtime/index.js';
 import { createSupervisor } from '../../../src/runtime/supervisor/index.js';
 import { BrokenInvariant } from '../../../src/simulator/broken-invariant.js';
@@ -23,8 +24,6 @@ export interface WrittenMessage {
   isDropped: boolean;
   /** True if an operator has accepted its loss. */
   isAccepted?: boolean;
-  /** When it arrived, if it did so after the source had deleted it. A read under way can still deliver it. */
-  arrivedDeletedAtMs?: number;
 }
 
 export interface HealthProcess {
@@ -43,6 +42,8 @@ export class HealthWorld implements Stage, Clusters {
   readonly faults = new Set<Fault>();
   readonly changes = new Notifier();
   readonly written: WrittenMessage[] = [];
+  /** For each entry that the source had deleted when a throttled read returned it: its segment, and the time of that return. */
+  readonly deletedInRead: { readonly segmentId: number; readonly atMs: number }[] = [];
   readonly counts = new Map<string, number>();
   readonly pauses = new Set<undefined>();
   /** When a process last had a problem other than a loss. */
@@ -124,17 +125,17 @@ export class HealthWorld implements Stage, Clusters {
     for (const segmentId of this.west.layout.segments.keys()) {
       const entries = this.west.entries(segmentId);
       for (const { bytes } of entries.slice(this.seen.get(segmentId) ?? 0)) {
-        for (const { sequenceId } of readEntry(bytes, {})) this.noteCopy(Number(sequenceId));
+        for (const { sequenceId } of readEntry(bytes, {})) this.copies.add(Number(sequenceId));
       }
       this.seen.set(segmentId, entries.length);
     }
     return this.written.filter(({ id }) => !this.copies.has(id));
   }
 
-  private noteCopy(id: number): void {
-    this.copies.add(id);
-    const message = this.written[id];
-    if (message?.isDropped) message.arrivedDeletedAtMs ??= this.clock.nowMs;
+  noteThrottled(segmentId: number, { position }: StoredEntry): void {
+    const [first] = this.east.entries(segmentId);
+    const isDeleted = first === undefined || !hasReached(position, first.position);
+    if (isDeleted) this.deletedInRead.push({ segmentId, atMs: this.clock.nowMs });
   }
 
   delayMs(): number {

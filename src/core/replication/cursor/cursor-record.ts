@@ -129,7 +129,8 @@ export interface CursorRecord {
   readonly readBack?: 'checkpoints' | 'nothing';
   /**
    * Source segments with this id or a higher one were created after the cursors of the topic began. If such a segment has no
-   * cursor, none of its entries was ever sent. Only for remotes that are read back. A store may leave the field out.
+   * cursor, none of its entries was ever sent. A store may leave the field out. After a restart, the deletion of the first entries of
+   * such a segment can then go unreported.
    */
   readonly firstNewSegmentId?: number;
   /**
