@@ -291,6 +291,48 @@ const CHANGES = [
     to: 'true ?',
     test: 'pulsar/classic/verify/audit-unverified.slow.test.ts',
   },
+  {
+    what: 'a topic that is emptied on both clusters is a loss',
+    file: 'runtime/audit/round.ts',
+    from: 'isLost ? 1 : 0',
+    to: 'ofDestination ? 1 : 0',
+    test: 'pulsar/classic/verify/audit-created-again.slow.test.ts',
+  },
+  {
+    what: 'a new destination is no loss although its copies were compared',
+    file: 'runtime/audit/created-again.ts',
+    from: 'if (hasComparedCopies) return false;',
+    to: '',
+    test: 'pulsar/classic/verify/audit-created-again.slow.test.ts',
+  },
+  {
+    what: 'copies of a new source on the old destination are no loss',
+    file: 'runtime/audit/created-again.ts',
+    from: 'return firstCopied === undefined || ',
+    to: 'return false && ',
+    test: 'pulsar/classic/verify/audit-created-again.slow.test.ts',
+  },
+  {
+    what: 'a source that follows its destination ends no report',
+    file: 'runtime/audit/auditor.ts',
+    from: 'withdraws ? undefined :',
+    to: 'false ? undefined :',
+    test: 'pulsar/classic/verify/audit-created-again.slow.test.ts',
+  },
+  {
+    what: 'the warning of a cleared standby needs an operator',
+    file: 'runtime/audit/findings.ts',
+    from: ' || isAboutCopies(unverified.cause)',
+    to: '',
+    test: 'pulsar/classic/verify/audit-unverified.slow.test.ts',
+  },
+  {
+    what: 'a deleted key counts as a value',
+    file: 'core/comparison/compacted-keys.ts',
+    from: 'if (isDeleted)',
+    to: 'if (false)',
+    test: 'pulsar/classic/verify/verify-classic.test.ts',
+  },
 ];
 
 export const AUDIT_MUTANTS: readonly TestedMutant[] = CHANGES.map((change) => ({

@@ -81,6 +81,24 @@ const CHANGES: readonly (readonly [what: string, file: string, from: string, to:
     'to, losses, stepBacks',
     "to, losses = [{ segmentId: 0, certainty: 'certain', atMs: Infinity }], stepBacks",
   ],
+  [
+    'an unclaimed segment without a backlog is no problem',
+    'core/health/direction-conditions.ts',
+    ' || segments.some(mayBeAbandoned)',
+    '',
+  ],
+  [
+    'a loss hides an unknown lag',
+    'core/health/direction-conditions.ts',
+    ': lag.backlog === undefined;',
+    ": lag.state === 'unknown' && lag.backlog === undefined;",
+  ],
+  [
+    'a new segment is taken for one from before the start',
+    'runtime/replicator/topic-replicator.ts',
+    'return { ...record, firstNewSegmentId: firstNew };',
+    'return record;',
+  ],
 ];
 
 export const HEALTH_MUTANTS: readonly TestedMutant[] = CHANGES.map(
