@@ -99,6 +99,12 @@ const CHANGES: readonly (readonly [what: string, file: string, from: string, to:
     'return { ...record, firstNewSegmentId: firstNew };',
     'return record;',
   ],
+  [
+    'the first entries of a topic count as deleted before the start',
+    'runtime/restores/gaps.ts',
+    'isKnown || (await isSkipped())',
+    'isKnown',
+  ],
 ];
 
 export const HEALTH_MUTANTS: readonly TestedMutant[] = CHANGES.map(

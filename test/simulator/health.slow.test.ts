@@ -94,6 +94,29 @@ it.each([
   },
 );
 
+it('the first entries of a topic that expire while its consumer is refused are a loss', async () => {
+  const world = new HealthWorld(2, false);
+  const { supervisor } = world.start();
+  await world.timeline.advance(20_000);
+  world.set('consumerRefused');
+  world.write(20);
+  await world.timeline.advance(20_000);
+  world.expire();
+  world.set('consumerRefused', false);
+  await world.timeline.advance(120_000);
+  const codes = new Set(supervisor.status().problems.map(({ code }) => code));
+  expect([world.missing().length, codes]).toEqual([20, new Set(['messagesLost'])]);
+});
+
+it('entries that have expired before the first start are no loss', async () => {
+  const world = new HealthWorld(2, false);
+  world.write(20);
+  world.expire();
+  const { supervisor } = world.start();
+  await world.timeline.advance(120_000);
+  expect([world.missing().length, supervisor.status().problems]).toEqual([20, []]);
+});
+
 it.each([
   ['is copied', 1041100002, 6],
   ['is reported as lost', 1620310114, 60],

@@ -128,8 +128,10 @@ export async function lossIn(
 ): Promise<SourceLoss | 'passed' | undefined> {
   const { segmentId, record, from } = place;
   const isKnown = from !== undefined || held === 'nothing' || (held === 'entries' && (isResent || isOwed(place)));
+  // A cursor begins at its subscription. If that has passed the entries since, they were deleted after the start.
+  const isSkipped = async () => held === 'entries' && hasReached(await ports.source.acknowledged(segmentId), upTo);
   const loss = await judgeGap(ports, place, {
-    gap: async () => (isKnown ? held : 'beginning'),
+    gap: async () => (isKnown || (await isSkipped()) ? held : 'beginning'),
     async cursor() {
       const { side, to } = record.stepBack ?? {};
       const notes = await ports.source.notes?.load();

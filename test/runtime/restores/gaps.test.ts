@@ -51,10 +51,24 @@ it.each([
 });
 
 it.each([
-  ['are lost if they are being sent again', true, expect.objectContaining({ certainty: 'certain', to: upTo })],
-  ['are no loss if replication only begins', false, undefined],
-])('deleted entries at the start of a segment %s', async (_, isResent, expected) => {
-  const ports = { source: withCapabilities({} as never), clock: systemClock } as GapPorts;
+  [
+    'are lost if they are being sent again',
+    true,
+    undefined,
+    expect.objectContaining({ certainty: 'certain', to: upTo }),
+  ],
+  [
+    'are lost if the subscription has passed them since',
+    false,
+    upTo,
+    expect.objectContaining({ certainty: 'certain' }),
+  ],
+  ['are no loss if replication only begins', false, undefined, undefined],
+])('deleted entries at the start of a segment %s', async (_, isResent, position, expected) => {
+  const ports = {
+    source: withCapabilities({ acknowledged: async () => position } as never),
+    clock: systemClock,
+  } as GapPorts;
   const record = { session: 1, createdAtMs: 1, drained: false, skipped: [], checkpoints: new Map() };
   const place = { segmentId: 0, record, from: undefined, signal: new AbortController().signal };
   expect(upTo && (await lossIn(ports, place, { upTo, held: 'entries' }, isResent))).toEqual(expected);

@@ -57,7 +57,7 @@ async function simulate(world: HealthWorld, steps: number, random: () => number)
       world.east.change((layout) => splitSegment(layout, segmentId, { nowMs: world.clock.nowMs }));
     },
   };
-  // A loss before the first replicated entry of a segment cannot be told from entries that were deleted before the start.
+  // Entries that are deleted before the first process has started are no loss.
   world.write(20);
   await run(CHECK_MS, 0).then(() => world.timeline.advance(CHECK_MS));
   for (let step = 1; step <= steps; step++) {
