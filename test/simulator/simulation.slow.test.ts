@@ -192,7 +192,7 @@ it('a replicator may acknowledge the end of a dropped backlog, also if that entr
 
 it('a replicator that refills a rebuilt remote may begin a chunked message again that it had given up', async () => {
   const { counts } = await runSimulation({
-    seed: 2147483622,
+    seed: 2147483613,
     segments: [3, 3],
     buckets: [1, 1],
     hosts: ['atomic', 'atomic'],
