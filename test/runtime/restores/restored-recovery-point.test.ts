@@ -136,21 +136,32 @@ it('a direction has no recovery point while a check searches for the last copy t
   await expectNoClaimUntil(stage, reads.resolve, [0], [0, 1]);
 });
 
-it('an idle direction gets its recovery point when a remote that has failed the first checks answers again', async () => {
-  const stage = new RestoreStage('own store', 'readBack');
-  stage.start();
-  await stage.write(LOW);
-  await stage.stop();
-  let isDown = true;
-  const holds: RemoteTopic['holds'] = async (...call) => {
-    if (isDown) throw new Error('down');
-    return (await stage.port.holds?.(...call)) === true;
-  };
-  const whileIdle = () => deferred<void>().promise;
-  startWith(stage, ({ source, remote }) => ({ source: { ...source, whileIdle }, remote: { ...remote, holds } }));
-  await stage.settle();
-  expect(completeBeforeMs(stage)).toBeUndefined();
-  isDown = false;
-  await stage.settle();
-  expect(completeBeforeMs(stage)).toBeDefined();
-});
+it.each([
+  ['open', false],
+  ['do not open', true],
+])(
+  'an idle direction whose lanes %s gets its recovery point when a remote answers after failed checks',
+  async (_, hangs) => {
+    const stage = new RestoreStage('own store', 'readBack');
+    stage.start();
+    await stage.write(LOW);
+    await stage.stop();
+    let isDown = true;
+    const holds: RemoteTopic['holds'] = async (...call) => {
+      if (isDown) throw new Error('down');
+      return (await stage.port.holds?.(...call)) === true;
+    };
+    const whileIdle = () => deferred<void>().promise;
+    // A lane that has opened repeats a failed check. Without one, only the polls do.
+    const open: RemoteTopic['open'] = (...call) => (hangs ? deferred<never>().promise : stage.port.open(...call));
+    startWith(stage, ({ source, remote }) => ({
+      source: { ...source, whileIdle },
+      remote: { ...remote, holds, open },
+    }));
+    await stage.settle();
+    expect(completeBeforeMs(stage)).toBeUndefined();
+    isDown = false;
+    await stage.settle();
+    expect(completeBeforeMs(stage)).toBeDefined();
+  },
+);
