@@ -200,11 +200,15 @@ export class Copies {
     return shownBy !== 'watermarks' && shownBy !== 'floors';
   }
 
-  /** The cursors of earlier releases cannot name the heirs of a segment. But only an heir can have exactly its last watermark. */
+  /**
+   * A copy without a range cannot name its heirs: an earlier release has stored it, or the heirs have hidden it. But the heirs are
+   * among the active segments, and only an heir can have exactly the last watermark of its segment.
+   */
   private async isHandedOn(copy: CopyPlace): Promise<boolean> {
     if (!('position' in copy) || this.ports.remote.supports.dedup !== 'window') return false;
     const active = this.touched.filter(({ state }) => state === 'active');
     const windows = await Promise.all(active.map(({ segmentId }) => this.windowIn(segmentId)));
+    if (windows.length > 0 && windows.every((window) => hasReached(window?.watermark, copy.position))) return true;
     const marks = windows.flatMap((window) => (window ? [window, ...(window.floors ?? [])] : []));
     return marks.some(({ watermark }) => watermark !== undefined && comparePositions(watermark, copy.position) === 0);
   }

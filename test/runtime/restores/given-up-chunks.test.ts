@@ -120,6 +120,36 @@ it.each(['low', 'stop start low'])(
   },
 );
 
+it('a restore that undoes a seal check draws no report of a loss if all active segments have passed the pruned copy', async () => {
+  const stage = new RestoreStage();
+  stage.start();
+  // The heir hides the last copy in segment 1, so the cursor keeps that copy without its range.
+  await play(stage, 'chunk high merge wait high stop start giveUp prune low');
+  const restore = stage.backUp('remote');
+  stage.split(2);
+  await play(stage, 'low settle');
+  const all = stage.copies;
+  restore();
+  await play(stage, 'settle settle');
+  expect([stage.copies, stage.reports, stage.losses]).toEqual([all, ['remote'], []]);
+});
+
+it('a lost copy without a range is reported although one active segment has passed it', async () => {
+  const stage = new RestoreStage();
+  const restore = stage.backUp('remote');
+  stage.start();
+  await play(stage, 'low stop');
+  const cursors = stage.keeper.cursors('b');
+  const record = (await cursors.load()).get(0) ?? expect.unreachable();
+  const lastCopies = (record.lastCopies ?? []).map(({ range: _, ...copy }) => copy);
+  await cursors.write(new Map([[0, { ...record, lastCopies }]]));
+  restore();
+  await play(stage, 'high');
+  await stage.copyLast(1);
+  await play(stage, 'split prune start settle');
+  expect([stage.copies, stage.losses]).toMatchObject([[1], [{ certainty: 'possible' }]]);
+});
+
 it('a parent that has only a hidden copy does not keep its children from checking the older ancestors', async () => {
   const stage = new RestoreStage();
   stage.start();

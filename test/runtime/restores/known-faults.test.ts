@@ -6,7 +6,7 @@ import { runSimulation } from 'isthmus/simulator';
 import { expect, it } from 'vitest';
 import type { CursorStore } from '../../../src/ports/index.js';
 import { runGrowingWorld } from '../../modules/forwarding/growing-world.js';
-import { LOW, RestoreStage } from './restore-stage.js';
+import { HIGH, LOW, RestoreStage } from './restore-stage.js';
 
 it('a copy is lost without a report if the remote is restored before its cursor is written, and prunes at once', async () => {
   const stage = new RestoreStage('remote', 'readBack');
@@ -74,4 +74,27 @@ it('a deleted barrier is reported as lost if the remote is created again', async
   stage.start(created.remote('a'));
   await stage.settle();
   expect([created.entries(0).length, stage.losses.length]).toEqual([1, 1]);
+});
+
+it('a possible loss is reported if a restore undoes the seal check of a copy that its heir still hides', async () => {
+  const stage = new RestoreStage();
+  stage.start();
+  await stage.writeChunk(0);
+  await stage.write(HIGH);
+  stage.merge(0, 1);
+  await stage.write();
+  await stage.write(HIGH);
+  await stage.stop();
+  stage.start();
+  while (stage.replicator?.status().counters.chunksGivenUp === 0) await stage.settle();
+  stage.prune();
+  const restore = stage.backUp('remote');
+  stage.split(2);
+  await stage.write(LOW);
+  await stage.settle();
+  const all = stage.copies;
+  restore();
+  await stage.settle();
+  await stage.settle();
+  expect([stage.copies, stage.losses]).toMatchObject([all, [{ certainty: 'possible' }]]);
 });
