@@ -98,3 +98,26 @@ it('a possible loss is reported if a restore undoes the seal check of a copy tha
   await stage.settle();
   expect([stage.copies, stage.losses]).toMatchObject([all, [{ certainty: 'possible' }]]);
 });
+
+it.each([
+  ['is sent again whole', false, [0, 2, 3, 4, 5], ['remote']],
+  ['stays cut without a report if its segment is pruned at once', true, [2, 3, 4, 5], []],
+])('the older of two overlapping chunked messages loses its last chunk, and %s', async (_, prunes, inHeir, reports) => {
+  const stage = new RestoreStage();
+  stage.start();
+  await stage.writeChunk(0, 'older');
+  await stage.write(LOW);
+  await stage.writeChunk(0, 'newer');
+  const restore = stage.backUp('remote');
+  await stage.writeChunk(1, 'older');
+  await stage.write(LOW);
+  await stage.stop();
+  restore();
+  stage.split(0);
+  if (prunes) stage.prune();
+  stage.start();
+  await stage.write();
+  await stage.writeChunk(1, 'newer');
+  await stage.settle();
+  expect([stage.arrivals, stage.reports, stage.losses]).toEqual([[0, 1, 2, ...inHeir], reports, []]);
+});
