@@ -28,7 +28,7 @@ it.each<[KnownFault, 'window' | 'readBack', number]>([
   ['underEarlierName', 'window', 11],
   ['rewoundCursor', 'window', 5],
   ['looksRestored', 'window', 1_621_232],
-  ['earlyPruning', 'window', 43],
+  ['earlyPruning', 'window', 487],
   ['unmovedCursor', 'readBack', 1_620_112],
 ])('a run counts the known fault %s, and does not fail', async (fault, remotes, seed) => {
   const { failure, counts } = await simulate({ ...WITH_CHUNKS, steps: 60, remotes, seeds: [seed] });
