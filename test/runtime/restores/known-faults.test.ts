@@ -6,7 +6,7 @@ import { runSimulation } from 'isthmus/simulator';
 import { expect, it } from 'vitest';
 import type { CursorStore } from '../../../src/ports/index.js';
 import { runGrowingWorld } from '../../modules/forwarding/growing-world.js';
-import { LOW, RestoreStage } from './restore-stage.js';
+import { HIGH, LOW, RestoreStage } from './restore-stage.js';
 
 it('a copy is lost without a report if the remote is restored before its cursor is written, and prunes at once', async () => {
   const stage = new RestoreStage('remote', 'readBack');
@@ -74,4 +74,50 @@ it('a deleted barrier is reported as lost if the remote is created again', async
   stage.start(created.remote('a'));
   await stage.settle();
   expect([created.entries(0).length, stage.losses.length]).toEqual([1, 1]);
+});
+
+it('a possible loss is reported if a restore undoes the seal check of a copy that its heir still hides', async () => {
+  const stage = new RestoreStage();
+  stage.start();
+  await stage.writeChunk(0);
+  await stage.write(HIGH);
+  stage.merge(0, 1);
+  await stage.write();
+  await stage.write(HIGH);
+  await stage.stop();
+  stage.start();
+  while (stage.replicator?.status().counters.chunksGivenUp === 0) await stage.settle();
+  stage.prune();
+  const restore = stage.backUp('remote');
+  stage.split(2);
+  await stage.write(LOW);
+  await stage.settle();
+  const all = stage.copies;
+  restore();
+  await stage.settle();
+  await stage.settle();
+  expect([stage.copies, stage.losses]).toMatchObject([all, [{ certainty: 'possible' }]]);
+});
+
+it.each([
+  ['is sent again whole', false, [0, 2, 3, 4, 5], ['remote']],
+  ['stays cut without a report if its segment is pruned at once', true, [2, 3, 4, 5], []],
+])('the older of two overlapping chunked messages loses its last chunk, and %s', async (_, prunes, inHeir, reports) => {
+  const stage = new RestoreStage();
+  stage.start();
+  await stage.writeChunk(0, 'older');
+  await stage.write(LOW);
+  await stage.writeChunk(0, 'newer');
+  const restore = stage.backUp('remote');
+  await stage.writeChunk(1, 'older');
+  await stage.write(LOW);
+  await stage.stop();
+  restore();
+  stage.split(0);
+  if (prunes) stage.prune();
+  stage.start();
+  await stage.write();
+  await stage.writeChunk(1, 'newer');
+  await stage.settle();
+  expect([stage.arrivals, stage.reports, stage.losses]).toEqual([[0, 1, 2, ...inHeir], reports, []]);
 });
