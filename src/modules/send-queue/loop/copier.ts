@@ -6,7 +6,7 @@ import { Changes } from '../../tasks/index.js';
 import { SendQueue } from '../queue.js';
 import type { CopyAnswer } from '../receiver/messages.js';
 import { type Claim, intersection, spans, withClaims } from './evidence.js';
-import { answersTo, Outbox, type Outgoing, previousOf, requestedCopy } from './outbox.js';
+import { answersTo, type Blockage, Outbox, type Outgoing, previousOf, requestedCopy } from './outbox.js';
 import { Parts } from './parts.js';
 import { Reader } from './reader.js';
 import type { ReadBatch } from './reads.js';
@@ -100,7 +100,7 @@ export class Copier<Data, Message extends MessageHashes> {
   }
 
   /** Returns the error if the view or a batch could not be planned. */
-  async #attempt(attempt: Attempt, view: View): Promise<{ readonly cause: unknown } | undefined> {
+  async #attempt(attempt: Attempt, view: View): Promise<Blockage | undefined> {
     const { producer, segment } = this.source;
     let outbox: Outbox<Data, Message>;
     try {
@@ -187,7 +187,7 @@ export class Copier<Data, Message extends MessageHashes> {
     this.#record(Array.from(lastConfirmed, ([{ range }, upTo]) => ({ range: intersection(range, keys), upTo })));
   }
 
-  async #pauseAfter({ failure }: Attempt, blockage: { readonly cause: unknown } | undefined, failures: number) {
+  async #pauseAfter({ failure }: Attempt, blockage: Blockage | undefined, failures: number): Promise<void> {
     if (blockage !== undefined) {
       this.run.report('blocked', 'the next batch cannot be sent', blockage);
     } else if (typeof failure === 'object') {

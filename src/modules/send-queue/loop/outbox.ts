@@ -20,9 +20,14 @@ export interface Outgoing<Data, Message> {
   readonly bytes: number;
 }
 
+/** The error of a view or a batch that could not be planned. */
+export interface Blockage {
+  readonly cause: unknown;
+}
+
 export class Outbox<Data, Message extends MessageHashes> {
-  /** The error of the batch that could not be planned. Later batches must wait for it. */
-  blockage: { readonly cause: unknown } | undefined;
+  /** Later batches must wait for the batch that could not be planned. */
+  blockage: Blockage | undefined;
   readonly #targets: ReadonlyMap<number, Target>;
   /** The copies that did not fit into the last request. */
   readonly #planned: Outgoing<Data, Message>[] = [];
