@@ -1,6 +1,7 @@
 /** The status in the simulator. `npm run simulate -- --health` runs more seeds. */
-import { expect, it } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import { splitSegment } from '../../src/modules/layout/index.js';
+import { StepBackCheck } from '../../src/runtime/restores/check.js';
 import { simulateHealth } from './health/index.js';
 import { checkStatus } from './health/invariants.js';
 import { KNOWN_FAULT } from './health/known-fault.js';
@@ -42,6 +43,49 @@ it.each(['statisticsRefused', 'statisticsHang'] as const)(
     expect([codes(), world.missing()]).toEqual([[], []]);
   },
 );
+
+it.each([
+  ['one process', false],
+  ['a process that shares the segments', true],
+])('a child that waits for a slow parent is no failed check for a restore, for %s', async (_, isShared) => {
+  const world = new HealthWorld(2, isShared);
+  const { supervisor } = world.start();
+  await world.timeline.advance(20_000);
+  world.set('dispatchRate');
+  world.write(150);
+  world.east.change((layout) => splitSegment(layout, 0, { nowMs: world.clock.nowMs }));
+  await world.timeline.advance(300_000);
+  expect(world.missing().some(({ segmentId }) => segmentId === 0)).toBe(true);
+  const codes = supervisor.status().problems.map(({ code }) => code);
+  expect(codes).not.toEqual([]);
+  expect(codes).not.toContain('lagUnknown');
+});
+
+it('a failed check for a restore is no problem once its segment is drained', async () => {
+  const world = new HealthWorld(2, false);
+  const { supervisor } = world.start();
+  world.write(20);
+  await world.timeline.advance(20_000);
+  // Only the last check of a segment passes, so no poll ends the failure.
+  const { run } = StepBackCheck.prototype;
+  const check = vi.spyOn(StepBackCheck.prototype, 'run').mockImplementation(function (
+    this: StepBackCheck,
+    withRemote,
+    withSource,
+    isSent,
+  ) {
+    return isSent ? run.call(this, withRemote, withSource, isSent) : Promise.reject(new Error('too many consumers'));
+  });
+  onTestFinished(() => check.mockRestore());
+  await world.timeline.advance(300_000);
+  const causes = () => supervisor.status().problems.map(({ cause }) => cause);
+  expect(causes()).toEqual([expect.stringMatching(/would go unnoticed.*too many consumers/)]);
+  world.east.change((layout) => splitSegment(layout, 0, { nowMs: world.clock.nowMs }));
+  await world.timeline.advance(5_000);
+  check.mockRestore();
+  await world.timeline.advance(45_000);
+  expect(causes()).toEqual([]);
+});
 
 it('a reported loss does not hide that the lag is unknown', async () => {
   const world = new HealthWorld(2, false);

@@ -1,6 +1,6 @@
 /** Decides when one source segment looks for a step back of its clusters, and ends its replication if there is one. */
 
-import { type ContinuityFacts, hasCopy, type LastCopy, type Rewinds } from '../../core/replication/index.js';
+import { type ContinuityFacts, hasCopy, type LastCopy, type Rewinds, recordOf } from '../../core/replication/index.js';
 import { earliest, isAfter } from '../../modules/entry/index.js';
 import { messageOf } from '../../modules/errors.js';
 import type { SourceSegment } from '../../modules/fit-checks/index.js';
@@ -43,8 +43,9 @@ export class StepBackChecker {
     this.check = new StepBackCheck(context, segment, this.evidence, record, ending, onFound);
   }
 
-  /** Why the latest poll has failed, if that was recent. */
+  /** Why the latest poll has failed, if that was recent. A segment that has ended needs no check, and no poll would end its failure. */
   get failure(): string | undefined {
+    if (this.ending.aborted) return undefined;
     const { failed, context } = this;
     return failed !== undefined && context.clock.now() - failed.atMs < FAILURE_MS ? failed.reason : undefined;
   }
@@ -119,7 +120,7 @@ export class StepBackChecker {
     void (isDue ? this.checkBoth(asksSource) : this.checkSource())
       .then(() => undefined, messageOf)
       .then((reason) => {
-        this.failed = reason === undefined ? undefined : { reason, atMs: clock.now() };
+        this.failed = reason === undefined || this.awaitsParent ? undefined : { reason, atMs: clock.now() };
         this.isPolling = false;
       });
   }
@@ -148,6 +149,14 @@ export class StepBackChecker {
     if (this.context.areCursorsOnRemote || this.context.remote.supports.dedup === 'window') return;
     this.doubt();
     this.poll(false);
+  }
+
+  /** True until the parents are drained for the first check. It cannot pass before that, and the parents have their own checks. */
+  private get awaitsParent(): boolean {
+    if (this.hasPassed) return false;
+    const segments = this.context.sourceLayout()?.segments;
+    const parents = segments?.get(this.segment.segmentId)?.parentIds.flatMap((id) => segments.get(id) ?? []) ?? [];
+    return parents.some((parent) => recordOf(parent, this.context.records)?.drained !== true);
   }
 
   private act(rewinds: Rewinds): void {
