@@ -301,8 +301,8 @@ const CHANGES = [
   {
     what: 'a new destination is no loss although its copies were compared',
     file: 'runtime/audit/created-again.ts',
-    from: 'if (hasComparedCopies) return false;',
-    to: '',
+    from: 'hasComparedCopies || isFromEarlierStep',
+    to: 'isFromEarlierStep',
     test: 'pulsar/classic/verify/audit-created-again.slow.test.ts',
   },
   {
