@@ -42,7 +42,9 @@ export async function withSimulatedNode<T>(network: Network, work: () => Promise
   replace(performance, 'eventLoopUtilization', () => ({ idle: 0, active: 0, utilization: 0 }));
   replace(globalThis, 'setTimeout', (process, run: () => void, ms: number) => process.after(delayOf(ms), run));
   replace(globalThis, 'setImmediate', (process, run: () => void) => process.after(0, run));
+  replace(globalThis, 'setInterval', (process, run: () => void, ms: number) => repeat(process, delayOf(ms), run));
   replace(globalThis, 'clearTimeout', cancel);
+  replace(globalThis, 'clearInterval', cancel);
   replace(globalThis, 'clearImmediate', cancel);
   replace(AbortSignal, 'timeout', (process, ms: number) => {
     const late = new AbortController();
@@ -72,6 +74,17 @@ export async function withSimulatedNode<T>(network: Network, work: () => Promise
     for (const restore of undo) restore();
     syncBuiltinESMExports();
   }
+}
+
+/** The first event stands for all of them: once it is cancelled, no further one runs. */
+function repeat(process: Process, intervalMs: number, run: () => void): LoopEvent {
+  const tick = () => {
+    if (first.run === undefined) return;
+    process.after(intervalMs, tick);
+    run();
+  };
+  const first = process.after(intervalMs, tick);
+  return first;
 }
 
 /** Node waits for 1 ms if a delay is out of its range. */
