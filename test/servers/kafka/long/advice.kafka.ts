@@ -57,7 +57,7 @@ it('a second topic with its own name is refused, fills the table under the name 
 
   await stage.query(REFILL_ORDERS);
   expect(await stage.orders()).toEqual(exactly(0));
-  expect(await stage.pass(europe, america)).toEqual([]);
+  expect(await stage.pass(europe, america)).toEqual([expect.stringMatching(/^setAside: .* rejected_orders: /)]);
   expect(await stage.orders()).toEqual(exactly(1_500, 1));
 });
 
