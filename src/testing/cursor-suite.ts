@@ -65,7 +65,8 @@ export function testCursorStore(setup: CursorStoreFactory, test: RegisterTest): 
     const lastCopies = (FULL_RECORD.lastCopies ?? []).map((copy) => ({ ...copy, range }));
     const heldIn = { segmentId: 12, createdAtMs: 1_700_000_000_001 };
     const floors = [{ range: { start: 0x8000, end: 0xffff }, watermark: at('7:11'), heldIn }];
-    await write(store, { 1: { ...FULL_RECORD, lastCopies, floors } });
+    // A store must take a record with `firstStart`, but need not keep the field, which is not published.
+    await write(store, { 1: { ...FULL_RECORD, lastCopies, floors, firstStart: 'wentFurther' } });
     const stored = (await (await reopen()).load()).get(1);
     const hasRange = stored?.lastCopies?.every((copy) => sameValue(copy.range, range)) ?? true;
     const leftOut = [
