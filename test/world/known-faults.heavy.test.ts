@@ -33,6 +33,7 @@ const WORLDS: Readonly<Record<KnownFault, () => Promise<Outcome>>> = {
     }),
   unreadLimits: () => runSeed(buildWorlds, 1620200055),
   unrecordedMirror: () => runSeed(buildStandbyWorlds, 1270105010),
+  deletedBeforeUnnamed: () => runSeed(buildStandbyWorlds, 1630100003),
   tracelessDrop: () =>
     runStandbyWorld({
       seed: 25,

@@ -3,6 +3,7 @@ import type { SupervisorStatus } from '../../../src/index.js';
 import type { Broker } from '../broker/broker.js';
 import { showPosition } from '../broker/position.js';
 import type { Consumer } from '../broker/subscription.js';
+import type { KnownFault } from '../known-faults.js';
 import { BILLING } from '../plan/mix.js';
 import type { Application } from './application.js';
 import { countOf, historyOf, idOf, messagesOn, partitionsOf, type Stored, storedOn } from './disks.js';
@@ -25,7 +26,12 @@ export interface Repeat extends Stored {
   readonly isTraceable: boolean;
   /** True if the follower has to acknowledge it. */
   readonly isOwed: boolean;
+  readonly known?: KnownFault | undefined;
 }
+
+/** The first repeat that no known fault explains, or else the first one. */
+export const worstOf = (repeats: readonly Repeat[]): Repeat | undefined =>
+  repeats.find(({ known }) => known === undefined) ?? repeats[0];
 
 /** True if the mirror got the acknowledgements of a busy subscription shortly before a time. */
 function wasBusy({ acknowledged }: SubscriptionRecord, nowMs: number): boolean {
@@ -83,11 +89,16 @@ export class ConsumerJudge {
         const skips = this.skipsOn(standby, application).filter((one) => isOverdue('skip', one));
         const messages = repeats.filter(({ entry }) => !entry.isMarker);
         this.overdue.set(place, { repeats: countOf(messages), skips: countOf(skips) });
-        const late = repeats.find(({ isOwed }) => isOwed);
+        const late = worstOf(repeats.filter(({ isOwed }) => isOwed));
         if (late === undefined) continue;
         const where = `at ${showPosition(late.entry.position)} of ${topic} on ${standby.name}`;
         if (late.entry.isMarker) world.report('standby: marker stays', `the marker ${where} stays open`);
-        else world.report('standby: repeats', `${late.id} is consumed on ${home.name}, and stays open ${where}`);
+        else
+          world.report(
+            'standby: repeats',
+            `${late.id} is consumed on ${home.name}, and stays open ${where}`,
+            late.known,
+          );
       }
     }
     this.since = since;
@@ -155,7 +166,14 @@ export class ConsumerJudge {
     const all = storedOn(standby, topic, BILLING);
     const record = this.world.record(standby, topic);
     const isMirror = record.isMirror && this.world.active(topic) === home;
-    return all.flatMap((one, i) => {
+    const isBeforeUnnamed = ({ partition, entry }: Stored) =>
+      all.some((other) => {
+        const origin = had.get(other.id)?.origin;
+        const isUnnamed = origin !== undefined && this.world.lacksPositions(origin) && !other.entry.isMarker;
+        const isLater = other.partition === partition && other.entry.publishedAtMs >= entry.publishedAtMs;
+        return isUnnamed && isLater && !open?.has(other.id);
+      });
+    return all.flatMap((one, i): Repeat | [] => {
       if (!one.isOpen) return [];
       if (one.entry.isMarker) {
         const next = all.find((later, k) => k > i && later.partition === one.partition && !later.entry.isMarker);
@@ -170,7 +188,8 @@ export class ConsumerJudge {
       const isDeletedCopy = twin.origin !== undefined && !stored?.has(one.id);
       const isTraceable =
         !lacksPosition && this.world.setbacks.every(({ atMs }) => one.entry.publishedAtMs > atMs && !isDeletedCopy);
-      return { ...one, isTraceable, isOwed: isTraceable && isMirror };
+      const known = isTraceable && isDeletedCopy && isBeforeUnnamed(one) ? 'deletedBeforeUnnamed' : undefined;
+      return { ...one, isTraceable, isOwed: isTraceable && isMirror, known };
     });
   }
 

@@ -1,7 +1,9 @@
 /** The judges of `switch` and `resync`. Each function looks at the clusters before the command, and returns the judge of its result. */
+
 import { BILLING } from '../plan/mix.js';
 import type { Application } from './application.js';
 import { countOf, historyOf, idOf, messagesOn, owedOn, partitionsOf, type Stored } from './disks.js';
+import { worstOf } from './judge-consumers.js';
 import { isOfIsthmus } from './record.js';
 import type { World } from './world.js';
 
@@ -96,8 +98,11 @@ export function watchSwitch(world: World, application: Application, to: string, 
     if (!isApplied && !hasReason && hasPositions(world) && world.flowsAtMs <= startMs)
       world.report('truth: false refusal', `the switch of ${where} is refused, although no message is missing`);
     const repeats = isApplied ? world.consumers.repeatsOn(world.broker(to), application) : [];
-    const left = repeats.find(({ isTraceable, id, entry }) => isTraceable && !entry.isMarker && before.repeats.has(id));
-    if (left !== undefined) world.report('standby: repeats', `the switch of ${where} leaves ${left.id} open`);
+    const left = worstOf(
+      repeats.filter(({ isTraceable, id, entry }) => isTraceable && !entry.isMarker && before.repeats.has(id)),
+    );
+    if (left !== undefined)
+      world.report('standby: repeats', `the switch of ${where} leaves ${left.id} open`, left.known);
   };
 }
 
