@@ -1,6 +1,6 @@
 /** Each known fault still shows, and its judge names it. If one no longer shows, remove it here, in `known-faults.ts` and in the manual. */
 import { expect, it } from 'vitest';
-import { buildStandbyWorlds, buildWorlds, type Worlds } from './command-line.js';
+import { buildStandbyWorlds, type Worlds } from './command-line.js';
 import { apartFromKnown, KNOWN_FAULTS, type KnownFault } from './known-faults.js';
 import { at, PLAIN } from './plan/plain.js';
 import { type Outcome, runWorld } from './run.js';
@@ -8,9 +8,9 @@ import { PLAIN as STANDBY } from './standby/plain.js';
 import { runWorld as runStandbyWorld } from './standby/run.js';
 import { THRESHOLD_CHANGES, useThresholds } from './thresholds.js';
 
-/** As `npm run world` runs it. */
-async function runSeed(build: typeof buildWorlds | typeof buildStandbyWorlds, seed: number): Promise<Outcome> {
-  const worlds: Worlds = await build(...THRESHOLD_CHANGES);
+/** As `npm run world -- --standby` runs it. */
+async function runStandbySeed(seed: number): Promise<Outcome> {
+  const worlds: Worlds = await buildStandbyWorlds(...THRESHOLD_CHANGES);
   useThresholds(seed);
   return worlds.runWorld(worlds.drawPlan(seed));
 }
@@ -31,9 +31,25 @@ const WORLDS: Readonly<Record<KnownFault, () => Promise<Outcome>>> = {
       // The seal begins while the topic falls asleep, and the next messages come right after it.
       happenings: [at(1, 'produce', 'a'), at(11.64, 'split', 'b'), at(16.95, 'produce', 'b')],
     }),
-  unreadLimits: () => runSeed(buildWorlds, 1620200055),
-  unrecordedMirror: () => runSeed(buildStandbyWorlds, 1270105010),
-  deletedBeforeUnnamed: () => runSeed(buildStandbyWorlds, 1630100003),
+  unreadLimits: () =>
+    runWorld({
+      seed: 1,
+      mix: {
+        ...PLAIN,
+        move: { partitions: 2, destination: { segments: 1 } },
+        segments: { a: 2, b: 0 },
+        policies: { deduplication: false, retention: { retentionTimeInMinutes: -1, retentionSizeInMB: -1 } },
+      },
+      // The empty source changes its ledgers while no process runs, and is overloaded as the next process starts.
+      happenings: [
+        at(10, 'killProcess', 'a', { ms: 20_000 }),
+        at(12, 'unloadTopic', 'a'),
+        at(15, 'unloadTopic', 'a'),
+        at(25, 'overload', 'a', { ms: 45_000, trigger: 'getLastMessageId' }),
+      ],
+    }),
+  unrecordedMirror: () => runStandbySeed(1270105010),
+  deletedBeforeUnnamed: () => runStandbySeed(1630100003),
   tracelessDrop: () =>
     runStandbyWorld({
       seed: 25,
@@ -43,7 +59,7 @@ const WORLDS: Readonly<Record<KnownFault, () => Promise<Outcome>>> = {
         at(51.5, 'traffic', 'a', { ms: 2_000, choice: 2 }),
       ],
     }),
-  interruptedComparison: () => runSeed(buildStandbyWorlds, 1270105228),
+  interruptedComparison: () => runStandbySeed(1270105228),
 };
 
 for (const name of Object.keys(WORLDS) as KnownFault[]) {
