@@ -89,6 +89,8 @@ it.skipIf(process.platform === 'win32')(
       }
       return statSync(join(folder, 'data.mdb')).size;
     };
+    // The first send reserves room in the file, whether or not its process is killed.
+    expect((await start('lmdbStorage', 'returns without closing', folder).ended).end).toBe(0);
     const before = await rewrite();
     expect((await start('lmdbStorage', 'is killed during a read', folder).ended).end).toBe('SIGKILL');
     expect(await rewrite()).toBeLessThan(before + 200_000);

@@ -94,6 +94,8 @@ const TOTAL = `create table total as select 0::int8 as sum;
 /** It keeps its locks for longer than the lock timeout of the destination. */
 const MIGRATION =
   'alter table customers add seen timestamptz default now(); alter table orders add note text; select pg_sleep(15)';
+/** The recipe logs the broken orders of the load. */
+const BROKEN_ORDER = /^setAside: .* rejected_orders: invalid input syntax for type json/;
 
 it('rolling deploys with a kill and added partitions report nothing, a long migration reports its lock, and all is exact', async () => {
   const stage = await ShopStage.open(servers, 'deploy');
@@ -124,12 +126,14 @@ it('rolling deploys with a kill and added partitions report nothing, a long migr
     for (const { child } of members.splice(0, 1)) await end(child, signal);
   }
 
+  const otherReports = () => all.flatMap(reportsOf).filter((report) => !BROKEN_ORDER.test(report));
+
   const loading = load();
   try {
     for (const signal of ['SIGTERM', 'SIGKILL', 'SIGTERM'] as const) await replaceOldest(signal);
     for (const { topic } of [customers, orders]) await servers.kafka.call('grow', topic, { partitions: 9 });
     for (const _ of range(0, 3)) await replaceOldest('SIGTERM');
-    expect(all.flatMap(reportsOf)).toEqual([]);
+    expect(otherReports()).toEqual([]);
     await stage.query(MIGRATION);
   } finally {
     isLoading = false;
@@ -144,7 +148,8 @@ it('rolling deploys with a kill and added partitions report nothing, a long migr
   expect(await stage.orders()).toEqual(exactly(100 * rounds, rounds));
   expect(await stage.number('table total')).toBe(100 * rounds);
   expect(await stage.query(MISSING_CUSTOMERS)).toEqual([]);
-  const reports = all.flatMap(reportsOf);
+  expect(all.flatMap(reportsOf)).toContainEqual(expect.stringMatching(BROKEN_ORDER));
+  const reports = otherReports();
   expect(reports).not.toEqual([]);
   expect(reports.filter((report) => !/^callFailed: .*lock timeout/.test(report))).toEqual([]);
 });
