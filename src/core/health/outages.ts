@@ -43,7 +43,10 @@ export function withUnreadSource(
   const absent = new Map([...expected, ...segments].map((one) => [keyOf(one), one]));
   for (const lag of lags) if (lag.from === from) absent.delete(keyOf(lag));
   return [
-    ...lags.map((lag) => (lag.from === from && lag.state === 'upToDate' ? unknown(lag) : lag)),
+    // The time of a lag does not hold for the segments of other processes.
+    ...lags.map((lag) =>
+      lag.from === from && lag.state === 'upToDate' ? { ...unknown(lag), elsewhere: lag.elsewhere } : lag,
+    ),
     ...Array.from(absent.values(), unknown),
   ];
 }

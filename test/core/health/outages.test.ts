@@ -55,6 +55,12 @@ it('each direction from a cluster that cannot be read is listed once, and is not
   ]);
 });
 
+it('a time from a cluster that cannot be read still leaves out the segments of other processes', () => {
+  const known = { topic: 't', from: 'a', to: 'b', completeBeforeMs: 7, elsewhere: [0, 5] };
+  const lags = withUnreadSource([{ ...known, state: 'upToDate', lagMs: 0, backlog: 0 }], 'a', []);
+  expect(lags).toEqual([{ ...known, state: 'unknown' }]);
+});
+
 it('a moved backlog counts once for all subscriptions, stays while it is not measured, and returns to 0', () => {
   const own = new OwnFigures();
   const line = { subscription: 's', from: 'a', to: 'b', failure: undefined };
