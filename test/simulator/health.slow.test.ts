@@ -61,6 +61,21 @@ it.each([
   expect(codes).not.toContain('lagUnknown');
 });
 
+it('a process whose source looks silent claims nothing for the segment of another process', async () => {
+  const world = new HealthWorld(3, true);
+  const processes = [world.start(), world.start()];
+  await world.timeline.advance(20_000);
+  const lags = () => processes.flatMap(({ supervisor }) => supervisor.status().lags);
+  expect(lags().map(({ elsewhere }) => elsewhere.length)).toEqual([1, 1]);
+
+  world.isSourceSilent = true;
+  world.set('dispatchRate');
+  world.write(1);
+  await world.timeline.advance(8_000);
+  expect([world.missing().length, lags().map(({ state }) => state)]).toEqual([1, ['unknown', 'unknown']]);
+  checkStatus(world);
+});
+
 it('a failed check for a restore is no problem once its segment is drained', async () => {
   const world = new HealthWorld(2, false);
   const { supervisor } = world.start();

@@ -43,6 +43,8 @@ export interface Clusters {
   readonly isShared: boolean;
   readonly claims: Claims;
   readonly faults: ReadonlySet<Fault>;
+  /** True while the processes report that `east` does not answer, although its topic does. */
+  readonly isSourceSilent: boolean;
   /** The pauses that are stored for all processes. */
   readonly pauses: ReadonlySet<undefined>;
   /** Wakes when a fault or a pause begins or ends. */
@@ -61,8 +63,14 @@ export function clustersOf(world: Clusters, agent: Agent): readonly SupervisedCl
       'backlog',
       () => new Map([...world.east.layout.segments.keys()].map((id) => [id, world.east.backlog(id, 'west')])),
     );
+  const silence = { code: 'clusterUnreachable', place: { cluster: 'east' }, cause: 'no state topic' } as const;
   return [
-    { name: 'east', sharesSegments: world.isShared, openTopic: () => ({ connect: () => ports.connect(), backlogs }) },
+    {
+      name: 'east',
+      sharesSegments: world.isShared,
+      conditions: () => (world.isSourceSilent ? [silence] : []),
+      openTopic: () => ({ connect: () => ports.connect(), backlogs }),
+    },
     { name: 'west', prepare: () => ports.call('prepare', () => []), openTopic: () => ({}) },
   ];
 }
