@@ -18,7 +18,7 @@ const AT_START = 'runtime/restores/restored-at-start.test.ts';
 
 const withRestores = (remotes: 'window' | 'readBack', change: SourceChange): Mutant => ({
   ...change,
-  breaks: ['loss', 'order', 'duplicates', 'reports', 'progress'],
+  breaks: ['loss', 'order', 'duplicates', 'reports', 'progress', 'status'],
   seeds: 2_850,
   options: { scenario: 'restore', remotes, steps: 60 },
 });

@@ -31,9 +31,16 @@ export class SealChecks {
   }
 
   addTo(record: CursorRecord): CursorRecord {
-    const { latest, loss } = this;
-    const isNew = loss && !record.losses?.some(({ cause, atMs }) => cause === loss.cause && atMs === loss.atMs);
-    if (latest === undefined && !isNew) return record;
-    return { ...record, ...(latest && { sealCheck: latest }), ...(isNew && { losses: withLoss(record.losses, loss) }) };
+    const { latest } = this;
+    const losses = this.addToLosses(record.losses);
+    if (latest === undefined && losses === record.losses) return record;
+    return { ...record, ...(latest && { sealCheck: latest }), ...(losses && { losses }) };
+  }
+
+  /** The state machine of the segment does not know the loss that a check has found. */
+  addToLosses(losses: CursorRecord['losses']): CursorRecord['losses'] {
+    const { loss } = this;
+    const isNew = loss && !losses?.some(({ cause, atMs }) => cause === loss.cause && atMs === loss.atMs);
+    return isNew ? withLoss(losses, loss) : losses;
   }
 }

@@ -315,11 +315,13 @@ export class SegmentDriver {
     const limited = report.waitingFor.for === 'entries' ? this.reads.rateLimited : undefined;
     const failure = this.failing.get('write') ?? this.failing.get('acknowledge');
     const limitedBy = this.limitedBy(report.waitingFor);
+    const losses = this.checker.evidence.seals.addToLosses(report.losses);
     const measured = this.backlog.status(unsettledSinceMs ?? (limited && publishedAtMs(limited)));
     return {
       // A field comes first, because Node 20 creates a hidden class for each object that adds fields after a leading spread.
       segmentId,
       ...report,
+      ...(losses === undefined ? {} : { losses }),
       ...(limited === undefined ? {} : { waitingFor: { for: 'rateLimit' } }),
       ...(measured.backlog === 0 && this.isRestoreSuspected ? {} : measured),
       ...(failure === undefined ? {} : { failure }),

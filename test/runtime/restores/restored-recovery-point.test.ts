@@ -2,6 +2,7 @@
 import { createReplicator, type RemoteTopic, type ReplicatorPorts } from 'isthmus';
 import { describe, expect, it } from 'vitest';
 import { lagOfSegments } from '../../../src/core/health/index.js';
+import { UNCHECKED_PRUNING } from '../../../src/core/replication/index.js';
 import { deferred } from '../../../src/platform/index.js';
 import { HIGH, LOW, RestoreStage } from './restore-stage.js';
 
@@ -165,3 +166,20 @@ it.each([
     expect(completeBeforeMs(stage)).toBeDefined();
   },
 );
+
+it('the status shows a second pruning before a check, although the segment has reported a loss before', async () => {
+  const stage = new RestoreStage('own store', 'readBack');
+  const causes = [];
+  for (let round = 0; round < 2; round++) {
+    stage.start();
+    await stage.write(LOW);
+    await stage.stop();
+    stage.split(stage.remote.route(LOW).segmentId);
+    stage.prune();
+    stage.start();
+    await stage.settle();
+    causes.push(stage.losses.map(({ cause }) => cause));
+    await stage.stop();
+  }
+  expect(causes).toEqual([[UNCHECKED_PRUNING], [UNCHECKED_PRUNING, UNCHECKED_PRUNING]]);
+});
