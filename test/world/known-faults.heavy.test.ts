@@ -50,6 +50,7 @@ const WORLDS: Readonly<Record<KnownFault, () => Promise<Outcome>>> = {
     }),
   unrecordedMirror: () => runStandbySeed(1270105010),
   deletedBeforeUnnamed: () => runStandbySeed(1630100003),
+  deletedAfterForgotten: () => runStandbySeed(1630101163),
   tracelessDrop: () =>
     runStandbyWorld({
       seed: 25,

@@ -13,6 +13,8 @@ export const KNOWN_FAULTS = {
     'a topic leaves the file before a process has recorded its new mirror, so nothing watches that mirror',
   deletedBeforeUnnamed:
     'the active cluster has deleted a consumed copy, and a later copy lacks its position, so the message stays on a mirror',
+  deletedAfterForgotten:
+    'a restored cluster has deleted a consumed original, and a mirror has a copy that it has forgotten, so the message stays there',
   tracelessDrop: 'the source stores messages, drops them and deletes their ledger between two comparisons of the audit',
   interruptedComparison:
     'a typo ends the audit before it has compared a whole loss, so a repair leaves the rest in doubt',

@@ -173,6 +173,17 @@ export class ConsumerJudge {
         const isLater = other.partition === partition && other.entry.publishedAtMs >= entry.publishedAtMs;
         return isUnnamed && isLater && !open?.has(other.id);
       });
+    const hasForgottenCopy = ({ partition }: Stored) =>
+      this.world.setbacks.some(({ cluster }) => cluster === home.name) &&
+      all.some(
+        (one) =>
+          one.partition === partition && one.entry.origin === home.name && !one.entry.isMarker && !had.has(one.id),
+      );
+    const knownOf = (one: Stored, isCopy: boolean): KnownFault | undefined => {
+      if (stored?.has(one.id)) return undefined;
+      if (isCopy) return isBeforeUnnamed(one) ? 'deletedBeforeUnnamed' : undefined;
+      return hasForgottenCopy(one) ? 'deletedAfterForgotten' : undefined;
+    };
     return all.flatMap((one, i): Repeat | [] => {
       if (!one.isOpen) return [];
       if (one.entry.isMarker) {
@@ -188,7 +199,7 @@ export class ConsumerJudge {
       const isDeletedCopy = twin.origin !== undefined && !stored?.has(one.id);
       const isTraceable =
         !lacksPosition && this.world.setbacks.every(({ atMs }) => one.entry.publishedAtMs > atMs && !isDeletedCopy);
-      const known = isTraceable && isDeletedCopy && isBeforeUnnamed(one) ? 'deletedBeforeUnnamed' : undefined;
+      const known = isTraceable ? knownOf(one, twin.origin !== undefined) : undefined;
       return { ...one, isTraceable, isOwed: isTraceable && isMirror, known };
     });
   }

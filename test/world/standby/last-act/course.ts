@@ -148,7 +148,8 @@ class Course {
     }
     await this.whileDown(async () => {
       for (let i = 0; i < 5; i++) application.send();
-      await this.pass(2);
+      // Nor does the operator follow the advice of a second installation now. The job would otherwise create a subscription of its own.
+      for (let second = 0; second < 2; second++) await this.tick();
       await job.runFirst();
       await this.pass(TRAFFIC_SECONDS.whileDown, () => this.traffic.sendUpTo(Math.min(act.fill, JOB_FILL)));
       if (when === 'meanwhile') this.editFile(how);
