@@ -51,6 +51,7 @@ const WORLDS: Readonly<Record<KnownFault, () => Promise<Outcome>>> = {
   unrecordedMirror: () => runStandbySeed(1270105010),
   deletedBeforeUnnamed: () => runStandbySeed(1630100003),
   deletedAfterForgotten: () => runStandbySeed(1630101163),
+  sameCount: () => runStandbySeed(1630102079),
   tracelessDrop: () =>
     runStandbyWorld({
       seed: 25,

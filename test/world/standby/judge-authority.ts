@@ -13,7 +13,8 @@ import type { World } from './world.js';
 export function judgeAuthority(world: World, record: SubscriptionRecord, payload: string): void {
   const { broker, topic, others } = record;
   const what = `isthmus acknowledges ${payload} of ${topic} on ${broker.name}`;
-  if (record.commands === 0 && record.isKnownToBeUsed) return world.report('consumers: not stopped', what);
+  if (record.commands === 0 && record.isKnownToBeUsed)
+    return world.report('consumers: not stopped', what, record.use?.hasSameCount ? 'sameCount' : undefined);
   if ([record, ...others].some(({ processed }) => processed.has(payload)))
     return world.count('isthmus:acknowledges what is processed');
   const isOnlyCopy = record.onlyCopies.has(payload) && record.commands === 0 && !record.wasDeclaredActive;

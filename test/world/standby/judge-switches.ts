@@ -106,11 +106,13 @@ export function watchSwitch(world: World, application: Application, to: string, 
   };
 }
 
-/** True if Pulsar has stored a message twice on a cluster, and the application has already processed it there. */
+/** True if Pulsar has stored a message twice on a cluster, which is done with one copy, and consumers have processed the message. */
 function isProcessedDuplicate(world: World, topic: string, cluster: string, id: string): boolean {
   const broker = world.broker(cluster);
-  const { processed, rewound } = world.record(broker, topic);
-  return processed.has(id) && !rewound.has(id) && historyOf(broker, topic).filter((one) => idOf(one) === id).length > 1;
+  const record = world.record(broker, topic);
+  const isProcessed = [record, ...record.others].some(({ processed }) => processed.has(id));
+  const isDone = record.acknowledged.has(id) && !record.rewound.has(id);
+  return isProcessed && isDone && historyOf(broker, topic).filter((one) => idOf(one) === id).length > 1;
 }
 
 /** After a resync, a failover would skip no message that the application still needs. */

@@ -24,6 +24,15 @@ interface Use {
   readonly partitions: Map<Topic, number>;
   /** True once isthmus has had the time to read those counters. */
   isNoticed: boolean;
+  /** By loaded partition: the count of delivered messages that the role of the mirror had at the first acknowledgement. */
+  readonly storedCounts: Map<Topic, number | undefined>;
+  /** True if those consumers have left a counter at exactly that count, which is from an earlier load. */
+  hasSameCount: boolean;
+}
+
+function storedCountOf({ stored }: Topic): number | undefined {
+  const properties: { 'isthmus.role'?: string } = stored.subscriptionProperties?.get(BILLING) ?? {};
+  return JSON.parse(properties['isthmus.role'] ?? '{}').mirror?.departed;
 }
 
 export class SubscriptionRecord {
@@ -102,6 +111,15 @@ export class SubscriptionRecord {
     const isRead = ([partition, sinceMs]: readonly [Topic, number]) =>
       this.isLoaded(partition) && nowMs - Math.max(sinceMs, world.calmAtMs) > NOTICE_MS;
     if (use !== undefined && world.mix.follows) use.isNoticed ||= [...use.partitions].some(isRead);
+    const hasSameCount = ([{ subscriptions }, count]: readonly [Topic, number | undefined]) => {
+      const subscription = subscriptions.get(BILLING);
+      return (
+        subscription !== undefined &&
+        [...subscription.consumers].length === 0 &&
+        subscription.counted.messagesOut === count
+      );
+    };
+    if (use !== undefined) use.hasSameCount ||= [...use.storedCounts].some(hasSameCount);
     this.observeQuotas();
   }
 
@@ -166,7 +184,8 @@ export class SubscriptionRecord {
   onUsed(partition: Topic, isWhole: boolean): void {
     const { world } = this;
     this.wasUsed = true;
-    this.use ??= { partitions: new Map(), isNoticed: false };
+    this.use ??= { partitions: new Map(), isNoticed: false, storedCounts: new Map(), hasSameCount: false };
+    if (!this.use.storedCounts.has(partition)) this.use.storedCounts.set(partition, storedCountOf(partition));
     if (isWhole && !this.use.partitions.has(partition)) this.use.partitions.set(partition, world.loop.nowMs);
     if (world.active(this.topic) !== this.broker) world.setActive(this.topic, undefined);
   }
