@@ -117,6 +117,7 @@ it('verify leaves out what a stalled replicator has not sent, and cannot tell', 
     await stage.write('a', 2);
     expect(await verified(stage)).toEqual([
       3,
+      `${A_B}: waiting for the latest messages to be replicated`,
       expect.stringContaining(
         `${A_B}: cannot tell: 1 message compared: no difference; not compared: 2 messages in the backlog of Pulsar's replicator, which stands still`,
       ),
