@@ -63,6 +63,7 @@ it.each([
 
 it('a process whose source looks silent claims nothing for the segment of another process', async () => {
   const world = new HealthWorld(3, true);
+  world.isSourceSilent = false;
   const processes = [world.start(), world.start()];
   await world.timeline.advance(20_000);
   const lags = () => processes.flatMap(({ supervisor }) => supervisor.status().lags);

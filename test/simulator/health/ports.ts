@@ -43,8 +43,8 @@ export interface Clusters {
   readonly isShared: boolean;
   readonly claims: Claims;
   readonly faults: ReadonlySet<Fault>;
-  /** True while the processes report that `east` does not answer, although its topic does. */
-  readonly isSourceSilent: boolean;
+  /** True while the processes report that `east` does not answer, although its topic does. If unset at a start, `east` has no `conditions`. */
+  readonly isSourceSilent: boolean | undefined;
   /** The pauses that are stored for all processes. */
   readonly pauses: ReadonlySet<undefined>;
   /** Wakes when a fault or a pause begins or ends. */
@@ -68,7 +68,7 @@ export function clustersOf(world: Clusters, agent: Agent): readonly SupervisedCl
     {
       name: 'east',
       sharesSegments: world.isShared,
-      conditions: () => (world.isSourceSilent ? [silence] : []),
+      ...(world.isSourceSilent !== undefined && { conditions: () => (world.isSourceSilent ? [silence] : []) }),
       openTopic: () => ({ connect: () => ports.connect(), backlogs }),
     },
     { name: 'west', prepare: () => ports.call('prepare', () => []), openTopic: () => ({}) },

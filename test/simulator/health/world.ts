@@ -46,7 +46,7 @@ export class HealthWorld implements Stage, Clusters {
   readonly deletedInRead: { readonly segmentId: number; readonly atMs: number }[] = [];
   readonly counts = new Map<string, number>();
   readonly pauses = new Set<undefined>();
-  isSourceSilent = false;
+  isSourceSilent: boolean | undefined;
   /** When a process last had a problem other than a loss. */
   alarmAtMs = 0;
   private all: HealthProcess[] = [];
