@@ -52,6 +52,7 @@ const WORLDS: Readonly<Record<KnownFault, () => Promise<Outcome>>> = {
   deletedBeforeUnnamed: () => runStandbySeed(1630100003),
   deletedAfterForgotten: () => runStandbySeed(1630101163),
   sameCount: () => runStandbySeed(1630102079),
+  lowerPositions: () => runStandbySeed(1630103019),
   tracelessDrop: () =>
     runStandbyWorld({
       seed: 25,

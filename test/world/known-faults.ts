@@ -17,6 +17,7 @@ export const KNOWN_FAULTS = {
     'a restored cluster has deleted a consumed original, and a mirror has a copy that it has forgotten, so the message stays there',
   sameCount:
     'after a load, consumers get as many messages from a mirror as its role has counted before, so the syncing goes on',
+  lowerPositions: 'a standby uses positions again, so the status counts its own unconsumed messages as kept only there',
   tracelessDrop: 'the source stores messages, drops them and deletes their ledger between two comparisons of the audit',
   interruptedComparison:
     'a typo ends the audit before it has compared a whole loss, so a repair leaves the rest in doubt',

@@ -146,11 +146,21 @@ export class BalanceJudge {
     }
     if (line?.state !== 'mirror' || line.surplus === undefined) return;
     world.count('balance:reported');
-    if (!hasSurplus && lasts('false PLACE') > SEEN_MS)
-      world.report(
-        'truth: false alarm',
-        `the status counts ${line.surplus} messages of ${topic} that only ${broker.name} keeps`,
+    if (hasSurplus || lasts('false PLACE') <= SEEN_MS) return;
+    const hasLowerPosition = ({ entry, partition }: Stored) =>
+      entry.origin === undefined &&
+      atHome.some(
+        (old) =>
+          old.partition === partition &&
+          old.entry.origin === broker.name &&
+          old.entry.publishedAtMs < entry.publishedAtMs &&
+          (old.entry.sourcePosition ?? 0) > entry.position,
       );
+    world.report(
+      'truth: false alarm',
+      `the status counts ${line.surplus} messages of ${topic} that only ${broker.name} keeps`,
+      open.some(hasLowerPosition) ? 'lowerPositions' : undefined,
+    );
   }
 
   /** A message on its way to the consumers is owed too. */

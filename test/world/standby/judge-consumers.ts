@@ -128,7 +128,12 @@ export class ConsumerJudge {
           ({ code, place }) => code === 'syncingStopped' && place.topic === topic && place.to === undefined,
         ),
       );
-      const isUndecided = isStoppedOnAll || (own.length === 0 && (world.active(topic) === undefined || looksUsed));
+      // Under a pattern, a process whose file names another active cluster can find no subscription there, and says so.
+      const isUncovered =
+        world.active(topic) === undefined &&
+        statuses.some(({ problems }) => problems.some(({ code }) => code === 'subscriptionNotCovered'));
+      const isUndecided =
+        isStoppedOnAll || isUncovered || (own.length === 0 && (world.active(topic) === undefined || looksUsed));
       if (line?.failure !== undefined || isElsewhere || isUndecided) world.count('status:failure');
       else if (skips > 0)
         world.report('truth: green', `a failover of ${place} would skip ${skips}, and no line says so`);

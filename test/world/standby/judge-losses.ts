@@ -22,9 +22,14 @@ export function lossProblems(statuses: readonly SupervisorStatus[], { topic, fro
   return statuses.flatMap(({ problems }) => problems).filter((one) => LOSS_CODES.includes(one.code) && isAbout(one));
 }
 
+/** The audit compares every 30 s. */
+const NEXT_COMPARISON_MS = 35_000;
+
 export class LossJudge {
   /** By direction: the audited messages that were lost while the status showed a loss there. */
   private readonly found = new Map<string, Set<Entry>>();
+  /** By direction: when the status has last shown a loss. */
+  private readonly reportedAtMs = new Map<string, number>();
   /** By direction: the messages whose loss the operator has accepted. */
   private readonly accepted = new Map<string, readonly Entry[]>();
   /** When the operator corrects the last typo. */
@@ -86,16 +91,23 @@ export class LossJudge {
     const key = keyOf(direction);
     if (code !== 'copiesDiffer' && world.copies.isUnharmed(direction))
       world.report('truth: false alarm', `${key} is healthy, and its status says: ${cause}`);
+    this.reportedAtMs.set(key, world.loop.nowMs);
     if (!this.found.has(key) || this.foundIn(direction).length === 0)
       this.found.set(key, new Set(world.copies.lostUnderAudit(direction)));
   }
 
   private judgeGreen(statuses: readonly SupervisorStatus[], direction: Direction): void {
     const { world } = this;
-    if (world.loop.nowMs < world.calmAtMs || this.mayEndAudits || lossProblems(statuses, direction).length > 0) return;
-    const [first] = this.foundIn(direction);
-    if (first !== undefined)
-      world.report('truth: green', `${keyOf(direction)} still lacks ${idOf(first)}, and its problem has ended`);
+    const key = keyOf(direction);
+    const { nowMs } = world.loop;
+    if (lossProblems(statuses, direction).length > 0) return;
+    const lacking = this.foundIn(direction);
+    const [first] = lacking;
+    if (first === undefined || nowMs < world.calmAtMs || this.mayEndAudits) return;
+    // A repair ends the problem of what the audit has compared. Its next comparison finds the rest of a loss.
+    const isPartlyRepaired = lacking.length < (this.found.get(key)?.size ?? 0);
+    if (isPartlyRepaired && nowMs - (this.reportedAtMs.get(key) ?? 0) <= NEXT_COMPARISON_MS) return;
+    world.report('truth: green', `${key} still lacks ${idOf(first)}, and its problem has ended`);
   }
 
   /** The found messages that have neither arrived since, nor were given up. */
