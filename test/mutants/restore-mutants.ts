@@ -11,7 +11,6 @@ const SOURCE_CHUNKS = 'runtime/restores/restored-source-chunks.test.ts';
 const EARLY = 'runtime/restores/early-timestamps.test.ts';
 const RECOVERY_POINT = 'runtime/restores/restored-recovery-point.test.ts';
 const GIVEN_UP = 'runtime/restores/given-up-chunks.test.ts';
-const CHUNK_SEEDS = 'simulator/restored-chunks.slow.test.ts';
 const BACK_IN_TIME = 'runtime/restores/back-in-time.test.ts';
 const BOTH_RESTORED = 'runtime/restores/both-restored.test.ts';
 const AT_START = 'runtime/restores/restored-at-start.test.ts';
@@ -337,16 +336,14 @@ export const TESTED_RESTORE_MUTANTS: readonly TestedMutant[] = [
     file: HIDDEN,
     from: 'return this.last.get(segmentId);',
     to: 'return undefined;',
-    test: CHUNK_SEEDS,
-    title: 'the next send names',
+    test: 'runtime/restores/restored-chunks.test.ts',
   },
   {
     what: 'restore: an heir is not asked for a hidden copy',
     file: HIDDEN,
     from: 'this.dueInHeirs.set(',
     to: 'void (',
-    test: CHUNK_SEEDS,
-    title: 'an heir lacks',
+    test: 'runtime/restores/restored-chunks.test.ts',
   },
   {
     what: 'restore: a cursor keeps no floor for a hidden copy',
@@ -354,6 +351,22 @@ export const TESTED_RESTORE_MUTANTS: readonly TestedMutant[] = [
     from: 'return { range, watermark: position, heldIn };',
     to: 'return undefined;',
     test: GIVEN_UP,
+  },
+  {
+    what: 'restore: a held floor is not compared with the last send of its window',
+    file: 'runtime/restores/lost-copies.ts',
+    from: 'if (held === undefined) return false;',
+    to: 'if (true) return false;',
+    test: GIVEN_UP,
+    title: 'gets no further copy',
+  },
+  {
+    what: 'restore: a window without `last` seems to lack its hidden copies',
+    file: 'runtime/restores/lost-copies.ts',
+    from: 'window?.last !== undefined &&',
+    to: 'window !== undefined &&',
+    test: GIVEN_UP,
+    title: 'a healthy remote without',
   },
   {
     what: 'restore: a copy stays evidence although a send has replaced its floor',
@@ -411,7 +424,7 @@ export const TESTED_RESTORE_MUTANTS: readonly TestedMutant[] = [
   {
     what: 'restore: a sealed window with only hidden copies counts as empty',
     file: 'runtime/restores/empty-windows.ts',
-    from: ' || result.last !== undefined',
+    from: ' || result.last?.position !== undefined',
     to: '',
     test: 'runtime/restores/empty-windows.test.ts',
   },

@@ -24,10 +24,10 @@ it.each(['window', 'readBack'] as const)(
 
 // These are the seeds of `docs/internals/restores.md`. If one stops showing its fault, find another seed, or remove the row.
 it.each<[KnownFault, 'window' | 'readBack', number]>([
-  ['hidden', 'window', 1_620_151],
+  ['hidden', 'window', 575],
   ['underEarlierName', 'window', 11],
   ['rewoundCursor', 'window', 5],
-  ['looksRestored', 'window', 1_621_232],
+  ['looksRestored', 'window', 647],
   ['earlyPruning', 'window', 487],
   ['unmovedCursor', 'readBack', 1_620_112],
 ])('a run counts the known fault %s, and does not fail', async (fault, remotes, seed) => {

@@ -6,8 +6,8 @@ import { CHUNK_EXPIRY_MS, ChunkedMessages } from '../../src/simulator/restores/c
 import { payloadOf } from '../../src/simulator/restores/messages.js';
 import {
   atReusedPositions,
+  prunedWithinGivenUp,
   underDroppedName,
-  withinGivenUp,
   withSilentSuccessors,
 } from '../../src/simulator/restores/named-losses.js';
 
@@ -80,19 +80,18 @@ describe('a message under an earlier producer name', () => {
 
 describe('a message within a chunked message that is given up', () => {
   const givenUp = { segmentId: 0, position: at(4n), next: 25 };
-  const later = { ...COPY, number: 22, position: at(6n) };
 
-  it('is excused if only other keys have followed', () => {
-    expect(withinGivenUp([COPY], givenUp, 21, [COPY, { ...later, key: 'emil' }])).toEqual([COPY]);
+  it('is excused if the remote had pruned its copy', () => {
+    expect(prunedWithinGivenUp([COPY], [givenUp], new Set([20]))).toEqual([COPY]);
   });
 
   it.each([
-    ['it is before the first chunk', { ...givenUp, position: at(6n) }, []],
-    ['it was written after the message was given up', { ...givenUp, next: 20 }, []],
-    ['it is in another segment', { ...givenUp, segmentId: 1 }, []],
-    ['its key has followed since the restore', givenUp, [later]],
-  ])('is not excused if %s', (_, message, written) => {
-    expect(withinGivenUp([COPY], message, 21, written)).toEqual([]);
+    ['it is before the first chunk', { ...givenUp, position: at(6n) }, 20],
+    ['it was written after the message was given up', { ...givenUp, next: 20 }, 20],
+    ['it is in another segment', { ...givenUp, segmentId: 1 }, 20],
+    ['the remote still had the segment of its copy', givenUp, 19],
+  ])('is not excused if %s', (_, message, pruned) => {
+    expect(prunedWithinGivenUp([COPY], [message], new Set([pruned]))).toEqual([]);
   });
 });
 

@@ -32,6 +32,6 @@ export class EmptyWindows {
 }
 
 function showsNothing(result: WatermarkResult): boolean {
-  if (result.type !== 'known' || result.last !== undefined) return false;
+  if (result.type !== 'known' || result.last?.position !== undefined) return false;
   return result.watermark === undefined && (result.floors ?? []).length === 0;
 }

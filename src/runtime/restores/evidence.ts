@@ -6,6 +6,7 @@ import {
   deletedAt,
   type Evidence,
   entryChecksum,
+  heldCopyIn,
   holdersOf,
   type LastCopy,
   publishTimeOf,
@@ -184,12 +185,8 @@ export class SegmentEvidence {
 
   /** The last hidden copy in a remote segment under the present producer name. A held floor has that of an earlier process. */
   hiddenIn(segmentId: number): SourcePosition | undefined {
-    const { floors = [], renamed } = this.record;
     const segment = this.layout()?.segments.get(segmentId);
-    const held = floors.find(
-      ({ heldIn }) => segment && heldIn?.segmentId === segmentId && heldIn.createdAtMs === createdAtMsOf(segment),
-    );
-    const stored = isAfter(held?.watermark, renamed?.after) ? held?.watermark : undefined;
+    const stored = segment && heldCopyIn(this.record, { segmentId, createdAtMs: createdAtMsOf(segment) });
     return later(stored, this.hidden.lastIn(segmentId));
   }
 

@@ -12,6 +12,7 @@ import {
   floorsDueAfter,
   type Heir,
   hasPrunedFirst,
+  heldCopyIn,
   type InheritedBy,
   inheritanceOf,
   isChecked,
@@ -158,6 +159,7 @@ export class Copies {
     const segment = this.segmentFact(copy);
     if (segment === 'pruned') return this.factsOfPruned(copy);
     if (segment !== 'same') return { segment, entry: 'none' };
+    if (await this.lacksHeldCopy(copy)) return { segment, entry: 'gone' };
     if (!('position' in copy)) return { segment, entry: 'same' };
     if (remote.stateOf !== undefined) return { segment, entry: await remote.stateOf(copy.segmentId, copy) };
     if (remote.supports.dedup === 'readBack')
@@ -166,6 +168,14 @@ export class Copies {
     // The layout is outdated if it still has a segment that is gone.
     if (window === undefined) return this.factsOfPruned(copy);
     return { segment, entry: hasReached(window.watermark, copy.position) ? 'same' : 'gone' };
+  }
+
+  /** True if a window has lost a copy within an incomplete chunked message. Only one that returns `last` can show that. */
+  private async lacksHeldCopy(place: CopyPlace): Promise<boolean> {
+    const held = heldCopyIn(this.record, place);
+    if (held === undefined) return false;
+    const window = await this.windowIn(place.segmentId);
+    return window?.last !== undefined && !hasReached(window.last?.position ?? window.watermark, held);
   }
 
   /** Gives an outdated layout time to show a segment. It waits only once, because all ancestors can have copies in that segment. */

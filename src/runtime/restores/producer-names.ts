@@ -23,7 +23,7 @@ export async function askUnderBothNames(
   if (first.type !== 'known') return first;
   const older = upToRenaming(first, after);
   // Only the present name can have a send whose entry a further restore of the source has removed.
-  const last = present.last && { last: present.last };
+  const last = present.last !== undefined && { last: present.last };
   const further = hasReached(present.watermark, older.watermark) ? present : { ...older, ...last };
   const keepsFloors = present.floors !== undefined || older.floors !== undefined;
   return keepsFloors ? { ...further, floors: [...(present.floors ?? []), ...(older.floors ?? [])] } : further;

@@ -75,9 +75,13 @@ export class FaultFacts {
     if (this.mergeAmidChunks === 'none' && this.isAmidChunks) this.mergeAmidChunks = 'kept';
   }
 
+  get isPruningForbidden(): boolean {
+    return this.history.nowMs() - this.remoteRestoredAtMs < NO_PRUNING_MS;
+  }
+
   remotePruned(): void {
     if (this.mergeAmidChunks === 'kept') this.mergeAmidChunks = 'pruned';
-    if (this.history.nowMs() - this.remoteRestoredAtMs >= NO_PRUNING_MS) return;
+    if (!this.isPruningForbidden) return;
     this.hasPrunedEarlyAfterChunks ||= this.history.givenUp.length > 0 || this.isAmidChunks;
   }
 

@@ -3,7 +3,7 @@ import type { MemoryTopic } from '../../adapters/memory/index.js';
 import { UNCHECKED_PRUNING } from '../../core/replication/index.js';
 import { hasReached, parseEntry } from '../../modules/entry/index.js';
 import { messageOf } from '../../modules/errors.js';
-import { type HashRange, overlaps } from '../../modules/ring/index.js';
+import type { HashRange } from '../../modules/ring/index.js';
 import type { CursorRecord, CursorStore, RemoteSupport, StoredEntry } from '../../ports/index.js';
 import type { ReplicatorEvent } from '../../runtime/index.js';
 import { ChunkedMessages } from './chunks.js';
@@ -13,10 +13,10 @@ import { entriesOn, numbersIn, numbersOn } from './messages.js';
 import {
   atReusedPositions,
   type GivenUp,
+  prunedWithinGivenUp,
   type RemovedCopy,
   type SourceRestore,
   underDroppedName,
-  withinGivenUp,
   withSilentSuccessors,
 } from './named-losses.js';
 
@@ -71,16 +71,10 @@ export class RestoreJudge {
     hidden: new Set<number>(),
   };
   private readonly givenUp: GivenUp[] = [];
-  /** The remote segment of each hidden copy whose chunked message was given up before the restore. */
-  private readonly hiddenIn = new Map<number, number>();
   /** The copies that the latest restore of the remote has removed. */
   private removed: readonly RemovedCopy[] = [];
-  /** By message: the remote segment that had its last copy just before that restore. */
-  private readonly holders = new Map<number, number>();
-  /** The messages whose copies have outlasted that restore. */
-  private keptCopies: ReadonlySet<number> = new Set();
-  /** The number of the first message after that restore. */
-  private nextAfterRemoval = 0;
+  /** Those of them that a pruning right after that restore may lose. */
+  private hiddenInPruned: readonly RemovedCopy[] = [];
   /** The ranges of the source's segments, also of the pruned ones. */
   private readonly ranges = new Map<number, HashRange>();
   private readonly sourceRestores: SourceRestore[] = [];
@@ -149,30 +143,9 @@ export class RestoreJudge {
   prunedOnRemote(segmentId: number): void {
     this.hasPruned = true;
     this.facts.remotePruned();
-    // A held floor must now show the loss, unless a later copy has covered that floor. A descendant with copies checks no ancestor.
-    this.noteRanges();
-    const later = this.written().filter(({ number }) => number >= this.nextAfterRemoval);
-    for (const copy of this.removed.filter(({ number }) => this.hiddenIn.get(number) === segmentId))
-      if (!later.some((one) => this.isSameOrDescendant(one.segmentId, copy.segmentId)))
-        this.namedLosses.hidden.delete(copy.number);
+    if (this.dedup === 'window' && this.facts.isPruningForbidden)
+      for (const { number } of this.hiddenInPruned) this.namedLosses.hidden.add(number);
     this.consumed = new Map([...this.consumed, [segmentId, this.world.topics[1].entries(segmentId)]]);
-  }
-
-  private isSameOrDescendant(segmentId: number, ancestorId: number): boolean {
-    const range = this.ranges.get(segmentId);
-    const ancestor = this.ranges.get(ancestorId);
-    return segmentId >= ancestorId && range !== undefined && ancestor !== undefined && overlaps(range, ancestor);
-  }
-
-  /** True if the remote segment of a lost copy has got a later one from the same source segment since. That send must find the loss. */
-  private hasFurtherCopy(number: number): boolean {
-    const lost = this.removed.find((one) => one.number === number);
-    const holder = this.holders.get(number);
-    if (lost === undefined || holder === undefined) return false;
-    const [, remote] = this.world.topics;
-    const stored = remote.layout.segments.has(holder) ? remote.entries(holder) : (this.consumed.get(holder) ?? []);
-    const further = new Set(stored.flatMap(numbersIn).filter((one) => one > number && !this.keptCopies.has(one)));
-    return this.written().some((one) => one.segmentId === lost.segmentId && further.has(one.number));
   }
 
   private copies(): number[] {
@@ -231,20 +204,8 @@ export class RestoreJudge {
     // These messages have arrived after all, so the excuse of an earlier restore no longer applies.
     for (const excused of Object.values(this.namedLosses)) for (const number of numbers) excused.delete(number);
     this.removed = this.written().filter(({ number }) => numbers.has(number));
-    this.nextAfterRemoval = this.keys.length;
-    this.hiddenIn.clear();
-    const [, remote] = this.world.topics;
-    this.holders.clear();
-    for (const id of remote.layout.segments.keys())
-      for (const number of remote.entries(id).flatMap(numbersIn)) this.holders.set(number, id);
-    // A later message has raised the watermark only if it was copied before the restore.
-    const copies = new Set(this.copies());
-    this.keptCopies = new Set([...copies].filter((number) => !numbers.has(number)));
-    const copied = this.written().filter(({ number }) => copies.has(number));
-    for (const { number } of this.givenUp.flatMap((one) => this.excuseHidden(one, copied))) {
-      const holder = this.holders.get(number);
-      if (holder !== undefined) this.hiddenIn.set(number, holder);
-    }
+    const pruned = new Set([...this.consumed.values()].flat().flatMap(numbersIn));
+    this.hiddenInPruned = prunedWithinGivenUp(this.removed, this.givenUp, pruned);
   }
 
   /** All messages of the source, also the deleted ones. */
@@ -256,17 +217,6 @@ export class RestoreJudge {
     return [...this.deleted, ...kept].flatMap(({ segmentId, position, bytes }) =>
       numbersIn({ position, bytes }).map((number) => ({ number, key: this.keys[number], segmentId, position })),
     );
-  }
-
-  /** These copies may stay missing, or arrive late after a further restore. */
-  private excuseHidden(givenUp: GivenUp, written = this.written()): readonly RemovedCopy[] {
-    if (this.dedup !== 'window') return [];
-    const hidden = withinGivenUp(this.removed, givenUp, this.nextAfterRemoval, written);
-    for (const { number } of hidden) {
-      this.namedLosses.hidden.add(number);
-      this.returned.add(number);
-    }
-    return hidden;
   }
 
   private cursorsOutlastRestore(records: ReadonlyMap<number, CursorRecord>): void {
@@ -329,10 +279,8 @@ export class RestoreJudge {
       for (const number of this.deleted.filter(isMeant).flatMap(numbersIn)) this.lostOnce.add(number);
     }
     if (event.type === 'chunksGivenUp') {
-      const givenUp = { segmentId: event.segmentId, position: event.position, next: this.keys.length };
       world.count('gave up chunks');
-      this.givenUp.push(givenUp);
-      this.excuseHidden(givenUp);
+      this.givenUp.push({ segmentId: event.segmentId, position: event.position, next: this.keys.length });
     }
     if (event.type !== 'wentBack') return;
     world.count(`noticed ${event.side}`);
@@ -345,9 +293,7 @@ export class RestoreJudge {
   owed(): OwedCopy[] {
     const [source] = this.world.topics;
     const copies = new Set(this.copies());
-    const { always, hidden } = this.namedLosses;
-    // A pruning ends the excuse of a hidden copy, but only the next check can find that loss.
-    const excuses = [copies, this.staysLost, always, hidden, this.hiddenIn];
+    const excuses = [copies, this.staysLost, this.namedLosses.always, this.namedLosses.hidden];
     const isOwed = (number: number) => this.takenBack.has(number) && !excuses.some((some) => some.has(number));
     return [...source.layout.segments.keys()].flatMap((segmentId) =>
       source.entries(segmentId).flatMap((entry) => {
@@ -374,7 +320,7 @@ export class RestoreJudge {
     const isExcused = (number: number) =>
       (isUnchecked && this.takenBack.has(number)) ||
       this.namedLosses.always.has(number) ||
-      (this.namedLosses.hidden.has(number) && !this.hasFurtherCopy(number));
+      this.namedLosses.hidden.has(number);
     const kept = numbersOn(source).find(
       (number) => !copies.has(number) && !this.staysLost.has(number) && !isExcused(number),
     );

@@ -11,7 +11,7 @@ export const KNOWN_FAULTS = {
   looksRestored: 'known fault: a healthy remote looks restored',
   earlyPruning: 'known fault: a pruning right after a restore amid chunks',
   unmovedCursor: 'known fault: a cursor that has not moved',
-  hidden: 'known fault, without a report: lost copies within a chunked message that is given up',
+  hidden: 'known fault, without a report: pruned copies within a chunked message, and a pruning right after a restore',
   always: 'known fault, without a report: lost copies from between two restores of the source',
   deleted: 'known fault, without a report: deleted messages at reused positions',
   pruned: 'known fault, without a report: lost copies of a pruned segment whose successors have sent nothing',

@@ -85,19 +85,17 @@ export interface GivenUp {
 }
 
 /**
- * A dedup window has stored these copies within a chunked message, which was given up before the next copy of their key.
- * `next` is the number of the first message after the restore, and `written` has all messages of the source.
+ * A dedup window had stored these copies within a chunked message that was given up, and the remote had pruned their segment before
+ * its restore. Only the existence of an heir then stands for them, and a pruning right after the restore removes that evidence.
  */
-export function withinGivenUp(
+export function prunedWithinGivenUp(
   removed: readonly RemovedCopy[],
-  givenUp: GivenUp,
-  next: number,
-  written: readonly RemovedCopy[],
+  givenUp: readonly GivenUp[],
+  pruned: ReadonlySet<number>,
 ): readonly RemovedCopy[] {
-  const firstLater = Math.min(next, givenUp.next);
-  const later = written.filter(({ number, segmentId }) => segmentId === givenUp.segmentId && number >= firstLater);
-  return removed.filter(({ number, key, segmentId, position }) => {
-    const isWithin = segmentId === givenUp.segmentId && hasReached(position, givenUp.position) && number < givenUp.next;
-    return isWithin && !later.some((one) => one.key === key);
+  return removed.filter(({ number, segmentId, position }) => {
+    const isAround = (one: GivenUp) =>
+      one.segmentId === segmentId && hasReached(position, one.position) && number < one.next;
+    return pruned.has(number) && givenUp.some(isAround);
   });
 }

@@ -135,6 +135,7 @@ it('a sender makes its requests as small as the handler needs, and names the opt
   ]);
   expect(await remote.watermark(SOURCE, 0)).toEqual({
     type: 'known',
+    last: null,
     floors: [],
     watermark: { ledgerId: 0n, entryId: 3n },
     checksum: 77,

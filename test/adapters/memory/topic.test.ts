@@ -346,6 +346,7 @@ describe('MemoryTopic: dedup windows', () => {
     const merged = topic.layout.active.find(({ segmentId }) => segmentId > 1)?.segmentId ?? -1;
     expect(await topic.remote('b').watermark({ segmentId: 5, createdAtMs: 0 }, merged)).toEqual({
       type: 'known',
+      last: null,
       watermark: at('7:3'),
       floors: [],
     });

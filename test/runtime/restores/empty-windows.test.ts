@@ -6,7 +6,7 @@ import { FULL_RANGE } from '../../../src/modules/ring/index.js';
 import type { RemoteTopicLayout, WatermarkResult } from '../../../src/ports/index.js';
 import { EmptyWindows } from '../../../src/runtime/restores/empty-windows.js';
 
-const NOTHING: WatermarkResult = { type: 'known', floors: [] };
+const NOTHING: WatermarkResult = { type: 'known', floors: [], last: null };
 const watermark = { ledgerId: 0n, entryId: 3n };
 
 /** Segment 0 is sealed, and segment 1 is active. */

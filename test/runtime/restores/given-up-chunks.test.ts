@@ -15,6 +15,7 @@ const STEPS: Record<string, (stage: RestoreStage) => unknown> = {
   settle: (stage) => stage.settle(),
   stop: (stage) => stage.stop(),
   start: (stage) => stage.start(),
+  startWithoutLast: (stage) => stage.start(stage.withoutLast),
   giveUp: async (stage) => {
     while (stage.replicator?.status().counters.chunksGivenUp === 0) await stage.settle();
   },
@@ -106,12 +107,56 @@ it.each([
   },
 );
 
-it.each(['low', 'stop start low'])(
-  'copies within a message that is given up are sent again at the next copy after a restore and: %s',
+describe.each(['own store', 'source'] as const)(
+  'a restored remote gets no further copy, with the cursors on: %s',
+  (keeper) => {
+    it.each([
+      ['wait', 'chunk low giveUp', 'wait'],
+      ['low', 'chunk low giveUp', 'wait'],
+      ['low chunk', 'low giveUp', 'wait'],
+      ['low chunk low', 'low giveUp stop', 'start'],
+      ['low', 'chunk low giveUp stop', 'split start'],
+      ['low', 'chunk low giveUp', 'merge'],
+      ['low', 'chunk low', 'giveUp'],
+    ])('the copies within a message that is given up are sent again: %s | %s | %s', async (kept, lost, afterwards) => {
+      const stage = new RestoreStage(keeper);
+      stage.start();
+      await play(stage, kept);
+      const restore = stage.backUp('remote');
+      await play(stage, lost);
+      const all = stage.copies;
+      restore();
+      expect(stage.copies).not.toEqual(all);
+      await play(stage, `${afterwards} settle`);
+      expect([stage.copies, stage.reports, stage.losses]).toEqual([all, ['remote'], []]);
+    });
+  },
+);
+
+it('the child of a drained segment finds the lost copies within a message that was given up', async () => {
+  const stage = new RestoreStage();
+  stage.start();
+  await play(stage, 'low');
+  const restore = stage.backUp('remote');
+  await play(stage, 'chunk low');
+  stage.split(0, 'source');
+  await play(stage, 'giveUp settle');
+  restore();
+  await play(stage, 'settle');
+  expect([stage.copies, stage.reports]).toEqual([[0, 1, 2], ['remote']]);
+});
+
+it('a healthy remote without `last` draws no report, although its watermark stays before the chunk', async () => {
+  const stage = new RestoreStage();
+  await play(stage, 'startWithoutLast low chunk low giveUp settle');
+  expect([stage.copies, stage.reports]).toEqual([[0, 1, 2], []]);
+});
+
+it.each(['low', 'stop startWithoutLast low'])(
+  'without `last`, copies within a message that is given up are sent again at the next copy after a restore and: %s',
   async (history) => {
     const stage = new RestoreStage();
-    stage.start();
-    await play(stage, 'low');
+    await play(stage, 'startWithoutLast low');
     const restore = stage.backUp('remote');
     await play(stage, 'chunk low giveUp wait');
     restore();
@@ -152,7 +197,7 @@ it('a lost copy without a range is reported although one active segment has pass
 
 it('a parent that has only a hidden copy does not keep its children from checking the older ancestors', async () => {
   const stage = new RestoreStage();
-  stage.start();
+  stage.start(stage.withoutLast);
   const restore = stage.backUp('remote');
   await play(stage, 'low');
   stage.split(0, 'source');

@@ -47,6 +47,16 @@ export class RestoreStage {
     this.replicator = replicator;
   }
 
+  /** Overrides for `start`: the remote does not return `last`, like an HTTP receiver of 0.11.0. */
+  readonly withoutLast: Partial<RemoteTopic> = {
+    watermark: async (...call) => {
+      const answer = await this.port.watermark(...call);
+      if (answer.type !== 'known') return answer;
+      const { last: _, ...rest } = answer;
+      return rest;
+    },
+  };
+
   private async listen(replicator: Replicator): Promise<void> {
     for await (const event of replicator) if (event.type === 'wentBack') this.reports.push(event.side);
   }

@@ -54,15 +54,18 @@ it('no new message is dropped if the chunk is the first send after an earlier re
   expect(stage.reports).toEqual(['source', 'source']);
 });
 
-it('a check gets the last send under the present producer name, although the first name has the higher watermark', async () => {
-  const at = (entryId: bigint) => ({ ledgerId: 0n, entryId });
-  const record = { ...sessionRecord(1), createdAtMs: 1, renamed: { atMs: 2, after: at(5n) } };
-  const last = { position: at(9n), checksum: 7 };
-  const window = await askUnderBothNames(0, record, async ({ createdAtMs }) =>
-    createdAtMs === 2 ? { type: 'known', watermark: at(2n), last } : { type: 'known', watermark: at(4n) },
-  );
-  expect(window).toEqual({ type: 'known', watermark: at(4n), last });
-});
+const at = (entryId: bigint) => ({ ledgerId: 0n, entryId });
+
+it.each([{ position: at(9n), checksum: 7 }, null])(
+  'a check gets `last` of the present producer name, although the first name has the higher watermark: %#',
+  async (last) => {
+    const record = { ...sessionRecord(1), createdAtMs: 1, renamed: { atMs: 2, after: at(5n) } };
+    const window = await askUnderBothNames(0, record, async ({ createdAtMs }) =>
+      createdAtMs === 2 ? { type: 'known', watermark: at(2n), last } : { type: 'known', watermark: at(4n) },
+    );
+    expect(window).toEqual({ type: 'known', watermark: at(4n), last });
+  },
+);
 
 it('a restart between two chunks draws no report if the source is healthy', async () => {
   const stage = new RestoreStage('source');

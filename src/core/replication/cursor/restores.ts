@@ -78,6 +78,15 @@ export function holdersOf(floors: readonly SeenFloor[] = []): readonly RemoteSeg
   return floors.flatMap(({ heldIn }) => heldIn ?? []);
 }
 
+/** The last copy that a remote segment has stored within an incomplete chunked message, under the present producer name. */
+export function heldCopyIn(
+  { floors = [], renamed }: CursorRecord,
+  segment: RemoteSegmentId,
+): SourcePosition | undefined {
+  const held = floors.find(({ heldIn }) => isSameSegment(heldIn, segment));
+  return isAfter(held?.watermark, renamed?.after) ? held?.watermark : undefined;
+}
+
 /** The remote segments on which a cursor relies. With dedup windows, `remoteCreatedAtMs` has those that have only floors. */
 export function copyPlacesOf(
   { lastCopies = [], remoteCreatedAtMs = {}, floors }: CursorRecord,
