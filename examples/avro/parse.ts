@@ -3,7 +3,7 @@
  * them, so `avsc` gets a plain copy of the schema.
  */
 import avro, { type Schema, type Type } from 'avsc';
-import { longsAsText } from './payload.js';
+import { exactTypes } from './payload.js';
 
 /** Avro's JSON: the name of a type, a union, or a definition. */
 type Json = string | Json[] | Definition;
@@ -26,7 +26,7 @@ export function parseSchemas(texts: readonly string[]): Type {
   const registry: Record<string, Type> = {};
   const types = texts.map((text) => {
     const plain = plainOf(JSON.parse(text), '', defined) as Schema;
-    return avro.Type.forSchema(plain, { registry, typeHook: longsAsText });
+    return avro.Type.forSchema(plain, { registry, typeHook: exactTypes });
   });
   const last = types.at(-1);
   if (last === undefined) throw new Error('there is no schema');

@@ -211,6 +211,16 @@ it('the largest long is stored exactly, also from a union and with a logical typ
   await expect.poll(customers).toEqual(['a A 9223372036854775807', 'b B 9223372036854775807']);
 });
 
+it('a map keeps each entry of each block, also that with the key __proto__', async () => {
+  const tags = { name: 'tags', type: ['null', { type: 'map', values: 'long' }] };
+  const id = await register('tags', customerWith(tags));
+  const firstBlock = [2, 18, ...Buffer.from('__proto__'), 2];
+  const blockWithSize = [1, 6, 2, 120, 4];
+  await copy(registry.url, new Partition().add('a', framed(id, 2, 65, 2, ...firstBlock, ...blockWithSize, 0)));
+  const stored = () => stage.sql("select (body -> 'tags')::jsonb::text from live_customers");
+  await expect.poll(stored).toEqual(['{"x": "2", "__proto__": "1"}']);
+});
+
 it('each undecodable record is set aside once with its bytes, and changes no row', async () => {
   const good = await serialize(second, { name: 'Anna', points: 300 });
   const array = await register('array', { type: 'array', items: 'double' });
