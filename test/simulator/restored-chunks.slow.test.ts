@@ -13,6 +13,15 @@ it.each([
   expect([failure?.message, counts.has('noticed remote')]).toEqual([undefined, true]);
 });
 
+it.each([
+  ['the report of a pruned segment that a restore has brought back', 1661],
+  ['the known loss of a pruned segment that a restore has brought back', 3106],
+  ['a chunked message that is given up again after a restore', 1901],
+])('the judge knows %s', async (_, seed) => {
+  const { failure } = await simulate({ ...WITH_CHUNKS, steps: 60, remotes: 'window', seeds: [seed] });
+  expect(failure?.message).toBeUndefined();
+});
+
 it.each(['window', 'readBack'] as const)(
   'restores with chunks break no invariant, with dedup by %s',
   async (remotes) => {
@@ -26,7 +35,6 @@ it.each(['window', 'readBack'] as const)(
 it.each<[KnownFault, 'window' | 'readBack', number]>([
   ['hidden', 'window', 575],
   ['underEarlierName', 'window', 11],
-  ['rewoundCursor', 'window', 5],
   ['looksRestored', 'window', 647],
   ['earlyPruning', 'window', 487],
   ['unmovedCursor', 'readBack', 1_620_112],

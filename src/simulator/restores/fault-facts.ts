@@ -93,11 +93,13 @@ export class FaultFacts {
   private hasUnfinished(messages: readonly RemovedCopy[], next: number): boolean {
     const { chunked, givenUp } = this.history;
     const firsts = chunked.unfinishedIn(messages.map(({ number }) => number));
-    const isGivenUp = ({ number, segmentId, position }: RemovedCopy) =>
-      givenUp.some((one) => {
-        const isSame = one.segmentId === segmentId && isSameEntry(one.position, position) && number < one.next;
-        return isSame && one.next <= next;
-      });
+    const isGivenUp = ({ number, segmentId, position }: RemovedCopy) => {
+      const times = givenUp.filter(
+        (one) => one.segmentId === segmentId && isSameEntry(one.position, position) && number < one.next,
+      );
+      // A cursor that goes back meets the message again, and gives it up once more.
+      return times.length > 0 && times.every((one) => one.next <= next);
+    };
     return messages.some((message) => firsts.includes(message.number) && !isGivenUp(message));
   }
 }

@@ -55,6 +55,8 @@ export class RestoreJudge {
   private readonly lostOnce = new Set<number>();
   /** Those of them that neither cluster had when the source was restored, and that the remote has not got since. */
   private readonly staysLost = new Set<number>();
+  /** The messages that were lost with a pruned segment, before a restore of the source. That restore can bring the segment back. */
+  private readonly lostWithSegment = new Set<number>();
   /** The messages whose loss was reported before the cursors went back with the source. */
   private readonly forgottenReports = new Set<number>();
   /** The messages that neither cluster had when the source was restored. If its backup has them, they can only arrive late. */
@@ -191,6 +193,10 @@ export class RestoreJudge {
       for (const number of this.deleted.flatMap(numbersIn).filter((one) => !copies.has(one))) {
         this.returned.add(number);
         if (this.lostOnce.has(number)) this.staysLost.add(number);
+      }
+      for (const number of pruned.flatMap(numbersIn).filter((one) => !copies.has(one))) {
+        this.lostWithSegment.add(number);
+        if (this.namedLosses.pruned.has(number)) this.staysLost.add(number);
       }
       this.deleted = deleted;
       for (const number of [...unacknowledged, ...resent].flatMap(numbersIn).concat(lacking))
@@ -334,14 +340,14 @@ export class RestoreJudge {
     const lost = this.deleted.find(({ segmentId, position, bytes }) => {
       const { losses = [] } = records.get(segmentId) ?? {};
       const isInRange = losses.some(({ from, to }) => !hasReached(from, position) && hasReached(to, position));
-      const isPruned = !source.layout.segments.has(segmentId);
+      const isPruned = (number: number) => !source.layout.segments.has(segmentId) || this.lostWithSegment.has(number);
       const isReported = (number: number) =>
         isInRange ||
         isExcused(number) ||
         this.forgottenReports.has(number) ||
         this.namedLosses.deleted.has(number) ||
-        (isPruned && this.namedLosses.pruned.has(number)) ||
-        (isPruned && (hasLostSegment(records) || (hasStepBack && this.unknownToCursors.has(number))));
+        (isPruned(number) && this.namedLosses.pruned.has(number)) ||
+        (isPruned(number) && (hasLostSegment(records) || (hasStepBack && this.unknownToCursors.has(number))));
       const isOwed = (number: number) => number >= (this.beforeFirstStart.get(segmentId) ?? 0) && !copies.has(number);
       return numbersIn({ position, bytes }).some((number) => isOwed(number) && !isReported(number));
     });

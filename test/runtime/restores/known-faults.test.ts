@@ -121,3 +121,27 @@ it.each([
   await stage.settle();
   expect([stage.arrivals, stage.reports, stage.losses]).toEqual([[0, 1, 2, ...inHeir], reports, []]);
 });
+
+it('a message is stored twice if the source is restored while a chunked message holds back a cursor that has gone back', async () => {
+  const stage = new RestoreStage();
+  stage.start();
+  await stage.write(LOW);
+  await stage.writeChunk(0);
+  await stage.write(HIGH);
+  while (stage.replicator?.status().counters.chunksGivenUp === 0) await stage.settle();
+  await stage.settle();
+  const restoreSource = stage.backUp('source');
+  await stage.write(HIGH);
+  const restoreRemote = stage.backUp('remote');
+  await stage.write(LOW);
+  restoreRemote();
+  await stage.settle();
+  await stage.stop();
+  restoreSource();
+  stage.start();
+  await stage.settle();
+  expect([stage.copies, stage.reports]).toEqual([
+    [0, 1, 1, 2, 2, 3, 4],
+    ['remote', 'source'],
+  ]);
+});
