@@ -358,7 +358,7 @@ export const TESTED_RESTORE_MUTANTS: readonly TestedMutant[] = [
     from: 'if (held === undefined) return false;',
     to: 'if (true) return false;',
     test: GIVEN_UP,
-    title: 'gets no further copy',
+    title: 'the copies within a message',
   },
   {
     what: 'restore: a window without `last` seems to lack its hidden copies',
