@@ -10,6 +10,7 @@ const START = 'runtime/segment/start.ts';
 const SOURCE_CHUNKS = 'runtime/restores/restored-source-chunks.test.ts';
 const EARLY = 'runtime/restores/early-timestamps.test.ts';
 const RECOVERY_POINT = 'runtime/restores/restored-recovery-point.test.ts';
+const FORGOTTEN_CHUNKS = 'runtime/restores/forgotten-chunks.test.ts';
 const GIVEN_UP = 'runtime/restores/given-up-chunks.test.ts';
 const BACK_IN_TIME = 'runtime/restores/back-in-time.test.ts';
 const BOTH_RESTORED = 'runtime/restores/both-restored.test.ts';
@@ -363,10 +364,24 @@ export const TESTED_RESTORE_MUTANTS: readonly TestedMutant[] = [
   {
     what: 'restore: a window without `last` seems to lack its hidden copies',
     file: 'runtime/restores/lost-copies.ts',
-    from: 'window?.last !== undefined &&',
-    to: 'window !== undefined &&',
+    from: 'return last === null ?',
+    to: 'return !last ?',
     test: GIVEN_UP,
     title: 'a healthy remote without',
+  },
+  {
+    what: 'restore: the hidden copies of a child do not explain a forgotten parent',
+    file: 'runtime/restores/forgotten-sources.ts',
+    from: 'await copies.hiddenCopies()',
+    to: '[]',
+    test: FORGOTTEN_CHUNKS,
+  },
+  {
+    what: 'restore: the held floor of a forgotten parent is compared without its range',
+    file: CHECK,
+    from: 'withHeldCopy(record, copy)',
+    to: 'copy',
+    test: FORGOTTEN_CHUNKS,
   },
   {
     what: 'restore: a copy stays evidence although a send has replaced its floor',

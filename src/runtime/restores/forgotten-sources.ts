@@ -3,7 +3,9 @@
 import {
   type CopyPlace,
   type CursorRecord,
+  copiesWithout,
   descendantsOf,
+  isCopyLost,
   recordOf,
   segmentFact,
   unexplainedCopies,
@@ -36,6 +38,8 @@ export async function isForgotten(
     if (copies.places.some(isUndone)) continue;
     const states = await Promise.all(copies.places.map((copy) => copies.factsOf(copy)));
     unexplained = unexplainedCopies(unexplained, copies.places, states);
+    if (unexplained.length > 0 && !states.some(isCopyLost))
+      unexplained = copiesWithout(unexplained, await copies.hiddenCopies());
     if (unexplained.length === 0) return true;
   }
   return false;

@@ -4,6 +4,7 @@ import {
   type CopyPlace,
   completeCopies,
   copyPlacesOf,
+  createdAtMsOf,
   type Decoding,
   entryFact,
   type Fact,
@@ -19,6 +20,7 @@ import {
   isCopyOf,
   isRemoteReplaced,
   isUnproved,
+  type LastCopy,
   mayBeRestored,
   readCopy,
   type SealCheck,
@@ -174,8 +176,22 @@ export class Copies {
   private async lacksHeldCopy(place: CopyPlace): Promise<boolean> {
     const held = heldCopyIn(this.record, place);
     if (held === undefined) return false;
-    const window = await this.windowIn(place.segmentId);
-    return window?.last !== undefined && !hasReached(window.last?.position ?? window.watermark, held);
+    const { last, watermark } = (await this.windowIn(place.segmentId)) ?? {};
+    // An HTTP client of 0.11.0 passes `last` on without reading its position.
+    return last === null ? !hasReached(watermark, held) : last?.position !== undefined && isAfter(held, last.position);
+  }
+
+  /** The copies that the active segments show beyond their watermarks. A cursor that waits at a chunked message does not name them. */
+  async hiddenCopies(): Promise<readonly LastCopy[]> {
+    const active = this.touched.filter(({ state }) => state === 'active');
+    const found = active.map(async (segment) => {
+      const { segmentId, range } = segment;
+      const { last, floors = [] } = (await this.windowIn(segmentId)) ?? {};
+      const marks = last ? [...floors, { range, watermark: last.position }] : floors;
+      const createdAtMs = createdAtMsOf(segment);
+      return marks.map((mark) => ({ segmentId, createdAtMs, range: mark.range, position: mark.watermark }));
+    });
+    return (await Promise.all(found)).flat();
   }
 
   /** Gives an outdated layout time to show a segment. It waits only once, because all ancestors can have copies in that segment. */

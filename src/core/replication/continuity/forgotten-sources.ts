@@ -16,6 +16,11 @@ export function unexplainedCopies(
 ): readonly CopyPlace[] {
   if (!vouchesForParents(states)) return missing;
   const kept = later.filter((copy, i) => 'position' in copy && states[i]?.entry === 'same');
+  return copiesWithout(missing, kept);
+}
+
+/** Returns those of the `missing` copies that share no keys with a `kept` copy of a descendant. */
+export function copiesWithout(missing: readonly CopyPlace[], kept: readonly CopyPlace[]): readonly CopyPlace[] {
   return missing.filter((copy) => !kept.some((one) => sharesKeys(copy, one)));
 }
 

@@ -87,6 +87,13 @@ export function heldCopyIn(
   return isAfter(held?.watermark, renamed?.after) ? held?.watermark : undefined;
 }
 
+/** Gives a place without a last copy the range and the position of its held floor, if it has one. */
+export function withHeldCopy(record: CursorRecord, place: CopyPlace): CopyPlace {
+  const position = heldCopyIn(record, place);
+  if ('position' in place || position === undefined) return place;
+  return { ...place, position, range: record.floors?.find(({ heldIn }) => isSameSegment(heldIn, place))?.range };
+}
+
 /** The remote segments on which a cursor relies. With dedup windows, `remoteCreatedAtMs` has those that have only floors. */
 export function copyPlacesOf(
   { lastCopies = [], remoteCreatedAtMs = {}, floors }: CursorRecord,

@@ -1,0 +1,85 @@
+/** A dedup window forgets a replaced source segment, while chunked messages hide the copies of that segment or of its child. */
+import type { RemoteTopic } from 'isthmus';
+import { DedupWindow } from 'isthmus/dedup-keys';
+import { expect, it } from 'vitest';
+import { HIGH, LOW, RestoreStage } from './restore-stage.js';
+
+const isParent = (producer: string) => producer.includes('.0@');
+
+/** Removes source segment 0 from the windows of the active segments. */
+async function forgetParent({ remote }: RestoreStage): Promise<void> {
+  const store = remote.copyStore();
+  for (const { segmentId } of remote.layout.active) {
+    const { window: snapshot } = (await store.segment(segmentId)) ?? expect.unreachable();
+    const window = DedupWindow.restore(snapshot);
+    for (const producer of Object.keys(snapshot.sourceRanges ?? {}).filter(isParent)) window.forget(producer);
+    await store.store(segmentId, [], window.snapshot());
+  }
+}
+
+let messages = 0;
+const STEPS: Record<string, (stage: RestoreStage) => unknown> = {
+  chunk: (stage) => stage.writeChunk(0, `message ${messages++}`),
+  low: (stage) => stage.write(LOW),
+  high: (stage) => stage.write(HIGH),
+  splitSource: (stage) => stage.split(0, 'source'),
+  split: (stage) => stage.split(0),
+  prune: (stage) => stage.prune(),
+  forget: forgetParent,
+  wait: (stage) => stage.write(),
+  giveUp: async (stage) => {
+    const givenUp = () => stage.replicator?.status().counters.chunksGivenUp;
+    for (const before = givenUp(); givenUp() === before; ) await stage.settle();
+  },
+};
+
+async function play(stage: RestoreStage, history: string): Promise<void> {
+  for (const step of history.split(' ')) await (STEPS[step] ?? expect.unreachable())(stage);
+  await stage.settle();
+}
+
+it.each([
+  'low splitSource wait chunk low forget',
+  'low splitSource wait chunk low giveUp forget',
+  'low splitSource wait chunk low giveUp forget split wait prune',
+  'chunk low splitSource giveUp chunk low forget',
+  'chunk low splitSource giveUp chunk low giveUp forget',
+  'chunk low splitSource giveUp low forget split wait prune low',
+  'chunk low splitSource giveUp chunk low forget split',
+])('a healthy remote draws no report, and gets each message once, after: %s', async (history) => {
+  const stage = new RestoreStage();
+  stage.start();
+  await play(stage, history);
+  const written = history.split(' ').filter((step) => step === 'low' || step === 'chunk');
+  // After a seal, the chunks of an incomplete message are sent again, so that one segment has all of them.
+  const whole = (numbers: number[]) => numbers.filter((number) => written[number] === 'low');
+  expect([stage.reports, stage.losses, whole(stage.copies)]).toEqual([[], [], whole([...written.keys()])]);
+});
+
+it('a hidden copy of a child does not explain the missing copy of its parent in another range', async () => {
+  const stage = new RestoreStage();
+  stage.start();
+  await play(stage, 'high splitSource wait chunk low forget');
+  expect(stage.reports).toEqual(['remote']);
+});
+
+it('a parent that a restore has taken is sent again, although its child had hidden copies', async () => {
+  const stage = new RestoreStage();
+  const restore = stage.backUp('remote');
+  stage.start();
+  await play(stage, 'low splitSource wait chunk low giveUp');
+  restore();
+  await play(stage, 'wait');
+  expect([new Set(stage.reports), stage.copies]).toEqual([new Set(['remote']), [0, 1, 2]]);
+});
+
+it('a healthy remote draws no report if its client passes `last` on without a position', async () => {
+  const stage = new RestoreStage();
+  const watermark: RemoteTopic['watermark'] = async (...call) => {
+    const answer = await stage.port.watermark(...call);
+    return answer.type === 'known' && answer.last ? { ...answer, last: JSON.parse('{"watermark":"0:2"}') } : answer;
+  };
+  stage.start({ watermark });
+  await play(stage, 'low chunk low');
+  expect([stage.reports, stage.copies]).toEqual([[], [0, 1, 2]]);
+});
