@@ -3,11 +3,12 @@
 import {
   type CopyPlace,
   type CursorRecord,
-  copiesWithout,
   descendantsOf,
   isCopyLost,
+  isRestoredAtStart,
   recordOf,
   segmentFact,
+  unexplainedByHidden,
   unexplainedCopies,
 } from '../../core/replication/index.js';
 import { isLegacy, type Layout } from '../../modules/layout/index.js';
@@ -32,14 +33,14 @@ export async function isForgotten(
   // The youngest come first, because the window may have forgotten older descendants too.
   for (const descendant of descendantsOf(ports.sourceLayout(), segmentId).reverse()) {
     const record = recordOf(descendant, ports.records);
-    if (record === undefined) continue;
+    if (record === undefined || isRestoredAtStart(record)) continue;
     const copies = new Copies(ports, { ...descendant, legacy: isLegacy(descendant) }, record, signal);
     // A descendant with a copy in an undone segment proves nothing, so the remote need not be called for it.
     if (copies.places.some(isUndone)) continue;
     const states = await Promise.all(copies.places.map((copy) => copies.factsOf(copy)));
     unexplained = unexplainedCopies(unexplained, copies.places, states);
     if (unexplained.length > 0 && !states.some(isCopyLost))
-      unexplained = copiesWithout(unexplained, await copies.hiddenCopies());
+      unexplained = unexplainedByHidden(unexplained, await copies.hiddenCopies(), record);
     if (unexplained.length === 0) return true;
   }
   return false;

@@ -181,13 +181,13 @@ export class Copies {
     return last === null ? !hasReached(watermark, held) : last?.position !== undefined && isAfter(held, last.position);
   }
 
-  /** The copies that the active segments show beyond their watermarks. A cursor that waits at a chunked message does not name them. */
+  /** The copies that the active segments show beyond their watermarks. */
   async hiddenCopies(): Promise<readonly LastCopy[]> {
     const active = this.touched.filter(({ state }) => state === 'active');
     const found = active.map(async (segment) => {
       const { segmentId, range } = segment;
       const { last, floors = [] } = (await this.windowIn(segmentId)) ?? {};
-      const marks = last ? [...floors, { range, watermark: last.position }] : floors;
+      const marks = last?.position ? [...floors, { range, watermark: last.position }] : floors;
       const createdAtMs = createdAtMsOf(segment);
       return marks.map((mark) => ({ segmentId, createdAtMs, range: mark.range, position: mark.watermark }));
     });

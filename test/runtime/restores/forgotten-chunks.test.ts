@@ -1,8 +1,10 @@
 /** A dedup window forgets a replaced source segment, while chunked messages hide the copies of that segment or of its child. */
 import type { RemoteTopic } from 'isthmus';
+import { mergeSegments } from 'isthmus/core';
 import { DedupWindow } from 'isthmus/dedup-keys';
 import { expect, it } from 'vitest';
 import { HIGH, LOW, RestoreStage } from './restore-stage.js';
+import { withoutConnection } from './without-connection.js';
 
 const isParent = (producer: string) => producer.includes('.0@');
 
@@ -23,7 +25,10 @@ const STEPS: Record<string, (stage: RestoreStage) => unknown> = {
   low: (stage) => stage.write(LOW),
   high: (stage) => stage.write(HIGH),
   splitSource: (stage) => stage.split(0, 'source'),
+  mergeSource: ({ source }) =>
+    source.change((layout) => mergeSegments(layout, 1, 2, { nowMs: (layout.active[0]?.createdAtMs ?? 0) + 1 })),
   split: (stage) => stage.split(0),
+  merge: (stage) => stage.merge(0, 1),
   prune: (stage) => stage.prune(),
   forget: forgetParent,
   wait: (stage) => stage.write(),
@@ -39,7 +44,6 @@ async function play(stage: RestoreStage, history: string): Promise<void> {
 }
 
 it.each([
-  'low splitSource wait chunk low forget',
   'low splitSource wait chunk low giveUp forget',
   'low splitSource wait chunk low giveUp forget split wait prune',
   'chunk low splitSource giveUp chunk low forget',
@@ -56,11 +60,28 @@ it.each([
   expect([stage.reports, stage.losses, whole(stage.copies)]).toEqual([[], [], whole([...written.keys()])]);
 });
 
-it('a hidden copy of a child does not explain the missing copy of its parent in another range', async () => {
+it.each(['high splitSource wait chunk low giveUp forget', 'high splitSource wait chunk low giveUp merge forget prune'])(
+  'a hidden copy of a child does not explain the missing copy of its parent in another range: %s',
+  async (history) => {
+    const stage = new RestoreStage();
+    stage.start();
+    await play(stage, history);
+    expect(stage.reports).toEqual(['remote']);
+  },
+);
+
+it.each([
+  ['low splitSource wait', 'chunk', [0, 1]],
+  ['high splitSource wait mergeSource wait chunk', 'high', [0, 1, 2]],
+])('a parent is sent again if a restore comes just before a send of its child: %s | %s', async (before, after, all) => {
   const stage = new RestoreStage();
-  stage.start();
-  await play(stage, 'high splitSource wait chunk low forget');
-  expect(stage.reports).toEqual(['remote']);
+  const restore = stage.backUp('remote');
+  const due: (() => void)[] = [];
+  stage.start({ open: withoutConnection(stage, () => due.pop()?.()) });
+  await play(stage, before);
+  due.push(restore);
+  await play(stage, after);
+  expect([stage.copies, due]).toEqual([all, []]);
 });
 
 it('a parent that a restore has taken is sent again, although its child had hidden copies', async () => {

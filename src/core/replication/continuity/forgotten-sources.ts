@@ -1,6 +1,8 @@
 /** A dedup window may forget a source segment once a descendant has sent to it. The missing watermark then shows no restore. */
+import { hasReached } from '../../../modules/entry/index.js';
 import type { Layout, Segment } from '../../../modules/layout/index.js';
 import { overlaps } from '../../../modules/ring/index.js';
+import type { CursorRecord, LastCopy } from '../cursor/cursor-record.js';
 import type { CopyPlace } from '../cursor/restores.js';
 import type { FactsFor } from './decision.js';
 import { vouchesForParents } from './rewinds.js';
@@ -16,12 +18,25 @@ export function unexplainedCopies(
 ): readonly CopyPlace[] {
   if (!vouchesForParents(states)) return missing;
   const kept = later.filter((copy, i) => 'position' in copy && states[i]?.entry === 'same');
-  return copiesWithout(missing, kept);
+  return missing.filter((copy) => !kept.some((one) => sharesKeys(copy, one)));
 }
 
-/** Returns those of the `missing` copies that share no keys with a `kept` copy of a descendant. */
-export function copiesWithout(missing: readonly CopyPlace[], kept: readonly CopyPlace[]): readonly CopyPlace[] {
-  return missing.filter((copy) => !kept.some((one) => sharesKeys(copy, one)));
+/**
+ * Returns those of the `missing` copies that no `hidden` copy of a descendant follows. Until the descendant's cursor has passed it, a
+ * hidden copy may have arrived just after a restore. It then explains only a copy that was hidden too.
+ */
+export function unexplainedByHidden(
+  missing: readonly CopyPlace[],
+  hidden: readonly LastCopy[],
+  { settled }: CursorRecord,
+): readonly CopyPlace[] {
+  const passed = hidden.filter(({ position }) => hasReached(settled, position));
+  return missing.filter((copy) => !('position' in copy ? passed : hidden).some((one) => sharesKeys(copy, one)));
+}
+
+/** True if a restore was found before the cursor had passed any entry. The copies that it names may be from after that restore. */
+export function isRestoredAtStart({ settled, stepBack }: CursorRecord): boolean {
+  return stepBack?.side === 'remote' && settled === undefined && stepBack.to === undefined;
 }
 
 /** Parents come before their children, as in the layout. */
@@ -38,6 +53,6 @@ export function descendantsOf(layout: Layout | undefined, segmentId: number): Se
 
 /** True if two copies are in the same remote segment, or in segments of which one has replaced the other. */
 function sharesKeys(one: CopyPlace, other: CopyPlace): boolean {
-  const [range, otherRange] = [one, other].map((copy) => ('position' in copy ? copy.range : undefined));
+  const [range, otherRange] = [one, other].map((copy) => ('range' in copy ? copy.range : undefined));
   return range && otherRange ? overlaps(range, otherRange) : one.segmentId === other.segmentId;
 }

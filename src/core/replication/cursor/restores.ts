@@ -87,11 +87,10 @@ export function heldCopyIn(
   return isAfter(held?.watermark, renamed?.after) ? held?.watermark : undefined;
 }
 
-/** Gives a place without a last copy the range and the position of its held floor, if it has one. */
-export function withHeldCopy(record: CursorRecord, place: CopyPlace): CopyPlace {
-  const position = heldCopyIn(record, place);
-  if ('position' in place || position === undefined) return place;
-  return { ...place, position, range: record.floors?.find(({ heldIn }) => isSameSegment(heldIn, place))?.range };
+/** Gives a place without a last copy the range of its held floor, if it has one. */
+export function withHeldRange({ floors = [] }: CursorRecord, place: CopyPlace): CopyPlace & Pick<LastCopy, 'range'> {
+  const held = floors.find(({ heldIn }) => isSameSegment(heldIn, place));
+  return 'position' in place || held === undefined ? place : { ...place, range: held.range };
 }
 
 /** The remote segments on which a cursor relies. With dedup windows, `remoteCreatedAtMs` has those that have only floors. */
