@@ -160,3 +160,29 @@ it('a message is stored twice if the source is restored while a chunked message 
     ['remote', 'source'],
   ]);
 });
+
+it('a parent that was sent after its descendants stays missing if the remote gets a backup from between the two', async () => {
+  const world = runSimulation({
+    seed: -16,
+    segments: [2, 1],
+    buckets: [1, 1],
+    hosts: [],
+    classic: -1,
+    remotes: 'window',
+    directions: 'first',
+    failStop: true,
+    tellsTogether: false,
+    tellsWatermarks: true,
+    processes: 1,
+    begunMs: 0,
+    delayMs: 40,
+    ttlMs: 0,
+    happenings: [
+      { type: 'restoreAmidChunks', at: 0, pick: 0, afterMs: 34 },
+      { type: 'undoSeal', at: 1, pick: 97, afterMs: 0 },
+      { type: 'pruneRestored', at: 5, pick: 8, afterMs: 0 },
+    ],
+    restores: true,
+  });
+  await expect(world).rejects.toThrow('calls the lost message 12 replicated');
+});
