@@ -298,6 +298,8 @@ export const OTHER_FIELDS: Readonly<Record<string, string>> = {
   subscription_auth_mode: 'needs a broker that checks permissions: see bad-input.pulsar.test.ts',
   offload_policies: 'needs an offloader plugin and its storage',
   deleted: 'marks a namespace during its deletion',
+  enableBrokerSideSubscriptionPatternEvaluation: 'concerns subscriptions by pattern, which isthmus does not use',
+  subscriptionPatternMaxLength: 'concerns subscriptions by pattern, which isthmus does not use',
 };
 
 /** A request that would set each field of Pulsar's class `TopicPolicies`. Its path follows that of the topic. */

@@ -19,7 +19,7 @@ const LOOK_UPS = [
   /^GET scalable\/[^/?]+\/[^/?]+(\/[^/?]+)?$/,
   /^GET scalable\/[^/?]+\/[^/?]+\/[^/?]+\/segments\/\d+\/stats$/,
   /^GET scalable\/[^/?]+\/[^/?]+\/[^/?]+\/autoScalePolicy$/,
-  /^GET topic\/[^/?]+\/[^/?]+\/[^/?]+\/messageTTL$/,
+  /^GET topic\/[^/?]+\/[^/?]+\/[^/?]+\/(messageTTL|delayedDelivery)(\?isGlobal=true)?$/,
   /^GET (scalable|persistent)\/[^/?]+\/[^/?]+\/[^/?]+\/stats$/,
 ];
 

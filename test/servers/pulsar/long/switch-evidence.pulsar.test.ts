@@ -1,6 +1,6 @@
 /** Tests that moved consumers skip nothing, with Pulsar's own consumers that share segments, hang, and leave messages open. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { afterAll, beforeAll, expect, it } from 'vitest';
+import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 import type { JavaConsumer, ReadSettings } from '../../../../scripts/real-brokers/java-client.js';
 import type { ReplicatorProcess } from '../../../../scripts/real-brokers/replicator.js';
 import { backlogsOf, waitFor, write } from '../scenario.js';
@@ -166,7 +166,10 @@ it.concurrent('the standby follows a stream consumer whose backlog is never empt
   expectComplete('lagging stream consumer', application, total, limit);
 }, 300_000);
 
-it.concurrent('a planned switch delivers the messages of segments that were created after the consumer had stopped', async () => {
+it('a planned switch delivers the messages of segments that were created after the consumer had stopped', async () => {
+  // On 5.0.1, these segments lack the subscription. Pulsar 5.0.2 creates it during the split.
+  const stage = await Stage.open({ transactions: false, version: '5.0.1' });
+  onTestFinished(() => stage.close());
   const topic = await stage.topic('uncovered', 1);
   const { a, b } = stage;
   expectOk(await b.admin.putSubscription(topic, APP));
