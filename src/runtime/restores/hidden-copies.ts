@@ -1,6 +1,6 @@
 /**
  * An incomplete chunked message keeps the watermark of a dedup window before its first chunk. So the watermark hides all later
- * copies, and cannot show that a restore has removed them. These four ways tell a hidden copy from a lost one, even without `last`:
+ * copies, and cannot show that a restore has removed them. These four ways distinguish a hidden copy from a lost one, even without `last`:
  *
  * 1. While the remote segment is active, the next send names the copy, and a restored remote answers `gap` (`lastIn`).
  * 2. After the seal, the floors of each heir must show the copy when a lane opens there (`openedHeir`).

@@ -3,7 +3,8 @@ import type { RemoteTopic } from 'isthmus';
 import { mergeSegments } from 'isthmus/core';
 import { DedupWindow } from 'isthmus/dedup-keys';
 import { expect, it } from 'vitest';
-import { HIGH, LOW, RestoreStage } from './restore-stage.js';
+import { play, type Steps } from './history.js';
+import { RestoreStage } from './restore-stage.js';
 import { withoutConnection } from './without-connection.js';
 
 const isParent = (producer: string) => producer.includes('.0@');
@@ -20,28 +21,20 @@ async function forgetParent({ remote }: RestoreStage): Promise<void> {
 }
 
 let messages = 0;
-const STEPS: Record<string, (stage: RestoreStage) => unknown> = {
+/** These histories have several chunked messages, so `chunk` and `giveUp` count them. */
+const STEPS: Steps = {
   chunk: (stage) => stage.writeChunk(0, `message ${messages++}`),
-  low: (stage) => stage.write(LOW),
-  high: (stage) => stage.write(HIGH),
   splitSource: (stage) => stage.split(0, 'source'),
   mergeSource: ({ source }) =>
     source.change((layout) => mergeSegments(layout, 1, 2, { nowMs: (layout.active[0]?.createdAtMs ?? 0) + 1 })),
-  split: (stage) => stage.split(0),
-  merge: (stage) => stage.merge(0, 1),
-  prune: (stage) => stage.prune(),
   forget: forgetParent,
-  wait: (stage) => stage.write(),
   giveUp: async (stage) => {
     const givenUp = () => stage.replicator?.status().counters.chunksGivenUp;
     for (const before = givenUp(); givenUp() === before; ) await stage.settle();
   },
 };
 
-async function play(stage: RestoreStage, history: string): Promise<void> {
-  for (const step of history.split(' ')) await (STEPS[step] ?? expect.unreachable())(stage);
-  await stage.settle();
-}
+const playAndSettle = (stage: RestoreStage, history: string) => play(stage, `${history} settle`, STEPS);
 
 it.each([
   'low splitSource wait chunk low giveUp forget',
@@ -53,7 +46,7 @@ it.each([
 ])('a healthy remote draws no report, and gets each message once, after: %s', async (history) => {
   const stage = new RestoreStage();
   stage.start();
-  await play(stage, history);
+  await playAndSettle(stage, history);
   const written = history.split(' ').filter((step) => step === 'low' || step === 'chunk');
   // After a seal, the chunks of an incomplete message are sent again, so that one segment has all of them.
   const whole = (numbers: number[]) => numbers.filter((number) => written[number] === 'low');
@@ -65,7 +58,7 @@ it.each(['high splitSource wait chunk low giveUp forget', 'high splitSource wait
   async (history) => {
     const stage = new RestoreStage();
     stage.start();
-    await play(stage, history);
+    await playAndSettle(stage, history);
     expect(stage.reports).toEqual(['remote']);
   },
 );
@@ -78,9 +71,9 @@ it.each([
   const restore = stage.backUp('remote');
   const due: (() => void)[] = [];
   stage.start({ open: withoutConnection(stage, () => due.pop()?.()) });
-  await play(stage, before);
+  await playAndSettle(stage, before);
   due.push(restore);
-  await play(stage, after);
+  await playAndSettle(stage, after);
   expect([stage.copies, due]).toEqual([all, []]);
 });
 
@@ -88,9 +81,9 @@ it('a parent that a restore has taken is sent again, although its child had hidd
   const stage = new RestoreStage();
   const restore = stage.backUp('remote');
   stage.start();
-  await play(stage, 'low splitSource wait chunk low giveUp');
+  await playAndSettle(stage, 'low splitSource wait chunk low giveUp');
   restore();
-  await play(stage, 'wait');
+  await playAndSettle(stage, 'wait');
   expect([new Set(stage.reports), stage.copies]).toEqual([new Set(['remote']), [0, 1, 2]]);
 });
 
@@ -101,6 +94,6 @@ it('a healthy remote draws no report if its client passes `last` on without a po
     return answer.type === 'known' && answer.last ? { ...answer, last: JSON.parse('{"watermark":"0:2"}') } : answer;
   };
   stage.start({ watermark });
-  await play(stage, 'low chunk low');
+  await playAndSettle(stage, 'low chunk low');
   expect([stage.reports, stage.copies]).toEqual([[], [0, 1, 2]]);
 });

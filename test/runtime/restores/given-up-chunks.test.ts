@@ -2,28 +2,8 @@
 import type { RemoteTopic } from 'isthmus';
 import { mergeSegments } from 'isthmus/core';
 import { describe, expect, it } from 'vitest';
-import { HIGH, LOW, RestoreStage } from './restore-stage.js';
-
-const STEPS: Record<string, (stage: RestoreStage) => unknown> = {
-  chunk: (stage) => stage.writeChunk(0),
-  low: (stage) => stage.write(LOW),
-  high: (stage) => stage.write(HIGH),
-  split: (stage) => stage.split(0),
-  merge: (stage) => stage.merge(0, 1),
-  prune: (stage) => stage.prune(),
-  wait: (stage) => stage.write(),
-  settle: (stage) => stage.settle(),
-  stop: (stage) => stage.stop(),
-  start: (stage) => stage.start(),
-  startWithoutLast: (stage) => stage.start(stage.withoutLast),
-  giveUp: async (stage) => {
-    while (stage.replicator?.status().counters.chunksGivenUp === 0) await stage.settle();
-  },
-};
-
-async function play(stage: RestoreStage, history: string): Promise<void> {
-  for (const step of history.split(' ')) await (STEPS[step] ?? expect.unreachable())(stage);
-}
+import { play } from './history.js';
+import { RestoreStage } from './restore-stage.js';
 
 describe.each(['own store', 'remote'] as const)('with the cursors on: %s', (keeper) => {
   it.each([

@@ -78,18 +78,19 @@ export function holdersOf(floors: readonly SeenFloor[] = []): readonly RemoteSeg
   return floors.flatMap(({ heldIn }) => heldIn ?? []);
 }
 
+function heldFloorIn({ floors = [] }: CursorRecord, segment: RemoteSegmentId): SeenFloor | undefined {
+  return floors.find(({ heldIn }) => isSameSegment(heldIn, segment));
+}
+
 /** The last copy that a remote segment has stored within an incomplete chunked message, under the present producer name. */
-export function heldCopyIn(
-  { floors = [], renamed }: CursorRecord,
-  segment: RemoteSegmentId,
-): SourcePosition | undefined {
-  const held = floors.find(({ heldIn }) => isSameSegment(heldIn, segment));
-  return isAfter(held?.watermark, renamed?.after) ? held?.watermark : undefined;
+export function heldCopyIn(record: CursorRecord, segment: RemoteSegmentId): SourcePosition | undefined {
+  const position = heldFloorIn(record, segment)?.watermark;
+  return isAfter(position, record.renamed?.after) ? position : undefined;
 }
 
 /** Gives a place without a last copy the range of its held floor, if it has one. */
-export function withHeldRange({ floors = [] }: CursorRecord, place: CopyPlace): CopyPlace & Pick<LastCopy, 'range'> {
-  const held = floors.find(({ heldIn }) => isSameSegment(heldIn, place));
+export function withHeldRange(record: CursorRecord, place: CopyPlace): CopyPlace & Pick<LastCopy, 'range'> {
+  const held = heldFloorIn(record, place);
   return 'position' in place || held === undefined ? place : { ...place, range: held.range };
 }
 
