@@ -19,6 +19,7 @@ export const RELEASES = [
   'e716e5da',
   'd57dfed1',
   'dd2ca7a3',
+  '159466fc',
 ] as const;
 export type Release = (typeof RELEASES)[number];
 export const LAST_RELEASE = RELEASES.at(-1) as Exclude<Release, '7aaa885'>;
@@ -37,6 +38,7 @@ export const VERSIONS: Readonly<Record<Release, string>> = {
   e716e5da: '0.9.0',
   d57dfed1: '0.10.0',
   dd2ca7a3: '0.11.0',
+  '159466fc': '0.12.0',
 };
 
 const ROOT = fileURLToPath(new URL('..', import.meta.url));
