@@ -1,1 +1,0 @@
-export { seedsOf } from '../testing/internal.js';

@@ -1,1 +1,0 @@
-export { leaveOutSteps } from '../testing/internal.js';
