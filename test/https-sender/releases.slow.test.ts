@@ -126,6 +126,8 @@ describe('what earlier releases stored', () => {
     ['unlinked', 'd57dfed1'],
     ['program', 'dd2ca7a3'],
     ['unlinked', 'dd2ca7a3'],
+    ['program', '159466fc'],
+    ['unlinked', '159466fc'],
   ] as const)('the folder %s of %s sends its whole backlog once', async (name, release) => {
     const target = await fakeTarget();
     const remote = { url: target.url, caPem: target.caPem, topic: 'orders', ...target.credential };

@@ -1,4 +1,6 @@
 /** Values that a release has stored as samples, and that today's code must read from them. Never change a value. */
+import { RELEASES, type Release } from '../../scripts/releases.js';
+
 const at = (ledgerId: number, entryId: number) => ({ ledgerId: BigInt(ledgerId), entryId: BigInt(entryId) });
 const MS = 1_700_000_000_000;
 
@@ -88,5 +90,12 @@ export const CURSORS_OF_FIRST_START = ['foundNoCopy', 'wentFurther'].map((firstS
   firstStart,
 }));
 
+export const CURSOR_WITH_NEW_SEGMENTS = { ...CURSOR_WITH_EVIDENCE, firstNewSegmentId: 3 };
+
 /** When pruning has noted the silence of a producer name. */
 export const NOTED_AT_MS = MS;
+
+/** How many sends a silent name has made. Since 0.12.0, pruning leaves a name with up to 10 sends as it is. */
+export const silentSendsOf = (release: Release): number => (RELEASES.indexOf(release) >= 12 ? 12 : 3);
+
+export const SENDS_OF_A_LONG_NAME = 10_101;

@@ -6,7 +6,7 @@ import { RELEASES, type Release } from '../../scripts/releases.js';
 import { byKey, drain, numbered, upTo } from '../support/storage.js';
 import { storagePair } from '../support/storage-pair.js';
 import { type Broker, replicate, sync } from './sample-topics.js';
-import { NOTED_AT_MS } from './sample-values.js';
+import { NOTED_AT_MS, SENDS_OF_A_LONG_NAME, silentSendsOf } from './sample-values.js';
 
 const TODAY = { createReplicator, SubscriptionFollower };
 
@@ -25,7 +25,8 @@ export async function continueSample(release: Release, eastStorage: BrokerStorag
     await continueSyncing(east.broker, west.broker);
     for (const { broker } of [east, west]) for (const name of ['merged', 'synced']) await broker.deleteTopic(name);
   }
-  if (RELEASES.indexOf(release) >= 11) await continueSilentNames(eastStorage);
+  if (RELEASES.indexOf(release) >= 11) await continueSilentNames(eastStorage, silentSendsOf(release));
+  if (RELEASES.indexOf(release) >= 12) await continueLongName(east.broker);
   const topic = east.broker.openTopic('orders');
   for (const sequence of [3, 4]) await topic.producer('app').send(numbered(sequence * 50 - 50, 50), { sequence });
   expect(byKey(await drain(await topic.subscribe('billing')))).toEqual(byKey(upTo(200).slice(50)));
@@ -65,7 +66,7 @@ async function continueSyncing(east: Broker, west: Broker): Promise<void> {
 }
 
 /** Both names keep their numbers. The week of silence of `noted` counts from the note of the release. */
-async function continueSilentNames(storage: BrokerStorage): Promise<void> {
+async function continueSilentNames(storage: BrokerStorage, sends: number): Promise<void> {
   const clock = { ...systemClock, timeOfDay: () => NOTED_AT_MS + 7 * 24 * 3_600_000 };
   const broker = await openBroker(storage, { cluster: 'east', remotes: ['west'], clock });
   const topic = broker.openTopic('silent');
@@ -76,8 +77,19 @@ async function continueSilentNames(storage: BrokerStorage): Promise<void> {
   await topic.prune();
   expect(await hashBytes()).toBeLessThan(before);
   for (const name of ['shrunk', 'noted']) {
-    for (const id of upTo(4)) await topic.producer(name).send(numbered(id, 1), { sequence: id + 1 });
+    for (const id of upTo(sends + 1)) await topic.producer(name).send(numbered(id, 1), { sequence: id + 1 });
   }
-  expect(await drain(await topic.subscribe('billing'))).toEqual([0, 1, 2, 0, 1, 2, 3, 3]);
+  expect(await drain(await topic.subscribe('billing'))).toEqual([...upTo(sends), ...upTo(sends), sends, sends]);
   await broker.deleteTopic('silent');
+}
+
+/** The hashes of the first sends still distinguish a retry from other messages. */
+async function continueLongName(broker: Broker): Promise<void> {
+  const topic = broker.openTopic('long');
+  const send = (id: number, sequence: number) => topic.producer('app').send(numbered(id, 1), { sequence });
+  await expect(send(7, 2)).rejects.toMatchObject({ code: 'invalidState' });
+  await send(0, 2);
+  await send(1, SENDS_OF_A_LONG_NAME + 1);
+  expect(await drain(await topic.subscribe('billing'))).toEqual([1]);
+  await broker.deleteTopic('long');
 }
