@@ -4,7 +4,7 @@ import { comparePositions, isSameEntry, type SourcePosition } from '../entry/ind
 import { checkList, IsthmusError, isRecord, show } from '../errors.js';
 import { checkFit } from '../fit-checks/index.js';
 import { type Rectangle, type RemoteSegments, routesOf } from '../fit-checks/internal.js';
-import { type IsTooLarge, type MessageHashes, planParts } from '../re-batcher/index.js';
+import { type IsTooLarge, type MessageHashes, type PlannedPart, planParts } from '../re-batcher/index.js';
 import {
   contains,
   coverTogether,
@@ -25,6 +25,7 @@ export interface Source<Data, Message> {
   readonly range: HashRange;
   readonly decode: DecodeBatch<Data, Message>;
   readonly isPartTooLarge: IsTooLarge<Message> | undefined;
+  readonly shouldDivide: ((data: Data) => boolean) | undefined;
 }
 
 /**
@@ -50,7 +51,7 @@ export class Planner<Data, Message extends MessageHashes> {
 
   /** Returns no copy if the destination has the whole batch. After an error, the same batch can be planned again. */
   plan({ position, data, stamp, mustRebatch }: QueuedBatch<Data>): CopyToSend<Data, Message>[] {
-    const { producer, range, decode, isPartTooLarge } = this.#source;
+    const { producer, range } = this.#source;
     this.#progress = this.#progress.filter(
       ({ watermark }) => isSameEntry(position, watermark) || comparePositions(position, watermark) < 0,
     );
@@ -58,15 +59,35 @@ export class Planner<Data, Message extends MessageHashes> {
     if (isWhole(done, range)) return [];
 
     const fit = checkFit(range, this.#layout, stamp);
-    if (fit.kind === 'verbatim' && done.length === 0 && !mustRebatch) {
-      const { segmentId } = fit;
-      const offer = this.#nextOffer(segmentId, position, 0);
-      return [{ kind: 'verbatim', segmentId, producer, offer, data: copyIfList(data) }];
+    if (fit.kind !== 'verbatim' || done.length > 0 || mustRebatch) {
+      return this.#copiesOf(position, this.#partsOf(data, done));
     }
+    const parts = this.#optionalPartsOf(data);
+    if (parts.length > 1) return this.#copiesOf(position, parts);
+    const { segmentId } = fit;
+    const offer = this.#nextOffer(segmentId, position, 0);
+    return [{ kind: 'verbatim', segmentId, producer, offer, data: copyIfList(data) }];
+  }
 
+  #partsOf(data: Data, done: readonly Rectangle[]): PlannedPart<Message>[] {
+    const { range, decode, isPartTooLarge } = this.#source;
     const decoded = decode(copyIfList(data));
     checkMessages(decoded, range);
-    const parts = planParts(decoded, range, this.#layout, { done, isTooLarge: isPartTooLarge });
+    return planParts(decoded, range, this.#layout, { done, isTooLarge: isPartTooLarge });
+  }
+
+  #optionalPartsOf(data: Data): PlannedPart<Message>[] {
+    if (!this.#source.shouldDivide?.(data)) return [];
+    try {
+      return this.#partsOf(data, []);
+    } catch {
+      // The batch cannot be opened, for example because it is encrypted. A verbatim copy does not need that.
+      return [];
+    }
+  }
+
+  #copiesOf(position: SourcePosition, parts: readonly PlannedPart<Message>[]): CopyToSend<Data, Message>[] {
+    const { producer } = this.#source;
     return parts.map(({ segmentId, part, lowestHash, messages }) => {
       const offer = this.#nextOffer(segmentId, Object.freeze({ ...position, part }), lowestHash);
       return { kind: 'part', segmentId, producer, offer, messages };

@@ -32,6 +32,8 @@ export interface SendQueueOptions<Data, Message extends MessageHashes> {
   readonly cursor?: SourcePosition | undefined;
   /** True if the destination cannot store these messages as one part. The part is then halved. Default: no limit. */
   readonly isPartTooLarge?: IsTooLarge<Message> | undefined;
+  /** @internal True if a batch that fits should be divided. If it cannot be divided, it is still copied verbatim. */
+  readonly shouldDivide?: ((data: Data) => boolean) | undefined;
 }
 
 /** A batch of the source segment. */

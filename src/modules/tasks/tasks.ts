@@ -48,6 +48,7 @@ export abstract class Tasks<Report, Facts extends CallFacts> {
     readonly sinceMs: number;
   }>();
   #nowMs = 0;
+  #seed = 0;
   #hasEnded = false;
   #settle: (failure?: Promise<never>) => void = () => undefined;
 
@@ -132,9 +133,14 @@ export abstract class Tasks<Report, Facts extends CallFacts> {
     }
   }
 
-  /** The jitter is a hash, because this code has no random source. It differs between sources, and between attempts. */
+  /** Takes a fact in which this loop differs from others that start with it, so that they do not retry in step. */
+  distinguishBy(fact: string): void {
+    this.#root.#seed = hashKey(`${this.#root.#seed} ${fact}`);
+  }
+
+  /** The jitter is a hash, because this code has no random source. It differs between loops, sources and attempts. */
   backOff(failures: number): Promise<void> {
-    const random = hashKey(`${this.source} ${this.nowMs}`) / 2 ** 32;
+    const random = hashKey(`${this.#root.#seed} ${this.source} ${this.nowMs}`) / 2 ** 32;
     return this.sleep(withJitter(backoffMs(BACKOFF, failures - 1), random));
   }
 
@@ -143,6 +149,17 @@ export abstract class Tasks<Report, Facts extends CallFacts> {
     const sleepers = this.#root.#sleepers.get(untilMs) ?? [];
     this.#root.#sleepers.set(untilMs, sleepers);
     return new Promise((wake) => sleepers.push({ run: this, wake }));
+  }
+
+  /** Waits for the shortest timer of the host. It is not 0, which a `wait` may answer at once, and at which fake time stands still. */
+  protected pause(): Promise<void> {
+    const { wait } = this.host;
+    return new Promise((resolve) => {
+      this.#root.start(async () => {
+        await wait(1);
+        if (!this.isOver) resolve();
+      });
+    });
   }
 
   /** Repeats some work. All shards of a topic do it in the same tick, so that they share their transactions. */

@@ -2,7 +2,8 @@
 import type { MessageHashes } from '../../re-batcher/index.js';
 import type { RebatchCost } from './ports.js';
 import { sizeOf } from './reads.js';
-import { COPY_BYTES } from './settings.js';
+import type { RequestSize } from './request-size.js';
+import { COPY_BYTES, isForbidden } from './settings.js';
 import type { Shared } from './shared.js';
 
 export interface Encoded<Data> {
@@ -17,6 +18,7 @@ export class Parts<Data, Message extends MessageHashes> {
 
   constructor(
     private readonly shared: Shared<Data, Message>,
+    private readonly size: RequestSize,
     private readonly onPaid: () => void,
   ) {}
 
@@ -25,11 +27,13 @@ export class Parts<Data, Message extends MessageHashes> {
     return this.#isInDebt;
   }
 
+  readonly shouldDivide = (data: Data): boolean => sizeOf(this.shared.format, data) + COPY_BYTES > this.size.copyBytes;
+
   readonly isTooLarge = (messages: readonly Message[]): boolean => {
-    const { maxRequestBytes, isRequestLimitStrict } = this.shared.settings;
-    if (this.encode(messages).bytes + COPY_BYTES <= maxRequestBytes) return false;
+    const bytes = this.encode(messages).bytes + COPY_BYTES;
+    if (bytes <= this.size.copyBytes) return false;
     const canBeDivided = messages.some(({ bucketHash }) => bucketHash !== messages[0]?.bucketHash);
-    return canBeDivided || isRequestLimitStrict;
+    return canBeDivided || isForbidden(this.shared.settings, bytes);
   };
 
   encode(messages: readonly Message[]): Encoded<Data> {

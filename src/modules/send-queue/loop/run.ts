@@ -2,6 +2,7 @@
 import { messageOf } from '../../errors.js';
 import { type TaskHost, Tasks } from '../../tasks/index.js';
 import type { ReplicationReport } from './status.js';
+import { Turns } from './turns.js';
 
 type Facts = Pick<ReplicationReport, 'after' | 'upTo' | 'cause'>;
 
@@ -11,6 +12,7 @@ const FAILURES: readonly ReplicationReport['code'][] = ['callFailed', 'callOverd
 export class Run extends Tasks<ReplicationReport, Facts> {
   /** The last failure of this job, until it succeeds again. */
   failure: ReplicationReport | undefined;
+  readonly #turns: Turns;
 
   constructor(
     host: TaskHost<ReplicationReport>,
@@ -18,6 +20,7 @@ export class Run extends Tasks<ReplicationReport, Facts> {
     private readonly root?: Run,
   ) {
     super(host, segmentId === undefined ? undefined : `segment ${segmentId}`, root);
+    this.#turns = root === undefined ? new Turns(() => this.pause()) : root.#turns;
   }
 
   /** A run that can end and fail on its own. It ends with the whole loop, and not with this run. */
@@ -45,6 +48,12 @@ export class Run extends Tasks<ReplicationReport, Facts> {
     return new Promise((resolve) => {
       void work.then((value) => this.isOver || resolve(value));
     });
+  }
+
+  /** Lets the process do its other work, if the loop has read much without a pause. */
+  async breatheAfter(batches: readonly { readonly bytes: number }[]): Promise<void> {
+    const pause = this.#turns.takeRead(batches, this.nowMs);
+    if (pause !== undefined) await this.follow(pause);
   }
 
   /** Errors of the host are values, so this is a fault of the loop itself. */

@@ -21,6 +21,11 @@ export interface Settings {
   readonly maxReplicaLagMs: number;
 }
 
+/** True if a request of this size is above a limit that the host has set. */
+export function isForbidden({ isRequestLimitStrict, maxRequestBytes }: Settings, bytes: number): boolean {
+  return isRequestLimitStrict && bytes > maxRequestBytes;
+}
+
 export function checkPorts<Data>(source: ReplicationSource<Data>, destination: ReplicationDestination<Data>): void {
   checkFunctions('source', source, ['layout', 'read', 'loadProgress', 'saveProgress']);
   if (typeof source.cluster !== 'string' || source.cluster === '') {
