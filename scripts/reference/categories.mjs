@@ -21,7 +21,7 @@ export const MAIN = {
   'isthmus/adapters/postgres': words('openPostgresDestination openPostgresStorage'),
   'isthmus/adapters/pulsar': words('pulsarCluster PulsarClusterOptions oauth2Token'),
   'isthmus/testing': words('testJoinLattice testFitChecks testReBatcher testDedupKeys testMergeRule testBrokerStorage'),
-  'isthmus/simulator': words('simulate describeFailure'),
+  'isthmus/simulator': words('testHost'),
   'isthmus/https-sender': words('createHttpsSender HttpsSender HttpsSenderOptions'),
   'isthmus/https-sender/testing': words('startFakeTarget FakeTarget'),
 };

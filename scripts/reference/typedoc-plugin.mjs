@@ -1,37 +1,18 @@
 /**
- * A TypeDoc plugin that makes the reference readable. It names each module as programs import it, leaves out all that is
- * deprecated, and sorts the rest into the categories of categories.mjs.
+ * A TypeDoc plugin that makes the reference readable. It names each module as programs import it, and sorts the names
+ * into the categories of categories.mjs.
  */
-import { Comment, CommentTag, Converter, ReflectionKind, TypeScript as ts } from 'typedoc';
+import { Comment, CommentTag, Converter, ReflectionKind } from 'typedoc';
 import { categoryOf, MAIN, ORDER } from './categories.mjs';
 
-const isDeprecated = ({ declarations }) => declarations?.every(ts.getJSDocDeprecatedTag) === true;
-
 export function load(app) {
-  app.converter.on(Converter.EVENT_BEGIN, ({ programs }) => {
-    app.options.setValue('categoryOrder', ORDER);
-    for (const program of programs) removeDeprecatedExports(program);
-  });
+  app.converter.on(Converter.EVENT_BEGIN, () => app.options.setValue('categoryOrder', ORDER));
   app.converter.on(Converter.EVENT_RESOLVE_BEGIN, (context) => {
     const { project } = context;
-    for (const reflection of Object.values(project.reflections)) {
-      if (reflection.isDeprecated()) project.removeReflection(reflection);
-    }
     for (const module of project.getChildrenByKind(ReflectionKind.Module)) categorise(module, context);
   });
   // The low priority runs this after TypeDoc has sorted each category by kind and name.
   app.converter.on(Converter.EVENT_RESOLVE_END, ({ project }) => project.children.forEach(orderMainNames), -1_000);
-}
-
-/** TypeDoc ignores the comments in an export list, so the names must be gone before it reads them. */
-function removeDeprecatedExports(program) {
-  const checker = program.getTypeChecker();
-  for (const file of program.getSourceFiles().filter((one) => !one.isDeclarationFile)) {
-    const { exports = new Map() } = checker.getSymbolAtLocation(file) ?? {};
-    for (const [name, symbol] of exports) {
-      if (symbol.flags & ts.SymbolFlags.Alias && isDeprecated(symbol)) exports.delete(name);
-    }
-  }
 }
 
 function categorise(module, context) {

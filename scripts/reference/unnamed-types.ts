@@ -11,9 +11,9 @@ const FROM_TYPES = /^(Pick|Omit|Partial|Required|Extract|Exclude)$/;
  * Describes each such type. The entry point itself must export the parameters and results of its functions and methods. The type of
  * a field may come from another entry point.
  */
-export function unnamedTypes({ checker, shown }: Exports, entryPoint: string): string[] {
-  const own = shown.filter((one) => one.entryPoint === entryPoint).map(({ symbol }) => symbol);
-  const published = new Set(shown.map(({ symbol }) => symbol));
+export function unnamedTypes({ checker, names }: Exports, entryPoint: string): string[] {
+  const own = names.filter((one) => one.entryPoint === entryPoint).map(({ symbol }) => symbol);
+  const published = new Set(names.map(({ symbol }) => symbol));
   const findings = new Set<string>();
 
   function faultOf(node: ts.Node, isInSignature: boolean): string | undefined {

@@ -4,7 +4,7 @@
  */
 import type { Clock } from '../ports/index.js';
 import type { VirtualClock } from '../testing/index.js';
-import type { Countdown } from './link/countdown.js';
+import type { Countdown } from './countdown.js';
 
 export interface ProcessHost {
   readonly clock: VirtualClock;

@@ -32,9 +32,6 @@ export interface CopyStoreSetup
   reopen(): Promise<CopyStore> | CopyStore;
 }
 
-/** Creates a fresh topic for one test. */
-export type CopyStoreFactory = () => Promise<CopyStoreSetup> | CopyStoreSetup;
-
 export const entryOf = (position: string): Uint8Array => joinBuffers(sendOf(position).buffers);
 export const windowUpTo = (position: string): DedupSnapshot => ({ producers: { suite: position } });
 

@@ -1,7 +1,6 @@
-/** Random values of the fit check and of the dedup window. */
+/** Random values of the dedup window. */
 import * as fc from 'fast-check';
-import { type DedupSnapshot, DedupWindow, type Offer } from '../modules/dedup-keys/index.js';
-import type { Stamp } from '../modules/entry/index.js';
+import type { Offer } from '../modules/dedup-keys/index.js';
 import { comparePositions } from '../modules/entry/index.js';
 import { type HashRange, RING_END } from '../modules/ring/index.js';
 import { arbSourcePosition } from './positions.js';
@@ -13,11 +12,6 @@ const arbHash = () =>
 /** A range of hashes, often with its ends at the usual boundaries of segments and buckets. */
 export function arbHashRange(): fc.Arbitrary<HashRange> {
   return fc.tuple(arbHash(), arbHash()).map((ends) => ({ start: Math.min(...ends), end: Math.max(...ends) }));
-}
-
-/** The lowest and the highest bucket hash of a batch, as its metadata states them. */
-export function arbStamp(): fc.Arbitrary<Stamp> {
-  return arbHashRange().map(({ start, end }) => ({ min: start, max: end }));
 }
 
 /** The fields of a send that a dedup window reads. `previous` and `completeTo` come before the position, and `lowestHash` is within its part. */
@@ -38,16 +32,4 @@ export function arbOffer(): fc.Arbitrary<Offer> {
       lowestHash: lowestHash && Math.min(lowestHash, position.part ?? RING_END),
       sourceRange,
     }));
-}
-
-/** The stored form of a dedup window that has accepted entries of the producers `a`, `b` and `c`, or of some of them. */
-export function arbDedupSnapshot(): fc.Arbitrary<DedupSnapshot> {
-  return fc.array(fc.tuple(fc.constantFrom('a', 'b', 'c'), arbOffer()), { maxLength: 6 }).map((offers) => {
-    const window = new DedupWindow();
-    for (const [producer, offer] of offers) {
-      const answer = window.offer(producer, offer);
-      if (answer.type === 'accept') answer.commit();
-    }
-    return window.snapshot();
-  });
 }

@@ -27,9 +27,6 @@ export interface LockedSubscriptionSetup extends SuiteSetup {
   split(segmentId: number): Promise<void> | void;
 }
 
-/** Creates a fresh topic for one test. */
-export type LockedSubscriptionFactory = () => Promise<LockedSubscriptionSetup> | LockedSubscriptionSetup;
-
 /** The setup of `testLockedSubscription` for any host: it may have only one segment, and no `split`. */
 export type MinimalLockedSubscriptionSetup = Omit<WithOptionalSplit<LockedSubscriptionSetup>, 'segmentIds'> & {
   readonly segmentIds: readonly [number, number?];

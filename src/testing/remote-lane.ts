@@ -48,9 +48,6 @@ export interface RemoteTopicSetup extends SuiteSetup {
   readonly backUp?: () => Promise<() => Promise<void> | void> | (() => Promise<void> | void);
 }
 
-/** Creates a fresh topic for one test of `testRemoteTopic`. */
-export type RemoteTopicFactory = () => Promise<RemoteTopicSetup> | RemoteTopicSetup;
-
 export type RemoteSuiteFactory = () =>
   | Promise<WithOptionalSplit<RemoteTopicSetup>>
   | WithOptionalSplit<RemoteTopicSetup>;

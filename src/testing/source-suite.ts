@@ -36,9 +36,6 @@ import {
 
 export type { EntrySourceSetup };
 
-/** Creates a fresh source for one test. */
-export type EntrySourceFactory = () => Promise<EntrySourceSetup> | EntrySourceSetup;
-
 /**
  * Registers the acceptance tests of an `EntrySource`.
  *

@@ -1,7 +1,8 @@
 /** Keeps the sender's page complete. */
+
 import { readFileSync } from 'node:fs';
-import { CHECK_STATUS, SENDER_STATES } from 'isthmus/https-sender';
 import { expect, it } from 'vitest';
+import { CHECK_STATUS, SENDER_STATES } from '../../src/https-sender/machine/index.js';
 
 const read = (path: string) => readFileSync(new URL(`../../${path}`, import.meta.url), 'utf8');
 

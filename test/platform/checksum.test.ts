@@ -1,9 +1,11 @@
 /** Which calls get the native checksum. */
+
 import { createRequire } from 'node:module';
 import * as isthmus from 'isthmus';
 import { MemoryTopic } from 'isthmus/adapters/memory';
 import * as core from 'isthmus/core';
 import { expect, it, onTestFinished, vi } from 'vitest';
+import { verifyChecksum } from '../../src/modules/entry/index.js';
 
 const defaults = await isthmus.defaultCodecs();
 const messages = Array.from({ length: 8 }, (_, i) => ({ partitionKey: `k${i}`, payload: new Uint8Array(500).fill(i) }));
@@ -47,7 +49,7 @@ it.each<[string, () => unknown]>([
   ['rebatch with a spread of them', () => divide({ ...defaults })],
   ['rebatch with one of them', () => divide({ zstd: defaults.zstd as core.Codec })],
   ['rebatch with only their checksum', () => divide({ crc32c: defaults.crc32c as () => number })],
-  ['verifyChecksum with them', () => core.verifyChecksum(entry, defaults)],
+  ['verifyChecksum with them', () => verifyChecksum(entry, defaults)],
   ['writeEntry with them', () => isthmus.writeEntry(messages, { ...options, codecs: defaults })],
   ['writeEntries with them', () => isthmus.writeEntries(layoutOf(2), messages, { ...options, codecs: defaults })],
   ['readEntry with them', () => isthmus.readEntry(bytes, defaults)],

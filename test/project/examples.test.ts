@@ -8,14 +8,14 @@ import { loadExports } from '../../scripts/reference/exports.js';
 import { read, root } from './manual.js';
 import { programOf } from './typescript.js';
 
-const { shown } = loadExports((module) => join(root, 'src', `${module}.ts`));
+const { names } = loadExports((module) => join(root, 'src', `${module}.ts`));
 const VALUES = 'test/project/example-values';
 const valueNames: readonly string[] =
   read(`${VALUES}.ts`).match(/(?<=declare \w+ |\w as )\w+|(?<=export \{ )\w+(?= \})/g) ?? [];
 
 function importOf(word: string): string {
   if (valueNames.includes(word)) return `import { ${word} } from ${JSON.stringify(join(root, `${VALUES}.js`))};`;
-  const found = shown.find(({ name }) => name === word);
+  const found = names.find(({ name }) => name === word);
   if (found === undefined) return '';
   return `import ${found.symbol.flags & ts.SymbolFlags.Value ? '' : 'type '}{ ${word} } from '${found.entryPoint}';`;
 }
@@ -50,7 +50,7 @@ it('each example in a comment compiles', { timeout: 480_000 }, () => {
 
 it('each function of the five modules, and each that the front page of the reference names, has an example', () => {
   const linked = new Set(read('scripts/reference/front-page.md').match(/(?<=!)\w+/g));
-  const lacking = shown
+  const lacking = names
     .filter(
       ({ name, entryPoint }) =>
         linked.has(name) || /join-lattice|fit-checks|re-batcher|dedup-keys|merge-rule|forwarding/.test(entryPoint),

@@ -3,6 +3,7 @@
  * request, and gets the answer as an event. Most generated events fit the given layout, clusters and open requests. Some are
  * late or repeated answers.
  */
+
 import fc from 'fast-check';
 import type {
   ControllerEffect,
@@ -11,12 +12,14 @@ import type {
   ExchangeResult,
   PolicyDecision,
 } from '../../src/core/convergence/index.js';
-import { applyShape, executeOperation } from '../../src/core/layout-changes/index.js';
+import { applyShape } from '../../src/core/layout-changes/index.js';
 import { shapeOf } from '../../src/modules/join-lattice/index.js';
 import type { Layout } from '../../src/modules/layout/index.js';
+import { arbColdMarks } from '../../src/testing/cold-marks.js';
 import { arbLayout, arbShape, describeSegments, printedAs } from '../../src/testing/layouts.js';
-import { arbCaps, arbColdMarks, arbPeerState } from '../../src/testing/peer-states.js';
 import { arbExchangeResult, arbManualOperation } from './exchange-values.js';
+import { executeOperation } from './execute-operation.js';
+import { arbCaps, arbPeerState } from './peer-states.js';
 
 const NOW_MS = 1_700_000_000_000;
 

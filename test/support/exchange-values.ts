@@ -1,13 +1,14 @@
 /**
  * Creates random values for layout controllers: messages to other clusters, operations of operators, and settings of a policy.
  */
+
 import fc from 'fast-check';
 import { EXCHANGE_ERRORS, type ExchangeResult, type ManualOperation } from '../../src/core/convergence/index.js';
 import { shapeOf } from '../../src/modules/join-lattice/index.js';
 import type { Layout, Segment } from '../../src/modules/layout/index.js';
 import { siblingBoundaries } from '../../src/modules/merge-rule/index.js';
 import { arbBucketSplits } from '../../src/testing/layouts.js';
-import { arbPeerState } from '../../src/testing/peer-states.js';
+import { arbPeerState } from './peer-states.js';
 
 const TOPICS = ['t', 'persistent://tenant/ns/orders', 'größe'];
 

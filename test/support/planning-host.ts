@@ -1,7 +1,7 @@
 import type { MemoryTopic } from '../../src/adapters/memory/index.js';
-import { executeOperation } from '../../src/core/layout-changes/index.js';
 import { IsthmusError } from '../../src/modules/errors.js';
 import type { LayoutReader, PlanningSegmentHost } from '../../src/ports/index.js';
+import { executeOperation } from './execute-operation.js';
 
 /** Lets a layout controller change a topic in memory, but only with the operations that an unmodified Pulsar broker has. */
 export function planningHost(topic: MemoryTopic): {

@@ -24,7 +24,11 @@ export const EXCHANGE_ERRORS = [
   ...(['wrongTerm', 'foldLimit', 'notMember', 'unknownTopic', 'notLeader', 'invalidState', 'failed'] as const),
 ];
 
-/** Why the exchange of layout states with a peer has failed. */
+/**
+ * Why the exchange of layout states with a peer has failed.
+ *
+ * @useDeclaredType
+ */
 export type ExchangeErrorCode = (typeof EXCHANGE_ERRORS)[number];
 
 /** A controller's response to a peer's layout update for one topic. Contains the responder's layout state, an error, or both. */

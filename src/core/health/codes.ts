@@ -451,5 +451,9 @@ export const PROBLEM_KINDS = Object.freeze({
   auditGaveWay: warning('if this happens without an outage, raise the quota or the rate limit of the audit'),
 });
 
-/** The stable name of a kind of problem. `PROBLEM_KINDS` describes each. */
+/**
+ * The stable name of a kind of problem. `docs/reference/problems.md` describes each.
+ *
+ * @useDeclaredType
+ */
 export type ProblemCode = keyof typeof PROBLEM_KINDS;

@@ -3,4 +3,4 @@
 export { type ApplyShapeOptions, applyShape } from './apply.js';
 export { goalShape } from './goal.js';
 export { type OperationPlan, type PlanOptions, planOperations, type Unreachable } from './operations.js';
-export { executeOperation, type Operation } from './planned-host.js';
+export type { Operation } from './planned-host.js';

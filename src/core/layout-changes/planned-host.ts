@@ -4,7 +4,7 @@
  */
 
 import type { Layout } from '../../modules/layout/index.js';
-import { dividedCount, mergeSegments, rebucketSegment, splitSegment, summedCount } from '../../modules/layout/index.js';
+import { dividedCount, summedCount } from '../../modules/layout/index.js';
 import { cutRange, equalWidthSplits, type HashRange, midpoint, unionBoundaries } from '../../modules/ring/index.js';
 import { goalSplits } from './goal.js';
 
@@ -15,18 +15,6 @@ export type Operation =
   | { readonly type: 'merge'; readonly leftId: number; readonly rightId: number }
   /** Divides the segment into `buckets` buckets of equal width. */
   | { readonly type: 'rebucket'; readonly segmentId: number; readonly buckets: number };
-
-/** Applies a split, merge or bucket change to a layout, with the same result as on an unmodified Pulsar broker. */
-export function executeOperation(layout: Layout, operation: Operation, nowMs: number): Layout {
-  switch (operation.type) {
-    case 'split':
-      return splitSegment(layout, operation.segmentId, { bucketPolicy: 'divide', nowMs });
-    case 'merge':
-      return mergeSegments(layout, operation.leftId, operation.rightId, { bucketPolicy: 'sum', nowMs });
-    case 'rebucket':
-      return rebucketSegment(layout, operation.segmentId, equalWidthSplits(operation.buckets), { nowMs });
-  }
-}
 
 export interface PlannedSegment {
   readonly segmentId: number;

@@ -21,7 +21,11 @@ export const UNSENDABLE = [
   'tooLarge',
 ] satisfies IsthmusErrorCode[];
 
-/** Why an entry is held: it cannot be sent, and blocks all later entries of its segment. */
+/**
+ * Why an entry is held: it cannot be sent, and blocks all later entries of its segment.
+ *
+ * @useDeclaredType
+ */
 export type HoldReason =
   | (typeof UNSENDABLE)[number]
   /** The destination refuses the entry because of its content. Do: Remove what its answer names, such as a policy. */

@@ -13,5 +13,9 @@ export const STOP_REASONS = Object.freeze({
   paused: 'Paused by an operator. Resume it.',
 });
 
-/** Why a segment has stopped until an operator acts. `STOP_REASONS` describes each. */
+/**
+ * Why a segment has stopped until an operator acts. `docs/reference/reasons.md` describes each.
+ *
+ * @useDeclaredType
+ */
 export type StopReason = keyof typeof STOP_REASONS;

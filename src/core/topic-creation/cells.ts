@@ -12,7 +12,11 @@ import { partitionsOf, type TopicShape } from './shapes.js';
  */
 export const CREATION_PHASES = Object.freeze(['waiting', 'running'] as const);
 
-/** Whether a replicator runs while the topic creator decides. */
+/**
+ * Whether a replicator runs while the topic creator decides.
+ *
+ * @useDeclaredType
+ */
 export type CreationPhase = (typeof CREATION_PHASES)[number];
 
 const IRREGULAR = ['unknown', 'namespaceMissing', 'mixed', 'both', 'scalablePartial', 'missing'] as const;

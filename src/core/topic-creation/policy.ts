@@ -12,6 +12,8 @@ export const ON_PARTITION_MISMATCH = Object.freeze(['stop', 'expand', 'replicate
  * - `replicateMatching`: replicates the partitions that exist on both sides, and adds none.
  *
  * If the numbers differ, messages with the same key can arrive in another order than they were sent.
+ *
+ * @useDeclaredType
  */
 export type OnPartitionMismatch = (typeof ON_PARTITION_MISMATCH)[number];
 

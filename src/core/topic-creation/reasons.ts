@@ -33,5 +33,9 @@ export const CREATION_REASONS = Object.freeze({
   remoteUnknown: 'The destination topic could not be read. Nothing changes until it can be read.',
 });
 
-/** Why a topic is or is not replicated. `CREATION_REASONS` describes each reason. */
+/**
+ * Why a topic is or is not replicated. `docs/reference/reasons.md` describes each.
+ *
+ * @useDeclaredType
+ */
 export type CreationReason = keyof typeof CREATION_REASONS;

@@ -22,11 +22,6 @@ export function errorAnswer(status: number, error: string, headers?: Headers): T
   return jsonAnswer(status, { error }, headers);
 }
 
-/** An HTML answer, as from a proxy in front of the target server. */
-export function edgeAnswer(status: number, headers?: Headers): TargetAnswer {
-  return textAnswer(status, 'text/html', `<html><body><h1>${status}</h1></body></html>\n`, headers);
-}
-
 /** The answer of a target server if a route does not exist, with exactly the type and body of Go's router. */
 export function routeMissing(): TargetAnswer {
   return textAnswer(404, 'text/plain; charset=utf-8', '404 page not found\n');

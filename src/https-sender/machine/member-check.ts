@@ -38,7 +38,11 @@ export const CHECK_STATUS = {
   unknown: 409,
 } as const;
 
-/** Why the check of a target server has failed. */
+/**
+ * Why the check of a target server has failed.
+ *
+ * @useDeclaredType
+ */
 export type CheckClass = keyof typeof CHECK_STATUS;
 
 /** A finding of the check of a target server that does not prevent sending. */

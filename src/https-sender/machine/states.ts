@@ -22,7 +22,11 @@ const STALLED = [...TO_FIX, 'unavailable', 'throttled'] as const;
 /** All states of a replication link, the worst first. */
 export const SENDER_STATES = [...STALLED, 'unknown', 'paused', 'running'] as const;
 
-/** The state of a replication link or of one partition. The worst state that applies is reported. */
+/**
+ * The state of a replication link or of one partition. The worst state that applies is reported.
+ *
+ * @useDeclaredType
+ */
 export type SenderState = (typeof SENDER_STATES)[number];
 /** The states in which a problem prevents sending. */
 export type StalledState = Exclude<SenderState, 'unknown' | 'paused' | 'running'>;

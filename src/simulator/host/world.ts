@@ -3,7 +3,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import type { Codecs } from '../../modules/entry/index.js';
 import { seededRandom } from '../../testing/index.js';
 import { BrokenInvariant } from '../broken-invariant.js';
-import { Countdown } from '../link/countdown.js';
+import { Countdown } from '../countdown.js';
 import { Timeline } from '../timeline.js';
 import { HostCluster, type Surroundings } from './cluster.js';
 import { type ClusterName, type History, KEYS, otherOf, type Step, USUAL_MS } from './history.js';

@@ -7,8 +7,8 @@ import {
   nodeListener,
 } from '../../../src/adapters/http/index.js';
 import { IsthmusError } from '../../../src/modules/errors.js';
-import { arbPeerState } from '../../../src/testing/peer-states.js';
 import { recordingHandler, requestFor, serve, stateOf } from '../../support/http.js';
+import { arbPeerState } from '../../support/peer-states.js';
 
 const TOKEN = 'token-of-a.0123456789';
 const OTHER = 'token-of-c.0123456789';

@@ -12,10 +12,11 @@ import {
   statedShape,
   stepController,
 } from '../../../src/core/convergence/index.js';
-import { executeOperation, type Operation } from '../../../src/core/layout-changes/index.js';
+import type { Operation } from '../../../src/core/layout-changes/index.js';
 import { shapeOf } from '../../../src/modules/join-lattice/index.js';
 import { type Layout, parseLayout } from '../../../src/modules/layout/index.js';
 import type { PeerState } from '../../../src/modules/merge-rule/internal.js';
+import { executeOperation } from '../../support/execute-operation.js';
 import { layoutText, marks, marksText, peer, shape, shapeText } from './shorthand.js';
 
 export const START_MS = 1_700_000_000_000;

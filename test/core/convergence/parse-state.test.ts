@@ -6,8 +6,8 @@ import {
   readExchangeResults,
 } from '../../../src/core/convergence/parse-state.js';
 import { IsthmusError } from '../../../src/modules/errors.js';
-import { arbPeerState } from '../../../src/testing/peer-states.js';
 import { stateOf } from '../../support/http.js';
+import { arbPeerState } from '../../support/peer-states.js';
 
 const throughJson = (value: unknown): unknown => JSON.parse(JSON.stringify(value));
 

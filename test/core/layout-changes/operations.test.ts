@@ -1,12 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import {
-  applyShape,
-  executeOperation,
-  goalShape,
-  type Operation,
-  planOperations,
-} from '../../../src/core/layout-changes/index.js';
+import { applyShape, goalShape, type Operation, planOperations } from '../../../src/core/layout-changes/index.js';
 import {
   boundariesOf,
   equalShapes,
@@ -27,6 +21,7 @@ import {
 import { equalWidthSplits, formatRange } from '../../../src/modules/ring/index.js';
 import { arbLayoutHistory, arbShape, layoutAfter } from '../../../src/testing/layouts.js';
 import { cases } from '../../support/cases.js';
+import { executeOperation } from '../../support/execute-operation.js';
 
 const nowMs = 1_700_000_000_000;
 const pulsar = { maxBuckets: 1024 };

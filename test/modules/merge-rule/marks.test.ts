@@ -12,8 +12,8 @@ import {
   withoutMarks,
 } from '../../../src/modules/merge-rule/marks.js';
 import { equalWidthSplits } from '../../../src/modules/ring/index.js';
+import { arbColdMarks } from '../../../src/testing/cold-marks.js';
 import { arbShape } from '../../../src/testing/layouts.js';
-import { arbColdMarks } from '../../../src/testing/peer-states.js';
 import { marks, marksText, shape } from '../../core/convergence/shorthand.js';
 
 const FULL = { start: 0, end: 0xffff };

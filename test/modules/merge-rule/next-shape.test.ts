@@ -12,10 +12,11 @@ import {
 } from '../../../src/modules/merge-rule/internal.js';
 import { standingMarks } from '../../../src/modules/merge-rule/marks.js';
 import { overlaps } from '../../../src/modules/ring/index.js';
+import { arbColdMarks } from '../../../src/testing/cold-marks.js';
 import { arbShape } from '../../../src/testing/layouts.js';
-import { arbColdMarks, arbPeerState } from '../../../src/testing/peer-states.js';
 import { marks, peer, shape, shapeText } from '../../core/convergence/shorthand.js';
 import { cases } from '../../support/cases.js';
+import { arbPeerState } from '../../support/peer-states.js';
 
 interface Case {
   readonly local: string;

@@ -1,9 +1,11 @@
 /** Every command that the program suggests, pasted into `sh` for a topic whose name a shell would misread. */
+
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { commandFor, remedyForStop } from '../../../src/core/health/remedies.js';
-import { STOP_REASONS, type StopReason } from '../../../src/core/index.js';
+import type { StopReason } from '../../../src/core/index.js';
+import { STOP_REASONS } from '../../../src/core/replication/index.js';
 import { leftovers } from '../../../src/pulsar/adapter/check/leftovers.js';
 import { storeOf } from '../../../src/pulsar/adapter/cluster/index.js';
 import type { StateTopic } from '../../../src/pulsar/adapter/index.js';

@@ -2,10 +2,11 @@
  * Checks that the files for operators, such as alerts and dashboards, agree with the program. `npm run test:long deploy` also runs
  * them with the tools that read them.
  */
+
 import { readFileSync } from 'node:fs';
-import { PROBLEM_KINDS } from 'isthmus';
 import { expect, it } from 'vitest';
 import { parse } from 'yaml';
+import { PROBLEM_KINDS } from '../../../src/core/health/index.js';
 import { firesFor } from '../../project/reference/problems.js';
 import { everyMetric } from '../../pulsar/cli/status/view.js';
 

@@ -8,7 +8,7 @@ import {
   type SourcePosition,
 } from '../../../src/modules/entry/index.js';
 import type { CursorRecord, RemoteSupport, Send, SendResult, StoredEntry } from '../../../src/ports/index.js';
-import { Countdown } from '../../../src/simulator/link/countdown.js';
+import { Countdown } from '../../../src/simulator/countdown.js';
 import type { Process } from '../../../src/simulator/process.js';
 import type { VirtualClock } from '../../../src/testing/index.js';
 import { type Incidents, LinkChecks } from '../checks/link-checks.js';

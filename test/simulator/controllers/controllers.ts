@@ -5,7 +5,7 @@
 import type { ControllerState, LocalPolicy, ManualOperation, PolicyView } from '../../../src/core/convergence/index.js';
 import type { Layout } from '../../../src/modules/layout/index.js';
 import { BrokenInvariant } from '../../../src/simulator/broken-invariant.js';
-import { Countdown } from '../../../src/simulator/link/countdown.js';
+import { Countdown } from '../../../src/simulator/countdown.js';
 import type { Process, ProcessHost } from '../../../src/simulator/process.js';
 import { type LinkFaults, type LossyNetwork, seededRandom } from '../../../src/testing/index.js';
 import { NO_FAULTS } from '../../../src/testing/lossy-network.js';

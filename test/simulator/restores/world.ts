@@ -11,7 +11,7 @@ import { hashKey, segmentHash } from '../../../src/modules/ring/index.js';
 import type { CursorRecord } from '../../../src/ports/index.js';
 import { createReplicator, type Replicator } from '../../../src/runtime/index.js';
 import { BrokenInvariant } from '../../../src/simulator/broken-invariant.js';
-import { Countdown } from '../../../src/simulator/link/countdown.js';
+import { Countdown } from '../../../src/simulator/countdown.js';
 import { Process, type ProcessHost } from '../../../src/simulator/process.js';
 import { Timeline } from '../../../src/simulator/timeline.js';
 import { seededRandom } from '../../../src/testing/index.js';

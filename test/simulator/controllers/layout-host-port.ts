@@ -1,6 +1,5 @@
 /** Simulates the layout store and the segments of one cluster, for one controller. */
 
-import { executeOperation } from '../../../src/core/layout-changes/index.js';
 import { IsthmusError } from '../../../src/modules/errors.js';
 import type { Layout } from '../../../src/modules/layout/index.js';
 import type {
@@ -12,6 +11,7 @@ import type {
   PlanningSegmentHost,
 } from '../../../src/ports/index.js';
 import { Outage, type Process } from '../../../src/simulator/process.js';
+import { executeOperation } from '../../support/execute-operation.js';
 import { followLayout } from '../cluster/layout-stream.js';
 import type { Topic } from '../cluster/topic.js';
 import type { Leader } from './leader.js';

@@ -1,12 +1,8 @@
-/**
- * Random valid states that a controller can send to its peers, with and without each optional field. Some states have cold marks:
- * boundaries that the cluster does not need. Only boundaries between siblings and between buckets can have such marks.
- */
+/** Random valid states that a controller can send to its peers, with and without each optional field. */
 import * as fc from 'fast-check';
-import { boundariesOf, type Shape } from '../modules/join-lattice/internal.js';
-import { siblingBoundaries } from '../modules/merge-rule/index.js';
-import type { BucketMarks, Caps, ColdMarks, PeerState } from '../modules/merge-rule/internal.js';
-import { arbShape } from './layouts.js';
+import { boundariesOf } from '../../src/modules/join-lattice/internal.js';
+import type { Caps, PeerState } from '../../src/modules/merge-rule/internal.js';
+import { arbColdMarks, arbShape } from '../../src/testing/index.js';
 
 /** The options of `arbPeerState`. */
 export interface PeerStateArbitraryOptions {
@@ -41,18 +37,6 @@ export function arbPeerState(options: PeerStateArbitraryOptions = {}): fc.Arbitr
       )
       .map((members) => ({ ...members, shape, ...(base && { base }) })),
   );
-}
-
-/** Random cold marks: boundaries of these segments and buckets that the cluster does not need. Often there are none. */
-export function arbColdMarks(shape: Shape, base?: readonly number[]): fc.Arbitrary<ColdMarks> {
-  const buckets = shape.cells.map(({ range, entryBucketSplits }): fc.Arbitrary<BucketMarks | undefined> => {
-    const marks = fc.subarray([...entryBucketSplits]).map((boundaries) => ({ range, boundaries }));
-    return fc.option(marks, { nil: undefined });
-  });
-  return fc.record({
-    segments: fc.subarray(siblingBoundaries(shape, base)),
-    buckets: fc.tuple(...buckets).map((marks) => marks.filter((mark) => mark !== undefined)),
-  });
 }
 
 /** Random limits on the segments and buckets that a cluster accepts. The lowest limit is one segment with one bucket. */

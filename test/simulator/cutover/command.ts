@@ -1,5 +1,5 @@
 /** The process of one command of an operator. Its calls take time and fail, and it can be interrupted or killed at any call. */
-import { Countdown } from '../../../src/simulator/link/countdown.js';
+import { Countdown } from '../../../src/simulator/countdown.js';
 import { Outage, Process } from '../../../src/simulator/process.js';
 import type { ReplicationWorld } from '../worlds/replication-world.js';
 
