@@ -1,18 +1,8 @@
 /** Keeps the changelog usable for someone who upgrades. */
 import { describe, expect, it } from 'vitest';
+import { sectionsOf } from '../../scripts/manual/markdown.js';
 import { VERSIONS } from '../../scripts/releases.js';
 import { read } from './manual.js';
-
-/** The sections whose headings begin with these marks, by their titles. */
-function sectionsOf(text: string, marks: string): Map<string, string> {
-  const sections = text.split(new RegExp(`^${marks} `, 'm')).slice(1);
-  return new Map(
-    sections.map((section) => {
-      const [title = '', ...lines] = section.split('\n');
-      return [title.replace(' (unreleased)', ''), lines.join('\n').trim()];
-    }),
-  );
-}
 
 const changelog = read('CHANGELOG.md');
 const sections = sectionsOf(changelog, '##');

@@ -3,6 +3,7 @@ import { existsSync, readdirSync } from 'node:fs';
 import { join, posix } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { choicesOf } from '../../scripts/groups/choices.js';
+import { commandLinesIn, configurationsIn } from '../../scripts/manual/program-input.js';
 import { parseCall } from '../../src/pulsar/cli/arguments.js';
 import { parseConfig } from '../../src/pulsar/cli/config/index.js';
 import { anchorsOf, blocksOf, DOCS, NOTES, PAGES, proseOf, read, root } from './manual.js';
@@ -11,11 +12,6 @@ import { anchorsOf, blocksOf, DOCS, NOTES, PAGES, proseOf, read, root } from './
 const DECISION_ID = /\b[BCER]\d{1,2}[bc]?\b/g;
 
 const { scripts } = JSON.parse(read('package.json')) as { scripts: Record<string, string> };
-
-const CLUSTERS = `clusters:
-  east: { serviceUrls: pulsar://east.example:6650, adminUrls: http://east.example:8080 }
-  west: { serviceUrls: pulsar://west.example:6650, adminUrls: http://west.example:8080 }
-`;
 
 function linksOf(page: string): { readonly path: string; readonly anchor: string | undefined }[] {
   return Array.from(
@@ -48,15 +44,12 @@ describe.each([...PAGES, ...NOTES])('%s', (page) => {
     }
     for (const { place, text } of blocksOf(page, 'sh')) {
       expect(text, `${place}: isthmus is on no registry`).not.toMatch(/npm install (-g )?isthmus\s/);
-      for (const [, call = ''] of text.matchAll(/^(?:npx )?isthmus ([^#|>&\n]+)/gm)) {
-        expect(() => parseCall(call.trim().split(/ +/)), `${place}: ${call}`).not.toThrow();
-      }
     }
-    for (const { place, text } of blocksOf(page, 'yaml')) {
-      const [hasClusters, hasTopics] = [/^clusters:/m.test(text), /^(topics|moves|classicTopics):/m.test(text)];
-      if (!hasClusters && !hasTopics) continue;
-      const whole = `${hasClusters ? '' : CLUSTERS}${text}${hasTopics ? '' : 'topics: { public/default/orders: }'}`;
-      expect(() => parseConfig(whole, 'isthmus.yaml'), place).not.toThrow();
+    for (const { place, args } of commandLinesIn(page, read(page))) {
+      expect(() => parseCall(args), `${place}: ${args.join(' ')}`).not.toThrow();
+    }
+    for (const { place, text } of configurationsIn(page, read(page))) {
+      expect(() => parseConfig(text, 'isthmus.yaml'), place).not.toThrow();
     }
   });
 });

@@ -5,25 +5,18 @@ import { mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import ts from 'typescript';
+import type ts from 'typescript';
 import { build } from 'vite';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { typeFaultsOf } from '../../scripts/manual/compile.js';
+import { OUTSIDE, snippetsIn } from '../../scripts/manual/snippets.js';
 import { ENTRY_ALIASES } from '../support/entry-aliases.js';
-import { blocksOf, PAGES, root } from './manual.js';
+import { PAGES, read, root } from './manual.js';
 import { programOf } from './typescript.js';
 
 const TIMEOUT_MS = 240_000;
 
-/** A URL, a value from the environment, or the default address of a database client can lead to a server that this test has not started. */
-const OUTSIDE = /\b(?!topic:|persistent:)[a-z+]+:\/\/(?!127\.0\.0\.1:\$\{)|process\.(?:env|argv)|from 'pg'/;
-
-// An excerpt is no module. Its file is compiled and run with the examples.
-const snippets = PAGES.flatMap((page) => blocksOf(page, 'ts'))
-  .filter(({ excerptOf }) => excerptOf === undefined)
-  .map((block) => ({
-    ...block,
-    name: block.place.replace(/\W/g, '-'),
-  }));
+const snippets = PAGES.flatMap((page) => snippetsIn(page, read(page)));
 const runnable = snippets.filter(({ isCompileOnly }) => !isCompileOnly);
 
 let folder: string;
@@ -45,9 +38,7 @@ describe('types', { timeout: TIMEOUT_MS }, () => {
   }, TIMEOUT_MS);
 
   it.each(snippets.map((snippet) => [snippet.place, snippet] as const))('the snippet at %s compiles', (_, snippet) => {
-    const file = program.getSourceFile(sourceOf(snippet));
-    const faults = [...program.getSyntacticDiagnostics(file), ...program.getSemanticDiagnostics(file)];
-    expect(faults.map(({ messageText }) => ts.flattenDiagnosticMessageText(messageText, '\n'))).toEqual([]);
+    expect(typeFaultsOf(program, sourceOf(snippet))).toEqual([]);
   });
 });
 
