@@ -49,6 +49,8 @@ export function acknowledge(topic: Topic, batches: readonly { segmentId: number;
   });
 }
 
+/** A deleted batch counts as acknowledged. */
 export async function countAcknowledged(rows: TopicWriter, segmentId: number): Promise<number> {
-  return (await rows.read<number>(`segment/${segmentId}/cursor/consumer`)) ?? 0;
+  const cursor = (await rows.read<number>(`segment/${segmentId}/cursor/consumer`)) ?? 0;
+  return Math.max(cursor, await rows.firstIndex(segmentId));
 }

@@ -2,8 +2,8 @@
 import { randomUUID } from 'node:crypto';
 import { expect, it, onTestFinished } from 'vitest';
 import { startServer } from '../../examples/redis/server.js';
+import { redisStore } from '../../examples/tutorial/redis-store.js';
 import { setupInMemory, setupOn } from '../../examples/tutorial/test-setup.js';
-import { redisStore } from '../project/examples/tutorial/redis-store.js';
 import { released } from './brokers/released.js';
 import { verdictOn } from './brokers/verdict.js';
 

@@ -25,7 +25,7 @@ failOver('west', westRows, westReplica);
 await order('packed');
 console.log(await consumedText(west));
 
-// East loses a message that west has. The next message gets its index, but a later time, so it is no duplicate.
+// East loses a message that west has. The next message gets its index, but a later position, so it is no duplicate.
 const eastReplica = new Map(eastRows);
 await order('shipped');
 failOver('east', eastRows, eastReplica);

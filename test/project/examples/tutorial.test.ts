@@ -134,5 +134,5 @@ it('positions rise within a segment while the clock is set back', async () => {
     now.mockReturnValue(nowMs);
     await produce(east, messagesFor(['anna'], 'ordered'));
   }
-  expect((await east.batch(0, 1)).position).toEqual({ ledgerId: 2_000n, entryId: 1n });
+  expect((await east.batch(0, 1)).position).toEqual({ ledgerId: 2_000n, entryId: 1_000_000n });
 });

@@ -8,9 +8,9 @@ import { type Call, startServer } from '../../../../examples/redis/server.js';
 import { type Broker, startBroker } from '../../../../examples/tutorial/broker.js';
 import { connect, serverFor } from '../../../../examples/tutorial/http.js';
 import { openTopic } from '../../../../examples/tutorial/layout.js';
+import { redisStore } from '../../../../examples/tutorial/redis-store.js';
 import { until } from '../../../../examples/tutorial/steps/helpers.js';
 import { freePort } from '../../../support/free-port.js';
-import { redisStore } from './redis-store.js';
 
 const KEYS = Array.from({ length: 12 }, (_, i) => `key-${i}`);
 
