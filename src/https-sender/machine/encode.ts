@@ -2,6 +2,7 @@
  * Writes a record as an item of a batch: `{"key":...,"payload":...}`. A payload that is one JSON value is copied byte for byte,
  * any other payload is sent as base64. The target server chooses the partition.
  */
+import { Buffer, isUtf8 } from 'node:buffer';
 import type { SourceRecord } from './record.js';
 
 /** The deepest nesting of JSON that a target server written in Go accepts. */
@@ -56,15 +57,6 @@ function depthOf(json: Uint8Array): number {
   return deepest;
 }
 
-function isUtf8(bytes: Uint8Array): boolean {
-  try {
-    strictDecoder.decode(bytes);
-    return true;
-  } catch {
-    return false;
-  }
-}
-
 export function writeItem(body: BodyWriter, item: SendItem): void {
   const { key, payload } = item.record;
   body.ascii('{');
@@ -76,7 +68,6 @@ export function writeItem(body: BodyWriter, item: SendItem): void {
   else body.ascii('"payload":"').base64(payload).ascii('","payload_encoding":"base64"}');
 }
 
-const BASE64 = new TextEncoder().encode('ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/');
 const QUOTE = 0x22;
 const BACKSLASH = 0x5c;
 const encoder = new TextEncoder();
@@ -85,10 +76,10 @@ const decoder = new TextDecoder('utf-8', { ignoreBOM: true });
 /** A growing buffer for a request body. Reduce `length` to drop the last bytes. */
 export class BodyWriter {
   length = 0;
-  private buffer: Uint8Array;
+  private buffer: Buffer;
 
   constructor(capacity: number) {
-    this.buffer = new Uint8Array(capacity);
+    this.buffer = Buffer.alloc(capacity);
   }
 
   taken(): Uint8Array {
@@ -109,18 +100,9 @@ export class BodyWriter {
   }
 
   base64(bytes: Uint8Array): this {
-    this.reserve(Math.ceil(bytes.length / 3) * 4);
-    const { buffer } = this;
-    let to = this.length;
-    for (let i = 0; i < bytes.length; i += 3) {
-      const left = bytes.length - i;
-      const bits = ((bytes[i] as number) << 16) | ((bytes[i + 1] ?? 0) << 8) | (bytes[i + 2] ?? 0);
-      buffer[to++] = BASE64[bits >> 18] as number;
-      buffer[to++] = BASE64[(bits >> 12) & 63] as number;
-      buffer[to++] = left > 1 ? (BASE64[(bits >> 6) & 63] as number) : 0x3d;
-      buffer[to++] = left > 2 ? (BASE64[bits & 63] as number) : 0x3d;
-    }
-    this.length = to;
+    const text = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString('base64');
+    this.reserve(text.length);
+    this.length += this.buffer.write(text, this.length, 'latin1');
     return this;
   }
 
@@ -133,7 +115,7 @@ export class BodyWriter {
   private reserve(more: number): void {
     const needed = this.length + more;
     if (needed <= this.buffer.length) return;
-    const grown = new Uint8Array(Math.max(needed, this.buffer.length * 2));
+    const grown = Buffer.alloc(Math.max(needed, this.buffer.length * 2));
     grown.set(this.taken());
     this.buffer = grown;
   }

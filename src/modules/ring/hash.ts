@@ -70,12 +70,9 @@ function hashShortText(text: string): number {
 function hashText(text: string): number {
   const { read, written } = encoder.encodeInto(text, encoded);
   // The encoder writes U+FFFD for a lone surrogate, which takes three bytes.
-  const isExact = read === text.length && (written === read || (text as WellFormed).isWellFormed?.());
+  const isExact = read === text.length && (written === read || text.isWellFormed());
   return isExact ? hashBytes(encoded, 0, written) : hashKey(keyBytes(text));
 }
-
-/** Browsers from before 2023 lack this method. */
-type WellFormed = string & { isWellFormed?(): boolean };
 
 /**
  * The Murmur3 hash of a key (x86, 32 bits, seed 0), unsigned. Bytes are hashed unchanged, also those of base64 text. A string is hashed as

@@ -1,7 +1,6 @@
 /** Turns the configuration of a cluster into its connections. */
-import { readFileSync } from 'node:fs';
 import { PulsarConnection } from '../adapter/cluster/index.js';
-import type { ClusterConfig, Config } from './config/index.js';
+import { type ClusterConfig, type Config, readPemFile } from './config/index.js';
 import { certificateOf, tokenOf } from './credentials.js';
 
 export class Cluster extends PulsarConnection {
@@ -18,7 +17,7 @@ export class Cluster extends PulsarConnection {
       layoutToken,
     } = config;
     // Fail early if the CA file is unreadable. Each connection rereads the file, so that it can be rotated at runtime.
-    if (caFile !== undefined) readFileSync(caFile);
+    if (caFile !== undefined) readPemFile(caFile);
     super({
       name,
       process,
@@ -30,7 +29,7 @@ export class Cluster extends PulsarConnection {
       ...(connectionsPerBroker === undefined ? {} : { connectionsPerBroker }),
       ...(sniProxyUrl === undefined ? {} : { sniProxyUrl }),
       tls: {
-        ...(caFile === undefined ? {} : { ca: () => readFileSync(caFile, 'utf8') }),
+        ...(caFile === undefined ? {} : { ca: () => readPemFile(caFile) }),
         ...(files === undefined ? {} : { certificate: () => certificateOf(files) }),
       },
       ...(token === undefined ? {} : { token: tokenOf(token) }),

@@ -5,6 +5,7 @@ import { oauth2Token, type TokenProvider } from '../adapter/index.js';
 import {
   type ClusterConfig,
   type OAuth2Config,
+  readPemFile,
   readTextFile,
   type SecretSource,
   type TokenSource,
@@ -35,7 +36,7 @@ function fieldsOf(json: string): Readonly<Record<string, unknown>> {
 }
 
 export function certificateOf({ certFile, keyFile }: NonNullable<ClusterConfig['certificate']>) {
-  return { cert: readTextFile(certFile), key: readTextFile(keyFile) };
+  return { cert: readPemFile(certFile), key: readPemFile(keyFile) };
 }
 
 /** The wrappers of a token in an HTTP header, in Pulsar's `authParams`, and in the files of environment variables. */

@@ -1,5 +1,6 @@
-/** Reads a small text file, in the encodings that editors and shells write. */
+/** Reads a small text file. It is UTF-8, or UTF-16 with a byte order mark, as Windows PowerShell writes it. */
 import { closeSync, openSync, readSync } from 'node:fs';
+import { getBOMEncoding, legacyHookDecode } from '@exodus/bytes/encoding-lite.js';
 
 const MAX_BYTES = 8 * 1024 * 1024;
 
@@ -9,10 +10,19 @@ const CAUSES: Readonly<Record<string, string>> = {
   EACCES: 'the user of this process may not read it',
 };
 
-/** Throws an error that names the file and the cause. */
+/** Throws an error that names the file and the cause, also if the file is no valid text. */
 export function readTextFile(file: string): string {
+  return read(file, validText);
+}
+
+/** Like `readTextFile`, but accepts any bytes, because tools write names in other encodings between the blocks of a PEM file. */
+export function readPemFile(file: string): string {
+  return read(file, legacyHookDecode);
+}
+
+function read(file: string, decode: (bytes: Buffer) => string): string {
   try {
-    return decoded(bytesOf(file));
+    return decode(bytesOf(file));
   } catch (error) {
     const { code = '', message } = error as NodeJS.ErrnoException;
     throw new Error(`${file}: cannot be read: ${code in CAUSES ? `${code}: ${CAUSES[code]}` : message}`);
@@ -37,14 +47,16 @@ function bytesOf(file: string): Buffer {
   }
 }
 
-/** Windows PowerShell writes UTF-16. Without a byte order mark, the zero byte of the first character shows it. */
-function decoded(bytes: Buffer): string {
-  const [first, second] = bytes;
-  if ((first === 0xff && second === 0xfe) || (first !== 0 && second === 0)) return decode('utf-16le', bytes);
-  if ((first === 0xfe && second === 0xff) || (first === 0 && second !== 0)) return decode('utf-16be', bytes);
-  return decode('utf-8', bytes);
-}
-
-function decode(encoding: string, bytes: Buffer): string {
-  return new TextDecoder(encoding).decode(bytes);
+function validText(bytes: Buffer): string {
+  const encoding = getBOMEncoding(bytes) ?? 'utf-8';
+  if (bytes.includes(0) && encoding === 'utf-8') {
+    throw new Error('it has zero bytes, like UTF-16 without a byte order mark; save the file as UTF-8');
+  }
+  try {
+    return new TextDecoder(encoding, { fatal: true }).decode(bytes);
+  } catch {
+    const lines = legacyHookDecode(bytes).split(/\r\n|[\r\n]/);
+    const line = lines.findIndex((text) => text.includes('\ufffd')) + 1;
+    throw new Error(`line ${line} is not valid ${encoding.toUpperCase()}; save the file as UTF-8`);
+  }
 }

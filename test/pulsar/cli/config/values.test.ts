@@ -219,7 +219,7 @@ topics:
     ['UTF-8 with a byte order mark', `\ufeff${CLEAN}`],
     ['UTF-16', utf16(`\ufeff${CLEAN}`)],
     ['UTF-16 in big-endian order', utf16(`\ufeff${CLEAN}`).swap16()],
-    ['UTF-16 without a byte order mark', utf16(CLEAN)],
+    ['a replacement character in a comment', `# \ufffd\n${CLEAN}`],
     ['the line ends of Windows', CLEAN.replaceAll('\n', '\r\n')],
     ['the fence of Markdown', `\`\`\`yaml\n${CLEAN}\`\`\`\n`],
     ['carriage returns alone', CLEAN.replaceAll('\n', '\r')],
@@ -232,7 +232,11 @@ topics:
 
   it.each([
     ['two documents', `${CLEAN}---\n${CLEAN}`, /^7: a second document begins here/],
-    ['Latin-1 in a name', Buffer.from(CLEAN.replace('/x', '/\xe4'), 'latin1'), /^5: .*save the file as UTF-8/],
+    ['Latin-1 in a name', Buffer.from(CLEAN.replace('/x', '/\xe4'), 'latin1'), /line 5 is not valid UTF-8; save/],
+    ['Latin-1 in a comment', Buffer.from(`#\r\n# f\xfcr\n${CLEAN}`, 'latin1'), /line 2 is not valid UTF-8; save/],
+    ['a character that was damaged earlier', CLEAN.replace('/x', '/\ufffd'), /^5: .*save the file as UTF-8/],
+    ['half a character of UTF-16', utf16(`\ufeff#\n#\ud83d\n${CLEAN}`), /line 2 is not valid UTF-16LE/],
+    ['UTF-16 without a byte order mark', utf16(CLEAN), /like UTF-16 without a byte order mark; save/],
     ['a tab', CLEAN.replace('  west', '\twest'), /^3: the line is indented with a tab/],
     ['no-break spaces', CLEAN.replace('  t/', '\u00a0\u00a0t/'), /^5: the line is indented with a no-break space/],
     ['a no-break space after a key', CLEAN.replace('east: ', 'east:\u00a0'), /^2: a no-break space follows/],
