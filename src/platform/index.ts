@@ -16,6 +16,7 @@ export { orUndefined } from './or-undefined.js';
 export * from './parse-url.js';
 export * from './promises.js';
 export * from './random-id.js';
+export * from './removed-options.js';
 export * from './retry.js';
 export * from './scratch-file.js';
 export * from './secrets.js';

@@ -4,7 +4,13 @@
  * are copied or whose layout is controlled, and `remote_cluster` names the other one.
  */
 import type { Health } from '../core/health/index.js';
-import { callHost, type MetricMeter, type MetricTable, observeMetrics } from '../platform/index.js';
+import {
+  callHost,
+  type MetricMeter,
+  type MetricTable,
+  observeMetrics,
+  refuseRemovedOptions,
+} from '../platform/index.js';
 import { HEALTH_METRICS, observeHealth, topicsWithSeries } from './health-metrics.js';
 import type { LayoutController } from './layout-controller.js';
 import type { Replicator, ReplicatorStatus } from './replicator.js';
@@ -131,6 +137,7 @@ type Observe = (name: MetricName, value: number, attributes: Record<string, stri
  * ```
  */
 export function observeReplication(meter: MetricMeter, observed: ObservedReplication): () => void {
+  refuseRemovedOptions('observeReplication', observed);
   return observeMetrics(meter, METRICS, (observe) => collect(observed, observe));
 }
 

@@ -4,7 +4,7 @@
  */
 
 import { checkInteger, messageOf, show } from '../../modules/errors.js';
-import { within } from '../../platform/index.js';
+import { refuseRemovedOptions, within } from '../../platform/index.js';
 import { checkPauseReason, checkRemoteName } from '../credentials/index.js';
 import { attachRefusal, attachWarnings, type CheckWarning, checkTopicName, MAX_QUEUES } from '../machine/index.js';
 import type { LinkWrite, ParentTopic, StartMode, StoredLink } from '../ports/index.js';
@@ -53,6 +53,7 @@ export class LinkWrites {
   ) {}
 
   async attach(request: AttachRequest): Promise<LinkAnswer> {
+    refuseRemovedOptions('attach', request);
     checkAttach(request);
     await this.follow();
     const refusal = await this.rules.refusal('attach');

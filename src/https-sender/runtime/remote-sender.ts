@@ -8,6 +8,7 @@ import {
   callHost,
   defaultCodecs,
   EventStream,
+  refuseRemovedOptions,
   sharedAbortController,
   sleepOrAbort,
   systemClock,
@@ -133,6 +134,7 @@ export interface RemoteSender extends AsyncIterable<RemoteSenderEvent> {
 
 /** Creates a sender for one node; `start` starts it. Throws `invalidArgument` for invalid options. */
 export function createRemoteSender(ports: RemoteSenderPorts, options: RemoteSenderOptions): RemoteSender {
+  refuseRemovedOptions('createRemoteSender', options);
   const { registry, parents, cursors } = ports;
   const { clock = systemClock, random = systemRandom, resolve = systemResolver } = ports;
   const { keys, guard = {}, node = 'local', maxHeldBytes, stopTimeoutMs, security = () => SECURE } = options;

@@ -78,6 +78,18 @@ interface Flag {
   readonly inlineValue: boolean | undefined;
 }
 
+/** The options that were removed, and what replaces them. */
+const REMOVED = new Map([
+  ['check', 'use isthmus check'],
+  ['redirect', 'cut over without it, and restart the clients. To keep them running, use --switch-address'],
+]);
+
+/** Ends the sentence about an unknown option. */
+function insteadOf({ name }: Flag, known: Iterable<string>): string {
+  const step = REMOVED.get(name);
+  return step === undefined ? didYouMean(name, known, '--') : `: ${step}`;
+}
+
 function commandNamed(name: string | undefined, flags: readonly Flag[] = []): CommandName {
   if (name !== undefined && isCommand(name)) return name;
   const [, answer] = JOB_WORDS.find(([word]) => word.test(name ?? '')) ?? [];
@@ -85,9 +97,7 @@ function commandNamed(name: string | undefined, flags: readonly Flag[] = []): Co
   const names = Object.keys(COMMANDS);
   const unknown = flags.find((flag) => !Object.hasOwn(OPTIONS, flag.name));
   if (unknown !== undefined) {
-    throw new UsageError(
-      `there is no option ${unknown.rawName}${didYouMean(unknown.name, Object.keys(OPTIONS), '--')}`,
-    );
+    throw new UsageError(`there is no option ${unknown.rawName}${insteadOf(unknown, Object.keys(OPTIONS))}`);
   }
   const known = `: use ${names.join(', ')}`;
   if (name === undefined) throw new UsageError(`a command is missing${known}`);
@@ -100,7 +110,7 @@ function checkFlag(flag: Flag, command: CommandName): void {
   const option = options.get(flag.name);
   const fault =
     option === undefined
-      ? ` has no option ${flag.rawName}${didYouMean(flag.name, options.keys(), '--')}`
+      ? ` has no option ${flag.rawName}${insteadOf(flag, options.keys())}`
       : valueFault(flag, option);
   if (fault !== undefined) throw new UsageError(`isthmus ${command}${fault}`, command);
 }

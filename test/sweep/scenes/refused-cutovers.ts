@@ -7,7 +7,6 @@ import { after, CUTOVER, connected, cutOver, GROUP, granted, MOVE, moveWith, mov
 import { answering, deleted, killedAt, namespaceHas, on, producing, ran, running, subscribed, wait } from './steps.js';
 
 const KEEPING = `${CUTOVER} --keep-clients`;
-const REDIRECTING = `${CUTOVER} --redirect pulsar://b:6650`;
 const RENAMED = moveWith({ as: `${TOPIC}-new` });
 const PREPARED = /^\+ b: (\S+ has the subscription billing|billing of \S+ has acknowledged m[01])$/;
 
@@ -36,8 +35,6 @@ export const REFUSED_CUTOVER_SCENES = [
     after(MOVE),
     [KEEPING, 2, 'needs a terminal'],
     [`${CUTOVER} --switch-address missing`, 2, 'an executable file'],
-    [`${REDIRECTING} --undo`, 2, 'cannot be used with'],
-    [`${CUTOVER} --redirect b`, 2, 'one service URL'],
   ),
   scenesOf(
     'a closed address',
@@ -70,11 +67,6 @@ export const REFUSED_CUTOVER_SCENES = [
     KEEPING,
     1,
     'keeps its name',
-  ]),
-  scenesOf('a producer that expects a redirection', prepared(producing('a', 'app')), [
-    REDIRECTING,
-    1,
-    'no client is redirected',
   ]),
   scenesOf(
     'an unfinished redirection',

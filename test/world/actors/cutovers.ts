@@ -50,7 +50,7 @@ export class Cutovers {
     const stopConsumers = () => {
       for (const one of topics) world.consumers.get(one)?.stop();
     };
-    // As with `--redirect`, an operator can wait until the command asks for that.
+    // An operator can wait until the command asks for that.
     if (!keepsClients && !terminates && !uses(mix, 'commands')) stopConsumers();
     let asksForRepeat = false;
     const onStep = (text: string) => {

@@ -255,6 +255,16 @@ const HTTP_OR_FLAG = z.union([
   HTTP,
 ]);
 
+/** Settings that are refused at the top of the file, and their places. */
+const NOT_AT_THE_TOP = {
+  directions: 'defaults.directions',
+  startAt: 'defaults.startAt',
+  createTopics: 'defaults.createTopics',
+  convergeLayouts: 'defaults.convergeLayouts',
+  namespaces: 'tenant/namespace/* in topics',
+  rate: 'rate in each of the clusters',
+};
+
 const BUDGET = group({
   bytesPerSecond: withDefault(one(BYTES), '16MiB', { about: 'The bytes that are re-batched in each second' }),
   slots: withDefault(one(count()), 1, {
@@ -340,7 +350,7 @@ export function configSchema(surroundings: Surroundings) {
     }),
   };
   // A key that begins with `x-` or a dot holds anchors, as in Docker Compose and GitLab.
-  return group(shape, { ignored: /^(x-|\.|\$schema$)/ }).transform((given) => ({
+  return group(shape, { ignored: /^(x-|\.|\$schema$)/, instead: NOT_AT_THE_TOP }).transform((given) => ({
     name: `${hostname()}-${process.pid}`,
     ...given,
   }));

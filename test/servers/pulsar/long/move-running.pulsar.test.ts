@@ -252,22 +252,6 @@ async function isMarked({ place }: Application): Promise<boolean> {
   return ((await rest(place.cluster, 'GET', `namespaces/${place.namespace}`)) as { migrated: boolean }).migrated;
 }
 
-it('--redirect waits until the consumers have stopped, and leaves the source fenced and without a mark', async () => {
-  const { source, destination, topics, isthmus } = await open(1, way.to);
-  const subscriptions = ['Cumulative', 'Shared'];
-  const application = await RunningApplication.start('java', way.from.serviceUrl, topics, subscriptions);
-  await untilReceived(application, 20);
-  let progress = '';
-  const call = isthmus.callWatching((text) => (progress += text), 'cutover', '--all', '--redirect', way.to.serviceUrl);
-  await expect.poll(() => progress, LONG).toMatch(/--redirect is deprecated.*stop the consumers of/s);
-  await untilReceived(application, 10);
-  application.stop();
-  expect(await call).toMatchObject({ code: 0, output: expect.stringContaining('Start producers and consumers on') });
-  await expect(source.send('t0', [{ value: 'late' }], { timeoutMs: 3_000 })).rejects.toThrow();
-  expect(await isMarked(source)).toBe(false);
-  await expectNoLoss(application, destination, subscriptions);
-});
-
 it.each([
   ['at the fence', 'completes'],
   ['at the fence', 'undoes'],
