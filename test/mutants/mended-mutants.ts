@@ -75,14 +75,6 @@ export const MENDED_MUTANTS: readonly TestedMutant[] = [
     title: 'a reset to the end begins',
   },
   {
-    what: 'mended: a process deletes the temporary subscription of a running reset',
-    file: 'pulsar/adapter/source/subscription.ts',
-    from: ' && !(await requests.hasConsumers?.(this.startMark))',
-    to: '',
-    test: 'pulsar/adapter/source/source.test.ts',
-    title: 'while a reset is connected',
-  },
-  {
     what: 'mended: a reset to the earliest entry leaves the backlog to a temporary subscription',
     file: 'pulsar/adapter/cluster/stored-direction.ts',
     from: 'await this.whileSubscribed(source, topics.source, async () => {',

@@ -5,7 +5,6 @@ import { systemClock } from '../../src/platform/index.js';
 import { createPulsarClient } from '../../src/pulsar/adapter/index.js';
 import { StateFold } from '../../src/pulsar/adapter/state/fold.js';
 import { StateLog } from '../../src/pulsar/adapter/state/log.js';
-import { memberKey } from '../../src/pulsar/adapter/state/records.js';
 import { serviceUrlOf } from './broker/connection.js';
 import { missingOf } from './judges/copies.js';
 import { judgeMessages } from './judges/messages.js';
@@ -115,34 +114,13 @@ thin('a split and a stop do not wait for the next full write', async (world) => 
   expect(new Set(segments.map(({ subscriptions }) => subscriptions.get('isthmus.b')?.backlog))).toEqual(new Set([0]));
 });
 
-for (const readsShared of [true, false]) {
-  thin(
-    `after a crash, a process that ${readsShared ? 'reads' : 'ignores'} shared records takes over`,
-    async (world) => {
-      expect(world.unacknowledged).toBeGreaterThan(5);
-      const { fold } = StateFold.prototype;
-      if (!readsShared) {
-        StateFold.prototype.fold = function (key, payload) {
-          return fold.call(this, key.replace(/^shared/, 'unknown'), payload);
-        };
-      }
-      try {
-        world.program('p1').restart('killed', 5_000);
-        await world.send(4);
-        await world.loop.run(30_000);
-      } finally {
-        StateFold.prototype.fold = fold;
-      }
-      world.expectEachOnce();
-      expect([await world.codes(), world.unacknowledged]).toEqual([[], 0]);
-    },
-  );
-}
-
-thin('no write is shared while a process of an earlier release runs', async (world) => {
-  await world.onState((log) => log.append(memberKey('old'), { groups: [], intervalMs: 5_000 }));
-  await world.send(6);
-  expect(world.unacknowledged).toBeLessThan(3);
+thin('after a crash, another process takes over from the shared records', async (world) => {
+  expect(world.unacknowledged).toBeGreaterThan(5);
+  world.program('p1').restart('killed', 5_000);
+  await world.send(4);
+  await world.loop.run(30_000);
+  world.expectEachOnce();
+  expect([await world.codes(), world.unacknowledged]).toEqual([[], 0]);
 });
 
 thin('no write is shared under a short backlog quota', async (world) => expect(world.unacknowledged).toBeLessThan(3), {

@@ -41,7 +41,6 @@ export type Question = { readonly type: 'layout' } | ({ readonly type: 'watermar
 /** A topic, and the tag of its layout as the sender knows it. */
 export type WatchedTopic = readonly [topic: string, tag: string];
 
-/** Receivers of version 0.2 know only the first kind, and answer the others with status 400. */
 export type CopyRequest =
   | { readonly type: 'call'; readonly topic: string; readonly call: CopyCall }
   /** The response has an `Answer` for each question. */

@@ -1,6 +1,6 @@
 /**
  * Each request names the cluster that it is meant for. Otherwise, a wrong URL would let one cluster confirm the copies
- * of another. Releases before 0.10.0 neither send nor read the header.
+ * of another.
  */
 import { show } from '../../modules/errors.js';
 import { Refusal } from './refusal.js';

@@ -15,7 +15,7 @@ import { LayoutWatch } from './layout-watch.js';
 import { CallError, type Link } from './link.js';
 import { CALL_ERRORS } from './messages.js';
 
-/** After a receiver has refused a shared request, topics ask alone for this long. It may have been upgraded then. */
+/** After a receiver or a proxy has refused a shared request, for example for its size, topics ask alone for this long. */
 const ALONE_MS = 10 * 60_000;
 const MAX_REQUESTS = 2;
 const UNCHANGED_MS = 1_000;

@@ -2,7 +2,7 @@
  * The stored roles of the clusters for one subscription of a scalable topic, and the facts that they give to the rule of syncing
  * (standby-rule.ts). Each cluster stores a copy, and the copies are joined when they are read.
  */
-import { integer, list, optional, record, text, versioned } from '../forms/index.js';
+import { integer, list, optional, plain, record, text, versioned } from '../forms/index.js';
 import { type ClusterFacts, isSureMirror, isUsed, maySwitchUnasked, type RoleDecision } from './standby-rule.js';
 
 interface Baseline {
@@ -13,7 +13,10 @@ interface Baseline {
 export interface ClusterRoles {
   /** The time of the latest command; 0 without one. It replaces all that was observed before it, so no follower sets it. */
   readonly declaredAtMs: number;
-  /** The number of failovers without a command since then. Only releases up to 0.6.0 have made those. */
+  /**
+   * The number of failovers without a command since then. Only stored roles of releases up to 0.6.0 have any. It is written
+   * even if it is 0, because 0.12.0 requires the field.
+   */
   readonly moves: number;
   readonly active: string | undefined;
   readonly mirrors: readonly string[];
@@ -27,7 +30,7 @@ export interface ClusterRoles {
   readonly orphans?: readonly string[] | undefined;
   /** For each mirror that remembers its consumers: what it showed when it became one. */
   readonly baselines?: readonly Baseline[] | undefined;
-  /** Only release 0.5.0 reads it. It would let any other value of the setting `active` overrule the roles. */
+  /** The first setting `active` that a follower has applied. It decides nothing, but shows that the subscription was synced. */
   readonly setting: string | undefined;
 }
 
@@ -45,7 +48,7 @@ export const CLUSTER_ROLES = versioned(
   1,
   record<ClusterRoles>({
     declaredAtMs: integer,
-    moves: integer,
+    moves: plain((json, where) => optional(integer).parse(json, where) ?? 0),
     active: optional(text),
     mirrors: list(text),
     used: list(text),

@@ -1,6 +1,6 @@
 /**
  * The ports between the program and its own adapters. No host implements them, so they can get required members. A few of their
- * types occur in published signatures, and `npm run surface` guards those.
+ * types occur in published signatures.
  */
 export type * from './broker-scaling.js';
 export type * from './check.js';

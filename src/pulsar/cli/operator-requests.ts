@@ -25,7 +25,7 @@ export interface DirectionRequest {
   readonly action: 'skip' | 'halt' | 'release';
   /** Restricts a `skip` request to the held entry of this segment. By default, the held entries of all segments are skipped. */
   readonly segmentId?: number;
-  /** Restricts a `skip` request to the entry at this position, `ledger:entry`. Earlier releases ignore it. */
+  /** Restricts a `skip` request to the entry at this position, `ledger:entry`. */
   readonly position?: string;
 }
 

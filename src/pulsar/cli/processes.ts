@@ -93,8 +93,8 @@ export async function readStatus(
   const status = joinStatus(first, ...others);
   const { topic, all } = call;
   if (topic === undefined || all) return status;
-  const lines = [...status.topics, ...(status.lags ?? [])];
-  const known = [...lines.map((line) => line.topic), ...(status.problems ?? []).flatMap(topicsOf)];
+  const lines = [...status.topics, ...status.lags];
+  const known = [...lines.map((line) => line.topic), ...status.problems.flatMap(topicsOf)];
   const isPattern = namesPattern(call, known);
   const none = isPattern ? `no topic that matches ${topic}` : `no topic ${topic}`;
   const found = statusOf(isPattern ? (name) => matches(topic, name) : topic, status);

@@ -49,14 +49,11 @@ export function jobKindOf(clusters: Clusters): JobKind {
 export function checkClassicSettings(selection: Selection, clusters: Clusters): void {
   const [entry] = selection.classicTopics?.keys() ?? [];
   if (entry === undefined || classicPortsOf(clusters).length >= 2) return;
-  const isOlder = [...clusters.values()].some(({ classicTopics }) => classicTopics && !classicTopics.job);
-  const version = isOlder ? ', from the same version of isthmus as the supervisor' : '';
-  throw new IsthmusError('invalidArgument', `${entry}: classicTopics needs two Pulsar clusters${version}`);
+  throw new IsthmusError('invalidArgument', `${entry}: classicTopics needs two Pulsar clusters`);
 }
 
 function classicPortsOf(clusters: Clusters): PortWithJob[] {
-  // A cluster from an earlier version of the package has the port without a job.
-  return [...clusters.values()].flatMap(({ classicTopics }) => (classicTopics?.job === undefined ? [] : classicTopics));
+  return [...clusters.values()].flatMap(({ classicTopics }) => classicTopics ?? []);
 }
 
 const NO_JOB: JobKind = {

@@ -99,7 +99,7 @@ it('two processes that make first mirrors by opposite settings leave neither of 
   expect(joinRoles(FIRST, look(NO_ROLES, 'b', 'b')).mirrors).toEqual(['c']);
 });
 
-it('a failover keeps the setting that release 0.5.0 would otherwise apply again', () => {
+it('a failover keeps the setting that shows that the subscription was synced', () => {
   expect(CLUSTER_ROLES.format(failedOver(FIRST))).toMatchObject({ version: 1, active: 'b', setting: 'a' });
 });
 

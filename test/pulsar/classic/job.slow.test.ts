@@ -49,9 +49,3 @@ it('a supervisor with only one Pulsar cluster refuses classicTopics', () =>
     const clusters = [supervisedCluster(stage.connect('a')), new TestCluster('b').ports()];
     expect(() => createSupervisor({ clusters }, SETTINGS)).toThrow(REFUSAL);
   }));
-
-it('a supervisor takes clusters of an earlier version, which bring no job, and refuses only classicTopics', () => {
-  const clusters = ['a', 'b'].map((name) => ({ ...new TestCluster(name).ports(), classicTopics: {} }));
-  expect(createSupervisor({ clusters }, { topics: {} }).status().problems).toEqual([]);
-  expect(() => createSupervisor({ clusters }, SETTINGS)).toThrow(`${REFUSAL}, from the same version of isthmus`);
-});

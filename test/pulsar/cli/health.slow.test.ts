@@ -76,10 +76,9 @@ it.each([
   ['warning', ['stalled'], true],
   ['critical', ['paused'], false],
   ['critical', ['paused', 'stalled'], true],
-  ['critical', undefined, true],
 ] as const)('status --fail-on %s with the problems %j fails: %s', (least, codes, fails) => {
-  const problems = codes?.map((code) => problemOf({ code, place: {}, cause: '' }, 0));
-  expect(failsOn(least, problems ? { problems } : {})).toBe(fails);
+  const problems = codes.map((code) => problemOf({ code, place: {}, cause: '' }, 0));
+  expect(failsOn(least, { problems })).toBe(fails);
 });
 
 it('entries that expire during a pause are a problem, and the status document lists each loss once', async () => {

@@ -16,7 +16,6 @@ const STORED_ROLE = z.object({
   cluster: z.string(),
   active: z.string(),
   term: z.int().nonnegative(),
-  setting: z.string().optional(),
   mirror: z.object({ newestLedger: z.coerce.bigint(), departed: z.number() }).optional(),
   isCreated: z.boolean().optional(),
   owners: z.array(z.string()).readonly().optional(),

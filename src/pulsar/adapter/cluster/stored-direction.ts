@@ -49,7 +49,7 @@ export class DirectionRecords {
   private readonly subscription: string;
   private readonly pin: string;
   private readonly store: StoreName;
-  /** The temporary subscription that an interrupted start at the end leaves, and so does an interrupted reset of version 0.9.0. */
+  /** The temporary subscription that an interrupted start at the end leaves. */
   private readonly startMark: string;
 
   constructor(private readonly options: DirectionRecordsOptions) {

@@ -56,8 +56,7 @@ export class SourceSubscription {
     if (startAt === 'latest') await this.startAtEnd();
     await this.register(checked);
     // A crash can leave the temporary subscription, and so can a split during its deletion. It would retain all entries forever.
-    // A running reset of version 0.9.0 is connected to it, and needs it while it deletes the replicator's subscription.
-    if (isStarting && !(await requests.hasConsumers?.(this.startMark))) await this.removeStartMark();
+    if (isStarting) await this.removeStartMark();
   }
 
   private async register(checked?: () => Promise<void>): Promise<void> {

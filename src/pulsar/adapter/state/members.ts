@@ -105,7 +105,7 @@ export class Group implements PausableMembers {
   /** A refused process keeps its own share, because only its attempts show when the refusal has ended. */
   private divide(others: readonly LiveMember[]): { readonly live: number; readonly standsBy: boolean } {
     const { placement } = this;
-    // A process of an earlier release takes an even share and no more, so all others have to take theirs.
+    // A process that has joined without a placement takes an even share and no more, so all others have to take theirs.
     if (placement === undefined || others.some(({ near }) => near === undefined)) {
       return { live: 1 + others.length, standsBy: false };
     }
@@ -118,7 +118,7 @@ export class Group implements PausableMembers {
 
 /**
  * Of the processes in a group, the one that is nearest to the source prepares the failovers, because it counts the messages there.
- * The lowest name breaks a tie. Earlier releases go by the name alone, so all do while one of those runs.
+ * The lowest name breaks a tie.
  */
 export function chooseFollower(
   live: readonly (readonly [process: string, member: LiveMember])[],
@@ -128,7 +128,7 @@ export function chooseFollower(
   const members = live.filter(([, { groups }]) => groups.has(group)).sort(([a], [b]) => (a < b ? -1 : 1));
   const distance = ({ near, refused }: LiveMember) =>
     refused.has(group) ? Number.MAX_SAFE_INTEGER : distanceOf(near ?? undefined, direction);
-  if (members.every(([, { followsNear }]) => followsNear)) members.sort(([, a], [, b]) => distance(a) - distance(b));
+  members.sort(([, a], [, b]) => distance(a) - distance(b));
   return members[0]?.[0];
 }
 

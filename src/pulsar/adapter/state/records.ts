@@ -42,7 +42,7 @@ export type RecordKey =
   /** Records that an operator has paused replication of a segment, or of the whole topic if `segmentId` is undefined. */
   | { readonly type: 'pause'; readonly store: string; readonly segmentId: number | undefined }
   | { readonly type: 'subscription'; readonly store: string; readonly subscription: string }
-  /** The progress of the continuous audit. Earlier releases ignore records of a type that they do not know. */
+  /** The progress of the continuous audit. */
   | { readonly type: 'audit'; readonly store: string }
   /** A record of a move, which the move itself parses. */
   | { readonly type: 'move'; readonly store: string; readonly kind: string }
@@ -63,8 +63,8 @@ export type RecordKey =
 /** How far a subscription is acknowledged on another cluster, translated to positions on the cluster that stores this record. */
 export interface SubscriptionRecord {
   readonly atMs: number;
-  /** How far the subscription is acknowledged on the peer cluster, translated to one position per local segment. */
-  readonly ends: ReadonlyMap<number, SourcePosition>;
+  /** The positions in `evidence`, by local segment. Written only because 0.12.0 requires the field. */
+  readonly ends?: ReadonlyMap<number, SourcePosition>;
   /** Number of already acknowledged messages that a failover to this cluster would redeliver. Absent if unknown. */
   readonly repeats?: number;
   /** The evidence that the positions are safe to acknowledge, as plain JSON with its own version. */
@@ -99,13 +99,9 @@ export interface Heartbeat {
   readonly divides?: string;
   /** The topics that it wants all processes to run. */
   readonly calls?: readonly string[];
-  /** Absent for a process of an earlier release, which ignores shared records. */
-  readonly readsShared?: true;
-  /** Absent for a process of an earlier release, see `chooseFollower`. */
-  readonly followsNear?: true;
-  /** False unless the process is the leader of this cluster. Absent for the leader, and for a process of an earlier release. */
+  /** False unless the process is the leader of this cluster. Absent for the leader. */
   readonly leads?: false;
-  /** The setting `subscriptions` of the entries under `classicTopics`. Absent for a process of an earlier release. */
+  /** The setting `subscriptions` of the entries under `classicTopics`. Absent until the process has announced it. */
   readonly syncs?: readonly (readonly [entry: string, subscriptions: readonly string[]])[];
   /** Likewise for the setting `audit`. */
   readonly audits?: readonly (readonly [entry: string, isAudited: boolean])[];
@@ -246,7 +242,7 @@ export const { format: formatBundle, parse: parseBundle } = stored<Bundle>('a bu
 
 export const { format: formatSubscription, parse: parseSubscription } = stored<SubscriptionRecord>('a subscription', {
   atMs: integer,
-  ends: bySegment(position),
+  ends: optional(bySegment(position)),
   repeats: optional(integer),
   evidence: plain((json) => json),
 });
@@ -258,8 +254,6 @@ export const { parse: parseHeartbeat } = stored<Heartbeat>('a heartbeat', {
   refused: optional(list(text)),
   divides: plain((json) => (typeof json === 'string' ? json : undefined)),
   calls: optional(list(text)),
-  readsShared: plain((json) => json === true || undefined),
-  followsNear: plain((json) => json === true || undefined),
   leads: plain((json) => (json === false ? json : undefined)),
   syncs: optional(list(tuple(text, list(text)))),
   audits: optional(list(tuple(text, flag))),

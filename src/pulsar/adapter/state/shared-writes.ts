@@ -38,15 +38,15 @@ export class SharedWrites {
     this.offers.set(segment, this.clock.now());
   }
 
-  /** True if enough segments have thin traffic, and every running process reads shared records. */
+  /** True if enough segments have thin traffic. */
   get isActive(): boolean {
     const oldestMs = this.clock.now() - SHARED_QUIET_MS;
     for (const [segment, atMs] of this.offers) {
       if (atMs >= oldestMs) break;
       this.offers.delete(segment);
     }
-    if (this.offers.size < MIN_SEGMENTS || !this.log.isFollowing) return false;
-    return [...this.fold.members.values()].every(({ readsShared }) => readsShared);
+    if (this.offers.size < MIN_SEGMENTS) return false;
+    return this.log.isFollowing;
   }
 
   /** Resolves when the fold has the update. After a rejection, it is unknown whether the update is stored. */

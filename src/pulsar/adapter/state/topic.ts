@@ -166,7 +166,7 @@ export class StateTopic {
     return this.fold.auditKeys().map(parseStoreKey);
   }
 
-  /** @internal The progress of a long command. It has the key of a record of a move, which earlier releases ignore. */
+  /** @internal The progress of a long command. It has the key of a record of a move. */
   progress(name: StoreName, kind: 'prepared' | 'verified'): AuditStore {
     return { load: () => this.loadMove(name, kind), save: (progress) => this.writeMove(name, kind, progress) };
   }

@@ -88,7 +88,7 @@ function failoverStore(state: StateTopic, store: StoreName, direction: Record<'f
   };
 }
 
-/** Earlier releases read only `ends`. This release writes them for a rollback, and reads only `evidence`. */
+/** Nothing reads `ends`, but 0.12.0 requires the field, and refuses a record without it. */
 function withEnds(record: FailoverRecord): SubscriptionRecord {
   return { ...record, ends: parseStandbyPosition(record.evidence)?.ends ?? new Map() };
 }

@@ -88,7 +88,7 @@ export class Attempt {
   }
 
   next({ cluster }: ClusterView): Activation {
-    return nextActivation(this.stored, { active: cluster, setting: this.options.active }, 'command');
+    return nextActivation(this.stored, cluster, 'command');
   }
 
   store(view: ClusterView, activation: Activation, kind: RoleKind): Promise<void> {

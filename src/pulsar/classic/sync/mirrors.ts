@@ -15,7 +15,7 @@ import { runReadings } from './reads.js';
 export async function createMissing(
   direction: StandbyDirection,
   name: string,
-  { active, term, setting, isGuess, claim }: Activation & Pick<Role, 'isGuess'> & { readonly claim?: Claim },
+  { active, term, isGuess, claim }: Activation & Pick<Role, 'isGuess'> & { readonly claim?: Claim },
   snapshot: Snapshot,
   start: 'earliest' | 'searched',
 ): Promise<boolean> {
@@ -32,7 +32,7 @@ export async function createMissing(
     const properties = from.of(name).statistics.get(id)?.properties;
     const originalAtMs = await sources.get(id)?.subscribedAtMs(name);
     await to.topic.create(name, id, after, {
-      role: { active, term, setting, mirror, isCreated, isGuess, originalAtMs, ...(claim ?? standby.claim) },
+      role: { active, term, mirror, isCreated, isGuess, originalAtMs, ...(claim ?? standby.claim) },
       marks: {},
       properties,
     });

@@ -120,7 +120,7 @@ export class Roles {
 
   /** The activation with which a new mirror is stored. */
   activationFor(view: ClusterView, name: string, active: string): Activation {
-    return this.stored(view, name) ?? nextActivation(undefined, { active, setting: this.options.active() }, 'follower');
+    return this.stored(view, name) ?? nextActivation(undefined, active, 'follower');
   }
 
   /** Why a role could not be stored. */
@@ -292,13 +292,12 @@ export class Roles {
   private learn(group: readonly ClusterView[], name: string): Known | undefined {
     const { clock, leads, onActive } = this.options;
     const before = activationOf(group.map((one) => this.known.get(keyOf(one, name))));
-    const { active, term, setting } = activationOf([before, ...group.map((one) => one.of(name).role)]) ?? {};
+    const { active, term } = activationOf([before, ...group.map((one) => one.of(name).role)]) ?? {};
     if (active === undefined || term === undefined) return undefined;
     const isChange = before !== undefined && before.active !== active;
     const known = {
       active,
       term,
-      setting,
       sinceMs: isChange ? clock.now() : (before?.sinceMs ?? Number.NEGATIVE_INFINITY),
     };
     for (const one of group) this.known.set(keyOf(one, name), known);

@@ -30,7 +30,7 @@ export interface Direction extends NamedDirection {
   readonly store: StoreName;
 }
 
-/** Processes of earlier releases do not answer a notice. */
+/** How long a command waits for the answer to a notice. No process may be running. */
 const NOTICE_MS = 2_000;
 /** Long enough for a process with thousands of topics on a busy machine. */
 const STATUS_MS = 20_000;

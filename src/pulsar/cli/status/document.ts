@@ -148,10 +148,10 @@ export interface StatusDocument {
   readonly members: readonly MemberView[];
   /** A hash of each part of the configuration of `process` that all processes must share. */
   readonly settingsDigests?: Readonly<Record<string, string>>;
-  /** All problems, the worst first. Absent in the document of an earlier release. */
-  readonly problems?: readonly ProblemLine[];
-  /** The lag of each direction, also of one that has not started. Absent in the document of an earlier release. */
-  readonly lags?: readonly DirectionLag[];
+  /** All problems, the worst first. */
+  readonly problems: readonly ProblemLine[];
+  /** The lag of each direction, also of one that has not started. */
+  readonly lags: readonly DirectionLag[];
   /** The continuous comparison of each direction that has one. */
   readonly audits?: readonly DirectionAudit[];
   /** For each pair of clusters, the sum of the directions that are behind although nothing blocks them. Absent if there is none. */
@@ -276,14 +276,12 @@ export function statusDocument(
   { topics, obstacles = [], ...status }: StatusView,
   suggest = suggester(),
 ): StatusDocument {
-  const isListed = listedAmong(status.problems ?? []);
+  const isListed = listedAmong(status.problems);
   return {
     formatVersion: STATUS_FORMAT,
     version: VERSION,
     ...status,
-    ...(status.problems && {
-      problems: status.problems.map((one) => (one.command ? { ...one, commandLine: suggest(one.command) } : one)),
-    }),
+    problems: status.problems.map((one) => (one.command ? { ...one, commandLine: suggest(one.command) } : one)),
     members: status.members.map((one) => (one.name === status.process ? { ...one, version: VERSION } : one)),
     topics: topics.map((topic) => topicLine(topic, status.process, suggest)),
     obstacles: obstacles.map((one) => {

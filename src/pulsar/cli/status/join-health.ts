@@ -15,10 +15,9 @@ import { unusableIn } from './outages.js';
 
 const keyOf = ({ topic, from, to }: Pick<DirectionLag, 'topic' | 'from' | 'to'>) => JSON.stringify([topic, from, to]);
 
-/** `joined` has the members and topics of all documents. Returns undefined if only earlier releases have answered. */
-export function joinHealth(joined: StatusDocument, all: readonly StatusDocument[]): Health | undefined {
-  if (all.every(({ problems }) => problems === undefined)) return undefined;
-  const reported = all.flatMap(({ problems = [] }) => problems).sort((a, b) => a.sinceMs - b.sinceMs);
+/** `joined` has the members and topics of all documents. */
+export function joinHealth(joined: StatusDocument, all: readonly StatusDocument[]): Health {
+  const reported = all.flatMap(({ problems }) => problems).sort((a, b) => a.sinceMs - b.sinceMs);
   const audits = all.flatMap(({ audits = [] }) => audits);
   audits.sort((a, b) => (b.verifiedUpToMs ?? 0) - (a.verifiedUpToMs ?? 0));
   const lags = joinLags(joined, all);
@@ -63,10 +62,10 @@ function joinLags({ topics }: StatusDocument, all: readonly StatusDocument[]): r
   const unread = new Set(
     all.flatMap((one) => {
       const unusable = unusableIn(one);
-      return one.lags?.filter(({ from, state, loss }) => unusable.has(from) && state === 'unknown' && !loss) ?? [];
+      return one.lags.filter(({ from, state, loss }) => unusable.has(from) && state === 'unknown' && !loss);
     }),
   );
-  const reported = all.flatMap(({ lags = [] }) => lags);
+  const reported = all.flatMap(({ lags }) => lags);
   const measured = new Set(reported.filter((lag) => !unread.has(lag)).map(keyOf));
   const groups = grouped(
     reported.filter((lag) => !unread.has(lag) || !measured.has(keyOf(lag))),

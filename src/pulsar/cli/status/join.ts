@@ -39,7 +39,7 @@ export function joinStatus(first: StatusDocument, ...others: readonly StatusDocu
   };
   const health = joinHealth(joined, all);
   // The subscriptions of a moved topic are those under `classicTopics`, whose figures are complete.
-  const completed = withRecoveryPoints(joined.topics, health?.lags ?? []);
+  const completed = withRecoveryPoints(joined.topics, health.lags);
   return { ...joined, ...health, topics: joined.topics.map((one, i) => (one.move ? one : (completed[i] ?? one))) };
 }
 
@@ -48,7 +48,7 @@ export function statusOf(
   selected: string | ((topic: string) => boolean),
   status: StatusDocument,
 ): StatusDocument | undefined {
-  const { problems = [], lags = [], audits = [] } = status;
+  const { problems, lags, audits = [] } = status;
   const selects = typeof selected === 'string' ? (topic: string) => topic === selected : selected;
   const known = [...[...status.topics, ...lags, ...audits].map(({ topic }) => topic), ...problems.flatMap(topicsOf)];
   const namespaces = [...new Set(known.filter(selects).map(namespaceOf))];
@@ -77,17 +77,14 @@ export function statusOf(
     lastKnown: own(one.lastKnown),
     standbys: own(one.standbys ?? []),
   }));
-  const health = status.problems && {
-    problems: problems.filter((one) => concerns(one) && !isOfOthers(one)),
-    lags: own(lags),
-    audits: own(audits),
-  };
   const { totals: _, ...rest } = status;
   return {
     ...rest,
     topics: own(status.topics),
     obstacles,
-    ...health,
+    problems: problems.filter((one) => concerns(one) && !isOfOthers(one)),
+    lags: own(lags),
+    audits: own(audits),
     ...(catchUps && { catchUps }),
     ...(outages && { outages }),
   };

@@ -22,7 +22,7 @@ export function storedOutageLines(
   if (countFigures(figures) === 0) return [];
   const sinceMs = measuredAtMs(figures) ?? 0;
   const problems = [problemOf({ code: 'clusterUnreachable', place: { cluster }, cause: '' }, sinceMs)];
-  const empty = { process: '', atMs: sinceMs, uptimeMs: 0, members: [], topics: [], obstacles: [] };
+  const empty = { process: '', atMs: sinceMs, uptimeMs: 0, members: [], lags: [], topics: [], obstacles: [] };
   return [...outageLines({ ...empty, problems, outages: [{ cluster, sinceMs, ...figures }] }, suggest, isShort), ''];
 }
 

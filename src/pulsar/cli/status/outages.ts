@@ -16,11 +16,11 @@ import { plural } from './words.js';
 type Row = OutageReport['rows'][number];
 type Figures = Pick<LastKnown, 'messages' | 'entries' | 'isEstimate' | 'completeBeforeMs'>;
 
-/** A cluster is silent only if no process reaches it. A process of an earlier release shows that only by its problem. */
+/** A cluster is silent only if no process reaches it. */
 export function joinOutages(all: readonly StatusDocument[]): readonly Outage[] {
   const outages = all.flatMap(({ outages = [] }) => outages);
   return grouped(outages, ({ cluster }) => cluster)
-    .filter(([{ cluster }]) => all.every((one) => one.problems === undefined || unusableIn(one).has(cluster)))
+    .filter(([{ cluster }]) => all.every((one) => unusableIn(one).has(cluster)))
     .map((same) => ({
       cluster: same[0].cluster,
       sinceMs: Math.max(...same.map(({ sinceMs }) => sinceMs)),
@@ -29,7 +29,7 @@ export function joinOutages(all: readonly StatusDocument[]): readonly Outage[] {
 }
 
 /** The clusters that one process cannot use. */
-export function unusableIn({ outages = [], problems = [] }: StatusDocument): ReadonlySet<string | undefined> {
+export function unusableIn({ outages = [], problems }: StatusDocument): ReadonlySet<string | undefined> {
   const places = problems.flatMap(({ code, place }) => (UNUSABLE.includes(code) ? place : []));
   return new Set([...outages, ...places].map(({ cluster }) => cluster));
 }
@@ -77,7 +77,7 @@ export function reportOf(outage: Outage, status: StatusDocument, suggest: Sugges
 }
 
 /** Sums the segments of each direction. A sleeping topic may have only its lag. */
-function directionsOf({ cluster, lastKnown }: Outage, { lags = [], topics }: StatusDocument) {
+function directionsOf({ cluster, lastKnown }: Outage, { lags, topics }: StatusDocument) {
   const asleep = new Set(topics.flatMap(({ topic, isAsleep }) => (isAsleep ? topic : [])));
   const keyOf = ({ topic, to }: Pick<LastKnown, 'topic' | 'to'>) => JSON.stringify([topic, to]);
   const measured = new Set(lastKnown.map(keyOf));
@@ -118,7 +118,7 @@ function rowOf(name: string, figures: Figures): Row {
 }
 
 /** Counts the topics without a figure, except those whose known directions are all between other clusters. */
-function unmeasured(cluster: string, { topics, lags = [] }: StatusDocument, measured: ReadonlySet<string>): number {
+function unmeasured(cluster: string, { topics, lags }: StatusDocument, measured: ReadonlySet<string>): number {
   const touching = lags.filter(({ from, to }) => from === cluster || to === cluster);
   const withLag = new Set(lags.map(({ topic }) => topic));
   const classic = new Set(topics.flatMap(({ topic, isClassic }) => (isClassic ? topic : [])));
@@ -132,7 +132,7 @@ function unmeasured(cluster: string, { topics, lags = [] }: StatusDocument, meas
 
 function stepsOf(outage: Outage, status: StatusDocument): readonly Remedy[] {
   const { cluster } = outage;
-  const { problems = [], topics, lags = [] } = status;
+  const { problems, topics, lags } = status;
   if (!problems.some(({ code, place }) => UNUSABLE.includes(code) && place.cluster === cluster))
     return [{ remedy: 'Wait for half a minute, because the restart of one broker looks the same.' }];
   const peers = new Set(lags.flatMap(({ from, to }) => (from === cluster ? to : to === cluster ? from : [])));

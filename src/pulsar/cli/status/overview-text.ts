@@ -23,8 +23,7 @@ const STATES = ['behind', 'unknown', 'upToDate'] as const;
 const VERDICTS = ['behind', 'at risk', 'lag unknown', 'not checked', 'up to date'] as const;
 
 export function summaryLine(status: StatusDocument, rows: readonly TopicRow[]): string {
-  const { problems, lags = [], topics, totals, outages = [], atMs } = status;
-  if (problems === undefined) return 'the running processes are of an earlier release, which has no list of problems';
+  const { problems, lags, topics, totals, outages = [], atMs } = status;
   const critical = problems.filter(({ severity }) => severity === 'critical').length;
   const unlisted = { behind: 0, unknown: 0, upToDate: 0, ...totals?.unlisted };
   const all = lags.length + unlisted.unknown + unlisted.upToDate;
@@ -51,7 +50,7 @@ function isAtRisk({ failure, skips = 0 }: SubscriptionLine): boolean {
 
 /** The problems in the order of the document, and the obstacles that are no problems yet. */
 export function* problemLines(status: StatusDocument, suggest: Suggest, isShort: boolean): Iterable<string> {
-  const { problems = [], obstacles, atMs } = status;
+  const { problems, obstacles, atMs } = status;
   for (const same of grouped(problems, ({ code }) => code)) {
     const shown = isShort ? same.slice(0, SHORT.problemsOfCode) : same;
     for (const problem of shown) {
@@ -80,7 +79,7 @@ export interface TopicRow {
 }
 
 /** Topics with problems come first, in the order of these. Then come those that lag most, and the others by name. */
-export function topicRows({ topics, problems = [], lags = [], audits = [] }: StatusDocument): readonly TopicRow[] {
+export function topicRows({ topics, problems, lags, audits = [] }: StatusDocument): readonly TopicRow[] {
   const byTopic = <T>(items: readonly T[], topicOf: (item: T) => string | undefined) =>
     new Map(grouped(items, (item) => topicOf(item) ?? '').map((same) => [topicOf(same[0]), same]));
   const own = ({ topic }: { readonly topic: string }) => topic;

@@ -58,7 +58,7 @@ export class Progress {
   }
 }
 
-function progressText({ topics: all, problems = [], lags = [], totals }: StatusDocument, perSecond: number): string {
+function progressText({ topics: all, problems, lags, totals }: StatusDocument, perSecond: number): string {
   const topics = all.filter(({ isClassic }) => !isClassic);
   const followed = sum(all.map(({ isClassic, subscriptions }) => (isClassic ? subscriptions.length : 0)));
   const directions = topics.flatMap((topic) => topic.directions);

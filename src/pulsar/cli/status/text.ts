@@ -113,7 +113,7 @@ function layoutsText(convergence: Convergence, isMoved: boolean): string {
   return `the layouts differ on ${plural(convergence.ranges.filter(({ same }) => !same).length, 'range')}`;
 }
 
-/** Only a measured lag shows that a direction is up to date. Processes of earlier releases do not measure it. */
+/** Only a measured lag shows that a direction is up to date. */
 function progressText(
   direction: Pick<DirectionLine, 'state' | 'lagMs' | 'backlog'> | undefined,
   lag: DirectionLag | undefined,

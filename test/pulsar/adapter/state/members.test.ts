@@ -10,7 +10,7 @@ const KEY = 'topic|a>b';
 const SEGMENTS = 12;
 
 interface Process {
-  /** Null without the setting; undefined for a process of an earlier release. */
+  /** Null without the setting; undefined for a process that has joined without a placement. */
   readonly near: string | null | undefined;
   readonly isRefused?: boolean;
   readonly silentMs?: number;
@@ -48,7 +48,11 @@ describe('the shares of a direction from a to b', () => {
     ['a process alone has all, wherever it runs', [{ near: 'c' }], [12]],
     ['processes without the setting share evenly', [{ near: null }, { near: null }], [6, 6]],
     ['a refused process is replaced, and keeps trying', [{ near: 'a', isRefused: true }, { near: 'c' }], [12, 12]],
-    ['all share evenly with an earlier release', [{ near: 'a' }, { near: 'c' }, { near: undefined }], [4, 4, 4]],
+    [
+      'all share evenly with a process that has no placement',
+      [{ near: 'a' }, { near: 'c' }, { near: undefined }],
+      [4, 4, 4],
+    ],
   ])('%s', (_, processes, shares) => {
     expect(sharesOf(processes)).toEqual(shares);
   });

@@ -11,8 +11,6 @@ export interface Activation {
   readonly active: string;
   /** Rises with each change, and the highest term holds. */
   readonly term: number;
-  /** The setting `active` at that time. A process of version 0.5.0 would apply its own value if this differs. */
-  readonly setting?: string | undefined;
 }
 
 /** The counters of a partition when it was last known that no consumer had acknowledged there. */
@@ -61,12 +59,8 @@ export function activationOf<One extends Activation>(all: readonly (One | undefi
 }
 
 /** A command skips a term, so that it outranks a first mirror which a process stores at the same time. */
-export function nextActivation(
-  latest: Activation | undefined,
-  { active, setting = latest?.setting }: Omit<Activation, 'term'>,
-  by: 'follower' | 'command',
-): Activation {
-  return { active, setting, term: (latest?.term ?? 0) + (by === 'command' ? 2 : 1) };
+export function nextActivation(latest: Activation | undefined, active: string, by: 'follower' | 'command'): Activation {
+  return { active, term: (latest?.term ?? 0) + (by === 'command' ? 2 : 1) };
 }
 
 /**

@@ -285,7 +285,7 @@ export class WatchedSubscription {
   }
 
   /** The roles of the partitions, without those that are stored already. */
-  rolesFor({ active, term, setting }: Activation, kind: RoleKind, notes: RoleNotes = {}): Map<number, Role> {
+  rolesFor({ active, term }: Activation, kind: RoleKind, notes: RoleNotes = {}): Map<number, Role> {
     const roles = new Map<number, Role>();
     const shared = {
       ...(notes.claim ?? this.claim),
@@ -297,7 +297,6 @@ export class WatchedSubscription {
       const wanted = own && {
         active,
         term,
-        setting,
         ...own,
         ...shared,
         ...(own.mirror && { originalAtMs: this.originalOf(partition, active) }),

@@ -145,7 +145,7 @@ export async function openMember(session: Session, topic: string): Promise<Group
 
 /** The end of a sentence that says why the running processes refuse a move; undefined if none does. */
 async function refusalOf(session: Session, topic: string): Promise<string | undefined> {
-  const problems = (await session.statuses()).flatMap((status) => status.problems ?? []);
+  const problems = (await session.statuses()).flatMap((status) => status.problems);
   const refusal = problems.find(({ code, place }) => code === 'moveRefused' && place.topic === topic);
   return refusal && `: ${refusal.cause}. Remedy: ${refusal.remedy}`;
 }

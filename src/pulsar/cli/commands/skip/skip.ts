@@ -36,7 +36,7 @@ async function skipIn(operator: Operator, direction: Direction): Promise<readonl
   return answers.flat().flatMap(({ skipped }) => skipped);
 }
 
-/** Reads the status, because processes of earlier releases would carry out any request to skip. */
+/** The entries that `skipIn` would skip, from the status of the processes. */
 async function heldIn(operator: Operator, { from, to, state, store }: Direction): Promise<readonly SkippedEntry[]> {
   const { topic, segments } = operator.operation;
   const statuses = await operator.session.statuses();

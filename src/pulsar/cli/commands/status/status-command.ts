@@ -34,7 +34,6 @@ export function statusCommand(invocation: Invocation): Promise<number> {
   });
 }
 
-/** A status without a list of problems fails too, because the processes of an earlier release cannot tell whether all is well. */
 export function failsOn(least: string | undefined, { problems }: Pick<StatusDocument, 'problems'>): boolean {
-  return least !== undefined && (problems?.some(({ severity }) => [least, 'critical'].includes(severity)) ?? true);
+  return least !== undefined && problems.some(({ severity }) => [least, 'critical'].includes(severity));
 }

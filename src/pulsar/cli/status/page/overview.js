@@ -6,7 +6,7 @@ let rowLimit = ROWS;
 
 // The problems, in the order of the document.
 function problemList({ problems, obstacles, atMs }) {
-  // An obstacle can precede its problem, and processes of earlier releases report only obstacles.
+  // An obstacle can precede its problem.
   const others = obstacles.filter(({ isProblem }) => !isProblem);
   if (problems.length + others.length === 0) return undefined;
   const some = (code, all, item) => {

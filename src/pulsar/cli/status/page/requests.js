@@ -29,7 +29,7 @@ async function ask() {
 }
 
 function show(answer) {
-  const status = withoutSilentStandbys({ problems: [], lags: [], audits: [], ...answer });
+  const status = withoutSilentStandbys({ audits: [], ...answer });
   latest = { status, rows: topicRows(status) };
   everyMs = Math.max(EVERY_MS, MS_PER_TOPIC * status.topics.length);
   takeRates(status);

@@ -242,14 +242,10 @@ it('the highest term holds, a tie goes by name, and a stop without an active clu
   expect(activationOf([role('a', 0)])).toBeUndefined();
 });
 
-it('a command outranks a follower that begins from the same role, and both keep the last setting', () => {
-  const latest = { ...EAST, setting: 'east' };
-  const [switched, followed] = [
-    nextActivation(latest, { active: 'west' }, 'command'),
-    nextActivation(latest, { active: 'north' }, 'follower'),
-  ];
-  expect(activationOf([followed, switched])).toMatchObject({ active: 'west', setting: 'east' });
-  expect(activationOf([latest, followed])?.active).toBe('north');
+it('a command outranks a follower that begins from the same role', () => {
+  const [switched, followed] = [nextActivation(EAST, 'west', 'command'), nextActivation(EAST, 'north', 'follower')];
+  expect(activationOf([followed, switched])?.active).toBe('west');
+  expect(activationOf([EAST, followed])?.active).toBe('north');
 });
 
 it.each<[string, object, Partial<Usage>, boolean]>([
