@@ -57,26 +57,30 @@ async function consumeWithSegments(topic: Topic): Promise<ConsumedBatch[]> {
 
 /** Awaits `step` before each statement, and before the start and the commit of a transaction. The test fails or delays them. */
 function withSteps(store: Store, step: () => Promise<void> | undefined): Store {
-  async function statement<Result>(run: () => Promise<Result>): Promise<Result> {
-    await step();
-    return run();
+  // A run has millions of statements, and `node:test` makes each promise costly. So only a delayed statement gets one more.
+  function statement<Result>(run: () => Promise<Result>): Promise<Result> {
+    try {
+      return step()?.then(run) ?? run();
+    } catch (error) {
+      return Promise.reject(error);
+    }
   }
   return {
     get: (key) => statement(() => store.get(key)),
     keys: (prefix) => statement(() => store.keys(prefix)),
-    async transaction(work) {
-      await step();
-      return store.transaction(async (rows) => {
-        const result = await work({
-          get: (key) => statement(() => rows.get(key)),
-          keys: (prefix) => statement(() => rows.keys(prefix)),
-          put: (key, text) => statement(() => rows.put(key, text)),
-          remove: (key) => statement(() => rows.remove(key)),
-        });
-        await step();
-        return result;
-      });
-    },
+    transaction: (work) =>
+      statement(() =>
+        store.transaction(async (rows) => {
+          const result = await work({
+            get: (key) => statement(() => rows.get(key)),
+            keys: (prefix) => statement(() => rows.keys(prefix)),
+            put: (key, text) => statement(() => rows.put(key, text)),
+            remove: (key) => statement(() => rows.remove(key)),
+          });
+          await step();
+          return result;
+        }),
+      ),
   };
 }
 

@@ -19,6 +19,8 @@ export class BrokerCluster {
   readonly faults: StoreFaults;
   /** The last error of the broker that no fault has caused. */
   lastError: string | undefined;
+  /** Each `wait` of the broker lasts at least so long. */
+  leastWaitMs = 0;
   private broker: OpenBroker<object> | undefined;
   private life = new AbortController();
   /** Two calls of one name never overlap, so that the messages of a producer have an order. */
@@ -185,7 +187,7 @@ export class BrokerCluster {
         new Promise((resolve) => {
           pace.isWaitUsed = true;
           waiting.add(resolve);
-          void pace.sleep(ms).then(() => {
+          void pace.sleep(Math.max(ms, this.leastWaitMs)).then(() => {
             waiting.delete(resolve);
             resolve();
           });

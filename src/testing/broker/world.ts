@@ -97,7 +97,8 @@ export class BrokerWorld {
   async run(steps: readonly Step[]): Promise<void> {
     for (const step of steps) {
       await this.take(step);
-      await this.pass(step.pause);
+      await this.pass(step.pause === 'minute' ? 'long' : step.pause);
+      if (step.pause === 'minute') await this.passMinute(step.cluster);
     }
     await this.catchUp();
     // A copy that travels on needs one more hop.
@@ -203,11 +204,22 @@ export class BrokerWorld {
     return target === 'loops' ? LOOPS : target;
   }
 
-  private async pass(pause: Pause): Promise<void> {
+  private async pass(pause: keyof typeof PAUSES): Promise<void> {
     const { pace } = this;
-    const [ticks, stretch] = PAUSES[pause === 'minute' ? 'long' : pause];
+    const [ticks, stretch] = PAUSES[pause];
     for (let i = 0; i < ticks; i++) await pace.tick(stretch * pace.tickMs);
-    if (pause === 'minute' && pace.isWaitUsed) for (let i = 0; i < MINUTE.ticks; i++) await pace.tick(MINUTE.tickMs);
+    await this.restartCrashed();
+  }
+
+  /** Only the cluster that prunes next must count the minute. The others wake once in a tick, because idle polls would take most of a run. */
+  private async passMinute(pruner: ClusterName): Promise<void> {
+    const { pace } = this;
+    if (!pace.isWaitUsed) return;
+    const others = othersOf(pruner).map((name) => this.clusters[name]);
+    for (const other of others) other.leastWaitMs = MINUTE.tickMs;
+    for (let i = 1; i < MINUTE.ticks; i++) await pace.tick(MINUTE.tickMs);
+    for (const other of others) other.leastWaitMs = 0;
+    await pace.tick(MINUTE.tickMs);
     await this.restartCrashed();
   }
 
