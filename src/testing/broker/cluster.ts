@@ -2,7 +2,7 @@
 import { checkList, IsthmusError, messageOf, show } from '../../modules/errors.js';
 import type { Shape } from '../../modules/join-lattice/index.js';
 import { type ClusterName, othersOf } from './history.js';
-import type { BrokerJudge } from './judge.js';
+import type { BrokerJudge, Producer } from './judge.js';
 import type { Pace } from './pace.js';
 import { type BrokerProcess, type BrokerSetup, checkBroker, type OpenBroker } from './setup.js';
 import { Injected, StoreFaults } from './store-faults.js';
@@ -11,7 +11,12 @@ import { Injected, StoreFaults } from './store-faults.js';
 export type Send = (to: ClusterName, name: string, args: readonly unknown[]) => Promise<unknown>;
 
 /** The calls of the test that change something, and that a fault can strike. */
-export type OwnCall = 'produce' | 'reshape' | 'prune';
+export type OwnCall = Producer | 'reshape' | 'prune' | 'expire';
+
+interface Writing {
+  readonly padding?: string;
+  readonly producer?: Producer;
+}
 
 type Call = (broker: OpenBroker<object>) => unknown;
 
@@ -22,6 +27,7 @@ export class BrokerCluster {
   /** Each `wait` of the broker lasts at least so long. */
   leastWaitMs = 0;
   private broker: OpenBroker<object> | undefined;
+  private resume: (() => unknown) | undefined;
   private life = new AbortController();
   /** Two calls of one name never overlap, so that the messages of a producer have an order. */
   private readonly running = new Map<OwnCall, Promise<void>>();
@@ -38,7 +44,7 @@ export class BrokerCluster {
     setup.interceptDecode?.(this.faults.decodeStep);
   }
 
-  has(call: OwnCall): boolean {
+  has(call: Exclude<OwnCall, Producer>): boolean {
     return this.broker?.[call] !== undefined;
   }
 
@@ -90,10 +96,10 @@ export class BrokerCluster {
   }
 
   /** Each attempt has new messages, because a broker need not deduplicate the retries of its producers. */
-  produce(keys: readonly string[], padding = ''): Promise<void> {
+  produce(keys: readonly string[], { padding = '', producer = 'produce' }: Writing = {}): Promise<void> {
     const { judge } = this.world;
-    return this.begin('produce', async (broker) => {
-      const messages = keys.map((key) => judge.newMessage(this.name, key, padding));
+    return this.begin(producer, async (broker) => {
+      const messages = keys.map((key) => judge.newMessage(this.name, producer, key, padding));
       await broker.produce([...messages]);
       judge.confirmed(messages);
     });
@@ -105,6 +111,23 @@ export class BrokerCluster {
 
   prune(): Promise<void> {
     return this.begin('prune', (broker) => broker.prune?.());
+  }
+
+  expire(): Promise<void> {
+    return this.begin('expire', (broker) => {
+      this.world.judge.expiring(this.name);
+      return broker.expire?.();
+    });
+  }
+
+  async pauseReplica(): Promise<void> {
+    this.resume ??= await this.spared('pauseReplica', () => this.setup.pauseReplica?.());
+  }
+
+  async resumeReplica(): Promise<void> {
+    const { resume } = this;
+    this.resume = undefined;
+    if (resume !== undefined) await this.spared('the function from `pauseReplica`', resume);
   }
 
   /** Makes each failed call again. Describes a call that still fails. */
@@ -207,7 +230,7 @@ export class BrokerCluster {
   }
 
   private nameOf(call: string): string {
-    return `\`${call}\` on ${this.name}`;
+    return `\`${call === 'secondProduce' ? 'produce' : call}\` on ${this.name}`;
   }
 }
 

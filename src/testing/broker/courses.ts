@@ -6,6 +6,7 @@ import {
   CLUSTERS,
   type ClusterName,
   type History,
+  type Hook,
   KEYS,
   othersOf,
   type Pause,
@@ -24,6 +25,7 @@ function plain(...types: PlainAction['type'][]): Chance<Action> {
 function writing(keys: Chance<readonly string[]>, times: Chance<number>): Chance<Action> {
   return (random) => ({ type: 'write', keys: keys(random), times: times(random) });
 }
+const writeOne = writing(listOf(oneOf(...KEYS), 1, 1), oneOf(1));
 const write = writing(listOf(oneOf(...KEYS), 1, 5), oneOf(1, 1, 2, 3));
 const writeAll = writing(oneOf(KEYS), oneOf(1, 1, 2));
 /** More batches than one read or one request usually has. */
@@ -81,6 +83,10 @@ function stepsOf(parts: readonly Part[], random: () => number): Step[] {
 
 function course(weight: number, ...parts: readonly Part[]): (readonly Part[])[] {
   return Array.from({ length: weight }, () => parts);
+}
+
+function perhaps(part: Part, random: () => number): Part[] {
+  return someOf([part])(random);
 }
 
 /** A course begins without a backlog or a retry, so that its fault strikes the intended request. */
@@ -258,6 +264,48 @@ const RACES = [
   course(2, calm, ['source', trap('hold', oneOf('loops')), atOnce], ['source', writeAll, atOnce], ['source', reshape]),
 ];
 
+/** A write waits for its lock, while that of another producer is stored and read. */
+const OVERTAKEN_WRITE: readonly Part[] = [
+  calm,
+  ['source', (random) => ({ type: 'hold', target: 'produce', statements: oneOf(0, 0, 1, 1, 2, 3)(random) }), atOnce],
+  ['source', writing(oneOf(KEYS), oneOf(1)), atOnce],
+  ['source', oneOf({ type: 'secondWrite', keys: KEYS, times: 1 })],
+];
+
+/** Retention deletes batches that a destination lacks. If it is a single batch, no report on another one can cover its loss. */
+const earlyDeletion: Chance<Part[]> = (random) => {
+  const outage: Part = ['source', plain('cut'), atOnce];
+  const heldRead: Part = ['source', trap('hold', oneOf('loops')), atOnce];
+  return [
+    calm,
+    oneOf(outage, outage, outage, heldRead)(random),
+    ['source', either(writeOne, writeOne, writeOne, writeAll, writeMany), anyTime],
+    ...perhaps(['source', reshape, soon], random),
+    ['source', plain('consume'), atOnce],
+    ...perhaps(['source', trap('crashWithin', oneOf('expire')), atOnce], random),
+    ['source', plain('expire'), soon],
+    ...perhaps(['source', writeAll, soon], random),
+    // A restart takes the deleted batches out of the sender's memory.
+    ...oneOf<Part[]>([], [['source', plain('crash')]], [['source', plain('crash')]])(random),
+  ];
+};
+
+/** The replica lacks the last batch of a segment when the primary shows its seal. */
+const LAGGING_REPLICA: readonly Part[] = [
+  calm,
+  ['source', plain('pauseReplica'), atOnce],
+  ['source', writeAll, soon],
+  ['source', reshape, oneOf('usual', 'long')],
+  ['source', writeAll, anyTime],
+];
+
+/** Each of these courses is in every second history, if the setup has its hook. */
+const FACTS: readonly (readonly [Hook, Chance<readonly Part[]>])[] = [
+  ['intercept', oneOf(OVERTAKEN_WRITE)],
+  ['expire', earlyDeletion],
+  ['pauseReplica', oneOf(LAGGING_REPLICA)],
+];
+
 /** Here, the cluster that goes back has the role `destination`. */
 const AROUND_RESTORE: readonly Part[] = [
   ['source', write, anyTime],
@@ -268,32 +316,27 @@ const AROUND_RESTORE: readonly Part[] = [
   ['destination', write, anyTime],
   ['destination', reshape, anyTime],
   ['destination', reshape, anyTime],
-  ['destination', plain('consume', 'prune', 'crash'), anyTime],
 ];
 
-/**
- * The other clusters do not prune after the backup, because only they can replace what the restore removes. A history has at most
- * one restore, because a second one can reorder a key.
- */
-const restore: Chance<Part[]> = (random) => {
-  const perhaps = (part: Part) => someOf([part])(random);
-  const around = () => listOf(oneOf(...AROUND_RESTORE), 0, 2)(random);
+/** The other clusters do not prune after the backup, because only they can replace what the restore removes. */
+function restore(ownSteps: Chance<Action>, random: () => number): Part[] {
+  const around = () => listOf(oneOf<Part>(...AROUND_RESTORE, ['destination', ownSteps, anyTime]), 0, 2)(random);
   return [
     ['destination', plain('backUp'), atOnce],
-    ...perhaps(['destination', reshape, soon]),
+    ...perhaps(['destination', reshape, soon], random),
     ['destination', writeAll, atOnce],
     ['source', writeAll, anyTime],
-    ...perhaps(['source', reshape]),
+    ...perhaps(['source', reshape], random),
     ...around(),
     ['destination', plain('restore', 'failOver', 'failOver'), atOnce],
     // New segments take the ids of lost ones, and new batches their indexes.
-    ...perhaps(['destination', reshape, atOnce]),
+    ...perhaps(['destination', reshape, atOnce], random),
     ...around(),
     ['destination', writing(oneOf(KEYS), oneOf(1, 3)), soon],
     // Without a new message of the source, only its check of an idle topic can notice the restore.
-    ...perhaps(['source', writeAll]),
+    ...perhaps(['source', writeAll], random),
   ];
-};
+}
 
 /** The source still knows a segment that the restore has removed, and whose id a segment with another range takes. */
 const REUSED_ID: readonly Part[] = [
@@ -326,8 +369,19 @@ const LAST_WRITES: readonly Part[] = [
 const courses = listOf(oneOf(...[...SINGLE_STEPS, ...NETWORK, ...STORE].flat()), 9, 12);
 const races = listOf(oneOf(...RACES.flat()), 4, 6);
 
-export function historyOf(seed: number): History {
+/** The share of the histories with two restores. */
+const SECOND_RESTORES = 1 / 3;
+
+export function historyOf(seed: number, lacking: readonly Hook[]): History {
   const random = seededRandom(seed);
-  const all = [START, ...courses(random), ...races(random), LAST_WRITES, random() < 0.2 ? REUSED_ID : restore(random)];
-  return { steps: all.flatMap((parts) => stepsOf(parts, random)) };
+  const stepsOfAll = (all: readonly (readonly Part[])[]) => all.flatMap((parts) => stepsOf(parts, random));
+  const usual = [START, ...courses(random), ...races(random)];
+  const firstRestore = random() < 0.2 ? REUSED_ID : restore(plain('consume', 'prune', 'crash'), random);
+  const [beginning, end] = [stepsOfAll(usual), stepsOfAll([LAST_WRITES, firstRestore])];
+  // What depends on a hook is drawn last, so that the steps above are the same with any hooks.
+  const hasSecond = !lacking.includes('backUp') && random() < SECOND_RESTORES;
+  // The second one can strike any cluster, even before the first one is healed. So no cluster may prune.
+  const secondRestore = stepsOfAll(hasSecond ? [restore(plain('consume', 'crash'), random)] : []);
+  const facts = someOf(FACTS.filter(([hook]) => !lacking.includes(hook)))(random).map(([, parts]) => parts(random));
+  return { steps: [...beginning, ...stepsOfAll(facts), ...end, ...secondRestore] };
 }

@@ -29,7 +29,7 @@ export const KEYS: readonly string[] = [
 ];
 
 /** A number chooses one of the requests that the broker is known to make. `loops` are the statements outside any call. */
-export type Target = 'produce' | 'reshape' | 'prune' | 'loops' | number;
+export type Target = 'produce' | 'reshape' | 'prune' | 'expire' | 'loops' | number;
 
 /** The segments begin at 0 and at each boundary. All have that many buckets of equal width. */
 export interface Form {
@@ -41,6 +41,8 @@ export interface PlainAction {
   readonly type:
     | 'consume'
     | 'prune'
+    | 'expire'
+    | 'pauseReplica'
     | 'crash'
     | 'cut'
     | 'heal'
@@ -51,9 +53,9 @@ export interface PlainAction {
     | 'breakDecode';
 }
 
-/** `lateness` counts usual pauses. */
+/** `lateness` counts usual pauses. A `secondWrite` is of another producer, so it need not wait for a `write` that is held. */
 export type Action =
-  | { readonly type: 'write'; readonly keys: readonly string[]; readonly times: number }
+  | { readonly type: 'write' | 'secondWrite'; readonly keys: readonly string[]; readonly times: number }
   | { readonly type: 'reshape'; readonly form: Form }
   | PlainAction
   | { readonly type: 'unreliableLink' | 'unreliableStore'; readonly seed: number }
@@ -79,12 +81,16 @@ export function shapeOfForm({ boundaries, buckets }: Form): Shape {
   return { cells };
 }
 
+/** The optional functions of a setup and of its broker. */
+export type Hook = 'reshape' | 'prune' | 'expire' | 'intercept' | 'interceptDecode' | 'backUp' | 'pauseReplica';
+
 /** What a run without faults has shown about a broker. */
 export interface Habits {
   /** The names of its requests. Those that carry copies are listed more often, so that more faults strike them. */
   readonly requests: readonly string[];
   /** The length of a tick. A copy needs a few. */
   readonly tickMs: number;
+  readonly lacking: readonly Hook[];
 }
 
 export function requestOf({ requests }: Habits, pick: number): string {

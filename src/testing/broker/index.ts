@@ -16,7 +16,9 @@ export const DEFAULT_SEEDS = 30;
 
 const DUTIES: Readonly<Record<string, string>> = {
   reshape: 'splits, merges and buckets',
+  expire: 'batches that retention deletes before their copy',
   interceptDecode: 'batches that cannot be opened',
+  pauseReplica: 'reads from a replica that lags',
 };
 
 /**

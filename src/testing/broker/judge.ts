@@ -4,9 +4,13 @@ import { BrokenInvariant } from '../histories/broken-invariant.js';
 import { CLUSTERS, type ClusterName, forEachCluster } from './history.js';
 import type { BrokerMessage, ConsumedBatch } from './setup.js';
 
+/** A cluster has two producers, which are named after their calls. */
+export type Producer = 'produce' | 'secondProduce';
+
 interface Written extends BrokerMessage {
   readonly number: number;
   readonly origin: ClusterName;
+  readonly producer: Producer;
   /** For each cluster, its contacts with the origin before the message was written. */
   readonly contacts: Readonly<Record<ClusterName, number>>;
   /**
@@ -14,11 +18,13 @@ interface Written extends BrokerMessage {
    * origin has gone back to an earlier backup. The other clusters may then have it or not, at any place in the order.
    */
   state: 'unconfirmed' | 'due' | 'undone';
+  /** Once `expire` may have `deleted` it on its origin, and the origin has then `reported` a loss, the others may lack it. */
+  retention: 'kept' | 'deleted' | 'reported';
 }
 
 interface Consumer {
   readonly received: Set<Written>;
-  /** For each origin and key. Only these messages have an order. */
+  /** For each origin, producer and key. Only these messages have an order. */
   readonly lastOfStream: Map<string, Written>;
 }
 
@@ -29,6 +35,8 @@ export class BrokerJudge {
   /** Rises whenever a consumer gets a message. */
   deliveries = 0;
   private hasRestored = false;
+  /** The clusters that may have deleted a batch before its copy. */
+  private readonly deletingEarly = new Set<ClusterName>();
   private falseReport: string | undefined;
   private readonly written = new Map<string, Written>();
   private readonly consumers = forEachCluster((): Consumer => ({ received: new Set(), lastOfStream: new Map() }));
@@ -39,12 +47,21 @@ export class BrokerJudge {
     private readonly contactsOf: (one: ClusterName, other: ClusterName) => number,
   ) {}
 
-  newMessage(origin: ClusterName, key: string, padding: string): BrokerMessage {
+  newMessage(origin: ClusterName, producer: Producer, key: string, padding: string): BrokerMessage {
     const number = this.written.size + 1;
     // A wrong character set, or a length in characters, damages the last letters.
     const value = `message ${number} é€${padding}`;
     const contacts = forEachCluster((cluster) => this.contactsOf(origin, cluster));
-    this.written.set(value, { key, value, number, origin, contacts, state: 'unconfirmed' });
+    this.written.set(value, {
+      key,
+      value,
+      number,
+      origin,
+      producer,
+      contacts,
+      state: 'unconfirmed',
+      retention: 'kept',
+    });
     return { key, value };
   }
 
@@ -58,10 +75,30 @@ export class BrokerJudge {
     this.checkPlace(cluster, batch.segment, messages);
   }
 
+  /** From now on, a report `trimmed` of this cluster can be true. Even a deleted copy draws one, if the loop has not read it yet. */
+  allowLossReports(cluster: ClusterName): void {
+    this.deletingEarly.add(cluster);
+  }
+
+  /** The cluster is about to delete what its consumer has got. */
+  expiring(cluster: ClusterName): void {
+    for (const message of this.consumers[cluster].received) {
+      if (message.origin === cluster && message.retention === 'kept') message.retention = 'deleted';
+    }
+  }
+
   /** The loop heals a write that a store has confirmed and then lost, so only its report shows that bug. */
   reported(cluster: ClusterName, error: unknown): void {
-    if (this.hasRestored || !isRecord(error) || !RESTORE_CODES.includes(error.code)) return;
-    const cause = 'so a store has lost a write, or has returned a wrong window or progress';
+    if (!isRecord(error) || !RESTORE_CODES.includes(error.code)) return;
+    if (error.code === 'trimmed' && this.deletingEarly.has(cluster)) {
+      for (const message of this.written.values()) {
+        if (message.origin === cluster && message.retention === 'deleted') message.retention = 'reported';
+      }
+      return;
+    }
+    if (this.hasRestored) return;
+    const facts = error.code === 'trimmed' ? 'window, progress or `deletedUpTo`' : 'window or progress';
+    const cause = `so a store has lost a write, or has returned a wrong ${facts}`;
     this.falseReport ??= `reports: ${cluster} reports \`${error.code}\` without a restore, ${cause}: ${messageOf(error)}`;
   }
 
@@ -72,8 +109,12 @@ export class BrokerJudge {
   /** Describes the first message that a consumer still lacks. */
   missing(): string | undefined {
     for (const message of this.written.values()) {
-      const cluster = message.state === 'due' && CLUSTERS.find((one) => !this.consumers[one].received.has(message));
-      if (cluster) return `loss: the consumer on ${cluster} never gets ${nameOf(message)}`;
+      if (message.state !== 'due' || message.retention === 'reported') continue;
+      const cluster = CLUSTERS.find((one) => !this.consumers[one].received.has(message));
+      if (cluster === undefined) continue;
+      const loss = `loss: the consumer on ${cluster} never gets ${nameOf(message)}`;
+      if (message.retention === 'kept') return loss;
+      return `${loss}, which \`expire\` has deleted, and ${message.origin} does not report \`trimmed\``;
     }
     return undefined;
   }
@@ -102,7 +143,7 @@ export class BrokerJudge {
 
   private receive(cluster: ClusterName, message: Written): void {
     const { received, lastOfStream } = this.consumers[cluster];
-    const { origin, key } = message;
+    const { origin, producer, key } = message;
     const gets = `the consumer on ${cluster} gets ${nameOf(message)}`;
     if (cluster === origin && (received.has(message) || message.state === 'undone')) {
       throw new BrokenInvariant(`loops: ${gets} again, so a copy has returned to its origin`);
@@ -115,11 +156,12 @@ export class BrokerJudge {
     this.deliveries++;
     makeDue(message);
     if (message.state === 'undone') return;
-    const last = lastOfStream.get(`${origin} ${key}`);
+    const stream = `${origin} ${producer} ${key}`;
+    const last = lastOfStream.get(stream);
     if (last !== undefined && last.state !== 'undone' && last.number > message.number) {
       throw new BrokenInvariant(`order: ${gets} after message ${last.number}`);
     }
-    lastOfStream.set(`${origin} ${key}`, message);
+    lastOfStream.set(stream, message);
   }
 
   private checkPlace(cluster: ClusterName, segment: ConsumedBatch['segment'], messages: readonly Written[]): void {

@@ -3,9 +3,9 @@ import { messageOf } from '../../modules/errors.js';
 import { isInvalidSetup, type Search, type Shrinking } from '../histories/search.js';
 import { check } from '../suite/index.js';
 import { historyOf } from './courses.js';
-import { CLUSTERS, type ClusterName, type Habits, type History, KEYS, type Step } from './history.js';
+import { CLUSTERS, type ClusterName, type Habits, type History, type Hook, KEYS, type Step } from './history.js';
 import { type BrokerFactory, type BrokerSetup, checkSetup } from './setup.js';
-import { describeHistory } from './words.js';
+import { describeHistory, RULES } from './words.js';
 import { BrokerWorld } from './world.js';
 
 /** The shortest tick. It costs real time only if the broker has its own timers. */
@@ -18,12 +18,16 @@ const TICK_MS = { withWait: 25, withOwnTimers: 2 };
 const LARGE = { padding: '€'.repeat(40_000), size: '120 kB' };
 
 /** `lacking` has the names of the missing hooks. Rejects if the broker fails without any fault. */
-export async function searchOn(setup: BrokerFactory<object>): Promise<{ search: Search<History>; lacking: string[] }> {
-  const { habits, lacking } = await survey(setup);
+export async function searchOn(
+  setup: BrokerFactory<object>,
+): Promise<{ search: Search<History>; lacking: readonly Hook[] }> {
+  const habits = await survey(setup);
+  const { lacking } = habits;
   await tryLargeMessages(setup, habits);
+  if (!lacking.includes('expire')) await tryHarmlessRetention(setup, habits);
   const search: Search<History> = {
     suite: 'testBroker',
-    historyOf,
+    historyOf: (seed) => historyOf(seed, lacking),
     async failureOf(history, isInHurry) {
       const outcome = await inWorld(setup, habits, isInHurry, (world) => world.run(history.steps));
       return 'error' in outcome ? { history, error: outcome.error } : undefined;
@@ -67,8 +71,9 @@ async function inWorld<Result>(
 }
 
 /** Writes to each cluster without any fault, to learn the names of the broker's requests, its speed, and the missing hooks. */
-async function survey(setup: BrokerFactory<object>): Promise<{ habits: Habits; lacking: string[] }> {
-  const outcome = await inWorld(setup, { requests: [], tickMs: TICK_MS.withOwnTimers }, false, async (world) => {
+async function survey(setup: BrokerFactory<object>): Promise<Habits> {
+  const unknown = { requests: [], tickMs: TICK_MS.withOwnTimers, lacking: [] };
+  const outcome = await inWorld(setup, unknown, false, async (world) => {
     const { pace, clusters } = world;
     const { east } = clusters;
     for (const cluster of CLUSTERS) await clusters[cluster].produce(KEYS);
@@ -81,25 +86,26 @@ async function survey(setup: BrokerFactory<object>): Promise<{ habits: Habits; l
     await world.deliver();
     const carriers = [...new Set(requests.slice(count))];
     const leastMs = pace.isWaitUsed ? TICK_MS.withWait : TICK_MS.withOwnTimers;
-    const habits = {
+    const { intercept } = east.setup;
+    check(!intercept || pace.lastStatementMs !== undefined, 'the hook `intercept` does not report any statement');
+    return {
       requests: [...new Set(requests), ...carriers, ...carriers, ...carriers],
       tickMs: Math.max(leastMs, Math.ceil((pace.nowMs - startMs) / 4)),
+      lacking: [
+        ...(['reshape', 'prune', 'expire'] as const).filter((hook) => !east.has(hook)),
+        ...(['intercept', 'interceptDecode', 'backUp', 'pauseReplica'] as const).filter((hook) => !east.setup[hook]),
+      ],
     };
-
-    const { intercept, interceptDecode, backUp } = east.setup;
-    check(!intercept || pace.lastStatementMs !== undefined, 'the hook `intercept` does not report any statement');
-    const hooks = { reshape: east.has('reshape'), prune: east.has('prune'), intercept, interceptDecode, backUp };
-    return { habits, lacking: Object.entries(hooks).flatMap(([name, hook]) => (hook ? [] : [name])) };
   });
   if ('result' in outcome) return outcome.result;
-  throw withoutFault(outcome.error, 'a producer writes to each cluster.');
+  throw explained(outcome.error, 'without any fault, when a producer writes to each cluster.');
 }
 
 /** What `produce` accepts must also arrive. The histories have only small messages, which keeps them fast. */
 async function tryLargeMessages(setup: BrokerFactory<object>, habits: Habits): Promise<void> {
   const outcome = await inWorld(setup, habits, false, async (world) => {
     for (const cluster of Object.values(world.clusters)) {
-      await cluster.produce(['anna'], LARGE.padding);
+      await cluster.produce(['anna'], { padding: LARGE.padding });
       // Only the last call is repeated after a failure, so a broker may refuse the large message.
       await cluster.produce(['anna']);
     }
@@ -107,12 +113,32 @@ async function tryLargeMessages(setup: BrokerFactory<object>, habits: Habits): P
   });
   if ('result' in outcome) return;
   const advice = 'If that is too large for your broker, `produce` must throw.';
-  throw withoutFault(outcome.error, `a producer writes a message of ${LARGE.size}. ${advice}`);
+  throw explained(outcome.error, `without any fault, when a producer writes a message of ${LARGE.size}. ${advice}`);
 }
 
-function withoutFault(error: unknown, when: string): unknown {
+/** A `deletedUpTo` that is too high draws a false report. In a history, the judge cannot tell such a report from a true one. */
+async function tryHarmlessRetention(setup: BrokerFactory<object>, habits: Habits): Promise<void> {
+  const outcome = await inWorld(setup, habits, false, async (world) => {
+    const { east } = world.clusters;
+    const step = { cluster: 'east', peer: 'west', pause: 'none' } as const;
+    await east.produce(KEYS);
+    await world.catchUp();
+    // After its restart, the loop must read the second write, which west lacks, from the store.
+    await world.follow([
+      { ...step, type: 'cut' },
+      { ...step, type: 'write', keys: KEYS, times: 1 },
+    ]);
+    await east.expire();
+    await world.run([{ ...step, type: 'crash' }]);
+  });
+  if ('result' in outcome) return;
+  const when = 'after a restart, although `expire` has deleted only batches that all clusters have';
+  throw explained(outcome.error, `${when}.\n${RULES.deletion}`);
+}
+
+function explained(error: unknown, when: string): unknown {
   if (isInvalidSetup(error)) return error;
-  return new Error(`${messageOf(error)}\nThis happens without any fault, when ${when}`, { cause: error });
+  return new Error(`${messageOf(error)}\nThis happens ${when}`, { cause: error });
 }
 
 /** Tries fewer messages and shorter pauses in each step. */
@@ -127,9 +153,9 @@ async function simplify({ best, accepts, leaveOutSteps }: Shrinking<History>): P
   await leaveOutSteps();
   for (const i of best().steps.keys()) {
     await tryFirst(i, (step) => (step.pause === 'none' ? [] : [{ ...step, pause: 'none' }]));
-    await tryFirst(i, (step) => (step.type === 'write' && step.times > 1 ? [{ ...step, times: 1 }] : []));
+    await tryFirst(i, (step) => ('times' in step && step.times > 1 ? [{ ...step, times: 1 }] : []));
     await tryFirst(i, (step) => {
-      if (step.type !== 'write' || step.keys.length === 1) return [];
+      if (!('keys' in step) || step.keys.length === 1) return [];
       return [...new Set([step.keys[0], step.keys.at(-1)])].flatMap((key) => (key ? [{ ...step, keys: [key] }] : []));
     });
   }

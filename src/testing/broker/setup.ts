@@ -15,6 +15,11 @@ export interface BrokerSetup<Requests extends object> extends SuiteSetup, StepSe
   /** Makes the broker call `step` before it decodes a batch. If `step` throws, the decoding must fail with that error. */
   readonly interceptDecode?: (step: () => void) => void;
   /**
+   * For a broker that reads from a replica of its store. The replica must apply no more changes, until the test calls the returned
+   * function. That function ends when the replica has caught up.
+   */
+  readonly pauseReplica?: () => Promise<() => Promise<void> | void> | (() => Promise<void> | void);
+  /**
    * Your 32-bit hash of a key. Its high 16 bits choose the segment, and its low 16 bits the bucket. Default: `hashKey` of
    * `isthmus/send-queue`, which is Murmur3.
    */
@@ -33,8 +38,8 @@ export interface BrokerProcess<Requests extends object> {
   /** Give this to your loops, so that their pauses take no real time. Loops with their own timers work too, but more slowly. */
   readonly wait: (ms: number) => Promise<void>;
   /**
-   * Give this the errors and reports of your loops. A failure shows the last one. They fail the test only if `replicateTopic` reports
-   * a restore that has not happened.
+   * Give this the errors and reports of your loops. A failure shows the last one. A report of a restore or a loss that has not
+   * happened fails the test. Only a report with the code `trimmed` excuses a message that `expire` has deleted.
    */
   readonly onError: (error: unknown) => void;
   /** Aborts at a crash, and at the end. */
@@ -64,6 +69,11 @@ export interface OpenBroker<Requests extends object> {
   reshape?(shape: Shape): unknown;
   /** Deletes the segments that are consumed and replicated. If the setup has `backUp`, the broker must prune at no other time. */
   prune?(): unknown;
+  /**
+   * Acts as your retention does after a long outage: it deletes the batches that `consume` has returned, whether or not the other
+   * clusters have them. It must keep all other batches. If it throws, the test calls it again.
+   */
+  expire?(): unknown;
   /** Releases files, connections and locks, after the signal has aborted. It must not flush. */
   close?(): unknown;
 }

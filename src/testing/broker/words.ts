@@ -28,23 +28,49 @@ const PAUSES: Readonly<Record<Pause, string>> = {
   minute: '; more than a minute passes',
 };
 
+export const RULES = {
+  position:
+    'Check that a write computes its position with `nextPosition`, under the lock of its segment. A time from before the lock, such as `now()` of PostgreSQL, can lie behind a batch that the loop has read.',
+  deletion:
+    'Check that `read` returns `deletedUpTo`: the position of the last deleted batch of the segment. Write it in the transaction that deletes, and read it together with the batches.',
+  replica:
+    'Check that `read` asks the same server as `layout`. After a seal, the first empty read ends the segment, so the last batches are lost if a replica lacks them.',
+};
+
 export function describeHistory({ steps }: History, habits: Habits): string[] {
   const lines = steps.map((step, i) => `${i + 1}. ${textOf(step, habits)}${PAUSES[step.pause]}`);
-  return [...lines, 'Then all faults end, and the clusters catch up.'];
+  return [...lines, 'Then all faults end, and the clusters catch up.', ...rulesOf(steps)];
+}
+
+/** Each step of a shrunk history is needed for its failure, so some steps point to the rule that the broker may have broken. */
+function rulesOf(steps: readonly Step[]): string[] {
+  const held = steps.findIndex((step) => step.type === 'hold' && step.target === 'produce');
+  const racing = held < 0 ? [] : steps.slice(held).filter(({ type }) => type === 'write' || type === 'secondWrite');
+  return [
+    ...(racing.length > 1 ? [RULES.position] : []),
+    ...(steps.some(({ type }) => type === 'expire') ? [RULES.deletion] : []),
+    ...(steps.some(({ type }) => type === 'pauseReplica') ? [RULES.replica] : []),
+  ];
 }
 
 function textOf(step: Step, habits: Habits): string {
   const { cluster, peer } = step;
   switch (step.type) {
-    case 'write': {
+    case 'write':
+    case 'secondWrite': {
       const keys =
         step.keys.join() === KEYS.join() ? 'keys of all segments and buckets' : `the keys ${step.keys.join(', ')}`;
-      return `a producer writes to ${cluster}${step.times === 1 ? '' : ` ${step.times} times`}, with ${keys}`;
+      const producer = step.type === 'write' ? 'a producer' : 'a second producer';
+      return `${producer} writes to ${cluster}${step.times === 1 ? '' : ` ${step.times} times`}, with ${keys}`;
     }
     case 'reshape':
       return `${cluster} changes its layout to ${textOfForm(step.form)}`;
     case 'prune':
       return `${cluster} prunes`;
+    case 'expire':
+      return `the retention of ${cluster} deletes what its consumer has read`;
+    case 'pauseReplica':
+      return `the replica of ${cluster} begins to lag`;
     case 'consume':
       return `the consumer on ${cluster} reads all that is there`;
     case 'crash':

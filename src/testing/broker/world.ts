@@ -42,8 +42,8 @@ const PATIENCE = { brokerMs: 70_000, realMs: 2_000, realMsWithOwnTimers: 20_000,
 const HURRY = { brokerMs: 15_000, share: 0.1 };
 /** Without progress, the ticks grow to this length. */
 const LONGEST_TICK_MS = 1_000;
-/** A position or a segment may have the real time in it, so that time must move on around a restore. */
-const RESTORE_MS = 5;
+/** A position or a segment may have the real time in it, so that time must move on around a restore, and while a write is held. */
+const CLOCK_STEP_MS = 5;
 
 export class BrokerWorld {
   readonly pace: Pace;
@@ -52,7 +52,8 @@ export class BrokerWorld {
   private readonly links: Readonly<Record<ClusterName, Readonly<Record<ClusterName, Link>>>>;
   private readonly judge: BrokerJudge;
   private readonly patienceMs: number | undefined;
-  private putBack: (() => Promise<void>) | undefined;
+  /** The last backup of each cluster. It is put back only once. */
+  private readonly backups = new Map<BrokerCluster, () => Promise<void>>();
 
   constructor(
     setups: Readonly<Record<ClusterName, BrokerSetup<object>>>,
@@ -87,7 +88,11 @@ export class BrokerWorld {
     this.endFaults();
     for (const link of this.allLinks) link.isCut = true;
     const errors: unknown[] = [];
-    for (const cluster of this.all) await cluster.close().catch((error: unknown) => errors.push(error));
+    const keep = (error: unknown) => errors.push(error);
+    for (const cluster of this.all) {
+      await cluster.resumeReplica().catch(keep);
+      await cluster.close().catch(keep);
+    }
     // A held statement may keep a lock or a connection, for which the teardown would wait.
     while (this.pace.isHolding) await this.pace.tick();
     if (errors.length > 0) throw errors[0];
@@ -95,21 +100,25 @@ export class BrokerWorld {
 
   /** Rejects with the first broken invariant. */
   async run(steps: readonly Step[]): Promise<void> {
-    for (const step of steps) {
-      await this.take(step);
-      await this.pass(step.pause === 'minute' ? 'long' : step.pause);
-      if (step.pause === 'minute') await this.passMinute(step.cluster);
-    }
+    await this.follow(steps);
     await this.catchUp();
     // A copy that travels on needs one more hop.
     await this.pass('usual');
     await this.catchUp();
   }
 
+  async follow(steps: readonly Step[]): Promise<void> {
+    for (const step of steps) {
+      await this.take(step);
+      await this.pass(step.pause === 'minute' ? 'long' : step.pause);
+      if (step.pause === 'minute') await this.passMinute(step.cluster);
+    }
+  }
+
   /** Ends all faults, and waits until each consumer has every message, and nothing is left to send. */
   async catchUp(): Promise<void> {
     this.endFaults();
-    await this.restartCrashed();
+    await this.recover();
     await this.until(async () => {
       let obstacle: string | undefined;
       let backlog = 0;
@@ -152,14 +161,23 @@ export class BrokerWorld {
     const [link, wayBack] = [this.links[step.cluster][step.peer], this.links[step.peer][step.cluster]];
     switch (step.type) {
       case 'write':
-        for (let i = 0; i < step.times; i++) await cluster.produce(step.keys);
+      case 'secondWrite': {
+        const producer = step.type === 'write' ? 'produce' : 'secondProduce';
+        for (let i = 0; i < step.times; i++) await cluster.produce(step.keys, { producer });
+        if (this.pace.isHolding) await atMost(CLOCK_STEP_MS);
         return;
+      }
       case 'reshape':
         return cluster.reshape(shapeOfForm(step.form));
       case 'consume':
         return cluster.consume();
       case 'prune':
         return cluster.prune();
+      case 'expire':
+        this.judge.allowLossReports(step.cluster);
+        return cluster.expire();
+      case 'pauseReplica':
+        return cluster.pauseReplica();
       case 'crash':
         await cluster.close();
         return cluster.open();
@@ -230,6 +248,11 @@ export class BrokerWorld {
     }
   }
 
+  private async recover(): Promise<void> {
+    for (const cluster of this.all) await cluster.resumeReplica();
+    await this.restartCrashed();
+  }
+
   private endFaults(): void {
     for (const link of this.allLinks) link.heal();
     for (const { faults } of this.all) faults.end();
@@ -240,20 +263,21 @@ export class BrokerWorld {
     if (setup.backUp === undefined) return;
     // No call may be half done: its messages would be on neither side of the backup, and a pruning would come after the backup.
     for (const { faults } of this.all) faults.end();
-    await this.restartCrashed();
+    await this.recover();
     for (const one of this.all) await this.until(async () => ({ obstacle: await one.retryCalls() }));
     const putBack = await cluster.spared('backUp', () => setup.backUp?.());
     const putBackJudge = this.judge.backUp(cluster.name);
-    this.putBack = async () => {
+    this.backups.set(cluster, async () => {
       putBackJudge();
       await cluster.spared('the function from `backUp`', () => putBack?.());
-    };
+    });
   }
 
   /** The cluster is out of reach for a moment, and no request from before the restore arrives after it. */
   private async restore(cluster: BrokerCluster, stops: boolean): Promise<void> {
-    const { putBack } = this;
+    const putBack = this.backups.get(cluster);
     if (putBack === undefined) return;
+    this.backups.delete(cluster);
     const links = othersOf(cluster.name).flatMap((other) => [
       this.links[cluster.name][other],
       this.links[other][cluster.name],
@@ -264,9 +288,9 @@ export class BrokerWorld {
     }
     await (stops ? cluster.close() : cluster.finishCalls());
     await this.pass('short');
-    await atMost(RESTORE_MS);
+    await atMost(CLOCK_STEP_MS);
     await putBack();
-    await atMost(RESTORE_MS);
+    await atMost(CLOCK_STEP_MS);
     if (stops) await cluster.open();
     await this.pass('short');
     for (const link of links) link.isCut = false;
