@@ -9,6 +9,7 @@ const MESSAGE = fileOf('message');
 const PRUNE = fileOf('prune');
 const RECEIVE = fileOf('receive');
 const SEND = fileOf('send');
+const SETUP = fileOf('test-setup');
 const STORE = fileOf('store');
 const TOPIC = fileOf('topic');
 
@@ -37,6 +38,40 @@ export const RETURNING_POSITIONS: Bug = [
   'gives new batches the positions of those that a restore has removed',
   /^loss/,
   [TOPIC, 'Math.max(Date.now(), lastMs)', '0'],
+];
+
+/** Gives each topic a `replica`, and sends `read` there. While it is paused, it is a copy of the rows. */
+export const READ_FROM_REPLICA: readonly Edit[] = [
+  [
+    SETUP,
+    'open: async (process) => open(await openTopic(cluster, intercepted), process),',
+    `async open(process) {
+      const topic = await openTopic(cluster, intercepted);
+      return open(Object.assign(topic, { replica: () => intercepted.paused ?? topic }), process);
+    },
+    pauseReplica: () => store.transaction(async (rows) => {
+      const copy = new Map();
+      for (const key of await rows.keys('')) copy.set(key, await rows.get(key));
+      intercepted.paused = await openTopic(cluster, memoryStore(copy));
+      return () => { intercepted.paused = undefined; };
+    }),`,
+  ],
+  [SEND, 'topic.transaction(async (rows)', 'topic.replica().transaction(async (rows)'],
+];
+
+export const LAYOUT_FROM_REPLICA: Edit = [SEND, '() => topic.layout()', '() => topic.replica().layout()'];
+
+/** Bugs in the facts that a host gives to the loop. The failure must name the broken rule. */
+export const FACT_BUGS: readonly Bug[] = [
+  [
+    'takes the time of a position before its lock',
+    /^(loss|progress|reports)/,
+    [TOPIC, 'return this.store.transaction((transaction) => work(new TopicWriter(transaction)));',
+     `const startMs = Date.now();
+     return this.store.transaction((transaction) => work(Object.assign(new TopicWriter(transaction), { startMs })));`],
+    [TOPIC, 'Math.max(Date.now(), lastMs)', 'this.startMs'],
+  ],
+  ['reads its batches from a replica, and its layout from the primary', /^(loss|order)/, ...READ_FROM_REPLICA],
 ];
 
 /** Bugs that show without any fault. */
