@@ -5,21 +5,21 @@ import { messageOf } from '../../src/modules/errors.js';
 import { DEFAULT_SEEDS } from '../../src/testing/broker/index.js';
 import { searchOn } from '../../src/testing/broker/search.js';
 import { BROKER_BUGS, released, SENDER_BUGS } from './brokers/released.js';
-import { STORE_BUGS, tutorial } from './brokers/tutorial.js';
+import { FACT_BUGS, LATE_PRUNING, STORE_BUGS, tutorial } from './brokers/tutorial.js';
 
-/** The first failure of one set of seeds. It is not shrunk, because that would take most of the time. */
+/** The first failure of one set of seeds, with its history. It is not shrunk, because that would take most of the time. */
 async function firstFailure(setup: BrokerFactory<object>, set: number): Promise<string | undefined> {
   const { search } = await searchOn(async (cluster) => ({ ...(await setup(cluster)), patienceMs: 0 }));
   for (let seed = set * DEFAULT_SEEDS + 1; seed <= (set + 1) * DEFAULT_SEEDS; seed++) {
     const failure = await search.failureOf(await search.historyOf(seed), false);
-    if (failure !== undefined) return messageOf(failure.error);
+    if (failure !== undefined) return [messageOf(failure.error), ...search.describe(failure.history)].join('\n');
   }
   return undefined;
 }
 
 describe.each([
   ['the broker of 0.11.0', [...BROKER_BUGS, ...SENDER_BUGS], released],
-  ["the tutorial's broker", STORE_BUGS, tutorial],
+  ["the tutorial's broker", [...STORE_BUGS, LATE_PRUNING, ...FACT_BUGS], tutorial],
 ])('in %s', (_, bugs, load) => {
   for (const [name, breaks, ...edits] of bugs) {
     it(`each set of seeds finds that the broker ${name}`, { timeout: 900_000 }, async () => {

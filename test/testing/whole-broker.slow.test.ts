@@ -2,6 +2,7 @@
 import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
 import { type BrokerFactory, type BrokerMessage, type BrokerSetup, type OpenBroker, testBroker } from 'isthmus/testing';
 import { beforeEach, expect, it, onTestFinished, vi } from 'vitest';
+import { setupInMemory } from '../../examples/tutorial/test-setup.js';
 import { pulling } from './brokers/pulling.js';
 import { released, releasedWithBackUp } from './brokers/released.js';
 import { verdictOn } from './brokers/verdict.js';
@@ -30,9 +31,14 @@ function changed<Requests extends object>(
   };
 }
 
-it('testBroker passes the broker of 0.11.0, and names restores as unchecked', async () => {
+it('testBroker passes the broker of 0.11.0, and names what its setup cannot check', async () => {
   expect(await verdictOn(await released(), { seeds: 5 })).toBe('accepted');
-  expect(warnings).toEqual(['Broker: NOT CHECKED with this setup: restores (needs `backUp`)']);
+  const duties = [
+    'batches that retention deletes before their copy (needs `expire`)',
+    'restores (needs `backUp`)',
+    'reads from a replica that lags (needs `pauseReplica`)',
+  ];
+  expect(warnings).toEqual([`Broker: NOT CHECKED with this setup: ${duties.join('; ')}`]);
 });
 
 it('with the hook `backUp`, testBroker finds that the broker of 0.11.0 does not heal a restore', async () => {
@@ -41,14 +47,39 @@ it('with the hook `backUp`, testBroker finds that the broker of 0.11.0 does not 
   );
 });
 
+it('testBroker restores twice in some histories, and puts each backup back only once', async () => {
+  /** For each history, the backups that were put back. */
+  const histories: object[][] = [];
+  const counting: typeof setupInMemory = (cluster) => {
+    if (cluster === 'east') histories.push([]);
+    const made = setupInMemory(cluster);
+    return {
+      ...made,
+      async backUp() {
+        const putBack = await made.backUp?.();
+        if (putBack === undefined) throw new Error('the tutorial has no backups');
+        return () => {
+          histories.at(-1)?.push(putBack);
+          return putBack();
+        };
+      },
+    };
+  };
+  expect(await verdictOn(counting, { seeds: 6 })).toBe('accepted');
+  expect(histories.map((backups) => backups.length)).toContain(2);
+  expect(histories.filter((backups) => new Set(backups).size < backups.length)).toEqual([]);
+});
+
 it('testBroker passes a broker that fetches its copies, and names each missing hook', async () => {
   expect(await verdictOn(pulling(), { seeds: 10 })).toBe('accepted');
   const duties = [
     'splits, merges and buckets (needs `reshape`)',
     'deleted segments (needs `prune`)',
+    'batches that retention deletes before their copy (needs `expire`)',
     'failures and races within a call (needs `intercept`)',
     'batches that cannot be opened (needs `interceptDecode`)',
     'restores (needs `backUp`)',
+    'reads from a replica that lags (needs `pauseReplica`)',
   ];
   expect(warnings).toEqual([`Broker: NOT CHECKED with this setup: ${duties.join('; ')}`]);
 });

@@ -51,8 +51,8 @@ export interface OpenBroker<Requests extends object> {
   /** Serves the other clusters. The test does not look into arguments or results. */
   readonly requests: Requests;
   /**
-   * Stores the messages of a producer, in order. If it throws, each of them may or may not be stored. A few messages have 120 kB:
-   * throw if your broker cannot store or replicate that size.
+   * Stores the messages of a producer, in order. If it throws, each of them may or may not be stored. Two producers can call it at
+   * the same time. A few messages have 120 kB: throw if your broker cannot store or replicate that size.
    */
   produce(messages: readonly BrokerMessage[]): unknown;
   /**
@@ -67,7 +67,7 @@ export interface OpenBroker<Requests extends object> {
    * layout. If it throws, the test calls it again.
    */
   reshape?(shape: Shape): unknown;
-  /** Deletes the segments that are consumed and replicated. If the setup has `backUp`, the broker must prune at no other time. */
+  /** Deletes what is consumed and replicated. If the setup has `backUp`, the broker must prune at no other time. */
   prune?(): unknown;
   /**
    * Acts as your retention does after a long outage: it deletes the batches that `consume` has returned, whether or not the other

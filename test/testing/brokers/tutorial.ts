@@ -18,6 +18,7 @@ export function tutorial(...edits: Edit[]): Promise<BrokerFactory<object>> {
 }
 
 const WRONG_MESSAGES = /^(loss|duplicates|order|progress|reports)/;
+const NEXT_POSITION = 'nextPosition(await this.lastPosition(segmentId), Date.now())';
 const STORE_ONCE = 'responses.push(await topic.transaction((writer) => storeOnce(writer, copies)));';
 
 export const SMALL_REQUESTS: Edit = [
@@ -37,7 +38,7 @@ export const SMALL_MESSAGES: Edit = [
 export const RETURNING_POSITIONS: Bug = [
   'gives new batches the positions of those that a restore has removed',
   /^loss/,
-  [TOPIC, 'Math.max(Date.now(), lastMs)', '0'],
+  [TOPIC, NEXT_POSITION, '{ ledgerId: 0n, entryId: BigInt(length) }'],
 ];
 
 /** Gives each topic a `replica`, and sends `read` there. While it is paused, it is a copy of the rows. */
@@ -65,13 +66,28 @@ export const LAYOUT_FROM_REPLICA: Edit = [SEND, '() => topic.layout()', '() => t
 export const FACT_BUGS: readonly Bug[] = [
   [
     'takes the time of a position before its lock',
-    /^(loss|progress|reports)/,
-    [TOPIC, 'return this.store.transaction((transaction) => work(new TopicWriter(transaction)));',
-     `const startMs = Date.now();
-     return this.store.transaction((transaction) => work(Object.assign(new TopicWriter(transaction), { startMs })));`],
-    [TOPIC, 'Math.max(Date.now(), lastMs)', 'this.startMs'],
+    /^(loss|progress|reports).*a second producer.*`nextPosition`, under the lock/s,
+    [
+      TOPIC,
+      'return this.store.transaction((transaction) => work(new TopicWriter(transaction)));',
+      `const startMs = Date.now();
+     return this.store.transaction((transaction) => work(Object.assign(new TopicWriter(transaction), { startMs, cluster: this.cluster })));`,
+    ],
+    // A copy keeps the last time, so only two producers can show the bug, as in a broker that stores copies elsewhere.
+    [
+      TOPIC,
+      NEXT_POSITION,
+      `{
+      ledgerId: batch.origin === this.cluster ? BigInt(this.startMs) : (await this.lastPosition(segmentId))?.ledgerId ?? 0n,
+      entryId: BigInt(length),
+    }`,
+    ],
   ],
-  ['reads its batches from a replica, and its layout from the primary', /^(loss|order)/, ...READ_FROM_REPLICA],
+  [
+    'reads its batches from a replica, and its layout from the primary',
+    /^(loss|order).*begins to lag.*the same server as `layout`/s,
+    ...READ_FROM_REPLICA,
+  ],
 ];
 
 /** Bugs that show without any fault. */
@@ -99,6 +115,14 @@ export const SIZE_BUGS: readonly Bug[] = [
         const request = JSON.parse(body);`,
     ],
   ],
+];
+
+/** A broker with the default `maxReplicaLagMs` prunes only in a history in which a minute passes. */
+export const LATE_PRUNING: Bug = [
+  'prunes a segment a minute after it is drained, whether or not it is consumed',
+  /^(loss|order).*more than a minute passes/s,
+  [SETUP, ', maxReplicaLagMs: 0', ''],
+  [PRUNE, '[isConsumed, ...areDrained]', 'areDrained'],
 ];
 
 export const STORE_BUGS: readonly Bug[] = [
@@ -159,7 +183,13 @@ export const STORE_BUGS: readonly Bug[] = [
   [
     'finds the next batch by its index alone after a failover',
     WRONG_MESSAGES,
-    [TOPIC, 'while (index > 0 &&', 'while (false &&'],
+    [SEND, 'const start = ', 'const start = indexes.get([segmentId, after?.ledgerId, after?.entryId].join()) ?? '],
+    [
+      SEND,
+      'batches.push(',
+      'indexes.set([segmentId, position.ledgerId, position.entryId].join(), index + 1); batches.push(',
+    ],
+    [SEND, 'return {\n    cluster:', 'const indexes = new Map();\n  return {\n    cluster:'],
   ],
   [
     'takes a segment with the same id for the same segment after a restore',
