@@ -156,7 +156,10 @@ function readInteger(value: unknown, where: string, least = 0, most?: number): n
 }
 
 function readIds(value: unknown, where: string): readonly number[] {
-  const ids = value ?? [];
+  return checkIds(value ?? [], where);
+}
+
+function checkIds(ids: unknown, where: string): readonly number[] {
   if (!Array.isArray(ids)) refuse(`${where} is ${show(ids)}`, 'must be an array of segment ids');
   return ids.map((id: unknown) => readInteger(id, where));
 }
@@ -184,6 +187,26 @@ function readBase(value: unknown, segments: ReadonlyMap<number, Segment>): reado
 function unknownIn(value: Readonly<Record<string, unknown>>, known: ReadonlySet<string>) {
   const unknown = Object.entries(value).filter(([name]) => !known.has(name));
   return unknown.length === 0 ? undefined : Object.fromEntries(unknown);
+}
+
+/** Checks the identities, ranges, states and edges of segments that a host may have built by itself. Throws `invalidLayout`. @internal */
+export function checkSegments(segments: ReadonlyMap<number, Segment>): void {
+  for (const [key, segment] of segments) {
+    const where = `segments[${show(key)}]`;
+    if (!isRecord(segment)) refuse(`${where} is ${show(segment)}`, 'must be a segment');
+    const { segmentId, createdAtMs, range, state, sealedAtMs, parentIds, childIds } = segment;
+    if (key !== readInteger(segmentId, `${where}.segmentId`)) {
+      refuse(`segment ${segmentId} has the key ${show(key)}`, 'the key must be its id, as a number');
+    }
+    readInteger(createdAtMs, `${where}.createdAtMs`);
+    parseRange(range, `${where}.range`, 'invalidLayout');
+    if (state === 'sealed') readInteger(sealedAtMs, `${where}.sealedAtMs of a sealed segment`);
+    else if (state !== 'active') refuse(`${where}.state is ${show(state)}`, 'must be "active" or "sealed"');
+    checkIds(parentIds, `${where}.parentIds`);
+    checkIds(childIds, `${where}.childIds`);
+  }
+  checkEdges(segments);
+  checkTiling(segments);
 }
 
 /**

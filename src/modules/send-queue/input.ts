@@ -7,9 +7,7 @@ import type { ParentQueue, QueuedBatch } from './types.js';
 export function ownBatch<Data>(batch: QueuedBatch<Data>): QueuedBatch<Data> {
   checkObject('the batch', batch);
   const { position, data, stamp, mustRebatch } = batch;
-  if (data === undefined || (isRecord(data) && isPendingOrSingleUse(data))) {
-    refuseArgument('data', data, 'the contents of the batch, which a retry can read again');
-  }
+  checkData('data', data);
   if (stamp !== undefined) checkStamp(stamp);
   return {
     position: ownPosition(position),
@@ -17,6 +15,12 @@ export function ownBatch<Data>(batch: QueuedBatch<Data>): QueuedBatch<Data> {
     stamp: stamp && { min: stamp.min, max: stamp.max },
     mustRebatch,
   };
+}
+
+export function checkData(name: string, data: unknown): void {
+  if (data === undefined || (isRecord(data) && isPendingOrSingleUse(data))) {
+    refuseArgument(name, data, 'the contents of the batch, which a retry can read again');
+  }
 }
 
 /** True for a promise, an iterator and a stream. */

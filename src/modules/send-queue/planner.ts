@@ -17,7 +17,7 @@ import {
   RING_END,
 } from '../ring/index.js';
 import { copyIfList } from './input.js';
-import type { CopyToSend, DecodeBatch, DestinationSegment, QueuedBatch } from './types.js';
+import type { CopyToSend, DecodeBatch, DestinationSegment, OptionalDivision, QueuedBatch } from './types.js';
 
 /** The checked options of a queue that planning needs. */
 export interface Source<Data, Message> {
@@ -25,7 +25,7 @@ export interface Source<Data, Message> {
   readonly range: HashRange;
   readonly decode: DecodeBatch<Data, Message>;
   readonly isPartTooLarge: IsTooLarge<Message> | undefined;
-  readonly shouldDivide: ((data: Data) => boolean) | undefined;
+  readonly division: OptionalDivision<Data> | undefined;
 }
 
 /**
@@ -60,7 +60,7 @@ export class Planner<Data, Message extends MessageHashes> {
 
     const fit = checkFit(range, this.#layout, stamp);
     if (fit.kind !== 'verbatim' || done.length > 0 || mustRebatch) {
-      return this.#copiesOf(position, this.#partsOf(data, done));
+      return this.#copiesOf(position, this.#partsOf(this.#decode(data), done));
     }
     const parts = this.#optionalPartsOf(data);
     if (parts.length > 1) return this.#copiesOf(position, parts);
@@ -69,19 +69,31 @@ export class Planner<Data, Message extends MessageHashes> {
     return [{ kind: 'verbatim', segmentId, producer, offer, data: copyIfList(data) }];
   }
 
-  #partsOf(data: Data, done: readonly Rectangle[]): PlannedPart<Message>[] {
-    const { range, decode, isPartTooLarge } = this.#source;
-    const decoded = decode(copyIfList(data));
+  #decode(data: Data): readonly Message[] {
+    const { decode } = this.#source;
+    return decode(copyIfList(data));
+  }
+
+  #partsOf(decoded: readonly Message[], done: readonly Rectangle[]): PlannedPart<Message>[] {
+    const { range, isPartTooLarge } = this.#source;
     checkMessages(decoded, range);
     return planParts(decoded, range, this.#layout, { done, isTooLarge: isPartTooLarge });
   }
 
   #optionalPartsOf(data: Data): PlannedPart<Message>[] {
-    if (!this.#source.shouldDivide?.(data)) return [];
+    const { division } = this.#source;
+    if (!division?.isWanted(data)) return [];
+    let decoded: readonly Message[];
     try {
-      return this.#partsOf(data, []);
+      decoded = this.#decode(data);
     } catch {
       // The batch cannot be opened, for example because it is encrypted. A verbatim copy does not need that.
+      return [];
+    }
+    try {
+      return this.#partsOf(decoded, []);
+    } catch (cause) {
+      division.onError(cause);
       return [];
     }
   }

@@ -32,8 +32,15 @@ export interface SendQueueOptions<Data, Message extends MessageHashes> {
   readonly cursor?: SourcePosition | undefined;
   /** True if the destination cannot store these messages as one part. The part is then halved. Default: no limit. */
   readonly isPartTooLarge?: IsTooLarge<Message> | undefined;
-  /** @internal True if a batch that fits should be divided. If it cannot be divided, it is still copied verbatim. */
-  readonly shouldDivide?: ((data: Data) => boolean) | undefined;
+  /** @internal */
+  readonly division?: OptionalDivision<Data> | undefined;
+}
+
+/** @internal Divides batches that fit. A batch that cannot be divided is still copied verbatim. */
+export interface OptionalDivision<Data> {
+  isWanted(data: Data): boolean;
+  /** Gets each error but that of `decode`, which only says that the batch cannot be opened. */
+  onError(cause: unknown): void;
 }
 
 /** A batch of the source segment. */

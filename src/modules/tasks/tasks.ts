@@ -74,7 +74,7 @@ export abstract class Tasks<Report, Facts extends CallFacts> {
 
   abstract report(code: 'callFailed' | 'callOverdue', problem: string, facts?: Facts | CallFacts): Report;
 
-  /** Takes the error of a task, unless this is the run of the whole loop. */
+  /** Takes the error of a task, unless this is the run of the whole loop. This run may have ended, while the loop goes on. */
   protected abstract failAlone(error: unknown): void;
 
   /** Starts a task. If it throws, the run of a part gets `failAlone`, and that of a whole loop rejects. */
@@ -202,7 +202,7 @@ export abstract class Tasks<Report, Facts extends CallFacts> {
 
   #fail(error: unknown): void {
     // A `wait` of the host may reject when its signal aborts.
-    if (this.isOver) return this.end();
+    if (this.#root.isOver) return this.end();
     if (this !== this.#root) return this.failAlone(error);
     this.#settle(Promise.reject(error));
     this.end();

@@ -10,7 +10,7 @@ it.each([
   ['read watermarks', 'planner', 'window.watermark(source.producer)', 'undefined', 'stalled|duplicated'],
   ['read floors', 'planner', 'window.floors(source.producer)', '[]', 'duplicated'],
   ['read part indexes', 'planner', '(watermark.part ?? RING_END)', 'RING_END', 'lost'],
-  ['re-batch a partly stored batch', 'planner', ' && done.length === 0 &&', ' &&', 'stalled|duplicated'],
+  ['re-batch a partly stored batch', 'planner', ' || done.length > 0 ||', ' ||', 'stalled|duplicated'],
   [
     'plan all batches again at a start',
     'queue',

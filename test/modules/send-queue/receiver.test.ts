@@ -1,7 +1,7 @@
 import { createLayout } from 'isthmus';
 import { mergeSegments, splitSegment } from 'isthmus/core';
 import { admitCopies, type CopyRequest, copiesBySegment, describeSegments, inheritedWindows } from 'isthmus/send-queue';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 
 const ALL = { start: 0, end: 0xffff };
 const OPEN = { createdAtMs: 7, isSealed: false };
@@ -148,5 +148,36 @@ describe('inheritedWindows', () => {
   it('refuses a row whose id a database has returned as text', () => {
     const rows = [{ ...windows[0], segmentId: '0' }];
     expect(() => inheritedWindows(before, merged, rows as never)).toThrow('windows[0].segmentId is "0"');
+  });
+});
+
+describe('the size of a request', () => {
+  const layout = createLayout({ segments: 64, nowMs: 7 });
+  const sourcesOf = (count: number) => Array(count).fill({ producer: 'east', range: ALL });
+
+  it('a source that is repeated 131,072 times costs one read and one window for each segment', async () => {
+    const readWindow = vi.fn(() => snapshotAt('0:0'));
+    const response = await describeSegments(
+      { cluster: 'west', sources: sourcesOf(2 ** 17) },
+      'west',
+      layout,
+      readWindow,
+    );
+    expect(readWindow).toHaveBeenCalledTimes(64);
+    expect(response.map(({ windows }) => windows.length)).toEqual(Array(64).fill(1));
+  });
+
+  it('a source that is named with two ranges gets its windows in both', async () => {
+    const sources = [0, 0xffff].map((hash) => ({ producer: 'east', range: { start: hash, end: hash } }));
+    const response = await describeSegments({ cluster: 'west', sources }, 'west', layout, () => snapshotAt('0:0'));
+    expect(response.flatMap(({ windows }) => windows.map(({ segmentId }) => segmentId))).toEqual([0, 63]);
+  });
+
+  it('more sources are refused before any read', async () => {
+    const readWindow = vi.fn();
+    const response = describeSegments({ cluster: 'west', sources: sourcesOf(2 ** 17 + 1) }, 'west', layout, readWindow);
+    const message = 'the request has 131073 sources: must have at most 131072';
+    await expect(response).rejects.toMatchObject({ code: 'tooLarge', message });
+    expect(readWindow).not.toHaveBeenCalled();
   });
 });

@@ -35,6 +35,6 @@ export class Run extends Tasks<ForwardingReport, Facts> {
   }
 
   protected failAlone(error: unknown): void {
-    this.stop('invalid', 'the shard is stopped', { cause: error });
+    if (!this.isOver) this.stop('invalid', 'the shard is stopped', { cause: error });
   }
 }

@@ -3,8 +3,10 @@ import { formatOffer, type SourcePosition } from '../../dedup-keys/index.js';
 import { IsthmusError, isRecord, refuseArgument, show } from '../../errors.js';
 import type { MessageHashes } from '../../re-batcher/index.js';
 import type { SendQueue } from '../queue.js';
+import { MAX_COPIES } from '../receiver/checks.js';
 import type { CopyAnswer, RequestedCopy, SegmentResponse } from '../receiver/messages.js';
 import type { CopyToSend } from '../types.js';
+import type { Debt } from './debt.js';
 import type { Parts } from './parts.js';
 import { sizeOf } from './reads.js';
 import { COPY_BYTES } from './settings.js';
@@ -37,6 +39,7 @@ export class Outbox<Data, Message extends MessageHashes> {
     private readonly shared: Shared<Data, Message>,
     private readonly queue: SendQueue<Data, Message>,
     private readonly parts: Parts<Data, Message>,
+    private readonly debt: Debt,
     targets: readonly Target[],
   ) {
     queue.start(targets);
@@ -52,14 +55,14 @@ export class Outbox<Data, Message extends MessageHashes> {
       const next = this.#planned[0];
       if (next === undefined) return request;
       bytes += next.bytes + COPY_BYTES;
-      if (bytes > maxBytes && request.length > 0) return request;
+      if ((bytes > maxBytes && request.length > 0) || request.length === MAX_COPIES) return request;
       request.push(next);
       this.#planned.shift();
     }
   }
 
   #planBatch(): void {
-    if (this.blockage !== undefined || this.parts.isInDebt) return;
+    if (this.blockage !== undefined || this.debt.isOpen) return;
     try {
       this.#planned.push(...this.queue.take(1).map((copy) => this.#outgoing(copy)));
     } catch (cause) {
@@ -71,7 +74,7 @@ export class Outbox<Data, Message extends MessageHashes> {
       cost.bytes += bytes;
       cost.messages += copy.messages.length;
     }
-    if (cost.messages > 0) this.parts.pay(cost);
+    if (cost.messages > 0) this.debt.pay(cost);
   }
 
   #outgoing(copy: CopyToSend<Data, Message>): Outgoing<Data, Message> {

@@ -1,6 +1,6 @@
-/** Encodes the parts of one segment's batches, and pays for them. */
+/** Measures and encodes the parts of one segment's batches. */
 import type { MessageHashes } from '../../re-batcher/index.js';
-import type { RebatchCost } from './ports.js';
+import { checkData } from '../input.js';
 import { sizeOf } from './reads.js';
 import type { RequestSize } from './request-size.js';
 import { COPY_BYTES, isForbidden } from './settings.js';
@@ -14,18 +14,11 @@ export interface Encoded<Data> {
 export class Parts<Data, Message extends MessageHashes> {
   /** The queue asks for the size of each part before it returns that part, so each part is encoded only once. */
   readonly #encoded = new WeakMap<readonly Message[], Encoded<Data>>();
-  #isInDebt = false;
 
   constructor(
     private readonly shared: Shared<Data, Message>,
     private readonly size: RequestSize,
-    private readonly onPaid: () => void,
   ) {}
-
-  /** True until the budget has allowed the last batch. The cost is known only after decoding, so a segment pays afterwards. */
-  get isInDebt(): boolean {
-    return this.#isInDebt;
-  }
 
   readonly shouldDivide = (data: Data): boolean => sizeOf(this.shared.format, data) + COPY_BYTES > this.size.copyBytes;
 
@@ -41,23 +34,9 @@ export class Parts<Data, Message extends MessageHashes> {
     if (known !== undefined) return known;
     const { format } = this.shared;
     const data = format.encode(messages);
+    checkData('the result of encode', data);
     const encoded = { data, bytes: sizeOf(format, data) };
     this.#encoded.set(messages, encoded);
     return encoded;
-  }
-
-  pay(cost: RebatchCost): void {
-    const { budget } = this.shared;
-    if (budget === undefined) return;
-    this.#isInDebt = true;
-    budget.acquire(this, cost, () => {
-      this.#isInDebt = false;
-      budget.release(this);
-      this.onPaid();
-    });
-  }
-
-  close(): void {
-    if (this.#isInDebt) this.shared.budget?.release(this);
   }
 }
