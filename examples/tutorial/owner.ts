@@ -6,18 +6,23 @@ export async function claimRows(writer: TopicWriter, cluster: string): Promise<v
   const owner = await writer.read<string>('cluster');
   if (owner === cluster) return;
   if (owner !== undefined) refuse(cluster, `they belong to ${owner}`);
-
-  // Rows without a name can show it too, because no cluster sends to itself or gets copies from itself.
-  const proof = (await writer.keys('segment/')).find((key) => peerOf(key) === cluster);
-  if (proof !== undefined) refuse(cluster, `the row ${proof} shows that they belong to a peer of ${cluster}`);
+  await checkRowsWithoutName(writer, cluster);
   await writer.write('cluster', cluster);
 }
 
-/** The destination of a progress, or the source cluster in the producer key of a window. */
-function peerOf(key: string): string | undefined {
-  const progress = /^segment\/\d+\/progress\/(.+)$/.exec(key);
-  const window = /^segment\/\d+\/window\/pulsar\.repl\.(.+)\.[\d@]+$/.exec(key);
-  return (progress ?? window)?.[1];
+/** Such rows show their owner by their producer keys: a progress has a key of the owner, and a window has a key of a peer. */
+async function checkRowsWithoutName(writer: TopicWriter, cluster: string): Promise<void> {
+  const owners = new Set<string>();
+  const peers = new Set<string>();
+  for (const key of await writer.keys('segment/')) {
+    const [, , kind] = key.split('/');
+    const producer = kind === 'progress' ? (await writer.read<{ producer?: string }>(key))?.producer : key;
+    const name = producer?.match(/pulsar\.repl\.(.+)\.[\d@]+$/)?.[1];
+    if (name !== undefined) (kind === 'progress' ? owners : peers).add(name);
+  }
+  if (owners.has(cluster)) return;
+  if (owners.size > 0) refuse(cluster, `they belong to ${[...owners].join(' or ')}`);
+  if (peers.has(cluster)) refuse(cluster, `they have copies from ${cluster}, so they belong to a peer`);
 }
 
 function refuse(cluster: string, reason: string): never {

@@ -3,7 +3,6 @@ import { mergeSegments, splitSegment } from 'isthmus/core';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { acknowledge, consume, produce } from '../../../examples/tutorial/clients.js';
 import { type LayoutPeer, startController } from '../../../examples/tutorial/controller.js';
-import type { Host } from '../../../examples/tutorial/host.js';
 import { commitLayout, openTopic } from '../../../examples/tutorial/layout.js';
 import { prune } from '../../../examples/tutorial/prune.js';
 import { destinationOf } from '../../../examples/tutorial/receive.js';
@@ -11,8 +10,8 @@ import { replicate } from '../../../examples/tutorial/send.js';
 import { messagesFor } from '../../../examples/tutorial/steps/helpers.js';
 import { memoryStore } from '../../../examples/tutorial/store.js';
 import type { Topic } from '../../../examples/tutorial/topic.js';
-import { Time } from '../../modules/send-queue/loop/stage.js';
 import { blocksOf } from '../manual.js';
+import { virtualHost } from './tutorial/stage.js';
 
 it('the steps of the tutorial print what its page shows', async () => {
   const log = vi.spyOn(console, 'log').mockImplementation(() => undefined);
@@ -22,19 +21,6 @@ it('the steps of the tutorial print what its page shows', async () => {
   const shown = blocksOf('docs/library/tutorial.md', 'text').filter(({ text }) => /^[1-5]\. /.test(text));
   expect(`${log.mock.calls.join('\n')}\n`).toBe(shown.map(({ text }) => text).join(''));
 });
-
-/** A host in virtual time. Each error fails the test. */
-function virtualHost(): { host: Host; time: Time } {
-  const time = new Time();
-  const stop = new AbortController();
-  const errors: unknown[] = [];
-  onTestFinished(() => {
-    stop.abort();
-    expect(errors).toEqual([]);
-  });
-  const onError = (error: unknown) => errors.push(error);
-  return { host: { wait: time.wait, onError, signal: stop.signal, maxReplicaLagMs: 0 }, time };
-}
 
 /** Splits the only segment, or merges the two segments. */
 async function reshape(topic: Topic): Promise<void> {
