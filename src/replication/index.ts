@@ -1,0 +1,39 @@
+/**
+ * Replicates a whole broker in any format: all its topics, to all other clusters. The broker gives its format, its store and its transport
+ * to `replicateCluster`. The code is pure: it has no clock but `wait` and `now`, and no I/O but your functions.
+ *
+ * @packageDocumentation
+ */
+export type {
+  ClusterFormat,
+  ClusterRequest,
+  ClusterResponse,
+  Now,
+  Peer,
+  Receive,
+  ReceiverOptions,
+  ReplicateClusterOptions,
+} from './options.js';
+export type { ClusterReplication, IsConsumed, WaitForAllOptions, WaitOptions, Write } from './replication.js';
+export type {
+  BlockedBatch,
+  ClusterReport,
+  ClusterReportListener,
+  ClusterStatus,
+  ConvergenceCounts,
+  PeerStatus,
+  TopicCounts,
+  TopicPeerStatus,
+  TopicStatus,
+} from './status.js';
+export type {
+  ClusterStore,
+  ReadLimit,
+  SegmentBacklog,
+  SegmentRead,
+  TopicFacts,
+  TopicId,
+  TopicReads,
+  TopicWork,
+  TopicWrites,
+} from './store.js';
