@@ -17,6 +17,7 @@ import {
   RING_END,
 } from '../ring/index.js';
 import { copyIfList } from './input.js';
+import type { ShownSegment } from './receipts.js';
 import type { CopyToSend, DecodeBatch, DestinationSegment, OptionalDivision, QueuedBatch } from './types.js';
 
 /** The checked options of a queue that planning needs. */
@@ -28,25 +29,28 @@ export interface Source<Data, Message> {
   readonly division: OptionalDivision<Data> | undefined;
 }
 
-/**
- * A planner must get every unconfirmed batch, in order. Its first offer to a segment has no `previous`, so that offer
- * claims that the segment needs no earlier batch.
- */
+/** A planner must get every unconfirmed batch, in order. Its first offer to a segment follows the last copy that the segment must have. */
 export class Planner<Data, Message extends MessageHashes> {
   readonly #source: Source<Data, Message>;
   readonly #layout: RemoteSegments;
   /** The watermarks and floors that the batches have not passed yet. */
   #progress: readonly DedupFloor[];
   /** The position of the last offer to each segment. */
-  readonly #previous = new Map<number, SourcePosition>();
+  readonly #previous = new Map<number, SourcePosition | undefined>();
 
-  constructor(source: Source<Data, Message>, segments: readonly DestinationSegment[]) {
+  /** `previousOf` is called only if all segments are valid. */
+  constructor(
+    source: Source<Data, Message>,
+    segments: readonly DestinationSegment[],
+    previousOf: (segment: ShownSegment) => SourcePosition | undefined,
+  ) {
     this.#source = source;
     this.#layout = layoutOf(segments);
-    this.#progress = segments
-      .filter(({ range }) => overlaps(range, source.range))
-      .flatMap((segment) => progressOf(segment, source))
+    const shown = segments.filter(({ range }) => overlaps(range, source.range)).map((one) => shownOf(one, source));
+    this.#progress = shown
+      .flatMap(({ range, watermark, floors }) => (watermark === undefined ? floors : [{ range, watermark }, ...floors]))
       .filter(({ range }) => overlaps(range, source.range));
+    for (const { floors, ...segment } of shown) this.#previous.set(segment.segmentId, previousOf(segment));
   }
 
   /** Returns no copy if the destination has the whole batch. After an error, the same batch can be planned again. */
@@ -128,10 +132,10 @@ export function layoutOf(segments: readonly Omit<DestinationSegment, 'snapshot'>
 }
 
 /** The watermark of a segment says the same about its own range as a floor says about the range of an ancestor. */
-function progressOf(
+function shownOf(
   { segmentId, range, snapshot }: DestinationSegment,
   source: { readonly producer: string; readonly range: HashRange },
-): readonly DedupFloor[] {
+): ShownSegment & { readonly floors: readonly DedupFloor[] } {
   if (!isRecord(snapshot?.producers)) {
     const rule = 'must be the `snapshot()` of its dedup window';
     throw new IsthmusError('invalidArgument', `the snapshot of segment ${segmentId} is ${show(snapshot)}: ${rule}`);
@@ -145,7 +149,7 @@ function progressOf(
   }
   const watermark = window.watermark(source.producer);
   const floors = window.floors(source.producer);
-  return watermark === undefined ? floors : [{ range: { start: range.start, end: range.end }, watermark }, ...floors];
+  return { segmentId, range: { start: range.start, end: range.end }, watermark, floors };
 }
 
 /** A batch before the watermark is complete. The batch at the watermark is stored up to the bucket hash in `part`. */

@@ -66,7 +66,7 @@ describe('the copies of a send queue', () => {
     const segments = [{ ...target(1, LOW, '0:0'), entryBucketSplits: [9] }, target(2, HIGH, '0:7')];
     const queue = started([[low]], segments, { segment: segmentOf(LOW), decode });
     queue.add({ position: at('0:1'), data: [low], stamp: { min: 1, max: 1 } });
-    const offer = { position: at('0:1'), lowestHash: 0, sourceRange: LOW };
+    const offer = { position: at('0:1'), previous: at('0:0'), lowestHash: 0, sourceRange: LOW };
     expect(queue.take()).toEqual([{ kind: 'verbatim', segmentId: 1, producer: PRODUCER, offer, data: [low] }]);
     expect(queue.cursor).toEqual(at('0:0'));
     expect(decode).not.toHaveBeenCalled();

@@ -1,5 +1,5 @@
 /** Plans the copies of a queue for one view of the destination, and packs them into requests. */
-import { formatOffer, type SourcePosition } from '../../dedup-keys/index.js';
+import { formatOffer } from '../../dedup-keys/index.js';
 import { IsthmusError, isRecord, refuseArgument, show } from '../../errors.js';
 import type { MessageHashes } from '../../re-batcher/index.js';
 import type { SendQueue } from '../queue.js';
@@ -84,14 +84,8 @@ export class Outbox<Data, Message extends MessageHashes> {
   }
 }
 
-/** The first offer names the watermark of the view, so a restore after that view gives a gap. */
-export function previousOf<Data, Message>({ copy, target }: Outgoing<Data, Message>): SourcePosition | undefined {
-  return copy.offer.previous ?? target.watermark;
-}
-
-export function requestedCopy<Data, Message>(outgoing: Outgoing<Data, Message>): RequestedCopy<Data> {
-  const { copy, target, data } = outgoing;
-  const offer = formatOffer({ ...copy.offer, previous: previousOf(outgoing) });
+export function requestedCopy<Data, Message>({ copy, target, data }: Outgoing<Data, Message>): RequestedCopy<Data> {
+  const offer = formatOffer(copy.offer);
   return { segmentId: target.segmentId, createdAtMs: target.createdAtMs, offer, data };
 }
 

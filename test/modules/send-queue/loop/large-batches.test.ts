@@ -1,3 +1,4 @@
+import fc from 'fast-check';
 import type { CopyRequest } from 'isthmus/send-queue';
 import { describe, expect, it } from 'vitest';
 import { type Batch, FORMAT } from './cluster.js';
@@ -121,6 +122,39 @@ describe('a batch that the link cannot carry', () => {
     expect(parts).toBeGreaterThan(partsBefore);
     expectEachOnce(stage);
   });
+
+  it('is stored once and in order, while the limit changes, requests come late and the destination splits', async () => {
+    const arbStep = fc.record({
+      maxBytes: fc.constantFrom(0, 30_000, 100_000, 250_000, MB),
+      late: fc.array(fc.nat(), { maxLength: 4 }),
+      boundaries: fc.option(fc.subarray([0x4000, 0x8000]), { freq: 2 }),
+      ms: fc.integer({ min: 100, max: 8_000 }),
+    });
+    const arbSteps = fc.array(arbStep, { minLength: 3, maxLength: 8 });
+    const property = fc.asyncProperty(arbSteps, fc.constantFrom(1, 3), async (steps, maxRequestsInFlight) => {
+      const stage = newStage();
+      const failed: CopyRequest<Batch>[] = [];
+      const loop = stage.start({ maxRequestsInFlight, pollMs: 1_000 });
+      for (const [i, { maxBytes, late, boundaries, ms }] of steps.entries()) {
+        stage.faults.store = async (request) => {
+          if (bytesOf(request) <= maxBytes) return stage.real.store(request);
+          failed.push(request);
+          throw new Error('timeout');
+        };
+        stage.east.produce(KEYS.slice(0, 40), `${i}`, 10_000);
+        loop.wake();
+        await stage.pass(ms);
+        for (const request of late.flatMap((pick) => failed[pick % failed.length] ?? []))
+          await stage.real.store(request);
+        if (boundaries !== null) stage.west.reshape(boundaries);
+      }
+      stage.faults = {};
+      await stage.pass(6_000);
+      expectEachOnce(stage);
+      expect(stage.codes().filter((code) => code !== 'callFailed')).toEqual([]);
+    });
+    await fc.assert(property, { numRuns: process.env.ISTHMUS_CASES === 'all' ? 2_000 : 30 });
+  }, 600_000);
 
   it('is named with its size if it cannot be opened, and goes verbatim once the link carries it', async () => {
     const stage = newStage();
