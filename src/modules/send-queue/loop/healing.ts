@@ -1,45 +1,113 @@
 /** Makes the progress of a segment true again after the destination has lost copies, and reports what has happened. */
-import { formatSourcePosition, type SourcePosition } from '../../entry/index.js';
+import { hasReached, later } from '../../entry/index.js';
 import { formatRange } from '../../ring/index.js';
-import { batchOf, type Claim, type InheritedClaim } from './evidence.js';
-import { harmOf, rewind } from './losses.js';
+import { batchOf, type Claim, type InheritedClaim, justBefore, textOf } from './evidence.js';
+import { harmOf, intactUpTo, rewind } from './losses.js';
 import { readBatches } from './reads.js';
+import { pauseBeforeHealing, type RepeatedLosses, withLoss } from './repeated-losses.js';
 import type { Run } from './run.js';
 import type { Shared } from './shared.js';
-import type { SourceSegment } from './source-segment.js';
+import type { Comparison, SourceSegment } from './source-segment.js';
 import type { View } from './view.js';
 
 const RESTORED = 'its store was restored or has failed over';
 const ADVICE =
   'Compare the clusters, and produce the missing messages again. Keep batches for longer than a backup or a replica can lag';
 
+/** Heals the copies of one segment, and pauses if the destination loses them each time. */
+export class Healer<Data, Message> {
+  #repeated: RepeatedLosses | undefined;
+
+  constructor(
+    private readonly shared: Shared<Data, Message>,
+    private readonly source: SourceSegment<Data, Message>,
+  ) {}
+
+  /** The text of the report, until the destination has shown that it keeps its windows. */
+  get failure(): string | undefined {
+    return this.#repeated?.failure;
+  }
+
+  /** Compares the progress with the destination. If the same loss keeps returning, this takes until the pause or the loss has ended. */
+  async compare(run: Run): Promise<Comparison> {
+    let comparison = await this.source.compareTwice(run);
+    const repeated = this.#withLossIn(comparison.view, comparison.losses?.own ?? []);
+    const pauseMs = repeated === undefined ? 0 : pauseBeforeHealing(repeated);
+    if (repeated === undefined || pauseMs === 0) return comparison;
+
+    const found = `the destination has lost the same copies ${repeated.count} times in a row, and can have stored them each time`;
+    const advice = 'Check that it stores each snapshot of admitCopies, and that describeSegments finds it';
+    const { message } = run.report('refused', `${found}. ${advice}. The next attempt is in ${pauseMs / 1000} s`);
+    this.#repeated = { ...repeated, ...this.#repeated, failure: message };
+    for (const endMs = run.nowMs + pauseMs; run.nowMs < endMs && comparison.losses !== undefined; ) {
+      await run.sleep(Math.min(this.shared.settings.checkEveryMs, endMs - run.nowMs));
+      comparison = await this.source.compareTwice(run);
+    }
+    return comparison;
+  }
+
+  async heal(run: Run, view: View, lost: readonly Claim[]): Promise<void> {
+    await healOwnCopies(this.shared, this.source, run, { view, lost });
+    if (!run.isOver) this.#repeated = this.#withLossIn(view, lost);
+  }
+
+  /** After a repeated loss, looks at the destination until it shows the new copies. That tells real failovers from a fault. */
+  async awaitProof(run: Run, onSuspicion: () => void): Promise<void> {
+    for (let looks = 1; this.#repeated !== undefined && this.#repeated.count > 1; looks++) {
+      const { lost } = this.#repeated;
+      await run.backOff(looks);
+      const { cursor } = this.source.progress.current;
+      if (!lost.every(({ upTo }) => hasReached(cursor, batchOf(upTo)))) continue;
+      const outcome = await run.call('describe', () => this.source.compareOnce());
+      // The copier and the periodic check report a destination that fails.
+      if (!('value' in outcome)) continue;
+      if (outcome.value.losses === undefined) this.takeProof();
+      else onSuspicion();
+    }
+  }
+
+  /** The destination has shown the copies that were sent again. */
+  takeProof(): void {
+    this.#repeated = undefined;
+  }
+
+  #withLossIn(view: View, lost: readonly Claim[]): RepeatedLosses | undefined {
+    const { producer, segment } = this.source;
+    return lost.length === 0 ? undefined : withLoss(this.#repeated, lost, view.evidenceOf(producer, segment.range));
+  }
+}
+
 /** Moves the cursor back to what the destination still has. */
-export async function healOwnCopies<Data, Message>(
+async function healOwnCopies<Data, Message>(
   shared: Shared<Data, Message>,
   source: SourceSegment<Data, Message>,
   run: Run,
   { view, lost }: { readonly view: View; readonly lost: readonly Claim[] },
 ): Promise<void> {
-  const { segment, producer } = source;
-  const [oldest] = await readBatches(shared, run, { segment, after: undefined, maxBatches: 1 });
+  const { segment, producer, pauses, deletions } = source;
+  const { batches, retention } = await readBatches(shared, run, { segment, after: undefined, maxBatches: 1 });
+  await source.progress.refresh(run);
   if (run.isOver) return;
+  const before = source.progress.current;
   const shown = view.evidenceOf(producer, segment.range);
-  const { progress, kept, lastLost } = rewind(source.progress.current, lost, shown);
+  const { progress, kept, lastLost } = rewind(before, lost, shown);
   const span = { after: textOf(kept), upTo: textOf(lastLost) };
   const copies = `the copies ${span.after === undefined ? '' : `after ${span.after} `}up to ${span.upTo}`;
   run.report('restored', `the destination has lost ${copies}: ${RESTORED}. They are sent again`, span);
-
-  const harm = harmOf(lost, shown, { oldest: oldest?.position, first: progress.first, pauses: source.pauses });
-  if (harm !== 'none') {
-    const rest = oldest === undefined ? 'any batch' : `the batches before ${textOf(oldest.position)}`;
-    const problem = `the destination has lost ${copies}, and the source no longer has ${rest}`;
-    run.report(
-      'trimmed',
-      `${problem}. Some messages ${harm === 'certain' ? 'are' : 'can be'} missing. ${ADVICE}`,
-      span,
-    );
-  }
   source.progress.update(progress);
+
+  // If the host names its deletions, the next read reports them exactly.
+  if (retention !== undefined) return deletions.judgeAgainAfter(intactUpTo(before, lost, shown, pauses));
+
+  const oldest = batches[0]?.position;
+  const deletedUpTo = oldest === undefined ? later(before.cursor, lastLost) : justBefore(oldest);
+  deletions.judgeAgainAfter(deletedUpTo);
+  const harm = harmOf(lost, shown, { oldest, first: progress.first, intact: progress.lasting?.cursor, pauses });
+  if (harm === 'none') return;
+  const rest = oldest === undefined ? 'any batch' : `the batches before ${textOf(oldest)}`;
+  const problem = `the destination has lost ${copies}, and the source no longer has ${rest}`;
+  const missing = `Some messages ${harm === 'certain' ? 'are' : 'can be'} missing`;
+  run.report('trimmed', `${problem}. ${missing}. ${ADVICE}`, { ...span, upTo: textOf(later(lastLost, deletedUpTo)) });
 }
 
 /** Reports the lost copies of pruned ancestors, and then expects only what the destination still has of them. */
@@ -57,8 +125,4 @@ export function giveUpAncestors<Data, Message>(
   }
   const intact = source.progress.current.inherited.filter((claim) => !lost.includes(claim));
   source.progress.update({ inherited: [...intact, ...kept] });
-}
-
-function textOf(position: SourcePosition | undefined): string | undefined {
-  return position && formatSourcePosition(batchOf(position));
 }

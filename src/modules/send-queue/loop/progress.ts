@@ -1,21 +1,33 @@
 /** The progress of one source segment for one destination, and its stored form. */
-import { formatSourcePosition, parseSourcePosition, type SourcePosition } from '../../entry/index.js';
+import { formatSourcePosition, later, parseSourcePosition, type SourcePosition } from '../../entry/index.js';
 import { checkInteger, checkVersion, IsthmusError, isRecord, show } from '../../errors.js';
-import { type HashRange, overlaps, parseRange } from '../../ring/index.js';
+import { FULL_RANGE, type HashRange, overlaps, parseRange } from '../../ring/index.js';
 import { ownPosition } from '../input.js';
 import { checkProducerKey } from '../receiver/checks.js';
 import { type Claim, type InheritedClaim, outside, rangesOf, within } from './evidence.js';
 import type { StoredProgress } from './ports.js';
+import type { Settings } from './settings.js';
 
 const VERSION = 1;
 
-export interface Progress {
-  /** The destination has each batch up to here. */
+/** A destination that shows the evidence has each batch up to the cursor, apart from those that were reported as deleted. */
+export interface Checkpoint {
   readonly cursor: SourcePosition | undefined;
-  /** The first batch of the segment that is no copy, if the loop has read it. It shows whether the source has deleted batches. */
-  readonly first: SourcePosition | undefined;
   /** It includes each copy up to the cursor, so the two are always stored together. */
   readonly evidence: readonly Claim[];
+}
+
+export interface Progress extends Checkpoint {
+  /** The first batch of the segment that is no copy, if the loop has read it. It shows whether the source has deleted batches. */
+  readonly first: SourcePosition | undefined;
+  /** A batch that a check has found waiting for its copy. It shows the same to a later process. */
+  readonly unconfirmed: SourcePosition | undefined;
+  /** The last checkpoint that has outlasted the lag of the destination's replicas. The host may have deleted the batches up to it. */
+  readonly lasting: Checkpoint | undefined;
+  /** How often any loop has moved the cursor back. */
+  readonly heals: number;
+  /** The keys whose ancestors are drained, or reported as pruned too early. */
+  readonly takenOver: readonly HashRange[];
   /**
    * For each range of keys, the evidence of the nearest drained ancestor that has some. Copies arrive in order, so a destination that
    * shows this evidence also has all older ancestors. The list stays when the ancestors are pruned.
@@ -28,10 +40,24 @@ export interface Progress {
 export const NO_PROGRESS: Progress = {
   cursor: undefined,
   first: undefined,
+  unconfirmed: undefined,
+  lasting: undefined,
+  heals: 0,
+  takenOver: [],
   evidence: [],
   inherited: [],
   drainedSeal: undefined,
 };
+
+/** True if the progress shows no read of a batch. */
+export function hasNoBatch({ cursor, first, heals }: Progress): boolean {
+  return cursor === undefined && first === undefined && heals === 0;
+}
+
+/** The position up to which a loop can have allowed the host to delete, according to stored progress. */
+export function releasedBy({ cursor, lasting }: Progress, { maxReplicaLagMs }: Settings): SourcePosition | undefined {
+  return maxReplicaLagMs === 0 ? later(cursor, lasting?.cursor) : lasting?.cursor;
+}
 
 /** The claims that the children of a drained segment inherit. */
 export function bequestOf(producer: string, { evidence, inherited }: Progress): readonly InheritedClaim[] {
@@ -51,13 +77,16 @@ export function withBequest(
 }
 
 export function formatProgress(producer: string, progress: Progress): StoredProgress {
-  const { cursor, first, evidence, inherited, drainedSeal } = progress;
+  const { first, unconfirmed, lasting, heals, takenOver, inherited, drainedSeal } = progress;
   const json = {
     version: VERSION,
     producer,
-    ...(cursor !== undefined && { cursor: formatSourcePosition(cursor) }),
+    ...formatCheckpoint(progress),
     ...(first !== undefined && { first: formatSourcePosition(first) }),
-    evidence: evidence.map(formatClaim),
+    ...(unconfirmed !== undefined && { unconfirmed: formatSourcePosition(unconfirmed) }),
+    ...(lasting !== undefined && { lasting: formatCheckpoint(lasting) }),
+    heals,
+    takenOver,
     inherited: inherited.map(formatClaim),
     ...(drainedSeal !== undefined && { drainedSeal }),
   };
@@ -67,17 +96,47 @@ export function formatProgress(producer: string, progress: Progress): StoredProg
 /** A host may store the progress by the id of a segment, which a restore can give to another segment. Such progress is ignored. */
 export function parseProgress(producer: string, json: unknown): Progress {
   if (json === undefined || json === null) return NO_PROGRESS;
-  if (!isRecord(json)) refuse('the stored progress', json, 'the object that saveProgress has got');
+  if (!isRecord(json) || Symbol.iterator in json)
+    refuse('the stored progress', json, 'the object that saveProgress has got');
   checkVersion('the stored progress', json.version, VERSION);
   if (json.producer !== undefined && json.producer !== producer) return NO_PROGRESS;
-  const { cursor, first, evidence = [], inherited = [], drainedSeal } = json;
-  return {
-    cursor: parsePosition(cursor),
+  const { first, unconfirmed, lasting, heals, takenOver = [], inherited = [], drainedSeal } = json;
+  const progress: Progress = {
+    ...parseCheckpoint(json),
     first: parsePosition(first),
-    evidence: recordsOf('evidence', evidence).map(parseClaim),
+    unconfirmed: parsePosition(unconfirmed),
+    lasting: lasting === undefined ? undefined : parseCheckpoint(lasting),
+    heals: checkInteger('heals', heals ?? 0),
+    takenOver: recordsOf('takenOver', takenOver).map(parseKeys),
     inherited: recordsOf('inherited', inherited).map(parseInheritedClaim),
     drainedSeal: drainedSeal === undefined ? undefined : checkInteger('drainedSeal', drainedSeal, -1),
   };
+  return heals === undefined ? takenOnTrust(progress, json.producer === undefined) : progress;
+}
+
+/**
+ * Progress without `heals` does not say what its host was allowed to delete. So all batches up to its cursor count as released, and all
+ * pruned ancestors as drained. A cursor that the host has written has no evidence, and stands for itself.
+ */
+function takenOnTrust(progress: Progress, isOfHost: boolean): Progress {
+  const { cursor } = progress;
+  if (cursor === undefined) return { ...progress, takenOver: [FULL_RANGE] };
+  const evidence = isOfHost ? [{ range: FULL_RANGE, upTo: cursor }] : progress.evidence;
+  return { ...progress, takenOver: [FULL_RANGE], lasting: { cursor, evidence } };
+}
+
+function formatCheckpoint({ cursor, evidence }: Checkpoint): StoredProgress & { readonly evidence: object[] } {
+  return { ...(cursor !== undefined && { cursor: formatSourcePosition(cursor) }), evidence: evidence.map(formatClaim) };
+}
+
+function parseCheckpoint(json: unknown): Checkpoint {
+  if (!isRecord(json)) refuse('`lasting` of the stored progress', json, 'an object');
+  const { cursor, evidence = [] } = json;
+  return { cursor: parsePosition(cursor), evidence: recordsOf('evidence', evidence).map(parseClaim) };
+}
+
+function parseKeys(range: unknown): HashRange {
+  return parseRange(range, 'a range of the progress', 'invalidState');
 }
 
 function formatClaim(claim: Claim): object {
@@ -86,10 +145,7 @@ function formatClaim(claim: Claim): object {
 }
 
 function parseClaim({ range, upTo }: Readonly<Record<string, unknown>>): Claim {
-  return {
-    range: parseRange(range, 'a range of the progress', 'invalidState'),
-    upTo: parseSourcePosition(upTo as string),
-  };
+  return { range: parseKeys(range), upTo: parseSourcePosition(upTo as string) };
 }
 
 function parseInheritedClaim(json: Readonly<Record<string, unknown>>): InheritedClaim {

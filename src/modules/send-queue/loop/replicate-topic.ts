@@ -1,4 +1,5 @@
 /** The loop for one topic and destination: the parts that its segments share, the work that it repeats, and its status. */
+import type { SourcePosition } from '../../entry/index.js';
 import { checkInteger, checkObject } from '../../errors.js';
 import type { Segment } from '../../layout/index.js';
 import type { MessageHashes } from '../../re-batcher/index.js';
@@ -44,6 +45,7 @@ export function replicateTopic<Data, Message extends MessageHashes>(
   checkPorts(source, destination);
   const settings = settingsOf(options, source.cluster);
   const run = new Run(options);
+  run.distinguishBy(`${source.cluster} ${settings.destinationCluster}`);
   const layout = new SharedCall(run, {
     name: 'layout',
     patienceMs: LAYOUT_PATIENCE_MS,
@@ -74,7 +76,11 @@ export function replicateTopic<Data, Message extends MessageHashes>(
 
   function check(): void {
     idleCheck.call.refresh();
-    for (const { state, source: segment } of tree.senders) if (state.type === 'copying') segment.watch.check();
+    for (const { state, source: segment } of tree.senders) {
+      if (state.type !== 'copying') continue;
+      segment.watch.check();
+      state.copier.reader.noteUnconfirmed();
+    }
   }
 
   function wake(segmentId?: number): void {
@@ -92,10 +98,15 @@ export function replicateTopic<Data, Message extends MessageHashes>(
     if (run.isOver || sender?.state.type !== 'drained') return false;
     const { segment: known, progress } = sender.source;
     if (known.createdAtMs !== segment.createdAtMs || known.sealedAtMs !== segment.sealedAtMs) return false;
-    const { maxReplicaLagMs } = settings;
-    const hasLasted = maxReplicaLagMs === 0 || idleCheck.intactAtMs >= sender.state.sinceMs + maxReplicaLagMs;
+    if (!sender.release.hasEndLasted || progress.saved !== progress.current) return false;
     // After the pruning, only the children can show that the destination has lost copies of this segment.
-    return hasLasted && progress.saved === progress.current && tree.childrenOf(sender).every(hasStoredItsInheritance);
+    return tree.childrenOf(sender).every(hasStoredItsInheritance);
+  }
+
+  function deletableUpTo(segmentId: number): SourcePosition | undefined {
+    const sender = tree.get(checkInteger('segmentId', segmentId));
+    const isOpen = sender?.state.type === 'copying' || sender?.state.type === 'drained';
+    return isOpen && !run.isOver ? sender.release.deletableUpTo : undefined;
   }
 
   function status(): ReplicationStatus {
@@ -122,12 +133,11 @@ export function replicateTopic<Data, Message extends MessageHashes>(
   const done = run.done.finally(() => {
     for (const sender of tree.senders) sender.close();
   });
-  return { done, wake, isDrained, status };
+  return { done, wake, isDrained, deletableUpTo, status };
 }
 
 function hasStoredItsInheritance<Data, Message extends MessageHashes>(child: SegmentSender<Data, Message>): boolean {
-  const { saved, current } = child.source.progress;
-  return child.state.type !== 'loading' && saved.inherited === current.inherited;
+  return child.state.type !== 'loading' && child.source.progress.hasSavedInheritance;
 }
 
 function isCaughtUp<Data, Message extends MessageHashes>({ state }: SegmentSender<Data, Message>): boolean {

@@ -2,12 +2,14 @@
 import { formatSourcePosition } from '../../entry/index.js';
 import type { Segment } from '../../layout/index.js';
 import type { MessageHashes } from '../../re-batcher/index.js';
-import { overlaps } from '../../ring/index.js';
-import { TICK_MS } from '../../tasks/index.js';
+import { coverTogether, overlaps } from '../../ring/index.js';
 import { Copier } from './copier.js';
-import { highestOf, intersection } from './evidence.js';
-import { giveUpAncestors, healOwnCopies } from './healing.js';
-import { bequestOf, withBequest } from './progress.js';
+import { highestOf, intersection, textOf } from './evidence.js';
+import { giveUpAncestors, Healer } from './healing.js';
+import { bequestOf, type Progress, withBequest } from './progress.js';
+import { giveUpPrunedParents, type PrunedSegment } from './pruned-parents.js';
+import { readBatches } from './reads.js';
+import { Release } from './release.js';
 import type { Run } from './run.js';
 import type { Shared } from './shared.js';
 import { SourceSegment } from './source-segment.js';
@@ -20,11 +22,13 @@ export type State<Data, Message extends MessageHashes> =
   /** The segment compares its progress with the destination, and heals a loss. */
   | { readonly type: 'opening'; readonly run: Run }
   | { readonly type: 'copying'; readonly run: Run; readonly copier: Copier<Data, Message> }
-  | { readonly type: 'drained'; readonly sinceMs: number };
+  | { readonly type: 'drained'; readonly run: Run };
 
 /** The other segments of the topic, as one segment needs them. */
 export interface Family<Sender> {
   parentsOf(sender: Sender): readonly Sender[];
+  /** Returns the ancestors that have left the layout before this loop has drained them, and forgets them for these keys. */
+  takePrunedAncestors(sender: Sender): readonly PrunedSegment[];
   /** Lets a segment go on, and then the descendants that have waited for it. */
   advance(sender: Sender): void;
   /** Lets these segments and their descendants compare their progress again. */
@@ -33,6 +37,8 @@ export interface Family<Sender> {
 
 export class SegmentSender<Data, Message extends MessageHashes> {
   readonly source: SourceSegment<Data, Message>;
+  readonly release: Release<Data>;
+  readonly #healer: Healer<Data, Message>;
   #state: State<Data, Message> = { type: 'loading' };
 
   constructor(
@@ -42,6 +48,8 @@ export class SegmentSender<Data, Message extends MessageHashes> {
   ) {
     this.source = new SourceSegment(shared, segment);
     const { progress } = this.source;
+    this.release = new Release(progress, shared.settings.maxReplicaLagMs);
+    this.#healer = new Healer(shared, this.source);
     progress.run.start(async () => {
       await progress.start();
       if (progress.run.isOver) return;
@@ -65,7 +73,7 @@ export class SegmentSender<Data, Message extends MessageHashes> {
     const { segment, progress } = this.source;
     // The descendants check the copies of a drained segment, so a start asks the destination nothing about old segments.
     if (segment.state === 'sealed' && progress.current.drainedSeal === segment.sealedAtMs) {
-      this.#state = { type: 'drained', sinceMs: this.shared.run.nowMs };
+      this.#becomeDrained();
       return;
     }
     const run = this.source.newJob();
@@ -78,8 +86,22 @@ export class SegmentSender<Data, Message extends MessageHashes> {
     if (this.#state.type === 'loading') return;
     this.#stop();
     this.#state = { type: 'waiting' };
+    this.release.reset();
     const { progress } = this.source;
     if (progress.current.drainedSeal !== undefined) progress.update({ drainedSeal: undefined });
+  }
+
+  /** Takes a check that has found all copies of `progress`. */
+  takeCheck(progress: Progress, startMs: number): void {
+    const state = this.#state;
+    if (state.type !== 'drained' || this.release.hasEndLasted) return this.release.takeCheck(progress, startMs);
+    const { run } = state;
+    // The last read is still being retried.
+    if (run.failure !== undefined) return;
+    run.start(async () => {
+      if (await this.#hasGrown(run)) this.family.reopen([this]);
+      else if (!run.isOver) this.release.takeCheck(progress, startMs);
+    });
   }
 
   close(): void {
@@ -101,15 +123,17 @@ export class SegmentSender<Data, Message extends MessageHashes> {
 
   #obstacle(): Pick<ReplicatedSegment, 'blockedBy' | 'failure'> {
     const state = this.#state;
-    const ofSender = 'run' in state ? state.run.failure : undefined;
+    const ofSender = state.type === 'opening' || state.type === 'copying' ? state.run.failure : undefined;
     if (ofSender !== undefined) {
       return { blockedBy: ofSender.code === 'blocked' ? 'batch' : 'destination', failure: ofSender.message };
     }
+    if (this.#healer.failure !== undefined) return { blockedBy: 'destination', failure: this.#healer.failure };
     const copier = state.type === 'copying' ? state.copier : undefined;
     const ofReader = copier && (copier.reader.run.failure?.message ?? this.shared.layout.failure);
-    const failure = ofReader ?? this.source.progress.run.failure?.message;
+    const ofEnd = state.type === 'drained' ? state.run.failure?.message : undefined;
+    const failure = ofReader ?? ofEnd ?? this.source.progress.run.failure?.message;
     if (failure !== undefined) return { blockedBy: 'source', failure };
-    return { blockedBy: state.type === 'waiting' ? 'parents' : copier?.blockedBy, failure: undefined };
+    return { blockedBy: state.type === 'waiting' ? 'parents' : copier?.blockedBy, failure: copier?.budgetFailure };
   }
 
   #inheritFrom(parent: SourceSegment<Data, Message>): void {
@@ -118,16 +142,14 @@ export class SegmentSender<Data, Message extends MessageHashes> {
     const keys = intersection(parent.segment.range, segment.range);
     const inherited = withBequest(progress.current.inherited, bequest, keys);
     if (inherited !== progress.current.inherited) progress.update({ inherited });
+    if (coverTogether(progress.current.takenOver, keys)) return;
+    const takenOver = [...progress.current.takenOver, keys];
+    progress.update({ takenOver: coverTogether(takenOver, segment.range) ? [segment.range] : takenOver });
   }
 
   async #open(run: Run): Promise<void> {
     const { shared, source, family } = this;
-    let comparison = await source.compare(run);
-    if (comparison.losses !== undefined) {
-      // The destination reads its layout and its windows without a transaction, so one view can miss windows during a layout change.
-      await run.sleep(TICK_MS);
-      comparison = await source.compare(run);
-    }
+    const comparison = await this.#healer.compare(run);
     if (run.isOver) return;
     const { view, losses = { own: [], inherited: [] } } = comparison;
 
@@ -136,20 +158,40 @@ export class SegmentSender<Data, Message extends MessageHashes> {
     });
     if (parents.length > 0) return family.reopen(parents);
     if (losses.inherited.length > 0) giveUpAncestors(source, run, { view, lost: losses.inherited });
-    if (losses.own.length > 0) await healOwnCopies(shared, source, run, { view, lost: losses.own });
+    if (losses.own.length > 0) await this.#healer.heal(run, view, losses.own);
+    await giveUpPrunedParents(source, run, { view, pruned: () => family.takePrunedAncestors(this) });
     if (run.isOver) return;
 
     const lastCopy = highestOf(view.evidenceOf(source.producer, source.segment.range));
     if (lastCopy !== undefined && losses.own.length === 0) source.watch.takeCopy(lastCopy);
     const events = { onDrained: () => this.#takeEnd(), onSuspicion: () => family.reopen([this]) };
     this.#state = { type: 'copying', run, copier: new Copier(shared, source, run, view, events) };
+    run.start(() => this.#healer.awaitProof(run, events.onSuspicion));
   }
 
   #takeEnd(): void {
     this.#stop();
-    this.#state = { type: 'drained', sinceMs: this.shared.run.nowMs };
+    this.#healer.takeProof();
     this.source.progress.update({ drainedSeal: this.source.segment.sealedAtMs });
+    this.#becomeDrained();
     this.family.advance(this);
+  }
+
+  #becomeDrained(): void {
+    this.#state = { type: 'drained', run: this.source.newJob() };
+    this.release.takeEnd(this.shared.run.nowMs);
+  }
+
+  /** The first empty read after the seal ends a segment. A read from a replica that lags does so too early. */
+  async #hasGrown(run: Run): Promise<boolean> {
+    const { segment, progress } = this.source;
+    const read = { segment, after: progress.current.cursor, maxBatches: 1, isPoll: true };
+    const [late] = (await readBatches(this.shared, run, read)).batches;
+    if (late === undefined || run.isOver) return false;
+    const problem = `read has returned the batch ${textOf(late.position)} after the end of the sealed segment`;
+    const advice = 'Read from the primary of your store, and take no write after the seal';
+    run.report('callFailed', `${problem}. It is copied now, perhaps after later messages of its keys. ${advice}`);
+    return true;
   }
 
   #stop(): void {

@@ -1,7 +1,9 @@
 /** One segment of the source, with all that lasts for as long as the layout has it. */
 import { producerKey } from '../../dedup-keys/index.js';
 import type { Segment } from '../../layout/index.js';
+import { TICK_MS } from '../../tasks/index.js';
 import type { DescribedSource } from '../receiver/messages.js';
+import { Deletions } from './deletions.js';
 import { type Losses, lossesIn, sourcesOf } from './losses.js';
 import { Pauses } from './pauses.js';
 import type { Progress } from './progress.js';
@@ -20,6 +22,7 @@ export class SourceSegment<Data, Message> {
   readonly producer: string;
   readonly progress: ProgressKeeper<Data>;
   readonly watch: SourceWatch<Data, Message>;
+  readonly deletions: Deletions<Data, Message>;
   readonly pauses: Pauses;
 
   /** `segment` follows the layout. Its id, creation time and range stay the same. */
@@ -28,8 +31,10 @@ export class SourceSegment<Data, Message> {
     public segment: Segment,
   ) {
     this.producer = producerKey(shared.source.cluster, segment);
-    this.progress = new ProgressKeeper(this.newJob(), shared.source, this);
+    shared.run.distinguishBy(this.producer);
+    this.progress = new ProgressKeeper(this.newJob(), shared.source, this, (stored) => this.watch.takeStored(stored));
     this.watch = new SourceWatch(this.newJob(), shared, this);
+    this.deletions = new Deletions(shared, this);
     this.pauses = new Pauses(segment.range);
   }
 
@@ -38,12 +43,23 @@ export class SourceSegment<Data, Message> {
   }
 
   /** Asks the destination for a view, and compares it with the evidence from before that request. */
+  async compareOnce(): Promise<Comparison> {
+    const progress = this.progress.current;
+    const view = await askForView(this.shared, this.sourcesOf(progress));
+    return { view, losses: this.lossesIn(view, progress) };
+  }
+
+  /** Retries until the destination answers. */
   compare(run: Run): Promise<Comparison> {
-    return run.insist('describe', async () => {
-      const progress = this.progress.current;
-      const view = await askForView(this.shared, this.sourcesOf(progress));
-      return { view, losses: this.lossesIn(view, progress) };
-    });
+    return run.insist('describe', () => this.compareOnce());
+  }
+
+  /** The destination reads its layout and its windows without a transaction, so one view can miss windows during a layout change. */
+  async compareTwice(run: Run): Promise<Comparison> {
+    const comparison = await this.compare(run);
+    if (comparison.losses === undefined) return comparison;
+    await run.sleep(TICK_MS);
+    return this.compare(run);
   }
 
   sourcesOf(progress: Progress): DescribedSource[] {

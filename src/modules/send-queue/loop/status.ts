@@ -1,4 +1,5 @@
 /** The reports and the status of `replicateTopic`. Positions are text, so that a report or a status can be logged as JSON. */
+import type { SourcePosition } from '../../entry/index.js';
 import type { Segment } from '../../layout/index.js';
 
 /** An `Error` that says what has happened, and where. The loop goes on after each report. */
@@ -7,13 +8,13 @@ export interface ReplicationReport extends Error {
     | 'callFailed'
     /** A call of the host has not answered for a minute. */
     | 'callOverdue'
-    /** The destination has refused the copies of a segment for some seconds, for example because a layout change is incomplete. */
+    /** The destination has refused the copies of a segment for some seconds, for example because a layout change is incomplete, or it keeps no windows. */
     | 'refused'
     /** A batch must be re-batched, and cannot be. It is retried, and blocks its segment. `cause` has the error. */
     | 'blocked'
     /** The destination has lost copies, by a restore or a failover. They are sent again. */
     | 'restored'
-    /** The destination has lost copies, and the source has deleted batches that were, or can have been, among them. */
+    /** The source has deleted batches that the destination lacks, or can lack: before their copy, or before a restore was healed. */
     | 'trimmed'
     /** The source has lost batches or a layout change, by a restore or a failover. Their copies stay on the destination. */
     | 'sourceRestored'
@@ -67,7 +68,7 @@ export interface ReplicationStatus {
 
 /** A running `replicateTopic`. */
 export interface TopicReplication {
-  /** Resolves after the signal has aborted, and rejects if `onError` or `wait` has thrown. */
+  /** Resolves after the signal has aborted, and rejects if `onError` or `wait` has thrown, or the loop itself. */
   readonly done: Promise<void>;
   /**
    * Reads new batches now, instead of at the next poll: those of one segment, or the layout and all segments. It only shortens the
@@ -79,5 +80,11 @@ export interface TopicReplication {
    * `maxReplicaLagMs`. Pass the segment from your current layout. Prune it only when this is true for each destination.
    */
   isDrained(segment: Segment): boolean;
+  /**
+   * The position up to which, inclusively, this destination no longer needs the batches of a segment: it has had them for
+   * `maxReplicaLagMs`, and a check has found them after that. Undefined means that it can need them all. Delete only up to the lowest
+   * position of all destinations.
+   */
+  deletableUpTo(segmentId: number): SourcePosition | undefined;
   status(): ReplicationStatus;
 }

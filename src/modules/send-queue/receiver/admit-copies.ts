@@ -1,8 +1,13 @@
 /** Decides which copies of a request the destination must store. */
 import { type DedupSnapshot, DedupWindow, type Offer, parseOffer } from '../../dedup-keys/index.js';
-import { checkInteger, checkList, checkObject, IsthmusError, messageOf, refuseArgument } from '../../errors.js';
-import { checkProducerKey } from './checks.js';
+import { checkInteger, checkObject, IsthmusError, messageOf, refuseArgument } from '../../errors.js';
+import type { InheritedClaim } from '../loop/evidence.js';
+import { type Ancestry, ancestryOf, parseAncestors, takeWindow } from './ancestry.js';
+import { checkCopyList, checkProducerKey } from './checks.js';
 import type { CopyAnswer, CopyRequest, RequestedCopy, SegmentResponse } from './messages.js';
+
+/** Each ancestor costs the host a transaction. Each of the 65,536 hashes has at most one nearest ancestor. */
+const MAX_ANCESTORS = 2 ** 16;
 
 /** A copy that `copiesBySegment` has checked. */
 export interface CheckedCopy<Data> {
@@ -14,8 +19,12 @@ export interface CheckedCopy<Data> {
 /** The copies of one request for one segment. They are stored together. */
 export interface SegmentCopies<Data> {
   readonly segmentId: number;
+  /** Read the window for this key. It can differ from the key of the request. */
   readonly producer: string;
+  /** The list is empty if the element only checks the window of an ancestor. */
   readonly copies: readonly CheckedCopy<Data>[];
+  /** @internal */
+  readonly ancestry?: Ancestry;
 }
 
 /** The state of the segment for which copies have arrived. */
@@ -36,33 +45,52 @@ export interface CopiesAdmission<Data> {
 }
 
 /**
- * Checks a whole request, and groups its copies by segment, in the order of the ids. Throws `invalidArgument` or
- * `invalidPosition` for a malformed request, so that nothing of it is stored. It does not look into the batches.
+ * Checks a whole request, and groups its copies by segment, in the order of the ids. Handle the elements one after the other:
+ * the first copies of a source segment follow an element for each of its nearest ancestors, which checks that no failover has removed
+ * their copies. Throws `invalidArgument` or `invalidPosition` for a malformed request, and `tooLarge` for more than 1,048,576 copies,
+ * 65,536 segments or 65,536 ancestors, so that nothing of it is stored. It does not look into the batches.
  */
 export function copiesBySegment<Data>(request: CopyRequest<Data>): SegmentCopies<Data>[] {
   checkObject('the request', request);
   const { producer, copies } = request;
   checkProducerKey('the producer of the request', producer);
-  checkList('the copies of the request', copies);
-  const bySegment = new Map<number, CheckedCopy<Data>[]>();
+  checkCopyList(copies);
+  const bySegment = new Map<number, { readonly copies: CheckedCopy<Data>[]; readonly ancestors: InheritedClaim[] }>();
+  let ancestorCount = 0;
   for (const [i, copy] of copies.entries()) {
-    const checked = checkedCopy(`copies[${i}]`, copy);
-    const ofSegment = bySegment.get(copy.segmentId);
-    if (ofSegment === undefined) bySegment.set(copy.segmentId, [checked]);
-    else ofSegment.push(checked);
+    const { ancestors, ...checked } = checkedCopy(`copies[${i}]`, copy);
+    ancestorCount += ancestors.length;
+    if (ancestorCount > MAX_ANCESTORS) {
+      throw new IsthmusError('tooLarge', `the offers of the request must name at most ${MAX_ANCESTORS} ancestors`);
+    }
+    // Only the first copy for a segment can lack a previous copy.
+    const ofSegment = bySegment.get(copy.segmentId) ?? { copies: [], ancestors };
+    bySegment.set(copy.segmentId, ofSegment);
+    ofSegment.copies.push(checked);
   }
-  const groups = Array.from(bySegment, ([segmentId, ofSegment]) => ({ segmentId, producer, copies: ofSegment }));
-  return groups.sort((a, b) => a.segmentId - b.segmentId);
+  const groups = [...bySegment].sort(([a], [b]) => a - b);
+  return groups.flatMap(([segmentId, { copies: ofSegment, ancestors }]) => {
+    const element = { segmentId, producer, copies: ofSegment };
+    return ancestors.length === 0 ? [element] : afterAncestors(element, ancestryOf(ancestors));
+  });
 }
 
-function checkedCopy<Data>(name: string, copy: RequestedCopy<Data>): CheckedCopy<Data> {
+function afterAncestors<Data>(element: SegmentCopies<Data>, ancestry: Ancestry): SegmentCopies<Data>[] {
+  const checks = Array.from(ancestry.claims.keys(), (producer) => ({ ...element, producer, copies: [], ancestry }));
+  return [...checks, { ...element, ancestry }];
+}
+
+function checkedCopy<Data>(
+  name: string,
+  copy: RequestedCopy<Data>,
+): CheckedCopy<Data> & { ancestors: InheritedClaim[] } {
   checkObject(name, copy);
   const { segmentId, createdAtMs, offer, data } = copy;
   checkInteger(`${name}.segmentId`, segmentId);
   checkInteger(`${name}.createdAtMs`, createdAtMs);
   if (data === undefined || data === null) refuseArgument(`${name}.data`, data, 'a batch');
   try {
-    return { createdAtMs, offer: parseOffer(offer), data };
+    return { createdAtMs, offer: parseOffer(offer), data, ancestors: parseAncestors(offer) };
   } catch (cause) {
     const code = cause instanceof IsthmusError ? cause.code : 'invalidArgument';
     throw new IsthmusError(code, `${name}: ${messageOf(cause)}`, { cause });
@@ -99,14 +127,17 @@ export function admitCopies<Data>(
     refuseArgument('copies', copies, 'an element of the result of copiesBySegment');
   }
   if (segment !== undefined) checkSegment(segment);
-  const { segmentId, producer } = copies;
+  const { segmentId, producer, ancestry } = copies;
   const window = snapshot === undefined || snapshot === null ? new DedupWindow() : DedupWindow.restore(snapshot);
+  if (ancestry !== undefined) takeWindow(ancestry, producer, window);
+  const lacksAncestor = ancestry !== undefined && ancestry.missing.size > 0;
   const batches: Data[] = [];
 
   const answers = copies.copies.map(({ createdAtMs, offer, data }): CopyAnswer => {
     if (segment === undefined || segment.isSealed || segment.createdAtMs !== createdAtMs) return 'sealed';
     const answer = window.offer(producer, offer);
     if (answer.type !== 'accept') return answer.type;
+    if (lacksAncestor) return 'gap';
     answer.commit();
     batches.push(data);
     return 'stored';

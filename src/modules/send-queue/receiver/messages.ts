@@ -52,7 +52,7 @@ export interface CopyRequest<Data> {
 /** Only `stored` and `duplicate` confirm a copy. After any other answer, the sender asks for the segments, and plans again. */
 export type CopyAnswer = 'stored' | 'duplicate' | 'sealed' | 'gap' | 'partial';
 
-/** The answers of one segment, in the order of its copies. The response to a `CopyRequest` has one for each segment. */
+/** The answers of one segment, in the order of its copies. The response to a `CopyRequest` has one for each element of `copiesBySegment`. */
 export interface SegmentResponse {
   readonly segmentId: number;
   readonly answers: readonly CopyAnswer[];

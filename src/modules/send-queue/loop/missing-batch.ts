@@ -1,0 +1,31 @@
+/** Decides why the source no longer has a batch that the loop has seen. */
+import { isAfter, type SourcePosition } from '../../entry/index.js';
+import { hasNoBatch, type Progress } from './progress.js';
+import type { Retention } from './reads.js';
+
+export interface MissingBatch {
+  readonly position: SourcePosition;
+  readonly isCopy: boolean;
+  /** What the read that has missed the batch says about deletions. */
+  readonly retention: Retention | undefined;
+  /** True if the segment still has an earlier batch. */
+  readonly hasEarlier: boolean;
+  /** The progress that this loop had stored before it looked for the batch. */
+  readonly saved: Progress;
+  /** The progress that the store has shown after that, before this loop wrote it again. A restore takes it back too. */
+  readonly stored: Progress;
+  /** The host was allowed to delete up to here. */
+  readonly releasedUpTo: SourcePosition | undefined;
+}
+
+/** True if no deletion explains the loss. */
+export function provesRestore(missing: MissingBatch): boolean {
+  const { position, isCopy, retention, hasEarlier, saved, stored, releasedUpTo } = missing;
+  if (!isAfter(position, releasedUpTo)) return false;
+  const hasFallen = stored.heals <= saved.heals && isAfter(saved.cursor, stored.cursor);
+  // A host names each batch that it deletes, apart from copies.
+  if (retention !== undefined) return isAfter(position, retention.deletedUpTo) && (!isCopy || hasFallen);
+
+  // A host can delete what the destination has, in any order. It deletes other batches only if they are the oldest.
+  return isAfter(position, stored.cursor) && (hasEarlier || hasFallen || hasNoBatch(stored));
+}
