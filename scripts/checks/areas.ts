@@ -80,6 +80,7 @@ const TABLE = {
       'without Pulsar: all fixed seeds, large loads, killed processes, the types of the tests, and the API reference',
     minutes: 45,
     tools: ['postgres', 'redis'],
+    isPacked: true,
     steps: [
       project('heavy'),
       project('mocked'),

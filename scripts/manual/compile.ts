@@ -12,8 +12,6 @@ export function programIn(home: string, files: readonly string[]): ts.Program {
 }
 
 export interface TypeFault {
-  /** The number of the compiler's message, such as 2307. */
-  readonly code: number;
   /** The first line has the number 1. */
   readonly line: number;
   readonly text: string;
@@ -23,8 +21,7 @@ export function typeFaultsOf(program: ts.Program, path: string): TypeFault[] {
   const file = program.getSourceFile(path);
   if (file === undefined) throw new Error(`the compiler has not loaded ${path}`);
   return [...program.getSyntacticDiagnostics(file), ...program.getSemanticDiagnostics(file)].map(
-    ({ code, start = 0, messageText }) => ({
-      code,
+    ({ start = 0, messageText }) => ({
       line: file.getLineAndCharacterOfPosition(start).line + 1,
       text: ts.flattenDiagnosticMessageText(messageText, '\n'),
     }),

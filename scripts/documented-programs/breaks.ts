@@ -1,0 +1,9 @@
+/** The deliberate breaks since the last release, each with its upgrade step. Empty the list after a release. */
+import type { Break } from './upgrade.js';
+
+export const BREAKS: readonly Break[] = [
+  {
+    step: 'Leave out `--redirect`',
+    edits: [{ files: ['docs/reference/commands.md'], from: '`--redirect`, ', to: '' }],
+  },
+];
