@@ -173,6 +173,18 @@ describe('the size of a request', () => {
     expect(response.flatMap(({ windows }) => windows.map(({ segmentId }) => segmentId))).toEqual([0, 63]);
   });
 
+  it('too many copies are refused before any of them is checked', () => {
+    const request = { producer: 'east', copies: Array(2 ** 20 + 1).fill(null) };
+    const message = 'the request has 1048577 copies: must have at most 1048576';
+    expect(() => copiesBySegment(request)).toThrow(expect.objectContaining({ code: 'tooLarge', message }));
+  });
+
+  it('copies for as many segments as a layout can have are accepted, and for one more refused', () => {
+    const copies = Array.from({ length: 2 ** 16 + 1 }, (_, segmentId) => copy(0, segmentId));
+    expect(copiesBySegment({ producer: 'east', copies: copies.slice(1) })).toHaveLength(2 ** 16);
+    expect(() => copiesBySegment({ producer: 'east', copies })).toThrow('the request has 65537 segments');
+  });
+
   it('more sources are refused before any read', async () => {
     const readWindow = vi.fn();
     const response = describeSegments({ cluster: 'west', sources: sourcesOf(2 ** 17 + 1) }, 'west', layout, readWindow);

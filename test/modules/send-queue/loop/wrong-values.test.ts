@@ -80,11 +80,13 @@ describe('a wrong result', () => {
     ['read', 'null as a batch', () => [null], /the batch is null/],
     ['loadProgress', 'a number as the cursor', () => ({ cursor: 5 }), /loadProgress has failed.*position 5/],
     ['loadProgress', 'a list of rows', () => [{}], /must be the object that saveProgress has got/],
+    ['loadProgress', 'bytes', () => Buffer.from('{}'), /must be the object that saveProgress has got/],
     ['loadProgress', 'a seal as text', () => ({ drainedSeal: '1' }), /drainedSeal is "1"/],
-    ['describe', 'an id as text', first({ segmentId: '0' }), /segmentId is "0"/],
+    ['describe', 'an id as text', first({ segmentId: '0' }), /describe has failed.*segmentId is "0"/],
     ['describe', 'a creation time as text', first({ createdAtMs: '1' }), /createdAtMs is "1"/],
     ['describe', 'no windows', first({ windows: undefined }), /windows is undefined/],
     ['describe', 'a window as text', first({ windows: [{ producer: 'a', snapshot: '{}' }] }), /dedup snapshot "{}"/],
+    ['describe', 'a window without its producer', first({ windows: [{ snapshot: { producers: {} } }] }), /producer/],
     ['describe', 'a body that is not parsed', (real) => JSON.stringify(real), /must be an array/],
     ['store', 'an id as text', first({ segmentId: '0' }), /one answer of admitCopies/],
     ['store', 'a promise for each segment', (real) => real.map(async (one) => one), /must be a list with/],
@@ -165,7 +167,8 @@ describe('a wrong budget', () => {
     const loop = stage.start({ budget });
     await stage.pass(10_000);
     expect(stage.reports[0]).toMatchObject({ code: 'callFailed', cause: new Error('broken') });
-    expect(loop.status()).toMatchObject({ isCaughtUp: false, segments: [{ blockedBy: 'budget' }] });
+    const failure = 'replicating segment 0: budget.acquire has failed: broken';
+    expect(loop.status()).toMatchObject({ isCaughtUp: false, segments: [{ blockedBy: 'budget', failure }] });
     expect(stage.west.values()).toEqual(['0']);
     budget.acquire = GENEROUS.acquire;
     await stage.pass(6_000);
