@@ -97,7 +97,9 @@ export function answersTo<Data, Message>(
   if (!Array.isArray(response) || !response.every((one) => isRecord(one) && Array.isArray(one.answers))) {
     refuseArgument('the response', response, 'a list with the `response` of admitCopies for each segment');
   }
-  const left = new Map(response.map(({ segmentId, answers }) => [segmentId, answers.values()]));
+  // The check of an ancestor has no answers, and the id of the segment that it precedes.
+  const answered = response.filter(({ answers }) => answers.length > 0);
+  const left = new Map(answered.map(({ segmentId, answers }) => [segmentId, answers.values()]));
   const answers = request.map(({ target }) => left.get(target.segmentId)?.next().value);
   const count = response.reduce((sum, one) => sum + one.answers.length, 0);
   if (count === request.length && answers.every((answer) => ANSWERS.includes(answer))) return answers as CopyAnswer[];
