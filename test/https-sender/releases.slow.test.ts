@@ -3,8 +3,7 @@ import { mkdtempSync, readFileSync, rmSync, truncateSync, writeFileSync } from '
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
-import { createLayout } from 'isthmus';
-import { openStore } from 'isthmus/adapters/lmdb';
+import { lmdbStorage } from 'isthmus/adapters/lmdb';
 import {
   CredentialKeys,
   createHttpsSender,
@@ -18,6 +17,7 @@ import {
 import { type FakeTarget, startFakeTarget } from 'isthmus/https-sender/testing';
 import { open } from 'lmdb';
 import { describe, expect, it, onTestFinished } from 'vitest';
+import { brokerOn } from '../support/storage.js';
 import { Cursors, Metadata, Parents, Stage } from './runtime/stage.js';
 import { eventually } from './wait.js';
 
@@ -157,7 +157,7 @@ describe('a folder that the sender cannot read', () => {
     ['has a format that is no number', 'program', put('format', 'one'), /its format number is "one"/],
     ['has a damaged list of links', 'program', put('registry', { links: 7 }), /is damaged/],
     ['belongs to another program', undefined, put('user/1', 'anna'), /other data, with the key "user\/1"/],
-    ['contains topics', undefined, async (folder) => (await openStore(folder)).close(), /a folder of its own/],
+    ['contains topics', undefined, async (folder) => (await lmdbStorage(folder)).close(), /a folder of its own/],
     ['is not of LMDB', undefined, (folder) => writeFileSync(data(folder), 'x'.repeat(9_000)), /not an LMDB file/],
     ['is cut off', 'program', (folder) => truncateSync(data(folder), 5_000), /truncated/],
   ])('a folder that %s is refused, and stays unchanged', async (_, name, prepare, message) => {
@@ -169,12 +169,12 @@ describe('a folder that the sender cannot read', () => {
     expect(readFileSync(data(folder)).equals(before)).toBe(true);
   });
 
-  it('a folder of topics that this process has open is refused, and its store keeps working', async () => {
+  it('a folder of topics that this process has open is refused, and its storage keeps working', async () => {
     const folder = folderWith();
-    const topics = await openStore(folder);
+    const storage = await lmdbStorage(folder);
     await expect(openSenderStore(folder)).rejects.toThrow(/a folder of its own/);
-    await topics.topic({ topic: 'orders', cluster: 'a', layout: createLayout({ nowMs: 1 }) });
-    await topics.close();
+    await (await brokerOn(storage)).createTopic('orders');
+    await storage.close();
   });
 });
 

@@ -1,8 +1,16 @@
 /** The entries that `lmdb-writer.ts` replicates. Each encodes its source segment id and a sequence number. */
 import type { EntryBuffers, SourcePosition } from 'isthmus';
+import { lmdbStorage } from 'isthmus/adapters/lmdb';
+import { openBroker } from 'isthmus/adapters/storage';
 import { formatSourcePosition } from 'isthmus/core';
 
 export const SOURCES = [0, 1];
+
+export async function openTopic(folder: string) {
+  const storage = await lmdbStorage(folder);
+  const broker = await openBroker(storage, { cluster: 'a', remotes: [] });
+  return { storage, topic: await broker.createTopic('orders', { segments: 2 }) };
+}
 
 /** Converts an entry's sequence number, starting at 1, to its source position. */
 export function sourcePosition(number: number): SourcePosition {

@@ -1,6 +1,5 @@
-/** The three users of LMDB, each as a log to which a test appends. */
-import { createLayout } from 'isthmus';
-import { lmdbStorage, openStore } from 'isthmus/adapters/lmdb';
+/** The two users of LMDB, each as a log to which a test appends. */
+import { lmdbStorage } from 'isthmus/adapters/lmdb';
 import { openSenderStore } from 'isthmus/https-sender';
 
 export interface Writer {
@@ -25,15 +24,6 @@ export const USERS = {
         })),
       count: async () => (await storage.read('log', 0, { maxEntries: 1e6, maxBytes: 1e9 })).length,
       close: storage.close,
-    };
-  },
-  async openStore(folder: string): Promise<Writer> {
-    const store = await openStore(folder);
-    const topic = await store.topic({ topic: 'log', cluster: 'a', layout: createLayout({ nowMs: 1 }) });
-    return {
-      write: (n) => topic.append(0, { head: Uint8Array.of(1), payload: bytesOf(n) }),
-      count: async () => [...topic.entries(0)].length,
-      close: () => store.close(),
     };
   },
   async openSenderStore(folder: string): Promise<Writer> {

@@ -7,7 +7,7 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { createExchangeHandler, createLayout, type SendResult, writeEntry } from 'isthmus';
 import { createHttpExchangeHandler, createHttpRemoteTopic, nodeListener } from 'isthmus/adapters/http';
-import { lmdbStorage, openStore } from 'isthmus/adapters/lmdb';
+import { lmdbStorage } from 'isthmus/adapters/lmdb';
 import { MemoryTopic, memoryStorage } from 'isthmus/adapters/memory';
 import { openBroker } from 'isthmus/adapters/storage';
 import { describe, expect, it, onTestFinished } from 'vitest';
@@ -17,7 +17,7 @@ import { storeFolder } from '../support/lmdb.js';
 
 const today = {
   ...{ createHttpExchangeHandler, createHttpRemoteTopic, nodeListener },
-  ...{ lmdbStorage, openStore, MemoryTopic, memoryStorage, openBroker },
+  ...{ lmdbStorage, MemoryTopic, memoryStorage, openBroker },
 };
 const folders = ['http', 'lmdb', 'memory', 'storage'].map((name) => `adapters/${name}`);
 const layout = createLayout({ segments: 1, nowMs: 1 });
@@ -40,15 +40,6 @@ describe.each(await bothVersions(today, folders))('%s', (_, sdk) => {
     const storage = await sdk.lmdbStorage(newPath());
     expect(await sendThrough(sdk, storage)).toEqual([0, 1, 2]);
     await storage.close();
-  });
-
-  it('a topic of openStore', async () => {
-    stopTimers();
-    const store = await sdk.openStore(newPath());
-    const topic = await store.topic({ topic: 'orders', cluster: 'east', layout });
-    await topic.append(0, buffers);
-    expect([...topic.entries(0)]).toHaveLength(1);
-    await store.close();
   });
 
   it('a copy over HTTP into a topic in memory', async () => {

@@ -4,7 +4,5 @@
  *
  * @packageDocumentation
  */
-export type { AppendResult } from './append-result.js';
+export { type MigrateStoreOptions, migrateStore } from './migration/migrate.js';
 export { type LmdbStorage, lmdbStorage } from './storage.js';
-export { type LmdbStore, type LmdbTopicOptions, openStore } from './store.js';
-export type { AppendOffer, LmdbTopic } from './topic.js';

@@ -1,5 +1,5 @@
 /** A topic as the destination of a replicator that can open its storage, so that no HTTP is needed. */
-import { DedupWindow, producerKey } from '../../modules/dedup-keys/index.js';
+import { DedupWindow, producerKey, type SegmentIdentity } from '../../modules/dedup-keys/index.js';
 import { joinBuffers } from '../../modules/entry/index.js';
 import type { Layout } from '../../modules/layout/index.js';
 import {
@@ -16,6 +16,7 @@ import {
 } from '../../platform/index.js';
 import type { RemoteTopic, Send, SendResult } from '../../ports/index.js';
 import type { TopicStore } from './topic-store.js';
+import { dateSource, isUndated } from './undated-sources.js';
 import { withWindow } from './window-size.js';
 
 /** The producers that are open, by broker. Between processes, the dedup window keeps an entry from being stored twice. */
@@ -36,8 +37,12 @@ export function remoteTopic(topic: TopicStore, from: string): RemoteTopic {
   let known: Layout | undefined;
 
   /** Returns undefined if the segment was pruned. */
-  const look = async (segmentId: number) => {
-    const values = await records.read([keys.topic, keys.segment(segmentId)]);
+  const look = async (source: SegmentIdentity, segmentId: number) => {
+    const read = () => records.read([keys.topic, keys.segment(segmentId)]);
+    const first = await read();
+    const values = isUndated(topic.stateIn(first), from, source)
+      ? await dateSource(topic, from, source).then(read)
+      : first;
     const createdAtMs = topic.stateIn(values).layout.segments.get(segmentId)?.createdAtMs;
     const segment = values.get(keys.segment(segmentId));
     if (segment === undefined) return undefined;
@@ -57,7 +62,7 @@ export function remoteTopic(topic: TopicStore, from: string): RemoteTopic {
       }
     },
     async open(source, segmentId, onResult) {
-      const found = await look(segmentId).catch(unavailable);
+      const found = await look(source, segmentId).catch(unavailable);
       if (found?.type === 'unavailable') return found;
       if (found === undefined || found.sealed) return SEALED;
       const name = producerKey(from, source);
@@ -74,7 +79,7 @@ export function remoteTopic(topic: TopicStore, from: string): RemoteTopic {
       return { type: 'opened', producer, ...(watermark && { watermark }) };
     },
     async watermark(source, segmentId) {
-      const found = await look(segmentId).catch(unavailable);
+      const found = await look(source, segmentId).catch(unavailable);
       if (found?.type !== 'found') return found ?? { type: 'pruned' };
       return watermarkIn(found.window, producerKey(from, source));
     },

@@ -123,7 +123,7 @@ function apply(changes: Changes, cursors: Cursors, pruned: Cursors): CursorWrite
   return { type: 'written' };
 }
 
-const formatted = (cursors: Cursors): StoredCursors | undefined =>
+export const formatted = (cursors: ReadonlyMap<number, CursorRecord>): StoredCursors | undefined =>
   cursors.size === 0
     ? undefined
     : Object.fromEntries(Array.from(cursors, ([segmentId, record]) => [segmentId, formatCursor(record)]));

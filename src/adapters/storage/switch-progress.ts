@@ -54,14 +54,23 @@ export class SubscriptionProgress {
 
   /** Both records for the given segments. */
   format(generation: number, segmentIds: readonly number[]): readonly [SubscriptionRecord, AheadRecord] {
-    const all = segmentIds.map((segmentId) => [segmentId, this.of(segmentId)] as const);
-    const next = Object.fromEntries(all.flatMap(([id, { place }]) => (place > 0 ? [[id, place]] : [])));
-    const segments = Object.fromEntries(all.flatMap(([id, one]) => (one.ackSets.size > 0 ? [[id, runsOf(one)]] : [])));
-    return [
-      { generation, next },
-      { generation, segments, next },
-    ];
+    return formatProgress(
+      generation,
+      segmentIds.map((segmentId) => [segmentId, this.of(segmentId)]),
+    );
   }
+}
+
+export function formatProgress(
+  generation: number,
+  all: readonly (readonly [segmentId: number, SegmentProgress])[],
+): readonly [SubscriptionRecord, AheadRecord] {
+  const next = Object.fromEntries(all.flatMap(([id, { place }]) => (place > 0 ? [[id, place]] : [])));
+  const segments = Object.fromEntries(all.flatMap(([id, one]) => (one.ackSets.size > 0 ? [[id, runsOf(one)]] : [])));
+  return [
+    { generation, next },
+    { generation, segments, next },
+  ];
 }
 
 const wordOf = (text: string): bigint => BigInt.asIntN(64, BigInt(`0x${text}`));

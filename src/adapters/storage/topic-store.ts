@@ -84,9 +84,9 @@ export class TopicStore {
 
   /** Needs a lock on the topic. */
   put(transaction: Transaction, state: Omit<TopicState, 'text'>): void {
-    const { generation, consumers, remotes, revision, prunedEntries } = state;
+    const { generation, consumers, remotes, revision, prunedEntries, undated } = state;
     const layout = formatLayout(state.layout);
-    transaction.put(this.keys.topic, { generation, consumers, remotes, layout, revision, prunedEntries });
+    transaction.put(this.keys.topic, { generation, consumers, remotes, layout, revision, prunedEntries, undated });
   }
 
   segmentKeys({ segments }: Layout): Key<SegmentRecord>[] {

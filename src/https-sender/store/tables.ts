@@ -178,7 +178,7 @@ function checkFormat(folder: string, database: Database): void {
   }
   // Every write of a sender stores the owner.
   if (read(database, OWNER) === undefined) {
-    const found = `it contains other data, with the key ${show(firstKey)}, for example the topics of \`openStore\``;
+    const found = `it contains other data, with the key ${show(firstKey)}, for example the topics of \`lmdbStorage\``;
     throw unusable(folder, `${found}: give the sender a folder of its own`);
   }
   if (format !== undefined && format !== FORMAT) throw unusable(folder, `its format number is ${show(format)}`);

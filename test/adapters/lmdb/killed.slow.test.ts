@@ -1,15 +1,15 @@
 /**
- * Kills a process that writes to the embedded store (SIGKILL) during appends, cursor writes and layout changes. Afterwards, all
- * writes that it has reported as complete must be stored, and all tables must agree.
+ * Kills a process that writes to an `lmdbStorage` (SIGKILL) during appends, cursor writes and layout changes. Afterwards, all
+ * writes that it has reported as complete must be stored, and all records must agree.
  */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import type { Layout, Segment } from 'isthmus';
-import type { LmdbTopic } from 'isthmus/adapters/lmdb';
+import { DedupWindow, type Layout, type Segment } from 'isthmus';
+import type { BrokerTopic } from 'isthmus/adapters/storage';
 import { expect, it } from 'vitest';
 import { bundle } from '../../support/bundle.js';
-import { openTopic, storeFolder } from '../../support/lmdb.js';
-import { readBody, SOURCES } from '../../support/lmdb-stream.js';
+import { storeFolder } from '../../support/lmdb.js';
+import { openTopic, readBody, SOURCES } from '../../support/lmdb-stream.js';
 
 const KILLS = 5;
 
@@ -64,24 +64,31 @@ interface Contents {
 }
 
 /** Reads all entries from the store. Checks that none exists twice, and that those of a source segment are in order. */
-function contentsOf(topic: LmdbTopic): Contents {
+async function contentsOf(topic: BrokerTopic): Promise<Contents> {
   const places = new Map<string, string>();
   const highest = new Map<string, number>();
-  for (const { segmentId, parentIds } of ascending(topic.layout)) {
+  for (const { segmentId, parentIds } of ascending(await topic.loadLayout())) {
     for (const source of SOURCES) {
       const inherited = parentIds.map((parentId) => highest.get(`${parentId} ${source}`) ?? 0);
       highest.set(`${segmentId} ${source}`, Math.max(0, ...inherited));
     }
-    for (const { position, bytes } of topic.entries(segmentId)) {
+    for (const { bytes } of await entriesOf(topic, segmentId)) {
       const { source, number } = readBody(bytes);
       const last = highest.get(`${segmentId} ${source}`) ?? 0;
       if (number <= last) expect.fail(`${source} ${number} comes after ${last} in segment ${segmentId}`);
       highest.set(`${segmentId} ${source}`, number);
       if (places.has(`${source} ${number}`)) expect.fail(`${source} ${number} is stored twice`);
-      places.set(`${source} ${number}`, `${segmentId} ${position.entryId}`);
+      places.set(`${source} ${number}`, `${segmentId}`);
     }
   }
   return { places, highest };
+}
+
+async function entriesOf(topic: BrokerTopic, segmentId: number) {
+  const source = topic.source('reader');
+  if ((await source.backlog(segmentId)) === 0) return [];
+  const limits = { maxEntries: 1e9, maxBytes: 1e12, signal: new AbortController().signal };
+  return (await source.read(segmentId, undefined, limits)).entries;
 }
 
 function ascending({ segments }: Layout): Segment[] {
@@ -90,17 +97,17 @@ function ascending({ segments }: Layout): Segment[] {
 
 function checkStored(lines: readonly string[], { places }: Contents): void {
   for (const line of lines) {
-    const [kind, source, number, segmentId, entryId] = line.split(' ');
+    const [kind, source, number, segmentId] = line.split(' ');
     if (kind !== 'stored') continue;
     const place = places.get(`${source} ${number}`);
-    if (place !== `${segmentId} ${entryId}`) expect.fail(`${line}: it is at ${place}`);
+    if (place !== segmentId) expect.fail(`${line}: it is in segment ${place}`);
   }
 }
 
 /** Checks that each watermark matches the last entry that was actually stored from that watermark's source segment. */
-function checkWindows(topic: LmdbTopic, { highest }: Contents): void {
-  for (const { segmentId } of ascending(topic.layout)) {
-    const window = topic.window(segmentId);
+async function checkWindows(topic: BrokerTopic, { highest }: Contents): Promise<void> {
+  for (const { segmentId } of ascending(await topic.loadLayout())) {
+    const window = DedupWindow.restore((await topic.copyStore().segment(segmentId))?.window);
     for (const source of SOURCES) {
       const watermark = window.watermark(`pulsar.repl.b.${source}`);
       const known = watermark === undefined ? 0 : Number(watermark.entryId);
@@ -109,7 +116,7 @@ function checkWindows(topic: LmdbTopic, { highest }: Contents): void {
   }
 }
 
-async function checkCursors(lines: readonly string[], topic: LmdbTopic, { places }: Contents): Promise<void> {
+async function checkCursors(lines: readonly string[], topic: BrokerTopic, { places }: Contents): Promise<void> {
   const cursors = await topic.cursors('b').load();
   for (const source of SOURCES) {
     const settled = Number(cursors.get(source)?.settled?.entryId ?? 0n);
@@ -122,36 +129,38 @@ async function checkCursors(lines: readonly string[], topic: LmdbTopic, { places
   }
 }
 
-async function checkLayout(lines: readonly string[], topic: LmdbTopic): Promise<void> {
+async function checkLayout(lines: readonly string[], topic: BrokerTopic): Promise<void> {
   const printed = lines.filter((line) => line.startsWith('layout ')).map((line) => Number(line.split(' ')[1]));
-  expect(topic.layout.epoch).toBeGreaterThanOrEqual(Math.max(0, ...printed));
-  const recorded = ascending(topic.layout).map(({ segmentId, state }) => ({ segmentId, sealed: state === 'sealed' }));
+  expect((await topic.loadLayout()).epoch).toBeGreaterThanOrEqual(Math.max(0, ...printed));
+  const recorded = ascending(await topic.loadLayout()).map(({ segmentId, state }) => ({
+    segmentId,
+    sealed: state === 'sealed',
+  }));
   expect(await topic.layoutHost().segments.list()).toEqual(recorded);
 }
 
 it('after a writer process is killed, each completed write is stored once, and no cursor is ahead of the stored entries; see B31 (early cursor)', async () => {
   const writer = await bundle(new URL('../../support/lmdb-writer.ts', import.meta.url));
   const folder = storeFolder();
-  await openTopic(await folder.open());
   const lines: string[] = [];
   let next = start(writer, folder.path);
   try {
     for (let kills = 0; kills < KILLS; kills++) {
       const run = next;
-      await folder.close();
       await kill(run, kills % 3 === 2 ? 'layout' : 'stored');
       next = start(writer, folder.path);
       lines.push(...run.lines);
-      const topic = await openTopic(await folder.open());
-      const contents = contentsOf(topic);
+      const { topic, storage } = await openTopic(folder.path);
+      const contents = await contentsOf(topic);
       checkStored(lines, contents);
-      checkWindows(topic, contents);
+      await checkWindows(topic, contents);
       await checkCursors(lines, topic, contents);
       await checkLayout(lines, topic);
+      await storage.close();
     }
   } finally {
     next.child.kill('SIGKILL');
-    await folder.remove();
+    folder.remove();
   }
   const count = (kind: string) => lines.filter((line) => line.startsWith(kind)).length;
   expect(count('stored')).toBeGreaterThan(KILLS);

@@ -3,8 +3,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { createLayout } from 'isthmus';
-import { type LmdbStorage, lmdbStorage, openStore } from 'isthmus/adapters/lmdb';
+import { type LmdbStorage, lmdbStorage } from 'isthmus/adapters/lmdb';
 import { testBrokerStorage } from 'isthmus/testing';
 import { afterAll, describe, expect, it } from 'vitest';
 import { intercepted, testPortsOn } from '../../support/storage.js';
@@ -53,16 +52,31 @@ it('the updates of two processes on one folder take turns, and each process read
   await storage.close();
 }, 120_000);
 
-it('a folder of openStore and a folder of lmdbStorage each refuse the other function, and keep their data', async () => {
-  const [old, current] = [newFolder(), newFolder()];
-  const store = await openStore(old);
-  await store.topic({ topic: 'orders', cluster: 'a', layout: createLayout({ segments: 2, nowMs: 1 }) });
-  await store.close();
-  await (await lmdbStorage(current)).close();
-  await expect(lmdbStorage(old)).rejects.toThrow('it has the topics of `openStore`');
-  await expect(openStore(current)).rejects.toMatchObject({ code: 'invalidArgument' });
-  const again = await openStore(old);
-  expect((await again.topic({ topic: 'orders', cluster: 'a' })).layout.active).toHaveLength(2);
+const append = (storage: LmdbStorage, log: string, index: number, bytes: Uint8Array) =>
+  storage.update([log], () => ({ ...NOTHING, appends: [{ log, index, bytes }] }));
+const PLENTY = { maxEntries: 10_000, maxBytes: 1e9 };
+
+it('entries that a read has returned do not change when other entries are stored and read', async () => {
+  const storage = await lmdbStorage(newFolder());
+  const sizes = [1, 100, 3_000, 20_000, 100_000, 1_000_000];
+  for (const [i, size] of sizes.entries()) await append(storage, 'a', i, new Uint8Array(size).fill(i));
+  const entries = await storage.read('a', 0, PLENTY);
+  for (let i = 0; i < 50; i++) {
+    await append(storage, 'b', i, new Uint8Array(30_000).fill(99));
+    await storage.read('b', i, PLENTY);
+  }
+  expect(entries.map(({ bytes }) => bytes.length)).toEqual(sizes);
+  for (const [i, { bytes }] of entries.entries()) expect(bytes.every((byte) => byte === i)).toBe(true);
+  await storage.close();
+});
+
+it('an update that has begun before `close` is stored, and a later one is refused', async () => {
+  const folder = newFolder();
+  const storage = await lmdbStorage(folder);
+  const [stored, closing] = [append(storage, 'a', 0, Uint8Array.of(1)), storage.close()];
+  await expect(append(storage, 'a', 1, Uint8Array.of(2))).rejects.toThrow(/is closed/);
+  await Promise.all([stored, closing]);
+  const again = await lmdbStorage(folder);
+  expect((await again.read('a', 0, PLENTY)).map(({ index }) => index)).toEqual([0]);
   await again.close();
-  await (await lmdbStorage(current)).close();
 });

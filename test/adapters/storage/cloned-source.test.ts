@@ -1,9 +1,9 @@
 /** A clone of a source has used the next positions, and the source then sends past them in one burst. */
-import { createLayout, directRemote, type RemoteTopic } from 'isthmus';
+import { type BrokerStorage, createLayout, directRemote, type RemoteTopic } from 'isthmus';
+import { lmdbStorage } from 'isthmus/adapters/lmdb';
 import { MemoryTopic, memoryStorage } from 'isthmus/adapters/memory';
 import type { BrokerTopic } from 'isthmus/adapters/storage';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import type { TopicState } from '../../../src/adapters/lmdb/topic-state.js';
 import { storeFolder } from '../../support/lmdb.js';
 import { brokerOn } from '../../support/storage.js';
 import { clonable, produce, virtualClusters } from './virtual-clusters.js';
@@ -17,8 +17,10 @@ interface Destination {
 const layout = createLayout({ nowMs: 1 });
 
 /** Each write takes 12 entries, so the duplicates can end with a write. */
-async function withSmallWrites(remoteOf: (topic: BrokerTopic) => RemoteTopic): Promise<Destination> {
-  const storage = { ...memoryStorage(), updateLimits: { maxOperations: 16, maxBytes: 65_536 } };
+const withSmallWrites = (remoteOf: (topic: BrokerTopic) => RemoteTopic) =>
+  onStorage({ ...memoryStorage(), updateLimits: { maxOperations: 16, maxBytes: 65_536 } }, remoteOf);
+
+async function onStorage(storage: BrokerStorage, remoteOf: (topic: BrokerTopic) => RemoteTopic): Promise<Destination> {
   const open = async () => (await brokerOn({ ...storage }, { cluster: 'west' })).createTopic('orders');
   const consumer = await (await open()).subscribe('s');
   return { connect: async () => remoteOf(await open()), count: () => consumer.backlog() };
@@ -34,16 +36,12 @@ const DESTINATIONS: Record<string, () => Promise<Destination>> = {
     };
     return { connect, count: async () => topic.entries(0).length };
   },
-  async openStore() {
+  async lmdbStorage() {
     const folder = storeFolder();
-    onTestFinished(() => folder.remove());
-    const topic = await (await folder.open()).topic({ topic: 'orders', cluster: 'west', layout });
-    const connect = async () => {
-      // A second process does not know the open producers of the first.
-      (topic as unknown as { readonly state: TopicState }).state.producers.clear();
-      return topic.remote('east');
-    };
-    return { connect, count: async () => [...topic.entries(0)].length };
+    onTestFinished(folder.remove);
+    const storage = await lmdbStorage(folder.path);
+    onTestFinished(storage.close);
+    return onStorage(storage, (topic) => topic.remote('east'));
   },
   'a broker': () => withSmallWrites((topic) => topic.remote('east')),
   directRemote: () => withSmallWrites((topic) => directRemote('west', topic.copyStore())('east')),

@@ -1,10 +1,8 @@
 /** Large input below the limits fits into a small heap, and input past them is refused before the work begins. */
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
-import { createLayout } from 'isthmus';
 import { memoryStorage } from 'isthmus/adapters/memory';
-import { expect, it, onTestFinished, vi } from 'vitest';
-import { storeFolder } from '../../support/lmdb.js';
+import { expect, it, vi } from 'vitest';
 import { brokerOn, numbered } from '../../support/storage.js';
 
 it('`writeEntry` writes 400,000 messages with 128 MB of heap', async () => {
@@ -17,7 +15,7 @@ it('`writeEntry` writes 400,000 messages with 128 MB of heap', async () => {
   expect((await promisify(execFile)(process.execPath, flags)).stdout).toMatch(/400000/);
 });
 
-it('a topic with too many buckets is refused by the broker and by the old store, and is not created', async () => {
+it('a topic with too many buckets is refused, and is not created', async () => {
   const shape = { segments: 4_096, buckets: 65_536 };
   const refusal = {
     code: 'tooLarge',
@@ -26,10 +24,6 @@ it('a topic with too many buckets is refused by the broker and by the old store,
   const broker = await brokerOn(memoryStorage());
   await expect(broker.createTopic('orders', shape)).rejects.toMatchObject(refusal);
   expect(await broker.topics()).toEqual([]);
-  const folder = storeFolder();
-  onTestFinished(folder.remove);
-  const layout = createLayout({ ...shape, nowMs: 1 });
-  await expect((await folder.open()).topic({ topic: 't', cluster: 'a', layout })).rejects.toMatchObject(refusal);
 });
 
 it('a send with a payload that consumers cannot open is refused before anything is compressed', async () => {
