@@ -8,10 +8,13 @@ import type { Host } from './host.js';
 import type { Batch, Message } from './message.js';
 import { prune } from './prune.js';
 import { destinationOf } from './receive.js';
+import { deleteOldBatches } from './retention.js';
 import { replicate } from './send.js';
 import type { Topic } from './topic.js';
 
 const PRUNE_MS = 500;
+/** A peer that is restored from a backup gets its lost copies again only while this cluster has them. */
+const RETENTION_MS = 7 * 24 * 3_600_000;
 
 /** The requests of other clusters. */
 export interface Peer extends ReplicationDestination<Batch>, LayoutPeer {}
@@ -61,6 +64,7 @@ export async function startBroker(host: Host, topic: Topic, peers: ReadonlyMap<s
 async function keepPruning(host: Host, topic: Topic, replications: readonly TopicReplication[]): Promise<void> {
   while (!host.signal.aborted) {
     await prune(topic, replications).catch(host.onError);
+    await deleteOldBatches(topic, replications, Date.now() - RETENTION_MS).catch(host.onError);
     await host.wait(PRUNE_MS);
   }
 }

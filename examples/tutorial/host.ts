@@ -9,6 +9,6 @@ export interface Host {
   readonly signal: AbortSignal;
   /** The budget for re-batching, for all topics and destinations of the process. */
   readonly budget?: SharedLimit;
-  /** How far a replica of another cluster's store can lag. Sealed segments are kept for so long. Default: one minute. */
+  /** How far a replica of another cluster's store can lag. Copied batches are kept at least for so long. Default: one minute. */
   readonly maxReplicaLagMs?: number;
 }

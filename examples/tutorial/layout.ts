@@ -9,7 +9,7 @@ import { Topic, type TopicWriter } from './topic.js';
 export async function openTopic(cluster: string, store: Store, boundaries: readonly number[] = []): Promise<Topic> {
   const topic = new Topic(cluster, store);
   await topic.transaction(async (writer) => {
-    await claimRows(writer, cluster);
+    await claimRows(writer);
     if ((await writer.read('layout')) !== undefined) return;
     const layout = createLayout({ boundaries, buckets: 1, nowMs: Date.now() });
     for (const { segmentId } of layout.active) await writer.createSegment(segmentId);

@@ -2,7 +2,8 @@
 import type { TopicWriter } from './topic.js';
 
 /** Stores the name of the cluster at its first start, and throws if the rows belong to another cluster. */
-export async function claimRows(writer: TopicWriter, cluster: string): Promise<void> {
+export async function claimRows(writer: TopicWriter): Promise<void> {
+  const { cluster } = writer;
   const owner = await writer.read<string>('cluster');
   if (owner === cluster) return;
   if (owner !== undefined) refuse(cluster, `they belong to ${owner}`);

@@ -37,7 +37,8 @@ function sourceOf(topic: Topic, to: string): ReplicationSource<Batch> {
           const { position, batch } = await rows.batch(segmentId, index);
           batches.push({ position, data: batch, stamp: batch.stamp, isCopy: batch.origin !== topic.cluster });
         }
-        return batches;
+        // With `deletedUpTo`, the loop can name each batch that was deleted before the destination had it.
+        return { batches, deletedUpTo: await rows.deletedUpTo(segmentId) };
       }),
 
     // The progress is one JSON value for each segment and destination. Only the loop needs to understand it.

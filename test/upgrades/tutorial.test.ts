@@ -66,6 +66,8 @@ describe.each(RELEASES.slice(RELEASES.indexOf('159466fc')))('the folders of the 
       const settled = { shape: '0/1 2000/1 4000/1 8000/1', sealedCount: 0, destinations: [{ isCaughtUp: true }] };
       expect(await broker.status()).toMatchObject(settled);
     }
+    // Segment 2 has ten batches in the sample, and retention deletes them only when they are old.
+    expect(await topics.east.firstIndex(2)).toBe(shiftMs > 0 ? 10 : 0);
     await expectRounds(8, [8]);
   });
 

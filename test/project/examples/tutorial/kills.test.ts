@@ -34,7 +34,8 @@ function rulesBrokenBy(damage: (archive: Archive) => unknown, run: Run): Rule[] 
 it('three brokers of the tutorial stay exact when one is killed during each change of the layout', {
   timeout: 300_000,
 }, async () => {
-  const run = await runWithKills(await bundle('server.ts'), 1);
+  // Without an age to wait for, the brokers also delete batches during the run.
+  const run = await runWithKills(await bundle('server.ts', ['broker.ts', 'Date.now() - RETENTION_MS', 'Infinity']), 1);
   expect([...run.stalls, ...faultsOf(run).slice(0, 10)]).toEqual([]);
   expect(run.confirmed.length).toBeGreaterThan(300);
   for (const archive of run.archives)
