@@ -107,7 +107,7 @@ describe('a wrong result', () => {
     'of %s that rejects with an object without a prototype is reported',
     async (call) => {
       const stage = newStage();
-      stage.faults[call] = () => Promise.reject(Object.assign(Object.create(null), { status: 503 }));
+      stage.faults = { [call]: () => Promise.reject(Object.assign(Object.create(null), { status: 503 })) };
       await expectReport(stage, /has failed: {"status":503}/, () => (stage.faults = {}));
     },
   );
