@@ -1,0 +1,75 @@
+/** Answers a `describe`, and creates a missing topic if both clusters allow that. */
+import { checkInteger, IsthmusError, show } from '../../modules/errors.js';
+import { hasShape } from '../../modules/layout/index.js';
+import { type DedupSnapshot, describeSegments } from '../../modules/send-queue/index.js';
+import type { ReceiverOptions } from '../options.js';
+import { inTransaction, layoutOf, readFacts, readRecord, windowKey } from '../records.js';
+import type { ClusterStore, TopicFacts, TopicReads, TopicWrites } from '../store.js';
+import { type Described, type DescribeJob, layoutFor, type Refusal } from '../wire/index.js';
+import { refusalOf } from './generations.js';
+
+export interface Description {
+  readonly answer: Described | Refusal;
+  readonly isCreated?: boolean;
+}
+
+/** The usual answer needs no transaction, so that checks take no locks. */
+export async function describeTopic<Data>(
+  store: ClusterStore<Data>,
+  job: DescribeJob,
+  options: ReceiverOptions,
+): Promise<Description> {
+  const topic = store.topic(job.topic);
+  const facts = await readFacts(topic);
+  const refusal = refusalOf(facts, job.generation);
+  if (refusal === undefined) {
+    const { answer, lacksWindow } = await describeExisting(topic, facts, job, options);
+    // A deletion or a pruning between the reads removes windows, which would look like a restore.
+    if (!lacksWindow || isUnchanged(facts, await readFacts(topic))) return { answer };
+  } else if (refusal.type !== 'missing' || job.create === undefined) {
+    return { answer: refusal };
+  }
+  return inTransaction(store, job.topic, (locked) => describeOrCreate(locked, job, options));
+}
+
+function isUnchanged(before: TopicFacts, after: TopicFacts): boolean {
+  return after.exists && after.generation === before.generation && after.layout?.epoch === before.layout?.epoch;
+}
+
+async function describeOrCreate<Data>(
+  topic: TopicWrites<Data>,
+  job: DescribeJob,
+  options: ReceiverOptions,
+): Promise<Description> {
+  const facts = await readFacts(topic);
+  const refusal = refusalOf(facts, job.generation);
+  if (refusal === undefined) return describeExisting(topic, facts, job, options);
+  if (refusal.type !== 'missing' || job.create === undefined || topic.createTopic === undefined) {
+    return { answer: refusal };
+  }
+
+  await topic.createTopic(job.generation, layoutFor(job.create, checkInteger('the result of now', options.now())));
+  const created = await readFacts(topic);
+  if (refusalOf(created, job.generation) !== undefined) {
+    const found = `facts returns ${show({ exists: created.exists, generation: created.generation })} after createTopic`;
+    throw new IsthmusError('invalidState', `${found}: the topic must exist in generation ${job.generation}`);
+  }
+  const { answer } = await describeExisting(topic, created, job, options);
+  return { answer, isCreated: true };
+}
+
+async function describeExisting<Data>(
+  topic: TopicReads<Data>,
+  facts: TopicFacts,
+  job: DescribeJob,
+  { cluster }: ReceiverOptions,
+): Promise<{ readonly answer: Described; readonly lacksWindow: boolean }> {
+  let lacksWindow = false;
+  const segments = await describeSegments({ ...job.request, cluster }, cluster, layoutOf(facts), async (id, producer) => {
+    const window = await readRecord(topic, windowKey(id, producer));
+    lacksWindow ||= window === undefined;
+    return window as DedupSnapshot | undefined;
+  });
+  const canConverge = facts.layout !== undefined && hasShape(facts.layout);
+  return { answer: { type: 'described', segments, canConverge }, lacksWindow };
+}

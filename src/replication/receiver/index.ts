@@ -1,0 +1,2 @@
+/** Answers the requests of other clusters. */
+export { createReceiver, type ReceiverHooks, receiverWith } from './receiver.js';
