@@ -14,6 +14,7 @@ export type {
   ReceiverOptions,
   ReplicateClusterOptions,
 } from './options.js';
+export { createReceiver } from './receiver/index.js';
 export type { ClusterReplication, IsConsumed, WaitForAllOptions, WaitOptions, Write } from './replication.js';
 export type {
   BlockedBatch,

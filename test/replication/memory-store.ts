@@ -231,7 +231,9 @@ export class MemoryStore<Data> implements ClusterStore<Data> {
       put: (key, text) => this.#call('put', name, () => existing().records.set(key, text)),
       remove: (key) => this.#call('remove', name, () => draft.topic?.records.delete(key)),
       keys: (prefix) =>
-        this.#call('keys', name, () => [...(draft.topic?.records.keys() ?? [])].filter((key) => key.startsWith(prefix))),
+        this.#call('keys', name, () =>
+          [...(draft.topic?.records.keys() ?? [])].filter((key) => key.startsWith(prefix)),
+        ),
       append: (segmentId, batches, origin) =>
         this.#call('append', name, () => {
           checkActive(existing(), segmentId);

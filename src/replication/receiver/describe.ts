@@ -1,5 +1,5 @@
 /** Answers a `describe`, and creates a missing topic if both clusters allow that. */
-import { checkInteger, IsthmusError, show } from '../../modules/errors.js';
+import { IsthmusError, show } from '../../modules/errors.js';
 import { hasShape } from '../../modules/layout/index.js';
 import { type DedupSnapshot, describeSegments } from '../../modules/send-queue/index.js';
 import type { ReceiverOptions } from '../options.js';
@@ -48,7 +48,7 @@ async function describeOrCreate<Data>(
     return { answer: refusal };
   }
 
-  await topic.createTopic(job.generation, layoutFor(job.create, checkInteger('the result of now', options.now())));
+  await topic.createTopic(job.generation, layoutFor(job.create, options.now()));
   const created = await readFacts(topic);
   if (refusalOf(created, job.generation) !== undefined) {
     const found = `facts returns ${show({ exists: created.exists, generation: created.generation })} after createTopic`;
@@ -65,11 +65,16 @@ async function describeExisting<Data>(
   { cluster }: ReceiverOptions,
 ): Promise<{ readonly answer: Described; readonly lacksWindow: boolean }> {
   let lacksWindow = false;
-  const segments = await describeSegments({ ...job.request, cluster }, cluster, layoutOf(facts), async (id, producer) => {
-    const window = await readRecord(topic, windowKey(id, producer));
-    lacksWindow ||= window === undefined;
-    return window as DedupSnapshot | undefined;
-  });
+  const segments = await describeSegments(
+    { ...job.request, cluster },
+    cluster,
+    layoutOf(facts),
+    async (id, producer) => {
+      const window = await readRecord(topic, windowKey(id, producer));
+      lacksWindow ||= window === undefined;
+      return window as DedupSnapshot | undefined;
+    },
+  );
   const canConverge = facts.layout !== undefined && hasShape(facts.layout);
   return { answer: { type: 'described', segments, canConverge }, lacksWindow };
 }

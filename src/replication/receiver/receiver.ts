@@ -72,14 +72,15 @@ export function receiverWith<Data>(
   async function exchange(topic: TopicId, job: ExchangeJob, from: string): Promise<Answer> {
     const state = parsePeerState(job.state);
     if (state.cluster !== from) refuseArgument('state.cluster', state.cluster, `the sender, ${show(from)}`);
-    if (hooks.onExchange === undefined) return failed('the exchange has reached a process that runs no replicateCluster');
+    if (hooks.onExchange === undefined)
+      return failed('the exchange has reached a process that runs no replicateCluster');
     const refusal = refusalOf(await readFacts(store.topic(topic.name)), topic.generation);
     return refusal ?? { type: 'exchanged', result: await hooks.onExchange(topic, state, from) };
   }
 
   return async (request) => {
     const jobs = parseRequest(request, options.cluster);
-    turns.findSlowTopics();
+    turns.findSlowTopics(checkInteger('the result of options.now', options.now()));
     return formatResponse(await Promise.all(jobs.map((job) => answer(job, request.from).catch(failed))));
   };
 }

@@ -44,8 +44,7 @@ export class TopicTurns {
   }
 
   /** Call it for each request. */
-  findSlowTopics(): void {
-    const nowMs = this.now();
+  findSlowTopics(nowMs: number): void {
     // The clock may jump in both directions.
     const ageOf = ({ sinceMs }: Turn) => Math.abs(nowMs - sinceMs);
     for (const [topic, turn] of this.#running) {

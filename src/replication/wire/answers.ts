@@ -102,7 +102,8 @@ export function parseResponse(response: ClusterResponse, jobs: readonly LoadedJo
 function checkedAnswer(answer: Answer, job: Job): Answer {
   checkObject('the answer of the peer', answer);
   if (answer.type === 'failed') return failed(answer.reason);
-  if (answer.type === 'unknownKind') return failed(`the peer does not know the job ${show(job.kind)}: upgrade the peer`);
+  if (answer.type === 'unknownKind')
+    return failed(`the peer does not know the job ${show(job.kind)}: upgrade the peer`);
   if (isRefusal(answer) && job.kind !== 'probe') {
     checkInteger('the generation of the peer', answer.generation);
     return answer;

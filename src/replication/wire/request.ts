@@ -27,7 +27,11 @@ interface Header {
   readonly jobs: readonly (Job & { readonly batches?: number })[];
 }
 
-export function formatRequest<Data>(from: string, to: string, loaded: readonly LoadedJob<Data>[]): ClusterRequest<Data> {
+export function formatRequest<Data>(
+  from: string,
+  to: string,
+  loaded: readonly LoadedJob<Data>[],
+): ClusterRequest<Data> {
   const jobs = loaded.map(({ job, batches }) => (batches.length === 0 ? job : { ...job, batches: batches.length }));
   const header: Header = { version: WIRE_VERSION, to, jobs };
   const all: Data[] = [];
@@ -49,7 +53,8 @@ export function parseRequest<Data>(request: ClusterRequest<Data>, cluster: strin
   let taken = 0;
   const loaded = jobs.map((job, i) => {
     checkObject(`jobs[${i}]`, job);
-    if (typeof job.kind !== 'string') refuseArgument(`jobs[${i}].kind`, job.kind, 'a text');
+    const { kind } = job;
+    if (typeof kind !== 'string') refuseArgument(`jobs[${i}].kind`, kind, 'a text');
     const start = taken;
     taken += checkInteger(`jobs[${i}].batches`, job.batches ?? 0);
     return { job, batches: batches.slice(start, taken) };
@@ -82,7 +87,9 @@ export function parseVersioned(name: string, text: string): object {
   try {
     value = JSON.parse(text);
   } catch (cause) {
-    throw new IsthmusError('invalidArgument', `${name} is ${show(text)}: must be JSON (${messageOf(cause)})`, { cause });
+    throw new IsthmusError('invalidArgument', `${name} is ${show(text)}: must be JSON (${messageOf(cause)})`, {
+      cause,
+    });
   }
   checkObject(name, value);
   checkVersion(name, checkInteger(`the version in ${name}`, value.version, 1), WIRE_VERSION, 'invalidArgument');

@@ -1,0 +1,25 @@
+import type { RequestedCopy } from '../../src/modules/send-queue/index.js';
+import { type Job, type LoadedJob, runsOf } from '../../src/replication/wire/index.js';
+
+export const PRODUCER = 'pulsar.repl.east.0';
+export const ALL_KEYS = { start: 0, end: 0xffff };
+export const SOURCES = [{ producer: PRODUCER, range: ALL_KEYS }];
+
+/** Consecutive verbatim copies for segment 0. The first copy has the position `1:first`. */
+export function copiesOf(batches: readonly string[], first = 0, target = {}): RequestedCopy<string>[] {
+  return batches.map((data, i) => {
+    const entry = first + i;
+    const previous = entry === 0 ? null : `1:${entry - 1}`;
+    const offer = { position: `1:${entry}`, previous, lowestHash: 0, sourceRange: { ...ALL_KEYS } };
+    return { segmentId: 0, createdAtMs: 0, offer, data, ...target };
+  });
+}
+
+export function storeJob(topic: string, copies: readonly RequestedCopy<string>[], fields = {}): LoadedJob<string> {
+  const job: Job = { kind: 'store', topic, generation: 0, request: { producer: PRODUCER }, runs: runsOf(copies) };
+  return { job: { ...job, ...fields }, batches: copies.map(({ data }) => data) };
+}
+
+export function describeJob(topic: string, fields = {}): LoadedJob<string> {
+  return { job: { kind: 'describe', topic, generation: 0, request: { sources: SOURCES }, ...fields }, batches: [] };
+}
