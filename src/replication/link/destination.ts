@@ -1,0 +1,116 @@
+/** Presents a link to the loop of one topic. */
+import { formatSourcePosition, parseSourcePosition } from '../../modules/dedup-keys/index.js';
+import type {
+  CopyAnswer,
+  CopyRequest,
+  DescribedSegment,
+  DescribeRequest,
+  ReplicationDestination,
+  SegmentResponse,
+} from '../../modules/send-queue/index.js';
+import type { TopicId } from '../store.js';
+import {
+  type Creation,
+  type Described,
+  type DescribeJob,
+  describeRefusal,
+  type Failed,
+  failed,
+  type Refusal,
+} from '../wire/index.js';
+import { type Copied, StoreWork } from './store-work.js';
+import { Flow, SmallWork, type Work } from './work.js';
+
+export interface RejectedCopy {
+  readonly producer: string;
+  /** The position of the source batch, without a part. */
+  readonly position: string;
+  readonly reason: string;
+}
+
+export interface DestinationEvents {
+  /** Asked for each `describe`. Undefined if the peer must not create the topic. */
+  creation?(): Creation | undefined;
+  onDescribed?(answer: Described): void;
+  /** The call rejects afterwards. */
+  onRefused?(refusal: Refusal): void;
+  /** All earlier copies of the call are confirmed. The call resolves afterwards, with `gap` for this copy and the later copies. */
+  onRejected?(copy: RejectedCopy): void;
+}
+
+/** The link as its destinations see it. */
+export interface Carrier<Data> {
+  sizeOf(data: Data): number;
+  /** `create` gets the function that takes the result of the job. */
+  submit<Result>(create: (onDone: (result: Result) => void) => Work<Data>): Promise<Result>;
+}
+
+export const WITHDRAWN = /* @__PURE__ */ failed('the job has been withdrawn from its link');
+
+/** A call waits while the link is paused or the peer is unreachable. It rejects only for a fault of its own topic. */
+export class LinkDestination<Data> implements ReplicationDestination<Data> {
+  readonly #flow = new Flow();
+  readonly #open = new Set<Work<Data>>();
+  #isClosed = false;
+
+  constructor(
+    private readonly carrier: Carrier<Data>,
+    private readonly topic: TopicId,
+    private readonly events: DestinationEvents,
+  ) {}
+
+  async describe({ cluster: _, ...request }: DescribeRequest): Promise<readonly DescribedSegment[]> {
+    const job = describeJob(this.topic, request, this.events.creation?.());
+    const answer = await this.#call<Described>((onDone) => new SmallWork(this.#flow, job, onDone));
+    this.events.onDescribed?.(answer);
+    return answer.segments;
+  }
+
+  async store(request: CopyRequest<Data>): Promise<readonly SegmentResponse[]> {
+    const { answers, rejection } = await this.#call<Copied>((onDone) => {
+      return new StoreWork(this.#flow, this.topic, request, (data) => this.carrier.sizeOf(data), onDone);
+    });
+    const rejected = request.copies[answers.length];
+    if (rejection !== undefined && rejected !== undefined) {
+      const { ledgerId, entryId } = parseSourcePosition(rejected.offer.position);
+      const position = formatSourcePosition({ ledgerId, entryId });
+      this.events.onRejected?.({ producer: request.producer, position, reason: rejection });
+    }
+    const bySegment = new Map<number, CopyAnswer[]>();
+    for (const [i, { segmentId }] of request.copies.entries()) {
+      const ofSegment = bySegment.get(segmentId) ?? [];
+      bySegment.set(segmentId, ofSegment);
+      ofSegment.push(answers[i] ?? 'gap');
+    }
+    return Array.from(bySegment, ([segmentId, ofSegment]) => ({ segmentId, answers: ofSegment }));
+  }
+
+  /** Withdraws all calls, which then reject. A request under way may still take effect. */
+  close(): void {
+    this.#isClosed = true;
+    for (const work of this.#open) if (!work.isDone) work.fail(WITHDRAWN);
+  }
+
+  async #call<Success extends Described | Copied>(
+    create: (onDone: (result: Success | Refusal | Failed) => void) => Work<Data>,
+  ): Promise<Success> {
+    if (this.#isClosed) throw new Error(WITHDRAWN.reason);
+    const result = await this.carrier.submit<Success | Refusal | Failed>((onDone) => {
+      const work = create((value) => {
+        this.#open.delete(work);
+        onDone(value);
+      });
+      this.#open.add(work);
+      return work;
+    });
+    if (this.#isClosed) throw new Error(WITHDRAWN.reason);
+    if (result.type === 'failed') throw new Error(result.reason);
+    if (!('generation' in result)) return result;
+    this.events.onRefused?.(result);
+    throw new Error(describeRefusal(this.topic, result));
+  }
+}
+
+export function describeJob(topic: TopicId, request: DescribeJob['request'], create?: Creation): DescribeJob {
+  return { kind: 'describe', topic: topic.name, generation: topic.generation, request, create };
+}

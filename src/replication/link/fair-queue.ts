@@ -1,0 +1,81 @@
+/** Gives each topic an equal share of the bytes. A topic that has used less than its share comes before the backlogs. */
+import type { Slice, Work } from './work.js';
+
+/** A quiet topic saves up so much of its share. */
+const CREDIT_BYTES = 64 * 1024;
+/** Jobs from this size on count as equally large. */
+export const SMALL_BYTES = 16 * 1024;
+
+interface Entry<Data> {
+  readonly work: Work<Data>;
+  readonly start: number;
+  readonly rank: number;
+  /** Jobs of equal rank keep their order. */
+  readonly number: number;
+}
+
+/** A binary heap. Withdrawn jobs leave it when they reach the top, or when the heap has doubled. */
+export class FairQueue<Data> {
+  #entries: Entry<Data>[] = [];
+  #added = 0;
+  #sweepAt = 1024;
+  /** The bytes that a topic has got if it has always had a backlog. */
+  #share = 0;
+
+  add(work: Work<Data>): void {
+    if (this.#entries.length >= this.#sweepAt) this.#sweep();
+    const start = Math.max(this.#share - CREDIT_BYTES, work.flow.servedUpTo);
+    const entry = { work, start, rank: start + Math.min(work.bytes, SMALL_BYTES), number: this.#added++ };
+    const entries = this.#entries;
+    let i = entries.length;
+    for (
+      let parent = (i - 1) >> 1;
+      i > 0 && compare(entry, entries[parent] as Entry<Data>) < 0;
+      parent = (i - 1) >> 1
+    ) {
+      entries[i] = entries[parent] as Entry<Data>;
+      i = parent;
+    }
+    entries[i] = entry;
+  }
+
+  /** The job whose turn it is. */
+  peek(): Work<Data> | undefined {
+    while (this.#entries[0]?.work.isDone) this.#removeTop();
+    return this.#entries[0]?.work;
+  }
+
+  /** Removes the job that `peek` has returned, and charges its topic for the slice. */
+  serve({ work, bytes }: Slice<Data>): void {
+    const { start } = this.#removeTop();
+    this.#share = Math.max(this.#share, start);
+    work.flow.servedUpTo = Math.max(start, work.flow.servedUpTo) + bytes;
+  }
+
+  #removeTop(): Entry<Data> {
+    const entries = this.#entries;
+    const top = entries[0] as Entry<Data>;
+    const last = entries.pop() as Entry<Data>;
+    if (entries.length === 0) return top;
+    let i = 0;
+    for (;;) {
+      const [left, right] = [entries[2 * i + 1], entries[2 * i + 2]];
+      const lower = left !== undefined && right !== undefined && compare(right, left) < 0 ? right : left;
+      if (lower === undefined || compare(last, lower) < 0) break;
+      entries[i] = lower;
+      i = 2 * i + (lower === left ? 1 : 2);
+    }
+    entries[i] = last;
+    return top;
+  }
+
+  /** A sorted list is a heap. */
+  #sweep(): void {
+    this.#entries = this.#entries.filter(({ work }) => !work.isDone).sort(compare);
+    this.#sweepAt = Math.max(1024, 2 * this.#entries.length);
+  }
+}
+
+function compare<Data>(a: Entry<Data>, b: Entry<Data>): number {
+  return a.rank - b.rank || a.number - b.number;
+}

@@ -1,0 +1,178 @@
+/** Carries the jobs of one queue: it keeps a few requests in flight, and repeats those that fail or hang. */
+import { messageOf } from '../../modules/errors.js';
+import { TICK_MS } from '../../modules/tasks/index.js';
+import { type Answer, type Failed, failed } from '../wire/index.js';
+import { FairQueue } from './fair-queue.js';
+import type { Gate } from './gate.js';
+import type { LinkOptions } from './options.js';
+import { halvesOf, type Packed, pack } from './packing.js';
+import type { Rate } from './rate.js';
+import { RequestLimit, type SizedRequest } from './request-limit.js';
+import { carry } from './transport.js';
+import type { Slice, Work } from './work.js';
+
+/** A request seems to hang after this time. By then, the receiver knows which topic is slow, and answers the repeated request without it. */
+const PATIENCE_MS = 2_000;
+/** A single copy or job that hangs for so long fails. */
+const HANG_MS = 30_000;
+
+interface Flight<Data> extends SizedRequest {
+  readonly slices: readonly Slice<Data>[];
+  readonly isRetry: boolean;
+  readonly sinceMs: number;
+  /** Infinite once the request has been found late. */
+  patienceMs: number;
+}
+
+export class Lane<Data> {
+  readonly #queue = new FairQueue<Data>();
+  readonly #limit: RequestLimit;
+  readonly #flights = new Set<Flight<Data>>();
+  /** The halves of failed requests. */
+  readonly #retries: (readonly Slice<Data>[])[] = [];
+  #lastElapsedMs = 0;
+  #isScheduled = false;
+  #isWatching = false;
+
+  /** Beside `maxLarge` requests of any size, one request of small jobs may be in flight if `hasSparePlace`. */
+  constructor(
+    private readonly options: LinkOptions<Data>,
+    private readonly gate: Gate<Data>,
+    private readonly rate: Rate,
+    private readonly places: { readonly maxLarge: number; readonly hasSparePlace: boolean },
+  ) {
+    this.#limit = new RequestLimit(options.maxRequestBytes);
+  }
+
+  add(work: Work<Data>): void {
+    if (work.isDone) return;
+    this.#queue.add(work);
+    this.schedule();
+  }
+
+  /** Sends without a timer, but after the running code, so that the jobs of one burst share a request. */
+  schedule(): void {
+    if (this.#isScheduled) return;
+    this.#isScheduled = true;
+    this.options.clock.start(async () => {
+      await undefined;
+      this.#isScheduled = false;
+      while (this.#sendNext());
+    });
+  }
+
+  #sendNext(): boolean {
+    const { maxLarge, hasSparePlace } = this.places;
+    const flights = [...this.#flights];
+    if (!this.gate.isOpen || flights.length >= maxLarge + Number(hasSparePlace)) return false;
+    if ((this.#retries[0] ?? this.#queue.peek()) === undefined || !this.rate.allowsRequest()) return false;
+
+    const limit = this.#limit.bytes;
+    const isCrowded = flights.length >= maxLarge || sum(flights, 'bytes') >= maxLarge * limit;
+    // The search for one bad job must leave room for the other topics.
+    const mayRetry = flights.filter(({ isRetry }) => isRetry).length < Math.max(1, maxLarge - 1);
+    const retry = mayRetry ? this.#retries.shift()?.filter(({ work }) => !work.isDone) : undefined;
+    if (retry?.length === 0) return true;
+    const { slices, isFull }: Packed<Data> =
+      retry === undefined
+        ? pack(this.#queue, Math.min(limit, this.rate.bytesPerTick), isCrowded)
+        : { slices: retry, isFull: false };
+    if (slices.length === 0) return false;
+
+    const hangs = Math.min(...slices.map(({ work }) => work.flow.hangs));
+    const flight = {
+      slices,
+      limit,
+      bytes: sum(slices, 'bytes'),
+      isFull: isFull && limit <= this.rate.bytesPerTick,
+      isRetry: retry !== undefined,
+      sinceMs: this.options.clock.nowMs,
+      patienceMs: Math.max(PATIENCE_MS * 2 ** hangs, Math.min(HANG_MS, 3 * this.#lastElapsedMs)),
+    };
+    this.rate.spend(sum(slices, 'batchBytes'));
+    this.#flights.add(flight);
+    this.options.clock.start(() => this.#fly(flight));
+    if (!this.#isWatching) this.options.clock.start(() => this.#watch());
+    return true;
+  }
+
+  async #fly(flight: Flight<Data>): Promise<void> {
+    const jobs = flight.slices.map((slice) => slice.work.load(slice));
+    const outcome = await carry(this.options, jobs);
+    const elapsedMs = this.options.clock.nowMs - flight.sinceMs;
+    if ('value' in outcome) this.#lastElapsedMs = elapsedMs;
+    if (!this.#flights.has(flight)) return;
+    if ('cause' in outcome) {
+      // The request keeps its place until the probe has ended, so that a dead peer gets no further requests meanwhile.
+      flight.patienceMs = Number.POSITIVE_INFINITY;
+      const failure = failed(`send has failed, while other requests succeed: ${messageOf(outcome.cause)}`);
+      this.gate.verify((isPeerWell) => this.#repeat(flight, isPeerWell, failure));
+      return;
+    }
+    this.#flights.delete(flight);
+    // Jobs without copies are quicker than any write, so their time says nothing about a request with copies.
+    if (flight.isFull || flight.slices.some(({ count }) => count > 0)) this.#limit.takeResponse(flight, elapsedMs);
+    for (const [i, slice] of flight.slices.entries()) this.#take(slice, outcome.value[i] as Answer);
+    this.schedule();
+  }
+
+  #take(slice: Slice<Data>, answer: Answer): void {
+    const { work } = slice;
+    if (work.isDone) return;
+    if (answer.type === 'failed') {
+      // If the peer's whole store is down, that is one failure of the link, and not one for each topic.
+      this.gate.verify((isPeerWell) => (isPeerWell && !work.isDone ? work.fail(answer) : this.add(work)));
+      return;
+    }
+    if (work.hasCopies) work.flow.hangs = 0;
+    work.take(answer, slice);
+    this.add(work);
+  }
+
+  /** Ends a request that has failed or hangs. Without a `failure`, even its smallest form gets another try. */
+  #repeat(flight: Flight<Data>, isPeerWell: boolean, failure: Failed | undefined): void {
+    if (!this.#flights.delete(flight)) return;
+    this.schedule();
+    const slices = flight.slices.filter(({ work }) => !work.isDone);
+    const [first] = slices;
+    if (!isPeerWell || first === undefined) {
+      for (const { work } of slices) this.add(work);
+      return;
+    }
+    const isAlone = flight.slices.length === 1;
+    const halves = halvesOf(slices);
+    if (!flight.isRetry && halves.length > 0) this.#limit.takeFailure(flight);
+    if (isAlone) first.work.flow.isSuspect = true;
+    if (halves.length > 0) this.#retries.push(...halves);
+    else if (isAlone && failure !== undefined) first.work.fail(failure);
+    else this.#retries.push(slices);
+  }
+
+  async #watch(): Promise<void> {
+    const { clock } = this.options;
+    this.#isWatching = true;
+    while (this.#flights.size > 0 && !this.gate.isClosed) {
+      await clock.sleep(TICK_MS);
+      for (const flight of this.#flights) {
+        const waitedMs = clock.nowMs - flight.sinceMs;
+        if (waitedMs >= flight.patienceMs) this.#doubt(flight, waitedMs);
+      }
+    }
+    this.#isWatching = false;
+  }
+
+  /** A request that is only slow is answered before the probe that follows it. */
+  #doubt(flight: Flight<Data>, waitedMs: number): void {
+    flight.patienceMs = Number.POSITIVE_INFINITY;
+    const problem = `send has not answered for ${waitedMs / 1000} s, while other requests succeed`;
+    this.gate.verify((isPeerWell) => {
+      if (!this.#flights.has(flight)) return;
+      if (flight.slices.length === 1) for (const { work } of flight.slices) work.flow.hangs++;
+      this.#repeat(flight, isPeerWell, waitedMs >= HANG_MS ? failed(problem) : undefined);
+    });
+  }
+}
+
+function sum<Field extends string>(items: readonly Readonly<Record<Field, number>>[], field: Field): number {
+  return items.reduce((total, item) => total + item[field], 0);
+}

@@ -1,0 +1,43 @@
+/** Chooses the slices of the next request, and divides a failed request to find its fault. */
+import { MAX_JOBS } from '../wire/index.js';
+import { type FairQueue, SMALL_BYTES } from './fair-queue.js';
+import type { Slice } from './work.js';
+
+/** Each job costs the peer at least one call of its store, and the response waits for all of them. */
+const MAX_SLICES = MAX_JOBS / 4;
+/** With one run for each copy, the header still stays within its limit. */
+const MAX_COPIES = 2 ** 14;
+
+export interface Packed<Data> {
+  readonly slices: readonly Slice<Data>[];
+  /** True if the limit on bytes has kept something out. */
+  readonly isFull: boolean;
+}
+
+/** Takes jobs from the queue in their turns. The first slice may exceed the limit. With `onlySmall`, it stops at a large job. */
+export function pack<Data>(queue: FairQueue<Data>, maxBytes: number, onlySmall: boolean): Packed<Data> {
+  const slices: Slice<Data>[] = [];
+  let bytes = 0;
+  let copies = 0;
+  for (let work = queue.peek(); work !== undefined; work = queue.peek()) {
+    const travelsAlone = work.hasCopies && work.flow.isSuspect;
+    if (travelsAlone && slices.length > 0) break;
+    if ((onlySmall && work.bytes > SMALL_BYTES) || slices.length === MAX_SLICES || copies === MAX_COPIES) break;
+    const slice = work.slice(maxBytes - bytes, MAX_COPIES - copies);
+    if (slices.length > 0 && bytes + slice.bytes > maxBytes) return { slices, isFull: true };
+    queue.serve(slice);
+    slices.push(slice);
+    bytes += slice.bytes;
+    copies += slice.count;
+    const isFull = slice.bytes < work.bytes || bytes > maxBytes;
+    if (isFull || travelsAlone) return { slices, isFull };
+  }
+  return { slices, isFull: false };
+}
+
+/** The smaller requests that replace a failed request. There are none if the request had only one job with at most one copy. */
+export function halvesOf<Data>(slices: readonly Slice<Data>[]): Slice<Data>[][] {
+  const [only] = slices;
+  if (slices.length > 1) return [slices.slice(0, slices.length >> 1), slices.slice(slices.length >> 1)];
+  return only !== undefined && only.count > 1 ? [[only.work.slice(only.bytes / 2, only.count >> 1)]] : [];
+}

@@ -1,0 +1,56 @@
+/** The size of the next request. It grows while that costs no time, because a quiet topic's message waits for the requests before it. */
+import { TICK_MS } from '../../modules/tasks/index.js';
+
+const FIRST_BYTES = 16 * 1024;
+const LEAST_BYTES = 2 * 1024;
+/** A request may take this much longer than the quickest request. */
+const MAX_DELAY_MS = 2 * TICK_MS;
+const CAREFUL_GROWTH = 1.125;
+
+export interface SizedRequest {
+  readonly bytes: number;
+  /** The limit at the time of the request. Several requests are in flight, and their effects must not multiply. */
+  readonly limit: number;
+  /** True if the limit has kept something out of the request. */
+  readonly isFull: boolean;
+}
+
+export class RequestLimit {
+  /** What the speed of the link allows. */
+  #quickBytes = FIRST_BYTES;
+  /** What the failures allow, such as those of a proxy with a limit. */
+  #safeBytes: number;
+  /** The time of a request that has not waited for other bytes. */
+  #baseMs = Number.POSITIVE_INFINITY;
+
+  constructor(private readonly maxBytes: number) {
+    this.#safeBytes = maxBytes;
+  }
+
+  get bytes(): number {
+    return Math.min(this.#quickBytes, this.#safeBytes);
+  }
+
+  takeResponse({ bytes, limit, isFull }: SizedRequest, elapsedMs: number): void {
+    // If even the smallest requests are slow, the way to the peer has become longer.
+    this.#baseMs = isFull && limit <= LEAST_BYTES ? elapsedMs : Math.min(this.#baseMs, elapsedMs);
+    const delayMs = elapsedMs - this.#baseMs;
+    if (delayMs > MAX_DELAY_MS) {
+      // A small request is slow for another reason than its size.
+      if (!isFull && bytes < FIRST_BYTES) return;
+      const fitting = Math.max(LEAST_BYTES, limit / 4, (Math.min(bytes, limit) * MAX_DELAY_MS) / delayMs);
+      this.#quickBytes = Math.min(this.#quickBytes, fitting);
+    } else if (isFull && delayMs < MAX_DELAY_MS) {
+      this.#quickBytes = Math.max(this.#quickBytes, limit * (delayMs === 0 ? 2 : CAREFUL_GROWTH));
+      // A request from before a failure must not undo the effect of that failure.
+      if (limit > this.#safeBytes) return;
+      this.#safeBytes = Math.min(this.maxBytes, Math.max(this.#safeBytes, limit * CAREFUL_GROWTH));
+    }
+  }
+
+  /** Takes a request that has failed although the peer works. */
+  takeFailure({ bytes, limit }: SizedRequest): void {
+    if (bytes <= limit / 2) return;
+    this.#safeBytes = Math.min(this.#safeBytes, Math.max(LEAST_BYTES, Math.min(bytes, limit) / 2));
+  }
+}
