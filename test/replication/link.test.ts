@@ -1,8 +1,12 @@
 import { setImmediate as turn } from 'node:timers/promises';
+import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { replicateTopic } from '../../src/modules/send-queue/index.js';
 import { Tasks } from '../../src/modules/tasks/index.js';
 import { type ClusterRequest, createReceiver, type Receive } from '../../src/replication/index.js';
 import { type DestinationEvents, Link, type LinkOptions } from '../../src/replication/link/index.js';
+import { layoutOf } from '../../src/replication/records.js';
+import { cases } from '../support/cases.js';
 import { VirtualTime } from '../support/virtual-time.js';
 import { copiesOf, PRODUCER, SOURCES } from './jobs.js';
 import { MemoryStore } from './memory-store.js';
@@ -321,4 +325,58 @@ describe('the failures of a link', () => {
     stage.transport = async (request) => (request.batches.length > 0 ? response : stage.receive(request));
     await expect(stage.topic('t').copy(['a', 'b'])).rejects.toThrow('must be');
   });
+});
+
+it('loops on a link that loses, repeats and delays requests store each batch once and in order', async () => {
+  const fates = fc.array(fc.constantFrom('fine', 'fine', 'lost', 'unanswered', 'hung', 'late', 'twice'), {
+    minLength: 30,
+    maxLength: 80,
+  });
+  const batches = filler(60, 900);
+  const unused = () => {
+    throw new Error('all copies are verbatim');
+  };
+  const course = async (list: readonly string[]) => {
+    const stage = linked();
+    const { time, receive } = stage;
+    const left = list.values();
+    stage.transport = async (request) => {
+      const fate = left.next().value;
+      await time.wait(fate === 'late' ? 3_000 : 10);
+      if (fate === 'hung') await never();
+      if (fate === 'twice') void time.wait(500).then(() => receive(request));
+      const response = fate === 'lost' ? undefined : await receive(request);
+      if (response === undefined || fate === 'unanswered') throw new Error('reset');
+      return response;
+    };
+    const east = new MemoryStore<string>();
+    const codes = new Set<string>();
+    const loops = names(5).map((name) => {
+      east.create(name);
+      for (const batch of batches) east.produce(name, batch);
+      return replicateTopic<string, never>(
+        {
+          cluster: 'east',
+          layout: async () => layoutOf({ generation: 0 }),
+          read: async (_, after, maxBatches) => {
+            return (await east.topic(name).read(0, after, { maxBatches, maxBytes: Infinity })).batches;
+          },
+          loadProgress: async () => undefined,
+          saveProgress: async () => {},
+        },
+        stage.link.destination({ name, generation: 0 }, { creation: () => ({}) }),
+        {
+          destinationCluster: 'west',
+          format: { sizeOf: (data) => data.length, decode: unused, encode: unused },
+          wait: time.wait,
+          onError: ({ code }) => codes.add(code),
+        },
+      );
+    });
+    do await stage.pass(1_000);
+    while (!loops.every((loop) => loop.status().isCaughtUp));
+    expect(names(5).map((name) => stage.store.data(name))).toEqual(loops.map(() => batches));
+    expect([...codes].filter((code) => !code.startsWith('call'))).toEqual([]);
+  };
+  await fc.assert(fc.asyncProperty(fates, course), { numRuns: cases(20) });
 });
