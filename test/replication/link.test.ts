@@ -181,6 +181,19 @@ describe('the turns on a link', () => {
     expect(stage.states).toEqual(['connected']);
   });
 
+  it('a small job passes large requests that are in flight, and a quiet topic gets several turns in one round', async () => {
+    const stage = linked();
+    stage.transport = (request) => (request.batches.length > 1 ? never() : stage.receive(request));
+    stage.backlogs(100, filler(100, 1_000));
+    await turn();
+    const { copy } = stage.topic('quiet');
+    for (let i = 0; i < 4; i++) {
+      void copy(filler(1, 10_000), i);
+      await turn();
+    }
+    expect(stage.store.data('quiet')).toHaveLength(4);
+  });
+
   it('requests grow on a long and fast link, also after its round trip has become longer', async () => {
     const stage = linked();
     stage.transport = stage.slow(1e9, 10);
