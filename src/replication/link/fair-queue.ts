@@ -1,10 +1,8 @@
 /** Gives each topic an equal share of the bytes. A topic that has used less than its share comes before the backlogs. */
 import type { Slice, Work } from './work.js';
 
-/** A quiet topic saves up so much of its share. */
+/** A quiet topic saves up so much of its share. A job of this size counts as a backlog, and gains nothing from the credit. */
 const CREDIT_BYTES = 64 * 1024;
-/** Jobs from this size on count as equally large. */
-export const SMALL_BYTES = 16 * 1024;
 
 interface Entry<Data> {
   readonly work: Work<Data>;
@@ -25,7 +23,7 @@ export class FairQueue<Data> {
   add(work: Work<Data>): void {
     if (this.#entries.length >= this.#sweepAt) this.#sweep();
     const start = Math.max(this.#share - CREDIT_BYTES, work.flow.servedUpTo);
-    const entry = { work, start, rank: start + Math.min(work.bytes, SMALL_BYTES), number: this.#added++ };
+    const entry = { work, start, rank: start + Math.min(work.bytes, CREDIT_BYTES), number: this.#added++ };
     const entries = this.#entries;
     let i = entries.length;
     for (

@@ -1,12 +1,14 @@
 /** Chooses the slices of the next request, and divides a failed request to find its fault. */
 import { MAX_JOBS } from '../wire/index.js';
-import { type FairQueue, SMALL_BYTES } from './fair-queue.js';
+import type { FairQueue } from './fair-queue.js';
 import type { Slice } from './work.js';
 
 /** Each job costs the peer at least one call of its store, and the response waits for all of them. */
 const MAX_SLICES = MAX_JOBS / 4;
 /** With one run for each copy, the header still stays within its limit. */
 const MAX_COPIES = 2 ** 14;
+/** A job up to this size adds little to the time of the requests in flight. */
+const SMALL_BYTES = 16 * 1024;
 
 export interface Packed<Data> {
   readonly slices: readonly Slice<Data>[];
