@@ -1,8 +1,8 @@
 /** Gives each topic an equal share of the bytes. A topic that has used less than its share comes before the backlogs. */
 import type { Slice, Work } from './work.js';
 
-/** A quiet topic saves up so much of its share. A job of this size counts as a backlog, and gains nothing from the credit. */
-const CREDIT_BYTES = 64 * 1024;
+/** A job of this size counts as a backlog. A topic with smaller jobs may get so many bytes ahead of the backlogs. */
+const BACKLOG_BYTES = 64 * 1024;
 
 interface Entry<Data> {
   readonly work: Work<Data>;
@@ -22,8 +22,8 @@ export class FairQueue<Data> {
 
   add(work: Work<Data>): void {
     if (this.#entries.length >= this.#sweepAt) this.#sweep();
-    const start = Math.max(this.#share - CREDIT_BYTES, work.flow.servedUpTo);
-    const entry = { work, start, rank: start + Math.min(work.bytes, CREDIT_BYTES), number: this.#added++ };
+    const start = Math.max(this.#share, work.flow.servedUpTo);
+    const entry = { work, start, rank: start + Math.min(work.bytes, BACKLOG_BYTES), number: this.#added++ };
     const entries = this.#entries;
     let i = entries.length;
     for (
