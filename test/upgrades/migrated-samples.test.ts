@@ -47,46 +47,49 @@ function contentsOf(topic: { layout: Layout; entries(id: number): Iterable<{ byt
     .map((segmentId) => [segmentId, [...topic.entries(segmentId)]] as const);
 }
 
-describe.each(WITH_OLD_STORE)('the folder of openStore of release %s', { timeout: 60_000 }, (release) => {
-  describe.each(STORIES)('after %s', (_, how, name) => {
-    it.each(['a', 'b'])('cluster %s has all that the old store shows, at the same positions', async (cluster) => {
-      const topic = await migrated(sampleFolder(release, how), name, cluster);
-      const before = await unmigrated(release, how, name, cluster);
-      expect(await topic.loadLayout()).toEqual(before.layout);
-      expect(await topic.cursors('b').load()).toEqual(await before.cursors('b').load());
-      const source = topic.source('b');
-      const limits = { maxEntries: 1_000, maxBytes: 1e6, signal: new AbortController().signal };
-      for (const [segmentId, entries] of contentsOf(before)) {
-        expect((await source.read(segmentId, undefined, limits)).entries).toEqual(entries);
-        expect(await source.acknowledged?.(segmentId)).toEqual(await before.source('b').acknowledged(segmentId));
-        expect((await topic.copyStore().segment(segmentId))?.window).toEqual(before.window(segmentId).snapshot());
-      }
-    });
+/** Compares a migrated topic with what the old store shows of it. */
+async function expectSame(topic: BrokerTopic, before: Awaited<ReturnType<typeof unmigrated>>): Promise<void> {
+  expect(await topic.loadLayout()).toEqual(before.layout);
+  expect(await topic.cursors('b').load()).toEqual(await before.cursors('b').load());
+  const limits = { maxEntries: 1_000, maxBytes: 1e6, signal: new AbortController().signal };
+  const source = topic.source('b');
+  for (const [segmentId, entries] of contentsOf(before)) {
+    expect((await source.read(segmentId, undefined, limits)).entries).toEqual(entries);
+    expect(await source.acknowledged?.(segmentId)).toEqual(await before.source('b').acknowledged(segmentId));
+    expect((await topic.copyStore().segment(segmentId))?.window).toEqual(before.window(segmentId).snapshot());
+  }
+}
 
-    it('replication goes on, with each message once and in order', async () => {
-      const from = sampleFolder(release, how);
-      const [a, b] = [await migrated(from, name, 'a'), await migrated(from, name, 'b')];
-      await replicate(a, b);
-      await a.producer('app').send(upTo(110).slice(100).map(message));
-      await replicate(a, b);
-      expectInOrder(await drain(await b.subscribe('arrived')), 110);
-    });
+describe.each(WITH_OLD_STORE)('the folder of openStore of release %s', (release) => {
+  it.each(STORIES)('after %s, it opens whole, and each message arrives once and in order', async (_, how, name) => {
+    const from = sampleFolder(release, how);
+    const [a, b] = [await migrated(from, name, 'a'), await migrated(from, name, 'b')];
+    const store = await openOldStore(from);
+    await expectSame(a, await store.topic({ topic: a.name, cluster: 'a' }));
+    await expectSame(b, await store.topic({ topic: b.name, cluster: 'b' }));
+    await replicate(a, b);
+    await a.producer('app').send(upTo(110).slice(100).map(message));
+    await replicate(a, b);
+    expectInOrder(await drain(await b.subscribe('arrived')), 110);
+  });
+});
 
-    it('it also goes on if only the source is migrated', async () => {
-      const b = await unmigrated(release, how, name, 'b');
-      await replicate(await migrated(sampleFolder(release, how), name, 'a'), b);
-      const messages = contentsOf(b).flatMap(([, entries]) => entries.flatMap(({ bytes }) => readEntry(bytes, {})));
-      expectInOrder(
-        messages.map(({ payload }) => Number(Buffer.from(payload))),
-        100,
-      );
-    });
+// Only the first release has other names in its windows.
+describe.each(['7aaa885', '159466fc'] as const)('the folder of openStore of release %s', (release) => {
+  it.each(STORIES)('after %s, replication goes on if only the source is migrated', async (_, how, name) => {
+    const b = await unmigrated(release, how, name, 'b');
+    await replicate(await migrated(sampleFolder(release, how), name, 'a'), b);
+    const messages = contentsOf(b).flatMap(([, entries]) => entries.flatMap(({ bytes }) => readEntry(bytes, {})));
+    expectInOrder(
+      messages.map(({ payload }) => Number(Buffer.from(payload))),
+      100,
+    );
+  });
 
-    it('it also goes on if only the destination is migrated', async () => {
-      const b = await migrated(sampleFolder(release, how), name, 'b');
-      await replicate(await unmigrated(release, how, name, 'a'), b, old.createReplicator);
-      expectInOrder(await drain(await b.subscribe('arrived')), 100);
-    });
+  it.each(STORIES)('after %s, replication goes on if only the destination is migrated', async (_, how, name) => {
+    const b = await migrated(sampleFolder(release, how), name, 'b');
+    await replicate(await unmigrated(release, how, name, 'a'), b, old.createReplicator);
+    expectInOrder(await drain(await b.subscribe('arrived')), 100);
   });
 
   it('the windows also recognise the copies after those were pruned and their segment was split', async () => {

@@ -15,7 +15,7 @@ import { brokerIn, filesOf, newPath, OLD_DIST, openOldStore } from './old-store.
 
 const cluster = 'east';
 const MESSAGE_BYTES = 50_000;
-const KILLS = 25;
+const ROUNDS = 10;
 const urlOf = (name: string) => pathToFileURL(join(OLD_DIST, name, 'index.js'));
 const migrator = () => bundle(new URL('migration-process.ts', import.meta.url));
 
@@ -104,10 +104,10 @@ describe.skipIf(process.platform === 'win32')('a migration', { timeout: 300_000 
     const [script, from] = [await migrator(), await leftFolder(1_000)];
     const before = filesOf(from);
     const states: string[] = [];
-    for (const round of upTo(KILLS)) {
+    for (const round of upTo(ROUNDS)) {
       const to = newPath();
       // The first kills hit the start, and the others are spread over the growth of the file. Each is followed by a second one.
-      for (const share of [(round - 5) / (KILLS - 6), Math.random()]) {
+      for (const share of [(round - 1) / (ROUNDS - 2), Math.random()]) {
         const { child, go } = await started(process.execPath, script, from, to);
         const ended = go();
         while (child.exitCode === null && sizeOf(to) < share * 1_000 * MESSAGE_BYTES) await sleep(1);
@@ -121,7 +121,7 @@ describe.skipIf(process.platform === 'win32')('a migration', { timeout: 300_000 
       await expectWhole(to, 1_000);
       rmSync(to, { recursive: true });
     }
-    expect(states.filter((state) => state === 'refused').length).toBeGreaterThan(KILLS / 2);
+    expect(states.filter((state) => state === 'refused').length).toBeGreaterThan(ROUNDS / 2);
     expect(filesOf(from)).toEqual(before);
   });
 

@@ -129,6 +129,15 @@ describe('a migration', () => {
     expect(await drain(await topic.subscribe('s'))).toEqual([7]);
   });
 
+  it('gives a folder that 0.12.0 opens after a rollback', async () => {
+    const options = await stored();
+    await migrateStore(options);
+    const storage = await old.lmdbStorage(options.to);
+    onTestFinished(storage.close);
+    const broker = await old.openBroker(storage, { cluster, remotes: [] });
+    expect(await drain(await broker.openTopic('orders').subscribe('billing'))).toEqual([0, 1, 2]);
+  });
+
   it('gives an empty storage for a store without topics', async () => {
     const [from, to] = [newPath(), newPath()];
     await (await openOldStore(from)).close();
@@ -254,7 +263,7 @@ describe('a wrong call is refused', () => {
     expect(existsSync(options.to)).toBe(false);
   });
 
-  it('with an old folder that lacks an entry, and the new folder does not open', async () => {
+  it('with an old folder that lacks an entry, and no release opens the new folder', async () => {
     const options = await stored();
     await withTables(options.from, (root) => {
       const entries = root.openDB('entries', { keyEncoding: 'binary' });
@@ -262,6 +271,10 @@ describe('a wrong call is refused', () => {
     });
     await expect(migrateStore(options)).rejects.toMatchObject(refusal('invalidState', /damaged.*lacks the entry 0:1/));
     await expect(lmdbStorage(options.to)).rejects.toThrow(/only a part.*Call `migrateStore` again/);
+    await expect(migrateStore({ ...options, names: { orders: 'bills' } })).rejects.toThrow(/has begun with \{\}/);
+    const storage = await old.lmdbStorage(options.to);
+    onTestFinished(storage.close);
+    await expect(old.openBroker(storage, { cluster, remotes: [] })).rejects.toThrow(/unfinished migration/);
   });
 
   it('of lmdbStorage with an old folder, and the error names the migration', async () => {

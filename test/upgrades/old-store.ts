@@ -14,7 +14,12 @@ export const WITH_OLD_STORE = RELEASES.slice(0, RELEASES.indexOf(LAST) + 1);
 
 export const OLD_DIST = join(await installRelease(LAST), 'node_modules/isthmus/dist');
 const load = (name: string) => import(join(OLD_DIST, name, 'index.js'));
-export const old = { ...(await load('.')), ...(await load('core')), ...(await load('adapters/lmdb')) };
+export const old = {
+  ...(await load('.')),
+  ...(await load('core')),
+  ...(await load('adapters/lmdb')),
+  ...(await load('adapters/storage')),
+};
 
 /** Returns a path that does not exist yet, and that is deleted after the test. */
 export function newPath(): string {
