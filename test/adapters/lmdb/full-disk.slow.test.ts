@@ -7,7 +7,7 @@ import { promisify } from 'node:util';
 import { lmdbStorage } from 'isthmus/adapters/lmdb';
 import { build } from 'tsup';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { installRelease } from '../../../scripts/releases.js';
+import { installRelease, LAST_RELEASE, type Release } from '../../../scripts/releases.js';
 import type { Round } from '../../support/lmdb-full-disk.js';
 import { brokerOn, drain, numbered, upTo } from '../../support/storage.js';
 
@@ -29,8 +29,8 @@ async function run(folder: string, diskKiB: number, bytes: number, producers: nu
   return JSON.parse(stdout);
 }
 
-/** A process of release 0.10.0, which keeps no reserve, sends 50 messages of 20 kB that have the numbers from `first` on. */
-async function sendOnRelease(folder: string, first: number): Promise<void> {
+/** A process of a release sends 50 messages of 20 kB that have the numbers from `first` on. */
+async function sendOnRelease(release: Release, folder: string, first: number): Promise<void> {
   const program = `
     import { lmdbStorage } from 'isthmus/adapters/lmdb';
     import { openBroker } from 'isthmus/adapters/storage';
@@ -40,7 +40,7 @@ async function sendOnRelease(folder: string, first: number): Promise<void> {
     for (let n = ${first}; n < ${first + 50}; n++)
       await topic.producer('shop').send([{ payload: Buffer.from(String(n).padEnd(20_000)) }]);
     await storage.close();`;
-  const cwd = await installRelease('d57dfed1');
+  const cwd = await installRelease(release);
   await promisify(execFile)(process.execPath, ['--input-type=module', '--eval', program, folder], { cwd });
 }
 
@@ -62,20 +62,20 @@ describe.skipIf(process.platform === 'win32')('a full disk', () => {
 
   it('a folder of 0.10.0 opens on a disk that has no room for the reserve, and can be drained', async () => {
     const folder = newFolder();
-    await sendOnRelease(folder, 0);
+    await sendOnRelease('d57dfed1', folder, 0);
     const [first, second] = await run(folder, fileBytes(folder) / 1_024 + 128, 20_000, 1);
     expect(first).toMatchObject({ confirmed: 0, received: 50 });
     expect(second?.confirmed).toBeGreaterThan(25);
   });
 });
 
-it('release 0.10.0 can write into a folder that has a reserve', async () => {
+it('the last release can write into a folder that has a reserve', async () => {
   const folder = newFolder();
   const storage = await lmdbStorage(folder);
   onTestFinished(storage.close);
   const topic = await (await brokerOn(storage)).createTopic('orders');
   await topic.producer('shop').send(numbered(0, 1));
-  await sendOnRelease(folder, 1);
+  await sendOnRelease(LAST_RELEASE, folder, 1);
   await topic.producer('shop').send(numbered(51, 1));
   expect(await drain(await topic.subscribe('billing'))).toEqual(upTo(52));
 });
