@@ -26,8 +26,8 @@ const ROWS: readonly Row[] = [
   [
     'the evidence is not stored',
     'loop/progress.ts',
-    'evidence: evidence.map(formatClaim),',
-    '',
+    'evidence: evidence.map(formatClaim) }',
+    'evidence: [] }',
     RESTORES,
     'by a new process, which',
   ],
@@ -219,7 +219,7 @@ const ROWS: readonly Row[] = [
   [
     'a parent is pruned before its child has stored the evidence',
     'loop/replicate-topic.ts',
-    ' && child.source.progress.hasSavedInheritance',
+    ' && hasSameInheritance(kept, current)',
     '',
     COPYING,
     'has stored what shows',

@@ -193,3 +193,40 @@ describe('the size of a request', () => {
     expect(readWindow).not.toHaveBeenCalled();
   });
 });
+
+describe('the first copy of a segment with ancestors', () => {
+  const parent = { producer: 'parent', range: ALL, upTo: '0:5' };
+  const requestWith = (ancestors: unknown) => {
+    const first = copy(0);
+    return { producer: 'east', copies: [{ ...first, offer: { ...first.offer, ancestors } }, copy(1)] };
+  };
+
+  it.each([
+    ['stored if the window of the ancestor has reached the named copy', { producers: { parent: '0:5' } }, 'stored'],
+    ['refused if that window is older', { producers: { parent: '0:4' } }, 'gap'],
+    ['refused if that window is missing', undefined, 'gap'],
+  ])('is %s', (_, ofParent, answer) => {
+    const admissions = copiesBySegment(requestWith([parent])).map((copies) => {
+      return admitCopies(copies, OPEN, copies.producer === 'parent' ? ofParent : undefined);
+    });
+    expect(admissions[0]).toEqual({ batches: [], snapshot: undefined, response: { segmentId: 0, answers: [] } });
+    expect(admissions[1]?.response.answers).toEqual([answer, answer]);
+  });
+
+  it('is stored by a host that clones the elements, or decides on them in another order', () => {
+    const elements = copiesBySegment(requestWith([parent]));
+    for (const some of [elements.map((one) => structuredClone(one)), elements.toReversed()]) {
+      expect(some.flatMap((copies) => admitCopies(copies, OPEN, undefined).batches)).toEqual(['batch 0', 'batch 1']);
+    }
+  });
+
+  it.each<[string, unknown]>([
+    ['the ancestors of the offer is 7', 7],
+    ['the producer of an ancestor is ""', [{ ...parent, producer: '' }]],
+    ['the range of an ancestor', [{ ...parent, range: { start: 1, end: 0 } }]],
+    ['source position "x"', [{ ...parent, upTo: 'x' }]],
+    ['at most 65536 ancestors', Array(65_537).fill(parent)],
+  ])('is refused with the whole request: %s', (message, ancestors) => {
+    expect(() => copiesBySegment(requestWith(ancestors))).toThrow(message);
+  });
+});

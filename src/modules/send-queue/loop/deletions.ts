@@ -3,7 +3,7 @@ import { isAfter, later, type SourcePosition } from '../../entry/index.js';
 import { TICK_MS } from '../../tasks/index.js';
 import { highestOf, justBefore, textOf } from './evidence.js';
 import { copiedUpTo } from './losses.js';
-import { hasNoBatch, type Progress, releasedBy } from './progress.js';
+import { hasNoBatch, lastSeenIn, type Progress, releasedBy } from './progress.js';
 import { type ReadResult, readBatches } from './reads.js';
 import type { Run } from './run.js';
 import type { Shared } from './shared.js';
@@ -63,27 +63,35 @@ export class Deletions<Data, Message> {
 
   /** Positions may have gaps. So a deletion shows only if a batch that the loop has seen is gone, with all earlier batches. */
   async #inspectUnnamed(run: Run, { after, batches }: InspectedRead<Data>): Promise<void> {
-    const { segment, progress, watch } = this.source;
-    const { settings } = this.shared;
-    const seen = later(after, later(progress.current.first, progress.current.unconfirmed));
-    const isExplained = (by: Progress): boolean => !isAfter(seen, later(this.#judgedUpTo, releasedBy(by, settings)));
-    if (seen === undefined || isExplained(progress.saved)) return;
-    if (batches.some(({ position }) => !isAfter(position, seen))) return;
-    const [oldest] = (await readBatches(this.shared, run, { segment, after: undefined, maxBatches: 1 })).batches;
-    if (oldest !== undefined && !isAfter(oldest.position, seen)) return;
+    const { progress } = this.source;
+    const seen = later(after, lastSeenIn(progress.current));
+    const isExplained = (stored: Progress): boolean => {
+      const explained = [this.#judgedUpTo, progress.current.undoneUpTo, releasedBy(stored, this.shared.settings)];
+      return !isAfter(seen, explained.reduce(later));
+    };
+    if (isExplained(progress.saved) || batches.some(({ position }) => !isAfter(position, seen))) return;
+    if (await this.#hasBatchUpTo(run, seen)) return;
 
-    const next = batches[0] ?? oldest;
-    const upTo = next && justBefore(next.position);
+    const upTo = batches[0] && justBefore(batches[0].position);
     const isLoss = ({ stored, all }: Copied): boolean => {
-      const isRestored = hasNoBatch(stored) || watch.hasReported(seen);
-      return !isRestored && !isExplained(stored) && (upTo === undefined || isAfter(upTo, later(after, all)));
+      // A store that has lost all progress has been restored.
+      return !hasNoBatch(stored) && !isExplained(stored) && (upTo === undefined || isAfter(upTo, later(after, all)));
     };
     const copied = await this.#copied(run, isLoss);
-    if (isLoss(copied)) {
-      const found = `if it had any: ${textOf(seen)} is gone before the loop has released it. Some messages can be missing`;
-      this.#report(run, later(after, copied.all), upTo, `${found}. For an exact report, let read return deletedUpTo`);
+    // A second loop can have passed the gap, which it then had to judge.
+    const isPassed = isAfter(copied.all, seen) && (await this.#hasBatchUpTo(run, copied.all));
+    if (isLoss(copied) && !isPassed) {
+      const found = `${textOf(seen)} is gone before the loop has released it, unless a restore has removed it`;
+      const problem = `if it had any: ${found}. Some messages can be missing. For an exact report, let read return deletedUpTo`;
+      this.#report(run, later(after, copied.all), upTo, problem);
     }
-    this.#judgedUpTo = upTo ?? seen;
+    this.#judgedUpTo = later(upTo, seen);
+  }
+
+  async #hasBatchUpTo(run: Run, limit: SourcePosition | undefined): Promise<boolean> {
+    const read = { segment: this.source.segment, after: undefined, maxBatches: 1 };
+    const { batches } = await readBatches(this.shared, run, read);
+    return batches.some(({ position }) => !isAfter(position, limit));
   }
 
   async #copied(run: Run, isLoss: (copied: Copied) => boolean): Promise<Copied> {

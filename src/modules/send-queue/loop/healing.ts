@@ -1,7 +1,7 @@
 /** Makes the progress of a segment true again after the destination has lost copies, and reports what has happened. */
 import { hasReached, later } from '../../entry/index.js';
 import { formatRange } from '../../ring/index.js';
-import { batchOf, type Claim, type InheritedClaim, justBefore, textOf } from './evidence.js';
+import { batchOf, type Claim, cursorAt, type InheritedClaim, justBefore, textOf } from './evidence.js';
 import { harmOf, intactUpTo, rewind } from './losses.js';
 import { readBatches } from './reads.js';
 import { pauseBeforeHealing, type RepeatedLosses, withLoss } from './repeated-losses.js';
@@ -91,7 +91,7 @@ async function healOwnCopies<Data, Message>(
   const before = source.progress.current;
   const shown = view.evidenceOf(producer, segment.range);
   const { progress, kept, lastLost } = rewind(before, lost, shown);
-  const span = { after: textOf(kept), upTo: textOf(lastLost) };
+  const span = { after: textOf(kept && cursorAt(kept)), upTo: textOf(lastLost) };
   const copies = `the copies ${span.after === undefined ? '' : `after ${span.after} `}up to ${span.upTo}`;
   run.report('restored', `the destination has lost ${copies}: ${RESTORED}. They are sent again`, span);
   source.progress.update(progress);
@@ -102,7 +102,8 @@ async function healOwnCopies<Data, Message>(
   const oldest = batches[0]?.position;
   const deletedUpTo = oldest === undefined ? later(before.cursor, lastLost) : justBefore(oldest);
   deletions.judgeAgainAfter(deletedUpTo);
-  const harm = harmOf(lost, shown, { oldest, first: progress.first, intact: progress.lasting?.cursor, pauses });
+  const explained = later(progress.lasting?.cursor, progress.undoneUpTo);
+  const harm = harmOf(lost, shown, { oldest, first: progress.first, explained, pauses });
   if (harm === 'none') return;
   const rest = oldest === undefined ? 'any batch' : `the batches before ${textOf(oldest)}`;
   const problem = `the destination has lost ${copies}, and the source no longer has ${rest}`;

@@ -1,6 +1,6 @@
 /** Decides why the source no longer has a batch that the loop has seen. */
 import { isAfter, type SourcePosition } from '../../entry/index.js';
-import { hasNoBatch, type Progress } from './progress.js';
+import { hasFallen, hasNoBatch, type Progress } from './progress.js';
 import type { Retention } from './reads.js';
 
 export interface MissingBatch {
@@ -21,11 +21,13 @@ export interface MissingBatch {
 /** True if no deletion explains the loss. */
 export function provesRestore(missing: MissingBatch): boolean {
   const { position, isCopy, retention, hasEarlier, saved, stored, releasedUpTo } = missing;
-  if (!isAfter(position, releasedUpTo)) return false;
-  const hasFallen = stored.heals <= saved.heals && isAfter(saved.cursor, stored.cursor);
-  // A host names each batch that it deletes, apart from copies.
-  if (retention !== undefined) return isAfter(position, retention.deletedUpTo) && (!isCopy || hasFallen);
+  if (retention !== undefined) {
+    // A host names each batch that it deletes, apart from copies.
+    const isCopyUndone = isAfter(position, releasedUpTo) && hasFallen(stored, saved) && hasEarlier;
+    return isAfter(position, retention.deletedUpTo) && (!isCopy || isCopyUndone);
+  }
 
+  if (!isAfter(position, releasedUpTo)) return false;
   // A host can delete what the destination has, in any order. It deletes other batches only if they are the oldest.
-  return isAfter(position, stored.cursor) && (hasEarlier || hasFallen || hasNoBatch(stored));
+  return isAfter(position, stored.cursor) && (hasEarlier || hasFallen(stored, saved) || hasNoBatch(stored));
 }

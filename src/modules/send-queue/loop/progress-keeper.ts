@@ -1,27 +1,38 @@
 /** Holds the progress of one segment, and stores it in the background. */
-import { formatSourcePosition } from '../../entry/index.js';
+import { formatSourcePosition, later } from '../../entry/index.js';
 import type { Segment } from '../../layout/index.js';
 import { Changes } from '../../tasks/index.js';
 import type { ReplicationSource } from './ports.js';
-import { formatProgress, NO_PROGRESS, type Progress, parseProgress } from './progress.js';
+import {
+  formatProgress,
+  hasFallen,
+  hasSameInheritance,
+  lastSeenIn,
+  NO_PROGRESS,
+  type Progress,
+  parseProgress,
+} from './progress.js';
 import { isAhead, withStored } from './progress-merge.js';
 import type { Run } from './run.js';
 
 /** Old progress only makes the next process read more, so it is not worth a write for each request. */
 const SAVE_EVERY_MS = 1_000;
 
+/** Gets the stored progress before each write, and can delay that write. */
+export type BeforeSave = (stored: Progress, hasFallen: boolean) => Promise<void> | undefined;
+
 export class ProgressKeeper<Data> {
   readonly #changes = new Changes();
   #current = NO_PROGRESS;
   #saved = NO_PROGRESS;
+  #kept = NO_PROGRESS;
   #restsUntilMs = 0;
 
   constructor(
     readonly run: Run,
     private readonly source: ReplicationSource<Data>,
     private readonly owner: { readonly producer: string; readonly segment: Segment },
-    /** Gets the stored progress before each write. */
-    private readonly onStored: (stored: Progress) => void,
+    private readonly beforeSave: BeforeSave,
   ) {}
 
   get current(): Progress {
@@ -33,14 +44,19 @@ export class ProgressKeeper<Data> {
     return this.#saved;
   }
 
-  get hasSavedInheritance(): boolean {
-    return this.#saved.inherited === this.#current.inherited && this.#saved.takenOver === this.#current.takenOver;
+  /**
+   * Progress that was still in the store a second after its save, or was then saved again. A second loop reads before it writes, but
+   * a write that is under way can replace a newer one.
+   */
+  get kept(): Progress {
+    return this.#kept;
   }
 
   /** Loads the progress, and then stores each change. */
   async start(): Promise<void> {
     this.#saved = await this.load(this.run);
     this.#current = this.#saved;
+    this.#kept = this.#saved;
     if (this.#saved.cursor !== undefined) this.run.distinguishBy(formatSourcePosition(this.#saved.cursor));
     this.run.start(() => this.#keepSaving());
   }
@@ -52,8 +68,9 @@ export class ProgressKeeper<Data> {
 
   /** Like `load`, and takes over what a second loop has found out. */
   async refresh(run: Run): Promise<Progress> {
+    const saved = this.#saved;
     const stored = await this.load(run);
-    this.#merge(stored);
+    this.#merge(stored, saved);
     return stored;
   }
 
@@ -66,7 +83,9 @@ export class ProgressKeeper<Data> {
     const { run } = this;
     for (;;) {
       await this.#changes.until(() => this.#isDue());
+      const rested = run.nowMs >= this.#restsUntilMs ? this.#saved : this.#kept;
       this.#saved = await this.#save();
+      this.#kept = rested;
       run.failure = undefined;
       this.#restsUntilMs = run.nowMs + SAVE_EVERY_MS;
       void run.sleep(SAVE_EVERY_MS).then(this.#changes.notify);
@@ -78,10 +97,12 @@ export class ProgressKeeper<Data> {
     const { run, source, owner } = this;
     for (let failures = 1; ; failures++) {
       const stored = await run.insist('loadProgress', () => this.#read());
-      this.onStored(stored);
-      this.#merge(stored);
+      await this.beforeSave(stored, hasFallen(stored, this.#saved));
+      this.#merge(stored, this.#saved);
       const progress = this.#current;
-      if (isAhead(stored, progress)) return progress;
+      const isStored =
+        progress === this.#saved && !hasFallen(stored, progress) && withStored(stored, progress) === stored;
+      if (isStored || isAhead(stored, progress)) return progress;
       const json = formatProgress(owner.producer, progress);
       const outcome = await run.call('saveProgress', () => source.saveProgress(owner.segment, json));
       if ('value' in outcome) return progress;
@@ -95,16 +116,18 @@ export class ProgressKeeper<Data> {
     return parseProgress(producer, await this.source.loadProgress(segment));
   }
 
-  #merge(stored: Progress): void {
+  /** `saved` must be from before the read. */
+  #merge(stored: Progress, saved: Progress): void {
     const merged = withStored(this.#current, stored);
     if (merged !== this.#current) this.update(merged);
+    if (hasFallen(stored, saved)) this.update({ undoneUpTo: later(merged.undoneUpTo, lastSeenIn(merged)) });
   }
 
   #isDue(): boolean {
     const current = this.#current;
     const saved = this.#saved;
     // Pruning waits for these fields.
-    const isUrgent = current.drainedSeal !== saved.drainedSeal || !this.hasSavedInheritance;
-    return isUrgent || (current !== saved && this.run.nowMs >= this.#restsUntilMs);
+    if (current.drainedSeal !== saved.drainedSeal || !hasSameInheritance(current, saved)) return true;
+    return (current !== saved || saved !== this.#kept) && this.run.nowMs >= this.#restsUntilMs;
   }
 }

@@ -1,14 +1,15 @@
 /** Joins the progress of this loop with the stored progress, which a second loop for the same destination can have written. */
 import { isAfter } from '../../entry/index.js';
 import { keysWithout, within } from './evidence.js';
-import type { Checkpoint, Progress } from './progress.js';
-import { withBequest } from './progress.js';
+import { type Checkpoint, type Progress, withBequest } from './progress.js';
 
 /** Takes over the facts that no loop may forget. The cursor stays, because it belongs to the queue. Returns `own` if nothing is new. */
 export function withStored(own: Progress, stored: Progress): Progress {
   let merged = own;
   if (stored.heals > own.heals) merged = { ...own, heals: stored.heals, lasting: stored.lasting };
   else if (stored.heals === own.heals) merged = withLasting(own, stored.lasting);
+
+  if (isAfter(stored.undoneUpTo, own.undoneUpTo)) merged = { ...merged, undoneUpTo: stored.undoneUpTo };
 
   for (const keys of stored.takenOver.flatMap((range) => keysWithout(range, own.takenOver))) {
     const inherited = withBequest(merged.inherited, within(stored.inherited, keys), keys);

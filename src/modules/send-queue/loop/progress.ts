@@ -1,5 +1,5 @@
 /** The progress of one source segment for one destination, and its stored form. */
-import { formatSourcePosition, later, parseSourcePosition, type SourcePosition } from '../../entry/index.js';
+import { formatSourcePosition, isAfter, later, parseSourcePosition, type SourcePosition } from '../../entry/index.js';
 import { checkInteger, checkVersion, IsthmusError, isRecord, show } from '../../errors.js';
 import { FULL_RANGE, type HashRange, overlaps, parseRange } from '../../ring/index.js';
 import { ownPosition } from '../input.js';
@@ -22,6 +22,8 @@ export interface Progress extends Checkpoint {
   readonly first: SourcePosition | undefined;
   /** A batch that a check has found waiting for its copy. It shows the same to a later process. */
   readonly unconfirmed: SourcePosition | undefined;
+  /** A restore of the source can have removed the batches up to here, so their absence shows no deletion. */
+  readonly undoneUpTo: SourcePosition | undefined;
   /** The last checkpoint that has outlasted the lag of the destination's replicas. The host may have deleted the batches up to it. */
   readonly lasting: Checkpoint | undefined;
   /** How often any loop has moved the cursor back. */
@@ -41,6 +43,7 @@ export const NO_PROGRESS: Progress = {
   cursor: undefined,
   first: undefined,
   unconfirmed: undefined,
+  undoneUpTo: undefined,
   lasting: undefined,
   heals: 0,
   takenOver: [],
@@ -52,6 +55,21 @@ export const NO_PROGRESS: Progress = {
 /** True if the progress shows no read of a batch. */
 export function hasNoBatch({ cursor, first, heals }: Progress): boolean {
   return cursor === undefined && first === undefined && heals === 0;
+}
+
+export function hasSameInheritance(a: Progress, b: Progress): boolean {
+  return a.inherited === b.inherited && a.takenOver === b.takenOver;
+}
+
+/** The last batch that is known to have existed. */
+export function lastSeenIn({ cursor, first, unconfirmed }: Progress): SourcePosition | undefined {
+  return later(cursor, later(first, unconfirmed));
+}
+
+/** True if the store has lost progress that this loop had saved. A healing moves the cursor back too, but counts that. */
+export function hasFallen(stored: Progress, saved: Progress): boolean {
+  if (hasNoBatch(stored)) return !hasNoBatch(saved);
+  return stored.heals <= saved.heals && isAfter(saved.cursor, stored.cursor);
 }
 
 /** The position up to which a loop can have allowed the host to delete, according to stored progress. */
@@ -77,13 +95,14 @@ export function withBequest(
 }
 
 export function formatProgress(producer: string, progress: Progress): StoredProgress {
-  const { first, unconfirmed, lasting, heals, takenOver, inherited, drainedSeal } = progress;
+  const { first, unconfirmed, undoneUpTo, lasting, heals, takenOver, inherited, drainedSeal } = progress;
   const json = {
     version: VERSION,
     producer,
     ...formatCheckpoint(progress),
     ...(first !== undefined && { first: formatSourcePosition(first) }),
     ...(unconfirmed !== undefined && { unconfirmed: formatSourcePosition(unconfirmed) }),
+    ...(undoneUpTo !== undefined && { undoneUpTo: formatSourcePosition(undoneUpTo) }),
     ...(lasting !== undefined && { lasting: formatCheckpoint(lasting) }),
     heals,
     takenOver,
@@ -100,11 +119,12 @@ export function parseProgress(producer: string, json: unknown): Progress {
     refuse('the stored progress', json, 'the object that saveProgress has got');
   checkVersion('the stored progress', json.version, VERSION);
   if (json.producer !== undefined && json.producer !== producer) return NO_PROGRESS;
-  const { first, unconfirmed, lasting, heals, takenOver = [], inherited = [], drainedSeal } = json;
+  const { first, unconfirmed, undoneUpTo, lasting, heals, takenOver = [], inherited = [], drainedSeal } = json;
   const progress: Progress = {
     ...parseCheckpoint(json),
     first: parsePosition(first),
     unconfirmed: parsePosition(unconfirmed),
+    undoneUpTo: parsePosition(undoneUpTo),
     lasting: lasting === undefined ? undefined : parseCheckpoint(lasting),
     heals: checkInteger('heals', heals ?? 0),
     takenOver: recordsOf('takenOver', takenOver).map(parseKeys),

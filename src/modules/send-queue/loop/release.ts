@@ -25,9 +25,9 @@ export class Release<Data> {
 
   /** Only stored progress counts, because a later process must know that these deletions do no harm. */
   get deletableUpTo(): SourcePosition | undefined {
-    const { saved, current } = this.keeper;
-    if (this.lagMs === 0) return earliest(saved.cursor, current.cursor);
-    return earliest(saved.lasting?.cursor, this.#lasted?.cursor);
+    const { kept, current } = this.keeper;
+    if (this.lagMs === 0) return earliest(kept.cursor, current.cursor);
+    return earliest(kept.lasting?.cursor, this.#lasted?.cursor);
   }
 
   /** True if the destination has had all copies of the drained segment for long enough. */

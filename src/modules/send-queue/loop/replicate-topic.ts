@@ -8,6 +8,7 @@ import { IdleCheck } from './idle-check.js';
 import { checkedLayout } from './layout-changes.js';
 import { Memory } from './memory.js';
 import type { ReplicateTopicOptions, ReplicationDestination, ReplicationSource } from './ports.js';
+import { hasSameInheritance } from './progress.js';
 import { Run } from './run.js';
 import type { SegmentSender } from './segment-sender.js';
 import { SegmentTree } from './segment-tree.js';
@@ -137,7 +138,8 @@ export function replicateTopic<Data, Message extends MessageHashes>(
 }
 
 function hasStoredItsInheritance<Data, Message extends MessageHashes>(child: SegmentSender<Data, Message>): boolean {
-  return child.state.type !== 'loading' && child.source.progress.hasSavedInheritance;
+  const { kept, current } = child.source.progress;
+  return child.state.type !== 'loading' && hasSameInheritance(kept, current);
 }
 
 function isCaughtUp<Data, Message extends MessageHashes>({ state }: SegmentSender<Data, Message>): boolean {

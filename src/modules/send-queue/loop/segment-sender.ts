@@ -159,7 +159,7 @@ export class SegmentSender<Data, Message extends MessageHashes> {
     if (parents.length > 0) return family.reopen(parents);
     if (losses.inherited.length > 0) giveUpAncestors(source, run, { view, lost: losses.inherited });
     if (losses.own.length > 0) await this.#healer.heal(run, view, losses.own);
-    await giveUpPrunedParents(source, run, { view, pruned: () => family.takePrunedAncestors(this) });
+    await giveUpPrunedParents(source, run, { view, takePruned: () => family.takePrunedAncestors(this) });
     if (run.isOver) return;
 
     const lastCopy = highestOf(view.evidenceOf(source.producer, source.segment.range));

@@ -32,7 +32,11 @@ export class SourceSegment<Data, Message> {
   ) {
     this.producer = producerKey(shared.source.cluster, segment);
     shared.run.distinguishBy(this.producer);
-    this.progress = new ProgressKeeper(this.newJob(), shared.source, this, (stored) => this.watch.takeStored(stored));
+    this.progress = new ProgressKeeper<Data>(this.newJob(), shared.source, this, (stored, hasFallen) => {
+      this.watch.takeStored(stored);
+      // If the segment is pruned, or a restore has undone its seal, the layout ends the keeper before it writes outdated progress.
+      return hasFallen ? this.progress.run.follow(shared.layout.fresh()) : undefined;
+    });
     this.watch = new SourceWatch(this.newJob(), shared, this);
     this.deletions = new Deletions(shared, this);
     this.pauses = new Pauses(segment.range);

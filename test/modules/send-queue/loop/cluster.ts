@@ -13,8 +13,11 @@ import {
   hashKey,
   inheritedWindows,
   type Layout,
+  nextPosition,
   type ReplicationDestination,
   type ReplicationSource,
+  type Segment,
+  type SourcePosition,
   type StoredBatch,
   type StoredProgress,
   type StoredWindow,
@@ -42,20 +45,39 @@ export const FORMAT: BatchFormat<Batch, Hashed> = {
   sizeOf: (batch) => batch.reduce((sum, { bytes = 10 }) => sum + bytes, 0),
 };
 
+export interface Written extends StoredBatch<Batch> {
+  readonly segment: Segment;
+  readonly atMs: number;
+}
+
+/** A source whose reads return plain lists. */
+export interface PlainSource extends ReplicationSource<Batch> {
+  read(...input: Parameters<ReplicationSource<Batch>['read']>): Promise<readonly StoredBatch<Batch>[]>;
+}
+
 /** All that a backup has. */
 export interface Rows {
   layout: Layout;
   readonly logs: Map<number, StoredBatch<Batch>[]>;
+  /** By segment. Both stay when batches are deleted. */
+  readonly lastPositions: Map<number, SourcePosition>;
+  readonly deletedUpTo: Map<number, SourcePosition>;
   readonly windows: Map<string, StoredWindow>;
   readonly progress: Map<string, StoredProgress>;
   /** The messages of the pruned segments. */
   readonly consumed: Message[];
+  /** All batches in the order of their writes, also the deleted batches. */
+  readonly history: Written[];
 }
 
 export class Cluster {
   rows: Rows;
   /** False for a host that takes plain offsets as positions. */
   hasTimeInPositions = true;
+  /** The error of the clock that gives the positions. */
+  skewMs = 0;
+  /** Unlike `rows.history`, this also keeps the batches that a restore has removed. */
+  readonly everWritten: Written[] = [];
 
   constructor(
     readonly name: string,
@@ -64,7 +86,8 @@ export class Cluster {
     buckets = 1,
   ) {
     const layout = createLayout({ boundaries, buckets, nowMs: clock.nowMs });
-    this.rows = { layout, logs: new Map(), windows: new Map(), progress: new Map(), consumed: [] };
+    const ofSegments = { logs: new Map(), lastPositions: new Map(), deletedUpTo: new Map() };
+    this.rows = { layout, ...ofSegments, windows: new Map(), progress: new Map(), consumed: [], history: [] };
   }
 
   /** Stores one batch for each segment and bucket. */
@@ -85,12 +108,31 @@ export class Cluster {
     const isInRange = messages.every((one) => range.start <= one.segmentHash && one.segmentHash <= range.end);
     if (!isInRange || new Set(buckets).size > 1) throw new Error(`a batch does not fit segment ${segmentId}`);
 
-    const log = this.log(segmentId);
-    const index = (log.at(-1)?.position.entryId ?? -1n) + 1n;
-    const position = { ledgerId: this.hasTimeInPositions ? BigInt(this.clock.nowMs) : 0n, entryId: index };
+    const nowMs = this.hasTimeInPositions ? this.clock.nowMs + this.skewMs : 0;
+    const position = nextPosition(this.rows.lastPositions.get(segmentId), nowMs);
+    this.rows.lastPositions.set(segmentId, position);
     const hashes = messages.map((one) => one.bucketHash);
     const stamp = { min: Math.min(...hashes), max: Math.max(...hashes) };
-    log.push({ position, data, stamp, isCopy: data[0]?.origin !== this.name });
+    const batch = { position, data, stamp, isCopy: data[0]?.origin !== this.name };
+    this.log(segmentId).push(batch);
+    const written = { ...batch, segment: this.segment(segmentId), atMs: this.clock.nowMs };
+    this.rows.history.push(written);
+    this.everWritten.push(written);
+  }
+
+  /** Retention deletes the batches for which `isDue` is true. Returns them. */
+  delete(segmentId: number, isDue: (batch: StoredBatch<Batch>, index: number) => boolean): StoredBatch<Batch>[] {
+    const { logs, deletedUpTo } = this.rows;
+    const log = this.log(segmentId);
+    const due = new Set(log.filter(isDue));
+    const kept = log.filter((batch) => !due.has(batch));
+    logs.set(segmentId, kept);
+    for (const { position, isCopy } of due) {
+      const before = deletedUpTo.get(segmentId);
+      if (!isCopy && (before === undefined || comparePositions(position, before) > 0))
+        deletedUpTo.set(segmentId, position);
+    }
+    return [...due];
   }
 
   log(segmentId: number): StoredBatch<Batch>[] {
@@ -142,16 +184,24 @@ export class Cluster {
     return this.messages().flatMap((message) => (message.key === key ? [message.value] : []));
   }
 
-  source(to: string): ReplicationSource<Batch> {
+  /** The `read` of a host that names its deletions. */
+  readonly readRetained: ReplicationSource<Batch>['read'] = async (segment, after, maxBatches) => {
+    const deletedUpTo = this.rows.deletedUpTo.get(segment.segmentId);
+    return { batches: this.#read(segment, after, maxBatches), deletedUpTo };
+  };
+
+  #read({ segmentId }: Segment, after: SourcePosition | undefined, maxBatches: number): StoredBatch<Batch>[] {
+    this.segment(segmentId);
+    const log = this.log(segmentId);
+    const start = 1 + log.findLastIndex(({ position }) => after && comparePositions(position, after) <= 0);
+    return log.slice(start, start + maxBatches);
+  }
+
+  source(to: string): PlainSource {
     return {
       cluster: this.name,
       layout: async () => this.rows.layout,
-      read: async ({ segmentId }, after, maxBatches) => {
-        this.segment(segmentId);
-        const log = this.log(segmentId);
-        const start = 1 + log.findLastIndex(({ position }) => after && comparePositions(position, after) <= 0);
-        return log.slice(start, start + maxBatches);
-      },
+      read: async (...input) => this.#read(...input),
       loadProgress: async ({ segmentId }) => this.rows.progress.get(`${segmentId} ${to}`),
       saveProgress: async ({ segmentId }, progress) => this.rows.progress.set(`${segmentId} ${to}`, overJson(progress)),
     };
@@ -177,9 +227,17 @@ export class Cluster {
   }
 }
 
-function copyOf({ layout, logs, windows, progress, consumed }: Rows): Rows {
-  const copiedLogs = new Map(Array.from(logs, ([segmentId, log]) => [segmentId, [...log]]));
-  return { layout, logs: copiedLogs, windows: new Map(windows), progress: new Map(progress), consumed: [...consumed] };
+function copyOf(rows: Rows): Rows {
+  return {
+    layout: rows.layout,
+    logs: new Map(Array.from(rows.logs, ([segmentId, log]) => [segmentId, [...log]])),
+    lastPositions: new Map(rows.lastPositions),
+    deletedUpTo: new Map(rows.deletedUpTo),
+    windows: new Map(rows.windows),
+    progress: new Map(rows.progress),
+    consumed: [...rows.consumed],
+    history: [...rows.history],
+  };
 }
 
 function overJson<Value>(value: Value): Value {

@@ -8,7 +8,7 @@ import {
   replicateTopic,
 } from 'isthmus/send-queue';
 import { VirtualClock } from 'isthmus/testing';
-import { type Batch, Cluster, FORMAT, type Hashed } from './cluster.js';
+import { type Batch, Cluster, FORMAT, type Hashed, type PlainSource } from './cluster.js';
 
 /** The key anna lies between 0x4000 and 0x8000, carla below, and dan above. */
 export const HALVES = [0x8000];
@@ -42,9 +42,11 @@ export function newStage(east: readonly number[] = [], west: readonly number[] =
     east: new Cluster('east', time, east),
     west: new Cluster('west', time, west, westBuckets),
     /** The ports without a fault. */
-    get real(): Ports {
+    get real(): PlainSource & ReplicationDestination<Batch> {
       return { ...stage.east.source('west'), ...stage.west.destination() };
     },
+    /** True if `read` returns `deletedUpTo`. */
+    namesDeletions: false,
     /** Replaces a port, also under a running loop. */
     faults: {} as Partial<Ports>,
     calls: [] as Call[],
@@ -59,7 +61,8 @@ export function newStage(east: readonly number[] = [], west: readonly number[] =
         (name: Call) =>
         (...args: unknown[]) => {
           stage.calls.push(name);
-          return Reflect.apply(stage.faults[name] ?? stage.real[name], undefined, args);
+          const real = name === 'read' && stage.namesDeletions ? stage.east.readRetained : stage.real[name];
+          return Reflect.apply(stage.faults[name] ?? real, undefined, args);
         };
       const source = { cluster: 'east', layout: port('layout'), read: port('read') };
       const loop = replicateTopic<Batch, Hashed>(
