@@ -49,7 +49,7 @@ const faultRun = (name: string, options: string): Step => ({
 });
 
 const TABLE = {
-  replication: onBrokers('replication', 20, 'takeovers, outages, limits, three clusters, many topics, older releases'),
+  replication: onBrokers('replication', 20, 'takeovers, outages, limits, three clusters, many topics'),
   moves: onBrokers('moves', 27, 'moves and cut-overs, also from older versions of Pulsar'),
   operations: onBrokers('operations', 22, 'switch, verify, check, losses, policies, topic creation'),
   deployments: onBrokers('deployments', 16, 'ZooKeeper, proxies, rolling restarts, TLS and rights'),
