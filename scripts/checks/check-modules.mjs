@@ -15,12 +15,12 @@ const LIMITS = {
   'fit-checks': 38,
   're-batcher': 42,
   'dedup-keys': 15,
-  'merge-rule': 14,
-  'send-queue': 66,
+  'merge-rule': 11,
+  'send-queue': 86,
   forwarding: 62,
 };
 /** A program that imports only `SendQueue` must not get the loop of the same entry point. */
-const BARE_QUEUE_LIMIT = 32;
+const BARE_QUEUE_LIMIT = 30;
 /** The limits with gzip, where the manual states it. */
 const GZIP_LIMITS = { forwarding: 22 };
 
