@@ -2,7 +2,7 @@
 import { applyShape } from 'isthmus/core';
 import type { ReplicationDestination } from 'isthmus/send-queue';
 import type { BrokerProcess, BrokerSetup, ConsumedBatch, OpenBroker } from 'isthmus/testing';
-import { acknowledge, consume, produce } from './clients.js';
+import { acknowledge, consume, countAcknowledged, produce } from './clients.js';
 import { commitLayout, openTopic } from './layout.js';
 import type { Batch } from './message.js';
 import { prune } from './prune.js';
@@ -40,7 +40,17 @@ function open(topic: Topic, { peers, wait, onError, signal }: BrokerProcess<Requ
       await commitLayout(topic, layout.epoch, applyShape(layout, shape, { nowMs: Date.now() }));
     },
     prune: () => prune(topic, replications),
+    expire: () => deleteConsumed(topic),
   };
+}
+
+/** This broker never deletes a batch before its copy. One that limits its disk does, and its `read` must then say so. */
+function deleteConsumed(topic: Topic): Promise<void> {
+  return topic.transaction(async (writer) => {
+    for (const segmentId of (await writer.layout()).segments.keys()) {
+      await writer.deleteBefore(segmentId, await countAcknowledged(writer, segmentId));
+    }
+  });
 }
 
 /** The test checks that each batch belongs in its segment. */

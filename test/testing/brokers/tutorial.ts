@@ -62,6 +62,9 @@ export const READ_FROM_REPLICA: readonly Edit[] = [
 
 export const LAYOUT_FROM_REPLICA: Edit = [SEND, '() => topic.layout()', '() => topic.replica().layout()'];
 
+const DELETED_UP_TO = 'deletedUpTo: await rows.deletedUpTo(segmentId)';
+const UNREPORTED = /^loss: .*`expire` has deleted, and \w+ does not report `trimmed`.*returns `deletedUpTo`/s;
+
 /** Bugs in the facts that a host gives to the loop. The failure must name the broken rule. */
 export const FACT_BUGS: readonly Bug[] = [
   [
@@ -87,6 +90,31 @@ export const FACT_BUGS: readonly Bug[] = [
     'reads its batches from a replica, and its layout from the primary',
     /^(loss|order).*begins to lag.*the same server as `layout`/s,
     ...READ_FROM_REPLICA,
+  ],
+  ['deletes early, and returns a plain list from `read`', UNREPORTED, [SEND, `{ batches, ${DELETED_UP_TO} }`, 'batches']],
+  [
+    'names the batch before the last deleted one',
+    UNREPORTED,
+    [TOPIC, 'const { position } = await this.batch(segmentId, end - 1);',
+     `const { position } = await this.batch(segmentId, end - 1);
+     const named = end - 1 > first ? (await this.batch(segmentId, end - 2)).position : await this.deletedUpTo(segmentId);
+     if (named) await this.write('segment/' + segmentId + '/named', formatSourcePosition(named));`],
+    [SEND, DELETED_UP_TO, "deletedUpTo: await rows.read('segment/' + segmentId + '/named').then((text) => text && parseSourcePosition(text))"],
+    [SEND, 'function sourceOf', "import { parseSourcePosition } from 'isthmus/dedup-keys';\nfunction sourceOf"],
+  ],
+  [
+    'forgets `deletedUpTo` at a restart',
+    UNREPORTED,
+    [SETUP, 'expire: () => deleteConsumed(topic)', 'expire: () => deleteConsumed(Object.assign(topic, { hasDeleted: true }))'],
+    [SEND, DELETED_UP_TO, 'deletedUpTo: topic.hasDeleted && (await rows.deletedUpTo(segmentId))'],
+  ],
+  [
+    'names the first batch that it has kept as deleted',
+    /^(reports|loss|progress).*only batches that all clusters have.*returns `deletedUpTo`/s,
+    [SEND, DELETED_UP_TO, `deletedUpTo: await rows.deletedUpTo(segmentId).then(async (upTo) => {
+      const { length, deleted } = await rows.segment(segmentId);
+      return upTo && deleted.count < length ? (await rows.batch(segmentId, deleted.count)).position : upTo;
+    })`],
   ],
 ];
 
