@@ -7,6 +7,7 @@ import { commitLayout, openTopic } from './layout.js';
 import type { Batch } from './message.js';
 import { prune } from './prune.js';
 import { destinationOf } from './receive.js';
+import { deleteOldBatches } from './retention.js';
 import { replicate } from './send.js';
 import { memoryStore, type Store } from './store.js';
 import type { Topic } from './topic.js';
@@ -39,7 +40,10 @@ function open(topic: Topic, { peers, wait, onError, signal }: BrokerProcess<Requ
       const layout = await topic.layout();
       await commitLayout(topic, layout.epoch, applyShape(layout, shape, { nowMs: Date.now() }));
     },
-    prune: () => prune(topic, replications),
+    async prune() {
+      await prune(topic, replications);
+      await deleteOldBatches(topic, replications, Infinity);
+    },
     expire: () => deleteConsumed(topic),
   };
 }

@@ -282,7 +282,7 @@ const earlyDeletion: Chance<Part[]> = (random) => {
     ['source', either(writeOne, writeOne, writeOne, writeAll, writeMany), anyTime],
     ...perhaps(['source', reshape, soon], random),
     ['source', plain('consume'), atOnce],
-    ...perhaps(['source', trap('crashWithin', oneOf('expire')), atOnce], random),
+    ...perhaps(['source', either(failInTurn(oneOf('expire')), trap('crashWithin', oneOf('expire'))), atOnce], random),
     ['source', plain('expire'), soon],
     ...perhaps(['source', writeAll, soon], random),
     // A restart takes the deleted batches out of the sender's memory.

@@ -97,8 +97,7 @@ export class BrokerJudge {
       return;
     }
     if (this.hasRestored) return;
-    const facts = error.code === 'trimmed' ? 'window, progress or `deletedUpTo`' : 'window or progress';
-    const cause = `so a store has lost a write, or has returned a wrong ${facts}`;
+    const cause = 'so a store has lost a write, or has returned a wrong window, progress or `deletedUpTo`';
     this.falseReport ??= `reports: ${cluster} reports \`${error.code}\` without a restore, ${cause}: ${messageOf(error)}`;
   }
 

@@ -32,7 +32,7 @@ export const RULES = {
   position:
     'Check that a write computes its position with `nextPosition`, under the lock of its segment. A time from before the lock, such as `now()` of PostgreSQL, can lie behind a batch that the loop has read.',
   deletion:
-    'Check that `read` returns `deletedUpTo`: the position of the last deleted batch of the segment. Write it in the transaction that deletes, and read it together with the batches.',
+    'Check that `read` returns `deletedUpTo`: the position of the last deleted batch of the segment that is no copy. Write it in the transaction that deletes, and read it together with the batches.',
   replica:
     'Check that `read` asks the same server as `layout`. After a seal, the first empty read ends the segment, so the last batches are lost if a replica lacks them.',
 };

@@ -8,6 +8,7 @@ const LAYOUT = fileOf('layout');
 const MESSAGE = fileOf('message');
 const PRUNE = fileOf('prune');
 const RECEIVE = fileOf('receive');
+const RETENTION = fileOf('retention');
 const SEND = fileOf('send');
 const SETUP = fileOf('test-setup');
 const STORE = fileOf('store');
@@ -63,6 +64,7 @@ export const READ_FROM_REPLICA: readonly Edit[] = [
 export const LAYOUT_FROM_REPLICA: Edit = [SEND, '() => topic.layout()', '() => topic.replica().layout()'];
 
 const DELETED_UP_TO = 'deletedUpTo: await rows.deletedUpTo(segmentId)';
+const FALSE_REPORT = /^reports: .*only batches that all clusters have.*returns `deletedUpTo`/s;
 const UNREPORTED = /^loss: .*`expire` has deleted, and \w+ does not report `trimmed`.*returns `deletedUpTo`/s;
 
 /** Bugs in the facts that a host gives to the loop. The failure must name the broken rule. */
@@ -91,30 +93,76 @@ export const FACT_BUGS: readonly Bug[] = [
     /^(loss|order).*begins to lag.*the same server as `layout`/s,
     ...READ_FROM_REPLICA,
   ],
-  ['deletes early, and returns a plain list from `read`', UNREPORTED, [SEND, `{ batches, ${DELETED_UP_TO} }`, 'batches']],
+  [
+    'deletes early, and returns a plain list from `read`',
+    FALSE_REPORT,
+    [SEND, `{ batches, ${DELETED_UP_TO} }`, 'batches'],
+  ],
+  [
+    'names a deletion only as far as the destination has its batches',
+    UNREPORTED,
+    [SEND, DELETED_UP_TO, `deletedUpTo: await rows.deletedUpTo(segmentId).then(async (upTo) => {
+      const { cursor } = (await rows.read('segment/' + segmentId + '/progress/' + to)) ?? {};
+      return upTo && cursor && [upTo, parseSourcePosition(cursor)].sort(comparePositions)[0];
+    })`],
+    [SEND, 'function sourceOf', "import { comparePositions, parseSourcePosition } from 'isthmus/dedup-keys';\nfunction sourceOf"],
+  ],
+  [
+    'writes `deletedUpTo` in a transaction after the deletion',
+    /^(loss|reports): .*of the next `expire`.*in the transaction that deletes/s,
+    [SETUP, 'expire: () => deleteConsumed(topic)', `async expire() {
+      const named = new Map();
+      await topic.transaction(async (writer) => {
+        for (const id of (await writer.layout()).segments.keys()) {
+          const lastOwn = (await writer.segment(id)).deleted?.lastOwn;
+          await writer.deleteBefore(id, await countAcknowledged(writer, id));
+          const row = await writer.segment(id);
+          if (row.deleted?.lastOwn === lastOwn) continue;
+          named.set(id, row.deleted);
+          await writer.write('segment/' + id + '/state', { ...row, deleted: { ...row.deleted, lastOwn } });
+        }
+      });
+      await topic.transaction(async (writer) => {
+        for (const [id, deleted] of named) await writer.write('segment/' + id + '/state', { ...(await writer.segment(id)), deleted });
+      });
+    }`],
+  ],
+  [
+    'reads `deletedUpTo` before the transaction of its batches',
+    /^(loss|reports): .*of the loops of.*together with the batches/s,
+    [SEND, 'topic.transaction(async (rows) => {', 'topic.deletedUpTo(segmentId).then((early) => topic.transaction(async (rows) => {'],
+    [SEND, `${DELETED_UP_TO} };\n      })`, 'deletedUpTo: early };\n      }))'],
+  ],
   [
     'names the batch before the last deleted one',
-    UNREPORTED,
-    [TOPIC, 'const { position } = await this.batch(segmentId, end - 1);',
-     `const { position } = await this.batch(segmentId, end - 1);
-     const named = end - 1 > first ? (await this.batch(segmentId, end - 2)).position : await this.deletedUpTo(segmentId);
-     if (named) await this.write('segment/' + segmentId + '/named', formatSourcePosition(named));`],
-    [SEND, DELETED_UP_TO, "deletedUpTo: await rows.read('segment/' + segmentId + '/named').then((text) => text && parseSourcePosition(text))"],
-    [SEND, 'function sourceOf', "import { parseSourcePosition } from 'isthmus/dedup-keys';\nfunction sourceOf"],
+    FALSE_REPORT,
+    [
+      TOPIC,
+      'lastOwn: batch.origin === this.cluster ? last :',
+      'next: batch.origin === this.cluster ? last : deleted?.next, lastOwn: batch.origin === this.cluster ? deleted?.next :',
+    ],
   ],
   [
     'forgets `deletedUpTo` at a restart',
-    UNREPORTED,
-    [SETUP, 'expire: () => deleteConsumed(topic)', 'expire: () => deleteConsumed(Object.assign(topic, { hasDeleted: true }))'],
+    FALSE_REPORT,
+    [
+      SETUP,
+      'expire: () => deleteConsumed(topic)',
+      'expire: () => deleteConsumed(Object.assign(topic, { hasDeleted: true }))',
+    ],
     [SEND, DELETED_UP_TO, 'deletedUpTo: topic.hasDeleted && (await rows.deletedUpTo(segmentId))'],
   ],
   [
     'names the first batch that it has kept as deleted',
-    /^(reports|loss|progress).*only batches that all clusters have.*returns `deletedUpTo`/s,
-    [SEND, DELETED_UP_TO, `deletedUpTo: await rows.deletedUpTo(segmentId).then(async (upTo) => {
+    FALSE_REPORT,
+    [
+      SEND,
+      DELETED_UP_TO,
+      `deletedUpTo: await rows.deletedUpTo(segmentId).then(async (upTo) => {
       const { length, deleted } = await rows.segment(segmentId);
       return upTo && deleted.count < length ? (await rows.batch(segmentId, deleted.count)).position : upTo;
-    })`],
+    })`,
+    ],
   ],
 ];
 
@@ -235,6 +283,7 @@ export const STORE_BUGS: readonly Bug[] = [
     [SEND, 'return {\n    cluster:', "to = 'all';\n  return {\n    cluster:"],
   ],
   ['stamps a batch with the hash of one message', /^placement/, [MESSAGE, 'hashes.at(-1)', 'hashes.at(0)']],
+  ['deletes a batch when one destination allows it', WRONG_MESSAGES, [RETENTION, 'allowed.every(', 'allowed.some(']],
   ['prunes when one destination is drained', WRONG_MESSAGES, [PRUNE, '...areDrained]', 'areDrained.includes(true)]']],
   [
     'deletes segment 10 together with segment 1',
@@ -254,7 +303,7 @@ export const STORE_BUGS: readonly Bug[] = [
   [
     'leaves the copies out of a read after it has applied the limit',
     /^(loss|progress)/,
-    [SEND, 'return batches;', 'return batches.filter(({ isCopy }) => !isCopy);'],
+    [SEND, 'return { batches,', 'return { batches: batches.filter(({ isCopy }) => !isCopy),'],
   ],
   [
     'caches its layout beyond a failover',
