@@ -28,17 +28,21 @@ export function setupOn(cluster: string, store: Store): BrokerSetup<Requests> {
 }
 
 function open(topic: Topic, { peers, wait, onError, signal }: BrokerProcess<Requests>): OpenBroker<Requests> {
-  // Without a lag to wait for, a segment can be pruned as soon as it is replicated.
-  const host = { wait, onError, signal, maxReplicaLagMs: 0 };
+  // Without a lag to wait for, a segment can be pruned as soon as it is replicated. Rare polls keep the test fast.
+  const host = { wait, onError, signal, maxReplicaLagMs: 0, pollMs: 500 };
   const replications = [...peers].map(([to, peer]) => replicate(host, topic, to, peer));
+  const wake = () => {
+    for (const replication of replications) replication.wake();
+  };
   return {
     requests: destinationOf(topic),
-    produce: (messages) => produce(topic, messages),
+    produce: (messages) => produce(topic, messages).then(wake),
     consume: () => consumeWithSegments(topic),
     backlog: () => replications.filter((replication) => !replication.status().isCaughtUp).length,
     async reshape(shape) {
       const layout = await topic.layout();
       await commitLayout(topic, layout.epoch, applyShape(layout, shape, { nowMs: Date.now() }));
+      wake();
     },
     async prune() {
       await prune(topic, replications);

@@ -274,21 +274,42 @@ const OVERTAKEN_WRITE: readonly Part[] = [
 
 /** Retention deletes batches that a destination lacks. If it is a single batch, no report on another one can cover its loss. */
 const earlyDeletion: Chance<Part[]> = (random) => {
-  const outage: Part = ['source', plain('cut'), atOnce];
-  const heldRead: Part = ['source', trap('hold', oneOf('loops')), atOnce];
+  const failure = either(
+    failInTurn(oneOf('expire')),
+    failInTurn(oneOf('expire')),
+    trap('crashWithin', oneOf('expire')),
+  );
   return [
     calm,
-    oneOf(outage, outage, outage, heldRead)(random),
+    ['source', plain('cut'), atOnce],
     ['source', either(writeOne, writeOne, writeOne, writeAll, writeMany), anyTime],
     ...perhaps(['source', reshape, soon], random),
     ['source', plain('consume'), atOnce],
-    ...perhaps(['source', either(failInTurn(oneOf('expire')), trap('crashWithin', oneOf('expire'))), atOnce], random),
+    ...perhaps(['source', failure, atOnce], random),
     ['source', plain('expire'), soon],
     ...perhaps(['source', writeAll, soon], random),
     // A restart takes the deleted batches out of the sender's memory.
     ...oneOf<Part[]>([], [['source', plain('crash')]], [['source', plain('crash')]])(random),
   ];
 };
+
+/** A batch comes and goes between two statements of a read, which then finds the next batch. */
+function deletionWithinRead(statements: number): Part[] {
+  return [
+    calm,
+    ['source', oneOf({ type: 'hold', target: 'loops', statements }), atOnce],
+    ['source', writing(oneOf(KEYS), oneOf(1))],
+    ['source', plain('consume'), atOnce],
+    ['source', plain('expire'), atOnce],
+    ['source', writing(oneOf(KEYS), oneOf(1)), atOnce],
+  ];
+}
+
+/** The statements of all loops are counted together, so one try rarely strikes a read at the right place. */
+const deletionsWithinReads: Chance<Part[]> = (random) => [
+  ['source', reshapeTo(), atOnce],
+  ...listOf(upTo(8), 3, 3)(random).flatMap(deletionWithinRead),
+];
 
 /** The replica lacks the last batch of a segment when the primary shows its seal. */
 const LAGGING_REPLICA: readonly Part[] = [
@@ -299,10 +320,12 @@ const LAGGING_REPLICA: readonly Part[] = [
   ['source', writeAll, anyTime],
 ];
 
-/** Each of these courses is in every second history, if the setup has its hook. */
+/** Each of these entries is in every second history, if the setup has its hook. */
 const FACTS: readonly (readonly [Hook, Chance<readonly Part[]>])[] = [
   ['intercept', oneOf(OVERTAKEN_WRITE)],
   ['expire', earlyDeletion],
+  ['expire', earlyDeletion],
+  ['expire', deletionsWithinReads],
   ['pauseReplica', oneOf(LAGGING_REPLICA)],
 ];
 

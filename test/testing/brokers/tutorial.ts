@@ -65,7 +65,6 @@ export const LAYOUT_FROM_REPLICA: Edit = [SEND, '() => topic.layout()', '() => t
 
 const DELETED_UP_TO = 'deletedUpTo: await rows.deletedUpTo(segmentId)';
 const FALSE_REPORT = /^reports: .*only batches that all clusters have.*returns `deletedUpTo`/s;
-const UNREPORTED = /^loss: .*`expire` has deleted, and \w+ does not report `trimmed`.*returns `deletedUpTo`/s;
 
 /** Bugs in the facts that a host gives to the loop. The failure must name the broken rule. */
 export const FACT_BUGS: readonly Bug[] = [
@@ -100,17 +99,28 @@ export const FACT_BUGS: readonly Bug[] = [
   ],
   [
     'names a deletion only as far as the destination has its batches',
-    UNREPORTED,
-    [SEND, DELETED_UP_TO, `deletedUpTo: await rows.deletedUpTo(segmentId).then(async (upTo) => {
-      const { cursor } = (await rows.read('segment/' + segmentId + '/progress/' + to)) ?? {};
-      return upTo && cursor && [upTo, parseSourcePosition(cursor)].sort(comparePositions)[0];
-    })`],
-    [SEND, 'function sourceOf', "import { comparePositions, parseSourcePosition } from 'isthmus/dedup-keys';\nfunction sourceOf"],
+    /^(loss|reports): .*the retention of.*returns `deletedUpTo`/s,
+    [SETUP, 'expire: () => deleteConsumed(topic)', 'expire: () => deleteConsumed(topic, replications)'],
+    [SETUP, 'function deleteConsumed(topic: Topic)', 'function deleteConsumed(topic, replications)'],
+    [
+      SETUP,
+      'await writer.deleteBefore(segmentId, await countAcknowledged(writer, segmentId));',
+      `
+      await writer.deleteBefore(segmentId, await countAcknowledged(writer, segmentId));
+      const row = await writer.segment(segmentId);
+      if (row.deleted?.lastOwn === undefined) continue;
+      const confirmed = replications.map((one) => one.status().segments.find((its) => its.segmentId === segmentId)?.confirmed ?? '0:0');
+      const [lastOwn] = [row.deleted.lastOwn, ...confirmed].sort((a, b) => a.localeCompare(b, 'en', { numeric: true }));
+      await writer.write('segment/' + segmentId + '/state', { ...row, deleted: { ...row.deleted, lastOwn } });`,
+    ],
   ],
   [
     'writes `deletedUpTo` in a transaction after the deletion',
     /^(loss|reports): .*of the next `expire`.*in the transaction that deletes/s,
-    [SETUP, 'expire: () => deleteConsumed(topic)', `async expire() {
+    [
+      SETUP,
+      'expire: () => deleteConsumed(topic)',
+      `async expire() {
       const named = new Map();
       await topic.transaction(async (writer) => {
         for (const id of (await writer.layout()).segments.keys()) {
@@ -125,12 +135,17 @@ export const FACT_BUGS: readonly Bug[] = [
       await topic.transaction(async (writer) => {
         for (const [id, deleted] of named) await writer.write('segment/' + id + '/state', { ...(await writer.segment(id)), deleted });
       });
-    }`],
+    }`,
+    ],
   ],
   [
     'reads `deletedUpTo` before the transaction of its batches',
-    /^(loss|reports): .*of the loops of.*together with the batches/s,
-    [SEND, 'topic.transaction(async (rows) => {', 'topic.deletedUpTo(segmentId).then((early) => topic.transaction(async (rows) => {'],
+    /^loss: .*does not report `trimmed`.*of the loops of.*together with the batches/s,
+    [
+      SEND,
+      'topic.transaction(async (rows) => {',
+      'topic.deletedUpTo(segmentId).then((early) => topic.transaction(async (rows) => {',
+    ],
     [SEND, `${DELETED_UP_TO} };\n      })`, 'deletedUpTo: early };\n      }))'],
   ],
   [
