@@ -73,9 +73,9 @@ export const FACT_BUGS: readonly Bug[] = [
     /^(loss|progress|reports).*a second producer.*`nextPosition`, under the lock/s,
     [
       TOPIC,
-      'return this.store.transaction((transaction) => work(new TopicWriter(transaction)));',
+      'return this.store.transaction((transaction) => work(new TopicWriter(this.cluster, transaction)));',
       `const startMs = Date.now();
-     return this.store.transaction((transaction) => work(Object.assign(new TopicWriter(transaction), { startMs, cluster: this.cluster })));`,
+     return this.store.transaction((transaction) => work(Object.assign(new TopicWriter(this.cluster, transaction), { startMs })));`,
     ],
     // A copy keeps the last time, so only two producers can show the bug, as in a broker that stores copies elsewhere.
     [
