@@ -1,0 +1,113 @@
+/** 0.12.0 requires some fields in the records of its peers. Today's code writes them, and needs none of them. */
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { buildSync } from 'esbuild';
+import { afterAll, describe, expect, it, onTestFinished } from 'vitest';
+import { checkOut, LAST_RELEASE } from '../../scripts/releases.js';
+import { CLUSTER_ROLES, joinRoles, NO_ROLES } from '../../src/core/subscriptions/cluster-roles.js';
+import { formatStandbyPosition } from '../../src/core/subscriptions/index.js';
+import { systemClock } from '../../src/platform/index.js';
+import { StateTopic } from '../../src/pulsar/adapter/state/index.js';
+import { memberKey, storeKey, subscriptionKey } from '../../src/pulsar/adapter/state/records.js';
+import { pulsarSubscriptions } from '../../src/pulsar/adapter/subscriptions/index.js';
+import { storeOf } from '../../src/pulsar/adapter/topic/index.js';
+import { ModelBroker } from '../pulsar/adapter/model-broker.js';
+import { stateWith } from './sample-state.js';
+
+const folder = mkdtempSync(join(tmpdir(), 'isthmus-peers-'));
+afterAll(() => rmSync(folder, { recursive: true }));
+await checkOut(LAST_RELEASE, folder, 'src');
+
+/** A module of the last release, which runs on the packages of this repository. */
+async function released<Module>(path: string): Promise<Module> {
+  const outfile = join(folder, `${path}.mjs`);
+  buildSync({
+    entryPoints: [join(folder, path)],
+    outfile,
+    bundle: true,
+    format: 'esm',
+    platform: 'node',
+    packages: 'external',
+  });
+  return import(outfile);
+}
+const old = {
+  ...(await released<{ StateTopic: typeof StateTopic }>('src/pulsar/adapter/state/topic.ts')),
+  ...(await released<{ CLUSTER_ROLES: typeof CLUSTER_ROLES }>('src/core/subscriptions/cluster-roles.ts')),
+};
+
+const TOPIC = 'topic://public/default/orders';
+const STORE = storeOf(TOPIC, 'east', 'west');
+const DIRECTION = { from: 'east', to: 'west' };
+const ROLES = { ...NO_ROLES, declaredAtMs: 5, active: 'east', mirrors: ['west'] };
+const ENDS = new Map([[0, { ledgerId: 7n, entryId: 3n }]]);
+const evidence = formatStandbyPosition({ ends: ENDS, createdAtMs: new Map([[0, 1]]), arrivals: new Map() });
+
+/** Returns a function that opens one state topic for a process. */
+function newStateTopic() {
+  const topic = 'persistent://public/isthmus/state';
+  const broker = new ModelBroker();
+  broker.create(topic);
+  return (Version: typeof StateTopic, process: string) => {
+    const state = new Version({ client: broker.client(), topic, process, clock: systemClock });
+    onTestFinished(() => state.close());
+    return state;
+  };
+}
+
+describe('the last release', () => {
+  it('reads a failover record of today', async () => {
+    const open = newStateTopic();
+    const options = { cluster: 'west', topic: TOPIC, state: open(StateTopic, 'new') };
+    await pulsarSubscriptions(options as never)
+      .failoversFrom('east')
+      .write('billing', { atMs: 9, repeats: 2, evidence });
+    const records = await open(old.StateTopic, 'old').loadSubscriptions(STORE);
+    expect(records.get('billing')).toEqual({ atMs: 9, repeats: 2, evidence, ends: ENDS });
+  });
+
+  it('reads the roles of today, also if they were stored without `moves` before', () => {
+    const { moves: _, ...without } = CLUSTER_ROLES.format(ROLES) as Record<string, unknown>;
+    for (const roles of [ROLES, CLUSTER_ROLES.parse(without)])
+      expect(old.CLUSTER_ROLES.parse(CLUSTER_ROLES.format(roles))).toEqual(ROLES);
+  });
+
+  it.each([
+    ['old', old.StateTopic, StateTopic],
+    ['new', StateTopic, old.StateTopic],
+  ])('and today agree that the %s process beside the source prepares the failover', async (_, Near, Far) => {
+    const open = newStateTopic();
+    // The distant process has the lower name, which would win a tie.
+    const [far, near] = [open(Far, 'a'), open(Near, 'b')];
+    far.join(STORE, { ...DIRECTION, nearCluster: 'west' });
+    near.join(STORE, { ...DIRECTION, nearCluster: 'east' });
+    for (const state of [far, near]) {
+      await expect.poll(() => state.membersOf(STORE)).toHaveLength(2);
+      expect(await state.followerOf(STORE, DIRECTION)).toBe('b');
+    }
+  });
+});
+
+describe("today's code", () => {
+  const stored = (value: object) => JSON.stringify({ version: 1, ...value });
+
+  it('reads a failover record without `ends`', async () => {
+    const state = stateWith([[subscriptionKey(storeKey(STORE), 'billing'), stored({ atMs: 9, evidence })]]);
+    expect((await state.loadSubscriptions(STORE)).get('billing')).toEqual({ atMs: 9, evidence });
+  });
+
+  it('ranks roles without `moves` below those of a stored failover', () => {
+    const parse = (more: object) => CLUSTER_ROLES.parse({ declaredAtMs: 5, mirrors: [], used: [], ...more });
+    expect(joinRoles(parse({ active: 'west' }), parse({ active: 'east', moves: 1 })).active).toBe('east');
+  });
+
+  it('chooses the process beside the source from heartbeats without `followsNear`', async () => {
+    const heartbeat = (near: string) => stored({ groups: [storeKey(STORE)], intervalMs: 60_000, near });
+    const state = stateWith([
+      [memberKey('a'), heartbeat('west')],
+      [memberKey('b'), heartbeat('east')],
+    ]);
+    expect(await state.followerOf(STORE, DIRECTION)).toBe('b');
+  });
+});
