@@ -1,17 +1,17 @@
-/** Runs the programs of a host whose tests have stopped the timers, on today's code and on release 0.10.0. */
+/** Runs the programs of a host whose tests have stopped the timers, on today's code and on the last release. */
 import { join } from 'node:path';
 import type { BrokerStorage } from 'isthmus';
 import type { openBroker } from 'isthmus/adapters/storage';
 import { onTestFinished, vi } from 'vitest';
-import { installRelease } from '../../scripts/releases.js';
+import { installRelease, LAST_RELEASE } from '../../scripts/releases.js';
 import { drain, numbered } from './storage.js';
 
 /** Returns the rows for `describe.each`: today's exports, and those of the same folders of `dist` in the release. */
 export async function bothVersions<Sdk>(today: Sdk, folders: readonly string[]): Promise<[string, Sdk][]> {
-  const dist = join(await installRelease('d57dfed1'), 'node_modules/isthmus/dist');
+  const dist = join(await installRelease(LAST_RELEASE), 'node_modules/isthmus/dist');
   const released = await Promise.all(folders.map((folder) => import(join(dist, folder, 'index.js'))));
   return [
-    ['0.10.0', Object.assign({}, ...released)],
+    ['the last release', Object.assign({}, ...released)],
     ['today', today],
   ];
 }

@@ -1,21 +1,22 @@
-/** Version 0.10.0 and today's code take turns in auditing a classic topic on the simulated Pulsar. */
+/** Releases and today's code take turns in auditing a classic topic on the simulated Pulsar. */
 import { join } from 'node:path';
 import { createSupervisor, defaultCodecs, type Supervisor } from 'isthmus';
 import { pulsarCluster } from 'isthmus/adapters/pulsar';
 import { expect, it } from 'vitest';
-import { installRelease } from '../../scripts/releases.js';
+import { installRelease, LAST_RELEASE, type Release } from '../../scripts/releases.js';
 import { main } from '../../src/pulsar/cli/commands.js';
 import type { Broker } from '../world/broker/broker.js';
 import { onModels } from '../world/on-model.js';
 import { CLASSIC, CLUSTERS, command, publish, start, TOPIC, wait } from './sample-clusters.js';
 
 await defaultCodecs();
-const dist = join(await installRelease('d57dfed1'), 'node_modules/isthmus/dist');
-const released = {
-  ...(await import(join(dist, 'index.js'))),
-  ...(await import(join(dist, 'adapters/pulsar/index.js'))),
-};
 const today = { createSupervisor, pulsarCluster };
+
+async function sdkOf(release: Release): Promise<typeof today> {
+  const dist = join(await installRelease(release), 'node_modules/isthmus/dist');
+  return { ...(await import(join(dist, 'index.js'))), ...(await import(join(dist, 'adapters/pulsar/index.js'))) };
+}
+const [released, last] = [await sdkOf('d57dfed1'), await sdkOf(LAST_RELEASE)];
 
 const AUDITED = { topics: {}, classicTopics: { [TOPIC]: { audit: true } } };
 const MISSING = { code: 'copiesDiffer', cause: expect.stringMatching(/^2 messages missing; the first is entry/) };
@@ -60,7 +61,7 @@ it('a finding of version 0.10.0 is shown, outlasts a file without its topic, and
     expect([stored, supervisor.status().problems]).toEqual([['before', 'after', 'lost', 'lost too'], []]);
   }));
 
-it('version 0.10.0 opens a record that reports deleted messages, and shows the missing ones', () =>
+it('the last release shows the missing and the deleted messages in a record of today', () =>
   onModels(CLUSTERS, async (brokers) => {
     await lose(today, brokers);
     const topic = brokers.east.topic(CLASSIC);
@@ -71,5 +72,8 @@ it('version 0.10.0 opens a record that reports deleted messages, and shows the m
     const supervisor = await run(today, 'new', AUDITED);
     expect(supervisor.status().problems).toMatchObject([MISSING, { code: 'messagesNotVerified' }]);
     await supervisor.stop();
-    expect((await run(released, 'old', AUDITED)).status().problems).toMatchObject([MISSING]);
+    expect((await run(last, 'old', AUDITED)).status().problems).toMatchObject([
+      MISSING,
+      { code: 'messagesNotVerified' },
+    ]);
   }));

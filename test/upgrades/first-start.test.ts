@@ -1,18 +1,21 @@
-/** Earlier releases do not know the field `firstStart` of a cursor. They may run before, beside and after a first start. */
+/** A first start beside the last release, and from the cursors of 0.10.0, which lack the field `firstStart`. */
 import { join } from 'node:path';
 import type { createReplicator } from 'isthmus';
 import { formatCursor, parseCursor } from 'isthmus/core';
 import { beforeAll, describe, expect, it } from 'vitest';
-import { installRelease } from '../../scripts/releases.js';
+import { installRelease, LAST_RELEASE, type Release } from '../../scripts/releases.js';
 import type { CursorStore } from '../../src/ports/index.js';
 import { OldTopicStage, type StageOptions } from '../runtime/recovery/old-topic-stage.js';
 
 const MESSAGES = 10;
 
-let released: { readonly create: typeof createReplicator; readonly cursors: (port: CursorStore) => CursorStore };
+interface Version {
+  readonly create: typeof createReplicator;
+  readonly cursors: (port: CursorStore) => CursorStore;
+}
 
-beforeAll(async () => {
-  const home = join(await installRelease('d57dfed1'), 'node_modules/isthmus');
+async function versionOf(release: Release): Promise<Version> {
+  const home = join(await installRelease(release), 'node_modules/isthmus');
   const core: typeof import('isthmus/core') = await import(join(home, 'dist/core/index.js'));
   const text = (json: object) => JSON.parse(JSON.stringify(json));
   // Each side reads the JSON of the other.
@@ -22,7 +25,14 @@ beforeAll(async () => {
     write: (records) =>
       port.write(new Map(Array.from(records, ([id, one]) => [id, one && parseCursor(text(core.formatCursor(one)))]))),
   });
-  released = { create: (await import(join(home, 'dist/index.js'))).createReplicator, cursors };
+  return { create: (await import(join(home, 'dist/index.js'))).createReplicator, cursors };
+}
+
+let released: Version;
+let withoutFirstStart: Version;
+
+beforeAll(async () => {
+  [released, withoutFirstStart] = [await versionOf(LAST_RELEASE), await versionOf('d57dfed1')];
 }, 300_000);
 
 describe.each<StageOptions>([
@@ -43,7 +53,7 @@ describe.each<StageOptions>([
   }
 
   it.each([1, 35, 65])(
-    'if 0.10.0 and this release take turns, each after %i further copies and a crash',
+    'if the last release and this one take turns, each after %i further copies and a crash',
     async (copies) => {
       for (const turns of [
         [released, {}],
@@ -62,7 +72,20 @@ describe.each<StageOptions>([
     },
   );
 
-  it.each([1, 2, 3])('if 0.10.0 and this release start together (seed %i)', async (seed) => {
+  it.each([1, 35, 65])(
+    'if this release continues from the cursors that 0.10.0 has left after %i copies',
+    async (copies) => {
+      const stage = oldTopics(copies);
+      const { process } = stage.start(withoutFirstStart);
+      await stage.until(() => stage.copies.length >= copies, 3);
+      process.die();
+      await stage.timeline.advance(100);
+      stage.start();
+      await expectEachOnce(stage);
+    },
+  );
+
+  it.each([1, 2, 3])('if the last release and this one start together (seed %i)', async (seed) => {
     const stage = oldTopics(seed);
     stage.start(released);
     stage.start();
@@ -70,7 +93,7 @@ describe.each<StageOptions>([
   });
 
   it.each(['kept', 'lost'])(
-    'if the first sends of 0.10.0 arrive after the survey, and its cursors are %s',
+    'if the first sends of the last release arrive after the next start, and its cursors are %s',
     async (fate) => {
       const stage = oldTopics();
       const inFlight: (() => void)[] = [];

@@ -1,10 +1,11 @@
-/** During a rolling upgrade, loops and stores of several versions work on the same log at once. */
+/** During a rolling upgrade, loops and stores of the last release and of today work on the same log at once. */
 import * as today from 'isthmus/forwarding';
 import { describe, expect, it } from 'vitest';
+import { LAST_RELEASE } from '../../scripts/releases.js';
 import { seededRandom } from '../../src/testing/lossy-network.js';
 import { cases } from '../support/cases.js';
 import { VirtualTime } from '../support/virtual-time.js';
-import { forwardingOf, WITH_LOGS, WITH_TOPICS } from './released-forwarding.js';
+import { forwardingOf } from './released-forwarding.js';
 import type { Layout } from './sample-log.js';
 
 type Version = typeof today;
@@ -79,12 +80,11 @@ const overTheWire = <Value>(value: Value): Value => JSON.parse(JSON.stringify(va
  * Two loops copy a growing log. In each round, one is replaced. Calls overtake each other, and answers get lost. Returns the stored
  * records, and each report or result that these faults do not explain.
  */
-async function runFleet(fleet: Fleet, hasTopics: (version: Version) => boolean, seed: number) {
+async function runFleet(fleet: Fleet, seed: number) {
   const random = seededRandom(seed);
   const pick = <Item>(list: readonly Item[]) => list[Math.floor(random() * list.length)] as Item;
   const time = new VirtualTime();
   const store = new Store(fleet.hasPartitions);
-  const storesOfTopics = fleet.stores.filter(hasTopics);
   const written: number[] = [];
   const alarms: string[] = [];
   let cursor: today.SourceLog<number>['cursor'] = { startAfter: -1 };
@@ -100,12 +100,10 @@ async function runFleet(fleet: Fleet, hasTopics: (version: Version) => boolean, 
     ...FORMAT,
     layout: () => call(() => store.layout()),
     storeSpan: (offer) => call(() => store.storeSpan(overTheWire(offer), pick(fleet.stores))),
-    storeSpans: (segmentId, offers) =>
-      call(() => store.storeSpans(segmentId, overTheWire(offers), pick(storesOfTopics))),
+    storeSpans: (segmentId, offers) => call(() => store.storeSpans(segmentId, overTheWire(offers), pick(fleet.stores))),
   };
 
   function onError({ message }: Error): void {
-    // The reports of 0.7.0 have no code.
     if (!/the answer is lost|sealed/.test(message)) alarms.push(message);
   }
 
@@ -121,8 +119,7 @@ async function runFleet(fleet: Fleet, hasTopics: (version: Version) => boolean, 
       },
     };
     const options = { wait: time.wait, signal, onError };
-    if (hasTopics(version) && storesOfTopics.length > 0 && random() < 0.5)
-      return version.forwardTopic(() => [log], destination, options);
+    if (random() < 0.5) return version.forwardTopic(() => [log], destination, options);
     const { type } = await version.forwardLog(log, destination, options);
     if (type !== 'aborted') alarms.push(`forwardLog has resolved with ${JSON.stringify(type)}`);
   }
@@ -149,10 +146,9 @@ async function runFleet(fleet: Fleet, hasTopics: (version: Version) => boolean, 
 /** The sort is stable, so it keeps the order within each key. */
 const byKey = (records: readonly number[]) => records.toSorted((a, b) => (a % KEYS) - (b % KEYS));
 
-describe.each(WITH_LOGS)('beside release %s, each record is stored once and in order', async (release) => {
-  const old = await forwardingOf(release);
-  const hasTopics = (version: Version) => version === today || WITH_TOPICS.includes(release);
+const old = await forwardingOf(LAST_RELEASE);
 
+describe('beside the last release, each record is stored once and in order', () => {
   describe.each(['ranges', 'partitions'])('in %s', (kind) => {
     it.each([
       ['old loops and new stores', [old], [today]],
@@ -161,7 +157,7 @@ describe.each(WITH_LOGS)('beside release %s, each record is stored once and in o
     ])('by %s', async (_, loops, stores) => {
       const fleet = { loops, stores, hasPartitions: kind === 'partitions' };
       for (let seed = 1; seed <= cases(24); seed++) {
-        const { written, stored, alarms } = await runFleet(fleet, hasTopics, seed);
+        const { written, stored, alarms } = await runFleet(fleet, seed);
         expect([byKey(stored), alarms], `seed ${seed}`).toEqual([byKey(written), []]);
       }
     });

@@ -1,14 +1,16 @@
-/** Release 0.10.0 hashes numbered sends in another way. It shares a storage with today's version, in both directions. */
+/** Numbered sends on a storage that the last release shares with today's version, or that 0.10.0 has filled with other hashes. */
 import { memoryStorage } from 'isthmus/adapters/memory';
 import { type BrokerTopic, openBroker } from 'isthmus/adapters/storage';
 import { expect, it } from 'vitest';
+import { LAST_RELEASE } from '../../scripts/releases.js';
 import { HandClock } from '../support/hand-clock.js';
 import { releasedBroker } from '../support/released-broker.js';
 import { drain, numbered, upTo } from '../support/storage.js';
 
-const openReleased = await releasedBroker('d57dfed1');
+const openLast = await releasedBroker(LAST_RELEASE);
+const openWithOtherHashes = await releasedBroker('d57dfed1');
 
-async function bothVersions() {
+async function bothVersions(openReleased = openLast) {
   const storage = memoryStorage();
   const clock = new HandClock();
   const options = { cluster: 'east', remotes: [], clock };
@@ -28,18 +30,22 @@ function send(topic: BrokerTopic, id: number, attempt = 1) {
 }
 
 const DIRECTIONS = [
-  ['release', 'today'],
-  ['today', 'release'],
+  ['0.10.0', 'today', openWithOtherHashes, 'release', 'today'],
+  ['the last release', 'today', openLast, 'release', 'today'],
+  ['today', 'the last release', openLast, 'today', 'release'],
 ] as const;
 
-it.each(DIRECTIONS)('the sends of %s can be retried by %s, unchanged or with new stamps', async (first, second) => {
-  const { topics, stored } = await bothVersions();
-  for (const id of upTo(150)) await send(topics[first], id);
-  // The second version stores a send in a record that the first version has begun.
-  for (const id of upTo(151)) await send(topics[second], id);
-  for (const id of upTo(150)) await send(topics[second], id, 2);
-  expect(await stored()).toEqual(upTo(151));
-});
+it.each(DIRECTIONS)(
+  'the sends of %s can be retried by %s, unchanged or with new stamps',
+  async (_, __, open, first, second) => {
+    const { topics, stored } = await bothVersions(open);
+    for (const id of upTo(150)) await send(topics[first], id);
+    // The second version stores a send in a record that the first version has begun.
+    for (const id of upTo(151)) await send(topics[second], id);
+    for (const id of upTo(150)) await send(topics[second], id, 2);
+    expect(await stored()).toEqual(upTo(151));
+  },
+);
 
 it('both versions store sends in turn, and each retries all sends of the other with new stamps', async () => {
   const { topics, stored } = await bothVersions();
@@ -51,17 +57,20 @@ it('both versions store sends in turn, and each retries all sends of the other w
   expect(await stored()).toEqual(upTo(120));
 });
 
-it.each(DIRECTIONS)('after %s, two instances of %s with different messages are refused', async (first, second) => {
-  const { topics, stored } = await bothVersions();
-  await send(topics[first], 0);
-  await send(topics[second], 1);
-  const collision = topics[second].producer('shop').send(numbered(7, 1), { sequence: 2 });
-  await expect(collision).rejects.toMatchObject({ code: 'invalidState' });
-  expect(await stored()).toEqual([0, 1]);
-});
+it.each(DIRECTIONS)(
+  'after %s, two instances of %s with different messages are refused',
+  async (_, __, open, first, second) => {
+    const { topics, stored } = await bothVersions(open);
+    await send(topics[first], 0);
+    await send(topics[second], 1);
+    const collision = topics[second].producer('shop').send(numbered(7, 1), { sequence: 2 });
+    await expect(collision).rejects.toMatchObject({ code: 'invalidState' });
+    expect(await stored()).toEqual([0, 1]);
+  },
+);
 
-it.each(DIRECTIONS)('the hashes of %s are deleted when %s deletes the topic', async (first, second) => {
-  const { storage, brokers, topics } = await bothVersions();
+it.each(DIRECTIONS)('the hashes of %s are deleted when %s deletes the topic', async (_, __, open, first, second) => {
+  const { storage, brokers, topics } = await bothVersions(open);
   const hashes = () => storage.get(['topic/orders/producers/shop/0']);
   await send(topics[first], 0);
   expect(await hashes()).not.toEqual([undefined]);
@@ -69,36 +78,27 @@ it.each(DIRECTIONS)('the hashes of %s are deleted when %s deletes the topic', as
   expect(await hashes()).toEqual([undefined]);
 });
 
-it('a name that the release has left shrinks, and the release can use it before and afterwards', async () => {
-  const { storage, clock, topics, stored } = await bothVersions();
+it('a name that 0.10.0 has left shrinks after a week without a send, and continues', async () => {
+  const { storage, clock, topics, stored } = await bothVersions(openWithOtherHashes);
   const hashes = () => storage.get(upTo(2).map((slot) => `topic/orders/producers/shop/${slot}`));
-  const pruneAfterDays = (days: number) => {
-    clock.aheadMs += days * 24 * 3_600_000;
-    return topics.today.prune();
-  };
   for (const id of upTo(150)) await send(topics.release, id);
-  await pruneAfterDays(0);
-  const collision = topics.release.producer('shop').send(numbered(7, 1), { sequence: 150 });
-  await expect(collision).rejects.toMatchObject({ code: 'invalidState' });
-
-  await send(topics.release, 150);
-  await pruneAfterDays(7);
+  await topics.today.prune();
   expect(await hashes()).not.toContain(undefined);
-  await pruneAfterDays(7);
+  clock.aheadMs += 7 * 24 * 3_600_000;
+  await topics.today.prune();
   expect(await hashes()).toEqual([undefined, undefined]);
 
-  for (const id of [150, 151]) await send(topics.release, id, 2);
-  expect(await stored()).toEqual(upTo(152));
+  for (const id of [149, 150]) await send(topics.today, id, 2);
+  expect(await stored()).toEqual(upTo(151));
 });
 
-it('release 0.11.0 refuses reused numbers of a name that has shrunk today, and continues that name', async () => {
+it('the last release refuses reused numbers of a name that has shrunk today, and continues that name', async () => {
   const { storage, clock, topics, stored } = await bothVersions();
   for (const id of upTo(150)) await send(topics.today, id);
   for (const days of [0, 7]) {
     clock.aheadMs += days * 24 * 3_600_000;
     await topics.today.prune();
   }
-  const openLast = await releasedBroker('dd2ca7a3');
   const topic = (await openLast(storage, { cluster: 'east', remotes: [] })).openTopic('orders');
   const reuse = topic.producer('shop').send(numbered(7, 1), { sequence: 1 });
   await expect(reuse).rejects.toMatchObject({ code: 'invalidState' });

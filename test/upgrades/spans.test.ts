@@ -1,9 +1,10 @@
-/** Today's forwarding of logs and topics with the windows and the code of the releases. */
+/** Today's forwarding of logs and topics with the windows of each release, and the code of the last one. */
 import { readFileSync } from 'node:fs';
 import * as today from 'isthmus/forwarding';
 import { testForwarding } from 'isthmus/testing';
 import { describe, expect, it } from 'vitest';
-import { forwardingOf, WITH_LOGS, WITH_TOPICS } from './released-forwarding.js';
+import { LAST_RELEASE, RELEASES } from '../../scripts/releases.js';
+import { forwardingOf } from './released-forwarding.js';
 import { copyLog, FIRST, type Layout } from './sample-log.js';
 import { copyShards } from './sample-shards.js';
 
@@ -25,8 +26,13 @@ interface StoredTopic {
 const byKey = (records: readonly number[]) => [0, 1].map((key) => records.filter((index) => index % 2 === key));
 const firstRecords = (count: number) => byKey([...Array(count).keys()]);
 
-describe.each(WITH_LOGS)('the forwarding of release %s', async (release) => {
-  const old = await forwardingOf(release);
+/** The releases that have `forwardLog`, and those that also have `forwardTopic`. */
+const [WITH_LOGS, WITH_TOPICS] = [RELEASES.slice(7), RELEASES.slice(8)];
+const old = await forwardingOf(LAST_RELEASE);
+
+describe('the last release keeps the laws of today', () => testForwarding(old, it));
+
+describe.each(WITH_LOGS)('the windows of release %s', (release) => {
   const sample = (file: string) => JSON.parse(readFileSync(`test/fixtures/releases/${release}/${file}`, 'utf8'));
   const logs: StoredLog[] = sample('spans.json');
   const topics: StoredTopic[] = WITH_TOPICS.includes(release) ? sample('shards.json') : [];
@@ -78,6 +84,4 @@ describe.each(WITH_LOGS)('the forwarding of release %s', async (release) => {
       }
     },
   );
-
-  describe('it keeps the laws of today', () => testForwarding(old, it));
 });

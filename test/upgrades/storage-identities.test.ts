@@ -1,12 +1,12 @@
-/** Release e716e5da neither names the destination of a request, nor keeps fingerprints of sends. */
+/** The names of clusters in requests, and the fingerprints of sends, between the last release and today's code. */
 import { join } from 'node:path';
 import { memoryStorage } from 'isthmus/adapters/memory';
 import { expect, it, onTestFinished } from 'vitest';
-import { installRelease } from '../../scripts/releases.js';
+import { installRelease, LAST_RELEASE } from '../../scripts/releases.js';
 import { brokerOn, drain, numbered, upTo } from '../support/storage.js';
 import { type Side, storagePair } from '../support/storage-pair.js';
 
-const dist = join(await installRelease('e716e5da'), 'node_modules/isthmus/dist');
+const dist = join(await installRelease(LAST_RELEASE), 'node_modules/isthmus/dist');
 const modules = ['.', 'adapters/http', 'adapters/storage'].map((name) => import(join(dist, name, 'index.js')));
 const sdk: NonNullable<Side['sdk']> = Object.assign({}, ...(await Promise.all(modules)));
 

@@ -1,12 +1,12 @@
-/** Runs the broker on a storage and the HTTP adapter of release 851e82d6 beside today's. */
+/** Runs the broker on a storage and the HTTP adapter of the last release beside today's. */
 import { join } from 'node:path';
 import { memoryStorage } from 'isthmus/adapters/memory';
 import { expect, it, onTestFinished } from 'vitest';
-import { installRelease } from '../../scripts/releases.js';
+import { installRelease, LAST_RELEASE } from '../../scripts/releases.js';
 import { brokerOn, byKey, drain, numbered, upTo } from '../support/storage.js';
 import { type Side, storagePair } from '../support/storage-pair.js';
 
-const dist = join(await installRelease('851e82d6'), 'node_modules/isthmus/dist');
+const dist = join(await installRelease(LAST_RELEASE), 'node_modules/isthmus/dist');
 const modules = ['.', 'adapters/http', 'adapters/storage', 'adapters/memory'].map(
   (name) => import(join(dist, name, 'index.js')),
 );

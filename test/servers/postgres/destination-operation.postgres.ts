@@ -4,7 +4,7 @@ import { inspect } from 'node:util';
 import { openPostgresDestination } from 'isthmus/adapters/postgres';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { startRelay } from '../../../scripts/postgres/faults.js';
-import { installRelease } from '../../../scripts/releases.js';
+import { installRelease, LAST_RELEASE } from '../../../scripts/releases.js';
 import { systemClock } from '../../../src/platform/index.js';
 import {
   changed,
@@ -140,8 +140,8 @@ it('a successor takes over from a vanished host although its login sets another 
   await expect.poll(stage.figures).toEqual(exactly(100));
 });
 
-it('the destination of 0.9.0 continues after a part, and runs beside the new destination', async () => {
-  const file = join(await installRelease('e716e5da'), 'node_modules/isthmus/dist/adapters/postgres/index.js');
+it('the destination of the last release continues after a part, and runs beside the new destination', async () => {
+  const file = join(await installRelease(LAST_RELEASE), 'node_modules/isthmus/dist/adapters/postgres/index.js');
   const released: { openPostgresDestination: typeof openPostgresDestination } = await import(file);
   const old = await released.openPostgresDestination(poolOf(stage.url), OPTIONS);
   const orders = ordersOf(12_000, (id) => (id % 1_001 === 80 ? '\0' : '{}'));

@@ -3,7 +3,7 @@ import { randomUUID } from 'node:crypto';
 import type { MessageFields } from 'isthmus';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { type PostgresServer, startPostgres } from '../../../scripts/postgres/server.js';
-import type { Release } from '../../../scripts/releases.js';
+import { LAST_RELEASE, type Release } from '../../../scripts/releases.js';
 import { releasedBroker } from '../../support/released-broker.js';
 import { upTo } from '../../support/storage.js';
 import { producerStage } from './producer-stage.js';
@@ -25,7 +25,7 @@ it.each<[string, (row: number) => MessageFields, Release | undefined, Release | 
   ['with a new trace id', withTrace, undefined, undefined],
   ['after an upgrade from 0.9.0', withTime, 'e716e5da', undefined],
   ['after an upgrade from 0.10.0', withTime, 'd57dfed1', undefined],
-  ['after a rollback to 0.10.0', withTime, undefined, 'd57dfed1'],
+  ['after a rollback to the last release', withTime, undefined, LAST_RELEASE],
 ])('a relay that dies after send 7, and retries it %s, stores each row once', async (_, stamp, first, second) => {
   const { start, stored } = await producerStage(server);
   const relay = async (release: Release | undefined, rows: readonly number[]) => {

@@ -1,14 +1,17 @@
-/** Upgrades two clusters on a storage from 0.4.0 and rolls them back. Each process ends with `kill -9`. */
+/** Upgrades two clusters on a storage from 0.4.0, and rolls them back to the last release. Each process ends with `kill -9`. */
 import { fork } from 'node:child_process';
 import { once } from 'node:events';
 import { pathToFileURL } from 'node:url';
 import { expect, onTestFinished } from 'vitest';
-import { installRelease } from '../../../scripts/releases.js';
+import { installRelease, LAST_RELEASE, type Release } from '../../../scripts/releases.js';
 import { byKey, upTo } from '../../support/storage.js';
 import type { Job, Outcome } from './process.js';
 
+const modulesOf = async (release: Release) =>
+  `${pathToFileURL(await installRelease(release))}/node_modules/isthmus/dist/*/index.js`;
+
 export async function upgradeAndRollBack(place: string): Promise<void> {
-  const old = `${pathToFileURL(await installRelease('10d153bc'))}/node_modules/isthmus/dist/*/index.js`;
+  const [old, last] = [await modulesOf('10d153bc'), await modulesOf(LAST_RELEASE)];
   const today = new URL('../../../src/*/index.ts', import.meta.url).href;
   const seen = new Set<number>();
   /** Checks that all messages have arrived in order, and returns the duplicates. */
@@ -19,13 +22,17 @@ export async function upgradeAndRollBack(place: string): Promise<void> {
     return duplicates;
   };
   expect(await run(old, old, 'catchUp', 'split', 'copy')).toEqual([]);
-  expect(await run(today, today, 'merge', 'catchUp', 'split', 'copy'), 'after the upgrade').toEqual([]);
-  expect(await run(old, old, 'catchUp', 'copy'), 'after the rollback').toEqual([]);
-  expect(await run(old, today, 'merge')).toEqual([]);
-  // A receiver of 0.4.0 ignores the floors. Its duplicates also show that the other merges had some to prevent.
-  expect(await run(today, old, 'catchUp', 'split', 'copy')).not.toEqual([]);
-  expect(await run(today, today, 'merge', 'catchUp', 'split', 'copy'), 'after the second upgrade').toEqual([]);
-  expect(await run(old, today, 'merge', 'catchUp'), 'with a sender of 0.4.0').not.toEqual([]);
+  expect(await run(last, last, 'merge')).toEqual([]);
+  // 0.4.0 ignores the floors. Its duplicates show that the later merges have some to prevent.
+  expect(await run(old, old, 'catchUp', 'split', 'copy')).not.toEqual([]);
+  for (const [when, east, west] of [
+    ['after the upgrade', today, today],
+    ['after the rollback', last, last],
+    ['with a new receiver', last, today],
+    ['with a new sender', today, last],
+    ['after the second upgrade', today, today],
+  ] as const)
+    expect(await run(east, west, 'merge', 'catchUp', 'split', 'copy'), when).toEqual([]);
 }
 
 async function runAndKill(job: Job): Promise<Outcome> {

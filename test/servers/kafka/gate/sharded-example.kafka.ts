@@ -1,15 +1,14 @@
-/** The command lines of the example of 0.8.0, given to today's examples/kafka/main.ts. */
+/** The program in examples/kafka/sharded-table, as its README calls it. */
 import { once } from 'node:events';
-import { readFileSync } from 'node:fs';
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 import { end } from '../../../../scripts/kafka/cluster.js';
 import type { Running } from '../../../../scripts/kafka/processes.js';
 import { type Servers, startServers } from '../../../../scripts/kafka/servers.js';
 import { EXACT, Stage } from '../../../../scripts/kafka/stage.js';
-import { bundle, pathOf } from '../../../../scripts/kafka/tools.js';
+import { bundle } from '../../../../scripts/kafka/tools.js';
 import { releasedExample } from '../copy-stage.js';
 
-const EXAMPLE = await bundle('examples/kafka/main.ts');
+const EXAMPLE = await bundle('examples/kafka/sharded-table/main.ts');
 
 let servers: Servers;
 beforeAll(async () => {
@@ -74,7 +73,6 @@ it('the example continues in the tables of 0.8.0, where a rejected record waits 
   await stage.prints(released, /lag 0$/);
   await end(released.child);
 
-  // This command line has no flag that tells the two programs apart.
   const plain = copy(stage, EXAMPLE);
   await stage.send(500);
   expect(await stage.verdict()).toEqual(EXACT);
@@ -89,22 +87,4 @@ it('the example continues in the tables of 0.8.0, where a rejected record waits 
   stage.forgo(1_000, 1_001);
   expect(await stage.verdict()).toEqual(EXACT);
   expect(await stage.query('select reason from set_aside')).toEqual([{ reason: expect.stringContaining('unwanted') }]);
-});
-
-it('without a flag of 0.8.0, the example names both remedies for an empty database, and creates no sharded table', async () => {
-  const stage = await openStage('empty');
-  expect(await resultOf(copy(stage, EXAMPLE))).toEqual({
-    code: 1,
-    output: expect.stringMatching(/^[^\n]*the table .orders.[^\n]*tables\.sql[^\n]*\n[^\n]*--segments 4$/),
-  });
-  expect(await stage.query("select where to_regclass('segments') is not null")).toEqual([]);
-});
-
-it('the example copies orders if the database has the tables of both programs', async () => {
-  const stage = await openStage('both');
-  const sharded = copy(stage, EXAMPLE, '--segments', '1');
-  await stage.prints(sharded, /^2 partitions/);
-  await end(sharded.child);
-  await stage.query(readFileSync(pathOf('examples/kafka/tables.sql'), 'utf8'));
-  await stage.prints(copy(stage, EXAMPLE), /^lag by partition/);
 });

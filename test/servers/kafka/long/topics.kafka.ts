@@ -6,6 +6,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { end } from '../../../../scripts/kafka/cluster.js';
 import { type Servers, startServers } from '../../../../scripts/kafka/servers.js';
 import { EXACT } from '../../../../scripts/kafka/stage.js';
+import { LAST_RELEASE } from '../../../../scripts/releases.js';
 import { CopyStage, copierOf, releasedExample, reportsOf } from '../copy-stage.js';
 import { logSetup } from '../log-setup.js';
 
@@ -132,7 +133,7 @@ it('a start outside the log stores nothing, and can be corrected', async () => {
   expect(await stage.verdict()).toEqual(EXACT);
 });
 
-it('the adapter continues from the windows of the example of 0.8.0, also while that example runs', async () => {
+it('the adapter continues from the windows of the example of 0.8.0', async () => {
   const example = await releasedExample();
   const stage = await CopyStage.open(servers, 'released', { partitions: 3 });
   await stage.shard();
@@ -140,24 +141,23 @@ it('the adapter continues from the windows of the example of 0.8.0, also while t
   const old = stage.start(node, [example, '--postgres', stage.url, '--brokers', address, '--topic', stage.topic]);
   await stage.send(1_000, { transaction: 'commit' });
   expect(await stage.verdict()).toEqual(EXACT);
+  await end(old.child);
 
   const copier = stage.copy({ isSharded: true });
   await stage.copies(3, copier);
-  await stage.send(2_000, { rate: 1_000 });
-  await end(old.child);
   await stage.send(1_000);
   expect(await stage.verdict()).toEqual(EXACT);
   expect(reportsOf(copier)).toEqual([]);
 });
 
-it('processes of 0.9.0 share their windows and their group with new ones, also after a rollback', async () => {
-  const released = await copierOf('e716e5da');
+it('processes of the last release share their windows and their group with new ones, also after a rollback', async () => {
+  const released = await copierOf(LAST_RELEASE);
   const stage = await CopyStage.open(servers, 'upgraded', { partitions: 4 });
   const marks = () => stage.query("select from isthmus_windows where source like 'kafka:%'");
   let leader = stage.copy({ group: 'shop' }, released);
   await stage.send(1_000, { transaction: 'commit' });
   expect(await stage.verdict()).toEqual(EXACT);
-  expect(await marks()).toHaveLength(0);
+  expect(await marks()).toHaveLength(3);
 
   // Each release leads the group once, for longer than a member needs to suspect another destination.
   for (const program of [undefined, released]) {

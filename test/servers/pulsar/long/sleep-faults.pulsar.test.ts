@@ -4,7 +4,7 @@ import { seededRandom } from 'isthmus/testing';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import type { ReplicatorProcess } from '../../../../scripts/real-brokers/replicator.js';
 import { rest } from '../../../../scripts/real-brokers/rest.js';
-import { installRelease } from '../../../../scripts/releases.js';
+import { installRelease, LAST_RELEASE } from '../../../../scripts/releases.js';
 import { ConcurrencyLimit } from '../../../../src/platform/index.js';
 import { backlogsOf, expectEqual, stored, waitFor, write } from '../scenario.js';
 import { sleepingNamespace, untilAsleep } from '../sleep-stage.js';
@@ -22,7 +22,7 @@ const GREEN_MS = 25_000;
 
 it('200 topics lose nothing and show no false green, while a few are busy and processes come and go', async () => {
   const { namespace, topics, start } = await sleepingNamespace(stage, TOPICS);
-  const release = await installRelease('851e82d6');
+  const release = await installRelease(LAST_RELEASE);
   const random = seededRandom(1);
   const running = [await start('p0'), await start('p1'), await start('p2')];
   const first = () => running[0] as ReplicatorProcess;
