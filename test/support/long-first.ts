@@ -4,7 +4,7 @@ import { BaseSequencer, type TestSpecification } from 'vitest/node';
 const LONG = [
   'sweep simulator/simulation worlds scalable-standby standby/standby switching stories',
   'gate/verify deployments limits takeovers losses moves gate/upgrades gate/back-in-time gate/move-replicated gate/repair',
-  'scenarios switch messages recreated outages policies mesh older-releases',
+  'scenarios switch messages recreated outages policies mesh',
 ].flatMap((names) => names.split(' '));
 
 function placeOf({ moduleId }: TestSpecification): number {
