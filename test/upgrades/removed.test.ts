@@ -1,4 +1,5 @@
 /** A removed setting, flag or option is refused by name, with its replacement. None takes another meaning. */
+import { randomBytes } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { observeReplication } from 'isthmus';
 import { pulsarRemote, pulsarSource } from 'isthmus/adapters/pulsar';
@@ -65,7 +66,7 @@ it.each([
 
 /** As JavaScript calls a function. No port is given, so the refusal must precede any use of one. */
 const untyped = (callee: unknown) => callee as (...given: object[]) => unknown;
-const keys = new CredentialKeys({ secret: 'q8Zr2LmX0vTn5KcYw7HdPb3JsAe9UfGi', salt: new Uint8Array(32).fill(7) });
+const keys = new CredentialKeys({ secret: randomBytes(32).toString('hex'), salt: randomBytes(32) });
 const attach = (request: object) =>
   createRemoteSender({ registry: {}, parents: {}, cursors: {} } as never, { keys }).attach(request as never);
 
