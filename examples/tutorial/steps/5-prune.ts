@@ -7,7 +7,7 @@ import { destinationOf } from '../receive.js';
 import { deleteOldBatches } from '../retention.js';
 import { replicate } from '../send.js';
 import { memoryStore } from '../store.js';
-import { messagesFor, newHost, until, untilCaughtUp } from './helpers.js';
+import { messagesFor, newHost, until } from './helpers.js';
 
 console.log('5. Prune');
 
@@ -22,7 +22,8 @@ await commitLayout(east, layout.epoch, splitSegment(layout, 0, { nowMs: Date.now
 // West gets the message, but the consumer of east still needs it.
 const { host, stop } = newHost();
 const toWest = replicate(host, east, 'west', destinationOf(west));
-await untilCaughtUp(toWest);
+const sealed = (await east.layout()).segments.get(0);
+await until(() => sealed !== undefined && toWest.isDrained(sealed));
 await prune(east, [toWest]);
 console.log(`drained: east has the segments ${[...(await east.layout()).segments.keys()]}`);
 

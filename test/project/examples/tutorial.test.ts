@@ -62,6 +62,10 @@ it('a copy writes about as many bytes after 1,000 layout changes as after 10', a
     await prune(east, [toWest]);
   }
 
+  // The loop releases a segment only after it has stored its progress.
+  await time.pass(5_000);
+  await prune(east, [toWest]);
+
   const [young = 0, old = 0] = [bytesOfCopy.get(10), bytesOfCopy.get(1_000)];
   const { verbatim, rebatched } = toWest.status();
   expect(verbatim.copies + rebatched.copies).toBeGreaterThanOrEqual(2_000 - 10);
@@ -87,7 +91,7 @@ it('a consumed segment stays until the destination has it, and so does its empty
   await time.pass(400);
   await prune(east, [toWest]);
   expect(await segmentIds(east)).toEqual([0, 1, 2, 3]);
-  await time.pass(1_000);
+  await time.pass(5_000);
   await prune(east, [toWest]);
   expect(await segmentIds(east)).toEqual([3]);
   expect((await consume(west)).flatMap(({ messages }) => messages.map(({ value }) => value))).toEqual(['0', '1']);
