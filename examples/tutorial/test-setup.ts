@@ -2,11 +2,12 @@
 import { applyShape } from 'isthmus/core';
 import type { ReplicationDestination } from 'isthmus/send-queue';
 import type { BrokerProcess, BrokerSetup, ConsumedBatch, OpenBroker } from 'isthmus/testing';
-import { acknowledge, consume, produce } from './clients.js';
+import { acknowledge, consume, countAcknowledged, produce } from './clients.js';
 import { commitLayout, openTopic } from './layout.js';
 import type { Batch } from './message.js';
 import { prune } from './prune.js';
 import { destinationOf } from './receive.js';
+import { deleteOldBatches } from './retention.js';
 import { replicate } from './send.js';
 import { memoryStore, type Store } from './store.js';
 import type { Topic } from './topic.js';
@@ -27,20 +28,37 @@ export function setupOn(cluster: string, store: Store): BrokerSetup<Requests> {
 }
 
 function open(topic: Topic, { peers, wait, onError, signal }: BrokerProcess<Requests>): OpenBroker<Requests> {
-  // Without a lag to wait for, a segment can be pruned as soon as it is replicated.
-  const host = { wait, onError, signal, maxReplicaLagMs: 0 };
+  // Without a lag to wait for, a segment can be pruned as soon as it is replicated. Rare polls keep the test fast.
+  const host = { wait, onError, signal, maxReplicaLagMs: 0, pollMs: 500 };
   const replications = [...peers].map(([to, peer]) => replicate(host, topic, to, peer));
+  const wake = () => {
+    for (const replication of replications) replication.wake();
+  };
   return {
     requests: destinationOf(topic),
-    produce: (messages) => produce(topic, messages),
+    produce: (messages) => produce(topic, messages).then(wake),
     consume: () => consumeWithSegments(topic),
     backlog: () => replications.filter((replication) => !replication.status().isCaughtUp).length,
     async reshape(shape) {
       const layout = await topic.layout();
       await commitLayout(topic, layout.epoch, applyShape(layout, shape, { nowMs: Date.now() }));
+      wake();
     },
-    prune: () => prune(topic, replications),
+    async prune() {
+      await prune(topic, replications);
+      await deleteOldBatches(topic, replications, Infinity);
+    },
+    expire: () => deleteConsumed(topic),
   };
+}
+
+/** This broker never deletes a batch before its copy. One that limits its disk does, and its `read` must then say so. */
+function deleteConsumed(topic: Topic): Promise<void> {
+  return topic.transaction(async (writer) => {
+    for (const segmentId of (await writer.layout()).segments.keys()) {
+      await writer.deleteBefore(segmentId, await countAcknowledged(writer, segmentId));
+    }
+  });
 }
 
 /** The test checks that each batch belongs in its segment. */
