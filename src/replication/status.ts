@@ -10,7 +10,11 @@ export interface ClusterReport extends Omit<ReplicationReport, 'code'> {
     /** Requests to the peer fail. One report stands for all topics. */
     | 'unreachable'
     /** The peer lacks the topic, has deleted it, or has another generation. */
-    | 'topicWaits';
+    | 'topicWaits'
+    /** A requested merge can no longer happen, because one of its segments has been split. */
+    | 'mergeDropped'
+    /** The layout of the peer exceeds what this cluster accepts: its `caps` times the number of clusters. */
+    | 'capsExceeded';
   readonly peer?: string | undefined;
   readonly topic?: string | undefined;
 }

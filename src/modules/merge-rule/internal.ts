@@ -1,6 +1,15 @@
 /** The names that other folders need beside the published ones. */
 
-export { both, equalMarks, marksDownTo, standingMarks, uniteMarks, without, withoutMarks } from './marks.js';
+export {
+  both,
+  checkMarks,
+  equalMarks,
+  marksDownTo,
+  standingMarks,
+  uniteMarks,
+  without,
+  withoutMarks,
+} from './marks.js';
 export {
   DEFAULT_BUCKET_LIMIT,
   demandedBoundaries,
