@@ -77,7 +77,10 @@ it('the index of the examples names each of their folders', () => {
 
 it('the pages name only metrics that the program has', () => {
   const metrics = new Set(read('docs/reference/metrics.md').match(/(?<=^\| `)\w+/gm));
-  const named = PAGES.flatMap((page) => read(page).match(/\b(?:isthmus|pulsar)_[a-z_]*[a-z]\b/g) ?? []);
+  // The first column of the changelog's table has the metrics that are gone.
+  const withoutRemoved = (page: string) =>
+    page === 'CHANGELOG.md' ? read(page).replace(/^\| (the metric )?`isthmus_\w+` /gm, '') : read(page);
+  const named = PAGES.flatMap((page) => withoutRemoved(page).match(/\b(?:isthmus|pulsar)_[a-z_]*[a-z]\b/g) ?? []);
   // The table of the PostgreSQL destination is no metric.
   expect(named.filter((name) => !metrics.has(name) && name !== 'isthmus_windows')).toEqual([]);
 });
