@@ -323,6 +323,7 @@ const LAGGING_REPLICA: readonly Part[] = [
 /** Each of these entries is in every second history, if the setup has its hook. */
 const FACTS: readonly (readonly [Hook, Chance<readonly Part[]>])[] = [
   ['intercept', oneOf(OVERTAKEN_WRITE)],
+  ['intercept', oneOf(OVERTAKEN_WRITE)],
   ['expire', earlyDeletion],
   ['expire', earlyDeletion],
   ['expire', deletionsWithinReads],
