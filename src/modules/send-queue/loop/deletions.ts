@@ -1,21 +1,33 @@
 /** Reports the batches of one segment that the source has deleted before their copy. A report precedes the copies of later batches. */
 import { isAfter, later, type SourcePosition } from '../../entry/index.js';
+import type { Segment } from '../../layout/index.js';
 import { TICK_MS } from '../../tasks/index.js';
-import { highestOf, justBefore, textOf } from './evidence.js';
+import { batchOf, highestOf, justBefore, textOf } from './evidence.js';
 import { copiedUpTo } from './losses.js';
 import { hasNoBatch, lastSeenIn, type Progress, releasedBy } from './progress.js';
+import type { ProgressKeeper } from './progress-keeper.js';
 import { type ReadResult, readBatches } from './reads.js';
 import type { Run } from './run.js';
 import type { Shared } from './shared.js';
-import type { SourceSegment } from './source-segment.js';
+import type { View } from './view.js';
 
-/** Retention can be close behind the reader. For so long after a loss, a further loss is reported without asking the destination. */
-const CHASE_MS = 5_000;
+/** Retention can be close behind the reader. If the next read finds a further gap this soon, a question would only lose more. */
+const CHASE_MS = 2_000;
 const ADVICE = 'Compare the clusters, and produce the missing messages again. Delete no batch after deletableUpTo';
+
+interface InspectedSegment<Data> {
+  readonly segment: Segment;
+  readonly producer: string;
+  readonly progress: ProgressKeeper<Data>;
+  refreshProgress(run: Run): Promise<Progress>;
+  compare(run: Run): Promise<{ readonly view: View }>;
+}
 
 /** A read of the batches to copy. */
 export interface InspectedRead<Data> extends ReadResult<Data> {
   readonly after: SourcePosition | undefined;
+  /** True if the source has had the time to delete a batch unseen. */
+  readonly isLate: boolean;
 }
 
 /** What the stored progress and the destination show, which can be more than this loop has sent. */
@@ -34,7 +46,7 @@ export class Deletions<Data, Message> {
 
   constructor(
     private readonly shared: Shared<Data, Message>,
-    private readonly source: SourceSegment<Data, Message>,
+    private readonly source: InspectedSegment<Data>,
   ) {}
 
   /** After the destination has lost copies, an old deletion can do harm. */
@@ -45,12 +57,15 @@ export class Deletions<Data, Message> {
 
   async inspect(run: Run, read: InspectedRead<Data>): Promise<void> {
     if (read.retention !== undefined) await this.#inspectNamed(run, read.after, read.retention.deletedUpTo);
-    else await this.#inspectUnnamed(run, read);
+    else if (read.isLate) await this.#inspectUnnamed(run, read);
   }
 
   async #inspectNamed(run: Run, after: SourcePosition | undefined, upTo: SourcePosition | undefined): Promise<void> {
     const known = later(after, this.#judgedUpTo);
-    if (!isAfter(upTo, known)) return;
+    if (!isAfter(upTo, known)) {
+      this.#lastLoss = undefined;
+      return;
+    }
     const copied = await this.#copied(run, ({ all }) => isAfter(upTo, all));
     if (isAfter(upTo, copied.all)) {
       const problem = isAfter(upTo, copied.some)
@@ -109,11 +124,12 @@ export class Deletions<Data, Message> {
 
   async #ask(run: Run): Promise<Copied> {
     const { segment, producer, progress } = this.source;
-    const stored = await progress.refresh(run);
+    const stored = await this.source.refreshProgress(run);
     const { view } = await this.source.compare(run);
     const shown = view.evidenceOf(producer, segment.range);
     const all = copiedUpTo(shown, segment.range, [stored, stored.lasting, progress.current.lasting]);
-    return { stored, all, some: highestOf(shown) };
+    const last = highestOf(shown);
+    return { stored, all, some: last && batchOf(last) };
   }
 
   #report(run: Run, after: SourcePosition | undefined, upTo: SourcePosition | undefined, problem: string): void {

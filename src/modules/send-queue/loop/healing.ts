@@ -86,7 +86,7 @@ async function healOwnCopies<Data, Message>(
 ): Promise<void> {
   const { segment, producer, pauses, deletions } = source;
   const { batches, retention } = await readBatches(shared, run, { segment, after: undefined, maxBatches: 1 });
-  await source.progress.refresh(run);
+  await source.refreshProgress(run);
   if (run.isOver) return;
   const before = source.progress.current;
   const shown = view.evidenceOf(producer, segment.range);

@@ -16,7 +16,7 @@ import { isAhead, withStored } from './progress-merge.js';
 import type { Run } from './run.js';
 
 /** Old progress only makes the next process read more, so it is not worth a write for each request. */
-const SAVE_EVERY_MS = 1_000;
+export const SAVE_EVERY_MS = 1_000;
 
 /** Gets the stored progress before each write, and can delay that write. */
 export type BeforeSave = (stored: Progress, hasFallen: boolean) => Promise<void> | undefined;

@@ -47,7 +47,7 @@ export async function giveUpPrunedParents<Data, Message>(
 ): Promise<void> {
   const { segment, producer, progress } = source;
   const orphanedKeys = (): HashRange[] => keysWithout(segment.range, takenOverBy(segment, progress.current));
-  if (orphanedKeys().length > 0) await progress.refresh(run);
+  if (orphanedKeys().length > 0) await source.refreshProgress(run);
   if (run.isOver) return;
   const known = takePruned();
   const orphaned = orphanedKeys();

@@ -1,6 +1,6 @@
 /** Finds out what the host may delete of one segment: the batches whose copies have outlasted the lag of the destination's replicas. */
 import { earliest, isAfter, type SourcePosition } from '../../entry/index.js';
-import type { Progress } from './progress.js';
+import { hasSameInheritance, type Progress } from './progress.js';
 import type { ProgressKeeper } from './progress-keeper.js';
 import { withLasting } from './progress-merge.js';
 
@@ -33,6 +33,12 @@ export class Release<Data> {
   /** True if the destination has had all copies of the drained segment for long enough. */
   get hasEndLasted(): boolean {
     return this.lagMs === 0 || this.#lasted?.drainedSeal !== undefined;
+  }
+
+  /** True if the stored progress of this segment can stand for its drained parents. Without a lag, `isDrained` waits for no timer. */
+  get hasStoredInheritance(): boolean {
+    const { kept, saved, current } = this.keeper;
+    return hasSameInheritance(this.lagMs === 0 ? saved : kept, current);
   }
 
   takeEnd(nowMs: number): void {

@@ -8,7 +8,6 @@ import { IdleCheck } from './idle-check.js';
 import { checkedLayout } from './layout-changes.js';
 import { Memory } from './memory.js';
 import type { ReplicateTopicOptions, ReplicationDestination, ReplicationSource } from './ports.js';
-import { hasSameInheritance } from './progress.js';
 import { Run } from './run.js';
 import type { SegmentSender } from './segment-sender.js';
 import { SegmentTree } from './segment-tree.js';
@@ -138,8 +137,7 @@ export function replicateTopic<Data, Message extends MessageHashes>(
 }
 
 function hasStoredItsInheritance<Data, Message extends MessageHashes>(child: SegmentSender<Data, Message>): boolean {
-  const { kept, current } = child.source.progress;
-  return child.state.type !== 'loading' && hasSameInheritance(kept, current);
+  return child.state.type !== 'loading' && child.release.hasStoredInheritance;
 }
 
 function isCaughtUp<Data, Message extends MessageHashes>({ state }: SegmentSender<Data, Message>): boolean {

@@ -27,6 +27,7 @@ export type State<Data, Message extends MessageHashes> =
 /** The other segments of the topic, as one segment needs them. */
 export interface Family<Sender> {
   parentsOf(sender: Sender): readonly Sender[];
+  childrenOf(sender: Sender): readonly Sender[];
   /** Returns the ancestors that have left the layout before this loop has drained them, and forgets them for these keys. */
   takePrunedAncestors(sender: Sender): readonly PrunedSegment[];
   /** Lets a segment go on, and then the descendants that have waited for it. */
@@ -99,8 +100,12 @@ export class SegmentSender<Data, Message extends MessageHashes> {
     // The last read is still being retried.
     if (run.failure !== undefined) return;
     run.start(async () => {
-      if (await this.#hasGrown(run)) this.family.reopen([this]);
-      else if (!run.isOver) this.release.takeCheck(progress, startMs);
+      if (await this.#hasGrown(run)) return this.family.reopen([this]);
+      if (run.isOver) return;
+      this.release.takeCheck(progress, startMs);
+      if (!this.release.hasEndLasted) return;
+      // A failover of the source can have removed what the children have stored about this segment.
+      for (const child of this.family.childrenOf(this)) child.#storeInheritanceAgain();
     });
   }
 
@@ -175,6 +180,11 @@ export class SegmentSender<Data, Message extends MessageHashes> {
     this.source.progress.update({ drainedSeal: this.source.segment.sealedAtMs });
     this.#becomeDrained();
     this.family.advance(this);
+  }
+
+  #storeInheritanceAgain(): void {
+    const { progress } = this.source;
+    if (this.#state.type !== 'loading') progress.update({ takenOver: [...progress.current.takenOver] });
   }
 
   #becomeDrained(): void {

@@ -46,6 +46,13 @@ export class SourceSegment<Data, Message> {
     return this.shared.run.job(this.segment.segmentId);
   }
 
+  /** The progress of a pruned segment is deleted. So a result counts only after a read of the layout, which then ends `run`. */
+  async refreshProgress(run: Run): Promise<Progress> {
+    const stored = await this.progress.refresh(run);
+    await run.follow(this.shared.layout.fresh());
+    return stored;
+  }
+
   /** Asks the destination for a view, and compares it with the evidence from before that request. */
   async compareOnce(): Promise<Comparison> {
     const progress = this.progress.current;

@@ -132,7 +132,7 @@ export class Host {
     });
     const { segments } = rows.layout;
     const restores = { source: this.restores, destination: peer.restores };
-    this.told.push({ report, missing, isPruned: (segmentId) => !segments.has(segmentId), restores });
+this.told.push({ report, missing, isPruned: (segmentId) => !segments.has(segmentId), restores });
   }
 
   /** Each call is delayed before and after its effect, and some calls fail on either side of it. */

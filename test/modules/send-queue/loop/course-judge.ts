@@ -13,7 +13,9 @@ export function judge(source: Host, destination: Host, kind: Kind): void {
   expect(falseReports.map(({ report }) => `${name} ${report.code}: ${report.message}`)).toEqual([]);
 
   const losses = source.told.filter(({ report }) => report.code === 'trimmed');
-  const restores = source.told.filter(({ report }) => report.code === 'sourceRestored' && report.upTo !== undefined);
+  const restores = source.told.filter(
+    ({ report }) => ['sourceRestored', 'reusedPositions'].includes(report.code) && report.upTo !== undefined,
+  );
   const promised = source.cluster.rows.history.filter((batch) => {
     const reports = hasReturned(batch, source) ? [...losses, ...restores] : losses;
     return !batch.isCopy && !reports.some((told) => covers(told, batch.segment.segmentId, batch.position));

@@ -5,19 +5,14 @@ import { HALVES, never, newStage, numbers } from './stage.js';
 
 const DEFAULT_LAG = { maxReplicaLagMs: undefined, pollMs: 500 };
 
-/** A receiver that does not know the field ignores it. */
-function withoutAncestors(request: CopyRequest<Batch>): CopyRequest<Batch> {
-  const copies = request.copies.map((copy) => ({ ...copy, offer: { ...copy.offer, ancestors: undefined } }));
-  return { ...request, copies };
-}
-
 describe('a request that arrives after a failover of the destination', () => {
-  async function repeatAfterFailover(generations: number, asReceived: typeof withoutAncestors) {
+  async function repeatAfterFailover(generations: number, checksAncestors: boolean) {
     const stage = newStage([], HALVES);
+    stage.checksAncestors = checksAncestors;
     const requests: CopyRequest<Batch>[] = [];
     stage.faults.store = (request) => {
-      requests.push(asReceived(request));
-      return stage.real.store(asReceived(request));
+      requests.push(request);
+      return stage.real.store(request);
     };
     const loop = stage.start(DEFAULT_LAG);
     await stage.copy('ordered');
@@ -38,11 +33,11 @@ describe('a request that arrives after a failover of the destination', () => {
     ['parent', 1],
     ['grandparent', 2],
   ])('does not overtake the lost copies of a %s', async (_, generations) => {
-    expect(await repeatAfterFailover(generations, (request) => request)).toEqual(['ordered', 'paid', 'packed']);
+    expect(await repeatAfterFailover(generations, true)).toEqual(['ordered', 'paid', 'packed']);
   });
 
   it('loses no copy of a grandparent on a receiver that checks no ancestors', async () => {
-    expect(await repeatAfterFailover(2, withoutAncestors)).toEqual(['ordered', 'packed', 'paid']);
+    expect(await repeatAfterFailover(2, false)).toEqual(['ordered', 'packed', 'paid']);
   });
 
   it('does not overtake either parent of a merged segment', async () => {
@@ -160,6 +155,22 @@ describe('a restored destination', () => {
 });
 
 describe('a source whose positions return', () => {
+  it('is reported if the restore has removed only a copy, which deletedUpTo need not name', async () => {
+    const stage = newStage();
+    stage.namesDeletions = true;
+    stage.start();
+    const restore = stage.east.backUp();
+    stage.east.skewMs = 3_600_000;
+    stage.east.append(0, [{ key: 'anna', value: 'copy', origin: 'north' }]);
+    await stage.pass(5_000);
+    restore();
+    stage.east.skewMs = 0;
+    await stage.pass(10_000);
+    await stage.copy('dropped');
+    await stage.pass(10_000);
+    expect(stage.reports).toMatchObject([{ code: 'reusedPositions', after: undefined, upTo: '3601000:0' }]);
+  });
+
   it.each([
     ['goes on', 30, ['sourceRestored', 'reusedPositions']],
     ['stops', 3, ['sourceRestored']],

@@ -241,6 +241,22 @@ describe('a segment that is pruned before it is drained', () => {
     ]);
   });
 
+  it('is not suspected after a failover of the source has removed the progress of its child', async () => {
+    const stage = stageOf(true);
+    stage.east.reshape([], 2);
+    const restore = stage.east.backUp();
+    const first = stage.start(DEFAULT_LAG);
+    await stage.pass(5_000);
+    restore();
+    await stage.pass(70_000);
+    expect(first.isDrained(stage.east.segment(0))).toBe(true);
+    first.stop();
+    stage.east.prune(0);
+    stage.start();
+    await stage.copy('0');
+    expect([stage.west.values(), stage.reports]).toEqual([['0'], []]);
+  });
+
   it('is reported again if a failover then removes the copies that it had', async () => {
     const stage = stageOf(true);
     stage.start();
@@ -310,8 +326,35 @@ describe('a deletion after the copy', () => {
     expect([stage.west.values(), stage.codes().filter((code) => code !== 'callOverdue')]).toEqual([numbers(4), []]);
   });
 
+  it('draws no report from a new process, because a loop that lags keeps the stored cursor', async () => {
+    const stage = stageOf(true, HALVES);
+    let thaw = () => {};
+    stage.faults.store = async (request) => {
+      stage.faults = {};
+      await new Promise<void>((resolve) => {
+        thaw = resolve;
+      });
+      stage.faults.read = never;
+      return stage.real.store(request);
+    };
+    const slow = stage.start({ ...DEFAULT_LAG, maxBytesInFlight: 1 });
+    await stage.copy('0', ['dan']);
+    const quick = stage.start(DEFAULT_LAG);
+    for (const value of numbers(3)) await stage.copy(value);
+    await stage.pass(1_000);
+    quick.stop();
+    stage.east.delete(0, () => true);
+    thaw();
+    await stage.pass(2_000);
+    slow.stop();
+    stage.faults = {};
+    stage.start(DEFAULT_LAG);
+    await stage.copy('3');
+    expect([stage.west.values(), stage.reports]).toEqual([numbers(4), []]);
+  });
+
   it('draws no report if a write of a second loop replaces the progress that has allowed it', async () => {
-    const stage = stageOf(false);
+    const stage = stageOf(true, HALVES);
     const loop = stage.start();
     await stage.copy('0');
     const old = stage.east.rows.progress.get('0 west') as StoredProgress;

@@ -1,6 +1,7 @@
 /** Two clusters and a loop from east to west, in virtual time. */
 import { setImmediate as turn } from 'node:timers/promises';
 import {
+  type CopyRequest,
   type ReplicateTopicOptions,
   type ReplicationDestination,
   type ReplicationReport,
@@ -47,6 +48,8 @@ export function newStage(east: readonly number[] = [], west: readonly number[] =
     },
     /** True if `read` returns `deletedUpTo`. */
     namesDeletions: false,
+    /** False for a receiver that ignores the ancestors of an offer. */
+    checksAncestors: true,
     /** Replaces a port, also under a running loop. */
     faults: {} as Partial<Ports>,
     calls: [] as Call[],
@@ -67,7 +70,10 @@ export function newStage(east: readonly number[] = [], west: readonly number[] =
       const source = { cluster: 'east', layout: port('layout'), read: port('read') };
       const loop = replicateTopic<Batch, Hashed>(
         { ...source, loadProgress: port('loadProgress'), saveProgress: port('saveProgress') },
-        { describe: port('describe'), store: port('store') },
+        {
+          describe: port('describe'),
+          store: (request) => port('store')(stage.checksAncestors ? request : withoutAncestors(request)),
+        },
         {
           destinationCluster: 'west',
           format: FORMAT,
@@ -95,6 +101,11 @@ export function newStage(east: readonly number[] = [], west: readonly number[] =
     },
   };
   return stage;
+}
+
+function withoutAncestors(request: CopyRequest<Batch>): CopyRequest<Batch> {
+  const copies = request.copies.map((copy) => ({ ...copy, offer: { ...copy.offer, ancestors: undefined } }));
+  return { ...request, copies };
 }
 
 export const never = () => new Promise<never>(() => undefined);
