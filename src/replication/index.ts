@@ -15,6 +15,7 @@ export type {
   ReplicateClusterOptions,
 } from './options.js';
 export { createReceiver } from './receiver/index.js';
+export { replicateCluster } from './replicate-cluster.js';
 export type { ClusterReplication, IsConsumed, WaitForAllOptions, WaitOptions, Write } from './replication.js';
 export type {
   BlockedBatch,

@@ -34,42 +34,58 @@ interface Sleeper {
   readonly wake: () => void;
 }
 
+interface OpenCall {
+  readonly run: {
+    readonly isOver: boolean;
+    readonly source?: string | undefined;
+    report(code: 'callOverdue', problem: string, facts?: CallFacts): unknown;
+  };
+  readonly name: string;
+  readonly facts: CallFacts | undefined;
+  readonly sinceMs: number;
+}
+
+/** All runs on one clock share it. */
+export interface Time {
+  nowMs: number;
+  hasEnded: boolean;
+  /** By the time of the tick that wakes them, so that a tick does not visit the sleepers of all shards. */
+  readonly sleepers: Map<number, Sleeper[]>;
+  readonly calls: Set<OpenCall>;
+}
+
 export abstract class Tasks<Report, Facts extends CallFacts> {
   /** Resolves at the end of this run, and rejects if a task of the whole loop has thrown. */
   readonly done: Promise<void>;
-  /** The run of the whole loop. It alone has the time, the sleepers and the calls. */
+  /** The run of the whole loop. */
   readonly #root: Tasks<Report, Facts>;
-  /** By the time of the tick that wakes them, so that a tick does not visit the sleepers of all shards. */
-  readonly #sleepers = new Map<number, Sleeper[]>();
-  readonly #calls = new Set<{
-    readonly run: Tasks<Report, Facts>;
-    readonly name: string;
-    readonly facts: Facts | undefined;
-    readonly sinceMs: number;
-  }>();
-  #nowMs = 0;
+  protected readonly time: Time;
+  readonly #ownsTime: boolean;
   #seed = 0;
   #hasEnded = false;
   #settle: (failure?: Promise<never>) => void = () => undefined;
 
-  /** `source` names the part of the loop that this run serves. */
+  /** `source` names the part of the loop that this run serves. A whole loop can run on the `time` of another run, and ends with it. */
   constructor(
     readonly host: TaskHost<Report>,
-    protected readonly source?: string,
+    readonly source?: string,
     root?: Tasks<Report, Facts>,
+    time?: Time,
   ) {
     this.#root = root ?? this;
+    this.#ownsTime = root === undefined && time === undefined;
+    this.time = root?.time ?? time ?? { nowMs: 0, hasEnded: false, sleepers: new Map(), calls: new Set() };
     this.done = new Promise((resolve) => {
       this.#settle = resolve;
     });
   }
 
   get nowMs(): number {
-    return this.#root.#nowMs;
+    return this.time.nowMs;
   }
 
   get isOver(): boolean {
-    return this.#hasEnded || this.#root.#hasEnded || this.host.signal?.aborted === true;
+    return this.#hasEnded || this.#root.#hasEnded || this.time.hasEnded || this.host.signal?.aborted === true;
   }
 
   abstract report(code: 'callFailed' | 'callOverdue', problem: string, facts?: Facts | CallFacts): Report;
@@ -84,6 +100,7 @@ export abstract class Tasks<Report, Facts extends CallFacts> {
 
   end(): void {
     this.#hasEnded = true;
+    if (this.#ownsTime) this.time.hasEnded = true;
     this.#settle();
   }
 
@@ -101,17 +118,22 @@ export abstract class Tasks<Report, Facts extends CallFacts> {
     this.#root.#fail(error);
   }
 
+  /** False for a call that may wait for any time. */
+  protected canBeOverdue(_name: string): boolean {
+    return true;
+  }
+
   /** Calls the host, and returns a failure as a value. */
   call<Value>(name: string, work: () => Value | Promise<Value>, facts?: Facts): Promise<Outcome<Value>> {
     return new Promise((resolve) => {
       if (this.isOver) return;
-      const calls = this.#root.#calls;
+      const { calls } = this.time;
       const call = { run: this, name, facts, sinceMs: this.nowMs };
       const done = (outcome: Outcome<Value>) => {
         calls.delete(call);
         if (!this.isOver) resolve(outcome);
       };
-      calls.add(call);
+      if (this.canBeOverdue(name)) calls.add(call);
       try {
         Promise.resolve(work()).then(
           (value) => done({ value }),
@@ -146,8 +168,8 @@ export abstract class Tasks<Report, Facts extends CallFacts> {
 
   sleep(ms: number): Promise<void> {
     const untilMs = this.nowMs + TICK_MS * Math.max(1, Math.ceil(ms / TICK_MS));
-    const sleepers = this.#root.#sleepers.get(untilMs) ?? [];
-    this.#root.#sleepers.set(untilMs, sleepers);
+    const sleepers = this.time.sleepers.get(untilMs) ?? [];
+    this.time.sleepers.set(untilMs, sleepers);
     return new Promise((wake) => sleepers.push({ run: this, wake }));
   }
 
@@ -178,20 +200,23 @@ export abstract class Tasks<Report, Facts extends CallFacts> {
         const waiting = wait(TICK_MS);
         if (typeof waiting?.then !== 'function') refuseArgument('the result of options.wait', waiting, 'a promise');
         await waiting;
-        this.#nowMs += TICK_MS;
+        this.time.nowMs += TICK_MS;
       }
       this.end();
     });
   }
 
   #tick(): void {
-    for (const sleeper of this.#sleepers.get(this.#nowMs) ?? []) if (!sleeper.run.isOver) sleeper.wake();
-    this.#sleepers.delete(this.#nowMs);
+    const { nowMs, sleepers, calls } = this.time;
+    for (const sleeper of sleepers.get(nowMs) ?? []) if (!sleeper.run.isOver) sleeper.wake();
+    sleepers.delete(nowMs);
     // Each run reports only its oldest call of one name for one segment.
     const seen = new Set<string>();
-    for (const { run, name, facts, sinceMs } of this.#calls) {
-      const waitedMs = this.#nowMs - sinceMs;
+    for (const call of calls) {
+      const { run, name, facts, sinceMs } = call;
+      const waitedMs = nowMs - sinceMs;
       if (waitedMs < OVERDUE_MS) break;
+      if (run.isOver) calls.delete(call);
       const kind = `${name} ${facts?.segmentId} ${run.source}`;
       if (run.isOver || seen.has(kind)) continue;
       seen.add(kind);

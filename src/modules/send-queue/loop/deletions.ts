@@ -3,6 +3,7 @@ import { isAfter, later, type SourcePosition } from '../../entry/index.js';
 import type { Segment } from '../../layout/index.js';
 import { TICK_MS } from '../../tasks/index.js';
 import { batchOf, highestOf, justBefore, textOf } from './evidence.js';
+import { hullOf } from './exclusions.js';
 import { copiedUpTo } from './losses.js';
 import { hasNoBatch, lastSeenIn, type Progress, releasedBy } from './progress.js';
 import type { ProgressKeeper } from './progress-keeper.js';
@@ -40,14 +41,21 @@ interface Copied {
 }
 
 export class Deletions<Data, Message> {
-  /** The deletions up to here are reported, or have done no harm. */
   #judgedUpTo: SourcePosition | undefined;
   #lastLoss: { readonly copied: Copied; readonly atMs: number } | undefined;
 
   constructor(
     private readonly shared: Shared<Data, Message>,
     private readonly source: InspectedSegment<Data>,
-  ) {}
+    judgedUpTo: SourcePosition | undefined,
+  ) {
+    this.#judgedUpTo = judgedUpTo;
+  }
+
+  /** The deletions up to here are reported, or have done no harm. */
+  get judgedUpTo(): SourcePosition | undefined {
+    return this.#judgedUpTo;
+  }
 
   /** After the destination has lost copies, an old deletion can do harm. */
   judgeAgainAfter(position: SourcePosition | undefined): void {
@@ -71,6 +79,7 @@ export class Deletions<Data, Message> {
       const problem = isAfter(upTo, copied.some)
         ? 'before the destination had them all. Some messages are missing'
         : 'and the destination is not known to have them all. Some messages can be missing';
+      this.#storeLoss(later(known, copied.all), upTo);
       this.#report(run, later(known, copied.all), upTo, problem);
     }
     this.#judgedUpTo = later(upTo, copied.all);
@@ -130,6 +139,11 @@ export class Deletions<Data, Message> {
     const all = copiedUpTo(shown, segment.range, [stored, stored.lasting, progress.current.lasting]);
     const last = highestOf(shown);
     return { stored, all, some: last && batchOf(last) };
+  }
+
+  #storeLoss(after: SourcePosition | undefined, upTo: SourcePosition | undefined): void {
+    const { progress } = this.source;
+    if (upTo !== undefined) progress.update({ lost: hullOf(progress.current.lost, { after, upTo }) });
   }
 
   #report(run: Run, after: SourcePosition | undefined, upTo: SourcePosition | undefined, problem: string): void {

@@ -21,7 +21,18 @@ export class Healer<Data, Message> {
   constructor(
     private readonly shared: Shared<Data, Message>,
     private readonly source: SourceSegment<Data, Message>,
-  ) {}
+    repeated: RepeatedLosses | undefined,
+  ) {
+    this.#repeated = repeated;
+  }
+
+  get repeatedLosses(): RepeatedLosses | undefined {
+    return this.#repeated;
+  }
+
+  get needsProof(): boolean {
+    return (this.#repeated?.count ?? 0) > 1;
+  }
 
   /** The text of the report, until the destination has shown that it keeps its windows. */
   get failure(): string | undefined {
@@ -53,7 +64,7 @@ export class Healer<Data, Message> {
 
   /** After a repeated loss, looks at the destination until it shows the new copies. That tells real failovers from a fault. */
   async awaitProof(run: Run, onSuspicion: () => void): Promise<void> {
-    for (let looks = 1; this.#repeated !== undefined && this.#repeated.count > 1; looks++) {
+    for (let looks = 1; this.#repeated !== undefined && this.needsProof; looks++) {
       const { lost } = this.#repeated;
       await run.backOff(looks);
       const { cursor } = this.source.progress.current;

@@ -25,6 +25,7 @@ export interface Outgoing<Data, Message> {
 /** The error of a view or a batch that could not be planned. */
 export interface Blockage {
   readonly cause: unknown;
+  readonly of: 'view' | 'batch';
 }
 
 export class Outbox<Data, Message extends MessageHashes> {
@@ -66,7 +67,7 @@ export class Outbox<Data, Message extends MessageHashes> {
     try {
       this.#planned.push(...this.queue.take(1).map((copy) => this.#outgoing(copy)));
     } catch (cause) {
-      this.blockage = { cause };
+      this.blockage = { cause, of: 'batch' };
     }
     const cost = { bytes: 0, messages: 0 };
     for (const { copy, bytes } of this.#planned) {

@@ -2,7 +2,6 @@
 import { formatSourcePosition, later } from '../../entry/index.js';
 import type { Segment } from '../../layout/index.js';
 import { Changes } from '../../tasks/index.js';
-import type { ReplicationSource } from './ports.js';
 import {
   formatProgress,
   hasFallen,
@@ -14,6 +13,7 @@ import {
 } from './progress.js';
 import { isAhead, withStored } from './progress-merge.js';
 import type { Run } from './run.js';
+import type { LoopParts } from './shared.js';
 
 /** Old progress only makes the next process read more, so it is not worth a write for each request. */
 export const SAVE_EVERY_MS = 1_000;
@@ -30,7 +30,7 @@ export class ProgressKeeper<Data> {
 
   constructor(
     readonly run: Run,
-    private readonly source: ReplicationSource<Data>,
+    private readonly loop: Pick<LoopParts<Data, unknown>, 'source' | 'owner'>,
     private readonly owner: { readonly producer: string; readonly segment: Segment },
     private readonly beforeSave: BeforeSave,
   ) {}
@@ -77,6 +77,7 @@ export class ProgressKeeper<Data> {
   update(change: Partial<Progress>): void {
     this.#current = { ...this.#current, ...change };
     this.#changes.notify();
+    this.loop.owner?.onChange();
   }
 
   async #keepSaving(): Promise<void> {
@@ -87,6 +88,7 @@ export class ProgressKeeper<Data> {
       this.#saved = await this.#save();
       this.#kept = rested;
       run.failure = undefined;
+      this.loop.owner?.onChange();
       this.#restsUntilMs = run.nowMs + SAVE_EVERY_MS;
       void run.sleep(SAVE_EVERY_MS).then(this.#changes.notify);
     }
@@ -94,7 +96,8 @@ export class ProgressKeeper<Data> {
 
   /** Each attempt reads the store first, because a second loop can have written meanwhile. */
   async #save(): Promise<Progress> {
-    const { run, source, owner } = this;
+    const { run, owner } = this;
+    const { source } = this.loop;
     for (let failures = 1; ; failures++) {
       const stored = await run.insist('loadProgress', () => this.#read());
       await this.beforeSave(stored, hasFallen(stored, this.#saved));
@@ -113,7 +116,7 @@ export class ProgressKeeper<Data> {
 
   async #read(): Promise<Progress> {
     const { producer, segment } = this.owner;
-    return parseProgress(producer, await this.source.loadProgress(segment));
+    return parseProgress(producer, await this.loop.source.loadProgress(segment));
   }
 
   /** `saved` must be from before the read. */

@@ -1,6 +1,7 @@
 /** Joins the progress of this loop with the stored progress, which a second loop for the same destination can have written. */
 import { isAfter } from '../../entry/index.js';
 import { keysWithout, within } from './evidence.js';
+import { withExclusions } from './exclusions.js';
 import { type Checkpoint, type Progress, withBequest } from './progress.js';
 
 /** Takes over the facts that no loop may forget. The cursor stays, because it belongs to the queue. Returns `own` if nothing is new. */
@@ -15,7 +16,7 @@ export function withStored(own: Progress, stored: Progress): Progress {
     const inherited = withBequest(merged.inherited, within(stored.inherited, keys), keys);
     merged = { ...merged, inherited, takenOver: [...merged.takenOver, keys] };
   }
-  return merged;
+  return withExclusions(merged, stored);
 }
 
 /** Returns `progress` unless the checkpoint is further than its own. */

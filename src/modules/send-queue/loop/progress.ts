@@ -17,7 +17,19 @@ export interface Checkpoint {
   readonly evidence: readonly Claim[];
 }
 
+/** The batches after one position, up to another. */
+export interface PositionSpan {
+  readonly after: SourcePosition | undefined;
+  readonly upTo: SourcePosition;
+}
+
 export interface Progress extends Checkpoint {
+  /** The destination is not to get the batches up to here. The cursor never falls below it. */
+  readonly startAfter: SourcePosition | undefined;
+  /** The batches that an operator has given up. */
+  readonly skipped: readonly SourcePosition[];
+  /** It includes each batch that the source has named as deleted before its copy. */
+  readonly lost: PositionSpan | undefined;
   /** The first batch of the segment that is no copy, if the loop has read it. It shows whether the source has deleted batches. */
   readonly first: SourcePosition | undefined;
   /** A batch that a check has found waiting for its copy. It shows the same to a later process. */
@@ -40,6 +52,9 @@ export interface Progress extends Checkpoint {
 }
 
 export const NO_PROGRESS: Progress = {
+  startAfter: undefined,
+  skipped: [],
+  lost: undefined,
   cursor: undefined,
   first: undefined,
   unconfirmed: undefined,
@@ -108,6 +123,7 @@ export function formatProgress(producer: string, progress: Progress): StoredProg
     takenOver,
     inherited: inherited.map(formatClaim),
     ...(drainedSeal !== undefined && { drainedSeal }),
+    ...formatExclusions(progress),
   };
   return json;
 }
@@ -122,6 +138,7 @@ export function parseProgress(producer: string, json: unknown): Progress {
   const { first, unconfirmed, undoneUpTo, lasting, heals, takenOver = [], inherited = [], drainedSeal } = json;
   const progress: Progress = {
     ...parseCheckpoint(json),
+    ...parseExclusions(json),
     first: parsePosition(first),
     unconfirmed: parsePosition(unconfirmed),
     undoneUpTo: parsePosition(undoneUpTo),
@@ -143,6 +160,26 @@ function takenOnTrust(progress: Progress, isOfHost: boolean): Progress {
   if (cursor === undefined) return { ...progress, takenOver: [FULL_RANGE] };
   const evidence = isOfHost ? [{ range: FULL_RANGE, upTo: cursor }] : progress.evidence;
   return { ...progress, takenOver: [FULL_RANGE], lasting: { cursor, evidence } };
+}
+
+function formatExclusions({ startAfter, skipped, lost }: Progress): object {
+  return {
+    ...(startAfter !== undefined && { startAfter: formatSourcePosition(startAfter) }),
+    ...(skipped.length > 0 && { skipped: skipped.map((position) => formatSourcePosition(position)) }),
+    ...(lost?.after !== undefined && { lostAfter: formatSourcePosition(lost.after) }),
+    ...(lost !== undefined && { lostUpTo: formatSourcePosition(lost.upTo) }),
+  };
+}
+
+function parseExclusions(json: Readonly<Record<string, unknown>>): Pick<Progress, 'startAfter' | 'skipped' | 'lost'> {
+  const { startAfter, skipped = [], lostAfter, lostUpTo } = json;
+  if (!Array.isArray(skipped)) refuse('`skipped` of the stored progress', skipped, 'a list of positions');
+  const upTo = parsePosition(lostUpTo);
+  return {
+    startAfter: parsePosition(startAfter),
+    skipped: skipped.length === 0 ? NO_PROGRESS.skipped : skipped.flatMap((text) => parsePosition(text) ?? []),
+    lost: upTo && { after: parsePosition(lostAfter), upTo },
+  };
 }
 
 function formatCheckpoint({ cursor, evidence }: Checkpoint): StoredProgress & { readonly evidence: object[] } {

@@ -1,23 +1,13 @@
-/** The loop for one topic and destination: the parts that its segments share, the work that it repeats, and its status. */
-import type { SourcePosition } from '../../entry/index.js';
+/** One loop with its own clock, memory and timers. */
 import { checkInteger, checkObject } from '../../errors.js';
-import type { Segment } from '../../layout/index.js';
 import type { MessageHashes } from '../../re-batcher/index.js';
 import { TICK_MS } from '../../tasks/index.js';
-import { IdleCheck } from './idle-check.js';
-import { checkedLayout } from './layout-changes.js';
-import { Memory } from './memory.js';
+import { EqualShares } from './memory.js';
 import type { ReplicateTopicOptions, ReplicationDestination, ReplicationSource } from './ports.js';
 import { Run } from './run.js';
-import type { SegmentSender } from './segment-sender.js';
-import { SegmentTree } from './segment-tree.js';
 import { checkPorts, settingsOf } from './settings.js';
-import type { Shared } from './shared.js';
-import { SharedCall } from './shared-call.js';
-import type { ReplicationStatus, TopicReplication } from './status.js';
-
-/** Each read waits for the layout, so a call of `layout` that hangs must soon be overtaken. */
-const LAYOUT_PATIENCE_MS = 1_000;
+import type { TopicReplication } from './status.js';
+import { TopicLoop } from './topic-loop.js';
 
 /**
  * Copies a topic in any format to one destination until the signal aborts: each message once, and each key in order. It follows splits
@@ -45,101 +35,35 @@ export function replicateTopic<Data, Message extends MessageHashes>(
   checkPorts(source, destination);
   const settings = settingsOf(options, source.cluster);
   const run = new Run(options);
-  run.distinguishBy(`${source.cluster} ${settings.destinationCluster}`);
-  const layout = new SharedCall(run, {
-    name: 'layout',
-    patienceMs: LAYOUT_PATIENCE_MS,
-    work: async () => checkedLayout(await source.layout()),
-    onValue: (value) => tree.follow(value),
-  });
-  const shared: Shared<Data, Message> = {
+  const loop = new TopicLoop({
     run,
-    source,
+    source: {
+      cluster: source.cluster,
+      layout: () => source.layout(),
+      read: (segment, after, { maxBatches }) => source.read(segment, after, maxBatches),
+      loadProgress: (segment) => source.loadProgress(segment),
+      saveProgress: (segment, progress) => source.saveProgress(segment, progress),
+    },
     destination,
     format: options.format,
     budget: options.budget,
     settings,
-    layout,
-    memory: new Memory(settings),
+    memory: new EqualShares(settings),
     counts: { verbatim: { copies: 0, bytes: 0 }, part: { copies: 0, bytes: 0 } },
-    isRetained: (producer) => [...tree.senders].some((sender) => sender.source.producer === producer),
-  };
-  const tree: SegmentTree<Data, Message> = new SegmentTree(shared);
-  const idleCheck = new IdleCheck(shared, tree);
-  /** The read of the layout that the start or the last `wake` has asked for. */
-  let awaitedLayout = layout.refresh();
-
-  function poll(): void {
-    layout.refresh();
-    for (const { state } of tree.senders) if (state.type === 'copying') state.copier.reader.poll();
-  }
-
-  function check(): void {
-    idleCheck.call.refresh();
-    for (const { state, source: segment } of tree.senders) {
-      if (state.type !== 'copying') continue;
-      segment.watch.check();
-      state.copier.reader.noteUnconfirmed();
-    }
-  }
-
-  function wake(segmentId?: number): void {
-    const sender = segmentId === undefined ? undefined : tree.get(checkInteger('segmentId', segmentId));
-    // A write to an unknown or a drained segment shows that the layout has changed.
-    if (sender?.state.type !== 'copying') awaitedLayout = layout.refresh();
-    for (const { state } of sender === undefined ? tree.senders : [sender]) {
-      if (state.type === 'copying') state.copier.reader.wake();
-    }
-  }
-
-  function isDrained(segment: Segment): boolean {
-    checkObject('segment', segment);
-    const sender = tree.get(segment.segmentId);
-    if (run.isOver || sender?.state.type !== 'drained') return false;
-    const { segment: known, progress } = sender.source;
-    if (known.createdAtMs !== segment.createdAtMs || known.sealedAtMs !== segment.sealedAtMs) return false;
-    if (!sender.release.hasEndLasted || progress.saved !== progress.current) return false;
-    // After the pruning, only the children can show that the destination has lost copies of this segment.
-    return tree.childrenOf(sender).every(hasStoredItsInheritance);
-  }
-
-  function deletableUpTo(segmentId: number): SourcePosition | undefined {
-    const sender = tree.get(checkInteger('segmentId', segmentId));
-    const isOpen = sender?.state.type === 'copying' || sender?.state.type === 'drained';
-    return isOpen && !run.isOver ? sender.release.deletableUpTo : undefined;
-  }
-
-  function status(): ReplicationStatus {
-    const senders = [...tree.senders];
-    const segments = senders.map((sender) => sender.status()).sort((a, b) => a.segmentId - b.segmentId);
-    const failure = layout.failure ?? idleCheck.call.failure;
-    const isWell = !run.isOver && failure === undefined && segments.every((one) => one.failure === undefined);
-    return {
-      isCaughtUp: isWell && layout.hasServed(awaitedLayout) && senders.every(isCaughtUp),
-      failure,
-      verbatim: { ...shared.counts.verbatim },
-      rebatched: { ...shared.counts.part },
-      segments,
-    };
-  }
-
-  run.every(settings.pollMs, poll);
-  run.every(settings.checkEveryMs, check);
-  run.every(TICK_MS, () => {
-    layout.poll();
-    idleCheck.call.poll();
+    owner: undefined,
   });
+  run.every(settings.pollMs, () => loop.poll());
+  run.every(settings.checkEveryMs, () => loop.check());
+  run.every(TICK_MS, () => loop.tick());
   run.keepTime();
-  const done = run.done.finally(() => {
-    for (const sender of tree.senders) sender.close();
-  });
-  return { done, wake, isDrained, deletableUpTo, status };
-}
-
-function hasStoredItsInheritance<Data, Message extends MessageHashes>(child: SegmentSender<Data, Message>): boolean {
-  return child.state.type !== 'loading' && child.release.hasStoredInheritance;
-}
-
-function isCaughtUp<Data, Message extends MessageHashes>({ state }: SegmentSender<Data, Message>): boolean {
-  return state.type === 'drained' || (state.type === 'copying' && state.copier.isCaughtUp);
+  return {
+    done: run.done.finally(() => loop.close()),
+    wake: (segmentId) => loop.wake(segmentId === undefined ? undefined : checkInteger('segmentId', segmentId)),
+    isDrained(segment) {
+      checkObject('segment', segment);
+      return loop.isDrained(segment);
+    },
+    deletableUpTo: (segmentId) => loop.deletableUpTo(checkInteger('segmentId', segmentId)),
+    status: () => loop.status(),
+  };
 }

@@ -33,6 +33,11 @@ export class RequestSize {
     this.#bytes = Math.min(this.#bytes, requestBytes / 2);
   }
 
+  /** The next request has one copy. */
+  shrink(): void {
+    this.#bytes = 0;
+  }
+
   /** Takes the first failure of an attempt, if its request had only one copy. */
   suspect(requestBytes: number): void {
     const { failures, bytes } = this.#suspicion ?? { failures: 0, bytes: requestBytes };

@@ -1,6 +1,6 @@
 /** The tasks of the loop, or of one job in it, with their reports. */
 import { messageOf } from '../../errors.js';
-import { type TaskHost, Tasks } from '../../tasks/index.js';
+import { type TaskHost, Tasks, type Time } from '../../tasks/index.js';
 import type { ReplicationReport } from './status.js';
 import { Turns } from './turns.js';
 
@@ -9,6 +9,21 @@ type Facts = Pick<ReplicationReport, 'after' | 'upTo' | 'cause'>;
 /** These reports last until the job succeeds again. The others report an event. */
 const FAILURES: readonly ReplicationReport['code'][] = ['callFailed', 'callOverdue', 'refused', 'blocked'];
 
+/** A link watches its own requests, and can hold a call back for its rate or for its turn. */
+const CALLS_OF_A_LINK = ['describe', 'store'];
+
+export interface SharedClock {
+  readonly time: Time;
+  readonly turns: Turns;
+}
+
+/** A loop that is one of many in a process, and whose destination is a link. */
+interface Scope {
+  /** Each report begins with it. */
+  readonly name: string;
+  readonly clock: SharedClock;
+}
+
 export class Run extends Tasks<ReplicationReport, Facts> {
   /** The last failure of this job, until it succeeds again. */
   failure: ReplicationReport | undefined;
@@ -16,16 +31,17 @@ export class Run extends Tasks<ReplicationReport, Facts> {
 
   constructor(
     host: TaskHost<ReplicationReport>,
+    private readonly scope?: Scope,
     private readonly segmentId?: number,
     private readonly root?: Run,
   ) {
-    super(host, segmentId === undefined ? undefined : `segment ${segmentId}`, root);
-    this.#turns = root === undefined ? new Turns(() => this.pause()) : root.#turns;
+    super(host, nameOf(scope, segmentId), root, scope?.clock.time);
+    this.#turns = root === undefined ? (scope?.clock.turns ?? new Turns(() => this.pause())) : root.#turns;
   }
 
   /** A run that can end and fail on its own. It ends with the whole loop, and not with this run. */
   job(segmentId = this.segmentId): Run {
-    return new Run(this.host, segmentId, this.root ?? this);
+    return new Run(this.host, this.scope, segmentId, this.root ?? this);
   }
 
   report(code: ReplicationReport['code'], problem: string, facts: Facts = {}): ReplicationReport {
@@ -56,8 +72,17 @@ export class Run extends Tasks<ReplicationReport, Facts> {
     if (pause !== undefined) await this.follow(pause);
   }
 
+  protected override canBeOverdue(name: string): boolean {
+    return this.scope === undefined || !CALLS_OF_A_LINK.includes(name);
+  }
+
   /** Errors of the host are values, so this is a fault of the loop itself. */
   protected failAlone(error: unknown): void {
     this.failLoop(error);
   }
+}
+
+function nameOf(scope: Scope | undefined, segmentId: number | undefined): string | undefined {
+  if (segmentId === undefined) return scope?.name;
+  return scope === undefined ? `segment ${segmentId}` : `segment ${segmentId} of ${scope.name}`;
 }

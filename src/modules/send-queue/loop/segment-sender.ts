@@ -1,8 +1,9 @@
 /** The states of one source segment: from its stored progress, through its parents and its copies, to its end. */
-import { formatSourcePosition } from '../../entry/index.js';
+import { formatSourcePosition, type SourcePosition } from '../../entry/index.js';
 import type { Segment } from '../../layout/index.js';
 import type { MessageHashes } from '../../re-batcher/index.js';
 import { coverTogether, overlaps } from '../../ring/index.js';
+import type { BatchBlockage } from './blockade.js';
 import { Copier } from './copier.js';
 import { highestOf, intersection, textOf } from './evidence.js';
 import { giveUpAncestors, Healer } from './healing.js';
@@ -11,18 +12,33 @@ import { giveUpPrunedParents, type PrunedSegment } from './pruned-parents.js';
 import { readBatches } from './reads.js';
 import { Release } from './release.js';
 import type { Run } from './run.js';
+import type { SegmentRecord, Troubles } from './segment-record.js';
 import type { Shared } from './shared.js';
 import { SourceSegment } from './source-segment.js';
 import type { ReplicatedSegment } from './status.js';
 
-/** In the last three states, all parents are drained. A segment can go back to `waiting` from each of them. */
+/** A timer keeps a closed loop in memory, so a long pause has short steps. */
+const PAUSE_STEP_MS = 1_000;
+
+/** In the last four states, all parents are drained. A segment can go back to `waiting` from each of them. */
 export type State<Data, Message extends MessageHashes> =
   | { readonly type: 'loading' }
   | { readonly type: 'waiting' }
   /** The segment compares its progress with the destination, and heals a loss. */
   | { readonly type: 'opening'; readonly run: Run }
   | { readonly type: 'copying'; readonly run: Run; readonly copier: Copier<Data, Message> }
+  /** The segment holds no batches until the next attempt of the batch that blocks it. */
+  | { readonly type: 'blocked'; readonly run: Run }
   | { readonly type: 'drained'; readonly run: Run };
+
+const SHOWN_STATES = {
+  loading: 'starting',
+  waiting: 'waiting',
+  opening: 'starting',
+  copying: 'copying',
+  blocked: 'copying',
+  drained: 'drained',
+} as const;
 
 /** The other segments of the topic, as one segment needs them. */
 export interface Family<Sender> {
@@ -41,26 +57,77 @@ export class SegmentSender<Data, Message extends MessageHashes> {
   readonly release: Release<Data>;
   readonly #healer: Healer<Data, Message>;
   #state: State<Data, Message> = { type: 'loading' };
+  /** It answers for the segment until a comparison has shown whether the destination still has its copies. */
+  #earlier: SegmentRecord | undefined;
 
   constructor(
     private readonly shared: Shared<Data, Message>,
     segment: Segment,
     private readonly family: Family<SegmentSender<Data, Message>>,
+    earlier: SegmentRecord | undefined,
   ) {
-    this.source = new SourceSegment(shared, segment);
+    this.#earlier = earlier;
+    this.source = new SourceSegment(shared, segment, earlier?.troubles);
     const { progress } = this.source;
     this.release = new Release(progress, shared.settings.maxReplicaLagMs);
-    this.#healer = new Healer(shared, this.source);
+    this.#healer = new Healer(shared, this.source, earlier?.troubles?.repeatedLosses);
     progress.run.start(async () => {
       await progress.start();
       if (progress.run.isOver) return;
-      this.#state = { type: 'waiting' };
+      if (earlier?.release !== undefined) this.release.takeRecord(earlier.release);
+      this.source.blockade.follow(progress.current);
+      this.#enter({ type: 'waiting' });
       family.advance(this);
     });
   }
 
   get state(): State<Data, Message> {
     return this.#state;
+  }
+
+  /** True if the progress has been compared with the destination. */
+  get isOpen(): boolean {
+    const { type } = this.#state;
+    return type === 'copying' || type === 'blocked' || type === 'drained';
+  }
+
+  get isCaughtUp(): boolean {
+    const state = this.#state;
+    return state.type === 'drained' || (state.type === 'copying' && state.copier.isCaughtUp);
+  }
+
+  get isAtRest(): boolean {
+    const { type } = this.#state;
+    const isIdle = type === 'waiting' || type === 'blocked' || (this.isCaughtUp && !this.#healer.needsProof);
+    return isIdle && this.release.isAtRest && this.source.watch.isIdle;
+  }
+
+  /** A restore of the source can remove a blocked batch without moving the cursor. */
+  get blockage(): BatchBlockage | undefined {
+    return this.isCaughtUp ? undefined : this.source.blockade.current;
+  }
+
+  get deletableUpTo(): SourcePosition | undefined {
+    return this.isOpen ? this.release.deletableUpTo : undefined;
+  }
+
+  /** True if the destination no longer needs the segment. */
+  get isDrained(): boolean {
+    const { progress } = this.source;
+    if (this.#state.type !== 'drained') return false;
+    if (!this.release.hasEndLasted || progress.saved !== progress.current) return false;
+    // After the pruning, only the children can show that the destination has lost copies of this segment.
+    return this.family
+      .childrenOf(this)
+      .every((child) => child.state.type !== 'loading' && child.release.hasStoredInheritance);
+  }
+
+  /** A segment has inherited the evidence of its ancestors. So a check needs an old segment only while a child cannot stand for it. */
+  get needsCheck(): boolean {
+    if (this.#state.type !== 'drained') return this.isOpen;
+    // After a failover, a receiver that checks no ancestors can take a late request of a child without the copies of its parent.
+    if (!this.release.hasEndLasted) return true;
+    return this.family.childrenOf(this).some((child) => !child.isOpen);
   }
 
   /** Takes the evidence of the drained parents. If all parents are drained, the segment opens, unless it is stored as drained. */
@@ -78,7 +145,7 @@ export class SegmentSender<Data, Message extends MessageHashes> {
       return;
     }
     const run = this.source.newJob();
-    this.#state = { type: 'opening', run };
+    this.#enter({ type: 'opening', run });
     run.start(() => this.#open(run));
   }
 
@@ -86,7 +153,8 @@ export class SegmentSender<Data, Message extends MessageHashes> {
   backToWaiting(): void {
     if (this.#state.type === 'loading') return;
     this.#stop();
-    this.#state = { type: 'waiting' };
+    this.#enter({ type: 'waiting' });
+    this.#earlier = undefined;
     this.release.reset();
     const { progress } = this.source;
     if (progress.current.drainedSeal !== undefined) progress.update({ drainedSeal: undefined });
@@ -114,20 +182,49 @@ export class SegmentSender<Data, Message extends MessageHashes> {
     this.source.close();
   }
 
+  record(): SegmentRecord {
+    const { type } = this.#state;
+    const { segment, producer, progress } = this.source;
+    const troubles = this.#troubles();
+    const earlier = this.#earlier;
+    if (earlier !== undefined)
+      return { ...earlier, segment, troubles, state: type === 'waiting' ? type : earlier.state };
+    return {
+      segment,
+      producer,
+      state: type === 'loading' || type === 'opening' ? 'starting' : type,
+      progress: progress.current,
+      confirmed: this.isOpen ? progress.current.cursor : undefined,
+      deletableUpTo: this.deletableUpTo,
+      isDrained: this.isDrained,
+      needsCheck: this.needsCheck,
+      release: this.isOpen ? this.release.record(this.shared.run.nowMs) : undefined,
+      troubles,
+    };
+  }
+
   status(): ReplicatedSegment {
     const state = this.#state;
     const { cursor } = this.source.progress.current;
     return {
       segmentId: this.source.segment.segmentId,
-      state: state.type === 'loading' || state.type === 'opening' ? 'starting' : state.type,
+      state: SHOWN_STATES[state.type],
       confirmed: cursor && formatSourcePosition(cursor),
       unconfirmedBytes: state.type === 'copying' ? state.copier.reader.heldBytes : 0,
       ...this.#obstacle(),
     };
   }
 
+  #troubles(): Troubles | undefined {
+    const { blockage, source } = this;
+    const { repeatedLosses } = this.#healer;
+    const troubles = { blockage, repeatedLosses, hole: source.watch.hole, judgedUpTo: source.deletions.judgedUpTo };
+    return (blockage ?? repeatedLosses ?? troubles.hole ?? troubles.judgedUpTo) === undefined ? undefined : troubles;
+  }
+
   #obstacle(): Pick<ReplicatedSegment, 'blockedBy' | 'failure'> {
     const state = this.#state;
+    if (state.type === 'blocked') return { blockedBy: 'batch', failure: this.blockage?.reason };
     const ofSender = state.type === 'opening' || state.type === 'copying' ? state.run.failure : undefined;
     if (ofSender !== undefined) {
       return { blockedBy: ofSender.code === 'blocked' ? 'batch' : 'destination', failure: ofSender.message };
@@ -156,6 +253,7 @@ export class SegmentSender<Data, Message extends MessageHashes> {
     const { shared, source, family } = this;
     const comparison = await this.#healer.compare(run);
     if (run.isOver) return;
+    if (comparison.losses !== undefined) this.#earlier = undefined;
     const { view, losses = { own: [], inherited: [] } } = comparison;
 
     const parents = family.parentsOf(this).filter((parent) => {
@@ -167,11 +265,32 @@ export class SegmentSender<Data, Message extends MessageHashes> {
     await giveUpPrunedParents(source, run, { view, takePruned: () => family.takePrunedAncestors(this) });
     if (run.isOver) return;
 
+    const isResting = shared.owner !== undefined && run.nowMs < (source.blockade.current?.retryAtMs ?? 0);
+    if (isResting && losses.own.length === 0) return this.#becomeBlocked();
     const lastCopy = highestOf(view.evidenceOf(source.producer, source.segment.range));
     if (lastCopy !== undefined && losses.own.length === 0) source.watch.takeCopy(lastCopy);
-    const events = { onDrained: () => this.#takeEnd(), onSuspicion: () => family.reopen([this]) };
-    this.#state = { type: 'copying', run, copier: new Copier(shared, source, run, view, events) };
+    const events = {
+      onDrained: () => this.#takeEnd(),
+      onSuspicion: () => family.reopen([this]),
+      onBlocked: () => this.#becomeBlocked(),
+    };
+    this.#enter({ type: 'copying', run, copier: new Copier(shared, source, run, view, events) });
     run.start(() => this.#healer.awaitProof(run, events.onSuspicion));
+  }
+
+  #becomeBlocked(): void {
+    this.#stop();
+    const run = this.source.newJob();
+    this.#enter({ type: 'blocked', run });
+    run.start(async () => {
+      while (run.nowMs < (this.source.blockade.current?.retryAtMs ?? 0)) await run.sleep(PAUSE_STEP_MS);
+      if (run.isOver) return;
+      const earlier = this.record();
+      this.#stop();
+      this.#enter({ type: 'waiting' });
+      this.#earlier = earlier;
+      this.family.advance(this);
+    });
   }
 
   #takeEnd(): void {
@@ -188,7 +307,7 @@ export class SegmentSender<Data, Message extends MessageHashes> {
   }
 
   #becomeDrained(): void {
-    this.#state = { type: 'drained', run: this.source.newJob() };
+    this.#enter({ type: 'drained', run: this.source.newJob() });
     this.release.takeEnd(this.shared.run.nowMs);
   }
 
@@ -202,6 +321,12 @@ export class SegmentSender<Data, Message extends MessageHashes> {
     const advice = 'Read from the primary of your store, and take no write after the seal';
     run.report('callFailed', `${problem}. It is copied now, perhaps after later messages of its keys. ${advice}`);
     return true;
+  }
+
+  #enter(state: State<Data, Message>): void {
+    this.#state = state;
+    if (this.isOpen) this.#earlier = undefined;
+    this.shared.owner?.onChange();
   }
 
   #stop(): void {

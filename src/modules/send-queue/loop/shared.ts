@@ -1,21 +1,45 @@
-/** The parts of a loop that all its segments share. */
-import type { Layout } from '../../layout/index.js';
+/** What a loop gets from its user, and what all its segments share. */
+import type { SourcePosition } from '../../entry/index.js';
+import type { Layout, Segment } from '../../layout/index.js';
 import type { Memory } from './memory.js';
-import type { BatchFormat, RebatchBudget, ReplicationDestination, ReplicationSource } from './ports.js';
+import type { BatchFormat, RebatchBudget, ReplicationDestination, ReplicationSource, StoredBatch } from './ports.js';
 import type { Run } from './run.js';
+import type { SegmentRecord } from './segment-record.js';
 import type { Settings } from './settings.js';
 import type { SharedCall } from './shared-call.js';
 
-export interface Shared<Data, Message> {
+export interface LoopSource<Data> extends Omit<ReplicationSource<Data>, 'read'> {
+  read(
+    segment: Segment,
+    after: SourcePosition | undefined,
+    limit: { readonly maxBatches: number; readonly maxBytes: number },
+  ): ReturnType<ReplicationSource<Data>['read']>;
+}
+
+/** The user of a loop that is one of many, and that is closed when it is at rest. Such a loop holds no batches of a blocked segment. */
+export interface LoopOwner {
+  /** Those of the last loop for the same topic and destination. */
+  readonly records: readonly SegmentRecord[];
+  /** Called in the middle of a step, so look at the loop only later. */
+  onChange(): void;
+  /** Gets the batches that a queue has taken. */
+  onRead(segmentId: number, batches: readonly Pick<StoredBatch<unknown>, 'position' | 'isCopy'>[]): void;
+}
+
+export interface LoopParts<Data, Message> {
   readonly run: Run;
-  readonly source: ReplicationSource<Data>;
+  readonly source: LoopSource<Data>;
   readonly destination: ReplicationDestination<Data>;
   readonly format: BatchFormat<Data, Message>;
   readonly budget: RebatchBudget | undefined;
   readonly settings: Settings;
-  readonly layout: SharedCall<Layout>;
   readonly memory: Memory;
   readonly counts: Readonly<Record<'verbatim' | 'part', { copies: number; bytes: number }>>;
+  readonly owner: LoopOwner | undefined;
+}
+
+export interface Shared<Data, Message> extends LoopParts<Data, Message> {
+  readonly layout: SharedCall<Layout>;
   /** True if the layout has the segment of this producer key. */
   isRetained(producer: string): boolean;
 }

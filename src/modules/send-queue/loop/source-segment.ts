@@ -3,12 +3,14 @@ import { producerKey } from '../../dedup-keys/index.js';
 import type { Segment } from '../../layout/index.js';
 import { TICK_MS } from '../../tasks/index.js';
 import type { DescribedSource } from '../receiver/messages.js';
+import { Blockade } from './blockade.js';
 import { Deletions } from './deletions.js';
 import { type Losses, lossesIn, sourcesOf } from './losses.js';
 import { Pauses } from './pauses.js';
 import type { Progress } from './progress.js';
 import { ProgressKeeper } from './progress-keeper.js';
 import type { Run } from './run.js';
+import type { Troubles } from './segment-record.js';
 import type { Shared } from './shared.js';
 import { SourceWatch } from './source-watch.js';
 import { askForView, type View } from './view.js';
@@ -24,21 +26,24 @@ export class SourceSegment<Data, Message> {
   readonly watch: SourceWatch<Data, Message>;
   readonly deletions: Deletions<Data, Message>;
   readonly pauses: Pauses;
+  readonly blockade: Blockade;
 
   /** `segment` follows the layout. Its id, creation time and range stay the same. */
   constructor(
     private readonly shared: Shared<Data, Message>,
     public segment: Segment,
+    troubles: Troubles | undefined,
   ) {
     this.producer = producerKey(shared.source.cluster, segment);
     shared.run.distinguishBy(this.producer);
-    this.progress = new ProgressKeeper<Data>(this.newJob(), shared.source, this, (stored, hasFallen) => {
+    this.progress = new ProgressKeeper<Data>(this.newJob(), shared, this, (stored, hasFallen) => {
       this.watch.takeStored(stored);
       // If the segment is pruned, or a restore has undone its seal, the layout ends the keeper before it writes outdated progress.
       return hasFallen ? this.progress.run.follow(shared.layout.fresh()) : undefined;
     });
-    this.watch = new SourceWatch(this.newJob(), shared, this);
-    this.deletions = new Deletions(shared, this);
+    this.watch = new SourceWatch(this.newJob(), shared, this, troubles?.hole);
+    this.deletions = new Deletions(shared, this, troubles?.judgedUpTo);
+    this.blockade = new Blockade(segment.segmentId, troubles?.blockage);
     this.pauses = new Pauses(segment.range);
   }
 

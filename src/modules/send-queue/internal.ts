@@ -1,0 +1,14 @@
+/** The parts of the loop that `replicateCluster` needs beside the published names. */
+export { ownPosition } from './input.js';
+export type { BatchBlockage } from './loop/blockade.js';
+export { somewhereBefore } from './loop/evidence.js';
+export { isSkipped, reasonNotCopied, startingAfter, withSkipped } from './loop/exclusions.js';
+export { MemoryPool } from './loop/memory-pool.js';
+export { formatProgress, NO_PROGRESS, type Progress, parseProgress } from './loop/progress.js';
+export { Run, type SharedClock } from './loop/run.js';
+export { lacksCopies, nextDueMs, type SegmentRecord, sourcesToCheck, withoutBlockage } from './loop/segment-record.js';
+export { checkFunctions, checkHost, type Limits, limitsOf } from './loop/settings.js';
+export type { LoopParts, LoopSource } from './loop/shared.js';
+export { SharedCall } from './loop/shared-call.js';
+export { TopicLoop } from './loop/topic-loop.js';
+export { Turns } from './loop/turns.js';

@@ -1,0 +1,79 @@
+/** What a loop knows of a segment. It outlasts the loop, answers for it, and lets the next loop go on where this one has stopped. */
+import type { SourcePosition } from '../../entry/index.js';
+import type { Segment } from '../../layout/index.js';
+import type { DescribedSegment, DescribedSource } from '../receiver/messages.js';
+import type { BatchBlockage } from './blockade.js';
+import { lossesIn, sourcesOf } from './losses.js';
+import type { Progress } from './progress.js';
+import type { ReleaseRecord } from './release.js';
+import type { RepeatedLosses } from './repeated-losses.js';
+import type { Limits } from './settings.js';
+import type { Hole } from './source-watch.js';
+import { View } from './view.js';
+
+/** Without these facts, each new loop would repeat a report, or cut a pause short. */
+export interface Troubles {
+  readonly blockage: BatchBlockage | undefined;
+  readonly repeatedLosses: RepeatedLosses | undefined;
+  readonly hole: Hole | undefined;
+  readonly judgedUpTo: SourcePosition | undefined;
+}
+
+export interface SegmentRecord {
+  readonly segment: Segment;
+  readonly producer: string;
+  readonly state: 'starting' | 'waiting' | 'copying' | 'blocked' | 'drained';
+  readonly progress: Progress;
+  /** The cursor, once it has been compared with the destination. */
+  readonly confirmed: SourcePosition | undefined;
+  readonly deletableUpTo: SourcePosition | undefined;
+  /** True if the destination no longer needs the sealed segment. */
+  readonly isDrained: boolean;
+  /** False if a check of its descendants stands for this segment. */
+  readonly needsCheck: boolean;
+  readonly release: ReleaseRecord | undefined;
+  /** Undefined if the segment has none. */
+  readonly troubles: Troubles | undefined;
+}
+
+/** The windows that `lacksCopies` needs. */
+export function sourcesToCheck(records: readonly SegmentRecord[]): DescribedSource[] {
+  return records.filter(isChecked).flatMap((record) => sourcesOf(describedOf(record), record.progress));
+}
+
+/** True if a response to `describe` lacks copies that the destination had. Throws for a malformed response. */
+export function lacksCopies(records: readonly SegmentRecord[], response: readonly DescribedSegment[]): boolean {
+  const view = new View(response);
+  const isRetained = (producer: string): boolean => records.some((record) => record.producer === producer);
+  return records
+    .filter(isChecked)
+    .some((one) => lossesIn(view, describedOf(one), one.progress, isRetained) !== undefined);
+}
+
+/** When a loop has work without a new batch: a blocked batch is tried again, or a check makes batches deletable. */
+export function nextDueMs(records: readonly SegmentRecord[], { maxReplicaLagMs }: Limits): number | undefined {
+  let dueMs = Number.POSITIVE_INFINITY;
+  for (const { state, release, troubles } of records) {
+    if (state === 'starting' || state === 'waiting') continue;
+    const ripeMs = (release?.marks[0]?.sinceMs ?? Number.POSITIVE_INFINITY) + maxReplicaLagMs;
+    dueMs = Math.min(dueMs, ripeMs, troubles?.blockage?.retryAtMs ?? Number.POSITIVE_INFINITY);
+  }
+  return Number.isFinite(dueMs) ? dueMs : undefined;
+}
+
+export function withoutBlockage(record: SegmentRecord): SegmentRecord {
+  const { state, troubles } = record;
+  return {
+    ...record,
+    state: state === 'blocked' ? 'copying' : state,
+    troubles: troubles && { ...troubles, blockage: undefined },
+  };
+}
+
+function isChecked({ needsCheck, progress }: SegmentRecord): boolean {
+  return needsCheck && progress.evidence.length + progress.inherited.length > 0;
+}
+
+function describedOf({ producer, segment }: SegmentRecord): DescribedSource {
+  return { producer, range: segment.range };
+}

@@ -1,0 +1,128 @@
+/**
+ * Asks one peer whether it still has the copies of the topics without a loop, and whether it has got the topics that wait. A failover
+ * hits the topics that were written last, so those are checked often, and the others in turn.
+ */
+import type { MessageHashes } from '../../modules/send-queue/index.js';
+import { lacksCopies, sourcesToCheck } from '../../modules/send-queue/internal.js';
+import type { Described, Failed, Refusal } from '../wire/index.js';
+import type { Pair } from './pair.js';
+import type { PeerSender } from './peer-sender.js';
+import { Rotation } from './rotation.js';
+
+/** The checks of a round share one request. */
+const ROUND_MS = 3_000;
+/** The calls of their stores that a round costs all peers together, apart from the recent topics. */
+const CALLS_PER_ROUND = 300;
+/** A topic is recent for so long after its last copy, or for the lag of a replica. */
+const RECENT_MS = 60_000;
+/** Each round checks the last topics that were written, and some of the other recent topics in turn. */
+const PER_ROUND = { newest: 32, recent: 480 };
+/** A check of all topics has so many checks under way. */
+const SWEEP_CHECKS = 512;
+const SWEEP_EVERY_MS = 10_000;
+
+export class Checker<Data, Message extends MessageHashes> {
+  readonly #inTurn: Rotation<Pair<Data, Message>>;
+  readonly #recent = new Set<Pair<Data, Message>>();
+  readonly #recentInTurn = new Rotation(this.#recent);
+  readonly #recentUntilMs = new Map<Pair<Data, Message>, number>();
+  /** The newest last. */
+  readonly #newest = new Set<Pair<Data, Message>>();
+  readonly #running = new Set<Pair<Data, Message>>();
+  /** The pairs that the check of all topics has not reached, the next one last. */
+  #sweep: Pair<Data, Message>[] = [];
+  #isSweepWanted = false;
+  #sweptAtMs = Number.NEGATIVE_INFINITY;
+  #calls = 0;
+
+  constructor(private readonly sender: PeerSender<Data, Message>) {
+    this.#inTurn = new Rotation(sender.pairs);
+  }
+
+  takeRecent(pair: Pair<Data, Message>): void {
+    const { clock, settings } = this.sender.context;
+    this.#recent.add(pair);
+    this.#recentUntilMs.set(pair, clock.nowMs + Math.max(RECENT_MS, settings.maxReplicaLagMs));
+    this.#newest.delete(pair);
+    this.#newest.add(pair);
+    const [oldest = pair] = this.#newest;
+    if (this.#newest.size > PER_ROUND.newest) this.#newest.delete(oldest);
+  }
+
+  forget(pair: Pair<Data, Message>): void {
+    this.#recent.delete(pair);
+    this.#recentUntilMs.delete(pair);
+    this.#newest.delete(pair);
+  }
+
+  /** There is a reason to think that the peer has failed over. */
+  checkAll(): void {
+    this.#isSweepWanted = true;
+  }
+
+  tick(peerCount: number): void {
+    const { nowMs } = this.sender.context.clock;
+    if (!this.sender.isRunning) return;
+    if (nowMs % ROUND_MS === 0) this.#round(nowMs, peerCount);
+    if (this.#isSweepWanted && this.#sweep.length === 0 && nowMs - this.#sweptAtMs >= SWEEP_EVERY_MS) {
+      this.#isSweepWanted = false;
+      this.#sweptAtMs = nowMs;
+      this.#sweep = [...new Set([...this.#recent, ...this.sender.pairs])].reverse();
+    }
+    for (const pair of this.#sweep.splice(Math.max(0, this.#sweep.length - SWEEP_CHECKS + this.#running.size))) {
+      pair.open?.loop.check();
+      this.#check(pair);
+    }
+  }
+
+  #round(nowMs: number, peerCount: number): void {
+    for (const [pair, untilMs] of this.#recentUntilMs) if (untilMs < nowMs) this.forget(pair);
+    for (const pair of this.#newest) this.#check(pair);
+    let left = PER_ROUND.recent;
+    for (const pair of this.#recentInTurn.next()) {
+      this.#check(pair);
+      if (--left === 0) break;
+    }
+    this.#calls = Math.min(0, this.#calls) + CALLS_PER_ROUND / peerCount;
+    if (this.#calls <= 0) return;
+    for (const pair of this.#inTurn.next()) {
+      this.#calls -= Math.max(1, this.#check(pair));
+      if (this.#calls <= 0) return;
+    }
+  }
+
+  /** Returns about how many calls the check costs the peer. */
+  #check(pair: Pair<Data, Message>): number {
+    const isDue = pair.isParked || (pair.refusal !== undefined && !pair.isClosed);
+    if (!isDue || pair.isPaused || this.#running.has(pair)) return 0;
+    const { link, context } = this.sender;
+    const { records } = pair;
+    const sources = pair.refusal === undefined ? sourcesToCheck(records) : [];
+    this.#running.add(pair);
+    context.clock.start(async () => {
+      const answer = await link.check(pair.topic.id, sources, pair.creation);
+      this.#running.delete(pair);
+      // A loop that has opened since has made its own comparison.
+      if (!context.clock.isOver && !pair.isClosed && !pair.isOpen && pair.records === records) this.#take(pair, answer);
+    });
+    // The peer reads the facts again, or takes a lock, if it lacks a window or the topic.
+    return pair.refusal === undefined ? 1 + sources.length + Number(sources.length > 1) : 3;
+  }
+
+  #take(pair: Pair<Data, Message>, answer: Described | Refusal | Failed): void {
+    const { clock, hooks } = this.sender.context;
+    try {
+      if (answer.type === 'failed') throw new Error(answer.reason);
+      if (answer.type !== 'described') pair.takeRefusal(answer);
+      else if (pair.refusal !== undefined) pair.endRefusal();
+      else if (lacksCopies(pair.records, answer.segments)) pair.takeLoss();
+      pair.failure = undefined;
+    } catch (cause) {
+      pair.failure = clock.report('callFailed', 'a check has failed', { ...pair.place, cause }).message;
+      this.takeRecent(pair);
+    }
+    pair.update();
+    if (answer.type === 'described' && pair.failure === undefined)
+      hooks.onDescribed(pair.topic.id, pair.topic.layout, this.sender.name, answer);
+  }
+}

@@ -1,0 +1,86 @@
+/** Small reads of a topic that need no loop. */
+import { isAfter, isSameEntry, type SegmentPlace, type SourcePosition } from '../../modules/entry/index.js';
+import { checkList, checkObject } from '../../modules/errors.js';
+import { nextPosition, type StoredBatch } from '../../modules/send-queue/index.js';
+import { ownPosition, somewhereBefore } from '../../modules/send-queue/internal.js';
+import { TICK_MS } from '../../modules/tasks/index.js';
+import { layoutOf, readFacts } from '../records.js';
+import type { TopicId, TopicReads } from '../store.js';
+import type { Ends } from './lag.js';
+
+/** What follows a position of a segment. */
+export interface Next {
+  readonly batch: Pick<StoredBatch<unknown>, 'position' | 'isCopy'> | undefined;
+  readonly deletedUpTo: SourcePosition | undefined;
+}
+
+export async function readNext<Data>(
+  topic: TopicReads<Data>,
+  segmentId: number,
+  after: SourcePosition | undefined,
+): Promise<Next> {
+  const result = await topic.read(segmentId, after, { maxBatches: 1, maxBytes: 1 });
+  checkObject('the result of read', result);
+  checkList('`batches` in the result of read', result.batches);
+  const [first] = result.batches;
+  const batch = first && { position: ownPosition(first.position), isCopy: first.isCopy };
+  return { batch, deletedUpTo: optionalPosition(result.deletedUpTo) };
+}
+
+/** True if the segment has never had a batch after that position. */
+export function isEnd({ batch, deletedUpTo }: Next, after: SourcePosition | undefined): boolean {
+  return batch === undefined && !isAfter(deletedUpTo, after);
+}
+
+/** False if the segment has neither this batch nor a deletion that explains its absence. */
+export async function hasHadBatch<Data>(
+  topic: TopicReads<Data>,
+  segmentId: number,
+  position: SourcePosition,
+): Promise<boolean> {
+  for (let after = somewhereBefore(position); ; ) {
+    const { batch, deletedUpTo } = await readNext(topic, segmentId, after);
+    if (!isAfter(position, deletedUpTo)) return true;
+    if (batch === undefined) return false;
+    if (!isAfter(position, batch.position) || !isAfter(batch.position, after))
+      return isSameEntry(batch.position, position);
+    after = batch.position;
+  }
+}
+
+/** Returns undefined if the topic is gone, or if an end cannot be found. */
+export async function readEnds<Data>(
+  topic: TopicReads<Data>,
+  { generation }: TopicId,
+  known: { cursorOf(segmentId: number): SourcePosition | undefined; now(): number },
+): Promise<Ends | undefined> {
+  const facts = await readFacts(topic);
+  if (!facts.exists || facts.generation !== generation) return undefined;
+  const ends = new Map<number, SegmentPlace>();
+  for (const { segmentId, state } of layoutOf(facts).segments.values()) {
+    if (state === 'sealed') ends.set(segmentId, 'end');
+    else if (topic.lastPosition !== undefined)
+      ends.set(segmentId, optionalPosition(await topic.lastPosition(segmentId)));
+    else {
+      // Positions begin with the time, so one of the near future is likely to be an end. The read is the proof.
+      const guesses = [known.cursorOf(segmentId), nextPosition(undefined, known.now() + TICK_MS)];
+      const found = await firstEnd(topic, segmentId, guesses);
+      if (found === undefined) return undefined;
+      ends.set(segmentId, found.end);
+    }
+  }
+  return ends;
+}
+
+async function firstEnd<Data>(
+  topic: TopicReads<Data>,
+  segmentId: number,
+  guesses: readonly (SourcePosition | undefined)[],
+): Promise<{ readonly end: SourcePosition | undefined } | undefined> {
+  for (const end of guesses) if (isEnd(await readNext(topic, segmentId, end), end)) return { end };
+  return undefined;
+}
+
+function optionalPosition(position: SourcePosition | null | undefined): SourcePosition | undefined {
+  return position === undefined || position === null ? undefined : ownPosition(position);
+}

@@ -1,0 +1,175 @@
+/** The loop of a pair, from its opening until it has come to rest. */
+import { hasReached } from '../../modules/entry/index.js';
+import type { MessageHashes, ReplicationReport, StoredBatch } from '../../modules/send-queue/index.js';
+import { type Run, TopicLoop } from '../../modules/send-queue/internal.js';
+import type { LinkDestination } from '../link/index.js';
+import type { Ends, Lag } from './lag.js';
+import { readEnds } from './looks.js';
+import type { Pair } from './pair.js';
+import { sourceOf } from './topic-source.js';
+
+/** A new loop costs some calls and a round trip, and a topic that has just had a batch is likely to get another. */
+const LINGER_MS = 3_000;
+const VERIFY_EVERY_MS = 1_000;
+/** A loop that fails for so long gives its memory back, and begins again. */
+const STALLED_MS = 30_000;
+
+export class OpenLoop<Data, Message extends MessageHashes> {
+  readonly loop: TopicLoop<Data, Message>;
+  readonly openedAtMs: number;
+  /** True if it has read a batch of a local producer that the peer may lack. */
+  hasFoundWrite = false;
+  readonly #run: Run;
+  readonly #destination: LinkDestination<Data>;
+  #lingersUntilMs = 0;
+  #checkedAtMs: number;
+  #verifiedAtMs = Number.NEGATIVE_INFINITY;
+  #isVerifying = false;
+  #failsSinceMs: number | undefined;
+  #isReviewDue = false;
+
+  constructor(private readonly pair: Pair<Data, Message>) {
+    const { topic, sender } = pair;
+    const { clock, format, hooks } = sender.context;
+    this.openedAtMs = clock.nowMs;
+    this.#checkedAtMs = clock.nowMs;
+    this.#run = clock.newRun(pair.place, (report) => this.#takeReport(report));
+    this.#run.done.catch((cause: unknown) => pair.takeCrash(this, cause));
+    this.#destination = sender.link.destination(topic.id, {
+      creation: () => pair.creation,
+      onDescribed: (described) => hooks.onDescribed(topic.id, topic.layout, sender.name, described),
+      onRefused: (refusal) => pair.takeRefusal(refusal),
+      onRejected: (copy) => this.loop.takeRejection(copy),
+    });
+    this.loop = new TopicLoop({
+      ...sender.loopParts,
+      run: this.#run,
+      source: sourceOf(pair, this.#run),
+      destination: this.#destination,
+      format,
+      owner: {
+        records: pair.records,
+        onChange: () => this.reviewSoon(),
+        onRead: (segmentId, batches) => this.#takeRead(segmentId, batches),
+      },
+    });
+  }
+
+  /** Call it once a second. */
+  inspect(): void {
+    const { nowMs } = this.#run;
+    this.loop.tick();
+    if (nowMs - this.#checkedAtMs >= this.pair.sender.loopParts.settings.checkEveryMs) {
+      this.#checkedAtMs = nowMs;
+      this.loop.check();
+    }
+    const { failure } = this.loop;
+    this.#failsSinceMs = failure === undefined ? undefined : (this.#failsSinceMs ?? nowMs);
+    this.pair.failure = failure;
+    const isStalled = nowMs - (this.#failsSinceMs ?? nowMs) >= STALLED_MS && this.loop.holdsMemory;
+    if (isStalled) this.pair.interrupt('background');
+    else this.#review();
+  }
+
+  /** The loop calls this in the middle of its steps. */
+  reviewSoon(): void {
+    if (this.#isReviewDue) return;
+    this.#isReviewDue = true;
+    this.#run.start(async () => {
+      await undefined;
+      this.#isReviewDue = false;
+      if (!this.#run.isOver) this.#review();
+    });
+  }
+
+  close(): void {
+    this.loop.close();
+    this.#destination.close();
+  }
+
+  #review(): void {
+    const { pair, loop } = this;
+    const { nowMs } = this.#run;
+    const { isCaughtUp } = loop;
+    if (pair.lag !== undefined) this.#confirm(pair.lag, isCaughtUp);
+    if (isCaughtUp || this.hasFoundWrite || loop.blockages.length > 0) pair.takeStart();
+    if (pair.failure !== undefined) pair.failure = loop.failure;
+    const needsVerdict = pair.doubt !== undefined || loop.hasRipeMark;
+    if (needsVerdict && loop.hasCompared) this.#verify();
+    const mayPark = nowMs >= this.#lingersUntilMs || pair.sender.turns.isCrowded;
+    if (mayPark && !needsVerdict && loop.isAtRest) pair.park();
+    else pair.update();
+  }
+
+  #confirm(lag: Lag, isCaughtUp: boolean): void {
+    if (isCaughtUp) {
+      lag.confirmAll();
+      return;
+    }
+    lag.confirm((ends) => this.#hasReached(ends));
+    const span = this.loop.hasCompared ? lag.closeSpan(this.#run.nowMs) : undefined;
+    if (span === undefined) return;
+    const { topic, sender } = this.pair;
+    const { clock, store, settings } = sender.context;
+    const known = { cursorOf: (id: number) => this.pair.recordOf(id)?.progress.cursor, now: settings.now };
+    clock.start(async () => {
+      const outcome = await clock.call(
+        'a read of the ends',
+        () => readEnds(store.topic(topic.id.name), topic.id, known),
+        this.pair.place,
+      );
+      if ('cause' in outcome)
+        clock.report('callFailed', 'a read of the ends has failed', { ...this.pair.place, ...outcome });
+      lag.takeEnds(span, 'value' in outcome ? outcome.value : undefined, clock.nowMs);
+      this.reviewSoon();
+    });
+  }
+
+  #hasReached(ends: Ends): boolean {
+    return [...ends].every(([segmentId, end]) => {
+      const record = this.pair.recordOf(segmentId);
+      return record !== undefined && hasReached(record.state === 'drained' ? 'end' : record.confirmed, end);
+    });
+  }
+
+  /** Asks the peer now whether it has all copies. */
+  #verify(): void {
+    const { pair } = this;
+    if (this.#isVerifying || this.#run.nowMs - this.#verifiedAtMs < VERIFY_EVERY_MS) return;
+    this.#isVerifying = true;
+    this.#verifiedAtMs = this.#run.nowMs;
+    const { doubt } = pair;
+    this.#run.start(async () => {
+      await this.#run.follow(this.loop.verify());
+      this.#isVerifying = false;
+      if (pair.doubt === doubt) pair.doubt = undefined;
+      this.reviewSoon();
+    });
+  }
+
+  #takeRead(segmentId: number, batches: readonly Pick<StoredBatch<Data>, 'position' | 'isCopy'>[]): void {
+    const { pair } = this;
+    this.#lingersUntilMs = this.#run.nowMs + LINGER_MS;
+    const own = batches.findLast(({ isCopy }) => !isCopy);
+    if (own === undefined) return;
+    this.hasFoundWrite = true;
+    pair.takeWrite();
+    pair.topic.takeBatch(segmentId, own.position);
+    this.reviewSoon();
+  }
+
+  #takeReport(report: ReplicationReport): void {
+    const { pair } = this;
+    const { context, checker, name } = pair.sender;
+    if (report.code === 'trimmed') context.hooks.onLoss(name);
+    if (report.code === 'sourceRestored') context.onSourceRestored();
+    if (report.code === 'restored') {
+      pair.takeWrite();
+      checker.checkAll();
+    }
+    // The next review takes the true failure from the loop.
+    pair.failure ??= report.message;
+    this.reviewSoon();
+    context.clock.pass(Object.assign(report, pair.place));
+  }
+}

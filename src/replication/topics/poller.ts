@@ -1,0 +1,97 @@
+/** Finds the changes for which the host has not called `wake`. It has a budget, so it visits few topics at each tick, and many in turn. */
+import type { MessageHashes } from '../../modules/send-queue/index.js';
+import { OVERDUE_MS } from '../../modules/tasks/index.js';
+import { layoutOf } from '../records.js';
+import type { Catalog } from './catalog.js';
+import type { Context } from './context.js';
+import { findNews } from './news.js';
+import { Rotation } from './rotation.js';
+
+const CALLS_PER_TICK = 7;
+/** The topics that are polled out of turn leave this much of the budget to the others. */
+const CALLS_IN_TURN = 3;
+
+export class Poller<Data, Message extends MessageHashes> {
+  readonly #inTurn: Rotation<string>;
+  readonly #outOfTurn = new Set<string>();
+  /** The start of each poll under way. */
+  readonly #running = new Map<string, number>();
+  readonly #failures = new Map<string, string>();
+  /** It is negative after a topic with many segments. */
+  #calls = 0;
+
+  constructor(
+    private readonly context: Context<Data, Message>,
+    private readonly catalog: Catalog<Data, Message>,
+  ) {
+    this.#inTurn = new Rotation(catalog.names);
+  }
+
+  /** The report of a topic whose last poll has failed. */
+  get failure(): string | undefined {
+    for (const [name, failure] of this.#failures) {
+      if (this.catalog.names.has(name)) return failure;
+      this.#failures.delete(name);
+    }
+    return undefined;
+  }
+
+  failureOf(name: string): string | undefined {
+    return this.#failures.get(name);
+  }
+
+  pollSoon(name: string): void {
+    this.#outOfTurn.add(name);
+  }
+
+  /** Polls outside the budget. */
+  pollNow(name: string): void {
+    const { clock, slots } = this.context;
+    const sinceMs = this.#running.get(name);
+    if (sinceMs !== undefined) {
+      if (clock.nowMs - sinceMs < OVERDUE_MS) return;
+      const problem = `a poll has not answered for ${OVERDUE_MS / 1000} s`;
+      this.#failures.set(name, clock.report('callOverdue', problem, { topic: name }).message);
+    }
+    this.#running.set(name, clock.nowMs);
+    clock.start(async () => {
+      try {
+        await slots.run(() => this.#poll(name));
+        this.#failures.delete(name);
+      } catch (cause) {
+        this.#failures.set(name, clock.report('callFailed', 'a poll has failed', { topic: name, cause }).message);
+        this.pollSoon(name);
+      }
+      this.#running.delete(name);
+    });
+  }
+
+  tick(): void {
+    this.#calls = Math.min(0, this.#calls) + CALLS_PER_TICK;
+    for (const name of this.#outOfTurn) {
+      if (this.#calls <= CALLS_IN_TURN) break;
+      this.#outOfTurn.delete(name);
+      this.#spendOn(name);
+    }
+    if (this.#calls <= 0) return;
+    for (const name of this.#inTurn.next()) {
+      this.#spendOn(name);
+      if (this.#calls <= 0) return;
+    }
+  }
+
+  #spendOn(name: string): void {
+    const topic = this.catalog.get(name);
+    const segments = topic === undefined ? 0 : layoutOf({ ...topic.id, layout: topic.layout }).active.length;
+    this.#calls -= 1 + segments;
+    this.pollNow(name);
+  }
+
+  async #poll(name: string): Promise<void> {
+    const topic = await this.catalog.refresh(name);
+    if (topic === undefined) return;
+    for (const pair of topic.pairs) pair.pollLoop();
+    const parked = topic.pairs.filter((pair) => pair.needsPoll);
+    for (const pair of await findNews(this.context, topic, parked)) pair.stir();
+  }
+}

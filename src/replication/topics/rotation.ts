@@ -1,0 +1,21 @@
+/** Visits the members of a changing set in turn. */
+
+export class Rotation<Member> {
+  #rest: Iterator<Member> | undefined;
+
+  constructor(private readonly members: ReadonlySet<Member>) {}
+
+  /** Goes on where the last visit has stopped, and yields each member at most once. */
+  *next(): Generator<Member> {
+    for (let left = this.members.size; left > 0 && this.members.size > 0; ) {
+      this.#rest ??= this.members.values();
+      const step = this.#rest.next();
+      if (step.done) {
+        this.#rest = undefined;
+        continue;
+      }
+      left--;
+      yield step.value;
+    }
+  }
+}

@@ -1,0 +1,147 @@
+/** Waits until the peers have a write, or all writes so far. Neither wait ends on a guess. */
+import { formatSourcePosition, isAfter, isSameEntry, type SourcePosition } from '../../modules/entry/index.js';
+import { IsthmusError, refuseArgument, show } from '../../modules/errors.js';
+import type { MessageHashes } from '../../modules/send-queue/index.js';
+import { reasonNotCopied, type SegmentRecord } from '../../modules/send-queue/internal.js';
+import { layoutOf } from '../records.js';
+import type { WaitForAllOptions, WaitOptions } from '../replication.js';
+import type { TopicId } from '../store.js';
+import type { Catalog } from './catalog.js';
+import type { Context } from './context.js';
+import { Errand } from './errand.js';
+import type { Span } from './lag.js';
+import { hasHadBatch } from './looks.js';
+import { findNews } from './news.js';
+import type { Pair } from './pair.js';
+import type { PeerSender } from './peer-sender.js';
+import type { Topic } from './topic.js';
+
+export interface CheckedWrite {
+  readonly topic: TopicId;
+  readonly segmentId: number;
+  readonly position: SourcePosition;
+}
+
+/** A pair has all earlier writes when this span is confirmed. */
+interface Goal<Data, Message extends MessageHashes> {
+  readonly pair: Pair<Data, Message>;
+  readonly span: Span;
+}
+
+export class Waits<Data, Message extends MessageHashes> {
+  constructor(
+    private readonly context: Context<Data, Message>,
+    private readonly catalog: Catalog<Data, Message>,
+    private readonly peers: ReadonlyMap<string, PeerSender<Data, Message>>,
+  ) {}
+
+  untilCopied(write: CheckedWrite, options: WaitOptions): Promise<void> {
+    return this.#wait(options, (errand) => this.#forWrite(errand, write, options));
+  }
+
+  untilAllCopied(options: WaitForAllOptions): Promise<void> {
+    return this.#wait(options, (errand) => this.#forAll(errand, options));
+  }
+
+  /** A peer can leave for good, or to join again at once. So the wait begins again if the senders have changed. */
+  #wait(options: WaitOptions, attempt: (errand: Errand) => Promise<void>): Promise<void> {
+    return Errand.run(this.context.clock, options, async (errand) => {
+      for (;;) {
+        await this.#untilJoined(errand, options);
+        const senders = [...this.peers.values()].filter(({ name }) => (options.peer ?? name) === name);
+        await attempt(errand);
+        if (senders.every((sender) => this.peers.get(sender.name) === sender)) return;
+      }
+    });
+  }
+
+  async #forWrite(errand: Errand, write: CheckedWrite, options: WaitOptions): Promise<void> {
+    const topic = await this.#topicOf(errand, write);
+    const goals = this.#pairsOf(topic, options).map((pair) => ({ pair, span: this.#spanFor(pair, write) }));
+    let isProven = goals.length === 0;
+    for (const { pair, span } of goals) {
+      const hasPassed = () => !isAfter(write.position, pair.trustedRecordOf(write.segmentId)?.confirmed);
+      const hasFoundNothing = () => span?.isConfirmed === true && pair.lag === undefined && pair.doubt === undefined;
+      await errand.watch(pair, () => pair.isClosed || hasPassed() || hasFoundNothing());
+      if (topic.isGone) throw notCopied(write, 'its topic has been deleted');
+      if (pair.isClosed) return;
+      const record = pair.recordOf(write.segmentId);
+      if (record === undefined) throw notCopied(write, 'the layout does not have its segment');
+      const reason = reasonNotCopied(record.progress, write.position);
+      if (reason !== undefined) throw notCopied(write, `for ${show(pair.sender.name)}, ${reason}`);
+      if (isAfter(write.position, record.progress.cursor)) throw notCopied(write, GONE);
+      isProven ||= isLastCopy(record, write.position);
+    }
+    // After a failover of this cluster, the cursor also passes a batch that no longer exists.
+    const exists = () => hasHadBatch(this.context.store.topic(topic.id.name), write.segmentId, write.position);
+    if (!isProven && !(await errand.insist('read', exists, { topic: topic.id.name }))) throw notCopied(write, GONE);
+  }
+
+  async #forAll(errand: Errand, options: WaitForAllOptions): Promise<void> {
+    await errand.follow(this.catalog.listNow());
+    const names = options.topic === undefined ? [...this.catalog.names] : [options.topic];
+    const goals = await Promise.all(names.map((name) => this.#goalsOf(errand, name, options)));
+    for (const { pair, span } of goals.flat()) {
+      await errand.watch(pair, () => pair.isClosed || span.isConfirmed);
+      if (span.isConfirmed || !pair.topic.isGone || options.topic === undefined) continue;
+      throw new IsthmusError('invalidOperation', `the topic ${show(options.topic)} was deleted before it was copied`);
+    }
+  }
+
+  /** A quiet topic needs no loop and no request: a read shows that nothing follows its cursor. */
+  async #goalsOf(errand: Errand, name: string, options: WaitForAllOptions): Promise<Goal<Data, Message>[]> {
+    const look = async () => {
+      const topic = await this.catalog.refresh(name);
+      if (topic === undefined) return undefined;
+      const pairs = this.#pairsOf(topic, options);
+      const quiet = pairs.filter(({ isOpen, lag }) => !isOpen && lag === undefined);
+      const outdated = await findNews(this.context, topic, quiet);
+      return pairs.filter((pair) => !quiet.includes(pair) || outdated.includes(pair) || pair.lag !== undefined);
+    };
+    const pairs = await errand.insist('a poll', () => this.context.slots.run(look), { topic: name });
+    if (pairs === undefined && options.topic !== undefined) {
+      refuseArgument('options.topic', name, 'a topic that exists, and that listTopics names');
+    }
+    return (pairs ?? []).map((pair) => ({ pair, span: pair.wake() }));
+  }
+
+  /** Wakes the pair unless it has passed the write. The span is confirmed without the write only if the store lacks that write. */
+  #spanFor(pair: Pair<Data, Message>, { segmentId, position }: CheckedWrite): Span | undefined {
+    return isAfter(position, pair.trustedRecordOf(segmentId)?.confirmed) ? pair.wake(segmentId) : undefined;
+  }
+
+  async #topicOf(errand: Errand, write: CheckedWrite): Promise<Topic<Data, Message>> {
+    const { name, generation } = write.topic;
+    const known = this.catalog.get(name);
+    const hasSegment = ({ id, layout }: Topic<Data, Message>) =>
+      layoutOf({ ...id, layout }).segments.has(write.segmentId);
+    if (known?.id.generation === generation && hasSegment(known)) return known;
+    if (!this.catalog.names.has(name)) await errand.follow(this.catalog.listNow());
+    const topic = await errand.insist('facts', () => this.catalog.refresh(name), { topic: name });
+    if (topic?.id.generation !== generation)
+      throw notCopied(write, 'its topic has been deleted, or listTopics does not name it');
+    if (!hasSegment(topic)) throw notCopied(write, 'the layout does not have its segment');
+    return topic;
+  }
+
+  async #untilJoined(errand: Errand, { peer }: WaitOptions): Promise<void> {
+    const hasJoined = (): boolean => peer !== undefined && this.peers.has(peer);
+    await errand.poll(() => hasJoined() || this.context.hooks.hasAllPeers());
+    if (peer !== undefined && !hasJoined()) refuseArgument('options.peer', peer, 'a peer of this cluster');
+  }
+
+  #pairsOf({ pairs }: Topic<Data, Message>, { peer }: WaitOptions): Pair<Data, Message>[] {
+    return pairs.filter(({ sender }) => peer === undefined || sender.name === peer);
+  }
+}
+
+const GONE = 'the store does not have it';
+
+function isLastCopy({ progress }: SegmentRecord, position: SourcePosition): boolean {
+  return progress.evidence.some(({ upTo }) => isSameEntry(upTo, position));
+}
+
+function notCopied({ topic, segmentId, position }: CheckedWrite, reason: string): IsthmusError {
+  const batch = `the batch ${formatSourcePosition(position)} in segment ${segmentId} of the topic ${show(topic.name)}`;
+  return new IsthmusError('invalidOperation', `${batch} is not known to be copied: ${reason}`);
+}
