@@ -1,6 +1,7 @@
 /** Shared wrappers around Node and third-party packages: clock, timers, backoff, concurrency, codecs, events and meters. */
 
 export * from '../core/detached.js';
+export * from '../core/meter.js';
 export * from './checksum.js';
 export * from './clock.js';
 export * from './codecs.js';
@@ -9,7 +10,6 @@ export * from './copy-writes.js';
 export * from './events.js';
 export * from './get-or-create.js';
 export * from './host-call.js';
-export * from './meter.js';
 export { resolveModule } from './modules.js';
 export * from './notifier.js';
 export { orUndefined } from './or-undefined.js';

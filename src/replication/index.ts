@@ -4,6 +4,8 @@
  *
  * @packageDocumentation
  */
+export type { MetricCallback, MetricMeter } from '../core/meter.js';
+export { observeCluster } from './metrics.js';
 export type {
   ClusterFormat,
   ClusterRequest,

@@ -93,7 +93,8 @@ export interface PeerStatus {
 
 /** The state of the whole replication, as JSON. Its size does not grow with the topics. */
 export interface ClusterStatus {
-  /** `unknown` until each topic has been compared with each peer. */
+  readonly cluster: string;
+  /** It is `unknown` while no fault is known, and a topic has not been compared with a peer. A pause counts as a fault. */
   readonly health: 'healthy' | 'unhealthy' | 'unknown';
   /** Why the replication is not healthy, as sentences. */
   readonly problems: readonly string[];
