@@ -1,0 +1,2 @@
+/** The status of the whole replication, with its verdict. */
+export { clusterStatus } from './cluster-status.js';

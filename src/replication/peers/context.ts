@@ -1,0 +1,19 @@
+import type { ClusterClock } from '../clock.js';
+import type { Peer, ReceiverOptions } from '../options.js';
+import type { BlockedBatch } from '../status.js';
+import type { ClusterStore } from '../store.js';
+import type { PeerSender } from '../topics/index.js';
+
+/** What the peers need of the replication. */
+export interface PeersContext<Data> {
+  readonly store: ClusterStore<Data>;
+  readonly settings: ReceiverOptions;
+  readonly clock: ClusterClock;
+}
+
+/** The part of `Topics` that the peers control. */
+export interface Senders<Data> {
+  join(name: string, peer: Peer<Data>): PeerSender;
+  leave(name: string): void;
+  skip(batch: BlockedBatch): Promise<boolean>;
+}

@@ -1,0 +1,100 @@
+/** A peer whose transport this process has. It is sent to only while the stored state allows that. */
+import { IsthmusError, show } from '../../modules/errors.js';
+import type { Peer } from '../options.js';
+import type { PeerSender } from '../topics/index.js';
+import type { PeersContext, Senders } from './context.js';
+import { Joining } from './joining.js';
+import { type Member, memberOf } from './state.js';
+import type { StateRecord } from './state-record.js';
+
+interface Sending {
+  readonly sender: PeerSender;
+  isPaused: boolean;
+  pausedTopics: ReadonlySet<string>;
+}
+
+export class GivenPeer<Data> {
+  readonly joining: Joining<Data>;
+  #sending: Sending | undefined;
+  readonly #waiters: { resolve(): void; reject(error: unknown): void }[] = [];
+
+  constructor(
+    context: PeersContext<Data>,
+    private readonly record: StateRecord<Data>,
+    private readonly senders: Senders<Data>,
+    private readonly name: string,
+    private peer: Peer<Data>,
+    onReady: () => void,
+  ) {
+    this.joining = new Joining(context, record, name, onReady);
+  }
+
+  get isSending(): boolean {
+    return this.#sending !== undefined;
+  }
+
+  /** True if another process has removed the peer. */
+  get isRemoved(): boolean {
+    const { state } = this.record;
+    if (state === undefined || !this.joining.hasJoined) return false;
+    const member = memberOf(state, this.name);
+    return member === undefined || member.join !== undefined;
+  }
+
+  untilSending(): Promise<void> {
+    if (this.isSending) return Promise.resolve();
+    return new Promise((resolve, reject) => this.#waiters.push({ resolve, reject }));
+  }
+
+  /** The next `followState` starts a link with the new transport. */
+  replaceTransport(peer: Peer<Data>): void {
+    if (peer.send === this.peer.send && peer.maxBytesPerSecond === this.peer.maxBytesPerSecond) return;
+    this.peer = peer;
+    this.#stop();
+  }
+
+  /** Starts, pauses, resumes or stops the sending, as the stored state says. */
+  followState(): void {
+    const member = memberOf(this.record.state, this.name);
+    if (member === undefined || !this.joining.isReady) return this.#stop();
+    this.#sending ??= this.#start();
+    applyPauses(this.#sending, member);
+    for (const { resolve } of this.#waiters.splice(0)) resolve();
+  }
+
+  close(): void {
+    this.joining.cancel();
+    this.#stop();
+    const error = new IsthmusError('invalidOperation', `the peer ${show(this.name)} was removed before it had joined`);
+    for (const { reject } of this.#waiters.splice(0)) reject(error);
+  }
+
+  #start(): Sending {
+    const { peer } = this;
+    // A loop whose progress a failover has removed reads the excluded history. A later read of the record shows that failover.
+    const send: Peer<Data>['send'] = async (request) => {
+      if (request.batches.length === 0) return peer.send(request);
+      await this.record.refresh();
+      if (this.#sending?.sender !== sender) throw new IsthmusError('invalidOperation', 'the link has been closed');
+      return peer.send(request);
+    };
+    const sender = this.senders.join(this.name, this.joining.guardsStarts ? { ...peer, send } : peer);
+    return { sender, isPaused: false, pausedTopics: new Set() };
+  }
+
+  #stop(): void {
+    if (this.#sending === undefined) return;
+    this.#sending = undefined;
+    this.senders.leave(this.name);
+  }
+}
+
+function applyPauses(sending: Sending, { isPaused, pausedTopics }: Member): void {
+  const { sender, pausedTopics: before } = sending;
+  const after = new Set(pausedTopics);
+  for (const topic of after) if (!before.has(topic)) sender.setTopicPaused(topic, true);
+  if (isPaused !== sending.isPaused) sender.setPaused(isPaused);
+  for (const topic of before) if (!after.has(topic)) sender.setTopicPaused(topic, false);
+  sending.isPaused = isPaused;
+  sending.pausedTopics = after;
+}

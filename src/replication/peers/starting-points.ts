@@ -1,0 +1,116 @@
+/**
+ * The work of one join in each topic. A topic whose start is fixed has the record `start/<peer>` with the id of that join, which is stored
+ * in one transaction with the progress of all its segments.
+ */
+import type { SourcePosition } from '../../modules/entry/index.js';
+import { checkVersion } from '../../modules/errors.js';
+import type { Segment } from '../../modules/layout/index.js';
+import { inTransaction, layoutOf, progressKey, readFacts, readRecord } from '../records.js';
+import type { TopicFacts, TopicReads, TopicWrites } from '../store.js';
+import { loadProgress, storeStart } from '../topics/index.js';
+import type { PeersContext } from './context.js';
+import { lastPositionOf } from './last-position.js';
+import type { Join } from './state.js';
+
+const VERSION = 1;
+
+interface TopicStart {
+  readonly facts: TopicFacts;
+  /** The last excluded position, by the id of each segment. */
+  readonly positions: readonly (readonly [number, SourcePosition | undefined])[];
+}
+
+export class StartingPoints<Data> {
+  /** The starts that this process has fixed. A failover of the store can lose them, and they could not be found again. */
+  readonly #fixed = new Map<string, TopicStart>();
+  readonly #key: string;
+
+  constructor(
+    private readonly context: PeersContext<Data>,
+    private readonly peer: string,
+    private readonly join: Join,
+    private readonly isCancelled: () => boolean,
+  ) {
+    this.#key = `start/${peer}`;
+  }
+
+  get fixedTopics(): readonly string[] {
+    return [...this.#fixed.keys()];
+  }
+
+  /** A second call for a topic, also in a later process, changes nothing. */
+  async prepare(name: string): Promise<void> {
+    if (this.join.startAt === 'latest') return this.#change(name, (topic, facts) => this.#fix(name, topic, facts));
+    if ((await this.#lastJoinOf(this.context.store.topic(name))) === undefined) return;
+    await this.#change(name, (topic, facts) => this.#forgetStart(topic, facts));
+  }
+
+  /** Stores the start of a topic again if the store has lost it. */
+  async restore(name: string): Promise<void> {
+    const start = this.#fixed.get(name);
+    if (start === undefined || (await this.#lastJoinOf(this.context.store.topic(name))) === this.join.id) return;
+    await this.#change(name, async (topic, facts) => {
+      if (facts.generation === start.facts.generation) await this.#store(topic, facts, start);
+    });
+  }
+
+  async #fix(name: string, topic: TopicWrites<Data>, facts: TopicFacts): Promise<void> {
+    if ((await this.#lastJoinOf(topic)) === this.join.id) return;
+    // Progress without an earlier membership comes from `replicateTopic`. A new start would drop its backlog.
+    if (!this.join.isRejoin && (await this.#hasProgress(topic, facts))) return;
+    const positions: [number, SourcePosition | undefined][] = [];
+    for (const { id } of segmentsOf(facts)) positions.push([id, await lastPositionOf(topic, id)]);
+    const start = { facts, positions };
+    this.#fixed.set(name, start);
+    await this.#store(topic, facts, start);
+  }
+
+  async #store(topic: TopicWrites<Data>, facts: TopicFacts, start: TopicStart): Promise<void> {
+    const [then, now] = [layoutOf(start.facts).segments, layoutOf(facts).segments];
+    for (const [id, last] of start.positions) {
+      const segment = now.get(id);
+      // A restore can give the id to another segment.
+      if (segment === undefined || segment.createdAtMs !== then.get(id)?.createdAtMs) continue;
+      await storeStart(topic, this.#pairOf(facts), segment, last);
+    }
+    await topic.put(this.#key, JSON.stringify({ version: VERSION, join: this.join.id }));
+  }
+
+  /**
+   * An earlier join has excluded the history that this join asks for. The progress of all segments goes, because a child that kept its
+   * progress would overtake its parent. The peer's windows drop what it already has.
+   */
+  async #forgetStart(topic: TopicWrites<Data>, facts: TopicFacts): Promise<void> {
+    for (const { id } of segmentsOf(facts)) await topic.remove(progressKey(id, this.peer));
+    await topic.remove(this.#key);
+  }
+
+  async #hasProgress(topic: TopicWrites<Data>, facts: TopicFacts): Promise<boolean> {
+    for (const segment of segmentsOf(facts)) {
+      if ((await loadProgress(topic, this.#pairOf(facts), segment)) !== undefined) return true;
+    }
+    return false;
+  }
+
+  async #lastJoinOf(topic: TopicReads<Data>): Promise<unknown> {
+    const record: { version?: unknown; join?: unknown } | undefined = await readRecord(topic, this.#key);
+    checkVersion(`the record ${this.#key}`, record?.version, VERSION);
+    return record?.join;
+  }
+
+  #change(name: string, work: (topic: TopicWrites<Data>, facts: TopicFacts) => Promise<void>): Promise<void> {
+    return inTransaction(this.context.store, name, async (topic) => {
+      const facts = await readFacts(topic);
+      // This runs under the lock of the topic, so a late transaction cannot overwrite the work of a later join.
+      if (facts.exists && !this.isCancelled()) await work(topic, facts);
+    });
+  }
+
+  #pairOf(facts: TopicFacts) {
+    return { cluster: this.context.settings.cluster, peer: this.peer, facts };
+  }
+}
+
+function segmentsOf(facts: TopicFacts): Iterable<Segment> {
+  return layoutOf(facts).segments.values();
+}
