@@ -59,7 +59,7 @@ export class StartingPoints<Data> {
     // Progress without an earlier membership comes from `replicateTopic`. A new start would drop its backlog.
     if (!this.join.isRejoin && (await this.#hasProgress(topic, facts))) return;
     const positions: [number, SourcePosition | undefined][] = [];
-    for (const { id } of segmentsOf(facts)) positions.push([id, await lastPositionOf(topic, id)]);
+    for (const { segmentId } of segmentsOf(facts)) positions.push([segmentId, await lastPositionOf(topic, segmentId)]);
     const start = { facts, positions };
     this.#fixed.set(name, start);
     await this.#store(topic, facts, start);
@@ -81,7 +81,7 @@ export class StartingPoints<Data> {
    * progress would overtake its parent. The peer's windows drop what it already has.
    */
   async #forgetStart(topic: TopicWrites<Data>, facts: TopicFacts): Promise<void> {
-    for (const { id } of segmentsOf(facts)) await topic.remove(progressKey(id, this.peer));
+    for (const { segmentId } of segmentsOf(facts)) await topic.remove(progressKey(segmentId, this.peer));
     await topic.remove(this.#key);
   }
 
