@@ -5,6 +5,14 @@
  * @packageDocumentation
  */
 export type { MetricCallback, MetricMeter } from '../core/meter.js';
+export {
+  comparePositions,
+  formatSourcePosition,
+  parseSourcePosition,
+  type SourcePosition,
+} from '../modules/dedup-keys/index.js';
+export { IsthmusError } from '../modules/errors.js';
+export { nextPosition, type StoredBatch } from '../modules/send-queue/index.js';
 export { observeCluster } from './metrics.js';
 export type {
   ClusterFormat,

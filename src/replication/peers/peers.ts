@@ -16,7 +16,6 @@ export interface Membership {
   readonly name: string;
   readonly isGiven: boolean;
   readonly joinFailure: string | undefined;
-  readonly isPaused: boolean;
   readonly skippedBatches: number;
   readonly losses: number;
   /** The time since this process has last reported a loss. */
@@ -110,12 +109,12 @@ export class Peers<Data> {
   status(): PeersStatus {
     const { state, failure } = this.#record;
     const peers = this.#knownNames().map((name): Membership => {
-      const { isPaused = false, skippedBatches = 0, losses = 0 } = memberOf(state, name) ?? {};
+      const { skippedBatches = 0, losses = 0 } = memberOf(state, name) ?? {};
       const given = this.#given.get(name);
       const lossAtMs = this.#lastLossAtMs.get(name);
       const sinceLossMs = lossAtMs === undefined ? undefined : this.context.clock.nowMs - lossAtMs;
       const joinFailure = given?.joining.failure;
-      return { name, isGiven: given !== undefined, joinFailure, isPaused, skippedBatches, losses, sinceLossMs };
+      return { name, isGiven: given !== undefined, joinFailure, skippedBatches, losses, sinceLossMs };
     });
     return { isLoaded: state !== undefined, failure, peers };
   }

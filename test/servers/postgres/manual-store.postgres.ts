@@ -1,0 +1,141 @@
+/** Runs the store of "The store on PostgreSQL" in docs/library/replicate-cluster.md, as a user would paste it. */
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { setTimeout as wait } from 'node:timers/promises';
+import {
+  type ClusterReport,
+  type ClusterStore,
+  formatSourcePosition,
+  replicateCluster,
+  type SourcePosition,
+  type TopicId,
+  type Write,
+} from 'isthmus/replication';
+import pg from 'pg';
+import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest';
+import { type PostgresServer, startPostgres } from '../../../scripts/postgres/server.js';
+import { blocksOf } from '../../project/manual.js';
+
+const PAGE = 'docs/library/replicate-cluster.md';
+const PATIENCE = { timeout: 60_000 };
+
+let manual: {
+  postgresStore(pool: pg.Pool): ClusterStore<string>;
+  produce(pool: pg.Pool, name: string, data: string): Promise<Write>;
+  deleteBatches(pool: pg.Pool, topic: TopicId, upTo: SourcePosition): Promise<void>;
+  deleteTopic(pool: pg.Pool, name: string): Promise<void>;
+};
+let server: PostgresServer;
+let schemas = 0;
+
+beforeAll(async () => {
+  const folder = mkdtempSync(join(tmpdir(), 'isthmus-manual-store-'));
+  const block = blocksOf(PAGE, 'ts').find(({ text }) => text.includes('function postgresStore'));
+  writeFileSync(join(folder, 'store.ts'), block?.text ?? '');
+  manual = await import(join(folder, 'store.ts'));
+  rmSync(folder, { recursive: true });
+  server = await startPostgres({ fsync: 'off' });
+});
+afterAll(() => server?.stop());
+
+async function cluster(name: string) {
+  const schema = `cluster_${schemas++}`;
+  const pool = new pg.Pool({ connectionString: server.url, options: `-c search_path=${schema}` });
+  await pool.query(`CREATE SCHEMA ${schema}; ${blocksOf(PAGE, 'sql')[0]?.text}`);
+  const [stop, store, reports] = [new AbortController(), manual.postgresStore(pool), [] as ClusterReport[]];
+  const host = { wait, now: Date.now, onError: (report: ClusterReport) => reports.push(report), signal: stop.signal };
+  const format = { sizeOf: (data: string) => data.length };
+  const replication = replicateCluster(store, {}, { ...host, cluster: name, format, maxReplicaLagMs: 0 });
+  onTestFinished(async () => {
+    stop.abort();
+    await replication.done;
+    await pool.end();
+  });
+  async function data(topic: string): Promise<string[]> {
+    const { rows } = await pool.query('SELECT data FROM batches WHERE topic = $1 ORDER BY ledger_id, entry_id', [topic]);
+    return rows.map((row) => row.data);
+  }
+  return { pool, store, replication, reports, data, produce: manual.produce.bind(undefined, pool) };
+}
+
+async function twoClusters() {
+  const [east, west] = [await cluster('east'), await cluster('west')];
+  await east.replication.addPeer('west', { send: west.replication.receive });
+  await west.replication.addPeer('east', { send: east.replication.receive });
+  return { east, west };
+}
+
+it('two clusters that create a topic and write to it at once get each message once, in the order of its producer', async () => {
+  const { east, west } = await twoClusters();
+  const producers = [east, east, east, west, west, west].map((side, id) => ({
+    side,
+    id,
+    messages: Array.from({ length: 50 }, (_, i) => `${id}-${i}`),
+  }));
+  await Promise.all(
+    producers.map(async ({ side, messages }) => {
+      for (const message of messages) {
+        await side.produce('orders', message);
+        side.replication.wake('orders');
+      }
+    }),
+  );
+  for (const side of [east, west]) await side.replication.untilAllCopied();
+  for (const side of [east, west]) {
+    const stored = await side.data('orders');
+    for (const { id, messages } of producers) expect(stored.filter((one) => one.startsWith(`${id}-`))).toEqual(messages);
+    expect(side.reports).toEqual([]);
+  }
+});
+
+it('a topic that is created again gets no deleted message, and a late retention deletes nothing of it', async () => {
+  const { east, west } = await twoClusters();
+  const old = await east.produce('orders', 'old');
+  await east.replication.untilCopied(old);
+  await manual.deleteTopic(west.pool, 'orders');
+  const fresh = await west.produce('orders', 'new');
+  await manual.deleteBatches(west.pool, old.topic, fresh.position);
+  await vi.waitFor(() => expect(east.reports.map(({ code }) => code)).toContain('topicWaits'), PATIENCE);
+  await manual.deleteTopic(east.pool, 'orders');
+  await west.replication.untilCopied(fresh);
+  expect([await east.data('orders'), await west.data('orders')]).toEqual([['new'], ['new']]);
+});
+
+it('a deletion up to deletableUpTo is no loss, and an earlier deletion is reported with its position', async () => {
+  const { east, west } = await twoClusters();
+  const { topic, position } = await east.produce('orders', 'copied');
+  await vi.waitFor(() => expect(east.replication.deletableUpTo(topic)).toEqual(position), PATIENCE);
+  await manual.deleteBatches(east.pool, topic, position);
+  await east.replication.pause('west');
+  const lost = await east.produce('orders', 'lost');
+  await manual.deleteBatches(east.pool, topic, lost.position);
+  const kept = await east.produce('orders', 'kept');
+  await east.replication.resume('west');
+  await east.replication.untilCopied(kept);
+  expect(await west.data('orders')).toEqual(['copied', 'kept']);
+  expect(east.reports).toMatchObject([{ code: 'trimmed', upTo: formatSourcePosition(lost.position) }]);
+});
+
+it('a peer that joins at the latest message gets only later ones', async () => {
+  const [east, west] = [await cluster('east'), await cluster('west')];
+  await east.produce('orders', 'old');
+  await east.replication.addPeer('west', { send: west.replication.receive, startAt: 'latest' });
+  await east.replication.untilCopied(await east.produce('orders', 'new'));
+  expect(await west.data('orders')).toEqual(['new']);
+});
+
+it('a transaction that throws, or whose connection ends, stores nothing and frees the lock', async () => {
+  const { store, pool, produce } = await cluster('east');
+  await produce('orders', 'first');
+  const holder = "SELECT pg_terminate_backend(pid, 5000) FROM pg_locks WHERE locktype = 'advisory'";
+  for (const fail of [() => Promise.reject(new Error('no')), () => pool.query(holder)]) {
+    const work = store.transaction('orders', (topic) => topic.put('a_', 'lost').then(fail));
+    await expect(work).rejects.toThrow();
+  }
+  const keys = await store.transaction('orders', async (topic) => {
+    for (const key of ['a_1', 'ab']) await topic.put(key, 'kept');
+    return topic.keys('a_');
+  });
+  expect(keys).toEqual(['a_1']);
+});
