@@ -1,0 +1,204 @@
+import { describe, expect, it } from 'vitest';
+import { createLayout, splitSegment } from '../../src/modules/layout/index.js';
+import { fail, hang, MINUTE, operatorStage, SECOND } from './operator-stage.js';
+
+const LATEST = { startAt: 'latest' } as const;
+
+describe("a peer with startAt: 'latest'", () => {
+  it.each([
+    ['has', []],
+    ['lacks', ['lastPosition']],
+  ] as const)('gets only later messages and all of a later topic, if the store %s lastPosition', async (_, without) => {
+    const { start, peer, produce, run, pass, east: store, west, codes } = operatorStage({ without });
+    produce('long', ...Array<string>(2_500).fill('old'));
+    store.trim(produce('trimmed', 'old').topic.name);
+    store.create('empty');
+    const east = start({});
+    await run(east.addPeer('west', peer('west', LATEST)));
+    const topics = ['long', 'trimmed', 'empty', 'later'];
+    for (const name of topics) produce(name, 'new');
+    await pass(10 * SECOND);
+    expect(topics.map((name) => west.data(name))).toEqual(topics.map(() => ['new']));
+    expect([codes(), east.status().health]).toEqual([[], 'healthy']);
+  });
+
+  it('gets nothing of a sealed segment, and no report of it', async () => {
+    const { start, peer, run, pass, east: store, sent, now, codes } = operatorStage();
+    const layout = createLayout({ segments: 1, buckets: 1, nowMs: now() });
+    store.create('a', layout);
+    store.produce('a', 'old');
+    store.setLayout('a', splitSegment(layout, 0, { nowMs: now() }));
+    store.produce('a', 'old', 1);
+    const east = start({});
+    await run(east.addPeer('west', peer('west', LATEST)));
+    store.produce('a', 'new', 1);
+    await pass(2 * MINUTE);
+    expect([sent, codes(), east.statusOf().pinnedSegments]).toEqual([['new'], [], 0]);
+  });
+
+  it('gets what was written while no process ran, and all of a topic that was created again', async () => {
+    const { start, peer, produce, pass, east: store, west } = operatorStage({ keepsRecords: true });
+    produce('a', 'old');
+    produce('b', 'old');
+    const first = start({ west: peer('west', LATEST) });
+    await pass(10 * SECOND);
+    first.crash();
+    for (const side of [store, west]) side.delete('b');
+    for (const name of ['a', 'b', 'c']) produce(name, 'new');
+    start({ west: peer('west', LATEST) });
+    await pass(10 * SECOND);
+    expect(['a', 'b', 'c'].map((name) => west.data(name))).toEqual([['new'], ['new'], ['new']]);
+  });
+
+  it.each(['first', 'second'])('keeps the starts that were fixed before a crash in its %s join', async (join) => {
+    const { start, peer, produce, run, pass, east: store, sent } = operatorStage();
+    const first = start({});
+    if (join === 'second') await run(first.addPeer('west', peer('west')).then(() => first.removePeer('west')));
+    const { topic } = produce('a', 'old');
+    produce('b', 'old');
+    store.before = (call, name) => call === 'transaction' && name === 'b' && hang();
+    const joining = first.addPeer('west', peer('west', LATEST));
+    await pass(SECOND);
+    expect([first.status().health, first.deletableUpTo(topic)]).toEqual(['unknown', undefined]);
+    first.crash();
+    await expect(run(joining)).rejects.toThrow('has ended');
+    store.before = undefined;
+    produce('a', 'after the start of a');
+    start({ west: peer('west') });
+    await pass(10 * SECOND);
+    expect(sent).toEqual(['after the start of a']);
+  });
+
+  it('names a topic whose start cannot be stored, and fixes the other starts meanwhile', async () => {
+    const { start, peer, produce, pass, east: store, sent } = operatorStage();
+    for (let i = 0; i < 20; i++) produce(`bad${i}`, 'old');
+    produce('good', 'old');
+    store.before = (call, name) => call === 'put' && name !== 'good' && fail('read only');
+    const east = start({ west: peer('west', LATEST) });
+    await pass(SECOND);
+    produce('good', 'new');
+    expect(east.status()).toMatchObject({ health: 'unhealthy', problems: [expect.stringMatching(/"bad0".*read only/)] });
+    store.before = undefined;
+    await pass(10 * SECOND);
+    expect([sent, east.status().health]).toEqual([['new'], 'healthy']);
+  });
+
+  it('does not get the history after its own failover to before the first copy', async () => {
+    const { start, peer, produce, run, pass, west, sent } = operatorStage();
+    produce('a', 'old');
+    const empty = west.snapshot();
+    const east = start({ west: peer('west', LATEST) });
+    await pass(2 * MINUTE);
+    await run(east.untilCopied(produce('a', 'new')));
+    west.restore(empty);
+    await pass(30 * SECOND);
+    expect([west.data('a'), sent]).toEqual([['new'], ['new', 'new']]);
+  });
+
+  it.each([0, 300, 2 * MINUTE])('does not get the history after a failover of the source to %i ms back, before the join', async (ms) => {
+    const { start, peer, produce, run, pass, east: store, west, sent } = operatorStage();
+    for (const name of ['a', 'quiet']) produce(name, 'old');
+    const first = start({});
+    await pass(SECOND);
+    const replica = store.snapshot();
+    await run(first.addPeer('west', peer('west', LATEST)));
+    if (ms > 0) await pass(ms);
+    store.restore(replica);
+    const write = produce('a', 'new');
+    expect(await run(first.untilCopied(write).then(() => west.data('a')))).toEqual(['new']);
+    await pass(10 * SECOND);
+    first.crash();
+    produce('quiet', 'later');
+    start({ west: peer('west', LATEST) });
+    await pass(10 * SECOND);
+    expect([...new Set(sent)]).toEqual(['new', 'later']);
+  });
+
+  it('does not get the history after a failover of the source in the middle of the join', async () => {
+    const { start, peer, produce, pass, east: store, sent } = operatorStage();
+    for (const name of ['a', 'b']) produce(name, 'old');
+    let replica: ReturnType<typeof store.snapshot> | undefined;
+    store.before = (call, name) => {
+      if (call === 'transaction') replica ??= store.snapshot();
+      if (call === 'transaction' && name === 'b') fail('the primary is down');
+    };
+    start({ west: peer('west', LATEST) });
+    await pass(SECOND);
+    store.restore(replica ?? fail('the join has not begun'));
+    store.before = undefined;
+    produce('a', 'new');
+    await pass(10 * SECOND);
+    expect(sent).toEqual(['new']);
+  });
+
+  it('keeps the backlog of a topic that has progress from before the first join', async () => {
+    const { start, peer, produce, run, pass, east: store, west } = operatorStage();
+    const first = start();
+    await run(first.untilCopied(produce('a', '1')));
+    await pass(10 * SECOND);
+    first.crash();
+    store.state = undefined;
+    produce('a', '2');
+    start({ west: peer('west', LATEST) });
+    await pass(10 * SECOND);
+    expect(west.data('a')).toEqual(['1', '2']);
+  });
+
+  it('gets a new start when it joins again', async () => {
+    const { start, peer, produce, run, pass, west, codes } = operatorStage();
+    const east = start();
+    await run(east.untilCopied(produce('a', '1')));
+    await pass(10 * SECOND);
+    await run(east.removePeer('west'));
+    produce('a', 'while removed');
+    await run(east.addPeer('west', peer('west', LATEST)));
+    await run(east.untilCopied(produce('a', '3')));
+    expect([west.data('a'), codes()]).toEqual([['1', '3'], []]);
+  });
+
+  it('gets the history when it joins again, empty and at the earliest message', async () => {
+    const { start, peer, produce, run, pass, west } = operatorStage();
+    const empty = west.snapshot();
+    produce('a', 'old');
+    const east = start({});
+    await run(east.addPeer('west', peer('west', LATEST)));
+    await run(east.untilCopied(produce('a', 'new')));
+    await run(east.removePeer('west'));
+    west.restore(empty);
+    await run(east.addPeer('west', peer('west')));
+    await pass(10 * SECOND);
+    expect(west.data('a')).toEqual(['old', 'new']);
+  });
+
+  it('gets no duplicate, and a report of a gap, when it joins again with its data and at the earliest message', async () => {
+    const { start, peer, produce, run, pass, east: store, west, codes } = operatorStage();
+    for (const name of ['a', 'b']) produce(name, 'old');
+    const east = start({});
+    await run(east.addPeer('west', peer('west', LATEST)));
+    for (const name of ['a', 'b']) await run(east.untilCopied(produce(name, '1')));
+    await run(east.removePeer('west'));
+    store.trim('b', produce('b', '2').position);
+    for (const name of ['a', 'b']) produce(name, '3');
+    await run(east.addPeer('west', peer('west')));
+    await pass(10 * SECOND);
+    expect([west.data('a'), west.data('b'), codes()]).toEqual([['1', '3'], ['1', '3'], ['trimmed']]);
+  });
+
+  it('can be removed during its join, whose late transaction then changes nothing', async () => {
+    const { start, peer, produce, run, pass, east: store, west } = operatorStage();
+    produce('a', 'old');
+    const east = start({});
+    store.before = (call) => call === 'transaction' && new Promise((resolve) => late.push(resolve));
+    const late: ((value: unknown) => void)[] = [];
+    const joining = expect(east.addPeer('west', peer('west', LATEST))).rejects.toThrow('removed before it had joined');
+    await pass(SECOND);
+    store.before = undefined;
+    await run(Promise.all([east.removePeer('west'), joining]));
+    await run(Promise.all([east.addPeer('west', peer('west')), east.pause('west')]));
+    for (const resolve of late) resolve(undefined);
+    await pass(SECOND);
+    await run(east.resume('west'));
+    await pass(10 * SECOND);
+    expect(west.data('a')).toEqual(['old']);
+  });
+});
