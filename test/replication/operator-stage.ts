@@ -1,5 +1,5 @@
 /** The cluster east as an operator sees it: its processes come and go, and its peers only receive. Time is virtual. */
-import { setImmediate as turn } from "node:timers/promises";
+import { setImmediate as turn } from 'node:timers/promises';
 import { onTestFinished } from 'vitest';
 import {
   type ClusterReport,

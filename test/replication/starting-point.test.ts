@@ -77,7 +77,10 @@ describe("a peer with startAt: 'latest'", () => {
     const east = start({ west: peer('west', LATEST) });
     await pass(SECOND);
     produce('good', 'new');
-    expect(east.status()).toMatchObject({ health: 'unhealthy', problems: [expect.stringMatching(/"bad0".*read only/)] });
+    expect(east.status()).toMatchObject({
+      health: 'unhealthy',
+      problems: [expect.stringMatching(/"bad0".*read only/)],
+    });
     store.before = undefined;
     await pass(10 * SECOND);
     expect([sent, east.status().health]).toEqual([['new'], 'healthy']);
@@ -95,24 +98,27 @@ describe("a peer with startAt: 'latest'", () => {
     expect([west.data('a'), sent]).toEqual([['new'], ['new', 'new']]);
   });
 
-  it.each([0, 300, 2 * MINUTE])('does not get the history after a failover of the source to %i ms back, before the join', async (ms) => {
-    const { start, peer, produce, run, pass, east: store, west, sent } = operatorStage();
-    for (const name of ['a', 'quiet']) produce(name, 'old');
-    const first = start({});
-    await pass(SECOND);
-    const replica = store.snapshot();
-    await run(first.addPeer('west', peer('west', LATEST)));
-    if (ms > 0) await pass(ms);
-    store.restore(replica);
-    const write = produce('a', 'new');
-    expect(await run(first.untilCopied(write).then(() => west.data('a')))).toEqual(['new']);
-    await pass(10 * SECOND);
-    first.crash();
-    produce('quiet', 'later');
-    start({ west: peer('west', LATEST) });
-    await pass(10 * SECOND);
-    expect([...new Set(sent)]).toEqual(['new', 'later']);
-  });
+  it.each([0, 300, 2 * MINUTE])(
+    'does not get the history after a failover of the source to %i ms back, before the join',
+    async (ms) => {
+      const { start, peer, produce, run, pass, east: store, west, sent } = operatorStage();
+      for (const name of ['a', 'quiet']) produce(name, 'old');
+      const first = start({});
+      await pass(SECOND);
+      const replica = store.snapshot();
+      await run(first.addPeer('west', peer('west', LATEST)));
+      if (ms > 0) await pass(ms);
+      store.restore(replica);
+      const write = produce('a', 'new');
+      expect(await run(first.untilCopied(write).then(() => west.data('a')))).toEqual(['new']);
+      await pass(10 * SECOND);
+      first.crash();
+      produce('quiet', 'later');
+      start({ west: peer('west', LATEST) });
+      await pass(10 * SECOND);
+      expect([...new Set(sent)]).toEqual(['new', 'later']);
+    },
+  );
 
   it('does not get the history after a failover of the source in the middle of the join', async () => {
     const { start, peer, produce, pass, east: store, sent } = operatorStage();

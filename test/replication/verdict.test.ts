@@ -20,7 +20,13 @@ function verdictAfter({ member, sender, ...cluster }: Changes) {
     sender: sender === 'none' ? undefined : ({ ...connected, ...sender } as SenderStatus),
   };
   const record = { isLoaded: true, failure: undefined };
-  return verdictOf({ isOver: false, record, topics: { hasListed: true, failure: undefined }, peers: [peer], ...cluster });
+  return verdictOf({
+    isOver: false,
+    record,
+    topics: { hasListed: true, failure: undefined },
+    peers: [peer],
+    ...cluster,
+  });
 }
 
 describe('the verdict on a replication', () => {
@@ -53,7 +59,11 @@ describe('the verdict on a replication', () => {
     ['a peer is paused', { sender: { state: 'paused', lagMs: undefined } }, /is paused.*Call resume/],
     ['a topic is paused', { sender: { topics: { ...TOPICS, paused: 1 } } }, /keeps 1 topic from.*Call resume/],
     ['a peer is unreachable', { sender: { state: 'unreachable', failure: 'refused', lagMs: 1e6 } }, /refused\. Check/],
-    ['a batch blocks', { sender: { topics: { ...TOPICS, blocked: 1 }, blocked: [BATCH] } }, /"a" at 7:0: too old.*skip/],
+    [
+      'a batch blocks',
+      { sender: { topics: { ...TOPICS, blocked: 1 }, blocked: [BATCH] } },
+      /"a" at 7:0: too old.*skip/,
+    ],
     ['a topic waits', { sender: { topics: { ...TOPICS, waiting: 3 }, waitingExample: 'a: gone' } }, /a: gone\. Create/],
     ['calls fail', { sender: { failing: { count: 2, example: 'no table' } } }, /for 2 topics.*no table/],
     ['a peer is far behind', { sender: { lagMs: 61_500 } }, /is 61 s behind.*maxBytesPerSecond/],

@@ -74,7 +74,9 @@ function* ofSender(peer: string, sender: SenderStatus): Iterable<Finding> {
   // A pause or an outage explains all other findings of the peer.
   if (state === 'paused') return yield fault(`The peer ${peer} is paused, so it gets nothing. Call resume.`);
   if (state === 'unreachable') {
-    return yield fault(`The peer ${peer} is unreachable${detail(failure)} Check the peer, its store and your transport.`);
+    return yield fault(
+      `The peer ${peer} is unreachable${detail(failure)} Check the peer, its store and your transport.`,
+    );
   }
   if (topics.blocked > 0) {
     const [first] = blocked;
@@ -91,7 +93,9 @@ function* ofSender(peer: string, sender: SenderStatus): Iterable<Finding> {
     yield fault(`Calls fail for ${countOf(failing.count)} and the peer ${peer}${detail(failing.example)} ${remedy}`);
   }
   if (topics.paused > 0) {
-    yield fault(`A pause keeps ${countOf(topics.paused)} from the peer ${peer}. Call resume with the name of each topic.`);
+    yield fault(
+      `A pause keeps ${countOf(topics.paused)} from the peer ${peer}. Call resume with the name of each topic.`,
+    );
   }
   if (lagMs !== undefined && lagMs > FAR_BEHIND_MS) {
     const remedy = 'If the lag does not fall, check the link, its maxBytesPerSecond and the store of the peer.';

@@ -53,7 +53,9 @@ async function cluster(name: string) {
     await pool.end();
   });
   async function data(topic: string): Promise<string[]> {
-    const { rows } = await pool.query('SELECT data FROM batches WHERE topic = $1 ORDER BY ledger_id, entry_id', [topic]);
+    const { rows } = await pool.query('SELECT data FROM batches WHERE topic = $1 ORDER BY ledger_id, entry_id', [
+      topic,
+    ]);
     return rows.map((row) => row.data);
   }
   return { pool, store, replication, reports, data, produce: manual.produce.bind(undefined, pool) };
@@ -84,7 +86,8 @@ it('two clusters that create a topic and write to it at once get each message on
   for (const side of [east, west]) await side.replication.untilAllCopied();
   for (const side of [east, west]) {
     const stored = await side.data('orders');
-    for (const { id, messages } of producers) expect(stored.filter((one) => one.startsWith(`${id}-`))).toEqual(messages);
+    for (const { id, messages } of producers)
+      expect(stored.filter((one) => one.startsWith(`${id}-`))).toEqual(messages);
     expect(side.reports).toEqual([]);
   }
 });
