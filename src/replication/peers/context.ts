@@ -2,7 +2,7 @@ import type { ClusterClock } from '../clock.js';
 import type { Peer, ReceiverOptions } from '../options.js';
 import type { BlockedBatch } from '../status.js';
 import type { ClusterStore } from '../store.js';
-import type { PeerSender } from '../topics/index.js';
+import type { SenderControls } from '../topics/index.js';
 
 /** What the peers need of the replication. */
 export interface PeersContext<Data> {
@@ -13,7 +13,7 @@ export interface PeersContext<Data> {
 
 /** The part of `Topics` that the peers control. */
 export interface Senders<Data> {
-  join(name: string, peer: Peer<Data>): PeerSender;
+  join(name: string, peer: Peer<Data>): SenderControls;
   leave(name: string): void;
   skip(batch: BlockedBatch): Promise<boolean>;
 }

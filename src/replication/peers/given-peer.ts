@@ -1,14 +1,14 @@
 /** A peer whose transport this process has. It is sent to only while the stored state allows that. */
 import { IsthmusError, show } from '../../modules/errors.js';
 import type { Peer } from '../options.js';
-import type { PeerSender } from '../topics/index.js';
+import type { SenderControls } from '../topics/index.js';
 import type { PeersContext, Senders } from './context.js';
 import { Joining } from './joining.js';
 import { type Member, memberOf } from './state.js';
 import type { StateRecord } from './state-record.js';
 
 interface Sending {
-  readonly sender: PeerSender;
+  readonly sender: SenderControls;
   isPaused: boolean;
   pausedTopics: ReadonlySet<string>;
 }
@@ -78,7 +78,8 @@ export class GivenPeer<Data> {
       if (this.#sending?.sender !== sender) throw new IsthmusError('invalidOperation', 'the link has been closed');
       return peer.send(request);
     };
-    const sender = this.senders.join(this.name, this.joining.guardsStarts ? { ...peer, send } : peer);
+    const guarded = { send, maxBytesPerSecond: peer.maxBytesPerSecond };
+    const sender = this.senders.join(this.name, this.joining.guardsStarts ? guarded : peer);
     return { sender, isPaused: false, pausedTopics: new Set() };
   }
 
