@@ -86,6 +86,48 @@ describe("a peer with startAt: 'latest'", () => {
     expect([sent, east.status().health]).toEqual([['new'], 'healthy']);
   });
 
+  it.each([
+    ['fails', () => fail('read only')],
+    ['hangs', hang],
+  ])('gets the other topics while the start of one topic %s, also after a restart', async (_, fault) => {
+    const { start, peer, produce, run, pass, east: store, sent } = operatorStage();
+    const { topic } = produce('bad', 'old');
+    produce('good', 'old');
+    store.before = (call, name) => call === 'transaction' && name === 'bad' && fault();
+    const latest = peer('west', LATEST);
+    const first = start({ west: latest });
+    const joining = expect(first.addPeer('west', latest)).rejects.toThrow('has ended');
+    await pass(10 * SECOND);
+    await run(first.untilCopied(produce('good', '1')));
+    expect(first.status().problems).toEqual([expect.stringMatching(/cannot finish its join.*"bad"/)]);
+    expect(first.deletableUpTo(topic)).toBeUndefined();
+    first.crash();
+    await run(joining);
+    produce('later', '2');
+    store.before = undefined;
+    const east = start();
+    await run(east.addPeer('west', latest));
+    await pass(SECOND);
+    await run(east.untilCopied(produce('bad', '3')));
+    expect([sent, east.status().health]).toEqual([['1', '2', '3'], 'healthy']);
+  });
+
+  it.each(['is fixed', 'leaves listTopics'])('finishes a second join when a topic that fails %s', async (remedy) => {
+    const { start, peer, produce, run, pass, east: store, sent } = operatorStage();
+    const east = start();
+    await run(east.untilCopied(produce('bad', '1')));
+    await run(east.removePeer('west'));
+    produce('bad', 'while removed');
+    store.before = (call) => call === 'put' && fail('read only');
+    const joining = east.addPeer('west', peer('west', LATEST));
+    await pass(20 * SECOND);
+    if (remedy === 'is fixed') store.before = undefined;
+    else store.listTopics = async () => [];
+    await run(joining);
+    await pass(5 * SECOND);
+    expect([sent, east.status().health]).toEqual([['1'], 'healthy']);
+  });
+
   it('does not get the history after its own failover to before the first copy', async () => {
     const { start, peer, produce, run, pass, west, sent } = operatorStage();
     produce('a', 'old');

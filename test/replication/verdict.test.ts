@@ -13,7 +13,7 @@ interface Changes extends Partial<Omit<HealthFacts, 'peers'>> {
 
 /** The verdict on a healthy cluster with one peer, after these changes. */
 function verdictAfter({ member, sender, ...cluster }: Changes) {
-  const stored = { name: 'west', isGiven: true, skippedBatches: 0, losses: 0 };
+  const stored = { name: 'west', isGiven: true, openTopics: [], skippedBatches: 0, losses: 0 };
   const connected = { state: 'connected', lagMs: 0, topics: TOPICS, blocked: [], failing: { count: 0 } };
   const peer = {
     member: { ...stored, ...member } as Membership,

@@ -55,21 +55,24 @@ function* findingsOf({ isOver, record, topics, peers }: HealthFacts): Iterable<F
       const remedy = 'The reports with the code trimmed name them. Delete only up to deletableUpTo.';
       yield fault(`Batches were deleted before the peer ${peer} had them. ${remedy}`);
     }
-    if (sender === undefined) yield withoutSender(peer, member);
-    else yield* ofSender(peer, sender);
+    yield* ofJoin(peer, { member, sender });
+    if (sender !== undefined) yield* ofSender(peer, sender, member);
   }
 }
 
-function withoutSender(peer: string, { isGiven, joinFailure }: Membership): Finding {
-  if (!isGiven) {
+function* ofJoin(peer: string, { member, sender }: PeerFacts): Iterable<Finding> {
+  const [open] = member.openTopics;
+  const failure = member.joinFailure ?? (open && `the start of the topic ${show(open)} is not stored yet`);
+  if (!member.isGiven) {
     const effect = 'so it gets nothing, and no batch may be deleted';
-    return fault(`The peer ${peer} is stored and was not given, ${effect}. Call addPeer or removePeer.`);
-  }
-  if (joinFailure === undefined) return unknown(`The peer ${peer} has not finished its join yet.`);
-  return fault(`The peer ${peer} cannot join: ${sentence(joinFailure)} Fix that topic, or leave it out of listTopics.`);
+    yield fault(`The peer ${peer} is stored and was not given, ${effect}. Call addPeer or removePeer.`);
+  } else if (failure !== undefined) {
+    const remedy = 'Fix that topic, or leave it out of listTopics.';
+    yield fault(`The peer ${peer} cannot finish its join: ${sentence(failure)} ${remedy}`);
+  } else if (sender === undefined) yield unknown(`The peer ${peer} has not finished its join yet.`);
 }
 
-function* ofSender(peer: string, sender: SenderStatus): Iterable<Finding> {
+function* ofSender(peer: string, sender: SenderStatus, { openTopics }: Membership): Iterable<Finding> {
   const { state, failure, topics, blocked, failing, waitingExample, lagMs } = sender;
   // A pause or an outage explains all other findings of the peer.
   if (state === 'paused') return yield fault(`The peer ${peer} is paused, so it gets nothing. Call resume.`);
@@ -92,9 +95,10 @@ function* ofSender(peer: string, sender: SenderStatus): Iterable<Finding> {
     const remedy = 'They are retried. The reports name the store that fails.';
     yield fault(`Calls fail for ${countOf(failing.count)} and the peer ${peer}${detail(failing.example)} ${remedy}`);
   }
-  if (topics.paused > 0) {
+  const paused = topics.paused - openTopics.length;
+  if (paused > 0) {
     yield fault(
-      `A pause keeps ${countOf(topics.paused)} from the peer ${peer}. Call resume with the name of each topic.`,
+      `A pause keeps ${countOf(paused)} from the peer ${peer}. Call resume with the name of each topic.`,
     );
   }
   if (lagMs !== undefined && lagMs > FAR_BEHIND_MS) {

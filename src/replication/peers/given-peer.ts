@@ -4,7 +4,7 @@ import type { Peer } from '../options.js';
 import type { SenderControls } from '../topics/index.js';
 import type { PeersContext, Senders } from './context.js';
 import { Joining } from './joining.js';
-import { type Member, memberOf } from './state.js';
+import { memberOf } from './state.js';
 import type { StateRecord } from './state-record.js';
 
 interface Sending {
@@ -36,13 +36,11 @@ export class GivenPeer<Data> {
   /** True if another process has removed the peer. */
   get isRemoved(): boolean {
     const { state } = this.record;
-    if (state === undefined || !this.joining.hasJoined) return false;
-    const member = memberOf(state, this.name);
-    return member === undefined || member.join !== undefined;
+    return state !== undefined && this.joining.isUndoneBy(memberOf(state, this.name));
   }
 
-  untilSending(): Promise<void> {
-    if (this.isSending) return Promise.resolve();
+  /** Resolves at the next `followState` that finds the join complete. */
+  untilJoined(): Promise<void> {
     return new Promise((resolve, reject) => this.#waiters.push({ resolve, reject }));
   }
 
@@ -58,8 +56,9 @@ export class GivenPeer<Data> {
     const member = memberOf(this.record.state, this.name);
     if (member === undefined || !this.joining.isReady) return this.#stop();
     this.#sending ??= this.#start();
-    applyPauses(this.#sending, member);
-    for (const { resolve } of this.#waiters.splice(0)) resolve();
+    const { openTopics } = this.joining;
+    applyPauses(this.#sending, member.isPaused, new Set([...member.pausedTopics, ...openTopics]));
+    if (openTopics.length === 0) for (const { resolve } of this.#waiters.splice(0)) resolve();
   }
 
   close(): void {
@@ -90,9 +89,8 @@ export class GivenPeer<Data> {
   }
 }
 
-function applyPauses(sending: Sending, { isPaused, pausedTopics }: Member): void {
+function applyPauses(sending: Sending, isPaused: boolean, after: ReadonlySet<string>): void {
   const { sender, pausedTopics: before } = sending;
-  const after = new Set(pausedTopics);
   for (const topic of after) if (!before.has(topic)) sender.setTopicPaused(topic, true);
   if (isPaused !== sending.isPaused) sender.setPaused(isPaused);
   for (const topic of before) if (!after.has(topic)) sender.setTopicPaused(topic, false);

@@ -1,17 +1,20 @@
 /** Makes a peer a member, and keeps its starting points through a failover of the store. */
-import { checkList, messageOf, show } from '../../modules/errors.js';
 import type { PeersContext } from './context.js';
 import { StartingPoints } from './starting-points.js';
-import { type Join, memberOf, withMember, withPeer } from './state.js';
+import { type Join, type Member, memberOf, withOpenTopics, withPeer } from './state.js';
 import type { StateRecord } from './state-record.js';
+import { TopicRounds } from './topic-rounds.js';
 
-const TOPICS_AT_ONCE = 8;
+/** After this time, the peer no longer waits for a few topics that fail or hang. Their names must fit into the record of the cluster. */
+const PATIENCE_MS = 5_000;
+const MAX_OPEN_TOPICS = 100;
 
 export class Joining<Data> {
-  /** Why the join does not advance. */
-  failure: string | undefined;
+  readonly #rounds: TopicRounds<Data>;
+  #join: Join | undefined;
   #starts: StartingPoints<Data> | undefined;
-  #hasJoined = false;
+  /** As stored. It is undefined while the peer may get no topic. */
+  #openTopics: readonly string[] | undefined;
   #isCancelled = false;
   /** The store may lack starting points that this process has fixed. */
   #isInDoubt = false;
@@ -22,15 +25,21 @@ export class Joining<Data> {
     private readonly record: StateRecord<Data>,
     private readonly name: string,
     private readonly onReady: () => void,
-  ) {}
-
-  get hasJoined(): boolean {
-    return this.#hasJoined;
+  ) {
+    this.#rounds = new TopicRounds(context, name, () => this.#isCancelled);
   }
 
-  /** The peer is stored as a member, and each of its starting points is stored. */
+  get failure(): string | undefined {
+    return this.#rounds.failure;
+  }
+
+  /** The peer may get all topics but the open ones. */
   get isReady(): boolean {
-    return this.#hasJoined && !this.#isRestoring;
+    return this.#openTopics !== undefined && !this.#isRestoring;
+  }
+
+  get openTopics(): readonly string[] {
+    return this.#openTopics ?? [];
   }
 
   /** True if a failover of the store could lose a starting point, which this process would then store again. */
@@ -38,16 +47,19 @@ export class Joining<Data> {
     return this.#starts !== undefined;
   }
 
+  /** True if the stored member shows that another process has removed the peer, which may have begun a new join since. */
+  isUndoneBy(member: Member | undefined): boolean {
+    if (this.#openTopics === undefined) return false;
+    return member === undefined || (member.join !== undefined && member.join.id !== this.#join?.id);
+  }
+
   /** Also continues the join that an earlier process has begun. */
   async run(startAt: Join['startAt']): Promise<void> {
-    const { record, name } = this;
     const nowMs = this.context.settings.now();
-    const stored = await record.update((state) => withPeer(state, name, startAt, nowMs));
-    const join = memberOf(stored, name)?.join;
-    if (join !== undefined) await this.#finish(join);
-    this.#hasJoined = true;
-    // A failover during the join can have lost the first starts, although the last write of the record has succeeded.
-    this.doubtStarts();
+    const stored = await this.record.update((state) => withPeer(state, this.name, startAt, nowMs));
+    this.#join = memberOf(stored, this.name)?.join;
+    if (this.#join !== undefined) return this.#finish(this.#join);
+    this.#openTopics = [];
     this.onReady();
   }
 
@@ -65,7 +77,8 @@ export class Joining<Data> {
     this.context.clock.start(async () => {
       while (this.#isInDoubt) {
         this.#isInDoubt = false;
-        await this.#forEach(starts.fixedTopics, (topic) => starts.restore(topic));
+        const fixed = starts.fixedTopics.filter((topic) => !this.openTopics.includes(topic));
+        await this.#rounds.run(new Set(fixed), (topic) => starts.restore(topic));
       }
       this.#isRestoring = false;
       this.onReady();
@@ -75,51 +88,19 @@ export class Joining<Data> {
   async #finish(join: Join): Promise<void> {
     const { context, name } = this;
     const starts = new StartingPoints(context, name, join, () => this.#isCancelled || context.clock.isOver);
-    await this.#forEach(await this.#listTopics(), (topic) => starts.prepare(topic));
-    if (this.#isCancelled) return;
-    await this.record.update((state) =>
-      withMember(state, name, (member) => (member.join?.id === join.id ? { ...member, join: undefined } : member)),
-    );
-    if (starts.fixedTopics.length > 0) this.#starts = starts;
-  }
-
-  #listTopics(): Promise<readonly string[]> {
-    const list = async () => {
-      if (this.#isCancelled) return [];
-      const names = await this.context.store.listTopics();
-      checkList('the result of listTopics', names);
-      return [...names];
-    };
-    return this.context.clock.insist('listTopics', list, { peer: this.name });
-  }
-
-  /** A topic that fails is retried after all others, so that it does not delay their starts. Each round has one report. */
-  async #forEach(topics: readonly string[], work: (topic: string) => Promise<void>): Promise<void> {
-    const { clock } = this.context;
-    let failed = await this.#tryEach(topics, work);
-    for (let rounds = 1; failed[0] !== undefined; rounds++) {
-      const { topic, cause } = failed[0];
-      this.failure = `the start of the topic ${show(topic)} cannot be stored: ${messageOf(cause)}`;
-      clock.report('callFailed', 'the transaction of the join has failed', { peer: this.name, topic, cause });
-      await clock.backOff(rounds);
-      const again = failed.map((one) => one.topic);
-      failed = await this.#tryEach(again, work);
+    const open = join.openTopics === undefined ? await this.#rounds.listTopics() : new Set(join.openTopics);
+    const work = this.#rounds.run(open, (topic) => starts.prepare(topic));
+    while (this.#openTopics?.length !== 0) {
+      await Promise.race([work, context.clock.sleep(PATIENCE_MS)]);
+      if (this.#isCancelled) return;
+      if (open.size > MAX_OPEN_TOPICS || open.size === this.#openTopics?.length) continue;
+      const openTopics = [...open];
+      await this.record.update((state) => withOpenTopics(state, name, join, openTopics));
+      this.#openTopics = openTopics;
+      if (join.startAt === 'latest') this.#starts = starts;
+      // A failover can have lost earlier starts, although this write of the record has succeeded.
+      this.doubtStarts();
+      this.onReady();
     }
-    this.failure = undefined;
-  }
-
-  async #tryEach(topics: readonly string[], work: (topic: string) => Promise<void>) {
-    const failed: { readonly topic: string; readonly cause: unknown }[] = [];
-    const rest = topics.values();
-    const takeTurns = async () => {
-      for (const topic of rest) {
-        if (this.#isCancelled) return;
-        const facts = { peer: this.name, topic };
-        const outcome = await this.context.clock.call('the transaction of the join', () => work(topic), facts);
-        if ('cause' in outcome) failed.push({ topic, cause: outcome.cause });
-      }
-    };
-    await Promise.all(Array.from({ length: TOPICS_AT_ONCE }, takeTurns));
-    return failed;
   }
 }

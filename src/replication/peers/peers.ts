@@ -16,6 +16,8 @@ export interface Membership {
   readonly name: string;
   readonly isGiven: boolean;
   readonly joinFailure: string | undefined;
+  /** The topics that the sender has paused because they have no start yet. */
+  readonly openTopics: readonly string[];
   readonly skippedBatches: number;
   readonly losses: number;
   /** The time since this process has last reported a loss. */
@@ -78,8 +80,9 @@ export class Peers<Data> {
     checkPeer(name, peer, this.context.settings.cluster);
     const given = this.#given.get(name) ?? this.#give(name, peer);
     given.replaceTransport(peer);
+    const joined = given.untilJoined();
     this.#followState();
-    await this.context.clock.untilEnd(given.untilSending());
+    await this.context.clock.untilEnd(joined);
   }
 
   /** The sending stops at once. The peer is absent until its removal is stored. */
@@ -113,8 +116,8 @@ export class Peers<Data> {
       const given = this.#given.get(name);
       const lossAtMs = this.#lastLossAtMs.get(name);
       const sinceLossMs = lossAtMs === undefined ? undefined : this.context.clock.nowMs - lossAtMs;
-      const joinFailure = given?.joining.failure;
-      return { name, isGiven: given !== undefined, joinFailure, skippedBatches, losses, sinceLossMs };
+      const { failure: joinFailure, openTopics = [] } = given?.joining ?? {};
+      return { name, isGiven: given !== undefined, joinFailure, openTopics, skippedBatches, losses, sinceLossMs };
     });
     return { isLoaded: state !== undefined, failure, peers };
   }

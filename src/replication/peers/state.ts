@@ -13,6 +13,8 @@ export interface Join {
   readonly startAt: 'earliest' | 'latest';
   /** The topics can have progress from a time before the peer was removed. */
   readonly isRejoin: boolean;
+  /** The topics in which the work is not done, if that is known. The peer gets all other topics meanwhile. */
+  readonly openTopics?: readonly string[] | undefined;
 }
 
 export interface Member {
@@ -64,6 +66,13 @@ export function withMember(state: ClusterState, name: string, change: (member: M
   return { ...state, peers: state.peers.map((member) => (member.name === name ? change(member) : member)) };
 }
 
+/** The join ends when no topic is open. Changes nothing if the peer has another join by now. */
+export function withOpenTopics(state: ClusterState, name: string, join: Join, openTopics: string[]): ClusterState {
+  if (memberOf(state, name)?.join?.id !== join.id) return state;
+  const rest = openTopics.length === 0 ? undefined : { ...join, openTopics };
+  return withMember(state, name, (member) => ({ ...member, join: rest }));
+}
+
 export function withPause(
   state: ClusterState,
   name: string,
@@ -101,7 +110,7 @@ export function parseState(text: unknown, cluster: string): ClusterState | undef
     cluster: textOf('cluster', json.cluster),
     revision: checkInteger('revision', json.revision),
     peers: listOf('peers', json.peers).map(parseMember),
-    formerPeers: listOf('formerPeers', json.formerPeers).map((name) => textOf('a former peer', name)),
+    formerPeers: namesOf('formerPeers', json.formerPeers),
   }));
 }
 
@@ -146,7 +155,7 @@ function parseMember(json: unknown): Member {
     name: textOf('the name of a peer', json.name),
     join: json.join === undefined ? undefined : parseJoin(json.join),
     isPaused: flagOf('isPaused', json.isPaused),
-    pausedTopics: listOf('pausedTopics', json.pausedTopics).map((name) => textOf('a paused topic', name)),
+    pausedTopics: namesOf('pausedTopics', json.pausedTopics),
     skippedBatches: checkInteger('skippedBatches', json.skippedBatches),
     losses: checkInteger('losses', json.losses),
   };
@@ -154,9 +163,18 @@ function parseMember(json: unknown): Member {
 
 function parseJoin(json: unknown): Join {
   if (!isRecord(json)) return refuse('join', json, 'an object');
-  const { id, startAt, isRejoin } = json;
+  const { id, startAt, isRejoin, openTopics } = json;
   if (startAt !== 'earliest' && startAt !== 'latest') return refuse('startAt', startAt, '"earliest" or "latest"');
-  return { id: textOf('the id of a join', id), startAt, isRejoin: flagOf('isRejoin', isRejoin) };
+  return {
+    id: textOf('the id of a join', id),
+    startAt,
+    isRejoin: flagOf('isRejoin', isRejoin),
+    openTopics: openTopics === undefined ? undefined : namesOf('openTopics', openTopics),
+  };
+}
+
+function namesOf(name: string, value: unknown): readonly string[] {
+  return listOf(name, value).map((one) => textOf(`a name in ${name}`, one));
 }
 
 function textOf(name: string, value: unknown): string {
