@@ -2,11 +2,13 @@
 import type { MessageHashes } from '../modules/send-queue/index.js';
 import { ClusterClock } from './clock.js';
 import { batchFormatOf } from './format.js';
+import { clusterStatus } from './health/index.js';
 import { Layouts } from './layouts/index.js';
 import type { Peer, ReplicateClusterOptions } from './options.js';
+import { Peers } from './peers/index.js';
 import { receiverWith } from './receiver/index.js';
 import type { ClusterReplication } from './replication.js';
-import { checkPeer, checkStore, settingsOf } from './settings.js';
+import { checkStore, settingsOf } from './settings.js';
 import type { ClusterStore } from './store.js';
 import { Topics } from './topics/index.js';
 
@@ -28,7 +30,7 @@ export function replicateCluster<Data, Message extends MessageHashes>(
   store: ClusterStore<Data>,
   peers: Readonly<Record<string, Peer<Data>>>,
   options: ReplicateClusterOptions<Data, Message>,
-): Omit<ClusterReplication<Data>, 'addPeer' | 'removePeer' | 'pause' | 'resume' | 'skip' | 'status'> {
+): ClusterReplication<Data> {
   checkStore(store);
   const settings = settingsOf(options);
   const { cluster, now, caps } = settings;
@@ -50,21 +52,23 @@ export function replicateCluster<Data, Message extends MessageHashes>(
     format: batchFormatOf(options.format),
     budget: options.budget,
     hooks: {
-      hasAllPeers: () => true,
-      onLoss: () => undefined,
+      hasAllPeers: () => members.mayDelete(),
+      onLoss: (peer) => members.countLoss(peer),
       onTopic: (topic, layout) => layouts.onTopic(topic, layout),
       onGone: (topic) => layouts.onGone(topic),
       onDescribed: (topic, layout, peer, described) => layouts.onDescribed(topic, layout, peer, described),
     },
+  });
+  const members: Peers<Data> = new Peers({ store, settings, clock }, topics, () => {
+    const names = members.names();
+    if (names !== undefined) layouts.setPeers(names);
   });
   const receive = receiverWith(store, settings, {
     onExchange: (topic, state, from) => layouts.onExchange(topic, state, from),
     onCreated: ({ name }) => topics.wake(name),
     onStored: (topic) => topics.takeCopies(topic),
   });
-  for (const [name, peer] of Object.entries(peers)) checkPeer(name, peer, cluster);
-  for (const [name, peer] of Object.entries(peers)) topics.join(name, peer);
-  layouts.setPeers(Object.keys(peers));
+  members.start(peers);
   topics.start();
   clock.keepTime();
 
@@ -72,11 +76,18 @@ export function replicateCluster<Data, Message extends MessageHashes>(
     done: clock.done,
     receive,
     wake: (topic, segmentId) => topics.wake(topic, segmentId),
+    addPeer: (name, peer) => members.add(name, peer),
+    removePeer: (name) => members.remove(name),
+    pause: (peer, topic) => members.setPaused(peer, topic, true),
+    resume: (peer, topic) => members.setPaused(peer, topic, false),
+    skip: (batch) => members.skip(batch),
     untilCopied: (write, waitOptions) => topics.untilCopied(write, waitOptions),
     untilAllCopied: (waitOptions) => topics.untilAllCopied(waitOptions),
     deletableUpTo: (topic, segmentId) => topics.deletableUpTo(topic, segmentId),
     pruneSegments: (topic, isConsumed) => layouts.pruneSegments(topic, isConsumed),
     changeLayout: (topic, operation) => layouts.changeLayout(topic, operation),
+    status: () =>
+      clusterStatus({ cluster, clock, peers: members, topics, convergenceOf: (peer) => layouts.countsOf(peer) }),
     topicStatus(name) {
       const status = topics.topicStatus(name);
       return status && { ...status, convergence: layouts.convergenceOf(name) };

@@ -97,9 +97,7 @@ function* ofSender(peer: string, sender: SenderStatus, { openTopics }: Membershi
   }
   const paused = topics.paused - openTopics.length;
   if (paused > 0) {
-    yield fault(
-      `A pause keeps ${countOf(paused)} from the peer ${peer}. Call resume with the name of each topic.`,
-    );
+    yield fault(`A pause keeps ${countOf(paused)} from the peer ${peer}. Call resume with the name of each topic.`);
   }
   if (lagMs !== undefined && lagMs > FAR_BEHIND_MS) {
     const remedy = 'If the lag does not fall, check the link, its maxBytesPerSecond and the store of the peer.';

@@ -3,6 +3,7 @@ import { type ExchangeResult, parsePeerState } from '../../core/convergence/inde
 import { checkFunction, checkInteger, checkObject, refuseArgument, show } from '../../modules/errors.js';
 import type { PeerState } from '../../modules/merge-rule/internal.js';
 import type { Receive, ReceiverOptions } from '../options.js';
+import { checkOwner } from '../peers/index.js';
 import { readFacts } from '../records.js';
 import type { ClusterStore, TopicId } from '../store.js';
 import { type Answer, type ExchangeJob, failed, formatResponse, type LoadedJob, parseRequest } from '../wire/index.js';
@@ -42,7 +43,7 @@ export function receiverWith<Data>(
   async function answer({ job, batches }: LoadedJob<Data>, from: string): Promise<Answer> {
     switch (job.kind) {
       case 'probe':
-        await store.loadState();
+        checkOwner(await store.loadState(), options.cluster);
         return { type: 'alive' };
       case 'describe':
         return inTurn(job, async (topic) => {
