@@ -15,5 +15,7 @@ export interface PeersContext<Data> {
 export interface Senders<Data> {
   join(name: string, peer: Peer<Data>): SenderControls;
   leave(name: string): void;
+  /** Returns undefined for a topic that no sender has. */
+  get(topic: string): object | undefined;
   skip(batch: BlockedBatch): Promise<boolean>;
 }

@@ -26,7 +26,7 @@ export class GivenPeer<Data> {
     private peer: Peer<Data>,
     onReady: () => void,
   ) {
-    this.joining = new Joining(context, record, name, onReady);
+    this.joining = new Joining(context, record, senders, name, onReady);
   }
 
   get isSending(): boolean {

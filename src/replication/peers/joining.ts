@@ -1,5 +1,5 @@
 /** Makes a peer a member, and keeps its starting points through a failover of the store. */
-import type { PeersContext } from './context.js';
+import type { PeersContext, Senders } from './context.js';
 import { StartingPoints } from './starting-points.js';
 import { type Join, type Member, memberOf, withOpenTopics, withPeer } from './state.js';
 import type { StateRecord } from './state-record.js';
@@ -23,10 +23,11 @@ export class Joining<Data> {
   constructor(
     private readonly context: PeersContext<Data>,
     private readonly record: StateRecord<Data>,
+    senders: Senders<Data>,
     private readonly name: string,
     private readonly onReady: () => void,
   ) {
-    this.#rounds = new TopicRounds(context, name, () => this.#isCancelled);
+    this.#rounds = new TopicRounds(context, senders, name, () => this.#isCancelled);
   }
 
   get failure(): string | undefined {

@@ -1,6 +1,6 @@
 /** Does the work of a join in many topics, a few at a time, until it has succeeded in each. */
 import { checkList, messageOf, show } from '../../modules/errors.js';
-import type { PeersContext } from './context.js';
+import type { PeersContext, Senders } from './context.js';
 
 const TOPICS_AT_ONCE = 8;
 
@@ -15,6 +15,7 @@ export class TopicRounds<Data> {
 
   constructor(
     private readonly context: PeersContext<Data>,
+    private readonly senders: Senders<Data>,
     private readonly peer: string,
     private readonly isCancelled: () => boolean,
   ) {}
@@ -41,7 +42,8 @@ export class TopicRounds<Data> {
       clock.report('callFailed', 'the transaction of the join has failed', { peer: this.peer, ...failure });
       await clock.backOff(rounds);
       const listed = await this.listTopics();
-      for (const topic of open) if (!listed.has(topic)) open.delete(topic);
+      // A sender that still has the topic would send it without its start.
+      for (const topic of open) if (!listed.has(topic) && this.senders.get(topic) === undefined) open.delete(topic);
     }
     this.failure = undefined;
   }
