@@ -2,16 +2,37 @@
 import { formatSourcePosition } from '../../entry/index.js';
 import type { HashRange } from '../../ring/index.js';
 import type { OfferWithAncestors } from '../receiver/ancestry.js';
-import type { RequestedCopy } from '../receiver/messages.js';
+import type { CopyAnswer, RequestedCopy } from '../receiver/messages.js';
 import { spans, within } from './evidence.js';
 import type { Progress } from './progress.js';
 
+/**
+ * A real loss of an ancestor shows in the next view, which ends the copier. So a host that refuses so often in a row cannot handle the
+ * elements for ancestors: for example, it reads the window for the producer of the request.
+ */
+const MOST_REFUSALS = 2;
+
+/** Names the ancestors in the requests of one copier, for as long as the receiver can check them. */
+export class Ancestors {
+  #refusals = 0;
+
+  name<Data>(copy: RequestedCopy<Data>, keys: HashRange, progress: Progress): RequestedCopy<Data> {
+    return this.#refusals < MOST_REFUSALS ? withAncestors(copy, keys, progress) : copy;
+  }
+
+  /** Returns the result of `readAnswers`. A response for which it throws counts as a refusal. */
+  takeResponse<Data>(copies: readonly RequestedCopy<Data>[], readAnswers: () => CopyAnswer[]): CopyAnswer[] {
+    const named = copies.flatMap(({ offer }, i) => ('ancestors' in offer ? [i] : []));
+    if (named.length === 0) return readAnswers();
+    this.#refusals++;
+    const answers = readAnswers();
+    if (named.every((i) => answers[i] !== 'gap')) this.#refusals = 0;
+    return answers;
+  }
+}
+
 /** `keys` is the range of the destination's segment. Any later copy names its previous copy instead. */
-export function withAncestors<Data>(
-  copy: RequestedCopy<Data>,
-  keys: HashRange,
-  progress: Progress,
-): RequestedCopy<Data> {
+function withAncestors<Data>(copy: RequestedCopy<Data>, keys: HashRange, progress: Progress): RequestedCopy<Data> {
   if (copy.offer.previous !== null) return copy;
   // The host may have deleted the windows of an ancestor whose keys have had later copies.
   const claims = within(progress.inherited, keys).filter(({ range }) => !spans(progress.evidence, range));

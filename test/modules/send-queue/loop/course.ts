@@ -33,9 +33,11 @@ export async function runCourse(seed: number, kind: Kind): Promise<readonly [Hos
   await time.pass(2 * HOUR_MS);
   const mayLose = kind.retention === 'careless' || (kind.retention === 'released' && kind.hasOldBackups === true);
   const [east, west] = ['east', 'west'].map((name) => {
-    const isLagNeeded = kind.retention !== 'none' && kind.restored.length > 0;
+    const hasSlowLoop = below(4) === 0;
+    // Without a lag, `isDrained` does not wait for the write of a second loop that is under way.
+    const isLagNeeded = kind.retention !== 'none' && (kind.restored.length > 0 || hasSlowLoop);
     const maxReplicaLagMs = isLagNeeded || below(2) === 0 ? REPLICA_LAG_MS : 0;
-    const habits = { maxReplicaLagMs, namesDeletions: mayLose || below(2) === 0, hasSlowLoop: below(4) === 0 };
+    const habits = { maxReplicaLagMs, namesDeletions: mayLose || below(2) === 0, hasSlowLoop };
     return new Host(new Cluster(name, time), habits, time, below);
   }) as [Host, Host];
   const hosts = [east, west];

@@ -1,4 +1,4 @@
-import type { CopyRequest } from 'isthmus/send-queue';
+import { admitCopies, type CopyRequest, copiesBySegment, type SegmentCopies } from 'isthmus/send-queue';
 import { describe, expect, it } from 'vitest';
 import type { Batch } from './cluster.js';
 import { HALVES, never, newStage, numbers } from './stage.js';
@@ -54,6 +54,38 @@ describe('a request that arrives after a failover of the destination', () => {
     };
     await stage.copy('1', ['anna', 'dan']);
     expect([stage.west.values(), stage.west.values('dan')]).toEqual([numbers(2), numbers(2)]);
+  });
+});
+
+describe('a receiver that expects one element for each segment', () => {
+  type Element = SegmentCopies<Batch>;
+  const bySegment = (elements: Element[]) => [...new Map(elements.map((one) => [one.segmentId, one])).values()];
+
+  it.each<[string, (elements: Element[]) => Element[], boolean]>([
+    ['reads the window for the producer of the request', (elements) => elements, true],
+    ['decides on the elements in another order', (elements) => elements.toReversed(), false],
+    ['keeps the last element for each segment', bySegment, false],
+    ['keeps the first element for each segment', (elements) => bySegment(elements.toReversed()), false],
+  ])('gets the copies of a child if it %s', async (_, select, usesRequest) => {
+    const stage = newStage();
+    const { west } = stage;
+    stage.faults.store = async (request) =>
+      select(copiesBySegment(request)).map((copies) => {
+        const { segmentId } = copies;
+        const producer = usesRequest ? request.producer : copies.producer;
+        const key = `${segmentId} ${producer}`;
+        const segment = { createdAtMs: west.segment(segmentId).createdAtMs, isSealed: false };
+        const { batches, snapshot, response } = admitCopies(copies, segment, west.rows.windows.get(key)?.snapshot);
+        for (const batch of batches) west.append(segmentId, batch);
+        if (snapshot) west.rows.windows.set(key, { segmentId, producer, snapshot });
+        return response;
+      });
+    const loop = stage.start();
+    await stage.copy('0');
+    stage.east.reshape(HALVES);
+    await stage.copy('1');
+    expect([west.values(), loop.status().isCaughtUp]).toEqual([numbers(2), true]);
+    expect(stage.codes().filter((code) => code !== 'callFailed')).toEqual([]);
   });
 });
 
