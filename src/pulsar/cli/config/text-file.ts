@@ -15,9 +15,9 @@ export function readTextFile(file: string): string {
   return read(file, validText);
 }
 
-/** Like `readTextFile`, but accepts any bytes, because tools write names in other encodings between the blocks of a PEM file. */
+/** Like `readTextFile`, but accepts any bytes between the blocks of a PEM file, because tools write names there in other encodings. */
 export function readPemFile(file: string): string {
-  return read(file, legacyHookDecode);
+  return read(file, pemText);
 }
 
 function read(file: string, decode: (bytes: Buffer) => string): string {
@@ -45,6 +45,12 @@ function bytesOf(file: string): Buffer {
   } finally {
     closeSync(handle);
   }
+}
+
+function pemText(bytes: Buffer): string {
+  const text = legacyHookDecode(bytes);
+  if (!text.includes('\0') || text.includes('-----BEGIN ')) return text;
+  throw new Error('it has zero bytes, like DER or UTF-16 without a byte order mark; save the file as PEM in UTF-8');
 }
 
 function validText(bytes: Buffer): string {
