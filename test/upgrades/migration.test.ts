@@ -99,6 +99,24 @@ describe('a migration', () => {
     expect(await drain(await topic.subscribe('billing'))).toEqual([3, 4]);
   });
 
+  it('keeps the chunked messages that a window has only in part', async () => {
+    const offer = { producer: 'own', position: at('7:5'), completeTo: at('7:2'), incomplete: [at('7:3')] };
+    const topic = await migrated(await stored((before) => before.append(0, entryOf(3), offer)));
+    expect((await topic.copyStore().segment(0))?.window.incomplete).toEqual({ own: ['7:3'] });
+  });
+
+  it.each([true, false])('vouches for a subscription only if no segment was deleted: %s', async (isWhole) => {
+    const options = await stored(async (before) => {
+      await change(before, (now) => old.splitSegment(now, 0, { nowMs: 3_000 }));
+      await before.append(1, entryOf(3));
+      await before.lockSubscription('billing').acknowledge(1, { upTo: at('1:0'), entries: [] });
+      if (!isWhole) await change(before, (now) => old.pruneSegment(now, 0));
+    });
+    await migrateStore(options);
+    const { roles } = (await brokerIn(options.to)).broker.subscriptions('orders');
+    expect(await roles?.provenance('billing')).toMatchObject({ isProcessed: isWhole });
+  });
+
   it('lets a window with more old sources than a storage keeps take new ones after an hour', async () => {
     const sourceRange = { start: 0, end: 0xffff };
     const offer = { position: at('7:1'), sourceRange };
@@ -181,7 +199,9 @@ describe('a call after the migration', () => {
     const before = await store.topic({ topic: 'orders', cluster });
     await migrateStore(options);
     await before.append(0, entryOf(3));
-    await expect(migrateStore(options)).rejects.toMatchObject(refusal('invalidState', /has changed since.*newer data/));
+    await expect(migrateStore(options)).rejects.toMatchObject(
+      refusal('invalidState', /has changed since.*remove this call.*lacks/),
+    );
     expect(await drain(await topic.subscribe('billing'))).toEqual([0, 1, 2]);
     await store.close();
     expect(await drain(await (await migrated({ ...options, to: newPath() })).subscribe('billing'))).toEqual(upTo(4));

@@ -73,6 +73,14 @@ describe('the last release', () => {
       expect(old.CLUSTER_ROLES.parse(CLUSTER_ROLES.format(roles))).toEqual(ROLES);
   });
 
+  it('finds in the heartbeat of today that it may share cursor writes', async () => {
+    const open = newStateTopic();
+    const [state, peer] = [open(old.StateTopic, 'old'), open(StateTopic, 'new')];
+    for (const one of [state, peer]) one.join(STORE);
+    await expect.poll(() => state.membersOf(STORE)).toHaveLength(2);
+    expect(Reflect.get(state, 'fold').members.get('new')).toMatchObject({ readsShared: true });
+  });
+
   it.each([
     ['old', old.StateTopic, StateTopic],
     ['new', StateTopic, old.StateTopic],

@@ -124,7 +124,7 @@ function checkSame({ path }: HeldFolder, begun: Progress, call: Progress): void 
   if (begun.cluster !== call.cluster)
     refuse('to', path, `it has the topics of cluster ${show(begun.cluster)}. Give each cluster a folder of its own`);
   const remedy = begun.isDone
-    ? 'It may have newer data of its own. To go on with it as it is, remove this call. Otherwise, migrate into a new folder'
+    ? 'To go on with it as it is, remove this call. Migrate into a new folder only if no program has used this one, because a new one lacks its later messages'
     : 'It has no data of its own. Stop the program that uses `openStore`, delete the new folder, and migrate again';
   if (begun.version !== call.version) {
     const source = begun.from === call.from ? 'which has changed since' : `and ${show(call.from)} has other data`;
