@@ -11,8 +11,8 @@ export interface SegmentIdentity {
 }
 
 /**
- * Returns the identity that the replicator passes to a remote. In the first release, that argument was the segment id. So the
- * identity converts to its id, and a host that puts it into a producer name still gets one name for each segment.
+ * Returns the identity that the replicator passes to a remote. It converts to its id, because a host can put it into a producer name by
+ * mistake. With `[object Object]` there, all segments would share a name, and their copies would be dropped as duplicates.
  */
 export function segmentIdentity(segmentId: number, createdAtMs: number): SegmentIdentity {
   return Object.defineProperties(
