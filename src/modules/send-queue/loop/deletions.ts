@@ -67,6 +67,8 @@ export class Deletions<Data, Message> {
       return;
     }
     const copied = await this.#copied(run, ({ all }) => isAfter(upTo, all));
+    // A run that has ended reports nothing, so the next reader must judge this gap again.
+    if (run.isOver) return;
     if (isAfter(upTo, copied.all)) {
       const problem = isAfter(upTo, copied.some)
         ? 'before the destination had them all. Some messages are missing'
@@ -95,6 +97,7 @@ export class Deletions<Data, Message> {
     const copied = await this.#copied(run, isLoss);
     // A second loop can have passed the gap, which it then had to judge.
     const isPassed = isAfter(copied.all, seen) && (await this.#hasBatchUpTo(run, copied.all));
+    if (run.isOver) return;
     if (isLoss(copied) && !isPassed) {
       const found = `${textOf(seen)} is gone before the loop has released it, unless a restore has removed it`;
       const problem = `if it had any: ${found}. Some messages can be missing. For an exact report, let read return deletedUpTo`;

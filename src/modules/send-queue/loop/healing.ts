@@ -120,8 +120,9 @@ export function giveUpAncestors<Data, Message>(
   const kept: InheritedClaim[] = [];
   for (const { producer, range, upTo } of lost) {
     const copies = `copies of ${producer} up to ${textOf(upTo)}, for the keys ${formatRange(range)}`;
-    const problem = `the destination has lost ${copies}: ${RESTORED}. The source has pruned that segment, and perhaps earlier ones`;
-    run.report('trimmed', `${problem}. ${ADVICE}`);
+    const problem = `the destination no longer shows ${copies}: ${RESTORED}. The source has pruned that segment, and perhaps earlier ones`;
+    // A claim covers a whole segment of the destination, so these keys need not have had a message.
+    run.report('trimmed', `${problem}. Some messages can be missing. ${ADVICE}`);
     kept.push(...view.evidenceOf(producer, range).map((claim) => ({ ...claim, producer })));
   }
   const intact = source.progress.current.inherited.filter((claim) => !lost.includes(claim));

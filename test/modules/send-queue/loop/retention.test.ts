@@ -271,7 +271,7 @@ describe('a segment that is pruned before it is drained', () => {
     await stage.pass(11_000);
     expect(stage.reports.map(({ message }) => message)).toEqual([
       expect.stringContaining('pruned this segment'),
-      expect.stringContaining('has lost copies of pulsar.repl.east.0@1000'),
+      expect.stringContaining('no longer shows copies of pulsar.repl.east.0@1000'),
     ]);
   });
 });
