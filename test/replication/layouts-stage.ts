@@ -1,93 +1,13 @@
 import { formatShape, shapeOf } from '../../src/modules/join-lattice/index.js';
 import { createLayout } from '../../src/modules/layout/index.js';
-import { Tasks } from '../../src/modules/tasks/index.js';
-import { Layouts } from '../../src/replication/layouts/index.js';
-import { Link } from '../../src/replication/link/index.js';
-import { receiverWith } from '../../src/replication/receiver/index.js';
+import { bucketHash, cutRange, FULL_RANGE, hashKey, segmentHash } from '../../src/modules/ring/index.js';
+import { replicateCluster } from '../../src/replication/index.js';
 import { VirtualTime } from '../support/virtual-time.js';
 import { MemoryStore } from './memory-store.js';
 
-class Clock extends Tasks {
-  report(code, problem, facts) {
-    return this.deliver({ code, message: `${problem} ${facts.cause}`, ...facts });
-  }
-  failAlone() {}
-  untilEnd(work) {
-    return Promise.race([
-      work,
-      this.done.then(() => {
-        throw new Error('ended');
-      }),
-    ]);
-  }
-}
-function replicateCluster(store, peers, o) {
-  const clock = new Clock(o);
-  clock.keepTime();
-  const links = new Map(
-    Object.entries(peers).map(([to, { send }]) => [
-      to,
-      new Link({
-        from: o.cluster,
-        to,
-        send,
-        sizeOf: () => 1,
-        maxRequestBytes: 2e6,
-        clock,
-        onState() {},
-        onUnreachable() {},
-      }),
-    ]),
-  );
-  const seen = new Map();
-  const wake = (name) => {
-    const f = store.factsOf(name);
-    const id = { name, generation: f.generation };
-    const old = seen.get(name);
-    if (old && (!f.exists || old.generation !== f.generation)) {
-      layouts.onGone({ name, generation: old.generation });
-      seen.delete(name);
-    }
-    if (!f.exists) return;
-    if (seen.get(name)?.layout !== f.layout) layouts.onTopic(id, f.layout);
-    seen.set(name, f);
-    for (const [peer, link] of links)
-      if (link.state === 'connected')
-        link.check(id, []).then((d) => d.type === 'described' && layouts.onDescribed(id, f.layout, peer, d));
-  };
-  const layouts = new Layouts({
-    store,
-    cluster: o.cluster,
-    caps: o.caps ?? { maxSegments: 64, maxEntryBucketsPerSegment: 16 },
-    now: o.now,
-    clock,
-    exchange: (peer, topic, state) => links.get(peer)?.exchange(topic, state),
-    isDrained: () => true,
-    onChanged: wake,
-  });
-  layouts.setPeers([...links.keys()]);
-  clock.start(async () => {
-    for (; ; await clock.sleep(5000)) {
-      await clock.sleep(100);
-      for (const name of store.snapshot().topics.keys()) wake(name);
-    }
-  });
-  return {
-    done: clock.done,
-    wake,
-    receive: receiverWith(store, o, { onExchange: (...a) => layouts.onExchange(...a) }),
-    changeLayout: (...a) => layouts.changeLayout(...a),
-    pruneSegments: (...a) => layouts.pruneSegments(...a),
-    removePeer: async (p) => {
-      links.delete(p);
-      layouts.setPeers([...links.keys()]);
-    },
-    topicStatus: (n) => ({ convergence: layouts.convergenceOf(n) }),
-    status: () => ({ peers: [...links.keys()].map((peer) => ({ peer, convergence: layouts.countsOf(peer) })) }),
-  };
-}
-
-export const START_MS = 1_800_000_000_000;
+const START_MS = 1_800_000_000_000;
+/** A batch is the list of its messages. */
+const FORMAT = { sizeOf: (batch) => batch.length, decode: (batch) => batch, encode: (messages) => messages };
 
 /** Clusters that all send to each other, on virtual time. Each has the topic `t`, with one bucket in each segment. */
 export function layoutStage(names, { boundaries = [], stores = {}, options = {} } = {}) {
@@ -95,6 +15,7 @@ export function layoutStage(names, { boundaries = [], stores = {}, options = {} 
   const clusters = {};
   /** The exchanges that have reached a cluster. */
   const exchanges = [];
+  let nextNumber = 0;
 
   function cluster(name) {
     let stop = new AbortController();
@@ -116,6 +37,25 @@ export function layoutStage(names, { boundaries = [], stores = {}, options = {} 
       convergence: (topic = 't') => self.replication.topicStatus(topic)?.convergence,
       counts: (peer) => self.replication.status().peers.find((status) => status.peer === peer).convergence,
       codes: () => self.reports.map(({ code }) => code),
+      /** In the order of the segment ids, in which a parent comes before its children. */
+      messages: (topic = 't') => self.store.data(topic).flat(),
+      /** Writes one message for each key, in one batch for each bucket. */
+      produce(keys, topic = 't') {
+        const { generation, layout } = self.store.factsOf(topic);
+        const messages = keys.map((key) => {
+          const hashes = { segmentHash: segmentHash(hashKey(key)), bucketHash: bucketHash(hashKey(key)) };
+          return { key, ...hashes, origin: name, generation, number: nextNumber++ };
+        });
+        for (const { segmentId, range, entryBucketSplits } of layout.active) {
+          for (const { start, end } of cutRange(FULL_RANGE, entryBucketSplits)) {
+            const batch = messages
+              .filter((message) => message.segmentHash >= range.start && message.segmentHash <= range.end)
+              .filter((message) => message.bucketHash >= start && message.bucketHash <= end);
+            if (batch.length > 0) self.store.produce(topic, batch, segmentId, { min: start, max: end });
+          }
+        }
+        self.replication.wake(topic);
+      },
       stop() {
         stop.abort();
         self.isDown = true;
@@ -167,4 +107,3 @@ export function layoutStage(names, { boundaries = [], stores = {}, options = {} 
     },
   };
 }
-const FORMAT = {};

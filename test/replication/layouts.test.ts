@@ -185,6 +185,16 @@ describe('a requested merge', () => {
     expect(stage.shapes()).toEqual(Array(3).fill('0/1 8000/1'));
   });
 
+  it('happens after a restart of all clusters, although no cluster had heard of the other request', async () => {
+    const stage = layoutStage(TWO, HALVES);
+    for (const one of stage.all) one.isDown = true;
+    for (const one of stage.all) await one.change(MERGE);
+    for (const one of stage.all) one.stop();
+    await stage.pass(1_000);
+    for (const one of stage.all) one.start();
+    await agree(stage, '0/1');
+  });
+
   it('is in the status while it waits, and can be withdrawn', async () => {
     const stage = layoutStage(TWO, HALVES);
     await stage.east.change(MERGE);
