@@ -6,7 +6,7 @@ import { createLayout, formatLayout, type Layout, parseLayout, splitSegment } fr
 import { type ReceiverHooks, receiverWith } from '../../src/replication/receiver/index.js';
 import { layoutOf } from '../../src/replication/records.js';
 import { creationOf, formatRequest, type LoadedJob, parseResponse, runsOf } from '../../src/replication/wire/index.js';
-import { copiesOf, describeJob, PRODUCER, storeJob } from './jobs.js';
+import { ALL_KEYS, copiesOf, describeJob, PRODUCER, storeJob } from './jobs.js';
 import { MemoryStore, type MemoryStoreOptions } from './memory-store.js';
 
 function west(options: MemoryStoreOptions<string> = {}, hooks: ReceiverHooks = {}) {
@@ -46,6 +46,21 @@ describe('the copies at a receiver', () => {
     const answers = await ask(storeJob('t', copiesOf(['b', 'c'], 1)), storeJob('t', copiesOf(['d', 'e'], 3)));
     expect(answers).toMatchObject([{ answers: ['partial'] }, { answers: ['gap'] }]);
     expect(store.data('t')).toEqual(['a', 'b']);
+  });
+
+  it('the first copies of a segment are refused until the last copy of its ancestor is there', async () => {
+    const { store, ask } = west();
+    store.create('t');
+    const ancestors = [{ producer: PRODUCER, range: ALL_KEYS, upTo: '1:1' }];
+    const copies = copiesOf(['c', 'd']).map((copy, i) =>
+      i > 0 ? copy : { ...copy, offer: { ...copy.offer, ancestors } },
+    );
+    const ofChild = storeJob('t', copies, { request: { producer: 'pulsar.repl.east.1' } });
+    await ask(storeJob('t', copiesOf(['a'])));
+    expect(await ask(ofChild)).toMatchObject([{ answers: ['gap', 'gap'] }]);
+    await ask(storeJob('t', copiesOf(['b'], 1)));
+    expect(await ask(ofChild)).toMatchObject([{ answers: ['stored', 'stored'] }]);
+    expect(store.data('t')).toEqual(['a', 'b', 'c', 'd']);
   });
 
   it('any order of overlapping runs stores the beginning of the source, each batch once', async () => {

@@ -10,6 +10,7 @@ import {
   type RequestedCopy,
   type SegmentCopies,
 } from '../../modules/send-queue/index.js';
+import { windowKey } from '../records.js';
 import type { Run, StoreJob } from '../wire/index.js';
 
 /** A run with its batches. */
@@ -66,23 +67,27 @@ function endsOf<Data>(run: Run, data: LoadedRun<Data>): RequestedCopy<LoadedRun<
   ];
 }
 
-/** Decides on the first `count` runs. `stored` has the windows of the job's producer, by segment id. */
+/** Decides on the first `count` runs. `stored` has the window for each element of `bySegment`, by its key. */
 export function admitRuns<Data>(
   checked: CheckedRuns<Data>,
   count: number,
   layout: Layout,
-  stored: ReadonlyMap<number, DedupSnapshot | undefined>,
+  stored: ReadonlyMap<string, DedupSnapshot | undefined>,
 ): RunsAdmission {
   const answers = new Array<CopyAnswer>(count);
   const windows = new Map<number, DedupSnapshot>();
   let firstPartial = count;
+  // An element without copies checks the window of an ancestor for the element that follows it.
   for (const group of checked.bySegment) {
     const { segmentId } = group;
     const copies = group.copies.filter(({ data }) => data.index < count);
-    if (copies.length === 0) continue;
     const segment = layout.segments.get(segmentId);
     const state = segment && { createdAtMs: segment.createdAtMs, isSealed: segment.state === 'sealed' };
-    const { snapshot, response } = admitCopies({ ...group, copies }, state, stored.get(segmentId));
+    const { snapshot, response } = admitCopies(
+      { ...group, copies },
+      state,
+      stored.get(windowKey(segmentId, group.producer)),
+    );
     if (snapshot !== undefined) windows.set(segmentId, snapshot);
     for (const [i, { data: run }] of copies.entries()) {
       const answer = response.answers[i] as CopyAnswer;

@@ -22,10 +22,11 @@ export async function storeCopies<Data>(
     const refusal = refusalOf(facts, job.generation);
     if (refusal !== undefined) return refusal;
     const layout = layoutOf(facts);
-    const windows = new Map<number, DedupSnapshot | undefined>();
-    for (const { segmentId } of checked.bySegment) {
-      if (layout.segments.get(segmentId)?.state !== 'active') continue;
-      windows.set(segmentId, (await readRecord(topic, windowKey(segmentId, producer))) as DedupSnapshot | undefined);
+    const windows = new Map<string, DedupSnapshot | undefined>();
+    for (const element of checked.bySegment) {
+      if (layout.segments.get(element.segmentId)?.state !== 'active') continue;
+      const key = windowKey(element.segmentId, element.producer);
+      windows.set(key, (await readRecord(topic, key)) as DedupSnapshot | undefined);
     }
 
     const ofAll = admitRuns(checked, checked.runs.length, layout, windows);
