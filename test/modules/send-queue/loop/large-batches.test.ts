@@ -169,6 +169,21 @@ describe('a batch that the link cannot carry', () => {
   });
 });
 
+describe('a batch that the destination keeps refusing', () => {
+  it('is named, is sent ever more rarely, and passes within five minutes of a fix', async () => {
+    const stage = newStage();
+    stage.east.produce(['anna'], '0', 300_000);
+    proxy(stage, 100_000);
+    stage.start();
+    await stage.pass(1_200_000);
+    expect(await stage.count('store', () => stage.pass(900_000))).toBeLessThanOrEqual(4);
+    expect(stage.reports.at(-1)).toMatchObject({ code: 'callFailed', upTo: expect.any(String) });
+    delete stage.faults.store;
+    await stage.pass(301_000);
+    expect(stage.west.values()).toEqual(['0']);
+  });
+});
+
 describe('an outage', () => {
   async function rebatchedAfter(failures: number, messageBytes: number, responseMs: number) {
     const stage = newStage();

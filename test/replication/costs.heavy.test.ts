@@ -1,0 +1,26 @@
+import { describe, expect, it } from 'vitest';
+import { busyTopicsAndOutage, heldBytes, idleTopicsAndFailover, topicsOn } from './loads.js';
+import { newStage } from './stage.js';
+
+describe('the costs of a large cluster', { timeout: 1_800_000 }, () => {
+  it('10,000 idle topics stay within the budget, and a failover is healed on all of them', async () => {
+    await idleTopicsAndFailover(10_000);
+  });
+
+  it('1,000 busy topics and a peer that is down for ten minutes cost few requests and reports, and do not delay the other peer', async () => {
+    await busyTopicsAndOutage(1_000, 10, 10);
+  });
+
+  it('more backlogs than there can be loops take turns, within the limit on memory', async () => {
+    const { east, west, pass } = newStage(['east', 'west']);
+    const names = topicsOn(east, 1_500);
+    const batch = 'x'.repeat(50_000);
+    for (const name of names) for (let i = 0; i < 50; i++) east.store.produce(name, batch);
+    east.start({}, { west: east.peer('west', { maxBytesPerSecond: 10e6 }) });
+    for (let second = 0; second < 30; second++) {
+      await pass(1_000);
+      expect(heldBytes(east, names, 'west')).toBeLessThanOrEqual(64 * 2 ** 20);
+    }
+    expect(names.filter((name) => west.store.data(name).length === 0)).toEqual([]);
+  });
+});

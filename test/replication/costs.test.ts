@@ -1,0 +1,79 @@
+import { describe, expect, it } from 'vitest';
+import { busyTopicsAndOutage, heldBytes, idleTopicsAndFailover, quietTopicBesideBacklogs, topicsOn } from './loads.js';
+import { newStage } from './stage.js';
+
+describe('the costs of a cluster', () => {
+  it('idle topics stay within the budget of calls and requests, and a failover is healed on all of them', async () => {
+    await idleTopicsAndFailover(100);
+  });
+
+  it('a peer that is down costs few requests and reports and no memory, and does not delay the other peer', async () => {
+    await busyTopicsAndOutage(20, 1, 2);
+  });
+
+  it.each([100_000, 1_000_000])(
+    'a quiet topic passes 100 backlogs of batches of %i bytes within a second',
+    async (bytes) => {
+      expect(await quietTopicBesideBacklogs(100, bytes)).toBeLessThanOrEqual(64 * 2 ** 20);
+    },
+  );
+
+  it('a dead or paused peer costs no reads', async () => {
+    const { east, west, pass, settle } = newStage(['east', 'west', 'north']);
+    const names = topicsOn(east, 5);
+    const replication = east.start();
+    await pass(1_000);
+    west.isDown = true;
+    await settle(replication.pause('north'));
+    await pass(10_000);
+    const reads = east.store.calls.get('read');
+    for (const name of names) east.produce(name, 'a');
+    await pass(60_000);
+    expect(east.store.calls.get('read')).toBe(reads);
+  });
+
+  it.each([3_000, 90_000, 500_000])(
+    'the limit on memory holds for batches of %i bytes, and a slow peer starves no other',
+    async (bytes) => {
+      const { east, west, north, pass } = newStage(['east', 'west', 'north']);
+      const names = topicsOn(east, 40);
+      const batch = 'x'.repeat(bytes);
+      for (const name of names) for (let i = 0; i < 5; i++) east.store.produce(name, batch);
+      east.to('west').delayMs = 100;
+      east.start({ maxBytesInFlight: 400_000 });
+      await pass(1_000);
+      expect(names.flatMap((name) => north.store.data(name)).length).toBe(200);
+      for (let i = 0; i < 50; i++) {
+        expect(heldBytes(east, names, 'west')).toBeLessThanOrEqual(bytes > 100_000 ? bytes + 256 : 200_000);
+        await pass(1_000);
+      }
+      expect(names.flatMap((name) => west.store.data(name)).length).toBe(200);
+    },
+  );
+
+  it('a call that waits for the rate of its link is not overdue', async () => {
+    const { east, west, pass } = newStage(['east', 'west']);
+    const names = topicsOn(east, 10);
+    for (const name of names) for (let i = 0; i < 200; i++) east.store.produce(name, 'x'.repeat(1_000));
+    east.start({}, { west: east.peer('west', { maxBytesPerSecond: 5_000 }) });
+    await pass(300_000);
+    expect(names.flatMap((name) => west.store.data(name)).length).toBeCloseTo(1_500, -2);
+    expect(east.reports).toEqual([]);
+  });
+
+  it('a store that is down draws few reports, however many topics it has', async () => {
+    const { east, west, pass } = newStage(['east', 'west']);
+    const names = topicsOn(east, 50);
+    east.start();
+    await pass(1_000);
+    east.store.before = () => Promise.reject(new Error('down'));
+    for (const name of names) east.produce(name, 'a');
+    await pass(50_000);
+    expect(east.reports.length).toBeLessThanOrEqual(15);
+    expect(east.replication.status().health).toBe('unhealthy');
+    east.store.before = undefined;
+    await pass(15_000);
+    expect(names.flatMap((name) => west.store.data(name)).length).toBe(50);
+    expect(east.replication.status().health).toBe('healthy');
+  });
+});
