@@ -159,11 +159,13 @@ describe('the record of a cluster', () => {
   it('is not written while nothing changes', async () => {
     const { start, pass, east: store } = operatorStage();
     const first = start();
+    await pass(SECOND);
+    const writes = store.calls.get('saveState');
     await pass(MINUTE);
     first.crash();
     start();
     await pass(MINUTE);
-    expect(store.calls.get('saveState')).toBe(1);
+    expect(store.calls.get('saveState')).toBe(writes);
   });
 
   it('makes the health bad if it does not answer, and the end then rejects an operation', async () => {
@@ -316,7 +318,7 @@ describe('the status', () => {
     expect(east.status()).toMatchObject({ health: 'healthy', peers: [{ state: 'connected', lagMs: 0 }] });
     network.isDown = true;
     await pass(20 * SECOND);
-    expect(east.status()).toMatchObject({ health: 'unhealthy', problems: [expect.stringContaining('refused')] });
+    expect(east.status()).toMatchObject({ health: 'unhealthy', problems: [expect.stringContaining('west is down')] });
     network.isDown = false;
     await pass(20 * SECOND);
     expect(east.status().health).toBe('healthy');

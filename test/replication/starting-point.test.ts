@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { createLayout, splitSegment } from '../../src/modules/layout/index.js';
+import { createLayout, pruneSegment, splitSegment } from '../../src/modules/layout/index.js';
+import type { TopicReads } from '../../src/replication/index.js';
 import { fail, hang, MINUTE, operatorStage, SECOND } from './operator-stage.js';
 
 const LATEST = { startAt: 'latest' } as const;
@@ -248,5 +249,65 @@ describe("a peer with startAt: 'latest'", () => {
     await run(east.resume('west'));
     await pass(10 * SECOND);
     expect(west.data('a')).toEqual(['old']);
+  });
+});
+
+describe('a new peer at the earliest message', () => {
+  it('gets what exists, and only a deletion after its join is a loss', async () => {
+    const { start, produce, pass, east: store, west, network, reports } = operatorStage();
+    store.trim('a', produce('a', 'deleted').position);
+    produce('a', '1');
+    const lost = produce('b', 'lost');
+    network.isDown = true;
+    const east = start();
+    await pass(SECOND);
+    store.trim('b', lost.position);
+    network.isDown = false;
+    await pass(20 * SECOND);
+    const losses = reports.filter(({ code }) => code === 'trimmed').map(({ topic }) => topic);
+    expect([west.data('a'), losses, east.statusOf().losses]).toEqual([['1'], ['b'], 1]);
+  });
+
+  it('gets no report of a segment that was pruned before its join', async () => {
+    const { start, pass, east: store, sent, now, codes } = operatorStage();
+    const first = createLayout({ segments: 1, buckets: 1, nowMs: now() });
+    store.create('a', pruneSegment(splitSegment(first, 0, { nowMs: now() }), 0));
+    store.produce('a', '1', 1);
+    start();
+    await pass(10 * SECOND);
+    expect([sent, codes()]).toEqual([['1'], []]);
+  });
+
+  it('gets a batch that lies before a deleted one', async () => {
+    const { start, produce, pass, east: store, sent } = operatorStage();
+    produce('a', '1');
+    const deleted = produce('a', 'deleted').position;
+    produce('a', '3');
+    const { topic, transaction } = { topic: store.topic.bind(store), transaction: store.transaction.bind(store) };
+    const compacted = <Reads extends TopicReads<string>>(reads: Reads): Reads => ({
+      ...reads,
+      async read(segmentId, after, limit) {
+        const { batches } = await reads.read(segmentId, after, { ...limit, maxBatches: 3 });
+        const kept = batches.filter(({ data }) => data !== 'deleted');
+        return { batches: kept.slice(0, limit.maxBatches), deletedUpTo: deleted };
+      },
+    });
+    store.topic = (name) => compacted(topic(name));
+    store.transaction = (name, work) => transaction(name, (writes) => work(compacted(writes)));
+    start();
+    await pass(10 * SECOND);
+    expect(sent).toEqual(['1', '3']);
+  });
+
+  it.each([
+    ['fail', 200, () => fail('no table')],
+    ['hang', 10, hang],
+  ])('joins although the reads of many topics %s', async (_, count, fault) => {
+    const { start, peer, run, east: store } = operatorStage();
+    for (let i = 0; i < count; i++) store.create(`bad${i}`);
+    store.before = (call) => call === 'read' && fault();
+    const east = start({});
+    await run(east.addPeer('west', peer('west')));
+    expect(east.status().problems.join()).not.toContain('join');
   });
 });

@@ -1,5 +1,5 @@
 /**
- * The work of one join in each topic. A topic whose start is fixed has the record `start/<peer>` with the id of that join, which is stored
+ * The work of one join in each topic. A topic whose start is fixed at the latest message has the record `start/<peer>` with the id of that join, which is stored
  * in one transaction with the progress of all its segments.
  */
 import type { SourcePosition } from '../../modules/entry/index.js';
@@ -8,11 +8,13 @@ import type { Segment } from '../../modules/layout/index.js';
 import { inTransaction, layoutOf, progressKey, readFacts, readRecord } from '../records.js';
 import type { TopicFacts, TopicReads, TopicWrites } from '../store.js';
 import { loadProgress, storeStart } from '../topics/index.js';
+import { deletedHistoryOf, lastPositionOf } from './bounds.js';
 import type { PeersContext } from './context.js';
-import { lastPositionOf } from './last-position.js';
 import type { Join } from './state.js';
 
 const VERSION = 1;
+/** A new peer waits so long for the look at the deleted history of one topic. */
+const LOOK_MS = 2_000;
 
 interface TopicStart {
   readonly facts: TopicFacts;
@@ -41,6 +43,7 @@ export class StartingPoints<Data> {
   /** A second call for a topic, also in a later process, changes nothing. */
   async prepare(name: string): Promise<void> {
     if (this.join.startAt === 'latest') return this.#change(name, (topic, facts) => this.#fix(name, topic, facts));
+    if (!this.join.isRejoin) return this.#passDeletedHistory(name);
     if ((await this.#lastJoinOf(this.context.store.topic(name))) === undefined) return;
     await this.#change(name, (topic, facts) => this.#forgetStart(topic, facts));
   }
@@ -52,6 +55,29 @@ export class StartingPoints<Data> {
     await this.#change(name, async (topic, facts) => {
       if (facts.generation === start.facts.generation) await this.#store(topic, facts, start);
     });
+  }
+
+  /**
+   * What was deleted before a peer first joined is no loss. This work only saves a report of it, so the join does not wait for a topic
+   * that fails or hangs. The loop of that topic reports the failure.
+   */
+  async #passDeletedHistory(name: string): Promise<void> {
+    const { store, clock } = this.context;
+    let isLate = false;
+    const pass = async () => {
+      const reads = store.topic(name);
+      const seen = await readFacts(reads);
+      if (!seen.exists || (await deletedHistoryOf(reads, layoutOf(seen))).length === 0) return;
+      await this.#change(name, async (topic, facts) => {
+        if (await this.#hasProgress(topic, facts)) return;
+        const history = await deletedHistoryOf(topic, layoutOf(facts));
+        // Once the peer has joined, a deletion can be a loss.
+        if (isLate) return;
+        for (const [segment, upTo] of history) await storeStart(topic, this.#pairOf(facts), segment, upTo);
+      });
+    };
+    await Promise.race([pass().catch(() => undefined), clock.sleep(LOOK_MS)]);
+    isLate = true;
   }
 
   async #fix(name: string, topic: TopicWrites<Data>, facts: TopicFacts): Promise<void> {

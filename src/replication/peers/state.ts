@@ -6,7 +6,7 @@ const VERSION = 1;
 const MAX_PAUSED_TOPICS = 1_000;
 const NAME = 'the record of loadState';
 
-/** A join that has work to do in each topic, and has not finished it. */
+/** A join has work to do in each topic. It is stored until that work is done. */
 export interface Join {
   /** Differs from the id of each earlier join under this name. */
   readonly id: string;
@@ -47,8 +47,7 @@ export function memberOf(state: ClusterState | undefined, name: string): Member 
 export function withPeer(state: ClusterState, name: string, startAt: Join['startAt'], nowMs: number): ClusterState {
   if (memberOf(state, name) !== undefined) return state;
   const isRejoin = state.formerPeers.includes(name);
-  const hasWork = isRejoin || startAt === 'latest';
-  const join = hasWork ? { id: `${state.revision}-${nowMs}`, startAt, isRejoin } : undefined;
+  const join = { id: `${state.revision}-${nowMs}`, startAt, isRejoin };
   const member = { name, join, isPaused: false, pausedTopics: [], skippedBatches: 0, losses: 0 };
   return { ...state, peers: [...state.peers, member], formerPeers: state.formerPeers.filter((one) => one !== name) };
 }
