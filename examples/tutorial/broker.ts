@@ -1,80 +1,92 @@
 /** The whole broker of one cluster. */
-import type { ManualOperation } from 'isthmus/core';
 import { formatShape, shapeOf } from 'isthmus/join-lattice';
-import type { ReplicationDestination, ReplicationStatus, TopicReplication } from 'isthmus/send-queue';
-import { acknowledge, consume, type Delivery, produce } from './clients.js';
-import { type LayoutPeer, layoutPeerOf, startController } from './controller.js';
-import type { Host } from './host.js';
+import type { ClusterStatus, ManualOperation, Receive } from 'isthmus/replication';
+import { acknowledge, type BatchId, consume, createTopic, type Delivery, deleteTopic, produce } from './clients.js';
+import type { Cluster } from './cluster.js';
 import type { Batch, Message } from './message.js';
-import { prune } from './prune.js';
-import { destinationOf } from './receive.js';
-import { deleteOldBatches } from './retention.js';
-import { replicate } from './send.js';
-import type { Topic } from './topic.js';
+import { type Host, type Peers, type Replication, replicate } from './replicate.js';
+import { deleteOldBatches, pruneSegments } from './retention.js';
 
-const PRUNE_MS = 500;
+/** The pause after each topic and each round. It keeps the cost of cleaning the same for any number of topics. */
+const CLEANING_PAUSE_MS = 250;
 /** A peer that is restored from a backup gets its lost copies again only while this cluster has them. */
 const RETENTION_MS = 7 * 24 * 3_600_000;
+/** `untilAllCopied` rejects after this time, before the timeout of its client. */
+const COPIED_TIMEOUT_MS = 8_000;
 
-/** The requests of other clusters. */
-export interface Peer extends ReplicationDestination<Batch>, LayoutPeer {}
+/** All requests. Each takes and returns JSON. */
+export interface Broker {
+  // The one request of the other clusters.
+  receive: Receive<Batch>;
 
-/** All requests: those of other clusters, of clients and of operators. Each takes and returns JSON. */
-export interface Broker extends Peer {
-  produce(messages: readonly Message[]): Promise<void>;
-  consume(): Promise<Delivery[]>;
-  acknowledge(batches: readonly { segmentId: number; index: number }[]): Promise<void>;
-  operate(operation: ManualOperation): Promise<void>;
-  status(): Promise<Status>;
+  // The requests of clients.
+  createTopic(topic: string): Promise<void>;
+  deleteTopic(topic: string): Promise<void>;
+  produce(topic: string, messages: readonly Message[]): Promise<void>;
+  consume(topic: string): Promise<Delivery[]>;
+  acknowledge(topic: string, batches: readonly BatchId[]): Promise<void>;
+
+  // The requests of operators.
+  changeLayout(topic: string, operation: ManualOperation): Promise<void>;
+  segments(topic: string): Promise<Segments>;
+  untilAllCopied(topic?: string): Promise<void>;
+  removePeer(peer: string): Promise<void>;
+  status(): Promise<ClusterStatus>;
 }
 
-export interface Status {
+export interface Segments {
   readonly shape: string;
   readonly activeIds: readonly number[];
   readonly sealedCount: number;
-  readonly destinations: readonly ({ readonly to: string } & ReplicationStatus)[];
 }
 
-export async function startBroker(host: Host, topic: Topic, peers: ReadonlyMap<string, Peer>): Promise<Broker> {
-  // 1. The controller comes first, because it completes a layout change that a crash has interrupted.
-  const controller = await startController(host, topic, peers);
+export function startBroker(host: Host, cluster: Cluster, peers: Peers): Broker {
+  // 1. Send this cluster's own messages to every other cluster.
+  const replication = replicate(host, cluster, peers);
 
-  // 2. Each cluster sends its own messages to every other cluster.
-  const replications = new Map([...peers].map(([to, peer]) => [to, replicate(host, topic, to, peer)]));
+  // 2. Delete what all readers have finished.
+  void keepCleaning(host, cluster, replication);
 
-  // 3. Delete what all readers have finished.
-  void keepPruning(host, topic, [...replications.values()]);
-
-  // 4. Answer requests.
+  // 3. Answer requests. `wake` tells isthmus of a change at once. Its polling would find the change too, but later.
   return {
-    ...destinationOf(topic),
-    ...layoutPeerOf(controller),
-    async produce(messages) {
-      await produce(topic, messages);
-      // The loops would find the new batches at their next poll anyway.
-      for (const replication of replications.values()) replication.wake();
-    },
-    consume: () => consume(topic),
-    acknowledge: (batches) => acknowledge(topic, batches),
-    operate: async (operation) => controller.operate(operation),
-    status: () => statusOf(topic, replications),
+    receive: replication.receive,
+
+    createTopic: (topic) => createTopic(cluster, topic).then(() => replication.wake(topic)),
+    deleteTopic: (topic) => deleteTopic(cluster, topic).then(() => replication.wake(topic)),
+    produce: (topic, messages) => produce(cluster, topic, messages).then(() => replication.wake(topic)),
+    consume: (topic) => consume(cluster, topic),
+    acknowledge: (topic, batches) => acknowledge(cluster, topic, batches),
+
+    changeLayout: (topic, operation) => replication.changeLayout(topic, operation),
+    segments: (topic) => segmentsOf(cluster, topic),
+    untilAllCopied: (topic) => replication.untilAllCopied({ topic, signal: AbortSignal.timeout(COPIED_TIMEOUT_MS) }),
+    removePeer: (peer) => replication.removePeer(peer),
+    status: async () => replication.status(),
   };
 }
 
-async function keepPruning(host: Host, topic: Topic, replications: readonly TopicReplication[]): Promise<void> {
-  while (!host.signal.aborted) {
-    await prune(topic, replications).catch(host.onError);
-    await deleteOldBatches(topic, replications, Date.now() - RETENTION_MS).catch(host.onError);
-    await host.wait(PRUNE_MS);
+async function keepCleaning(host: Host, cluster: Cluster, replication: Replication): Promise<void> {
+  // A failure must not end the cleaning, and the next round tries again.
+  function logFailure(error: unknown): undefined {
+    if (!host.signal?.aborted) console.error(`${cluster.name}: cleaning has failed: ${error}`);
+  }
+
+  while (!host.signal?.aborted) {
+    for (const topic of (await cluster.listTopics().catch(logFailure)) ?? []) {
+      if (host.signal?.aborted) return;
+      await pruneSegments(cluster, replication, topic).catch(logFailure);
+      await deleteOldBatches(cluster, replication, topic, Date.now() - RETENTION_MS).catch(logFailure);
+      await host.wait(CLEANING_PAUSE_MS);
+    }
+    await host.wait(CLEANING_PAUSE_MS);
   }
 }
 
-async function statusOf(topic: Topic, replications: ReadonlyMap<string, TopicReplication>): Promise<Status> {
-  const layout = await topic.layout();
+export async function segmentsOf(cluster: Cluster, topic: string): Promise<Segments> {
+  const layout = await cluster.topic(topic).layout();
   return {
     shape: formatShape(shapeOf(layout)),
     activeIds: layout.active.map(({ segmentId }) => segmentId),
     sealedCount: layout.segments.size - layout.active.length,
-    destinations: Array.from(replications, ([to, replication]) => ({ to, ...replication.status() })),
   };
 }

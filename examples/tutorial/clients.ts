@@ -1,36 +1,64 @@
-/** What the broker does for its own clients: producers, and one consumer. */
-import { planParts } from 'isthmus/re-batcher';
+/** What the broker does for its own clients: administrators, producers, and one consumer for each topic. */
+import { createLayout, type Layout, planParts } from 'isthmus/replication';
+import type { Cluster } from './cluster.js';
 import { decodeBatch, encodeBatch, type Message, withHashes } from './message.js';
-import type { Topic, TopicWriter } from './topic.js';
+import type { TopicWriter } from './topic.js';
 
 const ALL_HASHES = { start: 0, end: 0xffff };
 
-/** One batch, as the consumer gets it. */
-export interface Delivery {
+/** Names one batch of a topic. */
+export interface BatchId {
+  readonly generation: number;
   readonly segmentId: number;
   readonly index: number;
+}
+
+/** One batch, as the consumer gets it. */
+export interface Delivery extends BatchId {
   readonly messages: readonly Message[];
 }
 
-/** Stores messages as one batch for each segment and bucket. The re-batcher divides them, as it does for copies. */
-export function produce(topic: Topic, messages: readonly Message[]): Promise<void> {
-  return topic.transaction(async (writer) => {
-    const segments = { cluster: topic.cluster, active: (await writer.layout()).active };
+/** A new topic has one segment with one bucket. */
+export function newLayout(): Layout {
+  return createLayout({ segments: 1, buckets: 1, nowMs: Date.now() });
+}
+
+/** Does nothing if the topic exists, because a peer may have created it already. */
+export function createTopic(cluster: Cluster, name: string): Promise<void> {
+  return cluster.transaction(name, async (topic) => {
+    const { exists, generation } = await topic.facts();
+    if (!exists) await topic.create(generation, newLayout());
+  });
+}
+
+/** Deletes the topic on this cluster. The higher generation keeps the peers from bringing its messages back. */
+export function deleteTopic(cluster: Cluster, name: string): Promise<void> {
+  return cluster.transaction(name, async (topic) => {
+    const { exists, generation } = await topic.facts();
+    if (exists) await topic.delete(generation + 1);
+  });
+}
+
+/** Stores messages as one batch for each active segment and bucket. The re-batcher divides them, as it does for copies. */
+export function produce(cluster: Cluster, name: string, messages: readonly Message[]): Promise<void> {
+  return cluster.transaction(name, async (topic) => {
+    const segments = { cluster: cluster.name, active: (await topic.layout()).active };
     for (const part of planParts(messages.map(withHashes), ALL_HASHES, segments)) {
-      await writer.append(part.segmentId, encodeBatch(topic.cluster, part.messages));
+      await topic.append(part.segmentId, encodeBatch(part.messages), cluster.name);
     }
   });
 }
 
 /** Returns all unacknowledged batches. A layout lists parents before their children, which keeps each key in order. */
-export function consume(topic: Topic): Promise<Delivery[]> {
-  return topic.transaction(async (rows) => {
+export function consume(cluster: Cluster, name: string): Promise<Delivery[]> {
+  return cluster.transaction(name, async (topic) => {
+    const { generation } = await topic.facts();
     const deliveries: Delivery[] = [];
-    for (const segmentId of (await rows.layout()).segments.keys()) {
-      const { length } = await rows.segment(segmentId);
-      for (let index = await countAcknowledged(rows, segmentId); index < length; index++) {
-        const { batch } = await rows.batch(segmentId, index);
-        deliveries.push({ segmentId, index, messages: decodeBatch(batch) });
+    for (const segmentId of (await topic.layout()).segments.keys()) {
+      const { length } = await topic.segment(segmentId);
+      for (let index = await countAcknowledged(topic, segmentId); index < length; index++) {
+        const { batch } = await topic.batch(segmentId, index);
+        deliveries.push({ generation, segmentId, index, messages: decodeBatch(batch) });
       }
     }
     return deliveries;
@@ -38,19 +66,21 @@ export function consume(topic: Topic): Promise<Delivery[]> {
 }
 
 /** Acknowledges these batches, and all earlier batches of their segments. A repeated call changes nothing. */
-export function acknowledge(topic: Topic, batches: readonly { segmentId: number; index: number }[]): Promise<void> {
-  return topic.transaction(async (writer) => {
-    const { segments } = await writer.layout();
-    for (const { segmentId, index } of batches.filter((batch) => segments.has(batch.segmentId))) {
-      const { length } = await writer.segment(segmentId);
-      const isUnacknowledged = (await countAcknowledged(writer, segmentId)) <= index && index < length;
-      if (isUnacknowledged) await writer.write(`segment/${segmentId}/cursor/consumer`, index + 1);
+export function acknowledge(cluster: Cluster, name: string, batches: readonly BatchId[]): Promise<void> {
+  return cluster.transaction(name, async (topic) => {
+    const facts = await topic.facts();
+    for (const { generation, segmentId, index } of batches) {
+      // The topic or the segment of a batch can have been deleted since its delivery.
+      if (generation !== facts.generation || !facts.layout?.segments.has(segmentId)) continue;
+      const { length } = await topic.segment(segmentId);
+      const isUnacknowledged = (await countAcknowledged(topic, segmentId)) <= index && index < length;
+      if (isUnacknowledged) await topic.write(`segment/${segmentId}/cursor/consumer`, index + 1);
     }
   });
 }
 
 /** A deleted batch counts as acknowledged. */
-export async function countAcknowledged(rows: TopicWriter, segmentId: number): Promise<number> {
-  const cursor = (await rows.read<number>(`segment/${segmentId}/cursor/consumer`)) ?? 0;
-  return Math.max(cursor, await rows.firstIndex(segmentId));
+export async function countAcknowledged(topic: TopicWriter, segmentId: number): Promise<number> {
+  const cursor = (await topic.read<number>(`segment/${segmentId}/cursor/consumer`)) ?? 0;
+  return Math.max(cursor, await topic.firstIndex(segmentId));
 }

@@ -3,35 +3,51 @@
  * The peers send their own messages again when the cluster starts.
  */
 import { existsSync } from 'node:fs';
-import { openTopic } from './layout.js';
+import { newLayout } from './clients.js';
+import { Cluster, openCluster } from './cluster.js';
 import { lmdbStore } from './lmdb-store.js';
-import type { Batch } from './message.js';
-import { Topic } from './topic.js';
+import { FACTS, type TopicReader, type TopicWriter } from './topic.js';
 
 // 1. Read the arguments.
-const [cluster, folder, backupFolder] = process.argv.slice(2);
-if (!cluster || !folder || !backupFolder) throw new Error('usage: rebuild.ts CLUSTER NEW_FOLDER BACKUP_FOLDER');
+const [name, folder, backupFolder] = process.argv.slice(2);
+if (!name || !folder || !backupFolder) throw new Error('usage: rebuild.ts CLUSTER NEW_FOLDER BACKUP_FOLDER');
 if (existsSync(folder)) throw new Error(`${folder} exists: NEW_FOLDER must be a new folder`);
 if (!existsSync(backupFolder))
   throw new Error(`${backupFolder} does not exist: BACKUP_FOLDER must have the rows of a peer`);
 
-// 2. Collect the batches that came from the lost cluster. A layout lists parents first, which keeps each key in order.
-const backup = new Topic('backup', lmdbStore(backupFolder));
-if ((await backup.read('cluster')) === cluster) {
-  throw new Error(`${backupFolder} has the rows of ${cluster} itself: start ${cluster} on that folder instead`);
+// 2. Open the backup.
+const backup = new Cluster('backup', lmdbStore(backupFolder));
+if ((await backup.store.get('cluster')) === JSON.stringify(name)) {
+  throw new Error(`${backupFolder} has the rows of ${name} itself: start ${name} on that folder instead`);
 }
-const batches: Batch[] = [];
-for (const segmentId of (await backup.layout()).segments.keys()) {
-  const { length } = await backup.segment(segmentId);
-  for (let index = await backup.firstIndex(segmentId); index < length; index++) {
-    const { batch } = await backup.batch(segmentId, index);
-    if (batch.origin === cluster) batches.push(batch);
-  }
+if ((await backup.store.keys('segment/')).length > 0) {
+  throw new Error(`${backupFolder} has the rows of a broker for one topic: start its own cluster on that folder once`);
 }
 
-// 3. A new topic has one segment with one bucket, so each batch fits. With another origin, the batches count as copies, and are not sent.
-const topic = await openTopic(cluster, lmdbStore(folder));
-await topic.transaction(async (writer) => {
-  for (const batch of batches) await writer.append(0, { ...batch, origin: `${cluster} (lost)` });
-});
-console.log(`${folder} has ${batches.length} batches of ${cluster}`);
+// 3. Each name gets the generation that it has in the backup, also the name of a deleted topic.
+const cluster = await openCluster(name, lmdbStore(folder));
+let count = 0;
+for (const key of await backup.store.keys(FACTS)) {
+  const old = backup.topic(key.slice(FACTS.length));
+  const { exists, generation } = await old.facts();
+  await cluster.transaction(old.name, async (topic) => {
+    if (!exists) return topic.delete(generation);
+    await topic.create(generation, newLayout());
+    await takeOwnBatches(old, topic);
+  });
+}
+console.log(`${folder} has ${count} batches of ${name}`);
+
+/** A layout lists parents first, which keeps each key in order. The new topic has one segment with one bucket, so each batch fits. */
+async function takeOwnBatches(old: TopicReader, topic: TopicWriter): Promise<void> {
+  for (const segmentId of (await old.layout()).segments.keys()) {
+    const { length } = await old.segment(segmentId);
+    for (let index = await old.firstIndex(segmentId); index < length; index++) {
+      const { origin, batch } = await old.batch(segmentId, index);
+      if (origin !== name) continue;
+      // With another origin, the batch counts as a copy, and is not sent to the peers a second time.
+      await topic.append(0, batch, `${name} (lost)`);
+      count++;
+    }
+  }
+}

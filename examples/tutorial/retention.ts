@@ -1,36 +1,47 @@
-/** Deletes old batches from the start of each segment, if no reader needs them any more. */
-import { comparePositions } from 'isthmus/dedup-keys';
-import type { SourcePosition, TopicReplication } from 'isthmus/send-queue';
+/** Deletes the sealed segments and the old batches that neither the consumer nor a peer needs any more. */
+import { comparePositions } from 'isthmus/replication';
 import { countAcknowledged } from './clients.js';
-import type { Topic } from './topic.js';
+import type { Cluster } from './cluster.js';
+import type { Replication } from './replicate.js';
 
 /** For each segment and call. It keeps the transaction short. */
 const MAX_BATCHES = 1_000;
 
-/** Keeps each batch from the time `keepFromMs` on. `replications` must have a loop for each destination, also if it is down. */
-export function deleteOldBatches(
-  topic: Topic,
-  replications: readonly TopicReplication[],
-  keepFromMs: number,
-): Promise<void> {
-  return topic.transaction(async (writer) => {
-    for (const segmentId of (await writer.layout()).segments.keys()) {
-      // 1. The consumer must have acknowledged a batch.
-      const first = await writer.firstIndex(segmentId);
-      const limit = Math.min(await countAcknowledged(writer, segmentId), first + MAX_BATCHES);
-
-      // 2. The batch must be old, and each loop must allow it. The ledger id of a position is the time of its write.
-      const allowed = replications.map((replication) => replication.deletableUpTo(segmentId));
-      let end = first;
-      for (; end < limit; end++) {
-        const { position } = await writer.batch(segmentId, end);
-        if (position.ledgerId >= keepFromMs || !allowed.every((upTo) => includes(upTo, position))) break;
-      }
-      await writer.deleteBefore(segmentId, end);
-    }
-  });
+/** isthmus knows which sealed segments the peers have. It asks the broker whether the consumer has finished them too. */
+export async function pruneSegments(cluster: Cluster, replication: Replication, name: string): Promise<void> {
+  await replication.pruneSegments(name, ({ segmentId }) =>
+    cluster.transaction(name, async (topic) => {
+      const { length } = await topic.segment(segmentId);
+      return (await countAcknowledged(topic, segmentId)) === length;
+    }),
+  );
 }
 
-function includes(upTo: SourcePosition | undefined, position: SourcePosition): boolean {
-  return upTo !== undefined && comparePositions(position, upTo) <= 0;
+/** Deletes batches from the start of each segment, and keeps each batch from the time `keepFromMs` on. */
+export function deleteOldBatches(
+  cluster: Cluster,
+  replication: Replication,
+  name: string,
+  keepFromMs: number,
+): Promise<void> {
+  return cluster.transaction(name, async (topic) => {
+    const { generation, layout } = await topic.facts();
+    for (const segmentId of layout?.segments.keys() ?? []) {
+      // 1. isthmus says up to where no peer needs the batches.
+      const upTo = replication.deletableUpTo({ name, generation }, segmentId);
+      if (upTo === undefined) continue;
+
+      // 2. The consumer must have acknowledged a batch.
+      const first = await topic.firstIndex(segmentId);
+      const limit = Math.min(await countAcknowledged(topic, segmentId), first + MAX_BATCHES);
+
+      // 3. The batch must be old. The ledger id of a position is the time of its write.
+      let end = first;
+      for (; end < limit; end++) {
+        const { position } = await topic.batch(segmentId, end);
+        if (comparePositions(position, upTo) > 0 || position.ledgerId >= keepFromMs) break;
+      }
+      await topic.deleteBefore(segmentId, end);
+    }
+  });
 }

@@ -2,10 +2,10 @@
 import { setTimeout as wait } from 'node:timers/promises';
 import { SharedLimit } from 'isthmus';
 import { startBroker } from './broker.js';
-import type { Host } from './host.js';
+import { openCluster } from './cluster.js';
 import { connect, serverFor } from './http.js';
-import { openTopic } from './layout.js';
 import { lmdbStore } from './lmdb-store.js';
+import type { Host } from './replicate.js';
 
 // 1. Read the arguments.
 const [cluster = '', folder = '', ...members] = process.argv.slice(2);
@@ -21,15 +21,16 @@ if (!ports.has(cluster) || ![...ports.values()].every(Number.isInteger)) {
 // 2. Start the broker. It needs no shutdown, because it is safe to kill the process at any time.
 const host: Host = {
   wait,
-  onError: (error) => console.error(`${cluster}: ${error}`),
-  signal: new AbortController().signal,
+  onError: (report) => console.error(`${cluster}: ${report.code}: ${report.message}`),
   budget: new SharedLimit({ bytesPerSecond: 10_000_000 }),
   // A folder has no replica. Leave this line out if the stores of your clusters can fail over.
   maxReplicaLagMs: 0,
 };
 const others = [...ports].filter(([name]) => name !== cluster);
-const peers = new Map(others.map(([name, port]) => [name, connect(name, `http://127.0.0.1:${port}`)]));
-const broker = await startBroker(host, await openTopic(cluster, lmdbStore(folder)), peers);
+const peers = Object.fromEntries(
+  others.map(([name, port]) => [name, { send: connect(name, `http://127.0.0.1:${port}`).receive }]),
+);
+const broker = startBroker(host, await openCluster(cluster, lmdbStore(folder)), peers);
 
 // 3. Serve its requests.
 serverFor(cluster, broker).listen(ports.get(cluster), '127.0.0.1', () => console.log(`${cluster} is ready`));

@@ -1,71 +1,91 @@
-/** Tells `testBroker` how to run the broker. The test changes the layout and prunes by itself, so no controller runs. */
-import { applyShape } from 'isthmus/core';
-import type { ReplicationDestination } from 'isthmus/send-queue';
+/** Tells `testBroker` how to run the broker. The test decides when to prune, so this setup does not call `startBroker`. */
+import { type Shape, shapeOf } from 'isthmus/join-lattice';
+import { siblingBoundaries } from 'isthmus/merge-rule';
 import type { BrokerProcess, BrokerSetup, ConsumedBatch, OpenBroker } from 'isthmus/testing';
-import { acknowledge, consume, countAcknowledged, produce } from './clients.js';
-import { commitLayout, openTopic } from './layout.js';
-import type { Batch } from './message.js';
-import { prune } from './prune.js';
-import { destinationOf } from './receive.js';
-import { deleteOldBatches } from './retention.js';
-import { replicate } from './send.js';
+import { acknowledge, consume, countAcknowledged, createTopic, produce } from './clients.js';
+import { type Cluster, openCluster } from './cluster.js';
+import { type Replication, replicate } from './replicate.js';
+import { deleteOldBatches, pruneSegments } from './retention.js';
 import { memoryStore, type Store } from './store.js';
-import type { Topic } from './topic.js';
+
+const TOPIC = 'orders';
 
 /** What one cluster can ask of another. */
-type Requests = ReplicationDestination<Batch>;
+type Requests = Pick<Replication, 'receive'>;
 
 /** One cluster on an empty store. */
-export function setupOn(cluster: string, store: Store): BrokerSetup<Requests> {
+export function setupOn(name: string, store: Store): BrokerSetup<Requests> {
   let step: () => Promise<void> | undefined = () => undefined;
   const intercepted = withSteps(store, () => step());
   return {
-    open: async (process) => open(await openTopic(cluster, intercepted), process),
+    async open(process) {
+      const cluster = await openCluster(name, intercepted);
+      await createTopic(cluster, TOPIC);
+      return open(cluster, process);
+    },
     intercept(given) {
       step = given;
     },
   };
 }
 
-function open(topic: Topic, { peers, wait, onError, signal }: BrokerProcess<Requests>): OpenBroker<Requests> {
-  // Without a lag to wait for, a segment can be pruned as soon as it is replicated. Rare polls keep the test fast.
-  const host = { wait, onError, signal, maxReplicaLagMs: 0, pollMs: 500 };
-  const replications = [...peers].map(([to, peer]) => replicate(host, topic, to, peer));
-  const wake = () => {
-    for (const replication of replications) replication.wake();
-  };
+function open(cluster: Cluster, { peers, wait, onError, signal }: BrokerProcess<Requests>): OpenBroker<Requests> {
+  // Without a lag to wait for, a segment can be pruned as soon as it is replicated.
+  const host = { wait, onError, signal, maxReplicaLagMs: 0 };
+  const senders = Object.fromEntries([...peers].map(([name, peer]) => [name, { send: peer.receive }]));
+  const replication = replicate(host, cluster, senders);
   return {
-    requests: destinationOf(topic),
-    produce: (messages) => produce(topic, messages).then(wake),
-    consume: () => consumeWithSegments(topic),
-    backlog: () => replications.filter((replication) => !replication.status().isCaughtUp).length,
-    async reshape(shape) {
-      const layout = await topic.layout();
-      await commitLayout(topic, layout.epoch, applyShape(layout, shape, { nowMs: Date.now() }));
-      wake();
-    },
+    requests: { receive: replication.receive },
+    produce: (messages) => produce(cluster, TOPIC, messages).then(() => replication.wake(TOPIC)),
+    consume: () => consumeWithSegments(cluster),
+    backlog: () => replication.status().peers.filter(({ lagMs, topics }) => lagMs !== 0 || topics.copying > 0).length,
+    reshape: (shape) => askForShape(cluster, replication, shape),
     async prune() {
-      await prune(topic, replications);
-      await deleteOldBatches(topic, replications, Infinity);
+      await pruneSegments(cluster, replication, TOPIC);
+      await deleteOldBatches(cluster, replication, TOPIC, Infinity);
     },
-    expire: () => deleteConsumed(topic),
+    expire: () => deleteConsumed(cluster),
   };
 }
 
+/** A new boundary comes at once. An old boundary goes when the other clusters have asked for that too. */
+async function askForShape(cluster: Cluster, replication: Replication, { cells }: Shape): Promise<void> {
+  const layout = () => cluster.topic(TOPIC).layout();
+  const segmentAt = async (hash: number) => (await layout()).active.find(({ range }) => hash <= range.end);
+
+  // 1. Each cell of the shape gets a segment that begins there, and has its buckets.
+  for (const { range } of cells) {
+    const segment = await segmentAt(range.start);
+    if (segment === undefined || segment.range.start === range.start) continue;
+    await replication.changeLayout(TOPIC, { type: 'split', segmentId: segment.segmentId, at: [range.start] });
+  }
+  for (const { range, entryBucketSplits: splits } of cells) {
+    const segment = await segmentAt(range.start);
+    if (segment === undefined) continue;
+    await replication.changeLayout(TOPIC, { type: 'rebucket', segmentId: segment.segmentId, splits });
+  }
+
+  // 2. Ask to remove the other boundaries.
+  for (const boundary of siblingBoundaries(shapeOf(await layout()))) {
+    const isWanted = cells.some(({ range }) => range.start === boundary);
+    if (!isWanted) await replication.changeLayout(TOPIC, { type: 'merge', boundary });
+  }
+}
+
 /** This broker never deletes a batch before its copy. One that limits its disk does, and its `read` must then say so. */
-function deleteConsumed(topic: Topic): Promise<void> {
-  return topic.transaction(async (writer) => {
-    for (const segmentId of (await writer.layout()).segments.keys()) {
-      await writer.deleteBefore(segmentId, await countAcknowledged(writer, segmentId));
+function deleteConsumed(cluster: Cluster): Promise<void> {
+  return cluster.transaction(TOPIC, async (topic) => {
+    for (const segmentId of (await topic.layout()).segments.keys()) {
+      await topic.deleteBefore(segmentId, await countAcknowledged(topic, segmentId));
     }
   });
 }
 
 /** The test checks that each batch belongs in its segment. */
-async function consumeWithSegments(topic: Topic): Promise<ConsumedBatch[]> {
-  const deliveries = await consume(topic);
-  const { segments } = await topic.layout();
-  await acknowledge(topic, deliveries);
+async function consumeWithSegments(cluster: Cluster): Promise<ConsumedBatch[]> {
+  const deliveries = await consume(cluster, TOPIC);
+  const { segments } = await cluster.topic(TOPIC).layout();
+  await acknowledge(cluster, TOPIC, deliveries);
   return deliveries.map(({ segmentId, messages }) => {
     const segment = segments.get(segmentId);
     if (segment === undefined) throw new Error(`segment ${segmentId} was pruned before its acknowledgement`);

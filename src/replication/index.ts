@@ -5,6 +5,7 @@
  * @packageDocumentation
  */
 export type { MetricCallback, MetricMeter } from '../core/meter.js';
+export type { ManualOperation } from '../core/convergence/index.js';
 export {
   comparePositions,
   formatSourcePosition,
@@ -14,6 +15,18 @@ export {
 export { IsthmusError } from '../modules/errors.js';
 export { nextPosition, type StoredBatch } from '../modules/send-queue/index.js';
 export { observeCluster } from './metrics.js';
+export { IsthmusError, type IsthmusErrorCode, type IsthmusErrorOptions } from '../modules/errors.js';
+export {
+  type CreateLayoutOptions,
+  createLayout,
+  formatLayout,
+  type Layout,
+  parseLayout,
+  type Segment,
+} from '../modules/layout/index.js';
+export { planParts } from '../modules/re-batcher/index.js';
+export { bucketHash, hashKey, segmentHash } from '../modules/ring/index.js';
+export { nextPosition, type Stamp, type StoredBatch } from '../modules/send-queue/index.js';
 export type {
   ClusterFormat,
   ClusterRequest,

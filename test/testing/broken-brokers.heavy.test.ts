@@ -4,8 +4,8 @@ import { describe, expect, it } from 'vitest';
 import { messageOf } from '../../src/modules/errors.js';
 import { DEFAULT_SEEDS } from '../../src/testing/broker/index.js';
 import { searchOn } from '../../src/testing/broker/search.js';
+import { FACT_BUGS, LATE_PRUNING, oneTopic, STORE_BUGS } from './brokers/one-topic/bugs.js';
 import { BROKER_BUGS, released, SENDER_BUGS } from './brokers/released.js';
-import { FACT_BUGS, LATE_PRUNING, STORE_BUGS, tutorial } from './brokers/tutorial.js';
 
 /** The first failure of one set of seeds, with its history. It is not shrunk, because that would take most of the time. */
 async function firstFailure(setup: BrokerFactory<object>, set: number): Promise<string | undefined> {
@@ -19,7 +19,7 @@ async function firstFailure(setup: BrokerFactory<object>, set: number): Promise<
 
 describe.each([
   ['the broker of 0.11.0', [...BROKER_BUGS, ...SENDER_BUGS], released],
-  ["the tutorial's broker", [...STORE_BUGS, LATE_PRUNING, ...FACT_BUGS], tutorial],
+  ['the broker for one topic', [...STORE_BUGS, LATE_PRUNING, ...FACT_BUGS], oneTopic],
 ])('in %s', (_, bugs, load) => {
   for (const [name, breaks, ...edits] of bugs) {
     it(`each set of seeds finds that the broker ${name}`, { timeout: 900_000 }, async () => {

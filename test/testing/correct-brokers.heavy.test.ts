@@ -1,30 +1,39 @@
 /** `testBroker` must pass correct brokers for 100 seeds. */
 import { randomUUID } from 'node:crypto';
+import type { BrokerFactory, BrokerSetup } from 'isthmus/testing';
 import { expect, it, onTestFinished } from 'vitest';
 import { startServer } from '../../examples/redis/server.js';
 import { redisStore } from '../../examples/tutorial/redis-store.js';
+import type { Store } from '../../examples/tutorial/store.js';
 import { setupInMemory, setupOn } from '../../examples/tutorial/test-setup.js';
+import { setupInMemory as oneTopicInMemory, setupOn as oneTopicOn } from './brokers/one-topic/test-setup.js';
 import { released } from './brokers/released.js';
 import { verdictOn } from './brokers/verdict.js';
 
 const OPTIONS = { seeds: 100 };
 const TIMEOUT = { timeout: 1_800_000 };
 
-it("testBroker passes the tutorial's broker in memory", TIMEOUT, async () => {
-  expect(await verdictOn(setupInMemory, OPTIONS)).toBe('accepted');
+it.each<[string, BrokerFactory<object>]>([
+  ["the tutorial's broker", setupInMemory],
+  ['the broker for one topic', oneTopicInMemory],
+])('testBroker passes %s in memory', TIMEOUT, async (_, setup) => {
+  expect(await verdictOn(setup, OPTIONS)).toBe('accepted');
 });
 
 it('testBroker passes the broker of 0.11.0 without backups', TIMEOUT, async () => {
   expect(await verdictOn(await released(), OPTIONS)).toBe('accepted');
 });
 
-it("testBroker passes the tutorial's broker on Redis", TIMEOUT, async () => {
+it.each<[string, (cluster: string, store: Store) => BrokerSetup<object>]>([
+  ["the tutorial's broker", setupOn],
+  ['the broker for one topic', oneTopicOn],
+])('testBroker passes %s on Redis', TIMEOUT, async (_, setup) => {
   const { call, kill } = await startServer();
   onTestFinished(kill);
   const onRedis = (cluster: string) => {
     const [hash, backup] = [randomUUID(), randomUUID()];
     return {
-      ...setupOn(cluster, redisStore(call, hash)),
+      ...setup(cluster, redisStore(call, hash)),
       async backUp() {
         await call(['COPY', hash, backup]);
         return () => call<void>(['RENAME', backup, hash]);

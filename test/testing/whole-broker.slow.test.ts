@@ -2,7 +2,7 @@
 import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
 import { type BrokerFactory, type BrokerMessage, type BrokerSetup, type OpenBroker, testBroker } from 'isthmus/testing';
 import { beforeEach, expect, it, onTestFinished, vi } from 'vitest';
-import { setupInMemory } from '../../examples/tutorial/test-setup.js';
+import { setupInMemory } from './brokers/one-topic/test-setup.js';
 import { pulling } from './brokers/pulling.js';
 import { released, releasedWithBackUp } from './brokers/released.js';
 import { verdictOn } from './brokers/verdict.js';
@@ -57,7 +57,7 @@ it('testBroker restores twice in some histories, and puts each backup back only 
       ...made,
       async backUp() {
         const putBack = await made.backUp?.();
-        if (putBack === undefined) throw new Error('the tutorial has no backups');
+        if (putBack === undefined) throw new Error('the setup has no backups');
         return () => {
           histories.at(-1)?.push(putBack);
           return putBack();

@@ -3,16 +3,18 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { type Broker, type Peer, startBroker } from '../../examples/tutorial/broker.js';
-import { openTopic } from '../../examples/tutorial/layout.js';
+import { startBroker } from '../../examples/tutorial/broker.js';
+import { openCluster } from '../../examples/tutorial/cluster.js';
 import { lmdbStore } from '../../examples/tutorial/lmdb-store.js';
 import { messagesFor } from '../../examples/tutorial/steps/helpers.js';
-import type { Store } from '../../examples/tutorial/store.js';
+import { memoryStore, type Store } from '../../examples/tutorial/store.js';
 import { RELEASES } from '../../scripts/releases.js';
-import { followTime, valuesOf, virtualHost } from '../project/examples/tutorial/stage.js';
+import { rowsOfOrders } from '../project/examples/tutorial/drivers.js';
+import { KEYS, newNetwork, roundsOn, upTo } from '../project/examples/tutorial/network.js';
 import { storeFolder } from '../support/lmdb.js';
+import { consume, produce } from '../testing/brokers/one-topic/clients.js';
+import { openTopic } from '../testing/brokers/one-topic/layout.js';
 
-const KEYS = ['anna', 'ben', 'carla', 'dan', 'lena'];
 const NAMES = ['east', 'west'] as const;
 const DAY_MS = 86_400_000;
 
@@ -29,52 +31,50 @@ describe.each(RELEASES.slice(RELEASES.indexOf('159466fc')))('the folders of the 
     ['a day behind', -DAY_MS],
     ['a month later', 30 * DAY_MS],
   ])('two brokers go on with each message once and in order, with a clock that is %s', async (_, shiftMs) => {
-    const { host, time } = virtualHost();
-    const topics = { east: await openTopic('east', sampleOf('east')), west: await openTopic('west', sampleOf('west')) };
-    followTime(time, Number((await topics.east.lastPosition(2))?.ledgerId) + shiftMs);
-
-    // A request waits until its cluster has started.
-    const brokers = new Map<string, Broker>();
-    async function brokerOf(name: string): Promise<Broker> {
-      return brokers.get(name) ?? time.wait(10).then(() => brokerOf(name));
-    }
-    for (const name of NAMES) {
-      const other = name === 'east' ? 'west' : 'east';
-      const peer: Peer = {
-        describe: async (request) => (await brokerOf(other)).describe(request),
-        store: async (request) => (await brokerOf(other)).store(request),
-        exchange: async (request) => (await brokerOf(other)).exchange(request),
-      };
-      brokers.set(name, await startBroker(host, topics[name], new Map([[other, peer]])));
-    }
+    const { hostOf, peers, receivers, time, clock } = newNetwork();
+    const east = await openCluster('east', sampleOf('east'));
+    const clusters = [east, await openCluster('west', sampleOf('west'))];
+    clock.offsetMs = Number((await east.topic('orders').lastPosition(2))?.ledgerId) + shiftMs;
+    const brokers = clusters.map((cluster) => {
+      const { name } = cluster;
+      const broker = startBroker(hostOf(name), cluster, peers(...NAMES.filter((other) => other !== name)));
+      receivers.set(name, broker.receive);
+      return { name, broker };
+    });
     async function expectRounds(produced: number, expected: readonly number[]): Promise<void> {
-      for (const [name, broker] of brokers) await broker.produce(messagesFor(KEYS, `${name}-${produced}`));
+      for (const { name, broker } of brokers) await broker.produce('orders', messagesFor(KEYS, `${name}-${produced}`));
       await time.pass(30_000);
-      for (const topic of Object.values(topics)) {
-        for (const key of KEYS) {
-          const values = await valuesOf(topic, key);
-          const byOrigin = NAMES.map((origin) => values.filter((value) => value.startsWith(origin)));
-          expect(byOrigin).toEqual(NAMES.map((origin) => expected.map((round) => `${origin}-${round}`)));
-        }
-      }
+      for (const cluster of clusters)
+        expect(await roundsOn(cluster, 'orders')).toEqual({ east: expected, west: expected });
     }
 
     await expectRounds(7, [2, 3, 4, 5, 6, 7]);
-    for (const broker of brokers.values()) await broker.acknowledge(await broker.consume());
+    for (const { broker } of brokers) await broker.acknowledge('orders', await broker.consume('orders'));
     await time.pass(30_000);
-    for (const broker of brokers.values()) {
-      const settled = { shape: '0/1 2000/1 4000/1 8000/1', sealedCount: 0, destinations: [{ isCaughtUp: true }] };
-      expect(await broker.status()).toMatchObject(settled);
+    for (const { broker } of brokers) {
+      expect(await broker.segments('orders')).toMatchObject({ shape: '0/1 2000/1 4000/1 8000/1', sealedCount: 0 });
+      expect(await broker.status()).toMatchObject({ health: 'healthy', peers: [{ topics: { caughtUp: 1 } }] });
     }
     // Segment 2 has ten batches in the sample, and retention deletes them only when they are old.
-    expect(await topics.east.firstIndex(2)).toBe(shiftMs > 0 ? 10 : 0);
+    expect(await east.topic('orders').firstIndex(2)).toBe(shiftMs > 0 ? 10 : 0);
     await expectRounds(8, [8]);
+  });
+
+  it('each row of a segment moves into the topic orders with its text', async () => {
+    const store = sampleOf('east');
+    const rowsIn = async (prefix: string) =>
+      Promise.all((await store.keys(prefix)).map(async (key) => [key, (await store.get(key)) ?? ''] as const));
+    const before = new Map(await rowsIn('segment/'));
+    const east = await openCluster('east', store);
+    expect(before.size).toBeGreaterThan(30);
+    expect(rowsOfOrders(await rowsIn('topic/'))).toEqual(before);
+    expect([await east.listTopics(), await store.keys('segment/')]).toEqual([['orders'], []]);
   });
 
   it("east's folder refuses each other name, and still opens as east", async () => {
     const store = sampleOf('east');
-    for (const name of ['west', 'north']) await expect(openTopic(name, store)).rejects.toThrow('they belong to east');
-    await openTopic('east', store);
+    for (const name of ['west', 'north']) await expect(openCluster(name, store)).rejects.toThrow('they belong to east');
+    await openCluster('east', store);
     expect(await store.get('cluster')).toBe('"east"');
   });
 
@@ -83,15 +83,46 @@ describe.each(RELEASES.slice(RELEASES.indexOf('159466fc')))('the folders of the 
     await store.transaction(async (rows) => {
       for (const key of await rows.keys('segment/')) if (key.includes('/progress/')) await rows.remove(key);
     });
-    await expect(openTopic('west', store)).rejects.toThrow('they have copies from west');
-    await openTopic('east', store);
+    await expect(openCluster('west', store)).rejects.toThrow('they have copies from west');
+    await openCluster('east', store);
   });
 
   it("a copy of east's folder on which west has already run still opens as west", async () => {
     const store = sampleOf('east');
     const progress = JSON.stringify({ version: 1, producer: 'pulsar.repl.west.2@17' });
     await store.transaction((rows) => rows.put('segment/2/progress/east', progress));
+    await openCluster('west', store);
+    expect(await store.get('cluster')).toBe('"west"');
+  });
+});
+
+describe('the rows of a broker for one topic', () => {
+  it.each([2, 3, 4, 5])('move whole at the next start, after a crash in transaction %i', async (crashAt) => {
+    const store = memoryStore();
+    const old = await openTopic('east', store);
+    for (const round of upTo(2_500)) await produce(old, messagesFor(KEYS, `east-${round}`));
+    let count = 0;
+    const crashing: Store = {
+      ...store,
+      transaction: (work) => (++count === crashAt ? Promise.reject(new Error('crash')) : store.transaction(work)),
+    };
+    await expect(openCluster('east', crashing)).rejects.toThrow('crash');
+    expect(await roundsOn(await openCluster('east', store), 'orders')).toEqual({ east: upTo(2_500) });
+  });
+
+  it('cannot be used by that broker after the move', async () => {
+    const store = memoryStore();
+    const old = await openTopic('east', store);
+    await openCluster('east', store);
+    await expect(openTopic('east', store)).rejects.toThrow(SyntaxError);
+    await expect(consume(old)).rejects.toThrow(SyntaxError);
+  });
+
+  it('open without a name if a peer only has a similar name', async () => {
+    const store = memoryStore();
     await openTopic('west', store);
+    await store.transaction((rows) => rows.put('segment/0/window/pulsar.repl.west.2.0@17', '{}'));
+    await openCluster('west', store);
     expect(await store.get('cluster')).toBe('"west"');
   });
 });

@@ -1,52 +1,44 @@
-/** Step 3: two layout controllers agree on the segments and on their buckets. */
-import { type LayoutPeer, layoutPeerOf, startController } from '../controller.js';
-import { openTopic } from '../layout.js';
+/** Step 3: segments split and merge, and both clusters agree on them and on their buckets. */
+import { segmentsOf } from '../broker.js';
+import { createTopic } from '../clients.js';
+import { type Cluster, openCluster } from '../cluster.js';
 import { memoryStore } from '../store.js';
-import type { Topic } from '../topic.js';
-import { newHost, shapeText, until } from './helpers.js';
+import { connectPair, newHost, until } from './helpers.js';
 
-console.log('3. Converge');
+console.log('3. Split, merge and converge');
 
 const { host, stop } = newHost();
-const east = await openTopic('east', memoryStore());
-const west = await openTopic('west', memoryStore());
-
-// Both controllers are in this process, so they call each other directly.
-const running = new Map<string, LayoutPeer>();
-function peer(name: string): LayoutPeer {
-  return { exchange: (request) => running.get(name)?.exchange(request) ?? Promise.reject(`${name} is down`) };
-}
-const onEast = await startController(host, east, new Map([['west', peer('west')]]));
-running.set('east', layoutPeerOf(onEast));
-const onWest = await startController(host, west, new Map([['east', peer('east')]]));
-running.set('west', layoutPeerOf(onWest));
-await until(() => onEast.status()?.peers[0]?.ackedEpoch !== undefined);
+const east = await openCluster('east', memoryStore());
+const west = await openCluster('west', memoryStore());
+await createTopic(east, 'orders');
+await createTopic(west, 'orders');
+const { onEast, onWest } = connectPair(host, east, west);
 
 // One cluster is enough to add a boundary.
-onEast.operate({ type: 'split', segmentId: await firstSegment(east) });
+await onEast.changeLayout('orders', { type: 'split', segmentId: await firstSegment(east) });
 await show('east splits');
-onWest.operate({ type: 'rebucket', segmentId: await firstSegment(west), splits: [0x8000] });
+await onWest.changeLayout('orders', { type: 'rebucket', segmentId: await firstSegment(west), splits: [0x8000] });
 await show('west adds a bucket');
 
 // All clusters must agree to remove a boundary.
-onWest.operate({ type: 'rebucket', segmentId: await firstSegment(west), splits: [] });
+await onWest.changeLayout('orders', { type: 'rebucket', segmentId: await firstSegment(west), splits: [] });
 await show('west wants one bucket');
-onEast.operate({ type: 'rebucket', segmentId: await firstSegment(east), splits: [] });
+await onEast.changeLayout('orders', { type: 'rebucket', segmentId: await firstSegment(east), splits: [] });
 await show('east wants one bucket');
-onEast.operate({ type: 'merge', boundary: 0x8000 });
+await onEast.changeLayout('orders', { type: 'merge', boundary: 0x8000 });
 await show('east wants a merge');
-onWest.operate({ type: 'merge', boundary: 0x8000 });
+await onWest.changeLayout('orders', { type: 'merge', boundary: 0x8000 });
 await show('west wants a merge');
 stop();
 
-async function firstSegment(topic: Topic): Promise<number> {
-  return (await topic.layout()).active[0]?.segmentId ?? 0;
+async function firstSegment(cluster: Cluster): Promise<number> {
+  return (await segmentsOf(cluster, 'orders')).activeIds[0] ?? 0;
 }
 
-/** Prints the shape, as soon as both controllers have finished. */
+/** Gives the clusters the time for an exchange, and prints the shape as soon as both have the same. */
 async function show(event: string): Promise<void> {
-  await host.wait(20);
-  const isIdle = () => [onEast, onWest].every((controller) => controller.status()?.changing === false);
-  await until(async () => isIdle() && (await shapeText(east)) === (await shapeText(west)));
-  console.log(`${event}: both have ${await shapeText(east)}`);
+  const shapeOn = async (cluster: Cluster) => (await segmentsOf(cluster, 'orders')).shape;
+  await host.wait(300);
+  await until(async () => (await shapeOn(east)) === (await shapeOn(west)));
+  console.log(`${event}: both have ${await shapeOn(east)}`);
 }

@@ -1,43 +1,44 @@
-/** Step 5: sealed segments and old batches stay until the consumer and each destination have finished them. */
-import { splitSegment } from 'isthmus/core';
-import { acknowledge, consume, produce } from '../clients.js';
-import { commitLayout, openTopic } from '../layout.js';
-import { prune } from '../prune.js';
-import { destinationOf } from '../receive.js';
-import { deleteOldBatches } from '../retention.js';
-import { replicate } from '../send.js';
+/** Step 5: sealed segments and old batches stay until the consumer and each peer have finished them. */
+import { acknowledge, consume, createTopic, produce } from '../clients.js';
+import { openCluster } from '../cluster.js';
+import { deleteOldBatches, pruneSegments } from '../retention.js';
 import { memoryStore } from '../store.js';
-import { messagesFor, newHost, until } from './helpers.js';
+import { connectPair, messagesFor, newHost, until } from './helpers.js';
 
 console.log('5. Prune');
 
-const east = await openTopic('east', memoryStore());
-const west = await openTopic('west', memoryStore());
+const { host, stop } = newHost();
+const east = await openCluster('east', memoryStore());
+const west = await openCluster('west', memoryStore());
+await createTopic(east, 'orders');
+const { onEast } = connectPair(host, east, west);
+const orders = east.topic('orders');
+const segmentIds = async () => [...(await orders.layout()).segments.keys()];
 
 // Segment 0 gets a message, and is sealed by a split.
-await produce(east, messagesFor(['anna'], 'ordered'));
-const layout = await east.layout();
-await commitLayout(east, layout.epoch, splitSegment(layout, 0, { nowMs: Date.now() }));
+await produce(east, 'orders', messagesFor(['anna'], 'ordered'));
+await onEast.changeLayout('orders', { type: 'split', segmentId: 0 });
 
 // West gets the message, but the consumer of east still needs it.
-const { host, stop } = newHost();
-const toWest = replicate(host, east, 'west', destinationOf(west));
-const sealed = (await east.layout()).segments.get(0);
-await until(() => sealed !== undefined && toWest.isDrained(sealed));
-await prune(east, [toWest]);
-console.log(`drained: east has the segments ${[...(await east.layout()).segments.keys()]}`);
+await onEast.untilAllCopied();
+await pruneSegments(east, onEast, 'orders');
+console.log(`copied: east has the segments ${await segmentIds()}`);
 
-// Now the consumer finishes the segment.
-await acknowledge(east, await consume(east));
-await prune(east, [toWest]);
-console.log(`drained and consumed: east has the segments ${[...(await east.layout()).segments.keys()]}`);
+// Now the consumer finishes the segment. A broker prunes regularly, because isthmus releases a segment only after a while.
+await acknowledge(east, 'orders', await consume(east, 'orders'));
+await until(async () => {
+  await pruneSegments(east, onEast, 'orders');
+  return !(await segmentIds()).includes(0);
+});
+console.log(`copied and consumed: east has the segments ${await segmentIds()}`);
 
 // An active segment loses its batches one by one. This step counts each batch as old.
-await produce(east, messagesFor(['anna'], 'paid'));
-await until(() => toWest.deletableUpTo(1) !== undefined);
-await deleteOldBatches(east, [toWest], Number.POSITIVE_INFINITY);
-console.log(`copied: segment 1 has deleted ${await east.firstIndex(1)} of 1 batches`);
-await acknowledge(east, await consume(east));
-await deleteOldBatches(east, [toWest], Number.POSITIVE_INFINITY);
-console.log(`copied and consumed: segment 1 has deleted ${await east.firstIndex(1)} of 1 batches`);
+await produce(east, 'orders', messagesFor(['anna'], 'paid'));
+onEast.wake('orders');
+await until(() => onEast.deletableUpTo({ name: 'orders', generation: 0 }, 1) !== undefined);
+await deleteOldBatches(east, onEast, 'orders', Number.POSITIVE_INFINITY);
+console.log(`copied: segment 1 has deleted ${await orders.firstIndex(1)} of 1 batches`);
+await acknowledge(east, 'orders', await consume(east, 'orders'));
+await deleteOldBatches(east, onEast, 'orders', Number.POSITIVE_INFINITY);
+console.log(`copied and consumed: segment 1 has deleted ${await orders.firstIndex(1)} of 1 batches`);
 stop();

@@ -1,11 +1,9 @@
 /** What the steps need to tell their story. The broker uses none of this. */
 import { setTimeout as wait } from 'node:timers/promises';
-import { formatShape, shapeOf } from 'isthmus/join-lattice';
-import type { TopicReplication } from 'isthmus/send-queue';
 import { consume } from '../clients.js';
-import type { Host } from '../host.js';
+import type { Cluster } from '../cluster.js';
 import type { Message } from '../message.js';
-import type { Topic } from '../topic.js';
+import { type Host, type Replication, replicate } from '../replicate.js';
 
 const PATIENCE_MS = 60_000;
 
@@ -29,24 +27,17 @@ export async function until(condition: () => boolean | Promise<boolean>): Promis
   }
 }
 
-/** Waits until the destination has all that the source has now. */
-export function untilCaughtUp(replication: TopicReplication): Promise<void> {
-  replication.wake();
-  return until(() => replication.status().isCaughtUp);
-}
-
-export function countsText(replication: TopicReplication): string {
-  const { verbatim, rebatched } = replication.status();
-  return `${verbatim.copies} verbatim, ${rebatched.copies} parts`;
-}
-
-export async function shapeText(topic: Topic): Promise<string> {
-  return formatShape(shapeOf(await topic.layout()));
+/** Connects east and west, as step 1 does. */
+export function connectPair(host: Host, east: Cluster, west: Cluster): { onEast: Replication; onWest: Replication } {
+  const onEast: Replication = replicate(host, east, { west: { send: (request) => onWest.receive(request) } });
+  const onWest: Replication = replicate(host, west, { east: { send: (request) => onEast.receive(request) } });
+  return { onEast, onWest };
 }
 
 /** The unacknowledged messages, sorted by key. The messages of one key stay in the order of their delivery. */
-export async function consumedText(topic: Topic): Promise<string> {
-  const messages = (await consume(topic)).flatMap((delivery) => delivery.messages);
+export async function consumedText(cluster: Cluster, topic: string): Promise<string> {
+  const messages = (await consume(cluster, topic)).flatMap((delivery) => delivery.messages);
   messages.sort((a, b) => a.key.localeCompare(b.key));
-  return `the consumer on ${topic.cluster} gets: ${messages.map(({ key, value }) => `${key} ${value}`).join(', ')}`;
+  const texts = messages.map(({ key, value }) => `${key} ${value}`);
+  return `${topic} on ${cluster.name}: ${texts.join(', ')}`;
 }

@@ -9,8 +9,9 @@ import { connect } from '../http.js';
 
 const SERVER = new URL('../server.ts', import.meta.url);
 
-export interface Cluster {
+export interface ClusterProcess {
   readonly name: string;
+  readonly address: string;
   readonly broker: Broker;
   /** Resolves when the process serves requests. */
   start(): Promise<void>;
@@ -23,16 +24,18 @@ export async function planClusters(
   folder: string,
   names: readonly string[],
   server: URL | string = SERVER,
-): Promise<(name: string) => Cluster> {
+): Promise<(name: string) => ClusterProcess> {
   const ports = await freePorts(names.length);
   const members = names.map((name, i) => `${name}=${ports[i]}`);
 
   return (name) => {
     const logFile = join(folder, `${name}.log`);
+    const address = `http://127.0.0.1:${ports[names.indexOf(name)]}`;
     let child: ChildProcess | undefined;
     return {
       name,
-      broker: connect(name, `http://127.0.0.1:${ports[names.indexOf(name)]}`),
+      address,
+      broker: connect(name, address),
       async start() {
         const log = openSync(logFile, 'a');
         const started = fork(server, [name, join(folder, name), ...members], { stdio: ['ignore', 'pipe', log, 'ipc'] });

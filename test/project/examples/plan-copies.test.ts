@@ -6,13 +6,13 @@ import { formatOffer, producerKey } from 'isthmus/dedup-keys';
 import { type Shape, shapeOf } from 'isthmus/join-lattice';
 import { expect, it } from 'vitest';
 import { planCopies } from '../../../examples/guide/plan-copies.js';
-import { consume, produce } from '../../../examples/tutorial/clients.js';
-import { commitLayout, openTopic } from '../../../examples/tutorial/layout.js';
-import { decodeBatch, encodeBatch, type Message, withHashes } from '../../../examples/tutorial/message.js';
-import { destinationOf } from '../../../examples/tutorial/receive.js';
 import { memoryStore, type Store } from '../../../examples/tutorial/store.js';
-import type { Topic } from '../../../examples/tutorial/topic.js';
 import { cases } from '../../support/cases.js';
+import { consume, produce } from '../../testing/brokers/one-topic/clients.js';
+import { commitLayout, openTopic } from '../../testing/brokers/one-topic/layout.js';
+import { decodeBatch, encodeBatch, type Message, withHashes } from '../../testing/brokers/one-topic/message.js';
+import { destinationOf } from '../../testing/brokers/one-topic/receive.js';
+import type { Topic } from '../../testing/brokers/one-topic/topic.js';
 
 class Crash extends Error {}
 

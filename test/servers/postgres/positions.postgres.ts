@@ -5,14 +5,14 @@ import { createLayout } from 'isthmus';
 import { nextPosition, type ReplicationSource, replicateTopic, type SourcePosition } from 'isthmus/send-queue';
 import pg from 'pg';
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
-import { openTopic } from '../../../examples/tutorial/layout.js';
-import { type Batch, encodeBatch, formatOf, withHashes } from '../../../examples/tutorial/message.js';
-import { destinationOf } from '../../../examples/tutorial/receive.js';
-import { newHost, untilCaughtUp } from '../../../examples/tutorial/steps/helpers.js';
+import { until } from '../../../examples/tutorial/steps/helpers.js';
 import { memoryStore } from '../../../examples/tutorial/store.js';
 import { type PostgresServer, startPostgres } from '../../../scripts/postgres/server.js';
 import { numbers } from '../../modules/send-queue/loop/stage.js';
-import { valuesOf } from '../../project/examples/tutorial/stage.js';
+import { openTopic } from '../../testing/brokers/one-topic/layout.js';
+import { type Batch, encodeBatch, formatOf, withHashes } from '../../testing/brokers/one-topic/message.js';
+import { destinationOf } from '../../testing/brokers/one-topic/receive.js';
+import { valuesOf } from '../../testing/brokers/one-topic/stage.js';
 import { BATCH_TABLES, READ_BATCHES } from './manual-sql.js';
 
 let server: PostgresServer;
@@ -81,7 +81,8 @@ it('all 2,000 messages of four concurrent producers arrive once and in order', a
   };
   const west = await openTopic('west', memoryStore());
   const errors: unknown[] = [];
-  const { host, stop } = newHost((error) => errors.push(error));
+  const running = new AbortController();
+  const host = { wait, onError: (error: unknown) => errors.push(error), signal: running.signal };
   const options = { ...host, destinationCluster: 'west', format: formatOf('east') };
   const toWest = replicateTopic(source, destinationOf(west), options);
 
@@ -105,9 +106,10 @@ it('all 2,000 messages of four concurrent producers arrive once and in order', a
   const keys = ['anna', 'ben', 'carla', 'dan'];
   try {
     await Promise.all(keys.map(keepProducing));
-    await untilCaughtUp(toWest);
+    toWest.wake();
+    await until(() => toWest.status().isCaughtUp);
   } finally {
-    stop();
+    running.abort();
     await toWest.done;
   }
   for (const key of keys) expect(await valuesOf(west, key)).toEqual(numbers(500));

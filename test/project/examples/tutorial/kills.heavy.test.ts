@@ -1,15 +1,19 @@
 /** A longer run of three processes, and the proof that the judge finds a faulty broker. */
 import { expect, it } from 'vitest';
-import { bundle, type Edit } from './bundle.js';
+import type { Edit } from './bundle.js';
 import { faultsOf, type Rule } from './judge.js';
-import { runWithKills } from './kills.js';
+import { ONE_TOPIC, runWithKills, TUTORIAL } from './kills.js';
 
 const LONG = { timeout: 900_000 };
 
-it('three brokers of the tutorial stay exact through 42 kills during changes of the layout', LONG, async () => {
-  const run = await runWithKills(await bundle('server.ts'), 10);
-  expect([...run.stalls, ...faultsOf(run).slice(0, 10)]).toEqual([]);
-});
+it.each([TUTORIAL, ONE_TOPIC])(
+  'three processes of $name stay exact through 42 kills during changes of the layout',
+  LONG,
+  async (program) => {
+    const run = await runWithKills(program, 10);
+    expect([...run.stalls, ...faultsOf(run).slice(0, 10)]).toEqual([]);
+  },
+);
 
 it.each<[string, Rule, Edit]>([
   [
@@ -51,6 +55,6 @@ it.each<[string, Rule, Edit]>([
     ['controller.ts', 'members: [...peers.keys()]', "members: topic.cluster === 'north' ? [] : [...peers.keys()]"],
   ],
 ])('the judge finds a broker that %s', LONG, async (_, rule, edit) => {
-  const run = await runWithKills(await bundle('server.ts', edit), 2, rule === 'layouts' ? 1_000 : undefined);
+  const run = await runWithKills(ONE_TOPIC, 2, edit, rule === 'layouts' ? 1_000 : undefined);
   expect(new Set(faultsOf(run).map((fault) => fault.rule))).toContain(rule);
 });

@@ -1,8 +1,7 @@
-/** The broker of the tutorial as three processes on LMDB. `kills.heavy.test.ts` has a longer run, and faulty brokers. */
+/** Each broker as three processes on LMDB. `kills.heavy.test.ts` has a longer run, and faulty brokers. */
 import { expect, it } from 'vitest';
-import { bundle } from './bundle.js';
 import { changesOf, faultsOf, type Rule, type Run } from './judge.js';
-import { runWithKills } from './kills.js';
+import { ONE_TOPIC, runWithKills, TUTORIAL } from './kills.js';
 import type { Archive, StoredBatch } from './stores.js';
 
 /** The batches of the active segment with the highest id. It has two buckets, and the last copies. */
@@ -31,14 +30,18 @@ function rulesBrokenBy(damage: (archive: Archive) => unknown, run: Run): Rule[] 
   return faultsOf(damaged).map(({ rule }) => rule);
 }
 
-it('three brokers of the tutorial stay exact when one is killed during each change of the layout', {
-  timeout: 300_000,
-}, async () => {
-  // Without an age to wait for, the brokers also delete batches during the run.
-  const run = await runWithKills(await bundle('server.ts', ['broker.ts', 'Date.now() - RETENTION_MS', 'Infinity']), 1);
-  expect([...run.stalls, ...faultsOf(run).slice(0, 10)]).toEqual([]);
-  expect(run.confirmed.length).toBeGreaterThan(300);
-  for (const archive of run.archives)
-    expect(changesOf(archive)).toEqual(['fewer buckets', 'merge', 'more buckets', 'split']);
-  for (const [rule, damage] of Object.entries(DAMAGES)) expect(rulesBrokenBy(damage, run)).toContain(rule);
-});
+it.each([TUTORIAL, ONE_TOPIC])(
+  'three processes of $name stay exact when one is killed during each change of the layout',
+  {
+    timeout: 300_000,
+  },
+  async (program) => {
+    // Without an age to wait for, the brokers also delete batches during the run.
+    const run = await runWithKills(program, 1, ['broker.ts', 'Date.now() - RETENTION_MS', 'Infinity']);
+    expect([...run.stalls, ...faultsOf(run).slice(0, 10)]).toEqual([]);
+    expect(run.confirmed.length).toBeGreaterThan(300);
+    for (const archive of run.archives)
+      expect(changesOf(archive)).toEqual(['fewer buckets', 'merge', 'more buckets', 'split']);
+    for (const [rule, damage] of Object.entries(DAMAGES)) expect(rulesBrokenBy(damage, run)).toContain(rule);
+  },
+);

@@ -1,17 +1,41 @@
-/** Runs three processes of the tutorial's broker, each with a producer, and kills one during each change of the layout. */
+/** Runs three processes of a broker, each with a producer, and kills one during each change of the layout. */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as wait } from 'node:timers/promises';
 import type { ManualOperation } from 'isthmus/core';
-import type { Status } from '../../../../examples/tutorial/broker.js';
-import { type Cluster, planClusters } from '../../../../examples/tutorial/steps/processes.js';
+import { connect } from '../../../../examples/tutorial/http.js';
+import { type ClusterProcess, planClusters } from '../../../../examples/tutorial/steps/processes.js';
+import { connect as connectOneTopic } from '../../../testing/brokers/one-topic/http.js';
+import { bundle, type Edit } from './bundle.js';
+import { type Driver, onOrders, type Status } from './drivers.js';
 import type { Run } from './judge.js';
 import { addSnapshot, emptyArchive } from './stores.js';
 
 const NAMES = ['east', 'west', 'north'];
 const KEYS = Array.from({ length: 48 }, (_, i) => `key-${i}`);
 const PATIENCE_MS = 60_000;
+
+/** The program of a broker, and its client. */
+export interface Program {
+  readonly name: string;
+  readonly file: string;
+  connect(cluster: string, address: string): Driver;
+}
+
+export const TUTORIAL: Program = {
+  name: "the tutorial's broker",
+  file: 'examples/tutorial/server.ts',
+  connect: (cluster, address) => onOrders(connect(cluster, address)),
+};
+
+export const ONE_TOPIC: Program = {
+  name: 'the broker for one topic',
+  file: 'test/testing/brokers/one-topic/server.ts',
+  connect: connectOneTopic,
+};
+
+type Cluster = Omit<ClusterProcess, 'broker'> & { readonly broker: Driver };
 
 /** The shapes that an operator asks for, one after the other. A cycle ends with the shape that comes before it. */
 const OPENING = ['0/2', '0/2 8000/2'];
@@ -42,9 +66,16 @@ async function patiently<Result>(request: () => Promise<Result>, attempts = 6): 
 }
 
 /** If the clusters do not settle, the run goes on after `patienceMs`, and the judge says what is wrong. */
-export async function runWithKills(server: string, cycles: number, patienceMs = PATIENCE_MS): Promise<Run> {
+export async function runWithKills(
+  program: Program,
+  cycles: number,
+  edit?: Edit,
+  patienceMs = PATIENCE_MS,
+): Promise<Run> {
+  const server = await bundle(program.file, edit);
   const folder = mkdtempSync(join(tmpdir(), 'isthmus-kills-'));
-  const clusters = NAMES.map(await planClusters(folder, NAMES, server));
+  const processes = NAMES.map(await planClusters(folder, NAMES, server));
+  const clusters = processes.map((one): Cluster => ({ ...one, broker: program.connect(one.name, one.address) }));
   const archives = NAMES.map(emptyArchive);
   const confirmed: string[] = [];
   const stalls: string[] = [];
@@ -108,7 +139,7 @@ export async function runWithKills(server: string, cycles: number, patienceMs = 
     await wait(200);
     await victim.start();
 
-    // A killed controller forgets what it was asked, so the operator asks again. The first report of a restarted controller
+    // A killed controller of the broker for one topic forgets what it was asked, so the operator asks again. Its first report
     // has no cold marks, and can bring a boundary back even after all clusters have removed it.
     await until(async () => {
       if ((await statuses()).every(({ shape }) => shape === target)) return true;
@@ -125,6 +156,7 @@ export async function runWithKills(server: string, cycles: number, patienceMs = 
   let producers: Promise<unknown> = Promise.resolve();
   try {
     await Promise.all(clusters.map((cluster) => cluster.start()));
+    for (const { broker } of clusters) await broker.createTopic?.();
     producers = Promise.all(clusters.map(keepProducing));
     const targets = [...OPENING, ...Array.from({ length: cycles }, () => CYCLE).flat()];
     for (const [turn, target] of targets.entries()) await changeWithKill(target, turn);

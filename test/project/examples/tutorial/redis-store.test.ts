@@ -2,15 +2,12 @@
 import { setTimeout as wait } from 'node:timers/promises';
 import { expect, it, onTestFinished } from 'vitest';
 import { connect, startServer } from '../../../../examples/redis/server.js';
-import { produce } from '../../../../examples/tutorial/clients.js';
-import { openTopic } from '../../../../examples/tutorial/layout.js';
-import { destinationOf } from '../../../../examples/tutorial/receive.js';
+import { consume, createTopic, produce } from '../../../../examples/tutorial/clients.js';
+import { type Cluster, openCluster } from '../../../../examples/tutorial/cluster.js';
 import { redisStore } from '../../../../examples/tutorial/redis-store.js';
-import { replicate } from '../../../../examples/tutorial/send.js';
-import { messagesFor, newHost, until, untilCaughtUp } from '../../../../examples/tutorial/steps/helpers.js';
+import { connectPair, messagesFor, newHost, until } from '../../../../examples/tutorial/steps/helpers.js';
 import { memoryStore, type Store, type Transaction } from '../../../../examples/tutorial/store.js';
 import { numbers } from '../../../modules/send-queue/loop/stage.js';
-import { valuesOf } from './stage.js';
 
 const LOCK = '{orders}:lock';
 
@@ -27,30 +24,37 @@ async function startRedis() {
   return { call, newProcess };
 }
 
+async function valuesOf(cluster: Cluster, key: string): Promise<string[]> {
+  const messages = (await consume(cluster, 'orders')).flatMap((delivery) => delivery.messages);
+  return messages.filter((message) => message.key === key).map(({ value }) => value);
+}
+
 async function increment(rows: Transaction): Promise<void> {
   await rows.put('count', `${Number((await rows.get('count')) ?? 0) + 1}`);
 }
 
 it.each([
-  ['the process of the loop', false],
+  ['the process of the replication', false],
   ['two other processes', true],
 ])('a backlog of 1,000 batches arrives while producers write in %s', async (_, areApart) => {
   const { newProcess } = await startRedis();
-  const filling = await openTopic('east', await newProcess());
-  for (const value of numbers(1_000)) await produce(filling, messagesFor(['backlog'], value));
+  const filling = await openCluster('east', await newProcess());
+  await createTopic(filling, 'orders');
+  for (const value of numbers(1_000)) await produce(filling, 'orders', messagesFor(['backlog'], value));
 
-  const east = await openTopic('east', await newProcess(1));
-  const west = await openTopic('west', memoryStore());
+  const east = await openCluster('east', await newProcess(1));
+  const west = await openCluster('west', memoryStore());
+  await createTopic(west, 'orders');
   const errors: unknown[] = [];
   const { host, stop } = newHost((error) => errors.push(error));
   let isProducing = true;
   const producers = ['anna', 'dan'].map(async (key) => {
-    const topic = areApart ? await openTopic('east', await newProcess(1)) : east;
+    const cluster = areApart ? await openCluster('east', await newProcess(1)) : east;
     let count = 0;
-    for (; isProducing; await wait(20)) await produce(topic, messagesFor([key], `${count++}`));
+    for (; isProducing; await wait(20)) await produce(cluster, 'orders', messagesFor([key], `${count++}`));
     return { key, count };
   });
-  const toWest = replicate(host, east, 'west', destinationOf(west));
+  const { onEast, onWest } = connectPair(host, east, west);
   try {
     // The producers must not starve either.
     const hasArrived = async (key: string, count: number) => (await valuesOf(west, key)).length >= count;
@@ -59,14 +63,14 @@ it.each([
     );
     isProducing = false;
     const written = await Promise.all(producers);
-    await untilCaughtUp(toWest);
+    await onEast.untilAllCopied();
     expect(await valuesOf(west, 'backlog')).toEqual(numbers(1_000));
     for (const { key, count } of written) expect(await valuesOf(west, key)).toEqual(numbers(count));
     expect(errors).toEqual([]);
   } finally {
     isProducing = false;
     stop();
-    await Promise.all([toWest.done, ...producers]);
+    await Promise.all([onEast.done, onWest.done, ...producers]);
   }
 });
 

@@ -1,5 +1,6 @@
 /** Reads the stores of the tutorial's clusters as plain rows, without any code of isthmus or of the tutorial. */
 import { open } from 'lmdb';
+import { rowsOfOrders } from './drivers.js';
 
 export interface StoredSegment {
   readonly segmentId: number;
@@ -31,7 +32,7 @@ export function emptyArchive(cluster: string): Archive {
 /** Adds one snapshot of a store, whose process may be running. */
 export async function addSnapshot(archive: Archive, folder: string): Promise<void> {
   const db = open<string, string>({ path: folder, noSubdir: false, encoding: 'string', readOnly: true });
-  archive.rows = new Map(Array.from(db.getRange(), ({ key, value }) => [key, value]));
+  archive.rows = rowsOfOrders(Array.from(db.getRange(), ({ key, value }) => [key, value] as const));
   await db.close();
 
   const { segments }: { segments: Record<string, StoredSegment> } = JSON.parse(archive.rows.get('layout') ?? '');

@@ -1,26 +1,16 @@
-/** The broker of the tutorial in one process. The folder `tutorial` has the tests with three processes, and those on Redis. */
+/** The broker for one topic in one process. `test/project/examples/tutorial` also runs it as three processes, and on Redis. */
 import { mergeSegments, splitSegment } from 'isthmus/core';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { acknowledge, consume, produce } from '../../../examples/tutorial/clients.js';
-import { type LayoutPeer, startController } from '../../../examples/tutorial/controller.js';
-import { commitLayout, openTopic } from '../../../examples/tutorial/layout.js';
-import { prune } from '../../../examples/tutorial/prune.js';
-import { destinationOf } from '../../../examples/tutorial/receive.js';
-import { replicate } from '../../../examples/tutorial/send.js';
-import { messagesFor } from '../../../examples/tutorial/steps/helpers.js';
-import { memoryStore } from '../../../examples/tutorial/store.js';
-import type { Topic } from '../../../examples/tutorial/topic.js';
-import { blocksOf } from '../manual.js';
-import { virtualHost } from './tutorial/stage.js';
-
-it('the steps of the tutorial print what its page shows', async () => {
-  const log = vi.spyOn(console, 'log').mockImplementation(() => undefined);
-  onTestFinished(() => log.mockRestore());
-  await import('../../../examples/tutorial/main.js');
-  // The check of the package runs step 6, because it needs processes.
-  const shown = blocksOf('docs/library/tutorial.md', 'text').filter(({ text }) => /^[1-5]\. /.test(text));
-  expect(`${log.mock.calls.join('\n')}\n`).toBe(shown.map(({ text }) => text).join(''));
-});
+import { messagesFor } from '../../../../examples/tutorial/steps/helpers.js';
+import { memoryStore } from '../../../../examples/tutorial/store.js';
+import { acknowledge, consume, produce } from './clients.js';
+import { type LayoutPeer, startController } from './controller.js';
+import { commitLayout, openTopic } from './layout.js';
+import { prune } from './prune.js';
+import { destinationOf } from './receive.js';
+import { replicate } from './send.js';
+import { virtualHost } from './stage.js';
+import type { Topic } from './topic.js';
 
 /** Splits the only segment, or merges the two segments. */
 async function reshape(topic: Topic): Promise<void> {

@@ -1,16 +1,17 @@
-/** The tutorial's retention, through outages and failovers. */
+/** The retention of the broker for one topic, through outages and failovers. */
 import { formatSourcePosition } from 'isthmus/dedup-keys';
 import { describe, expect, it } from 'vitest';
-import { startBroker } from '../../../../examples/tutorial/broker.js';
-import { acknowledge, consume, produce } from '../../../../examples/tutorial/clients.js';
-import { openTopic } from '../../../../examples/tutorial/layout.js';
-import { destinationOf } from '../../../../examples/tutorial/receive.js';
-import { deleteOldBatches } from '../../../../examples/tutorial/retention.js';
-import { replicate } from '../../../../examples/tutorial/send.js';
 import { messagesFor } from '../../../../examples/tutorial/steps/helpers.js';
 import { memoryStore } from '../../../../examples/tutorial/store.js';
 import { numbers } from '../../../modules/send-queue/loop/stage.js';
-import { followTime, restore, valuesOf, virtualHost } from './stage.js';
+import { followTime, restore } from '../../../project/examples/tutorial/stage.js';
+import { startBroker } from './broker.js';
+import { acknowledge, consume, produce } from './clients.js';
+import { openTopic } from './layout.js';
+import { destinationOf } from './receive.js';
+import { deleteOldBatches } from './retention.js';
+import { replicate } from './send.js';
+import { valuesOf, virtualHost } from './stage.js';
 
 /** East sends to west and north, with the default `maxReplicaLagMs`. Only west has faults. */
 async function newStage(...allowedCodes: string[]) {

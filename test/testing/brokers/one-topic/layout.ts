@@ -1,15 +1,13 @@
 /** Stores a layout: the list of segments, with their ranges, buckets and parents. */
 import { createLayout, formatLayout, type Layout } from 'isthmus';
 import { inheritedWindows, type StoredWindow } from 'isthmus/send-queue';
-import { claimRows } from './owner.js';
-import type { Store } from './store.js';
+import type { Store } from '../../../../examples/tutorial/store.js';
 import { Topic, type TopicWriter } from './topic.js';
 
 /** Opens the topic of a store. A new topic gets segments that meet at `boundaries`, each with one bucket. */
 export async function openTopic(cluster: string, store: Store, boundaries: readonly number[] = []): Promise<Topic> {
   const topic = new Topic(cluster, store);
   await topic.transaction(async (writer) => {
-    await claimRows(writer);
     if ((await writer.read('layout')) !== undefined) return;
     const layout = createLayout({ boundaries, buckets: 1, nowMs: Date.now() });
     for (const { segmentId } of layout.active) await writer.createSegment(segmentId);

@@ -1,14 +1,15 @@
-/** The positions of the tutorial's broker, through a wrong clock and a failover. */
+/** The positions of the broker for one topic, through a wrong clock and a failover. */
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { produce } from '../../../../examples/tutorial/clients.js';
-import { openTopic } from '../../../../examples/tutorial/layout.js';
-import { destinationOf } from '../../../../examples/tutorial/receive.js';
-import { replicate } from '../../../../examples/tutorial/send.js';
 import { messagesFor } from '../../../../examples/tutorial/steps/helpers.js';
 import { memoryStore } from '../../../../examples/tutorial/store.js';
 import { numbers } from '../../../modules/send-queue/loop/stage.js';
-import { followTime, restore, valuesOf, virtualHost } from './stage.js';
+import { followTime, restore } from '../../../project/examples/tutorial/stage.js';
+import { produce } from './clients.js';
+import { openTopic } from './layout.js';
+import { destinationOf } from './receive.js';
+import { replicate } from './send.js';
+import { valuesOf, virtualHost } from './stage.js';
 
 interface Course {
   /** The error of the clock at the first write. */

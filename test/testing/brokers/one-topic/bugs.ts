@@ -1,8 +1,8 @@
-/** Bugs to plant in today's tutorial, whose store is asynchronous, and whose loop heals a restore. */
+/** Bugs to plant in the broker for one topic, whose store is asynchronous, and whose loop heals a restore. */
 import type { BrokerFactory } from 'isthmus/testing';
-import { type Bug, type Edit, loadBroker } from './load.js';
+import { type Bug, type Edit, loadBroker } from '../load.js';
 
-const fileOf = (name: string) => `examples/tutorial/${name}.ts`;
+const fileOf = (name: string) => `test/testing/brokers/one-topic/${name}.ts`;
 const CLIENTS = fileOf('clients');
 const LAYOUT = fileOf('layout');
 const MESSAGE = fileOf('message');
@@ -11,11 +11,11 @@ const RECEIVE = fileOf('receive');
 const RETENTION = fileOf('retention');
 const SEND = fileOf('send');
 const SETUP = fileOf('test-setup');
-const STORE = fileOf('store');
+const STORE = 'examples/tutorial/store.ts';
 const TOPIC = fileOf('topic');
 
-export function tutorial(...edits: Edit[]): Promise<BrokerFactory<object>> {
-  return loadBroker({ entry: 'test/testing/brokers/tutorial-setup.ts', edits });
+export function oneTopic(...edits: Edit[]): Promise<BrokerFactory<object>> {
+  return loadBroker({ entry: 'test/testing/brokers/one-topic/setup.ts', edits });
 }
 
 const WRONG_MESSAGES = /^(loss|duplicates|order|progress|reports)/;

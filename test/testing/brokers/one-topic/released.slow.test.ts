@@ -1,4 +1,4 @@
-/** The broker of the tutorial of 0.11.0, which has its own loop, changes over to today's broker. */
+/** The broker of the tutorial of 0.11.0, which has its own loop, changes over to `replicateTopic`. */
 import { mkdtempSync, rmSync, symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -15,18 +15,18 @@ import {
   type SegmentCopies,
 } from 'isthmus/send-queue';
 import { expect, it, onTestFinished } from 'vitest';
-import { acknowledge, consume, produce } from '../../../../examples/tutorial/clients.js';
-import { openTopic } from '../../../../examples/tutorial/layout.js';
 import { lmdbStore } from '../../../../examples/tutorial/lmdb-store.js';
-import type { Batch } from '../../../../examples/tutorial/message.js';
-import { prune } from '../../../../examples/tutorial/prune.js';
-import { destinationOf } from '../../../../examples/tutorial/receive.js';
-import { replicate } from '../../../../examples/tutorial/send.js';
 import { messagesFor } from '../../../../examples/tutorial/steps/helpers.js';
-import type { Topic } from '../../../../examples/tutorial/topic.js';
 import { checkOut } from '../../../../scripts/releases.js';
 import { Time } from '../../../modules/send-queue/loop/stage.js';
-import { root } from '../../manual.js';
+import { root } from '../../../project/manual.js';
+import { acknowledge, consume, produce } from './clients.js';
+import { openTopic } from './layout.js';
+import type { Batch } from './message.js';
+import { prune } from './prune.js';
+import { destinationOf } from './receive.js';
+import { replicate } from './send.js';
+import type { Topic } from './topic.js';
 
 const KEYS = ['carla', 'anna', 'dan'];
 

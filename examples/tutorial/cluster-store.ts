@@ -1,0 +1,76 @@
+/** The store, as isthmus sees it. isthmus sends, receives and changes layouts through these functions. */
+import type {
+  ClusterStore,
+  ReadLimit,
+  SegmentRead,
+  SourcePosition,
+  StoredBatch,
+  TopicWrites,
+} from 'isthmus/replication';
+import { newLayout } from './clients.js';
+import type { Cluster } from './cluster.js';
+import { type Batch, format } from './message.js';
+import type { TopicWriter } from './topic.js';
+
+/** Keeps the records of isthmus apart from the broker's own rows of a topic. */
+const RECORD = 'record/';
+
+export function clusterStoreOf(cluster: Cluster): ClusterStore<Batch> {
+  return {
+    listTopics: () => cluster.listTopics(),
+    topic: (name) => ({
+      facts: () => cluster.topic(name).facts(),
+      get: (key) => cluster.topic(name).get(RECORD + key),
+      // All rows of one read must be from the same moment, so a read with several statements needs a transaction.
+      read: (segmentId, after, limit) => cluster.transaction(name, (topic) => read(topic, segmentId, after, limit)),
+    }),
+    transaction: (name, work) => cluster.transaction(name, (topic) => work(writesOf(topic))),
+
+    // isthmus keeps the list of its peers in one row for the whole cluster.
+    loadState: () => cluster.store.get('replication'),
+    saveState: (text) => cluster.store.transaction((rows) => rows.put('replication', text)),
+  };
+}
+
+/** One topic within a transaction. */
+function writesOf(topic: TopicWriter): TopicWrites<Batch> {
+  return {
+    facts: () => topic.facts(),
+    read: (segmentId, after, limit) => read(topic, segmentId, after, limit),
+
+    // isthmus stores the copies and its own records in the same transaction, so that no copy is stored twice.
+    async append(segmentId, batches, origin) {
+      for (const batch of batches) await topic.append(segmentId, batch, origin);
+    },
+    get: (key) => topic.get(RECORD + key),
+    put: (key, text) => topic.put(RECORD + key, text),
+    remove: (key) => topic.remove(RECORD + key),
+    keys: async (prefix) => (await topic.keys(RECORD + prefix)).map((key) => key.slice(RECORD.length)),
+
+    // These three are optional. The steps 2, 3 and 5 of the tutorial use them.
+    createTopic: (generation, layout) => topic.create(generation, layout ?? newLayout()),
+    saveLayout: (layout) => topic.saveLayout(layout),
+    deleteSegment: (segmentId) => topic.deleteSegment(segmentId),
+  };
+}
+
+/** Returns the next batches after a position. */
+async function read(
+  topic: TopicWriter,
+  segmentId: number,
+  after: SourcePosition | undefined,
+  limit: ReadLimit,
+): Promise<SegmentRead<Batch>> {
+  const start = await topic.indexAfter(segmentId, after);
+  const end = Math.min(start + limit.maxBatches, (await topic.segment(segmentId)).length);
+  const batches: StoredBatch<Batch>[] = [];
+  let bytes = 0;
+  for (let index = start; index < end; index++) {
+    const { position, origin, batch } = await topic.batch(segmentId, index);
+    bytes += format.sizeOf(batch);
+    if (bytes > limit.maxBytes && batches.length > 0) break;
+    batches.push({ position, data: batch, stamp: batch.stamp, isCopy: origin !== topic.cluster });
+  }
+  // With `deletedUpTo`, isthmus can name each batch that was deleted before a peer had it.
+  return { batches, deletedUpTo: await topic.deletedUpTo(segmentId) };
+}

@@ -1,0 +1,152 @@
+/** Follows "Change over from `replicateTopic`" of docs/library/clusters.md, on three clusters that keep producing. */
+import { applyShape } from 'isthmus/core';
+import { formatShape, shapeOf } from 'isthmus/join-lattice';
+import {
+  type ClusterReplication,
+  type ClusterStore,
+  createLayout,
+  createReceiver,
+  formatLayout,
+  replicateCluster,
+  type TopicReads,
+  type TopicWrites,
+} from 'isthmus/replication';
+import type { ReplicationDestination } from 'isthmus/send-queue';
+import { expect, it } from 'vitest';
+import { messagesFor } from '../../../../examples/tutorial/steps/helpers.js';
+import { memoryStore, type Store, type Transaction } from '../../../../examples/tutorial/store.js';
+import { consume, produce } from '../../../testing/brokers/one-topic/clients.js';
+import { commitLayout, openTopic } from '../../../testing/brokers/one-topic/layout.js';
+import { type Batch, formatOf } from '../../../testing/brokers/one-topic/message.js';
+import { destinationOf } from '../../../testing/brokers/one-topic/receive.js';
+import { replicate } from '../../../testing/brokers/one-topic/send.js';
+import { type Topic, TopicWriter } from '../../../testing/brokers/one-topic/topic.js';
+import { KEYS, newNetwork, roundsIn, upTo } from './network.js';
+
+const NAMES = ['east', 'west', 'north'];
+
+interface Member {
+  readonly name: string;
+  readonly topic: Topic;
+  readonly store: ClusterStore<Batch>;
+}
+
+/** Step 1: the store on the present rows, whose windows and progress already have the documented keys. */
+function clusterStoreOn(cluster: string, store: Store): ClusterStore<Batch> {
+  const inTurn = <Result>(work: (topic: ReturnType<typeof writesOf>) => Promise<Result>) =>
+    store.transaction((rows) => work(writesOf(cluster, rows)));
+  const reads: TopicReads<Batch> = {
+    facts: () => inTurn((topic) => topic.facts()),
+    get: (key) => store.get(key),
+    read: (...values) => inTurn((topic) => topic.read(...values)),
+  };
+  return {
+    listTopics: async () => ['orders'],
+    topic: () => reads,
+    transaction: (_, work) => inTurn(work),
+    loadState: () => store.get('replication'),
+    saveState: (text) => store.transaction((rows) => rows.put('replication', text)),
+  };
+}
+
+function writesOf(cluster: string, rows: Transaction): TopicWrites<Batch> {
+  const topic = new TopicWriter(cluster, rows);
+  return {
+    ...rows,
+    facts: async () => ({ exists: true, generation: 0, layout: await topic.layout() }),
+    async read(segmentId, after, { maxBatches }) {
+      const start = await topic.indexAfter(segmentId, after);
+      const end = Math.min(start + maxBatches, (await topic.segment(segmentId)).length);
+      const logged = await Promise.all(upTo(end - start).map((i) => topic.batch(segmentId, start + i)));
+      const batches = logged.map(({ position, batch }) => {
+        return { position, data: batch, stamp: batch.stamp, isCopy: batch.origin !== cluster };
+      });
+      return { batches, deletedUpTo: await topic.deletedUpTo(segmentId) };
+    },
+    async append(segmentId, batches) {
+      for (const batch of batches) await topic.append(segmentId, batch);
+    },
+    async saveLayout(layout) {
+      const before = await topic.layout();
+      for (const { segmentId, state } of layout.segments.values()) {
+        if (!before.segments.has(segmentId)) await topic.createSegment(segmentId);
+        if (state === 'sealed') await topic.seal(segmentId);
+      }
+      await topic.write('layout', formatLayout(layout));
+    },
+  };
+}
+
+async function splitAt(topic: Topic, boundaries: number[]): Promise<void> {
+  const layout = await topic.layout();
+  const shape = shapeOf(createLayout({ boundaries, buckets: 1, nowMs: 0 }));
+  await commitLayout(topic, layout.epoch, applyShape(layout, shape, { nowMs: Date.now() }));
+}
+
+it('three clusters change over one at a time, while responses are lost and layouts change, and each has each message once', async () => {
+  const { time, hostOf, peers, receivers, finish } = newNetwork('callFailed');
+  const clusters = await Promise.all(
+    NAMES.map(async (name) => {
+      const rows = memoryStore();
+      return { name, topic: await openTopic(name, rows), store: clusterStoreOn(name, rows) };
+    }),
+  );
+  const [, west, north] = clusters as [Member, Member, Member];
+  const replications = new Map<string, ClusterReplication<Batch>>();
+  let round = 0;
+  let losesResponses = false;
+
+  function lossy(destination: ReplicationDestination<Batch>): ReplicationDestination<Batch> {
+    return {
+      describe: destination.describe,
+      async store(request) {
+        const response = await destination.store(request);
+        if (losesResponses) throw new Error('the response is lost');
+        return response;
+      },
+    };
+  }
+  async function traffic(rounds: number): Promise<void> {
+    for (const end = round + rounds; round < end; round++) {
+      for (const { name, topic } of clusters) {
+        await produce(topic, messagesFor(KEYS, `${name}-${round}`));
+        replications.get(name)?.wake('orders');
+      }
+      await time.pass(150);
+    }
+  }
+
+  // All clusters run `replicateTopic`.
+  for (const { name, topic } of clusters) {
+    const host = hostOf(name);
+    for (const to of clusters) if (to.name !== name) replicate(host, topic, to.name, lossy(destinationOf(to.topic)));
+  }
+  await traffic(10);
+  await splitAt(west.topic, [0x8000]);
+  await traffic(10);
+
+  // Step 2.
+  for (const { name, store } of clusters) receivers.set(name, createReceiver(store, { cluster: name, now: Date.now }));
+
+  // Step 3. The old loops end with copies that are stored but not confirmed.
+  for (const { name, store } of clusters) {
+    losesResponses = true;
+    await traffic(2);
+    const options = { ...hostOf(name), cluster: name, format: formatOf(name), now: Date.now };
+    const replication = replicateCluster(store, peers(...NAMES.filter((other) => other !== name)), options);
+    replications.set(name, replication);
+    receivers.set(name, replication.receive);
+    losesResponses = false;
+    await traffic(10);
+    if (name === 'east') await splitAt(north.topic, [0x4000, 0x8000]);
+    if (name === 'west') await finish(replication.changeLayout('orders', { type: 'split', segmentId: 2 }));
+    await traffic(10);
+  }
+  await time.pass(120_000);
+
+  for (const { topic } of clusters) {
+    const messages = (await consume(topic)).flatMap((delivery) => delivery.messages);
+    expect(roundsIn(messages)).toEqual({ east: upTo(86), west: upTo(86), north: upTo(86) });
+    expect(formatShape(shapeOf(await topic.layout()))).toBe('0/1 4000/1 8000/1 c000/1');
+  }
+});

@@ -1,0 +1,192 @@
+/** Follows docs/library/clusters.md with the tutorial's broker. `change-over.test.ts` follows its last section. */
+import { execFile } from 'node:child_process';
+import { cpSync, existsSync, mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { createTopic, deleteTopic } from '../../../../examples/tutorial/clients.js';
+import { Cluster, openCluster } from '../../../../examples/tutorial/cluster.js';
+import { lmdbStore } from '../../../../examples/tutorial/lmdb-store.js';
+import type { Replication } from '../../../../examples/tutorial/replicate.js';
+import { memoryStore } from '../../../../examples/tutorial/store.js';
+import { bundle } from './bundle.js';
+import { inMemory, newNetwork, produceRound, roundsOn, upTo } from './network.js';
+
+const TOPICS = ['orders', 'invoices'];
+
+/** The first cluster creates the topics. `produce` makes one round on each running cluster. */
+async function newStage(clusters: readonly Cluster[], ...allowed: string[]) {
+  const network = newNetwork(...allowed);
+  const running = new Map<string, { cluster: Cluster; replication: Replication }>();
+  let round = 0;
+
+  function start(cluster: Cluster, members: readonly string[]): void {
+    const others = members.filter((name) => name !== cluster.name);
+    running.set(cluster.name, { cluster, replication: network.start(cluster, others) });
+  }
+  function on(name: string): Replication {
+    return running.get(name)?.replication ?? expect.unreachable(`${name} does not run`);
+  }
+  async function produce(rounds: number, names = [...running.keys()]): Promise<void> {
+    for (const end = round + rounds; round < end; round++) {
+      for (const { cluster, replication } of running.values()) {
+        for (const topic of names.includes(cluster.name) ? TOPICS : []) {
+          await produceRound(cluster, topic, round);
+          replication.wake(topic);
+        }
+      }
+    }
+  }
+  async function expectRounds(names: readonly string[], expected: Record<string, number[]>): Promise<void> {
+    await network.time.pass(60_000);
+    for (const { cluster } of names.map((name) => running.get(name) ?? expect.unreachable(name))) {
+      for (const topic of TOPICS)
+        expect(await roundsOn(cluster, topic), `${topic} on ${cluster.name}`).toEqual(expected);
+    }
+  }
+
+  for (const topic of TOPICS) await createTopic(clusters[0] as Cluster, topic);
+  const members = clusters.map(({ name }) => name);
+  for (const cluster of clusters) start(cluster, members);
+  await network.time.pass(5_000);
+  return { ...network, start, on, produce, expectRounds };
+}
+
+const ALL = ['east', 'west', 'north'];
+const allInMemory = (names = ALL) => Promise.all(names.map((name) => inMemory(name)));
+
+it.each([
+  ['earliest', upTo(6)],
+  ['latest', [3, 4, 5]],
+] as const)(
+  'a cluster that joins at the %s message gets each message from there on once',
+  async (startAt, expected) => {
+    const stage = await newStage(await allInMemory(['east', 'west']));
+    await stage.produce(3);
+
+    stage.start(await inMemory('north'), ALL);
+    for (const name of ['east', 'west']) {
+      await stage.finish(stage.on(name).addPeer('north', { ...stage.peer('north'), startAt }));
+    }
+    await stage.produce(1, ['east', 'west']);
+    await stage.time.pass(5_000);
+    await stage.produce(2);
+
+    await stage.expectRounds(['east', 'west'], { east: upTo(6), west: upTo(6), north: [4, 5] });
+    await stage.expectRounds(['north'], { east: [...expected], west: [...expected], north: [4, 5] });
+  },
+);
+
+describe('a cluster that leaves', () => {
+  const ORDERS = { name: 'orders', generation: 0 };
+
+  it('leaves all its messages on the others, which then stay healthy', async () => {
+    const stage = await newStage(await allInMemory(), 'unreachable');
+    await stage.produce(3);
+    await stage.finish(stage.on('north').untilAllCopied());
+    for (const name of ['east', 'west']) await stage.finish(stage.on(name).removePeer('north'));
+    stage.stop('north');
+
+    await stage.produce(2, ['east', 'west']);
+    await stage.expectRounds(['east', 'west'], { east: upTo(5), west: upTo(5), north: upTo(3) });
+    expect(stage.on('east').status()).toMatchObject({ health: 'healthy', peers: [{ peer: 'west' }] });
+    expect(stage.reports).toEqual([]);
+  });
+
+  it('holds back deletion until removePeer, also after a start without it', async () => {
+    const clusters = await allInMemory();
+    const stage = await newStage(clusters, 'unreachable');
+    stage.stop('north');
+    stage.start(clusters[0] as Cluster, ['east', 'west']);
+    await stage.produce(1, ['east']);
+    await stage.expectRounds(['east', 'west'], { east: [0] });
+    expect(stage.on('east').deletableUpTo(ORDERS)).toBeUndefined();
+
+    await stage.finish(stage.on('east').removePeer('north'));
+    await stage.time.pass(60_000);
+    expect(stage.on('east').deletableUpTo(ORDERS)).toEqual(await clusters[0]?.topic('orders').lastPosition(0));
+  });
+});
+
+describe('a cluster that has lost its store', () => {
+  /** Each cluster has produced ten rounds, and the layout has changed meanwhile. West's own backup has five rounds. */
+  async function newFolders() {
+    const folder = mkdtempSync(join(tmpdir(), 'isthmus-rebuild-'));
+    onTestFinished(() => rmSync(folder, { recursive: true }));
+    const open = (name: string, path = name) => openCluster(name, lmdbStore(join(folder, path)));
+    const backUp = (name: string) => cpSync(join(folder, name), join(folder, 'backup', name), { recursive: true });
+    const clusters = await Promise.all(ALL.map((name) => open(name)));
+    // `invoices` is in its second generation, and `old` is deleted.
+    for (const cluster of clusters) {
+      for (const topic of ['invoices', 'old'])
+        await createTopic(cluster, topic).then(() => deleteTopic(cluster, topic));
+    }
+    const stage = await newStage(clusters, 'restored', 'sourceRestored', 'unreachable');
+
+    await stage.produce(5);
+    await stage.time.pass(5_000);
+    backUp('west');
+    await stage.finish(stage.on('east').changeLayout('orders', { type: 'split', segmentId: 0 }));
+    await stage.produce(5);
+    await stage.time.pass(5_000);
+    backUp('east');
+    stage.stop('west');
+
+    async function rebuild(...values: string[]) {
+      // The program has the real clock, which must not be ahead of the virtual one.
+      const clock = `data:text/javascript,Date.now=()=>${Date.now()}`;
+      const args = ['--import', clock, await bundle('examples/tutorial/rebuild.ts'), ...values];
+      return promisify(execFile)(process.execPath, args, { cwd: folder });
+    }
+    async function goOnWith(west: Cluster, ownRounds: number[]): Promise<void> {
+      stage.start(west, ALL);
+      await stage.time.pass(60_000);
+      await stage.produce(2);
+      await stage.expectRounds(['east', 'north'], { east: upTo(12), west: upTo(12), north: upTo(12) });
+      await stage.expectRounds(['west'], { east: upTo(12), west: ownRounds, north: upTo(12) });
+      expect(stage.reports.map(({ code }) => code)).toContain('restored');
+    }
+    return { folder, open, rebuild, goOnWith };
+  }
+
+  it('gets the messages of its peers again on its own backup', async () => {
+    const { open, goOnWith } = await newFolders();
+    await goOnWith(await open('west', 'backup/west'), [...upTo(5), 10, 11]);
+  });
+
+  it('gets the topics and the messages of its peers again on an empty store', async () => {
+    const { open, goOnWith } = await newFolders();
+    await goOnWith(await open('west', 'empty'), [10, 11]);
+  });
+
+  it("refuses a peer's rows, and has each message once after rebuild.ts", async () => {
+    const { open, rebuild, goOnWith } = await newFolders();
+    await expect(open('west', 'backup/east')).rejects.toThrow(/they belong to east\. .* rebuild\.ts/);
+    expect((await rebuild('west', 'new-west', 'backup/east')).stdout).toBe('new-west has 20 batches of west\n');
+    const west = await open('west', 'new-west');
+    expect(await west.topic('old').facts()).toEqual({ exists: false, generation: 1 });
+    await goOnWith(west, upTo(12));
+  });
+
+  it('gets no folder from rebuild.ts for wrong arguments', async () => {
+    const { folder, rebuild } = await newFolders();
+    await lmdbStore(join(folder, 'one-topic')).transaction((rows) => rows.put('segment/0/state', '{"length":0}'));
+    await expect(rebuild('west', 'new-west')).rejects.toThrow('usage: rebuild.ts');
+    await expect(rebuild('west', 'east', 'backup/east')).rejects.toThrow('east exists');
+    await expect(rebuild('west', 'new-west', 'typo')).rejects.toThrow('typo does not exist');
+    await expect(rebuild('west', 'new-west', 'backup/west')).rejects.toThrow('has the rows of west itself');
+    await expect(rebuild('west', 'new-west', 'one-topic')).rejects.toThrow('a broker for one topic');
+    expect(['new-west', 'typo'].filter((name) => existsSync(join(folder, name)))).toEqual([]);
+  });
+
+  it("copies nothing in either direction on a peer's rows, also in a broker that does not compare the names", async () => {
+    const rows = new Map<string, string>();
+    const stage = await newStage([await inMemory('east', rows), await inMemory('west')], 'callFailed', 'unreachable');
+    await stage.produce(2);
+    await stage.expectRounds(['east', 'west'], { east: [0, 1], west: [0, 1] });
+    stage.start(new Cluster('west', memoryStore(new Map(rows))), ['east']);
+    await stage.expectRounds(['east', 'west'], { east: [0, 1], west: [0, 1] });
+    expect(stage.on('west').status().problems.join()).toContain('the store belongs to the cluster "east"');
+  });
+});

@@ -1,0 +1,162 @@
+/** The topics of the tutorial's broker: their creation, their deletion, and their cleaning. */
+import { formatSourcePosition } from 'isthmus/replication';
+import { describe, expect, it } from 'vitest';
+import { startBroker } from '../../../../examples/tutorial/broker.js';
+import { acknowledge, consume, createTopic, deleteTopic, produce } from '../../../../examples/tutorial/clients.js';
+import { clusterStoreOf } from '../../../../examples/tutorial/cluster-store.js';
+import { deleteOldBatches } from '../../../../examples/tutorial/retention.js';
+import { messagesFor } from '../../../../examples/tutorial/steps/helpers.js';
+import { inMemory, newNetwork, produceRound, roundsOn, upTo } from './network.js';
+import { restore } from './stage.js';
+
+async function withOrders(name: string, rows?: Map<string, string>) {
+  const cluster = await inMemory(name, rows);
+  await createTopic(cluster, 'orders');
+  return cluster;
+}
+
+describe('deleteTopic', () => {
+  it('leaves only the generation, and no row of a topic with a longer name goes', async () => {
+    const { start, time } = newNetwork('topicWaits');
+    const rows = new Map<string, string>();
+    const [east, west] = [await withOrders('east', rows), await withOrders('west')];
+    await createTopic(east, 'orders/old');
+    await produceRound(east, 'orders/old', 0);
+    for (const cluster of [east, west]) await produceRound(cluster, 'orders', 0);
+    const onEast = start(east, ['west']);
+    start(west, ['east']);
+    await time.pass(5_000);
+    expect([...rows.keys()].filter((key) => key.startsWith('topic/orders/record/'))).not.toEqual([]);
+
+    await deleteTopic(east, 'orders');
+    await deleteTopic(east, 'orders');
+    onEast.wake('orders');
+    await produceRound(west, 'orders', 1);
+    await time.pass(60_000);
+    expect([...rows.keys()].filter((key) => key.startsWith('topic/orders/'))).toEqual([]);
+    expect(await east.topic('orders').facts()).toEqual({ exists: false, generation: 1 });
+    expect(await east.listTopics()).toEqual(['orders/old']);
+    expect(await roundsOn(east, 'orders/old')).toEqual({ east: [0] });
+    await expect(produceRound(east, 'orders', 1)).rejects.toThrow('east has no topic orders');
+  });
+
+  it('keeps a late acknowledgement from skipping a batch of the next topic', async () => {
+    const east = await withOrders('east');
+    await produceRound(east, 'orders', 0);
+    const late = await consume(east, 'orders');
+    await deleteTopic(east, 'orders');
+    await createTopic(east, 'orders');
+    await produceRound(east, 'orders', 1);
+    await acknowledge(east, 'orders', late);
+    expect(await roundsOn(east, 'orders')).toEqual({ east: [1] });
+  });
+});
+
+it('createTopic keeps an existing topic, and refuses what is no name', async () => {
+  const east = await withOrders('east');
+  await produceRound(east, 'orders', 0);
+  await createTopic(east, 'orders');
+  for (const name of ['', undefined, 7])
+    await expect(createTopic(east, name as string)).rejects.toThrow('must be a name');
+  expect([await east.listTopics(), await roundsOn(east, 'orders')]).toEqual([['orders'], { east: [0] }]);
+});
+
+it('a read stops at its limit of bytes, but returns at least one batch', async () => {
+  const east = await withOrders('east');
+  for (const _ of upTo(3)) await produce(east, 'orders', messagesFor(['anna'], 'x'.repeat(1_000)));
+  const topic = clusterStoreOf(east).topic('orders');
+  const count = async (maxBytes: number) =>
+    (await topic.read(0, undefined, { maxBatches: 9, maxBytes })).batches.length;
+  expect([await count(1), await count(2_500), await count(9_000)]).toEqual([1, 2, 3]);
+});
+
+describe('retention', () => {
+  it('deletes a consumed batch of each topic after seven days, and no other batch', async () => {
+    const { hostOf, time, clock } = newNetwork();
+    const east = await inMemory('east');
+    const broker = startBroker(hostOf('east'), east, {});
+    const topics = ['orders', 'invoices'];
+    for (const topic of topics) {
+      await broker.createTopic(topic);
+      await broker.produce(topic, messagesFor(['anna'], 'consumed'));
+      await broker.acknowledge(topic, await broker.consume(topic));
+      await broker.produce(topic, messagesFor(['anna'], 'not consumed'));
+    }
+    const deleted = () => Promise.all(topics.map((topic) => east.topic(topic).firstIndex(0)));
+    clock.offsetMs += 7 * 86_400_000 - 20_000;
+    await time.pass(19_000);
+    expect(await deleted()).toEqual([0, 0]);
+    await time.pass(3_000);
+    expect(await deleted()).toEqual([1, 1]);
+  });
+
+  it('loses nothing if a replica that lags by 55 s takes over after 4 minutes, and deletes all at last', async () => {
+    const { start, stop, time } = newNetwork('unreachable', 'restored');
+    const [eastRows, westRows] = [new Map<string, string>(), new Map<string, string>()];
+    const [east, west] = [await withOrders('east', eastRows), await withOrders('west', westRows)];
+    const onEast = start(east, ['west'], { maxReplicaLagMs: undefined });
+    start(west, []);
+    let round = 0;
+    async function pass(seconds: number, isProducing = true): Promise<void> {
+      for (let i = 0; i < seconds; i++) {
+        if (isProducing) await produceRound(east, 'orders', round++);
+        onEast.wake('orders');
+        await time.pass(1_000);
+        await acknowledge(east, 'orders', await consume(east, 'orders'));
+        await deleteOldBatches(east, onEast, 'orders', Number.POSITIVE_INFINITY);
+      }
+    }
+
+    await pass(145);
+    const replica = new Map(westRows);
+    await pass(55);
+    expect(await east.topic('orders').firstIndex(0)).toBeGreaterThan(100);
+    stop('west');
+    restore(westRows, replica);
+    await pass(240, false);
+    start(west, []);
+    await pass(10);
+    await pass(150, false);
+    expect(await roundsOn(west, 'orders')).toEqual({ east: upTo(210) });
+    expect([...eastRows.keys()].filter((key) => key.includes('/batch/'))).toEqual([]);
+  });
+
+  it('reports exactly the batches that deleteBefore has deleted before their copy', async () => {
+    const { start, stop, time, reports } = newNetwork('trimmed');
+    const [east, west] = [await withOrders('east'), await withOrders('west')];
+    start(west, []);
+    const onEast = start(east, ['west']);
+    for (const round of upTo(6)) {
+      if (round === 2) stop('east');
+      await produceRound(east, 'orders', round);
+      onEast.wake('orders');
+      await time.pass(5_000);
+    }
+    const positionOf = async (index: number) =>
+      formatSourcePosition((await east.topic('orders').batch(0, index)).position);
+    const lost = { after: await positionOf(1), upTo: await positionOf(3) };
+    await east.transaction('orders', (topic) => topic.deleteBefore(0, 4));
+
+    start(east, ['west']);
+    await time.pass(30_000);
+    expect(await roundsOn(west, 'orders')).toEqual({ east: [0, 1, 4, 5] });
+    expect(reports).toMatchObject([{ code: 'trimmed', topic: 'orders', peer: 'west', segmentId: 0, ...lost }]);
+  });
+
+  it('leaves copies out of deletedUpTo, and keeps positions rising when no batch is left', async () => {
+    const { clock } = newNetwork();
+    const east = await withOrders('east');
+    const orders = east.topic('orders');
+    await produceRound(east, 'orders', 0);
+    const own = await orders.batch(0, 0);
+    clock.offsetMs += 10;
+    await east.transaction('orders', (topic) => topic.append(0, own.batch, 'west'));
+    const copy = await orders.batch(0, 1);
+    for (const end of [1, 2]) await east.transaction('orders', (topic) => topic.deleteBefore(0, end));
+    expect(await orders.deletedUpTo(0)).toEqual(own.position);
+
+    clock.offsetMs -= 5_000;
+    await produceRound(east, 'orders', 1);
+    expect((await orders.batch(0, 2)).position.ledgerId).toBe(copy.position.ledgerId);
+  });
+});

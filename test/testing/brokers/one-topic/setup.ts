@@ -1,0 +1,2 @@
+/** The setup of this broker, for `load.ts`. */
+export { setupInMemory as setup } from './test-setup.js';
