@@ -9,6 +9,7 @@ export const MAIN = {
   'isthmus/re-batcher': words('planParts rebatch Part'),
   'isthmus/dedup-keys': words('producerKey SourcePosition DedupWindow'),
   'isthmus/merge-rule': words('nextShape ColdMarks'),
+  'isthmus/replication': words('replicateCluster ClusterStore ClusterReplication createReceiver nextPosition'),
   'isthmus/send-queue': words('replicateTopic describeSegments copiesBySegment admitCopies inheritedWindows SendQueue'),
   'isthmus/forwarding': words('forwardTopic admitSpans forwardLog admitSpan createForwarder admitOffer inheritWindows'),
   isthmus: words('createSupervisor Supervisor BrokerStorage createReplicator createLayoutController IsthmusError'),
