@@ -47,7 +47,7 @@ for (const [name, limit] of Object.entries(LIMITS)) {
   let printed = '';
   const log = (line) => (printed += `${line}\n`);
   const script = `(async () => {${await bundle(example, 'es')}\n})()`;
-  await runInNewContext(script, { TextEncoder, TextDecoder, console: { log } });
+  await runInNewContext(script, { TextEncoder, TextDecoder, setTimeout, console: { log } });
   if (printed === '' || printed !== onNode)
     throw new Error(`the example of ${name} prints on Node:\n${onNode}and without it:\n${printed}`);
 }
