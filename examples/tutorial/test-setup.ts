@@ -38,7 +38,7 @@ function open(cluster: Cluster, { peers, wait, onError, signal }: BrokerProcess<
     requests: { receive: replication.receive },
     produce: (messages) => produce(cluster, TOPIC, messages).then(() => replication.wake(TOPIC)),
     consume: () => consumeWithSegments(cluster),
-    backlog: () => replication.status().peers.filter(({ lagMs, topics }) => lagMs !== 0 || topics.copying > 0).length,
+    backlog: () => replication.status().peers.filter(({ topics }) => topics.caughtUp === 0).length,
     reshape: (shape) => askForShape(cluster, replication, shape),
     async prune() {
       await pruneSegments(cluster, replication, TOPIC);

@@ -1,5 +1,5 @@
 /** Clusters of the tutorial's broker in one process and in virtual time. Each request and response travels as JSON. */
-import type { ClusterReport, Peer, Receive } from 'isthmus/replication';
+import type { ClusterReport, Peer } from 'isthmus/replication';
 import { expect, onTestFinished } from 'vitest';
 import { consume, produce } from '../../../../examples/tutorial/clients.js';
 import { type Cluster, openCluster } from '../../../../examples/tutorial/cluster.js';
@@ -17,7 +17,7 @@ export function newNetwork(...allowed: string[]) {
   const time = new Time();
   const clock = followTime(time);
   const reports: ClusterReport[] = [];
-  const receivers = new Map<string, Receive<Batch>>();
+  const receivers = new Map<string, (request: never) => Promise<string>>();
   const stops = new Map<string, AbortController>();
   onTestFinished(() => {
     for (const stop of stops.values()) stop.abort();
@@ -30,7 +30,7 @@ export function newNetwork(...allowed: string[]) {
         await time.wait(1);
         const receive = receivers.get(name);
         if (receive === undefined) throw new Error(`${name} is down`);
-        return receive(JSON.parse(JSON.stringify(request)));
+        return receive(JSON.parse(JSON.stringify(request)) as never);
       },
     };
   }
@@ -43,13 +43,13 @@ export function newNetwork(...allowed: string[]) {
   }
 
   /** The host for the next process of a cluster. */
-  function hostOf(name: string): Host {
+  function hostOf(name: string) {
     stop(name);
     const controller = new AbortController();
     stops.set(name, controller);
     return {
       wait: time.wait,
-      onError: (report) => reports.push(report),
+      onError: (report: unknown) => reports.push(report as ClusterReport),
       signal: controller.signal,
       maxReplicaLagMs: 0,
     };
