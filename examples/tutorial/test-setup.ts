@@ -61,7 +61,7 @@ async function askForShape(cluster: Cluster, replication: Replication, { cells }
   }
   for (const { range, entryBucketSplits: splits } of cells) {
     const segment = await segmentAt(range.start);
-    if (segment === undefined) continue;
+    if (segment === undefined || `${segment.entryBucketSplits}` === `${splits}`) continue;
     await replication.changeLayout(TOPIC, { type: 'rebucket', segmentId: segment.segmentId, splits });
   }
 
