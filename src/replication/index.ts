@@ -4,18 +4,60 @@
  *
  * @packageDocumentation
  */
-export type { MetricCallback, MetricMeter } from '../core/meter.js';
+
 export type { ManualOperation } from '../core/convergence/index.js';
-export { comparePositions, formatSourcePosition, parseSourcePosition, type SourcePosition } from '../modules/dedup-keys/index.js';
+export type { MetricCallback, MetricMeter } from '../core/meter.js';
+export {
+  comparePositions,
+  formatSourcePosition,
+  parseSourcePosition,
+  type SourcePosition,
+} from '../modules/dedup-keys/index.js';
 export { IsthmusError, type IsthmusErrorCode, type IsthmusErrorOptions } from '../modules/errors.js';
-export { nextPosition, type StoredBatch, type Stamp } from '../modules/send-queue/index.js';
-export { observeCluster } from './metrics.js';
-export { type CreateLayoutOptions, createLayout, formatLayout, type Layout, parseLayout, type Segment } from '../modules/layout/index.js';
+export {
+  type CreateLayoutOptions,
+  createLayout,
+  formatLayout,
+  type Layout,
+  parseLayout,
+  type Segment,
+} from '../modules/layout/index.js';
 export { planParts } from '../modules/re-batcher/index.js';
 export { bucketHash, hashKey, segmentHash } from '../modules/ring/index.js';
-export type { ClusterFormat, ClusterRequest, ClusterResponse, Now, Peer, Receive, ReceiverOptions, ReplicateClusterOptions } from './options.js';
+export { nextPosition, type Stamp, type StoredBatch } from '../modules/send-queue/index.js';
+export { observeCluster } from './metrics.js';
+export type {
+  ClusterFormat,
+  ClusterRequest,
+  ClusterResponse,
+  Now,
+  Peer,
+  Receive,
+  ReceiverOptions,
+  ReplicateClusterOptions,
+} from './options.js';
 export { createReceiver } from './receiver/index.js';
 export { replicateCluster } from './replicate-cluster.js';
 export type { ClusterReplication, IsConsumed, WaitForAllOptions, WaitOptions, Write } from './replication.js';
-export type { BlockedBatch, ClusterReport, ClusterReportListener, ClusterStatus, ConvergenceCounts, PeerStatus, TopicCounts, TopicPeerStatus, TopicStatus } from './status.js';
-export type { ClusterStore, ReadLimit, SegmentBacklog, SegmentRead, TopicFacts, TopicId, TopicReads, TopicWork, TopicWrites } from './store.js';
+export type {
+  BlockedBatch,
+  ClusterReport,
+  ClusterReportListener,
+  ClusterStatus,
+  ConvergenceCounts,
+  PeerStatus,
+  TopicCounts,
+  TopicPeerStatus,
+  TopicStatus,
+} from './status.js';
+export type {
+  ClusterStore,
+  ReadLimit,
+  SegmentBacklog,
+  SegmentRead,
+  TopicFacts,
+  TopicId,
+  TopicReads,
+  TopicWork,
+  TopicWrites,
+} from './store.js';

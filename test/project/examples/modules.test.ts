@@ -10,7 +10,16 @@ it('a destination follows a split and a merge of its source', () => {
   expect([follow(fine, coarse), follow(coarse, fine)]).toEqual([fine, coarse]);
 });
 
-const MODULES = ['dedup-keys', 'fit-checks', 'forwarding', 'join-lattice', 'merge-rule', 're-batcher', 'replication', 'send-queue'];
+const MODULES = [
+  'dedup-keys',
+  'fit-checks',
+  'forwarding',
+  'join-lattice',
+  'merge-rule',
+  're-batcher',
+  'replication',
+  'send-queue',
+];
 
 it.each(MODULES)('the example of %s imports only that module', (name) => {
   const code = readFileSync(new URL(`../../../examples/modules/${name}.ts`, import.meta.url), 'utf8');
