@@ -63,6 +63,19 @@ describe('the copies at a receiver', () => {
     expect(store.data('t')).toEqual(['a', 'b', 'c', 'd']);
   });
 
+  it('a store whose record names another cluster is neither described nor written, even without a probe', async () => {
+    const { store, ask } = west();
+    store.create('t');
+    store.state = JSON.stringify({ version: 1, cluster: 'east' });
+    const jobs = [describeJob('t'), storeJob('t', copiesOf(['a']))];
+    expect(await ask(...jobs)).toEqual(jobs.map(() => failure('the store belongs to the cluster "east"')));
+    expect(store.data('t')).toEqual([]);
+    store.state = undefined;
+    await ask(...jobs);
+    await ask(...jobs);
+    expect([store.data('t'), store.calls.get('loadState')]).toEqual([['a'], 2]);
+  });
+
   it('any order of overlapping runs stores the beginning of the source, each batch once', async () => {
     const source = [...'abcdefgh'];
     const spans = fc.array(fc.tuple(fc.nat(7), fc.integer({ min: 1, max: 4 })), { maxLength: 20 });
@@ -303,7 +316,7 @@ describe('the failures at a receiver', () => {
 
   it('a store that hangs gets 8 transactions at first, and never more than 32', async () => {
     const { store, time, ask } = west();
-    store.before = never;
+    store.before = (call) => call !== 'loadState' && never();
     const jobs = Array.from({ length: 100 }, (_, i) => storeJob(`t${i}`, copiesOf(['a'])));
     const first = ask(...jobs);
     expect(await Promise.race([first, turn('open')])).toBe('open');

@@ -3,12 +3,12 @@ import { type ExchangeResult, parsePeerState } from '../../core/convergence/inde
 import { checkFunction, checkInteger, checkObject, refuseArgument, show } from '../../modules/errors.js';
 import type { PeerState } from '../../modules/merge-rule/internal.js';
 import type { Receive, ReceiverOptions } from '../options.js';
-import { checkOwner } from '../peers/index.js';
 import { readFacts } from '../records.js';
 import type { ClusterStore, TopicId } from '../store.js';
 import { type Answer, type ExchangeJob, failed, formatResponse, type LoadedJob, parseRequest } from '../wire/index.js';
 import { describeTopic } from './describe.js';
 import { refusalOf } from './generations.js';
+import { Ownership } from './ownership.js';
 import { storeCopies } from './store-copies.js';
 import { TopicTurns } from './topic-turns.js';
 
@@ -39,11 +39,12 @@ export function receiverWith<Data>(
 ): Receive<Data> {
   checkArguments(store, options);
   const turns = new TopicTurns(() => options.now());
+  const ownership = new Ownership(store, options.cluster);
 
   async function answer({ job, batches }: LoadedJob<Data>, from: string): Promise<Answer> {
     switch (job.kind) {
       case 'probe':
-        checkOwner(await store.loadState(), options.cluster);
+        await ownership.check();
         return { type: 'alive' };
       case 'describe':
         return inTurn(job, async (topic) => {
@@ -64,9 +65,10 @@ export function receiverWith<Data>(
     }
   }
 
-  function inTurn(job: Pick<ExchangeJob, 'topic' | 'generation'>, work: (topic: TopicId) => Promise<Answer>) {
+  async function inTurn(job: Pick<ExchangeJob, 'topic' | 'generation'>, work: (topic: TopicId) => Promise<Answer>) {
     if (typeof job.topic !== 'string') refuseArgument('the topic of the job', job.topic, 'its name');
     const topic = { name: job.topic, generation: checkInteger('the generation of the job', job.generation) };
+    await ownership.known();
     return turns.run(topic.name, () => work(topic));
   }
 
