@@ -22,7 +22,8 @@ async function blocked(kind: 'rejected' | 'failing' | 'undecodable') {
     return FORMAT.decode(batch === BAD ? 'anna=bad' : batch);
   };
   const start = () => east.start({ format: { ...FORMAT, decode } });
-  const writes = ['anna=1', BAD, 'anna=2'].map((batch) => east.produce('orders', batch));
+  const produce = (batch: string) => east.produce('orders', batch);
+  const writes = [produce('anna=1'), produce(BAD), produce('anna=2')] as const;
   start();
   await stage.pass(30_000);
   return { ...stage, fault, start, writes, batch: east.peerStatus('west')?.blocked[0] as BlockedBatch };
@@ -31,7 +32,7 @@ async function blocked(kind: 'rejected' | 'failing' | 'undecodable') {
 describe.each(['rejected', 'failing', 'undecodable'] as const)('a batch that is %s', (kind) => {
   it('blocks only its segment, is named once, costs little, and passes after a fix', async () => {
     const { east, west, pass, fault, writes, batch } = await blocked(kind);
-    const position = formatSourcePosition(writes[1]!.position);
+    const position = formatSourcePosition(writes[1].position);
     expect(batch).toMatchObject({ peer: 'west', segmentId: 0, position, reason: expect.stringContaining('too fat') });
     expect(east.statusOf('orders', 'west')).toMatchObject({
       state: 'blocked',
@@ -58,7 +59,7 @@ describe.each(['rejected', 'failing', 'undecodable'] as const)('a batch that is 
   it('is passed by skip, also after a restart and a failover, and no other batch is', async () => {
     const { east, west, pass, settle, fault, start, writes, batch } = await blocked(kind);
     const replica = west.store.snapshot();
-    const other = { ...batch, position: formatSourcePosition(writes[2]!.position) };
+    const other = { ...batch, position: formatSourcePosition(writes[2].position) };
     await expect(settle(east.replication.skip(other))).rejects.toThrow('does not block segment 0');
     await settle(east.replication.skip(batch));
     fault.isOn = false;
@@ -69,8 +70,8 @@ describe.each(['rejected', 'failing', 'undecodable'] as const)('a batch that is 
     west.store.restore(replica);
     await pass(10_000);
     expect(west.store.data('orders')).toEqual(['anna=1', 'anna=2']);
-    await expect(settle(east.replication.untilCopied(writes[1]!))).rejects.toThrow('it has been skipped');
-    await settle(east.replication.untilCopied(writes[2]!));
+    await expect(settle(east.replication.untilCopied(writes[1]))).rejects.toThrow('it has been skipped');
+    await settle(east.replication.untilCopied(writes[2]));
   });
 });
 
@@ -78,7 +79,7 @@ describe('a blocked segment', () => {
   it('still heals a failover, and makes its earlier batches deletable', async () => {
     const { east, west, pass, writes } = await blocked('rejected');
     await pass(600_000);
-    expect(east.replication.deletableUpTo(writes[0]!.topic)).toEqual(writes[0]!.position);
+    expect(east.replication.deletableUpTo(writes[0].topic)).toEqual(writes[0].position);
     west.store.records('orders').clear();
     west.store.trim('orders');
     await pass(5_000);

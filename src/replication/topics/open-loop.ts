@@ -1,7 +1,7 @@
 /** The loop of a pair, from its opening until it has come to rest. */
 import { hasReached } from '../../modules/entry/index.js';
 import type { MessageHashes, ReplicationReport, StoredBatch } from '../../modules/send-queue/index.js';
-import { type Run, TopicLoop } from '../../modules/send-queue/internal.js';
+import { type LoopParts, type Run, TopicLoop } from '../../modules/send-queue/internal.js';
 import type { LinkDestination } from '../link/index.js';
 import type { Ends, Lag } from './lag.js';
 import { readEnds } from './looks.js';
@@ -41,18 +41,18 @@ export class OpenLoop<Data, Message extends MessageHashes> {
       onRefused: (refusal) => pair.takeRefusal(refusal),
       onRejected: (copy) => this.loop.takeRejection(copy),
     });
-    this.loop = new TopicLoop({
+    const parts: LoopParts<Data, Message> = {
       ...sender.loopParts,
       run: this.#run,
       source: sourceOf(pair, this.#run),
       destination: this.#destination,
       format,
       owner: {
-        records: pair.records,
         onChange: () => this.reviewSoon(),
         onRead: (segmentId, batches) => this.#takeRead(segmentId, batches),
       },
-    });
+    };
+    this.loop = new TopicLoop(parts, pair.records);
   }
 
   /** Call it once a second. */
@@ -96,7 +96,7 @@ export class OpenLoop<Data, Message extends MessageHashes> {
     if (pair.failure !== undefined) pair.failure = loop.failure;
     const needsVerdict = pair.doubt !== undefined || loop.hasRipeMark;
     if (needsVerdict && loop.hasCompared) this.#verify();
-    const mayPark = nowMs >= this.#lingersUntilMs || pair.sender.turns.isCrowded;
+    const mayPark = nowMs >= this.#lingersUntilMs || pair.sender.turns.isPlaceWanted(pair);
     if (mayPark && !needsVerdict && loop.isAtRest) pair.park();
     else pair.update();
   }

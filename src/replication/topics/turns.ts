@@ -42,10 +42,11 @@ export class Turns<Data, Message extends MessageHashes> {
     return [...this.#lines.urgent.open, ...this.#lines.background.open];
   }
 
-  /** True if writes wait for a loop. */
-  get isCrowded(): boolean {
-    const { waiting, open } = this.#lines.urgent;
-    return waiting.size > 0 && open.size >= MAX_LOOPS.urgent;
+  /** True if other pairs wait for the place that the loop of this pair has. */
+  isPlaceWanted(pair: Pair<Data, Message>): boolean {
+    const urgency = this.#lines.urgent.open.has(pair) ? 'urgent' : 'background';
+    const { waiting, open } = this.#lines[urgency];
+    return waiting.size > 0 && open.size + waiting.size > MAX_LOOPS[urgency];
   }
 
   /** Without an urgency, the pair leaves its line. A pair that is already in the line keeps its place. */

@@ -4,7 +4,6 @@ import type { Layout, Segment } from '../../layout/index.js';
 import type { Memory } from './memory.js';
 import type { BatchFormat, RebatchBudget, ReplicationDestination, ReplicationSource, StoredBatch } from './ports.js';
 import type { Run } from './run.js';
-import type { SegmentRecord } from './segment-record.js';
 import type { Settings } from './settings.js';
 import type { SharedCall } from './shared-call.js';
 
@@ -18,8 +17,6 @@ export interface LoopSource<Data> extends Omit<ReplicationSource<Data>, 'read'> 
 
 /** The user of a loop that is one of many, and that is closed when it is at rest. Such a loop holds no batches of a blocked segment. */
 export interface LoopOwner {
-  /** Those of the last loop for the same topic and destination. */
-  readonly records: readonly SegmentRecord[];
   /** Called in the middle of a step, so look at the loop only later. */
   onChange(): void;
   /** Gets the batches that a queue has taken. */

@@ -22,7 +22,8 @@ export class TopicLoop<Data, Message extends MessageHashes> {
   /** The read of the layout that the start or the last `wake` has asked for. */
   #awaitedLayout: number;
 
-  constructor(parts: LoopParts<Data, Message>) {
+  /** `earlier` has the records of the last loop for the same topic and destination. */
+  constructor(parts: LoopParts<Data, Message>, earlier: readonly SegmentRecord[] = []) {
     const { run, source, settings, owner } = parts;
     run.distinguishBy(`${source.cluster} ${settings.destinationCluster}`);
     const layout = new SharedCall(run, {
@@ -37,7 +38,7 @@ export class TopicLoop<Data, Message extends MessageHashes> {
     const isRetained = (producer: string): boolean =>
       this.#senders.some((sender) => sender.source.producer === producer);
     this.#shared = { ...parts, layout, isRetained };
-    this.#tree = new SegmentTree(this.#shared);
+    this.#tree = new SegmentTree(this.#shared, earlier);
     this.#idleCheck = new IdleCheck(this.#shared, this.#tree);
     this.#awaitedLayout = layout.refresh();
   }
