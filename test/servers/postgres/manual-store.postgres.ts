@@ -120,6 +120,17 @@ it('a deletion up to deletableUpTo is no loss, and an earlier deletion is report
   expect(east.reports).toMatchObject([{ code: 'trimmed', upTo: formatSourcePosition(lost.position) }]);
 });
 
+it('a deletion of copies alone is no loss', async () => {
+  const { east, west } = await twoClusters();
+  await west.replication.pause('east');
+  const { topic } = await east.produce('orders', 'copy');
+  await east.replication.untilAllCopied();
+  await manual.deleteBatches(west.pool, topic, { ledgerId: 2n ** 62n, entryId: 0n });
+  await west.replication.resume('east');
+  await west.replication.untilCopied(await west.produce('orders', 'own'));
+  expect([await west.data('orders'), west.reports]).toEqual([['own'], []]);
+});
+
 it('a peer that joins at the latest message gets only later ones', async () => {
   const [east, west] = [await cluster('east'), await cluster('west')];
   await east.produce('orders', 'old');
