@@ -6,9 +6,10 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { createTopic, deleteTopic } from '../../../../examples/tutorial/clients.js';
-import { type Cluster, openCluster } from '../../../../examples/tutorial/cluster.js';
+import { Cluster, openCluster } from '../../../../examples/tutorial/cluster.js';
 import { lmdbStore } from '../../../../examples/tutorial/lmdb-store.js';
 import type { Replication } from '../../../../examples/tutorial/replicate.js';
+import { memoryStore } from '../../../../examples/tutorial/store.js';
 import { bundle } from './bundle.js';
 import { inMemory, newNetwork, produceRound, roundsOn, upTo } from './network.js';
 
@@ -177,5 +178,15 @@ describe('a cluster that has lost its store', () => {
     await expect(rebuild('west', 'new-west', 'backup/west')).rejects.toThrow('has the rows of west itself');
     await expect(rebuild('west', 'new-west', 'one-topic')).rejects.toThrow('a broker for one topic');
     expect(['new-west', 'typo'].filter((name) => existsSync(join(folder, name)))).toEqual([]);
+  });
+
+  it("copies nothing in either direction on a peer's rows, also in a broker that does not compare the names", async () => {
+    const rows = new Map<string, string>();
+    const stage = await newStage([await inMemory('east', rows), await inMemory('west')], 'callFailed', 'unreachable');
+    await stage.produce(2);
+    await stage.expectRounds(['east', 'west'], { east: [0, 1], west: [0, 1] });
+    stage.start(new Cluster('west', memoryStore(new Map(rows))), ['east']);
+    await stage.expectRounds(['east', 'west'], { east: [0, 1], west: [0, 1] });
+    expect(stage.on('west').status().problems.join()).toContain('the store belongs to the cluster "east"');
   });
 });
