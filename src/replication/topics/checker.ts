@@ -6,8 +6,8 @@ import type { MessageHashes } from '../../modules/send-queue/index.js';
 import { lacksCopies, sourcesToCheck } from '../../modules/send-queue/internal.js';
 import type { Described, Failed, Refusal } from '../wire/index.js';
 import type { Pair } from './pair.js';
-import type { PeerSender } from './peer-sender.js';
 import { Rotation } from './rotation.js';
+import type { PeerSide } from './sides.js';
 
 /** The checks of a round share one request. */
 const ROUND_MS = 3_000;
@@ -35,7 +35,7 @@ export class Checker<Data, Message extends MessageHashes> {
   #sweptAtMs = Number.NEGATIVE_INFINITY;
   #calls = 0;
 
-  constructor(private readonly sender: PeerSender<Data, Message>) {
+  constructor(private readonly sender: PeerSide<Data, Message> & { readonly pairs: ReadonlySet<Pair<Data, Message>> }) {
     this.#inTurn = new Rotation(sender.pairs);
   }
 

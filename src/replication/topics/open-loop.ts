@@ -1,18 +1,40 @@
 /** The loop of a pair, from its opening until it has come to rest. */
 import { hasReached } from '../../modules/entry/index.js';
 import type { MessageHashes, ReplicationReport, StoredBatch } from '../../modules/send-queue/index.js';
-import { type LoopParts, type Run, TopicLoop } from '../../modules/send-queue/internal.js';
+import { type LoopParts, type Run, type SegmentRecord, TopicLoop } from '../../modules/send-queue/internal.js';
+import type { ReportFacts } from '../clock.js';
 import type { LinkDestination } from '../link/index.js';
+import type { Creation, Refusal } from '../wire/index.js';
 import type { Ends, Lag } from './lag.js';
 import { readEnds } from './looks.js';
-import type { Pair } from './pair.js';
-import { sourceOf } from './topic-source.js';
+import type { PeerSide, Urgency } from './sides.js';
+import { type SourcePair, sourceOf } from './topic-source.js';
 
 /** A new loop costs some calls and a round trip, and a topic that has just had a batch is likely to get another. */
 const LINGER_MS = 3_000;
 const VERIFY_EVERY_MS = 1_000;
 /** A loop that fails for so long gives its memory back, and begins again. */
 const STALLED_MS = 30_000;
+
+/** A pair, as its loop sees it. */
+interface LoopPair<Data, Message extends MessageHashes> extends SourcePair<Data, Message> {
+  readonly sender: PeerSide<Data, Message> & { readonly checker: { checkAll(): void } };
+  readonly place: ReportFacts;
+  readonly creation: Creation | undefined;
+  readonly records: readonly SegmentRecord[];
+  readonly lag: Lag | undefined;
+  readonly isPlaceWanted: boolean;
+  doubt: object | undefined;
+  failure: string | undefined;
+  recordOf(segmentId: number): SegmentRecord | undefined;
+  takeWrite(): unknown;
+  takeStart(): void;
+  takeRefusal(refusal: Refusal): void;
+  takeCrash(open: OpenLoop<Data, Message>, cause: unknown): void;
+  interrupt(urgency: Urgency): void;
+  park(): void;
+  update(): void;
+}
 
 export class OpenLoop<Data, Message extends MessageHashes> {
   readonly loop: TopicLoop<Data, Message>;
@@ -28,7 +50,7 @@ export class OpenLoop<Data, Message extends MessageHashes> {
   #failsSinceMs: number | undefined;
   #isReviewDue = false;
 
-  constructor(private readonly pair: Pair<Data, Message>) {
+  constructor(private readonly pair: LoopPair<Data, Message>) {
     const { topic, sender } = pair;
     const { clock, format, hooks } = sender.context;
     this.openedAtMs = clock.nowMs;
@@ -96,7 +118,7 @@ export class OpenLoop<Data, Message extends MessageHashes> {
     if (pair.failure !== undefined) pair.failure = loop.failure;
     const needsVerdict = pair.doubt !== undefined || loop.hasRipeMark;
     if (needsVerdict && loop.hasCompared) this.#verify();
-    const mayPark = nowMs >= this.#lingersUntilMs || pair.sender.turns.isPlaceWanted(pair);
+    const mayPark = nowMs >= this.#lingersUntilMs || pair.isPlaceWanted;
     if (mayPark && !needsVerdict && loop.isAtRest) pair.park();
     else pair.update();
   }

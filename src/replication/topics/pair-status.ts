@@ -3,14 +3,16 @@ import { formatSourcePosition } from '../../modules/entry/index.js';
 import type { MessageHashes, ReplicatedSegment } from '../../modules/send-queue/index.js';
 import type { SegmentRecord } from '../../modules/send-queue/internal.js';
 import type { TopicPeerStatus } from '../status.js';
+import type { Backlogs } from './backlogs.js';
 import type { Pair } from './pair.js';
 
 /** `pollFailure` is the report of the topic's last poll, if that has failed. */
 export function statusOf<Data, Message extends MessageHashes>(
   pair: Pair<Data, Message>,
+  backlogs: Backlogs<Data, Message>,
   pollFailure: string | undefined,
 ): TopicPeerStatus {
-  const { name, link, backlogs } = pair.sender;
+  const { name, link } = pair.sender;
   const live = pair.open?.loop.status().segments ?? [];
   return {
     peer: name,

@@ -12,13 +12,25 @@ import type { TopicPeerStatus } from '../status.js';
 import { type Creation, creationOf, describeRefusal, type Refusal } from '../wire/index.js';
 import { Lag, type Span } from './lag.js';
 import { OpenLoop } from './open-loop.js';
-import type { PeerSender } from './peer-sender.js';
+import type { PeerSide, TopicSide, Urgency } from './sides.js';
 import type { ProgressOwner } from './stored-progress.js';
-import type { Topic } from './topic.js';
-import type { Urgency } from './turns.js';
 
 const NO_RECORDS: readonly SegmentRecord[] = [];
 const RETRY_AFTER_CRASH_MS = 5_000;
+
+/** The parts of a sender that follow its pairs. */
+interface Keepers<Member> {
+  readonly turns: {
+    queue(pair: Member, urgency: Urgency | undefined): void;
+    setAlarm(pair: Member, atMs: number | undefined): void;
+    takeStart(pair: Member): void;
+    takeClosed(pair: Member): void;
+    isPlaceWanted(pair: Member): boolean;
+  };
+  readonly checker: { takeRecent(pair: Member): void; checkAll(): void };
+  readonly tally: { take(pair: Member): void; takePins(pair: Member): void };
+  remove(pair: Member): void;
+}
 
 export class Pair<Data, Message extends MessageHashes> {
   /** As of the end of the last loop. The list is replaced, and never changed. */
@@ -43,8 +55,8 @@ export class Pair<Data, Message extends MessageHashes> {
 
   /** `isOld` says that the writes of the topic can have any age, so the lag is unknown until the first comparison. */
   constructor(
-    readonly topic: Topic<Data, Message>,
-    readonly sender: PeerSender<Data, Message>,
+    readonly topic: TopicSide & { pairs: readonly Pair<Data, Message>[] },
+    readonly sender: PeerSide<Data, Message> & Keepers<Pair<Data, Message>>,
     private readonly isOld: boolean,
   ) {}
 
@@ -70,6 +82,10 @@ export class Pair<Data, Message extends MessageHashes> {
 
   get isPaused(): boolean {
     return this.sender.isTopicPaused(this.topic.id.name);
+  }
+
+  get isPlaceWanted(): boolean {
+    return this.sender.turns.isPlaceWanted(this);
   }
 
   get isLagKnown(): boolean {

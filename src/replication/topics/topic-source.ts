@@ -3,15 +3,21 @@ import { checkObject } from '../../modules/errors.js';
 import type { MessageHashes } from '../../modules/send-queue/index.js';
 import type { LoopSource, Run } from '../../modules/send-queue/internal.js';
 import { inTransaction, layoutOf, readFacts } from '../records.js';
-import type { Pair } from './pair.js';
-import { hasSegment, readProgress, writeProgress } from './stored-progress.js';
+import type { PeerSide, TopicSide } from './sides.js';
+import { hasSegment, type ProgressOwner, readProgress, writeProgress } from './stored-progress.js';
+
+export interface SourcePair<Data, Message> {
+  readonly topic: TopicSide;
+  readonly sender: PeerSide<Data, Message>;
+  readonly progressOwner: ProgressOwner;
+}
 
 /**
  * The loop trusts a read only after a later read of the layout. That read closes the loop if the generation has changed, so the loop
  * never sends a batch of another generation.
  */
 export function sourceOf<Data, Message extends MessageHashes>(
-  { topic, sender, progressOwner }: Pair<Data, Message>,
+  { topic, sender, progressOwner }: SourcePair<Data, Message>,
   run: Run,
 ): LoopSource<Data> {
   const { store, slots, settings } = sender.context;

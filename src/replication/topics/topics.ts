@@ -172,7 +172,12 @@ export class Topics<Data, Message extends MessageHashes> {
   topicStatus(name: string): Omit<TopicStatus, 'convergence'> | undefined {
     checkName('the topic', name);
     const topic = this.#catalog.get(name);
-    return topic && { ...topic.id, peers: topic.pairs.map((pair) => statusOf(pair, this.#poller.failureOf(name))) };
+    if (topic === undefined) return undefined;
+    const peers = [...this.#peers.values()].flatMap(({ name: peer, backlogs }) => {
+      const pair = topic.pairFor(peer);
+      return pair === undefined ? [] : statusOf(pair, backlogs, this.#poller.failureOf(name));
+    });
+    return { ...topic.id, peers };
   }
 
   #topicOf(id: TopicId): Topic<Data, Message> | undefined {

@@ -2,9 +2,7 @@
 import type { MessageHashes } from '../../modules/send-queue/index.js';
 import type { ClusterClock } from '../clock.js';
 import type { Pair } from './pair.js';
-
-/** A known write is `urgent`. The first comparison, old backlogs and checks are done in the `background`. */
-export type Urgency = 'urgent' | 'background';
+import type { Urgency } from './sides.js';
 
 /** A loop needs some tens of kilobytes. Each kind of work has its own limit, so neither can crowd out the other. */
 const MAX_LOOPS: Readonly<Record<Urgency, number>> = { urgent: 2_048, background: 512 };

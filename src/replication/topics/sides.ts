@@ -1,0 +1,27 @@
+/** The two sides of a pair, as the pair and its loop see them: a topic of this cluster, and the sender for a peer. */
+import type { SourcePosition } from '../../modules/entry/index.js';
+import type { Layout } from '../../modules/send-queue/index.js';
+import type { LoopParts } from '../../modules/send-queue/internal.js';
+import type { Link } from '../link/index.js';
+import type { TopicFacts, TopicId } from '../store.js';
+import type { Context } from './context.js';
+
+/** A known write is `urgent`. The first comparison, old backlogs and checks are done in the `background`. */
+export type Urgency = 'urgent' | 'background';
+
+export interface TopicSide {
+  readonly id: TopicId;
+  readonly layout: Layout | undefined;
+  readonly isGone: boolean;
+  takeFacts(facts: TopicFacts): void;
+  takeBatch(segmentId: number, position: SourcePosition): void;
+}
+
+export interface PeerSide<Data, Message> {
+  readonly context: Context<Data, Message>;
+  readonly name: string;
+  readonly link: Link<Data>;
+  readonly loopParts: Pick<LoopParts<Data, Message>, 'settings' | 'budget' | 'memory' | 'counts'>;
+  readonly isRunning: boolean;
+  isTopicPaused(name: string): boolean;
+}
