@@ -105,7 +105,7 @@ export class MemoryStore<Data> implements ClusterStore<Data> {
   trim(name: string, upTo?: SourcePosition, segmentId = 0): void {
     const segment = segmentOf(this.#existing(name), segmentId);
     const deleted = segment.batches.splice(0, upTo === undefined ? Infinity : indexAfter(segment.batches, upTo));
-    segment.deletedUpTo = deleted.at(-1)?.position ?? segment.deletedUpTo;
+    segment.deletedUpTo = deleted.findLast(({ isCopy }) => !isCopy)?.position ?? segment.deletedUpTo;
     this.#undisturbed.delete(name);
   }
 

@@ -58,7 +58,7 @@ export class Waits<Data, Message extends MessageHashes> {
   async #forWrite(errand: Errand, write: CheckedWrite, options: WaitOptions): Promise<void> {
     const topic = await this.#topicOf(errand, write);
     const goals = this.#pairsOf(topic, options).map((pair) => ({ pair, span: this.#spanFor(pair, write) }));
-    let isProven = goals.length === 0;
+    let isProven = true;
     for (const { pair, span } of goals) {
       const hasPassed = () => !isAfter(write.position, pair.trustedRecordOf(write.segmentId)?.confirmed);
       const hasFoundNothing = () => span?.isConfirmed === true && pair.lag === undefined && pair.doubt === undefined;
@@ -70,7 +70,7 @@ export class Waits<Data, Message extends MessageHashes> {
       const reason = reasonNotCopied(record.progress, write.position);
       if (reason !== undefined) throw notCopied(write, `for ${show(pair.sender.name)}, ${reason}`);
       if (isAfter(write.position, record.progress.cursor)) throw notCopied(write, GONE);
-      isProven ||= isLastCopy(record, write.position);
+      isProven &&= isLastCopy(record, write.position);
     }
     // After a failover of this cluster, the cursor also passes a batch that no longer exists.
     const exists = () => hasHadBatch(this.context.store.topic(topic.id.name), write.segmentId, write.position);

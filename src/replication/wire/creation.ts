@@ -2,7 +2,7 @@
 import { checkObject } from '../../modules/errors.js';
 import { parseShape, type Shape, shapeOf } from '../../modules/join-lattice/index.js';
 import { checkStorable, createLayout, hasShape, type Layout, type Segment } from '../../modules/layout/index.js';
-import { equalBoundaries, FULL_RANGE, parseBoundaries } from '../../modules/ring/index.js';
+import { FULL_RANGE, parseBoundaries } from '../../modules/ring/index.js';
 
 /** A topic without a layout has neither field. */
 export interface Creation {
@@ -28,10 +28,9 @@ export function layoutFor(creation: Creation, nowMs: number): Layout | undefined
   const { cells } = parseShape(creation.shape, 'create.shape: ');
   const base = parseBoundaries(creation.base ?? [], 'create.base');
   const boundaries = cells.slice(1).map(({ range }) => range.start);
-  const { base: derivedBase = [], ...even } = createLayout({ boundaries, buckets: 1, nowMs });
-  // A reader of a stored layout derives a base from the segments of epoch 0. Boundaries that came from splits must not become a base.
-  const epoch = equalBoundaries(derivedBase, base) ? 0 : 1;
-  const active = even.active.map((segment, i): Segment => ({ ...segment, ...cells[i], createdAtEpoch: epoch }));
+  // Boundaries that came from splits must not become a base. The epoch stays 0, because only then a segment has no ancestors.
+  const { base: _, ...even } = createLayout({ boundaries, buckets: 1, nowMs });
+  const active = even.active.map((segment, i): Segment => ({ ...segment, ...cells[i] }));
   const segments = new Map(active.map((segment) => [segment.segmentId, segment]));
-  return checkStorable({ ...even, epoch, active, segments, ...(base.length > 0 && { base }) });
+  return checkStorable({ ...even, active, segments, ...(base.length > 0 && { base }) });
 }

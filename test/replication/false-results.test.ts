@@ -1,0 +1,36 @@
+/** Situations in which the replication must neither report a loss nor confirm a write. */
+import { describe, expect, it } from 'vitest';
+import { createLayout, splitSegment } from '../../src/modules/layout/index.js';
+import { newStage, watch } from './stage.js';
+
+describe('replicateCluster', () => {
+  it('reports no pruned ancestor in a topic that a peer has created with the boundaries of its splits', async () => {
+    const { east, west, pass } = newStage(['east', 'west']);
+    east.create('orders', splitSegment(createLayout({ nowMs: 1 }), 0, { nowMs: 2 }));
+    west.start();
+    await pass(1_000);
+    east.start();
+    await pass(5_000);
+
+    expect(west.store.factsOf('orders')?.layout?.active).toHaveLength(2);
+    expect(west.codes()).toEqual([]);
+  });
+
+  it('rejects untilCopied if a failover has removed the write when only one of two peers had it', async () => {
+    const { east, west, north, pass } = newStage(['east', 'west', 'north']);
+    east.create('orders');
+    east.start();
+    await pass(5_000);
+    const replica = east.store.snapshot();
+    await east.replication.pause('north', 'orders');
+    const wait = watch(east.replication.untilCopied(east.produce('orders', 'a')));
+    await pass(1_000);
+    east.store.restore({ ...replica, state: east.store.state });
+    east.produce('orders', 'b');
+    await east.replication.resume('north', 'orders');
+    await pass(20_000);
+
+    expect([west.store.data('orders'), north.store.data('orders')]).toEqual([['a', 'b'], ['b']]);
+    expect(wait.state).toBe('rejected');
+  });
+});
