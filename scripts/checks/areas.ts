@@ -98,7 +98,10 @@ const TABLE = {
     about: 'all random cases and each simulated world, with a new seed',
     minutes: 45,
     tools: ['redis'],
-    steps: [{ name: 'seeds', command: 'npm run --silent test:more -- random', hasTests: true }],
+    steps: [
+      { name: 'seeds', command: 'npm run --silent test:more -- random', hasTests: true },
+      { name: 'seeds:clusters', command: 'node --import tsx test/replication/courses/run.ts 300' },
+    ],
   },
   world: {
     about: 'the simulated Pulsar agrees with a real broker, reaches its marks, and finds past faults',

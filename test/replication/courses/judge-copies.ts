@@ -1,0 +1,37 @@
+/** Judges the copies that one cluster has stored: each is in its place, comes once, and comes in the order of its key. */
+import { FORMAT } from '../stage.js';
+import type { Arrival, Site, Written } from './site.js';
+
+export function complaintsOfCopies(site: Site, written: readonly Written[]): string[] {
+  const complaints: string[] = [];
+  const writeOf = (message: string) => written[Number.parseInt(message.split('=')[1] as string, 10)] as Written;
+  const complain = (fault: string, message: string, { topic, batch }: Arrival) =>
+    complaints.push(`${fault}: ${message} in ${topic.name}, from ${batch.origin} to ${site.name}`);
+
+  for (const arrival of [...site.arrivals, ...site.undoneArrivals]) {
+    const { topic, segment, batch } = arrival;
+    for (const { text, segmentHash } of FORMAT.decode(batch.data)) {
+      const write = writeOf(text);
+      const { start = 0, end = Infinity } = segment?.range ?? {};
+      const isInPlace = write.topic.name === topic.name && start <= segmentHash && segmentHash <= end;
+      if (!isInPlace || write.origin.name !== batch.origin) complain('a message is misplaced', text, arrival);
+      if (write.topic.generation !== topic.generation) complain('a deleted message has come', text, arrival);
+      if (write.duties.get(site) === 'excluded') complain('an excluded message has come', text, arrival);
+    }
+  }
+
+  // A write that its own cluster has lost has no place in the order of that cluster.
+  const seen = new Set<string>();
+  const lastOfKey = new Map<string, number>();
+  for (const arrival of site.arrivals) {
+    for (const message of arrival.batch.data.split(',')) {
+      const { number, isUndone, topic, origin } = writeOf(message);
+      const key = `${topic.name} ${topic.generation} ${origin.name} ${message.split('=')[0]}`;
+      if (seen.has(message)) complain('a message is repeated', message, arrival);
+      else if (!isUndone && number < (lastOfKey.get(key) ?? 0)) complain('a message is out of order', message, arrival);
+      else if (!isUndone) lastOfKey.set(key, number);
+      seen.add(message);
+    }
+  }
+  return complaints;
+}

@@ -1,0 +1,69 @@
+/** Calls `untilCopied` and `untilAllCopied`, and judges the moment and the way in which each call ends. */
+import type { Host } from './host.js';
+import type { Written } from './site.js';
+import type { World } from './world.js';
+
+export class Waits {
+  readonly #pending = new Set<{ readonly text: string }>();
+
+  constructor(private readonly world: World) {}
+
+  get pending(): string[] {
+    return [...this.#pending].map(({ text }) => text);
+  }
+
+  awaitWrite(host: Host, write: Written): void {
+    const { judge } = this.world;
+    const { site, replication } = host;
+    if (replication === undefined) return;
+    const { options, peers } = this.#choosePeers(host);
+    const text = `untilCopied of ${write.messages} in ${write.topic.name}, from ${site.name} to ${options.peer ?? 'all'}`;
+    const isEarly = () => peers().some((peer) => !peer.hasHadCopyOf(write));
+    const mayReject = () => {
+      const isGone = !site.keeps(write) || site.failedOverAtMs !== undefined;
+      return isGone || host.memberships.some(({ peer }) => !judge.isOwed(write, peer));
+    };
+    this.#watch(host, text, replication.untilCopied(write, options), { isEarly, mayReject });
+  }
+
+  awaitAll(host: Host): void {
+    const { judge } = this.world;
+    const { site, replication } = host;
+    if (replication === undefined) return;
+    const { options, peers } = this.#choosePeers(host);
+    const writes = site.writes.filter(({ topic }) => site.hasTopic(topic));
+    const text = `untilAllCopied after write ${judge.nextNumber - 1}, from ${site.name} to ${options.peer ?? 'all'}`;
+    const isEarly = () =>
+      peers().some((peer) => writes.some((one) => judge.isOwed(one, peer) && !peer.hasHadCopyOf(one)));
+    const mayReject = () => options.peer !== undefined && peers().length === 0;
+    this.#watch(host, text, replication.untilAllCopied(options), { isEarly, mayReject });
+  }
+
+  /** A wait is for the peers that are members from its start to its end. */
+  #choosePeers({ memberships }: Host) {
+    const members = memberships.filter(({ state }) => state === 'in').map((one) => ({ one, sinceMs: one.joinedAtMs }));
+    const chosen = this.world.dice.oneIn(2) ? this.world.dice.pick(members) : undefined;
+    const peers = () =>
+      (chosen === undefined ? members : [chosen])
+        .filter(({ one, sinceMs }) => one.state === 'in' && one.joinedAtMs === sinceMs)
+        .map(({ one }) => one.peer);
+    return { options: { peer: chosen?.one.peer.name }, peers };
+  }
+
+  #watch(host: Host, text: string, call: Promise<void>, rules: { isEarly(): boolean; mayReject(): boolean }): void {
+    const { world } = this;
+    const { replication } = host;
+    const wait = { text };
+    this.#pending.add(wait);
+    world.tell(`${text} begins`);
+    const onResolved = () => {
+      world.judge.count('resolved waits');
+      if (rules.isEarly()) world.judge.complain(`a wait has ended early: ${text}`);
+    };
+    const onRejected = (error: Error) => {
+      if (host.replication !== replication || rules.mayReject()) return;
+      world.judge.complain(`a wait has failed without a reason: ${text}: ${error.message}`);
+    };
+    call.then(onResolved, onRejected).finally(() => this.#pending.delete(wait));
+  }
+}
