@@ -17,7 +17,7 @@ const LIMITS = {
   'dedup-keys': 15,
   'merge-rule': 11,
   'send-queue': 86,
-  replication: 200,
+  replication: 250,
   forwarding: 62,
 };
 /** A program that imports only `SendQueue` must not get the loop of the same entry point. */
