@@ -64,12 +64,25 @@ describe('the verdict on a replication', () => {
       { sender: { topics: { ...TOPICS, blocked: 1 }, blocked: [BATCH] } },
       /"a" at 7:0: too old.*skip/,
     ],
-    ['a topic waits', { sender: { topics: { ...TOPICS, waiting: 3 }, waitingExample: 'a: gone' } }, /a: gone\. Create/],
+    [
+      'a topic waits',
+      { sender: { topics: { ...TOPICS, waiting: 3 }, waitingExample: 'a: gone' } },
+      /a: gone\..*save the messages.*the lower one, and delete the topic there/,
+    ],
     ['calls fail', { sender: { failing: { count: 2, example: 'no table' } } }, /for 2 topics.*no table/],
     ['a peer is far behind', { sender: { lagMs: 61_500 } }, /is 61 s behind.*maxBytesPerSecond/],
     ['a loss is recent', { member: { losses: 1, sinceLossMs: 899_900 } }, /were deleted.*deletableUpTo/],
   ])('is unhealthy, and names the cause, if %s', (_, changes, text) => {
     expect(verdictAfter(changes)).toEqual({ health: 'unhealthy', problems: [expect.stringMatching(text)] });
+  });
+
+  it.each<[string, Partial<SenderStatus>]>([
+    ['a batch blocks', { topics: { ...TOPICS, blocked: 1 } }],
+    ['a topic waits', { topics: { ...TOPICS, waiting: 1 } }],
+    ['calls fail', { failing: { count: 1, example: 'no table' } }],
+  ])('does not blame the link for the lag while %s', (_, sender) => {
+    const { problems } = verdictAfter({ sender: { ...sender, lagMs: 61_500 } });
+    expect(problems.slice(1)).toEqual(['The peer "west" is 61 s behind. First solve the other problems of this peer.']);
   });
 
   it('puts a fault before what is unknown', () => {

@@ -88,7 +88,8 @@ function* ofSender(peer: string, sender: SenderStatus, { openTopics }: Membershi
     yield fault(`A batch blocks ${countOf(topics.blocked)} for the peer ${peer}${detail(example)} ${remedy}`);
   }
   if (topics.waiting > 0) {
-    const remedy = 'Create or delete the topic, so that both clusters have the same generation.';
+    const remedy =
+      'If the generations differ, save the messages that you still need from the cluster with the lower one, and delete the topic there.';
     yield fault(`The peer ${peer} cannot take ${countOf(topics.waiting)}${detail(waitingExample)} ${remedy}`);
   }
   if (failing.count > 0) {
@@ -100,7 +101,10 @@ function* ofSender(peer: string, sender: SenderStatus, { openTopics }: Membershi
     yield fault(`A pause keeps ${countOf(paused)} from the peer ${peer}. Call resume with the name of each topic.`);
   }
   if (lagMs !== undefined && lagMs > FAR_BEHIND_MS) {
-    const remedy = 'If the lag does not fall, check the link, its maxBytesPerSecond and the store of the peer.';
+    const remedy =
+      topics.blocked + topics.waiting + failing.count > 0
+        ? 'First solve the other problems of this peer.'
+        : 'If the lag does not fall, check the link, its maxBytesPerSecond and the store of the peer.';
     yield fault(`The peer ${peer} is ${Math.floor(lagMs / 1000)} s behind. ${remedy}`);
   }
   if (state !== 'connected') yield unknown(`The peer ${peer} has not answered yet.`);
