@@ -80,7 +80,7 @@ export class Deletions<Data, Message> {
 
   /** Positions may have gaps. So a deletion shows only if a batch that the loop has seen is gone, with all earlier batches. */
   async #inspectUnnamed(run: Run, { after, batches }: InspectedRead<Data>): Promise<void> {
-    const { progress } = this.source;
+    const { segment, progress } = this.source;
     const seen = later(after, lastSeenIn(progress.current));
     const isExplained = (stored: Progress): boolean => {
       const explained = [this.#judgedUpTo, progress.current.undoneUpTo, releasedBy(stored, this.shared.settings)];
@@ -91,6 +91,9 @@ export class Deletions<Data, Message> {
 
     const upTo = batches[0] && justBefore(batches[0].position);
     const isLoss = ({ stored, all }: Copied): boolean => {
+      // The loop that has drained the segment has judged all its gaps.
+      if (segment.state === 'sealed' && stored.drainedSeal === segment.sealedAtMs && !isAfter(stored.cursor, all))
+        return false;
       // A store that has lost all progress has been restored.
       return !hasNoBatch(stored) && !isExplained(stored) && (upTo === undefined || isAfter(upTo, later(after, all)));
     };

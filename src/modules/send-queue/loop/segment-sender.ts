@@ -167,8 +167,7 @@ export class SegmentSender<Data, Message extends MessageHashes> {
     await giveUpPrunedParents(source, run, { view, takePruned: () => family.takePrunedAncestors(this) });
     if (run.isOver) return;
 
-    const lastCopy = highestOf(view.evidenceOf(source.producer, source.segment.range));
-    if (lastCopy !== undefined && losses.own.length === 0) source.watch.takeCopy(lastCopy);
+    source.watch.takeStart(highestOf(view.evidenceOf(source.producer, source.segment.range)));
     const events = { onDrained: () => this.#takeEnd(), onSuspicion: () => family.reopen([this]) };
     this.#state = { type: 'copying', run, copier: new Copier(shared, source, run, view, events) };
     run.start(() => this.#healer.awaitProof(run, events.onSuspicion));

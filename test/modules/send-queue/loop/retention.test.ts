@@ -147,6 +147,34 @@ describe('a deletion before the copy', () => {
     expect(told).toEqual([['trimmed']]);
   });
 
+  it.each(HOSTS)('is reported if a check ends the reader just as it gets its answer, %s', async (_, namesDeletions) => {
+    // The two answers race within one moment, so the test tries each distance between them.
+    for (let steps = 0; steps < 24; steps++) {
+      const stage = stageOf(namesDeletions);
+      stage.start({ ...DEFAULT_LAG, checkEveryMs: 5_000 });
+      await stage.copy('copied');
+      stage.faults.read = down;
+      for (const value of ['lost', 'later']) stage.east.produce(['anna'], value);
+      stage.east.delete(0, (_, index) => index < 2);
+      await stage.pass(1_500);
+
+      // The reader asks twice. Then the check asks, and misses the windows.
+      const moment = stage.time.wait(2_500);
+      let questions = 0;
+      const describe: Ports['describe'] = async (request) => {
+        const question = ++questions;
+        const view = await stage.real.describe(request);
+        if (question !== 2 && question !== 3) return view;
+        await moment;
+        for (let step = 0; step < (question === 2 ? steps : 8); step++) await Promise.resolve();
+        return question === 2 ? view : view.map((segment) => ({ ...segment, windows: [] }));
+      };
+      stage.faults = { describe };
+      await stage.pass(4_000);
+      expect([stage.west.values(), reportedValues(stage)], `${steps} steps`).toEqual([['copied', 'later'], ['lost']]);
+    }
+  });
+
   it('is reported as a doubt if only one segment of the destination shows a later batch', async () => {
     const stage = stageOf(true, HALVES);
     stage.faults.store = async (request) => {
@@ -371,6 +399,48 @@ describe('a deletion after the copy', () => {
     stage.start();
     await stage.copy('2');
     expect([stage.west.values(), stage.east.log(0).length, stage.reports]).toEqual([numbers(3), 1, []]);
+  });
+
+  it('draws no report with a plain list after a failover of the source has removed the record of its release', async () => {
+    const stage = stageOf(false);
+    const first = stage.start(DEFAULT_LAG);
+    await stage.copy('0');
+    await stage.pass(50_000);
+    const restore = stage.east.backUp();
+    await stage.pass(30_000);
+    restore();
+    expect(deleteReleased(stage, first)).toBe(1);
+    await stage.pass(11_000);
+    first.stop();
+    stage.start(DEFAULT_LAG);
+    await stage.copy('1');
+    expect([stage.west.values(), stage.reports]).toEqual([numbers(2), []]);
+  });
+
+  it('draws no report with a plain list from a second loop that lags, if the first has drained the segment', async () => {
+    const stage = stageOf(false);
+    await stage.copy('0');
+    stage.east.reshape([], 2);
+    let thaw = () => {};
+    stage.faults.read = async (...input) => {
+      if (input[1] === undefined) return stage.real.read(...input);
+      stage.faults = {};
+      await new Promise<void>((resolve) => {
+        thaw = resolve;
+      });
+      return stage.real.read(...input);
+    };
+    stage.start({ ...DEFAULT_LAG, checkEveryMs: 600_000 });
+    await stage.pass(2_000);
+    const quick = stage.start(DEFAULT_LAG);
+    await stage.pass(50_000);
+    const restore = stage.east.backUp();
+    await stage.pass(30_000);
+    restore();
+    expect(deleteReleased(stage, quick)).toBe(1);
+    thaw();
+    await stage.pass(5_000);
+    expect([stage.west.values(), stage.codes().filter((code) => code !== 'callOverdue')]).toEqual([['0'], []]);
   });
 
   it('does not keep a restore of the source from being reported', async () => {
