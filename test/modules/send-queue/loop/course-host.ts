@@ -23,6 +23,12 @@ export interface Told {
   readonly report: ReplicationReport;
   /** The batches that the source has written and no longer has, and of which the destination lacks a message. */
   readonly missing: readonly Written[];
+  /** The batches that the source has written so far. */
+  readonly written: readonly Written[];
+  /** Those of them that a restore has removed. */
+  readonly undone: readonly Written[];
+  /** Those of them that have lost a copy in a restore of the destination. */
+  readonly uncopied: readonly Written[];
   /** The segments that have left the layout. */
   readonly isPruned: (segmentId: number) => boolean;
   readonly restores: { readonly source: number; readonly destination: number };
@@ -86,10 +92,6 @@ export class Host {
     for (const request of this.#stray.filter(() => this.below(3) === 0)) await store(request);
   }
 
-  forgetRequests(): void {
-    this.#stray.length = 0;
-  }
-
   #start(index: number, peer: Host): void {
     this.#controllers[index]?.abort();
     const controller = new AbortController();
@@ -132,7 +134,12 @@ export class Host {
     });
     const { segments } = rows.layout;
     const restores = { source: this.restores, destination: peer.restores };
-this.told.push({ report, missing, isPruned: (segmentId) => !segments.has(segmentId), restores });
+    const undone = everWritten.filter((batch) => !rows.history.includes(batch));
+    const lostCopies = peer.cluster.everWritten.filter((batch) => !peer.cluster.rows.history.includes(batch));
+    const lost = new Set(lostCopies.flatMap(({ data }) => data.map(name)));
+    const uncopied = everWritten.filter(({ data, isCopy }) => !isCopy && data.some((one) => lost.has(name(one))));
+    const facts = { missing, written: [...everWritten], undone, uncopied };
+    this.told.push({ report, ...facts, isPruned: (segmentId) => !segments.has(segmentId), restores });
   }
 
   /** Each call is delayed before and after its effect, and some calls fail on either side of it. */

@@ -1,6 +1,6 @@
 /** Judges one direction of a course: each message arrives once and in order, or lies in a reported range, and no report is false. */
-import { parseSourcePosition } from 'isthmus/dedup-keys';
-import type { SourcePosition } from 'isthmus/send-queue';
+import { formatSourcePosition, parseSourcePosition } from 'isthmus/dedup-keys';
+import { hashKey, type SourcePosition, segmentHash } from 'isthmus/send-queue';
 import { expect } from 'vitest';
 import type { Written } from './cluster.js';
 import { KEYS, type Kind } from './course.js';
@@ -16,18 +16,38 @@ export function judge(source: Host, destination: Host, kind: Kind): void {
   const restores = source.told.filter(
     ({ report }) => ['sourceRestored', 'reusedPositions'].includes(report.code) && report.upTo !== undefined,
   );
-  const promised = source.cluster.rows.history.filter((batch) => {
-    const reports = hasReturned(batch, source) ? [...losses, ...restores] : losses;
-    return !batch.isCopy && !reports.some((told) => covers(told, batch.segment.segmentId, batch.position));
-  });
+  const own = source.cluster.rows.history.filter(({ isCopy }) => !isCopy);
   const copies = destination.cluster.rows.history.filter(({ isCopy }) => isCopy);
   for (const key of KEYS) {
-    const [sent, got] = [valuesOf(promised, key), valuesOf(copies, key)];
+    const isReported = (batch: Written): boolean => {
+      const isIn = (told: Told) => coversKey(told, key) && covers(told, batch.segment.segmentId, batch.position);
+      const isTrimmed = losses.some((told) => told.written.includes(batch) && isIn(told));
+      return isTrimmed || (hasReturned(batch, source) && restores.some(isIn));
+    };
+    const got = valuesOf(copies, key);
     expect(new Set(got).size, `duplicates of ${key} from ${name}`).toBe(got.length);
+    // A message that has arrived must be in order, also if a report covers it. But once the loop has given up a pruned segment, a late
+    // request can bring its messages after those of its children.
+    const isGivenUp = (batch: Written) => isReported(batch) && losses.some((told) => isOfPruned(told, batch));
+    const promised = own.filter((batch) => {
+      const hasArrived = valuesOf([batch], key).some((value) => got.includes(value));
+      return hasArrived ? !isGivenUp(batch) : !isReported(batch);
+    });
+    const sent = valuesOf(promised, key);
     // The destination keeps the copies of messages that the source has lost.
     const arrived = got.filter((value) => sent.includes(value));
     expect(arrived, `${key} from ${name}`).toEqual(sent);
   }
+}
+
+function isOfPruned(told: Told, { segment, position }: Written): boolean {
+  return told.isPruned(segment.segmentId) && covers(told, segment.segmentId, position);
+}
+
+function coversKey({ report }: Told, key: string): boolean {
+  const [, start = '0', end = 'ffff'] = /the keys (\w{4})-(\w{4})/.exec(report.message) ?? [];
+  const hash = segmentHash(hashKey(key));
+  return Number.parseInt(start, 16) <= hash && hash <= Number.parseInt(end, 16);
 }
 
 /** True if a batch does not follow all earlier batches of its segment, because a clock was set back after a restore. */
@@ -54,9 +74,13 @@ function covers({ report, isPruned }: Told, segmentId: number, position?: Source
 }
 
 function isTrue(told: Told, source: Host, kind: Kind): boolean {
-  const { report, missing, restores } = told;
-  if (report.code === 'restored') return restores.destination > 0;
-  if (report.code === 'sourceRestored') return restores.source > 0;
+  const { report, missing, undone, uncopied, restores } = told;
+  const isOfSegment = ({ segment }: Written) => segment.segmentId === report.segmentId;
+  if (report.code === 'restored') return uncopied.some(isOfSegment);
+  if (report.code === 'sourceRestored') {
+    if (report.upTo === undefined) return restores.source > 0;
+    return undone.some((one) => isOfSegment(one) && formatSourcePosition(one.position) === report.upTo);
+  }
   // A read can fail for a pruned segment that a restore then brings back.
   if (report.code === 'callFailed') return restores.source > 0 && report.message.includes('has no segment');
   if (report.code === 'reusedPositions') {
@@ -69,12 +93,12 @@ function isTrue(told: Told, source: Host, kind: Kind): boolean {
   // A doubt is right only if the host has deleted something there too early for this destination.
   if (!report.message.includes('can be missing')) return false;
   // Without deletedUpTo, a restore that has emptied a segment can look like a deletion.
-  const { everWritten, rows } = source.cluster;
-  const isUndone = everWritten.some((one) => one.segment.segmentId === report.segmentId && !rows.history.includes(one));
-  if (isUndone && !source.habits.namesDeletions) return true;
+  if (undone.some(isOfSegment) && !source.habits.namesDeletions) return true;
   // A descendant that is pruned too early takes with it the record that a second loop has drained this segment.
   const isRecordGone = source.deletedEarly.some((one) => !one.position && one.segmentId > (report.segmentId as number));
   if (isRecordGone && source.habits.hasSlowLoop && report.message.includes('pruned this segment')) return true;
-  const isBackupTooOld = kind.hasOldBackups === true && kind.retention !== 'none' && restores.destination > 0;
+  // The destination must have lost a copy of the very segments that the report names.
+  const isCopyLost = uncopied.some((one) => isOfSegment(one) || covers(told, one.segment.segmentId));
+  const isBackupTooOld = kind.hasOldBackups === true && kind.retention !== 'none' && isCopyLost;
   return isBackupTooOld || source.deletedEarly.some(({ segmentId, position }) => covers(told, segmentId, position));
 }

@@ -34,9 +34,10 @@ export async function runCourse(seed: number, kind: Kind): Promise<readonly [Hos
   const mayLose = kind.retention === 'careless' || (kind.retention === 'released' && kind.hasOldBackups === true);
   const [east, west] = ['east', 'west'].map((name) => {
     const hasSlowLoop = below(4) === 0;
-    // Without a lag, `isDrained` does not wait for the write of a second loop that is under way.
-    const isLagNeeded = kind.retention !== 'none' && (kind.restored.length > 0 || hasSlowLoop);
+    // With `maxReplicaLagMs: 0`, a host promises that no replica lags.
+    const isLagNeeded = kind.retention !== 'none' && kind.restored.length > 0;
     const maxReplicaLagMs = isLagNeeded || below(2) === 0 ? REPLICA_LAG_MS : 0;
+    // Positions have gaps, so a plain list cannot show the deletion of a batch that no loop has read.
     const habits = { maxReplicaLagMs, namesDeletions: mayLose || below(2) === 0, hasSlowLoop };
     return new Host(new Cluster(name, time), habits, time, below);
   }) as [Host, Host];
@@ -64,10 +65,6 @@ export async function runCourse(seed: number, kind: Kind): Promise<readonly [Hos
     const { cluster } = one;
     if (below(10) === 0) {
       cluster.skewMs = [0, 1 + below(5_000), 1 + below(HOUR_MS), -below(HOUR_MS)][below(4)] as number;
-      // `nextPosition` promises nothing for a failover to a clock that is behind the clock of a lost write.
-      backups.delete(one);
-      // Nor can a report cover a position that returns if a late request brings the lost batch with that position.
-      if (one.restores > 0) peerOf(one).forgetRequests();
     }
     if (kind.restored.includes(cluster.name)) {
       backups.set(one, [...(backups.get(one) ?? []), { atMs: time.nowMs, restore: cluster.backUp() }]);
