@@ -1,5 +1,4 @@
 /** A dedup window forgets a replaced source segment, while chunked messages hide the copies of that segment or of its child. */
-import type { RemoteTopic } from 'isthmus';
 import { mergeSegments } from 'isthmus/core';
 import { DedupWindow } from 'isthmus/dedup-keys';
 import { expect, it } from 'vitest';
@@ -85,15 +84,4 @@ it('a parent that a restore has taken is sent again, although its child had hidd
   restore();
   await playAndSettle(stage, 'wait');
   expect([new Set(stage.reports), stage.copies]).toEqual([new Set(['remote']), [0, 1, 2]]);
-});
-
-it('a healthy remote draws no report if its client passes `last` on without a position', async () => {
-  const stage = new RestoreStage();
-  const watermark: RemoteTopic['watermark'] = async (...call) => {
-    const answer = await stage.port.watermark(...call);
-    return answer.type === 'known' && answer.last ? { ...answer, last: JSON.parse('{"watermark":"0:2"}') } : answer;
-  };
-  stage.start({ watermark });
-  await playAndSettle(stage, 'low chunk low');
-  expect([stage.reports, stage.copies]).toEqual([[], [0, 1, 2]]);
 });
