@@ -57,6 +57,11 @@ export function hasNoBatch({ cursor, first, heals }: Progress): boolean {
   return cursor === undefined && first === undefined && heals === 0;
 }
 
+/** True if the next batch that is no copy is the first one, because the destination cannot have an earlier one. */
+export function lacksFirst({ cursor, first, evidence }: Progress): boolean {
+  return first === undefined && (cursor === undefined || evidence.length === 0);
+}
+
 export function hasSameInheritance(a: Progress, b: Progress): boolean {
   return a.inherited === b.inherited && a.takenOver === b.takenOver;
 }

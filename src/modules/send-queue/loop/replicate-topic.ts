@@ -77,6 +77,7 @@ export function replicateTopic<Data, Message extends MessageHashes>(
   function check(): void {
     idleCheck.call.refresh();
     for (const { state, source: segment } of tree.senders) {
+      if (state.type === 'waiting' || state.type === 'opening') segment.lookout.look();
       if (state.type !== 'copying') continue;
       segment.watch.check();
       state.copier.reader.noteUnconfirmed();

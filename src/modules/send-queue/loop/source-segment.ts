@@ -4,6 +4,7 @@ import type { Segment } from '../../layout/index.js';
 import { TICK_MS } from '../../tasks/index.js';
 import type { DescribedSource } from '../receiver/messages.js';
 import { Deletions } from './deletions.js';
+import { Lookout } from './lookout.js';
 import { type Losses, lossesIn, sourcesOf } from './losses.js';
 import { Pauses } from './pauses.js';
 import type { Progress } from './progress.js';
@@ -23,6 +24,7 @@ export class SourceSegment<Data, Message> {
   readonly progress: ProgressKeeper<Data>;
   readonly watch: SourceWatch<Data, Message>;
   readonly deletions: Deletions<Data, Message>;
+  readonly lookout: Lookout<Data, Message>;
   readonly pauses: Pauses;
 
   /** `segment` follows the layout. Its id, creation time and range stay the same. */
@@ -39,6 +41,7 @@ export class SourceSegment<Data, Message> {
     });
     this.watch = new SourceWatch(this.newJob(), shared, this);
     this.deletions = new Deletions(shared, this);
+    this.lookout = new Lookout(this.newJob(), shared, this);
     this.pauses = new Pauses(segment.range);
   }
 
@@ -84,6 +87,7 @@ export class SourceSegment<Data, Message> {
   close(): void {
     this.progress.run.end();
     this.watch.run.end();
+    this.lookout.run.end();
   }
 
   get #described(): DescribedSource {

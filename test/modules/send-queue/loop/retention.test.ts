@@ -120,6 +120,33 @@ describe('a deletion before the copy', () => {
     expect([stage.west.values(), reportedValues(stage)]).toEqual([['released', '1'], ['0']]);
   });
 
+  it.each([
+    ['after a restart', 0, 0],
+    ['after a restart, behind copies', 0, 5],
+    ['in a child that waits for its parent', 1, 0],
+  ])('is reported with a plain list if a quiet topic gets writes in an outage, %s', async (_, segmentId, copies) => {
+    const stage = stageOf(false);
+    const first = stage.start(DEFAULT_LAG);
+    await stage.copy('released');
+    await stage.pass(90_000);
+    stage.faults = DOWN;
+    if (segmentId === 0) {
+      first.stop();
+      stage.start(DEFAULT_LAG);
+    } else {
+      stage.east.reshape(HALVES);
+    }
+    for (const value of numbers(copies)) stage.east.append(segmentId, [{ key: 'anna', value, origin: 'west' }]);
+    for (const value of ['lost', 'lost too', 'kept']) await stage.copy(value);
+    await stage.pass(30_000);
+    stage.east.delete(segmentId, ({ data }) => data[0]?.value !== 'kept');
+    stage.faults = {};
+    await stage.pass(10_000);
+    expect(stage.west.values()).toEqual(['released', 'kept']);
+    expect(told(stage)).toMatchObject([{ code: 'trimmed', segmentId }]);
+    expect(reportedValues(stage).slice(-2)).toEqual(['lost', 'lost too']);
+  });
+
   it('is reported once if it leaves the segment empty, also by two processes', async () => {
     const stage = stageOf(true);
     stage.east.produce(['anna'], '0');
