@@ -21,10 +21,15 @@ export class Turns {
     const bytes = batches.reduce((sum, batch) => sum + Math.max(batch.bytes, BATCH_BYTES), 0);
     this.#bytes += Math.max(bytes, READ_BYTES);
     if (this.#bytes < TURN_BYTES) return undefined;
-    this.#pause ??= this.startPause().then(() => {
-      this.#bytes = 0;
-      this.#pause = undefined;
-    });
+    this.#pause ??= this.#rest();
     return this.#pause;
+  }
+
+  /** Other segments still work after the first timer is set. If that makes it due, Node.js runs it before any I/O. */
+  async #rest(): Promise<void> {
+    await this.startPause();
+    await this.startPause();
+    this.#bytes = 0;
+    this.#pause = undefined;
   }
 }

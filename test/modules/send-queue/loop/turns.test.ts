@@ -1,4 +1,4 @@
-import { setTimeout as wait } from 'node:timers/promises';
+import { setImmediate as turn, setTimeout as wait } from 'node:timers/promises';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { newStage } from './stage.js';
 
@@ -37,6 +37,22 @@ describe('a loop on a store that answers without I/O', () => {
     await loop.done;
     expect(seen.batches).toBeGreaterThanOrEqual(BATCHES);
     expect(seen.mostInOneTurn).toBeLessThan(BATCHES / 3);
+  });
+
+  it('lets the event loop run if the first timer of a pause is due at once', async () => {
+    const { stage, seen } = withCopies(1, 32_000);
+    let waitedAt = 0;
+    const loop = stage.start({
+      async wait(ms) {
+        const hasWorked = ms === 1 && waitedAt < seen.batches;
+        if (hasWorked) waitedAt = seen.batches;
+        else await (ms === 1 ? turn() : wait(ms));
+      },
+    });
+    await vi.waitUntil(() => loop.status().isCaughtUp, { timeout: 60_000 });
+    loop.stop();
+    await loop.done;
+    expect(seen.mostInOneTurn).toBeLessThan(16_000);
   });
 
   it('reads fewer batches in one turn if they are large', async () => {
