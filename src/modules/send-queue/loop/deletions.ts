@@ -2,7 +2,7 @@
 import { isAfter, later, type SourcePosition } from '../../entry/index.js';
 import type { Segment } from '../../layout/index.js';
 import { TICK_MS } from '../../tasks/index.js';
-import { batchOf, highestOf, justBefore, textOf } from './evidence.js';
+import { batchOf, type Claim, highestOf, includes, justBefore, textOf } from './evidence.js';
 import { copiedUpTo } from './losses.js';
 import { hasNoBatch, lastSeenIn, type Progress, releasedBy } from './progress.js';
 import type { ProgressKeeper } from './progress-keeper.js';
@@ -28,11 +28,14 @@ export interface InspectedRead<Data> extends ReadResult<Data> {
   readonly after: SourcePosition | undefined;
   /** True if the source has had the time to delete a batch unseen. */
   readonly isLate: boolean;
+  /** Ends the reader, and lets the segment begin again with a new view. */
+  readonly reopen: () => void;
 }
 
 /** What the stored progress and the destination show, which can be more than this loop has sent. */
 interface Copied {
   readonly stored: Progress;
+  readonly shown: readonly Claim[];
   /** The destination has each batch up to here. */
   readonly all: SourcePosition | undefined;
   /** It has no batch after this position. */
@@ -56,19 +59,24 @@ export class Deletions<Data, Message> {
   }
 
   async inspect(run: Run, read: InspectedRead<Data>): Promise<void> {
-    if (read.retention !== undefined) await this.#inspectNamed(run, read.after, read.retention.deletedUpTo);
+    if (read.retention !== undefined) await this.#inspectNamed(run, read, read.retention.deletedUpTo);
     else if (read.isLate) await this.#inspectUnnamed(run, read);
   }
 
-  async #inspectNamed(run: Run, after: SourcePosition | undefined, upTo: SourcePosition | undefined): Promise<void> {
-    const known = later(after, this.#judgedUpTo);
-    if (!isAfter(upTo, known)) {
+  async #inspectNamed(run: Run, read: InspectedRead<Data>, upTo: SourcePosition | undefined): Promise<void> {
+    const known = later(read.after, this.#judgedUpTo);
+    if (upTo === undefined || !isAfter(upTo, known)) {
       this.#lastLoss = undefined;
       return;
     }
     const copied = await this.#copied(run, ({ all }) => isAfter(upTo, all));
     // A run that has ended reports nothing, so the next reader must judge this gap again.
     if (run.isOver) return;
+    // The next copy must name those that a second loop has sent for the gap. Otherwise it would hide their loss in a failover.
+    if (!this.#knows(copied.shown, upTo)) {
+      this.#lastLoss = undefined;
+      return read.reopen();
+    }
     if (isAfter(upTo, copied.all)) {
       const problem = isAfter(upTo, copied.some)
         ? 'before the destination had them all. Some messages are missing'
@@ -76,6 +84,12 @@ export class Deletions<Data, Message> {
       this.#report(run, later(known, copied.all), upTo, problem);
     }
     this.#judgedUpTo = later(upTo, copied.all);
+  }
+
+  /** True if the evidence of this loop has these claims, as far as they reach into a gap. */
+  #knows(shown: readonly Claim[], gapEnd: SourcePosition): boolean {
+    const { evidence } = this.source.progress.current;
+    return shown.every(({ range, upTo }) => includes(evidence, { range, upTo: isAfter(upTo, gapEnd) ? gapEnd : upTo }));
   }
 
   /** Positions may have gaps. So a deletion shows only if a batch that the loop has seen is gone, with all earlier batches. */
@@ -92,8 +106,8 @@ export class Deletions<Data, Message> {
     const upTo = batches[0] && justBefore(batches[0].position);
     const isLoss = ({ stored, all }: Copied): boolean => {
       // The loop that has drained the segment has judged all its gaps.
-      if (segment.state === 'sealed' && stored.drainedSeal === segment.sealedAtMs && !isAfter(stored.cursor, all))
-        return false;
+      const isDrained = segment.state === 'sealed' && stored.drainedSeal === segment.sealedAtMs;
+      if (isDrained && !isAfter(stored.cursor, all)) return false;
       // A store that has lost all progress has been restored.
       return !hasNoBatch(stored) && !isExplained(stored) && (upTo === undefined || isAfter(upTo, later(after, all)));
     };
@@ -135,7 +149,7 @@ export class Deletions<Data, Message> {
     const shown = view.evidenceOf(producer, segment.range);
     const all = copiedUpTo(shown, segment.range, [stored, stored.lasting, progress.current.lasting]);
     const last = highestOf(shown);
-    return { stored, all, some: last && batchOf(last) };
+    return { stored, shown, all, some: last && batchOf(last) };
   }
 
   #report(run: Run, after: SourcePosition | undefined, upTo: SourcePosition | undefined, problem: string): void {

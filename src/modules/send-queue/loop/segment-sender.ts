@@ -4,7 +4,7 @@ import type { Segment } from '../../layout/index.js';
 import type { MessageHashes } from '../../re-batcher/index.js';
 import { coverTogether, overlaps } from '../../ring/index.js';
 import { Copier } from './copier.js';
-import { highestOf, intersection, textOf } from './evidence.js';
+import { intersection, textOf } from './evidence.js';
 import { giveUpAncestors, Healer } from './healing.js';
 import { bequestOf, type Progress, withBequest } from './progress.js';
 import { giveUpPrunedParents, type PrunedSegment } from './pruned-parents.js';
@@ -167,7 +167,7 @@ export class SegmentSender<Data, Message extends MessageHashes> {
     await giveUpPrunedParents(source, run, { view, takePruned: () => family.takePrunedAncestors(this) });
     if (run.isOver) return;
 
-    source.watch.takeStart(highestOf(view.evidenceOf(source.producer, source.segment.range)));
+    source.watch.takeStart(source.lastCopyIn(view));
     const events = { onDrained: () => this.#takeEnd(), onSuspicion: () => family.reopen([this]) };
     this.#state = { type: 'copying', run, copier: new Copier(shared, source, run, view, events) };
     run.start(() => this.#healer.awaitProof(run, events.onSuspicion));

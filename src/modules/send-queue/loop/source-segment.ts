@@ -1,9 +1,11 @@
 /** One segment of the source, with all that lasts for as long as the layout has it. */
 import { producerKey } from '../../dedup-keys/index.js';
+import type { SourcePosition } from '../../entry/index.js';
 import type { Segment } from '../../layout/index.js';
 import { TICK_MS } from '../../tasks/index.js';
 import type { DescribedSource } from '../receiver/messages.js';
 import { Deletions } from './deletions.js';
+import { highestOf } from './evidence.js';
 import { Lookout } from './lookout.js';
 import { type Losses, lossesIn, sourcesOf } from './losses.js';
 import { Pauses } from './pauses.js';
@@ -74,6 +76,10 @@ export class SourceSegment<Data, Message> {
     if (comparison.losses === undefined) return comparison;
     await run.sleep(TICK_MS);
     return this.compare(run);
+  }
+
+  lastCopyIn(view: View): SourcePosition | undefined {
+    return highestOf(view.evidenceOf(this.producer, this.segment.range));
   }
 
   sourcesOf(progress: Progress): DescribedSource[] {

@@ -26,22 +26,13 @@ export function judge(source: Host, destination: Host, kind: Kind): void {
     };
     const got = valuesOf(copies, key);
     expect(new Set(got).size, `duplicates of ${key} from ${name}`).toBe(got.length);
-    // A message that has arrived must be in order, also if a report covers it. But once the loop has given up a pruned segment, a late
-    // request can bring its messages after those of its children.
-    const isGivenUp = (batch: Written) => isReported(batch) && losses.some((told) => isOfPruned(told, batch));
-    const promised = own.filter((batch) => {
-      const hasArrived = valuesOf([batch], key).some((value) => got.includes(value));
-      return hasArrived ? !isGivenUp(batch) : !isReported(batch);
-    });
+    // A reported message has no promised order: a late request can still bring it, after those of a child segment.
+    const promised = own.filter((batch) => !isReported(batch));
     const sent = valuesOf(promised, key);
     // The destination keeps the copies of messages that the source has lost.
     const arrived = got.filter((value) => sent.includes(value));
     expect(arrived, `${key} from ${name}`).toEqual(sent);
   }
-}
-
-function isOfPruned(told: Told, { segment, position }: Written): boolean {
-  return told.isPruned(segment.segmentId) && covers(told, segment.segmentId, position);
 }
 
 function coversKey({ report }: Told, key: string): boolean {

@@ -202,6 +202,25 @@ describe('a deletion before the copy', () => {
     }
   });
 
+  it('is reported if a second loop has passed it just before a failover removes its copy', async () => {
+    const stage = stageOf(true);
+    const restore = stage.west.backUp();
+    const slow = stage.start({ pollMs: 600_000 });
+    await stage.pass(1_000);
+    stage.start();
+    await stage.copy('lost');
+    stage.east.delete(0, () => true);
+    stage.faults.store = (request) => {
+      stage.faults = {};
+      restore();
+      return stage.real.store(request);
+    };
+    stage.east.produce(['anna'], 'later');
+    slow.wake();
+    await stage.pass(30_000);
+    expect([stage.west.values(), reportedValues(stage)]).toEqual([['later'], ['lost']]);
+  });
+
   it('is reported as a doubt if only one segment of the destination shows a later batch', async () => {
     const stage = stageOf(true, HALVES);
     stage.faults.store = async (request) => {
