@@ -57,6 +57,23 @@ describe('a request that arrives after a failover of the destination', () => {
   });
 });
 
+it('an offer names no ancestor whose keys have had later copies, because the host may have deleted its windows', async () => {
+  const stage = newStage([], [0x4000, 0x8000]);
+  stage.start();
+  await stage.copy('0', ['carla', 'anna']);
+  stage.east.reshape(HALVES);
+  await stage.copy('1', ['carla']);
+  stage.west.reshape(HALVES);
+  const offers: object[] = [];
+  stage.faults.store = (request) => {
+    offers.push(...request.copies.map(({ offer }) => offer));
+    return stage.real.store(request);
+  };
+  await stage.copy('2', ['carla']);
+  expect(stage.west.values('carla')).toEqual(numbers(3));
+  expect(offers.at(-1)).toMatchObject({ ancestors: [{ range: { start: 0x4000, end: 0x7fff } }] });
+});
+
 describe('a receiver that expects one element for each segment', () => {
   type Element = SegmentCopies<Batch>;
   const bySegment = (elements: Element[]) => [...new Map(elements.map((one) => [one.segmentId, one])).values()];

@@ -569,6 +569,18 @@ describe('deletableUpTo', () => {
     expect(() => loop.deletableUpTo('0' as never)).toThrow('segmentId is "0"');
   });
 
+  it('allows nothing until the store has the record of that release', async () => {
+    const stage = stageOf(false);
+    const loop = stage.start(DEFAULT_LAG);
+    await stage.copy('0');
+    stage.faults.saveProgress = down;
+    await stage.pass(90_000);
+    expect(loop.deletableUpTo(0)).toBeUndefined();
+    stage.faults = {};
+    await stage.pass(10_000);
+    expect(loop.deletableUpTo(0)).toEqual(positionOf(stage, '0'));
+  });
+
   it('is the stored cursor if no replica lags', async () => {
     const stage = stageOf(true);
     stage.faults.saveProgress = down;
