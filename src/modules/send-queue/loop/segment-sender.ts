@@ -5,7 +5,7 @@ import type { MessageHashes } from '../../re-batcher/index.js';
 import { coverTogether, overlaps } from '../../ring/index.js';
 import type { BatchBlockage } from './blockade.js';
 import { Copier } from './copier.js';
-import { highestOf, intersection, textOf } from './evidence.js';
+import { intersection, textOf } from './evidence.js';
 import { giveUpAncestors, Healer } from './healing.js';
 import { bequestOf, type Progress, withBequest } from './progress.js';
 import { giveUpPrunedParents, type PrunedSegment } from './pruned-parents.js';
@@ -267,8 +267,7 @@ export class SegmentSender<Data, Message extends MessageHashes> {
 
     const isResting = shared.owner !== undefined && run.nowMs < (source.blockade.current?.retryAtMs ?? 0);
     if (isResting && losses.own.length === 0) return this.#becomeBlocked();
-    const lastCopy = highestOf(view.evidenceOf(source.producer, source.segment.range));
-    if (lastCopy !== undefined && losses.own.length === 0) source.watch.takeCopy(lastCopy);
+    source.watch.takeStart(source.lastCopyIn(view));
     const events = {
       onDrained: () => this.#takeEnd(),
       onSuspicion: () => family.reopen([this]),

@@ -1,10 +1,13 @@
 /** One segment of the source, with all that lasts for as long as the layout has it. */
 import { producerKey } from '../../dedup-keys/index.js';
+import type { SourcePosition } from '../../entry/index.js';
 import type { Segment } from '../../layout/index.js';
 import { TICK_MS } from '../../tasks/index.js';
 import type { DescribedSource } from '../receiver/messages.js';
 import { Blockade } from './blockade.js';
 import { Deletions } from './deletions.js';
+import { highestOf } from './evidence.js';
+import { Lookout } from './lookout.js';
 import { type Losses, lossesIn, sourcesOf } from './losses.js';
 import { Pauses } from './pauses.js';
 import type { Progress } from './progress.js';
@@ -25,6 +28,7 @@ export class SourceSegment<Data, Message> {
   readonly progress: ProgressKeeper<Data>;
   readonly watch: SourceWatch<Data, Message>;
   readonly deletions: Deletions<Data, Message>;
+  readonly lookout: Lookout<Data, Message>;
   readonly pauses: Pauses;
   readonly blockade: Blockade;
 
@@ -43,6 +47,7 @@ export class SourceSegment<Data, Message> {
     });
     this.watch = new SourceWatch(this.newJob(), shared, this, troubles?.hole);
     this.deletions = new Deletions(shared, this, troubles?.judgedUpTo);
+    this.lookout = new Lookout(this.newJob(), shared, this);
     this.blockade = new Blockade(segment.segmentId, troubles?.blockage);
     this.pauses = new Pauses(segment.range);
   }
@@ -78,6 +83,10 @@ export class SourceSegment<Data, Message> {
     return this.compare(run);
   }
 
+  lastCopyIn(view: View): SourcePosition | undefined {
+    return highestOf(view.evidenceOf(this.producer, this.segment.range));
+  }
+
   sourcesOf(progress: Progress): DescribedSource[] {
     return sourcesOf(this.#described, progress);
   }
@@ -89,6 +98,7 @@ export class SourceSegment<Data, Message> {
   close(): void {
     this.progress.run.end();
     this.watch.run.end();
+    this.lookout.run.end();
   }
 
   get #described(): DescribedSource {

@@ -91,6 +91,7 @@ export class TopicLoop<Data, Message extends MessageHashes> {
   check(): void {
     this.#idleCheck.call.refresh();
     for (const { state, source: segment } of this.#tree.senders) {
+      if (state.type === 'waiting' || state.type === 'opening') segment.lookout.look();
       if (state.type !== 'copying') continue;
       segment.watch.check();
       state.copier.reader.noteUnconfirmed();
