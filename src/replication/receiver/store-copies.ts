@@ -6,6 +6,7 @@ import type { ClusterStore, TopicWrites } from '../store.js';
 import { type Refusal, type Stored, type StoreJob, shortened } from '../wire/index.js';
 import { admitRuns, checkedRuns, type LoadedRun, type RunsAdmission } from './admit-runs.js';
 import { refusalOf } from './generations.js';
+import { appendAndCheck } from './marked-copies.js';
 
 export async function storeCopies<Data>(
   store: ClusterStore<Data>,
@@ -33,7 +34,9 @@ export async function storeCopies<Data>(
     const rejection = await findRejection(topic, newRunsOf(ofAll));
     const admission = rejection === undefined ? ofAll : admitRuns(checked, rejection.runIndex, layout, windows);
     for (const [segmentId, ofSegment] of batchesBySegment(newRunsOf(admission))) {
-      await topic.append(segmentId, ofSegment, origin);
+      const isFirstCopy = windows.get(windowKey(segmentId, producer)) === undefined;
+      if (isFirstCopy) await appendAndCheck(topic, segmentId, ofSegment, origin);
+      else await topic.append(segmentId, ofSegment, origin);
     }
     for (const [segmentId, window] of admission.windows) {
       await topic.put(windowKey(segmentId, producer), JSON.stringify(window));
