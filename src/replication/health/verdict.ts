@@ -52,8 +52,9 @@ function* findingsOf({ isOver, record, topics, peers }: HealthFacts): Iterable<F
   for (const { member, sender } of peers) {
     const peer = show(member.name);
     if (member.sinceLossMs !== undefined && member.sinceLossMs < RECENT_LOSS_MS) {
-      const remedy = 'The reports with the code trimmed name them. Delete only up to deletableUpTo.';
-      yield fault(`Batches were deleted before the peer ${peer} had them. ${remedy}`);
+      const cause = `Batches were deleted before the peer ${peer} had them, or have reused positions.`;
+      const remedy = 'Delete only up to deletableUpTo, and take each position from nextPosition.';
+      yield fault(`${cause} The reports with the codes trimmed and reusedPositions name them. ${remedy}`);
     }
     yield* ofJoin(peer, { member, sender });
     if (sender !== undefined) yield* ofSender(peer, sender, member);

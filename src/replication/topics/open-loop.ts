@@ -183,7 +183,7 @@ export class OpenLoop<Data, Message extends MessageHashes> {
   #takeReport(report: ReplicationReport): void {
     const { pair } = this;
     const { context, checker, name } = pair.sender;
-    if (report.code === 'trimmed') context.hooks.onLoss(name);
+    if (report.code === 'trimmed' || report.code === 'reusedPositions') context.hooks.onLoss(name);
     if (report.code === 'sourceRestored') context.onSourceRestored();
     if (report.code === 'restored') {
       pair.takeWrite();
