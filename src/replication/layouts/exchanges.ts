@@ -3,7 +3,7 @@ import type { ExchangeResult } from '../../core/convergence/index.js';
 import type { PeerState } from '../../modules/merge-rule/internal.js';
 import type { ConvergenceCounts } from '../status.js';
 import type { TopicId } from '../store.js';
-import { describeRefusal, failed } from '../wire/index.js';
+import { describeRefusal, type Exchanged, type Failed, failed, type Refusal } from '../wire/index.js';
 import type { LayoutsOptions } from './options.js';
 
 export type ExchangeOutcome =
@@ -49,7 +49,10 @@ export class Exchanges {
   }
 
   async send(peer: string, topic: TopicId, state: PeerState): Promise<ExchangeOutcome> {
-    const outcome = await this.#ask(peer, topic, state);
+    const answering = this.options.exchange(peer, topic, state);
+    // No request has been sent, so none is counted.
+    if (answering === undefined) return failed('the peer is absent, or has not joined yet');
+    const outcome = this.#outcomeOf(peer, topic, await answering);
     // The first exchange between two controllers only tells them each other's terms.
     const hasFailed = outcome.type !== 'answered' || (outcome.result.error?.code ?? 'wrongTerm') !== 'wrongTerm';
     const { exchanges, failedExchanges } = this.countsOf(peer);
@@ -57,8 +60,7 @@ export class Exchanges {
     return outcome;
   }
 
-  async #ask(peer: string, topic: TopicId, state: PeerState): Promise<ExchangeOutcome> {
-    const answer = (await this.options.exchange(peer, topic, state)) ?? failed('the peer is absent');
+  #outcomeOf(peer: string, topic: TopicId, answer: Exchanged | Refusal | Failed): ExchangeOutcome {
     if (answer.type === 'failed') return answer;
     if (answer.type !== 'exchanged') {
       const type = answer.generation > topic.generation ? 'outside' : 'missing';

@@ -14,7 +14,9 @@ import type { Join } from './state.js';
 
 const VERSION = 1;
 /** A new peer waits so long for the look at the deleted history of one topic. */
-const LOOK_MS = 2_000;
+const LOOK_MS = 1_000;
+/** After so many looks in a row have hung, the join gives up the others, so that hung topics delay the peer only once. */
+const MAX_HUNG_LOOKS = 8;
 
 interface TopicStart {
   readonly facts: TopicFacts;
@@ -26,6 +28,7 @@ export class StartingPoints<Data> {
   /** The starts that this process has fixed. A failover of the store can lose them, and they could not be found again. */
   readonly #fixed = new Map<string, TopicStart>();
   readonly #key: string;
+  #hungLooks = 0;
 
   constructor(
     private readonly context: PeersContext<Data>,
@@ -62,6 +65,7 @@ export class StartingPoints<Data> {
    * that fails or hangs. The loop of that topic reports the failure.
    */
   async #passDeletedHistory(name: string): Promise<void> {
+    if (this.#hungLooks >= MAX_HUNG_LOOKS) return;
     const { store, clock } = this.context;
     let isLate = false;
     const pass = async () => {
@@ -76,7 +80,9 @@ export class StartingPoints<Data> {
         for (const [segment, upTo] of history) await storeStart(topic, this.#pairOf(facts), segment, upTo);
       });
     };
-    await Promise.race([pass().catch(() => undefined), clock.sleep(LOOK_MS)]);
+    const hasEnded = () => true;
+    const isInTime = await Promise.race([pass().then(hasEnded, hasEnded), clock.sleep(LOOK_MS)]);
+    this.#hungLooks = isInTime === true ? 0 : this.#hungLooks + 1;
     isLate = true;
   }
 
