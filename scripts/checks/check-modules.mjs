@@ -16,7 +16,7 @@ const LIMITS = {
   're-batcher': 42,
   'dedup-keys': 15,
   'merge-rule': 11,
-  'send-queue': 86,
+  'send-queue': 100,
   replication: 250,
   forwarding: 62,
 };
