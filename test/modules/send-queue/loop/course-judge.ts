@@ -9,7 +9,9 @@ import { type Host, isUpTo, type Told } from './course-host.js';
 export function judge(source: Host, destination: Host, kind: Kind): void {
   const { name } = source.cluster;
   for (const loop of source.loops) expect(loop.status()).toMatchObject({ isCaughtUp: true });
-  const falseReports = source.told.filter((told) => !isTrue(told, source, kind));
+  const falseReports = source.told.filter(
+    (told) => !isTrue(told, source, kind) && !isLossOfReturned(told, source, destination),
+  );
   expect(falseReports.map(({ report }) => `${name} ${report.code}: ${report.message}`)).toEqual([]);
 
   const losses = source.told.filter(({ report }) => report.code === 'trimmed');
@@ -33,6 +35,17 @@ export function judge(source: Host, destination: Host, kind: Kind): void {
     const arrived = got.filter((value) => sent.includes(value));
     expect(arrived, `${key} from ${name}`).toEqual(sent);
   }
+}
+
+/** A failover between a read and its report can bring a deleted batch back. The report is true if that batch never arrives. */
+function isLossOfReturned(told: Told, source: Host, destination: Host): boolean {
+  if (told.report.code !== 'trimmed' || told.restores.source === 0) return false;
+  const copies = destination.cluster.everWritten.filter(({ isCopy }) => isCopy);
+  return told.written.some((batch) => {
+    const wasDeleted = source.deletedEarly.some(({ position }) => position === batch.position);
+    const isLost = batch.data.some(({ key, value }) => !valuesOf(copies, key).includes(value));
+    return !batch.isCopy && wasDeleted && isLost && covers(told, batch.segment.segmentId, batch.position);
+  });
 }
 
 function coversKey({ report }: Told, key: string): boolean {
