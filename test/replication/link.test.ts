@@ -302,6 +302,8 @@ describe('the failures of a link', () => {
       );
     }
     await stage.pass(2_500);
+    expect(results.filter((result) => result === 'confirmed').length).toBe(20);
+    await stage.pass(40_000);
     expect(results.filter((result) => result !== 'confirmed')).toEqual([expect.stringContaining(text)]);
     expect([results.length, stage.states]).toEqual([21, ['connected']]);
   });

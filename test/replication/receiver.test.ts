@@ -20,6 +20,7 @@ function west(options: MemoryStoreOptions<string> = {}, hooks: ReceiverHooks = {
 }
 
 const failure = (text: string) => ({ type: 'failed', reason: expect.stringContaining(text) });
+const busy = (text: string) => ({ ...failure(text), isBusy: true });
 const never = () => new Promise(() => {});
 const WINDOW = `segment/0/window/${PRODUCER}`;
 
@@ -308,7 +309,7 @@ describe('the failures at a receiver', () => {
     await turn();
     expect(store.data('good')).toEqual(['a']);
     time.nowMs += 1_000;
-    expect(await ask(hung, good)).toEqual([failure('has not ended'), { type: 'stored', answers: ['duplicate'] }]);
+    expect(await ask(hung, good)).toEqual([busy('has not ended'), { type: 'stored', answers: ['duplicate'] }]);
     store.before = undefined;
     time.nowMs += 60_000;
     expect(await ask(hung)).toEqual([STORED]);
@@ -327,6 +328,6 @@ describe('the failures at a receiver', () => {
       await turn();
     }
     expect(store.calls.get('transaction')).toBeLessThanOrEqual(32);
-    expect(await ask(good)).toEqual([failure('many topics')]);
+    expect(await ask(good)).toEqual([busy('many topics')]);
   });
 });

@@ -15,6 +15,8 @@ import type { Slice, Work } from './work.js';
 const PATIENCE_MS = 2_000;
 /** A single copy or job that hangs for so long fails. */
 const HANG_MS = 30_000;
+/** The pause of a job that the peer was too busy for grows with the time for which that job has waited. */
+const BUSY_PAUSE = { leastMs: 2 * TICK_MS, partOfTime: 1 / 8 };
 
 interface Flight<Data> extends SizedRequest {
   readonly slices: readonly Slice<Data>[];
@@ -30,6 +32,8 @@ export class Lane<Data> {
   readonly #flights = new Set<Flight<Data>>();
   /** The halves of failed requests. */
   readonly #retries: (readonly Slice<Data>[])[] = [];
+  /** For each job, the first of the answers in a row that said that the peer is busy. */
+  readonly #busySinceMs = new WeakMap<Work<Data>, number>();
   #lastElapsedMs = 0;
   #isScheduled = false;
   #isWatching = false;
@@ -121,12 +125,30 @@ export class Lane<Data> {
     if (work.isDone) return;
     if (answer.type === 'failed') {
       // If the peer's whole store is down, that is one failure of the link, and not one for each topic.
-      this.gate.verify((isPeerWell) => (isPeerWell && !work.isDone ? work.fail(answer) : this.add(work)));
+      this.gate.verify((isPeerWell) => (isPeerWell ? this.#takeFailure(work, answer) : this.add(work)));
       return;
     }
+    this.#busySinceMs.delete(work);
     if (work.hasCopies) work.flow.hangs = 0;
     work.take(answer, slice);
     this.add(work);
+  }
+
+  /** A busy peer says nothing about the job. If the job failed, its loop would blame its batches, and send them one by one. */
+  #takeFailure(work: Work<Data>, failure: Failed): void {
+    if (work.isDone) return;
+    const { clock } = this.options;
+    const sinceMs = this.#busySinceMs.get(work) ?? clock.nowMs;
+    const waitedMs = clock.nowMs - sinceMs;
+    if (!failure.isBusy || waitedMs >= HANG_MS) {
+      work.fail(failure);
+      return;
+    }
+    this.#busySinceMs.set(work, sinceMs);
+    clock.start(async () => {
+      await clock.sleep(Math.max(BUSY_PAUSE.leastMs, waitedMs * BUSY_PAUSE.partOfTime));
+      this.add(work);
+    });
   }
 
   /** Ends a request that has failed or hangs. Without a `failure`, even its smallest form gets another try. */

@@ -47,29 +47,34 @@ export function receiverWith<Data>(
         await ownership.check();
         return { type: 'alive' };
       case 'describe':
-        return inTurn(job, async (topic) => {
+        return inTurn(job, from, async (topic) => {
           const description = await describeTopic(store, job, options);
           if (description.isCreated) hooks.onCreated?.(topic);
           return description.answer;
         });
       case 'store':
-        return inTurn(job, async (topic) => {
+        return inTurn(job, from, async (topic) => {
           const stored = await storeCopies(store, job, batches, from);
           if (stored.type === 'stored' && stored.answers.includes('stored')) hooks.onStored?.(topic);
           return stored;
         });
       case 'exchange':
-        return inTurn(job, (topic) => exchange(topic, job, from));
+        return inTurn(job, from, (topic) => exchange(topic, job, from));
       default:
         return { type: 'unknownKind' };
     }
   }
 
-  async function inTurn(job: Pick<ExchangeJob, 'topic' | 'generation'>, work: (topic: TopicId) => Promise<Answer>) {
+  async function inTurn(
+    job: Pick<ExchangeJob, 'topic' | 'generation'>,
+    from: string,
+    work: (topic: TopicId) => Promise<Answer>,
+  ) {
     if (typeof job.topic !== 'string') refuseArgument('the topic of the job', job.topic, 'its name');
     const topic = { name: job.topic, generation: checkInteger('the generation of the job', job.generation) };
     await ownership.known();
-    return turns.run(topic.name, () => work(topic));
+    // On a slow topic, a steady flow of copies from one sender must not keep out those of another.
+    return turns.run(JSON.stringify([from, topic.name]), () => work(topic));
   }
 
   async function exchange(topic: TopicId, job: ExchangeJob, from: string): Promise<Answer> {

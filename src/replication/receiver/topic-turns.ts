@@ -1,11 +1,12 @@
 /**
  * Runs the jobs of one topic one after the other, and those of only a few topics at a time, so that a request cannot use up the
  * connections of the host. The receiver has no timer. A sender repeats a request that hangs, and that request finds the slow topics.
+ * A topic counts once for each sender.
  */
-import { type Answer, failed } from '../wire/index.js';
+import { type Answer, busy, failed } from '../wire/index.js';
 
 const MAX_RUNNING = 8;
-/** Work that takes this long gives up its place, and further jobs of its topic fail at once. */
+/** Work that takes this long gives up its place, and further jobs of its topic are sent back at once. */
 const SLOW_MS = 1_000;
 /** With so many slow topics, the whole store is slow, and more calls would not help. */
 const MAX_SLOW = 24;
@@ -85,5 +86,5 @@ export class TopicTurns {
   }
 }
 
-const SLOW_TOPIC = /* @__PURE__ */ failed("an earlier call of the peer's store for this topic has not ended");
-const SLOW_STORE = /* @__PURE__ */ failed("the calls of the peer's store for many topics have not ended");
+const SLOW_TOPIC = /* @__PURE__ */ busy("an earlier call of the peer's store for this topic has not ended");
+const SLOW_STORE = /* @__PURE__ */ busy("the calls of the peer's store for many topics have not ended");

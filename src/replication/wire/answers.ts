@@ -40,6 +40,8 @@ export interface Refusal {
 export interface Failed {
   readonly type: 'failed';
   readonly reason: string;
+  /** True if the receiver has not tried the job, because its store is still busy with earlier jobs. */
+  readonly isBusy?: boolean;
 }
 
 export type Answer =
@@ -67,6 +69,10 @@ export function shortened(reason: string): string {
 
 export function failed(cause: unknown): Failed {
   return { type: 'failed', reason: shortened(messageOf(cause)) };
+}
+
+export function busy(reason: string): Failed {
+  return { ...failed(reason), isBusy: true };
 }
 
 export function describeRefusal({ generation }: TopicId, refusal: Refusal): string {
@@ -101,7 +107,7 @@ export function parseResponse(response: ClusterResponse, jobs: readonly LoadedJo
 
 function checkedAnswer(answer: Answer, job: Job): Answer {
   checkObject('the answer of the peer', answer);
-  if (answer.type === 'failed') return failed(answer.reason);
+  if (answer.type === 'failed') return answer.isBusy === true ? busy(answer.reason) : failed(answer.reason);
   if (answer.type === 'unknownKind')
     return failed(`the peer does not know the job ${show(job.kind)}: upgrade the peer`);
   if (isRefusal(answer) && job.kind !== 'probe') {
