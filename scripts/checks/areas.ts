@@ -87,7 +87,7 @@ const TABLE = {
       {
         ...project('postgres'),
         name: 'killed',
-        command: 'vitest run --project postgres killed',
+        command: 'vitest run --project postgres killed three-brokers',
         env: { ISTHMUS_CASES: 'all' },
       },
       choice('check', 'types'),

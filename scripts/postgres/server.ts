@@ -6,12 +6,22 @@ import { chownSync, existsSync, mkdtempSync, readdirSync, realpathSync, rmSync, 
 import { type AddressInfo, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { delimiter, dirname, join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import pg from 'pg';
 
 export const NOT_INSTALLED =
   'there is no PostgreSQL server: run `apt-get install postgresql`, or put `initdb` on the PATH';
 const DEBIAN = '/usr/lib/postgresql';
+
+/** A second server that follows the log of the first. */
+export interface PostgresReplica {
+  readonly url: string;
+  /** Resolves when the replica gets no more of the log, so that it lags from then on. */
+  stopStreaming(): Promise<void>;
+  /** Ends the primary without a checkpoint, and promotes the replica. */
+  takeOver(): Promise<void>;
+}
 
 export interface PostgresServer {
   readonly url: string;
@@ -21,6 +31,8 @@ export interface PostgresServer {
   crashAndRestart(): Promise<void>;
   /** Takes a base backup. The returned function crashes the server, and starts it from that backup, as a failover to a replica that lags. */
   backUp(): Promise<() => Promise<void>>;
+  /** Starts a streaming replica. `stop` ends it too. */
+  startReplica(): Promise<PostgresReplica>;
   /** Dumps one database. The returned function puts the dump back with `pg_restore --clean`, while the server runs. */
   dump(database: string): Promise<() => Promise<unknown>>;
   /**
@@ -68,44 +80,73 @@ export async function startPostgres(
   await promisify(execFile)(join(programs, 'initdb'), [...init, '--no-sync'], how);
 
   const port = await freePort();
-  const all = { port, listen_addresses: '127.0.0.1', unix_socket_directories: '', ...settings };
-  const options = Object.entries(all).flatMap(([name, value]) => ['-c', `${name}=${value}`]);
+  const launch = (dataFolder: string, at: number) => {
+    const all = { port: at, listen_addresses: '127.0.0.1', unix_socket_directories: '', ...settings };
+    const options = Object.entries(all).flatMap(([name, value]) => ['-c', `${name}=${value}`]);
+    return spawn(join(programs, 'postgres'), ['-D', dataFolder, ...options], {
+      ...how,
+      stdio: ['ignore', 'ignore', 'pipe'],
+    });
+  };
   let server: ChildProcess;
   let data = 'data';
   let backups = 0;
   const poolers: ChildProcess[] = [];
+  const replicas: ChildProcess[] = [];
   const start = () => {
-    server = spawn(join(programs, 'postgres'), ['-D', data, ...options], {
-      ...how,
-      stdio: ['ignore', 'ignore', 'pipe'],
-    });
+    server = launch(data, port);
     return ready(server, 'ready to accept connections');
   };
-  const quit = () => server.kill('SIGQUIT');
-  const end = async () => {
-    if (quit()) await once(server, 'exit');
+  const quit = () => {
+    for (const one of [server, ...replicas]) one.kill('SIGQUIT');
+  };
+  const end = async (one = server) => {
+    if (one.kill('SIGQUIT')) await once(one, 'exit');
   };
   process.once('exit', quit);
   await start();
   const urlOf = (at: number, database = 'postgres') => `postgres://isthmus:${password}@127.0.0.1:${at}/${database}`;
   const runTool = (name: string, call: readonly string[]) =>
     promisify(execFile)(join(dirname(realpathSync(join(programs, 'initdb'))), name), call, how);
+  const baseBackup = async (...flags: string[]) => {
+    const backup = `backup-${++backups}`;
+    const call = [`--dbname=${urlOf(port)}`, `--pgdata=${backup}`, '--checkpoint=fast', '--no-sync', ...flags];
+    await runTool('pg_basebackup', call);
+    return backup;
+  };
   return {
     url: urlOf(port),
     createDatabase: async (name) => {
-      const client = new pg.Client(urlOf(port));
-      await client.connect();
-      await client.query(`CREATE DATABASE ${pg.escapeIdentifier(name)}`).finally(() => client.end());
+      await query(urlOf(port), `CREATE DATABASE ${pg.escapeIdentifier(name)}`);
       return urlOf(port, name);
     },
     backUp: async () => {
-      const backup = `backup-${++backups}`;
-      const call = [`--dbname=${urlOf(port)}`, `--pgdata=${backup}`, '--checkpoint=fast', '--no-sync'];
-      await runTool('pg_basebackup', call);
+      const backup = await baseBackup();
       return async () => {
         await end();
         data = backup;
         await start();
+      };
+    },
+    startReplica: async () => {
+      const backup = await baseBackup('--write-recovery-conf');
+      const own = await freePort();
+      const replica = launch(backup, own);
+      replicas.push(replica);
+      await ready(replica, 'started streaming WAL');
+      const url = urlOf(own);
+      return {
+        url,
+        stopStreaming: async () => {
+          await query(url, "ALTER SYSTEM SET primary_conninfo = ''");
+          await query(url, 'SELECT pg_reload_conf()');
+          while ((await query(url, 'SELECT FROM pg_stat_wal_receiver')).length > 0) await sleep(20);
+        },
+        takeOver: async () => {
+          await end();
+          const [result] = await query(url, 'SELECT pg_promote()');
+          if (!result?.pg_promote) throw new Error('the replica was not promoted within a minute');
+        },
       };
     },
     dump: async (database) => {
@@ -137,10 +178,17 @@ export async function startPostgres(
     stop: async () => {
       process.off('exit', quit);
       for (const pooler of poolers) pooler.kill();
-      await end();
+      await Promise.all([server, ...replicas].map((one) => end(one)));
       rmSync(folder, { recursive: true, force: true });
     },
   };
+}
+
+/** Returns the rows of one statement, from a connection of its own. */
+export async function query(url: string, text: string, values?: unknown[]): Promise<pg.QueryResultRow[]> {
+  const client = new pg.Client(url);
+  await client.connect();
+  return (await client.query(text, values).finally(() => client.end())).rows;
 }
 
 const poolerSettings = (serverPort: number, port: number) => `[databases]

@@ -1,9 +1,10 @@
-/** The SQL of the manual and of the recipes, so that tests run what a user would paste. */
+/** The SQL and the stores of the manual and of the recipes, so that tests run what a user would paste. */
 import { blocksOf, read } from '../../project/manual.js';
 
-function blockOf(page: string, part: string): string {
-  const [block, ...others] = blocksOf(`docs/library/${page}`, 'sql').filter(({ text }) => text.includes(part));
-  if (block === undefined || others.length > 0) throw new Error(`${page} must have one block of SQL with ${part}`);
+function blockOf(page: string, part: string, language = 'sql'): string {
+  const [block, ...others] = blocksOf(`docs/library/${page}`, language).filter(({ text }) => text.includes(part));
+  if (block === undefined || others.length > 0)
+    throw new Error(`${page} must have one block of ${language} with ${part}`);
   return block.text;
 }
 
@@ -20,3 +21,6 @@ export const MISSING_CUSTOMERS = blockOf('postgres-recipes.md', 'kafka_partition
 export const BATCH_TABLES = blockOf('tutorial.md', 'CREATE FUNCTION append_batch');
 export const READ_BATCHES = blockOf('tutorial.md', 'ORDER BY ledger_id');
 export const DEBEZIUM_VIEW = blockOf('kafka-avro.md', 'customer_rows');
+export const CLUSTER_TABLES = blockOf('replicate-cluster.md', 'CREATE TABLE topics');
+export const CLUSTER_STORE = blockOf('replicate-cluster.md', 'function postgresStore', 'ts');
+export const CLUSTER_TRANSPORT = blockOf('replicate-cluster.md', 'function peerAt', 'ts');
