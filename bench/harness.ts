@@ -98,7 +98,7 @@ export function printRows(rows: readonly Row[]): void {
       measure,
       amount(ns, unit),
       against,
-      amount(otherNs, unit),
+      against === '' ? '' : amount(otherNs, unit),
       otherNs === 0 ? '' : (ns / otherNs).toFixed(2),
     ]),
   ];
@@ -120,5 +120,6 @@ function amount(value: number, unit: Row['unit']): string {
 
 function duration(ns: number): string {
   if (ns < 1e3) return `${ns.toFixed(0)} ns`;
+  if (ns >= 10e9) return `${(ns / 1e9).toFixed(1)} s`;
   return ns < 1e6 ? `${(ns / 1e3).toFixed(2)} us` : `${(ns / 1e6).toFixed(2)} ms`;
 }

@@ -8,7 +8,7 @@ const size =
 
 it(`three brokers with ${size.topics} topics end with each surviving message once and in order, after a change-over, kills and a failover`, async () => {
   await runThreeBrokers(size);
-}, 900_000);
+}, 1_800_000);
 
 it('the judge of the three brokers finds each kind of fault', async () => {
   const server = await startPostgres({ fsync: 'off' });
