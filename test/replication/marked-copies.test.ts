@@ -4,8 +4,10 @@ import { formatRequest, type LoadedJob, parseResponse } from '../../src/replicat
 import { copiesOf, storeJob } from './jobs.js';
 import { MemoryStore } from './memory-store.js';
 
+const now = () => 5_000;
+
 async function send(store: ClusterStore<string>, job: LoadedJob<string>) {
-  const receive = createReceiver(store, { cluster: 'west', now: () => 5_000 });
+  const receive = createReceiver(store, { cluster: 'west', now });
   return parseResponse(await receive(formatRequest('east', 'west', [job])), [job])[0];
 }
 
@@ -29,8 +31,9 @@ describe('the first copies of a source segment', () => {
   it.each([
     { where: 'after local batches', local: ['own'], without: [] },
     { where: 'in an empty segment without lastPosition', local: [], without: ['lastPosition'] as const },
+    { where: 'after local batches without lastPosition', local: ['own'], without: ['lastPosition'] as const },
   ])('are not stored $where if the store does not mark them', async ({ local, without }) => {
-    const store = new MemoryStore<string>({ without });
+    const store = new MemoryStore<string>({ without, now });
     store.create('t');
     for (const data of local) store.produce('t', data);
     const answer = await send(withoutMarks(store), storeJob('t', copiesOf(['a', 'b'])));
@@ -41,7 +44,7 @@ describe('the first copies of a source segment', () => {
   it.each([{ without: [] }, { without: ['lastPosition'] as const }])(
     'are stored after local batches by a correct store without $without, and later copies cost no read',
     async ({ without }) => {
-      const store = new MemoryStore<string>({ without });
+      const store = new MemoryStore<string>({ without, now });
       store.create('t');
       store.produce('t', 'own');
       await send(store, storeJob('t', copiesOf(['a'])));

@@ -54,7 +54,7 @@ export function receiverWith<Data>(
         });
       case 'store':
         return inTurn(job, from, async (topic) => {
-          const stored = await storeCopies(store, job, batches, from);
+          const stored = await storeCopies(store, job, batches, from, () => options.now());
           if (stored.type === 'stored' && stored.answers.includes('stored')) hooks.onStored?.(topic);
           return stored;
         });

@@ -6,13 +6,14 @@ import type { ClusterStore, TopicWrites } from '../store.js';
 import { type Refusal, type Stored, type StoreJob, shortened } from '../wire/index.js';
 import { admitRuns, checkedRuns, type LoadedRun, type RunsAdmission } from './admit-runs.js';
 import { refusalOf } from './generations.js';
-import { appendAndCheck } from './marked-copies.js';
+import { checkMarked } from './marked-copies.js';
 
 export async function storeCopies<Data>(
   store: ClusterStore<Data>,
   job: StoreJob,
   batches: readonly Data[],
   origin: string,
+  now: () => number,
 ): Promise<Stored | Refusal> {
   const checked = checkedRuns(job, batches);
   const { producer } = job.request;
@@ -35,8 +36,8 @@ export async function storeCopies<Data>(
     const admission = rejection === undefined ? ofAll : admitRuns(checked, rejection.runIndex, layout, windows);
     for (const [segmentId, ofSegment] of batchesBySegment(newRunsOf(admission))) {
       const isFirstCopy = windows.get(windowKey(segmentId, producer)) === undefined;
-      if (isFirstCopy) await appendAndCheck(topic, segmentId, ofSegment, origin);
-      else await topic.append(segmentId, ofSegment, origin);
+      const append = () => topic.append(segmentId, ofSegment, origin);
+      await (isFirstCopy ? checkMarked(topic, segmentId, now(), append) : append());
     }
     for (const [segmentId, window] of admission.windows) {
       await topic.put(windowKey(segmentId, producer), JSON.stringify(window));
