@@ -33,4 +33,42 @@ describe('replicateCluster', () => {
     expect([west.store.data('orders'), north.store.data('orders')]).toEqual([['a', 'b'], ['b']]);
     expect(wait.state).toBe('rejected');
   });
+
+  it('rejects untilCopied for a lost write, although the loop that reported the loss could not store it', async () => {
+    const { east, pass, settle } = newStage(['east', 'west']);
+    east.create('orders');
+    const replication = east.start();
+    await pass(5_000);
+    east.store.before = (call) => {
+      if (call === 'put') throw new Error('the disk is full');
+    };
+    const lost = east.produce('orders', 'a');
+    east.store.trim('orders');
+    east.produce('orders', 'b');
+    await pass(1_000);
+    await replication.pause('west');
+    await pass(1_000);
+    east.store.before = undefined;
+    await replication.resume('west');
+    await pass(5_000);
+
+    expect(east.codes().filter((code) => code === 'trimmed')).toHaveLength(1);
+    await expect(settle(replication.untilCopied(lost))).rejects.toThrow('among the batches that were lost');
+  });
+
+  const STEPS = Array.from({ length: 30 }, (_, steps) => steps);
+
+  it.each(STEPS)('rejects untilCopied if it begins %i promise steps after the deletion of its topic', async (steps) => {
+    const { east, pass, settle } = newStage(['east', 'west']);
+    east.create('orders');
+    const replication = east.start();
+    await pass(5_000);
+    await replication.pause('west');
+    const write = east.produce('orders', 'a');
+    east.delete('orders');
+    const refreshed = replication.untilAllCopied({ topic: 'orders' }).catch(() => undefined);
+    for (let step = 0; step < steps; step++) await undefined;
+    await expect(settle(replication.untilCopied(write))).rejects.toThrow('its topic has been deleted');
+    await settle(refreshed);
+  });
 });

@@ -163,6 +163,46 @@ describe("a peer with startAt: 'latest'", () => {
     },
   );
 
+  it.each([0, 5 * SECOND])(
+    'does not get the history if the source restarts, and fails over %i ms later',
+    async (ms) => {
+      const { start, peer, produce, run, pass, east: store, sent } = operatorStage();
+      produce('a', 'old');
+      const first = start({});
+      await pass(SECOND);
+      const replica = store.snapshot();
+      await run(first.addPeer('west', peer('west', LATEST)));
+      first.crash();
+      store.before = (call) => {
+        if (call === 'listTopics' && ms === 0) store.restore(replica);
+        if (call === 'listTopics' && ms === 0) store.before = undefined;
+      };
+      start({ west: peer('west', LATEST) });
+      await pass(ms);
+      if (ms > 0) store.restore(replica);
+      else await pass(SECOND);
+      produce('a', 'new');
+      await pass(20 * SECOND);
+      expect(sent).toEqual(['new']);
+    },
+  );
+
+  it('draws no report of deleted history when a failover of the source has undone the join', async () => {
+    const { start, peer, produce, run, pass, east: store, sent, codes } = operatorStage();
+    store.trim(produce('a', 'old').topic.name);
+    const east = start({});
+    await pass(SECOND);
+    const replica = store.snapshot();
+    await run(east.addPeer('west', peer('west', LATEST)));
+    await pass(SECOND);
+    store.restore(replica);
+    east.wake('a');
+    await pass(SECOND);
+    produce('a', 'new');
+    await pass(20 * SECOND);
+    expect([sent, codes()]).toEqual([['new'], ['sourceRestored']]);
+  });
+
   it('does not get the history after a failover of the source in the middle of the join', async () => {
     const { start, peer, produce, pass, east: store, sent } = operatorStage();
     for (const name of ['a', 'b']) produce(name, 'old');

@@ -1,19 +1,19 @@
 import type { ClusterClock } from '../clock.js';
-import type { Peer, ReceiverOptions } from '../options.js';
+import type { ReceiverOptions } from '../options.js';
 import type { BlockedBatch } from '../status.js';
 import type { ClusterStore } from '../store.js';
-import type { SenderControls } from '../topics/index.js';
+import type { GuardedPeer, SenderControls } from '../topics/index.js';
 
 /** What the peers need of the replication. */
 export interface PeersContext<Data> {
   readonly store: ClusterStore<Data>;
-  readonly settings: ReceiverOptions;
+  readonly settings: ReceiverOptions & { readonly maxReplicaLagMs: number };
   readonly clock: ClusterClock;
 }
 
 /** The part of `Topics` that the peers control. */
 export interface Senders<Data> {
-  join(name: string, peer: Peer<Data>): SenderControls;
+  join(name: string, peer: GuardedPeer<Data>): SenderControls;
   leave(name: string): void;
   /** Returns undefined for a topic that no sender has. */
   get(topic: string): object | undefined;

@@ -71,13 +71,15 @@ export class GivenPeer<Data> {
   #start(): Sending {
     const { peer } = this;
     // A loop whose progress a failover has removed reads the excluded history. A later read of the record shows that failover.
-    const send: Peer<Data>['send'] = async (request) => {
-      if (request.batches.length === 0) return peer.send(request);
+    const confirmStarts = async (): Promise<void> => {
       await this.record.refresh();
       if (this.#sending?.sender !== sender) throw new IsthmusError('invalidOperation', 'the link has been closed');
+    };
+    const send: Peer<Data>['send'] = async (request) => {
+      if (request.batches.length > 0) await confirmStarts();
       return peer.send(request);
     };
-    const guarded = { send, maxBytesPerSecond: peer.maxBytesPerSecond };
+    const guarded = { send, confirmStarts, maxBytesPerSecond: peer.maxBytesPerSecond };
     const sender = this.senders.join(this.name, this.joining.guardsStarts ? guarded : peer);
     return { sender, isPaused: false, pausedTopics: new Set() };
   }

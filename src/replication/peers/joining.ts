@@ -19,6 +19,8 @@ export class Joining<Data> {
   /** The store may lack starting points that this process has fixed. */
   #isInDoubt = false;
   #isRestoring = false;
+  /** A failover has taken the store back to a time before the starts were fixed. */
+  #isJoinUndone = false;
 
   constructor(
     private readonly context: PeersContext<Data>,
@@ -68,8 +70,14 @@ export class Joining<Data> {
     this.#isCancelled = true;
   }
 
+  /** `stored` is the member as a failover has left it. */
+  takeRollback(stored: Member | undefined): void {
+    this.#isJoinUndone ||= stored?.join?.id !== this.#join?.id || stored?.join?.openTopics === undefined;
+    this.#doubtStarts();
+  }
+
   /** The peer is not ready until each start has been found in the store, or has been stored again. */
-  doubtStarts(): void {
+  #doubtStarts(): void {
     const starts = this.#starts;
     if (starts === undefined) return;
     this.#isInDoubt = true;
@@ -89,19 +97,36 @@ export class Joining<Data> {
   async #finish(join: Join): Promise<void> {
     const { context, name } = this;
     const starts = new StartingPoints(context, name, join, () => this.#isCancelled || context.clock.isOver);
-    const open = join.openTopics === undefined ? await this.#rounds.listTopics() : new Set(join.openTopics);
-    const work = this.#rounds.run(open, (topic) => starts.prepare(topic));
+    const isLatest = join.startAt === 'latest';
+    const needsAll = isLatest || join.openTopics === undefined;
+    const open = new Set([...(needsAll ? await this.#rounds.listTopics() : []), ...(join.openTopics ?? [])]);
+    const isUnprepared = (topic: string) => join.openTopics?.includes(topic) ?? true;
+    const work = this.#rounds.run(open, (topic) =>
+      isUnprepared(topic) ? starts.prepare(topic) : this.#recall(starts, topic),
+    );
     while (this.#openTopics?.length !== 0) {
       await Promise.race([work, context.clock.sleep(PATIENCE_MS)]);
       if (this.#isCancelled) return;
       if (open.size > MAX_OPEN_TOPICS || open.size === this.#openTopics?.length) continue;
       const openTopics = [...open];
-      await this.record.update((state) => withOpenTopics(state, name, join, openTopics));
+      const rest = isLatest || open.size > 0 ? openTopics.filter(isUnprepared) : undefined;
+      await this.record.update((state) => withOpenTopics(state, name, join, rest));
       this.#openTopics = openTopics;
-      if (join.startAt === 'latest') this.#starts = starts;
+      if (isLatest) this.#starts = starts;
       // A failover can have lost earlier starts, although this write of the record has succeeded.
-      this.doubtStarts();
+      this.#doubtStarts();
       this.onReady();
     }
+    if (!isLatest) return;
+    // Until each replica has the starts, a later process must learn them, so that it can store them again.
+    await context.clock.sleep(context.settings.maxReplicaLagMs);
+    await this.record.update((state) => withOpenTopics(state, name, join));
+  }
+
+  /** A topic without a start was created after the join, unless a failover has undone the join. */
+  async #recall(starts: StartingPoints<Data>, topic: string): Promise<void> {
+    if (await starts.recall(topic)) return;
+    await this.record.refresh();
+    if (this.#isJoinUndone) await starts.prepare(topic);
   }
 }

@@ -43,8 +43,8 @@ export class Peers<Data> {
   ) {
     this.#record = new StateRecord(context, {
       onChange: () => this.#followState(),
-      onRolledBack: () => {
-        for (const { joining } of this.#given.values()) joining.doubtStarts();
+      onRolledBack: (stored) => {
+        for (const [name, { joining }] of this.#given) joining.takeRollback(memberOf(stored, name));
         this.#followState();
       },
     });

@@ -25,7 +25,7 @@ interface TopicStart {
 }
 
 export class StartingPoints<Data> {
-  /** The starts that this process has fixed. A failover of the store can lose them, and they could not be found again. */
+  /** The starts that this process has fixed or found. A failover of the store can lose them, and they could not be found again. */
   readonly #fixed = new Map<string, TopicStart>();
   readonly #key: string;
   #hungLooks = 0;
@@ -49,6 +49,12 @@ export class StartingPoints<Data> {
     if (!this.join.isRejoin) return this.#passDeletedHistory(name);
     if ((await this.#lastJoinOf(this.context.store.topic(name))) === undefined) return;
     await this.#change(name, (topic, facts) => this.#forgetStart(topic, facts));
+  }
+
+  /** Learns the start that an earlier process has fixed. Returns false if the topic has none. */
+  async recall(name: string): Promise<boolean> {
+    await this.#change(name, async (topic, facts) => void (await this.#recall(name, topic, facts)));
+    return this.#fixed.has(name);
   }
 
   /** Stores the start of a topic again if the store has lost it. */
@@ -87,7 +93,7 @@ export class StartingPoints<Data> {
   }
 
   async #fix(name: string, topic: TopicWrites<Data>, facts: TopicFacts): Promise<void> {
-    if ((await this.#lastJoinOf(topic)) === this.join.id) return;
+    if (await this.#recall(name, topic, facts)) return;
     // Progress without an earlier membership comes from `replicateTopic`. A new start would drop its backlog.
     if (!this.join.isRejoin && (await this.#hasProgress(topic, facts))) return;
     const positions: [number, SourcePosition | undefined][] = [];
@@ -95,6 +101,17 @@ export class StartingPoints<Data> {
     const start = { facts, positions };
     this.#fixed.set(name, start);
     await this.#store(topic, facts, start);
+  }
+
+  async #recall(name: string, topic: TopicWrites<Data>, facts: TopicFacts): Promise<boolean> {
+    if ((await this.#lastJoinOf(topic)) !== this.join.id) return false;
+    const positions: [number, SourcePosition | undefined][] = [];
+    for (const segment of segmentsOf(facts)) {
+      const progress = await loadProgress(topic, this.#pairOf(facts), segment);
+      if (progress !== undefined) positions.push([segment.segmentId, progress.startAfter]);
+    }
+    this.#fixed.set(name, { facts, positions });
+    return true;
   }
 
   async #store(topic: TopicWrites<Data>, facts: TopicFacts, start: TopicStart): Promise<void> {

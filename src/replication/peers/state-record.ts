@@ -11,7 +11,7 @@ export interface StateListener {
   /** The state may have changed. */
   onChange(): void;
   /** The store has lost a write of the record, and so perhaps the writes before it. The record is written again after this call. */
-  onRolledBack(): void;
+  onRolledBack(stored: ClusterState | undefined): void;
 }
 
 interface Update {
@@ -105,7 +105,7 @@ export class StateRecord<Data> {
     if (known === undefined) return stored ?? emptyState(this.context.settings.cluster);
     if (stored !== undefined && stored.revision >= known.revision) return stored;
     this.context.clock.report('sourceRestored', 'the store has lost a write of saveState, which is repeated', {});
-    this.listener.onRolledBack();
+    this.listener.onRolledBack(stored);
     return known;
   }
 

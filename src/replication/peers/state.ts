@@ -6,7 +6,7 @@ const VERSION = 1;
 const MAX_PAUSED_TOPICS = 1_000;
 const NAME = 'the record of loadState';
 
-/** A join has work to do in each topic. It is stored until that work is done. */
+/** A join has work to do in each topic. It is stored until that work is done, and a start at `latest` until each replica has it. */
 export interface Join {
   /** Differs from the id of each earlier join under this name. */
   readonly id: string;
@@ -65,11 +65,10 @@ export function withMember(state: ClusterState, name: string, change: (member: M
   return { ...state, peers: state.peers.map((member) => (member.name === name ? change(member) : member)) };
 }
 
-/** The join ends when no topic is open. Changes nothing if the peer has another join by now. */
-export function withOpenTopics(state: ClusterState, name: string, join: Join, openTopics: string[]): ClusterState {
+/** Without `openTopics`, the join ends. Changes nothing if the peer has another join by now. */
+export function withOpenTopics(state: ClusterState, name: string, join: Join, openTopics?: string[]): ClusterState {
   if (memberOf(state, name)?.join?.id !== join.id) return state;
-  const rest = openTopics.length === 0 ? undefined : { ...join, openTopics };
-  return withMember(state, name, (member) => ({ ...member, join: rest }));
+  return withMember(state, name, (member) => ({ ...member, join: openTopics && { ...join, openTopics } }));
 }
 
 export function withPause(

@@ -19,8 +19,14 @@ const CHECK_EVERY_MS = 10_000;
 /** What the members control of a sender. */
 export type SenderControls = Pick<PeerSender<unknown, MessageHashes>, 'setPaused' | 'setTopicPaused'>;
 
+export interface GuardedPeer<Data> extends Peer<Data> {
+  /** Rejects if a failover of the store may have removed the starting points of the peer. */
+  readonly confirmStarts?: () => Promise<void>;
+}
+
 export class PeerSender<Data, Message extends MessageHashes> {
   readonly link: Link<Data>;
+  readonly confirmStarts: GuardedPeer<Data>['confirmStarts'];
   readonly pairs = new Set<Pair<Data, Message>>();
   readonly tally = new Tally(this.pairs);
   readonly turns: Turns<Data, Message>;
@@ -36,10 +42,11 @@ export class PeerSender<Data, Message extends MessageHashes> {
   constructor(
     readonly context: Context<Data, Message>,
     readonly name: string,
-    peer: Peer<Data>,
+    peer: GuardedPeer<Data>,
     private readonly cluster: { readonly catalog: Catalog<Data, Message>; peerCount(): number },
   ) {
     const { clock, settings, format, budget } = context;
+    this.confirmStarts = peer.confirmStarts;
     this.link = new Link({
       from: settings.cluster,
       to: name,

@@ -23,5 +23,6 @@ export interface PeerSide<Data, Message> {
   readonly link: Link<Data>;
   readonly loopParts: Pick<LoopParts<Data, Message>, 'settings' | 'budget' | 'memory' | 'counts'>;
   readonly isRunning: boolean;
+  readonly confirmStarts: (() => Promise<void>) | undefined;
   isTopicPaused(name: string): boolean;
 }

@@ -39,7 +39,12 @@ export function sourceOf<Data, Message extends MessageHashes>(
       return result;
     },
 
-    loadProgress: (segment) => readProgress(store.topic(name), progressOwner, segment),
+    async loadProgress(segment) {
+      const progress = await readProgress(store.topic(name), progressOwner, segment);
+      // A loop without its starting point would report the deleted part of the excluded history as a loss.
+      if (progress === undefined) await sender.confirmStarts?.();
+      return progress;
+    },
 
     saveProgress: (segment, progress) =>
       inTransaction(store, name, async (locked) => {

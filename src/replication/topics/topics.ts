@@ -4,7 +4,6 @@ import { checkInteger, checkObject, IsthmusError, refuseArgument, show } from '.
 import { type Layout, type MessageHashes, nextPosition, type Segment } from '../../modules/send-queue/index.js';
 import { isSkipped, ownPosition } from '../../modules/send-queue/internal.js';
 import { TICK_MS } from '../../modules/tasks/index.js';
-import type { Peer } from '../options.js';
 import { inTransaction } from '../records.js';
 import type { WaitForAllOptions, WaitOptions, Write } from '../replication.js';
 import type { BlockedBatch, TopicStatus } from '../status.js';
@@ -12,7 +11,7 @@ import type { TopicId } from '../store.js';
 import { Catalog } from './catalog.js';
 import type { Context } from './context.js';
 import { statusOf } from './pair-status.js';
-import { PeerSender } from './peer-sender.js';
+import { type GuardedPeer, PeerSender } from './peer-sender.js';
 import { Poller } from './poller.js';
 import { Slots } from './slots.js';
 import { storeSkip } from './stored-progress.js';
@@ -65,7 +64,7 @@ export class Topics<Data, Message extends MessageHashes> {
   }
 
   /** Starts to send to a peer whose starting point is stored. Nothing is sent if the caller pauses the result at once. */
-  join(name: string, peer: Peer<Data>): PeerSender<Data, Message> {
+  join(name: string, peer: GuardedPeer<Data>): PeerSender<Data, Message> {
     this.leave(name);
     const cluster = { catalog: this.#catalog, peerCount: () => Math.max(1, this.#peers.size) };
     const sender = new PeerSender(this.#context, name, peer, cluster);

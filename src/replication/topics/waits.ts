@@ -57,13 +57,14 @@ export class Waits<Data, Message extends MessageHashes> {
 
   async #forWrite(errand: Errand, write: CheckedWrite, options: WaitOptions): Promise<void> {
     const topic = await this.#topicOf(errand, write);
+    if (topic.isGone) throw notCopied(write, DELETED);
     const goals = this.#pairsOf(topic, options).map((pair) => ({ pair, span: this.#spanFor(pair, write) }));
     let isProven = true;
     for (const { pair, span } of goals) {
       const hasPassed = () => !isAfter(write.position, pair.trustedRecordOf(write.segmentId)?.confirmed);
       const hasFoundNothing = () => span?.isConfirmed === true && pair.lag === undefined && pair.doubt === undefined;
       await errand.watch(pair, () => pair.isClosed || hasPassed() || hasFoundNothing());
-      if (topic.isGone) throw notCopied(write, 'its topic has been deleted');
+      if (topic.isGone) throw notCopied(write, DELETED);
       if (pair.isClosed) return;
       const record = pair.recordOf(write.segmentId);
       if (record === undefined) throw notCopied(write, 'the layout does not have its segment');
@@ -92,7 +93,7 @@ export class Waits<Data, Message extends MessageHashes> {
   async #goalsOf(errand: Errand, name: string, options: WaitForAllOptions): Promise<Goal<Data, Message>[]> {
     const look = async () => {
       const topic = await this.catalog.refresh(name);
-      if (topic === undefined) return undefined;
+      if (topic === undefined || topic.isGone) return undefined;
       const pairs = this.#pairsOf(topic, options);
       const quiet = pairs.filter(({ isOpen, lag }) => !isOpen && lag === undefined);
       const outdated = await findNews(this.context, topic, quiet);
@@ -135,6 +136,7 @@ export class Waits<Data, Message extends MessageHashes> {
   }
 }
 
+const DELETED = 'its topic has been deleted';
 const GONE = 'the store does not have it';
 
 function isLastCopy({ progress }: SegmentRecord, position: SourcePosition): boolean {

@@ -45,19 +45,26 @@ interface Copied {
 
 export class Deletions<Data, Message> {
   #judgedUpTo: SourcePosition | undefined;
+  #lost: Progress['lost'];
   #lastLoss: { readonly copied: Copied; readonly atMs: number } | undefined;
 
   constructor(
     private readonly shared: Shared<Data, Message>,
     private readonly source: InspectedSegment<Data>,
-    judgedUpTo: SourcePosition | undefined,
+    earlier: Pick<Deletions<Data, Message>, 'judgedUpTo' | 'lost'> | undefined,
   ) {
-    this.#judgedUpTo = judgedUpTo;
+    this.#judgedUpTo = earlier?.judgedUpTo;
+    this.#lost = earlier?.lost;
   }
 
   /** The deletions up to here are reported, or have done no harm. */
   get judgedUpTo(): SourcePosition | undefined {
     return this.#judgedUpTo;
+  }
+
+  /** The hull of the losses that were reported. */
+  get lost(): Progress['lost'] {
+    return this.#lost;
   }
 
   /** After the destination has lost copies, an old deletion can do harm. */
@@ -67,6 +74,8 @@ export class Deletions<Data, Message> {
   }
 
   async inspect(run: Run, read: InspectedRead<Data>): Promise<void> {
+    // An earlier loop can have ended before it had stored a loss that it had reported.
+    if (this.#lost !== undefined) this.#storeLoss(this.#lost.after, this.#lost.upTo);
     if (read.retention !== undefined) await this.#inspectNamed(run, read, read.retention.deletedUpTo);
     else if (read.isLate) await this.#inspectUnnamed(run, read);
   }
@@ -163,7 +172,9 @@ export class Deletions<Data, Message> {
 
   #storeLoss(after: SourcePosition | undefined, upTo: SourcePosition | undefined): void {
     const { progress } = this.source;
-    if (upTo !== undefined) progress.update({ lost: hullOf(progress.current.lost, { after, upTo }) });
+    if (upTo === undefined) return;
+    this.#lost = hullOf(progress.current.lost, { after, upTo });
+    if (this.#lost !== progress.current.lost) progress.update({ lost: this.#lost });
   }
 
   #report(run: Run, after: SourcePosition | undefined, upTo: SourcePosition | undefined, problem: string): void {

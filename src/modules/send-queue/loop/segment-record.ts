@@ -17,6 +17,8 @@ export interface Troubles {
   readonly repeatedLosses: RepeatedLosses | undefined;
   readonly hole: Hole | undefined;
   readonly judgedUpTo: SourcePosition | undefined;
+  /** The losses among those deletions. The stored progress can lack them. */
+  readonly lost: Progress['lost'];
 }
 
 export interface SegmentRecord {

@@ -218,8 +218,9 @@ export class SegmentSender<Data, Message extends MessageHashes> {
   #troubles(): Troubles | undefined {
     const { blockage, source } = this;
     const { repeatedLosses } = this.#healer;
-    const troubles = { blockage, repeatedLosses, hole: source.watch.hole, judgedUpTo: source.deletions.judgedUpTo };
-    return (blockage ?? repeatedLosses ?? troubles.hole ?? troubles.judgedUpTo) === undefined ? undefined : troubles;
+    const { judgedUpTo, lost } = source.deletions;
+    const troubles = { blockage, repeatedLosses, hole: source.watch.hole, judgedUpTo, lost };
+    return (blockage ?? repeatedLosses ?? troubles.hole ?? judgedUpTo) === undefined ? undefined : troubles;
   }
 
   #obstacle(): Pick<ReplicatedSegment, 'blockedBy' | 'failure'> {

@@ -46,7 +46,7 @@ export class SourceSegment<Data, Message> {
       return hasFallen ? this.progress.run.follow(shared.layout.fresh()) : undefined;
     });
     this.watch = new SourceWatch(this.newJob(), shared, this, troubles?.hole);
-    this.deletions = new Deletions(shared, this, troubles?.judgedUpTo);
+    this.deletions = new Deletions(shared, this, troubles);
     this.lookout = new Lookout(this.newJob(), shared, this);
     this.blockade = new Blockade(segment.segmentId, troubles?.blockage);
     this.pauses = new Pauses(segment.range);
