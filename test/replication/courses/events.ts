@@ -114,6 +114,7 @@ export class Events {
         .then((ids) => {
           if (ids.length === 0) return;
           this.#tell(`has pruned the segments ${ids} of ${name}`);
+          for (const membership of this.host.memberships) membership.takePruning(name);
           this.world.judge.count('prunings');
         });
       this.#mayFail(pruning);
@@ -214,7 +215,7 @@ export class Events {
   join(membership = this.#anyMembership()): void {
     const { replication } = this.host;
     if (replication === undefined || membership.state !== 'out') return;
-    const startAt = this.world.dice.pick(['earliest', 'latest']);
+    const startAt = this.world.dice.pick(['earliest', 'latest'] as const);
     this.#tell(`adds ${membership.peer.name} at the ${startAt} message`);
     membership.join(replication, startAt);
   }
@@ -267,5 +268,5 @@ export class Events {
 
 function fits(key: string, segment: Segment | undefined): boolean {
   const { start = 0, end = Infinity } = segment?.range ?? {};
-  return FORMAT.decode(key).every(({ segmentHash }) => start <= segmentHash && segmentHash <= end);
+  return FORMAT.decode(key).every(({ segmentHash = 0 }) => start <= segmentHash && segmentHash <= end);
 }

@@ -10,7 +10,7 @@ export function complaintsOfCopies(site: Site, written: readonly Written[]): str
 
   for (const arrival of [...site.arrivals, ...site.undoneArrivals]) {
     const { topic, segment, batch } = arrival;
-    for (const { text, segmentHash } of FORMAT.decode(batch.data)) {
+    for (const { text, segmentHash = 0 } of FORMAT.decode(batch.data)) {
       const write = writeOf(text);
       const { start = 0, end = Infinity } = segment?.range ?? {};
       const isInPlace = write.topic.name === topic.name && start <= segmentHash && segmentHash <= end;

@@ -23,6 +23,7 @@ export class Reports {
     switch (code) {
       case 'trimmed':
         this.#losses.push({ site, report, writes: judge.written.length });
+        if (this.#isDoubtOfRejoin(host, report)) return true;
         return writes().some((write) => covers(report, write) && this.#isLoss(write, peer(), report));
       case 'restored':
         return peer().undoneArrivals.some((one) => one.topic.name === topic && one.batch.origin === site.name);
@@ -63,8 +64,15 @@ export class Reports {
     if (!write.isDeletedEarly && (write.isUndone || write.origin.keeps(write))) return false;
     const viewMs = this.world.time.nowMs - VIEW_AGE_MS;
     if (write.messages.some((one) => (peer.arrived.get(one)?.atMs ?? Infinity) >= viewMs)) return true;
-    // A doubt is right only if the host has deleted a batch there too early.
-    return write.isDeletedEarly === true && message.includes('can be missing');
+    // A doubt is right only if the host has deleted a batch there too early, or while the peer was no member.
+    const isUnreleased = write.isDeletedEarly === true || write.duties.get(peer) === 'optional';
+    return isUnreleased && message.includes('can be missing');
+  }
+
+  /** No record shows what a segment had that was pruned while the peer was no member. */
+  #isDoubtOfRejoin({ memberships }: Host, { peer, topic = '', message }: ClusterReport): boolean {
+    const wasPruned = memberships.some((one) => one.peer.name === peer && one.prunedWithout.has(topic));
+    return wasPruned && /pruned an ancestor.*can be missing/.test(message);
   }
 
   #hasHadTrouble({ memberships }: Host, peer: Site): boolean {

@@ -10,6 +10,8 @@ const REPAIR_MS = 30_000;
 export class Membership {
   state: 'out' | 'joining' | 'in' | 'leaving';
   joinedAtMs: number | undefined;
+  /** The topics in which a segment was pruned without regard to this peer, after it had left. */
+  readonly prunedWithout = new Set<string>();
   #startAt: 'earliest' | 'latest' = 'earliest';
   #hasLeft = false;
   /** A pair joins at most once after the first start. */
@@ -71,6 +73,10 @@ export class Membership {
         this.state = 'out';
       }, crashed);
     }
+  }
+
+  takePruning(topic: string): void {
+    if (this.#hasLeft && this.state !== 'in') this.prunedWithout.add(topic);
   }
 
   takeFailover(backToMs: number): void {
