@@ -35,6 +35,7 @@ it('testBroker passes the broker of 0.11.0, and names what its setup cannot chec
   expect(await verdictOn(await released(), { seeds: 5 })).toBe('accepted');
   const duties = [
     'batches that retention deletes before their copy (needs `expire`)',
+    'several topics (needs `topics`)',
     'restores (needs `backUp`)',
     'reads from a replica that lags (needs `pauseReplica`)',
   ];
@@ -76,6 +77,7 @@ it('testBroker passes a broker that fetches its copies, and names each missing h
     'splits, merges and buckets (needs `reshape`)',
     'deleted segments (needs `prune`)',
     'batches that retention deletes before their copy (needs `expire`)',
+    'several topics (needs `topics`)',
     'failures and races within a call (needs `intercept`)',
     'batches that cannot be opened (needs `interceptDecode`)',
     'restores (needs `backUp`)',

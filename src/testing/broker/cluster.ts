@@ -2,9 +2,9 @@
 import { checkList, IsthmusError, messageOf, show } from '../../modules/errors.js';
 import type { Shape } from '../../modules/join-lattice/index.js';
 import { type ClusterName, othersOf } from './history.js';
-import type { BrokerJudge, Producer } from './judge.js';
+import type { BrokerJudge, Place, Producer } from './judge.js';
 import type { Pace } from './pace.js';
-import { type BrokerProcess, type BrokerSetup, checkBroker, type OpenBroker } from './setup.js';
+import { type BrokerProcess, type BrokerSetup, type BrokerTopics, checkBroker, type OpenBroker } from './setup.js';
 import { Injected, StoreFaults } from './store-faults.js';
 
 /** Sends a request to another cluster. */
@@ -46,6 +46,10 @@ export class BrokerCluster {
 
   has(call: Exclude<OwnCall, Producer>): boolean {
     return this.broker?.[call] !== undefined;
+  }
+
+  get topics(): BrokerTopics | undefined {
+    return this.broker?.topics;
   }
 
   async open(): Promise<void> {
@@ -105,6 +109,21 @@ export class BrokerCluster {
     });
   }
 
+  async createTopic(topic: string): Promise<void> {
+    await this.spared('topics.create', () => this.topics?.create(topic));
+  }
+
+  async deleteTopic(topic: string): Promise<void> {
+    await this.spared('topics.delete', () => this.topics?.delete?.(topic));
+  }
+
+  async produceIn(place: Place, keys: readonly string[]): Promise<void> {
+    const { judge } = this.world;
+    const messages = keys.map((key) => judge.newMessage(this.name, 'produce', key, '', place));
+    await this.spared('topics.produce', () => this.topics?.produce(place.topic, [...messages]));
+    judge.confirmed(messages);
+  }
+
   reshape(shape: Shape): Promise<void> {
     return this.begin('reshape', (broker) => broker.reshape?.(shape));
   }
@@ -139,15 +158,18 @@ export class BrokerCluster {
     return name && `progress: ${this.nameOf(name)} keeps failing`;
   }
 
-  async consume(): Promise<void> {
+  /** Without a place, it consumes the first topic. */
+  async consume(place?: Place): Promise<void> {
+    const { opened, topics } = this;
+    const next = () => (place === undefined || topics === undefined ? opened.consume() : topics.consume(place.topic));
     for (;;) {
-      const batches = await this.spared('consume', () => this.opened.consume());
+      const batches = await this.spared('consume', next);
       checkList('the result of `consume`', batches);
       if (batches.every((batch) => batch?.messages?.length === 0)) return;
       for (const batch of batches) {
         checkList('`messages` of a consumed batch', batch?.messages);
         checkList('`segment.entryBucketSplits` of a consumed batch', batch.segment?.entryBucketSplits);
-        this.world.judge.consumed(this.name, batch);
+        this.world.judge.consumed(this.name, batch, place);
       }
     }
   }

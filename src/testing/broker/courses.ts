@@ -5,6 +5,7 @@ import {
   type Action,
   CLUSTERS,
   type ClusterName,
+  FURTHER_TOPICS,
   type History,
   type Hook,
   KEYS,
@@ -330,6 +331,63 @@ const FACTS: readonly (readonly [Hook, Chance<readonly Part[]>])[] = [
   ['pauseReplica', oneOf(LAGGING_REPLICA)],
 ];
 
+function writeIn(topic: string): Chance<Action> {
+  return (random) => ({ type: 'writeTopic', topic, keys: listOf(oneOf(...KEYS), 1, 3)(random) });
+}
+
+/** One request carries several topics, whose segments and producers have the same ids. Some of the topics are new. */
+const severalTopics: Chance<Part[]> = (random) => [
+  ...perhaps(['source', strike(...LINK_FAULTS), atOnce], random),
+  ...FURTHER_TOPICS.map((topic): Part => ['source', writeIn(topic), atOnce]),
+  ['source', write, anyTime],
+  ['destination', writeIn(oneOf(...FURTHER_TOPICS)(random)), soon],
+  ...perhaps(['source', plain('crash'), soon], random),
+];
+
+/** Retention deletes the batches of a further topic before their copy. */
+const earlyDeletionInTopic: Chance<Part[]> = (random) => [
+  calm,
+  ['source', plain('cut'), atOnce],
+  ['source', writeIn(oneOf(...FURTHER_TOPICS)(random)), soon],
+  ['source', plain('consume'), atOnce],
+  ['source', plain('expire'), atOnce],
+  ['source', plain('crash')],
+];
+
+/** The clusters delete a topic one after the other. Copies of the old topic and of the new topic are on their way meanwhile. */
+const topicDeletion: Chance<Part[]> = (random) => {
+  const topic = oneOf(...FURTHER_TOPICS)(random);
+  const deletion = oneOf<Action>({ type: 'deleteTopic', topic });
+  return [
+    calm,
+    ...FURTHER_TOPICS.map((name): Part => ['destination', writeIn(name), atOnce]),
+    ['source', writeIn(topic)],
+    ['source', strike('delayRequest', 'timeOut', 'loseResponse'), atOnce],
+    ['source', writeIn(topic), soon],
+    ['destination', deletion, anyTime],
+    ['destination', writeIn(topic), soon],
+    ['source', either(writeIn(topic), plain('crash')), anyTime],
+    ...perhaps(['third', deletion, soon], random),
+    ['source', deletion, soon],
+    ['source', writeIn(topic), soon],
+  ];
+};
+
+/** A request with several topics names each failure in its response. */
+const failureInResponse: Chance<Part[]> = (random) => [
+  calm,
+  ['destination', oneOf({ type: 'replayInTurn', request: request(random) }), atOnce],
+  ['source', writeIn(oneOf(...FURTHER_TOPICS)(random))],
+];
+
+function topicCourses(lacking: readonly Hook[], random: () => number): Part[][] {
+  if (lacking.includes('topics')) return [];
+  const deletions = lacking.includes('deleteTopic') ? [] : listOf(topicDeletion, 0, 2)(random);
+  const retention = lacking.includes('expire') ? [] : someOf([earlyDeletionInTopic(random)])(random);
+  const failures = lacking.includes('intercept') ? [] : [failureInResponse(random)];
+  return [severalTopics(random), ...failures, ...deletions, ...retention];
+}
+
 /** Here, the cluster that goes back has the role `destination`. */
 const AROUND_RESTORE: readonly Part[] = [
   ['source', write, anyTime],
@@ -407,5 +465,6 @@ export function historyOf(seed: number, lacking: readonly Hook[]): History {
   // The second one can strike any cluster, even before the first one is healed. So no cluster may prune.
   const secondRestore = stepsOfAll(hasSecond ? [restore(plain('consume', 'crash'), random)] : []);
   const facts = someOf(FACTS.filter(([hook]) => !lacking.includes(hook)))(random).map(([, parts]) => parts(random));
-  return { steps: [...beginning, ...stepsOfAll(facts), ...end, ...secondRestore] };
+  const [ofFacts, ofTopics] = [stepsOfAll(facts), stepsOfAll(topicCourses(lacking, random))];
+  return { steps: [...beginning, ...ofFacts, ...ofTopics, ...end, ...secondRestore] };
 }

@@ -28,6 +28,9 @@ export const KEYS: readonly string[] = [
   'lea',
 ];
 
+/** The topics beside the first one. One name begins with the other, as the keys of their rows may do. */
+export const FURTHER_TOPICS = ['audit', 'audit2'] as const;
+
 /** A number chooses one of the requests that the broker is known to make. `loops` are the statements outside any call. */
 export type Target = 'produce' | 'reshape' | 'prune' | 'expire' | 'loops' | number;
 
@@ -56,11 +59,14 @@ export interface PlainAction {
 /** `lateness` counts usual pauses. A `secondWrite` is of another producer, so it need not wait for a `write` that is held. */
 export type Action =
   | { readonly type: 'write' | 'secondWrite'; readonly keys: readonly string[]; readonly times: number }
+  | { readonly type: 'writeTopic'; readonly topic: string; readonly keys: readonly string[] }
+  | { readonly type: 'deleteTopic'; readonly topic: string }
   | { readonly type: 'reshape'; readonly form: Form }
   | PlainAction
   | { readonly type: 'unreliableLink' | 'unreliableStore'; readonly seed: number }
   | { readonly type: 'strike'; readonly fault: LinkFault; readonly request: number; readonly lateness: number }
   | { readonly type: 'failInTurn'; readonly target: Exclude<Target, 'loops'> }
+  | { readonly type: 'replayInTurn'; readonly request: number }
   | { readonly type: 'hold' | 'crashWithin'; readonly target: Target; readonly statements: number };
 
 /** A usual pause is enough for a copy to arrive, and a long one for a retry. A broker may keep a drained segment for a `minute`. */
@@ -82,7 +88,16 @@ export function shapeOfForm({ boundaries, buckets }: Form): Shape {
 }
 
 /** The optional functions of a setup and of its broker. */
-export type Hook = 'reshape' | 'prune' | 'expire' | 'intercept' | 'interceptDecode' | 'backUp' | 'pauseReplica';
+export type Hook =
+  | 'reshape'
+  | 'prune'
+  | 'expire'
+  | 'topics'
+  | 'deleteTopic'
+  | 'intercept'
+  | 'interceptDecode'
+  | 'backUp'
+  | 'pauseReplica';
 
 /** What a run without faults has shown about a broker. */
 export interface Habits {

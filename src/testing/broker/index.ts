@@ -4,7 +4,16 @@ import { lackOfHook, printUnchecked, type RegisterTest } from '../suite/index.js
 import { searchOn } from './search.js';
 import type { BrokerFactory } from './setup.js';
 
-export type { BrokerFactory, BrokerMessage, BrokerProcess, BrokerSetup, ConsumedBatch, OpenBroker } from './setup.js';
+export { type ClusterBroker, type ClusterRequests, type DeliveredBatch, openClusterBroker } from './cluster-broker.js';
+export type {
+  BrokerFactory,
+  BrokerMessage,
+  BrokerProcess,
+  BrokerSetup,
+  BrokerTopics,
+  ConsumedBatch,
+  OpenBroker,
+} from './setup.js';
 
 /** The options of `testBroker`. */
 export interface BrokerTestOptions {
@@ -17,6 +26,8 @@ export const DEFAULT_SEEDS = 30;
 const DUTIES: Readonly<Record<string, string>> = {
   reshape: 'splits, merges and buckets',
   expire: 'batches that retention deletes before their copy',
+  topics: 'several topics',
+  deleteTopic: 'topics that are deleted and created again',
   interceptDecode: 'batches that cannot be opened',
   pauseReplica: 'reads from a replica that lags',
 };

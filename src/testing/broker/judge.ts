@@ -7,7 +7,15 @@ import type { BrokerMessage, ConsumedBatch } from './setup.js';
 /** A cluster has two producers, which are named after their calls. */
 export type Producer = 'produce' | 'secondProduce';
 
+/** A topic beside the first one, and how often its name has been deleted. */
+export interface Place {
+  readonly topic: string;
+  readonly generation: number;
+}
+
 interface Written extends BrokerMessage {
+  /** Undefined in the first topic. */
+  readonly place: Place | undefined;
   readonly number: number;
   readonly origin: ClusterName;
   readonly producer: Producer;
@@ -24,7 +32,7 @@ interface Written extends BrokerMessage {
 
 interface Consumer {
   readonly received: Set<Written>;
-  /** For each origin, producer and key. Only these messages have an order. */
+  /** For each topic, origin, producer and key. Only these messages have an order. */
   readonly lastOfStream: Map<string, Written>;
 }
 
@@ -37,6 +45,8 @@ export class BrokerJudge {
   private hasRestored = false;
   /** The clusters that may have deleted a batch before its copy. */
   private readonly deletingEarly = new Set<ClusterName>();
+  /** For each further topic, the lowest generation that no cluster has deleted. */
+  private readonly generations = new Map<string, number>();
   private falseReport: string | undefined;
   private readonly written = new Map<string, Written>();
   private readonly consumers = forEachCluster((): Consumer => ({ received: new Set(), lastOfStream: new Map() }));
@@ -47,7 +57,7 @@ export class BrokerJudge {
     private readonly contactsOf: (one: ClusterName, other: ClusterName) => number,
   ) {}
 
-  newMessage(origin: ClusterName, producer: Producer, key: string, padding: string): BrokerMessage {
+  newMessage(origin: ClusterName, producer: Producer, key: string, padding: string, place?: Place): BrokerMessage {
     const number = this.written.size + 1;
     // A wrong character set, or a length in characters, damages the last letters.
     const value = `message ${number} é€${padding}`;
@@ -59,6 +69,7 @@ export class BrokerJudge {
       origin,
       producer,
       contacts,
+      place,
       state: 'unconfirmed',
       retention: 'kept',
     });
@@ -69,10 +80,16 @@ export class BrokerJudge {
     for (const { value } of messages) makeDue(this.written.get(value));
   }
 
-  consumed(cluster: ClusterName, batch: ConsumedBatch): void {
+  consumed(cluster: ClusterName, batch: ConsumedBatch, place: Place | undefined): void {
     const messages = batch.messages.map((message) => this.identify(cluster, message));
+    for (const message of messages) checkTopic(cluster, message, place);
     for (const message of messages) this.receive(cluster, message);
     this.checkPlace(cluster, batch.segment, messages);
+  }
+
+  /** From now on, no cluster needs to get the messages of this generation. */
+  deleting({ topic, generation }: Place): void {
+    this.generations.set(topic, generation + 1);
   }
 
   /** From now on, a report `trimmed` of this cluster can be true. Even a deleted copy draws one, if the loop has not read it yet. */
@@ -108,7 +125,7 @@ export class BrokerJudge {
   /** Describes the first message that a consumer still lacks. */
   missing(): string | undefined {
     for (const message of this.written.values()) {
-      if (message.state !== 'due' || message.retention === 'reported') continue;
+      if (message.state !== 'due' || message.retention === 'reported' || this.isTopicDeleted(message)) continue;
       const cluster = CLUSTERS.find((one) => !this.consumers[one].received.has(message));
       if (cluster === undefined) continue;
       const loss = `loss: the consumer on ${cluster} never gets ${nameOf(message)}`;
@@ -130,6 +147,10 @@ export class BrokerJudge {
         if (message.origin === cluster && message.number > count) message.state = 'undone';
       }
     };
+  }
+
+  private isTopicDeleted({ place }: Written): boolean {
+    return place !== undefined && place.generation < (this.generations.get(place.topic) ?? 0);
   }
 
   private identify(cluster: ClusterName, { key, value }: BrokerMessage): Written {
@@ -155,7 +176,7 @@ export class BrokerJudge {
     this.deliveries++;
     makeDue(message);
     if (message.state === 'undone') return;
-    const stream = `${origin} ${producer} ${key}`;
+    const stream = `${message.place?.topic} ${origin} ${producer} ${key}`;
     const last = lastOfStream.get(stream);
     if (last !== undefined && last.state !== 'undone' && last.number > message.number) {
       throw new BrokenInvariant(`order: ${gets} after message ${last.number}`);
@@ -182,10 +203,25 @@ export class BrokerJudge {
   }
 }
 
+function checkTopic(cluster: ClusterName, message: Written, place: Place | undefined): void {
+  const gets = () => `the consumer of ${nameOfTopic(place)} on ${cluster} gets ${nameOf(message)}`;
+  if (message.place?.topic !== place?.topic) {
+    throw new BrokenInvariant(`topics: ${gets()}, which belongs in ${nameOfTopic(message.place)}`);
+  }
+  if (message.place === undefined || place === undefined || message.place.generation === place.generation) return;
+  const when = message.place.generation < place.generation ? 'before' : 'after';
+  const deletion = when === 'before' ? `${cluster} has made` : `${cluster} has not made yet`;
+  throw new BrokenInvariant(`deletions: ${gets()}, which belongs to the topic ${when} a deletion that ${deletion}`);
+}
+
+function nameOfTopic(place: Place | undefined): string {
+  return place === undefined ? 'the first topic' : `the topic ${place.topic}`;
+}
+
 function makeDue(message: Written | undefined): void {
   if (message?.state === 'unconfirmed') message.state = 'due';
 }
 
-function nameOf({ number, key, origin }: Written): string {
-  return `message ${number} (key ${key}, from ${origin})`;
+function nameOf({ number, key, origin, place }: Written): string {
+  return `message ${number} (${place === undefined ? '' : `topic ${place.topic}, `}key ${key}, from ${origin})`;
 }

@@ -4,7 +4,7 @@ import { isInvalidSetup, type Search, type Shrinking } from '../histories/search
 import { check } from '../suite/index.js';
 import { historyOf } from './courses.js';
 import { CLUSTERS, type ClusterName, type Habits, type History, type Hook, KEYS, type Step } from './history.js';
-import { type BrokerFactory, type BrokerSetup, checkSetup } from './setup.js';
+import { type BrokerFactory, type BrokerSetup, type BrokerTopics, checkSetup } from './setup.js';
 import { describeHistory, RULES } from './words.js';
 import { BrokerWorld } from './world.js';
 
@@ -93,12 +93,18 @@ async function survey(setup: BrokerFactory<object>): Promise<Habits> {
       tickMs: Math.max(leastMs, Math.ceil((pace.nowMs - startMs) / 4)),
       lacking: [
         ...(['reshape', 'prune', 'expire'] as const).filter((hook) => !east.has(hook)),
+        ...lackingOfTopics(east.topics),
         ...(['intercept', 'interceptDecode', 'backUp', 'pauseReplica'] as const).filter((hook) => !east.setup[hook]),
       ],
     };
   });
   if ('result' in outcome) return outcome.result;
   throw explained(outcome.error, 'without any fault, when a producer writes to each cluster.');
+}
+
+function lackingOfTopics(topics: BrokerTopics | undefined): Hook[] {
+  if (topics === undefined) return ['topics'];
+  return topics.delete === undefined ? ['deleteTopic'] : [];
 }
 
 /** What `produce` accepts must also arrive. The histories have only small messages, which keeps them fast. */

@@ -74,8 +74,23 @@ export interface OpenBroker<Requests extends object> {
    * clusters have them. It must keep all other batches. If it throws, the test calls it again.
    */
   expire?(): unknown;
+  /** For a broker with several topics. `backlog`, `prune` and `expire` must then cover all topics. */
+  readonly topics?: BrokerTopics;
   /** Releases files, connections and locks, after the signal has aborted. It must not flush. */
   close?(): unknown;
+}
+
+/** The topics beside the first one. The test chooses their names, and no fault of the store strikes these calls. */
+export interface BrokerTopics {
+  /** True if the replication creates a topic on the clusters that lack it. Otherwise the test creates it on each cluster. */
+  readonly createsOnPeers: boolean;
+  /** Does nothing if the topic exists. */
+  create(topic: string): unknown;
+  /** Deletes an existing topic on this cluster. The test deletes it on the other clusters too, but later. */
+  delete?(topic: string): unknown;
+  produce(topic: string, messages: readonly BrokerMessage[]): unknown;
+  /** Returns no batch if the topic does not exist. */
+  consume(topic: string): Promise<readonly ConsumedBatch[]> | readonly ConsumedBatch[];
 }
 
 /** A message of `testBroker`. */
@@ -108,4 +123,9 @@ export function checkBroker(broker: OpenBroker<object>): void {
   checkObject('`requests` of the broker', broker.requests);
   for (const name of ['produce', 'consume', 'backlog'] as const)
     checkFunction(`\`${name}\` of the broker`, broker[name]);
+  if (broker.topics === undefined) return;
+  checkObject('`topics` of the broker', broker.topics);
+  for (const name of ['create', 'produce', 'consume'] as const) {
+    checkFunction(`\`topics.${name}\` of the broker`, broker.topics[name]);
+  }
 }

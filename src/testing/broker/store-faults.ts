@@ -14,12 +14,22 @@ interface Trap {
   readonly strike: () => Promise<void> | undefined;
 }
 
+/** The name of a call whose statements fail in turn, and the index of its next failing statement. */
+interface Sweep {
+  readonly within: string;
+  index: number;
+}
+
+/** If all requests have one name, the request with the copies can follow a few others. */
+const REPLAYED_REQUESTS = 4;
+
 export class StoreFaults {
   /** If true, each decoding fails. */
   isDecodeBroken = false;
   private trap: Trap | undefined;
-  /** The name of the call that `failInTurn` has chosen, and the index of its next failing statement. */
-  private sweep: { readonly within: string; index: number } | undefined;
+  private sweep: Sweep | undefined;
+  /** The name of the request that `replayInTurn` has chosen, and how many more of these requests it strikes. */
+  private replay: { readonly within: string; count: number } | undefined;
   /** The share of the loops' statements that fail, and the source of that chance. */
   private flakiness: { readonly rate: number; readonly random: () => number } | undefined;
   private hasCrashed = false;
@@ -78,6 +88,14 @@ export class StoreFaults {
     this.sweep = { within, index: 0 };
   }
 
+  /**
+   * Like `failInTurn`, for a broker that names a failure in its response, and does not throw. The test itself repeats each of the next
+   * requests, and the caller gets only the last response.
+   */
+  replayInTurn(within: string): void {
+    this.replay = { within, count: REPLAYED_REQUESTS };
+  }
+
   failInLoops(rate: number, random: () => number): void {
     this.flakiness = { rate, random };
   }
@@ -86,12 +104,16 @@ export class StoreFaults {
   end(): void {
     this.trap = undefined;
     this.sweep = undefined;
+    this.replay = undefined;
     this.flakiness = undefined;
     this.isDecodeBroken = false;
   }
 
   /** Makes a call whose statements the faults can strike. */
   async expose<Result>(name: string, call: () => Promise<Result> | Result): Promise<Result> {
+    const isFree = this.sweep === undefined && this.trap === undefined;
+    const replays = isFree && this.replay?.within === name && this.replay.count-- > 0;
+    if (replays) this.failInTurn(name);
     for (;;) {
       const sweep = this.sweep?.within === name && this.trap === undefined ? this.sweep : undefined;
       if (sweep === undefined) return this.run(name, call);
@@ -101,7 +123,8 @@ export class StoreFaults {
       sweep.index += 1 + Math.floor(sweep.index / 16);
       try {
         // If the broker has swallowed the failure, its caller gets this result, and the next call goes on with the sweep.
-        return await this.run(name, call);
+        const result = await this.run(name, call);
+        if (!replays || trap.statementsBefore >= 0) return result;
       } catch (error) {
         if (trap.statementsBefore >= 0) throw error;
       } finally {

@@ -33,13 +33,20 @@ export const RULES = {
     'Check that a write computes its position with `nextPosition`, under the lock of its segment. A time from before the lock, such as `now()` of PostgreSQL, can lie behind a batch that the loop has read.',
   deletion:
     'Check that `read` returns `deletedUpTo`: the position of the last deleted batch of the segment that is no copy. Write it in the transaction that deletes, and read it together with the batches.',
+  generation:
+    'Check that a deletion raises the generation of the name, that `facts` keeps returning that generation, and that a new topic gets it. Delete the batches of that topic with it, and nothing of another topic.',
   replica:
     'Check that `read` asks the same server as `layout`. After a seal, the first empty read ends the segment, so the last batches are lost if a replica lacks them.',
 };
 
 export function describeHistory({ steps }: History, habits: Habits): string[] {
   const lines = steps.map((step, i) => `${i + 1}. ${textOf(step, habits)}${PAUSES[step.pause]}`);
-  return [...lines, 'Then all faults end, and the clusters catch up.', ...rulesOf(steps)];
+  return [...lines, lastLineOf(steps), ...rulesOf(steps)];
+}
+
+function lastLineOf(steps: readonly Step[]): string {
+  const hasDeletion = steps.some(({ type }) => type === 'deleteTopic');
+  return `Then all faults end, ${hasDeletion ? 'the other clusters delete the same topics, ' : ''}and the clusters catch up.`;
 }
 
 /** Each step of a shrunk history is needed for its failure, so some steps point to the rule that the broker may have broken. */
@@ -49,6 +56,7 @@ function rulesOf(steps: readonly Step[]): string[] {
   return [
     ...(racing.length > 1 ? [RULES.position] : []),
     ...(steps.some(({ type }) => type === 'expire') ? [RULES.deletion] : []),
+    ...(steps.some(({ type }) => type === 'deleteTopic') ? [RULES.generation] : []),
     ...(steps.some(({ type }) => type === 'pauseReplica') ? [RULES.replica] : []),
   ];
 }
@@ -58,11 +66,14 @@ function textOf(step: Step, habits: Habits): string {
   switch (step.type) {
     case 'write':
     case 'secondWrite': {
-      const keys =
-        step.keys.join() === KEYS.join() ? 'keys of all segments and buckets' : `the keys ${step.keys.join(', ')}`;
+      const keys = textOfKeys(step.keys);
       const producer = step.type === 'write' ? 'a producer' : 'a second producer';
       return `${producer} writes to ${cluster}${step.times === 1 ? '' : ` ${step.times} times`}, with ${keys}`;
     }
+    case 'writeTopic':
+      return `a producer writes to the topic ${step.topic} on ${cluster}, which is created if it is missing, with ${textOfKeys(step.keys)}`;
+    case 'deleteTopic':
+      return `${cluster} deletes the topic ${step.topic}`;
     case 'reshape':
       return `${cluster} changes its layout to ${textOfForm(step.form)}`;
     case 'prune':
@@ -97,11 +108,17 @@ function textOf(step: Step, habits: Habits): string {
       return `the next request \`${requestOf(habits, step.request)}\` from ${cluster} to ${peer} ${FATES[step.fault]}`;
     case 'failInTurn':
       return `each statement of ${textOfTarget(step.target, step, habits)} will fail in turn, and the call will be repeated`;
+    case 'replayInTurn':
+      return `the next requests \`${requestOf(habits, step.request)}\` to ${cluster} will arrive again and again, while each of their statements fails in turn`;
     case 'hold':
       return `statement ${step.statements + 1} of ${textOfTarget(step.target, step, habits)} will wait for the next steps`;
     case 'crashWithin':
       return `${cluster} will crash before statement ${step.statements + 1} of ${textOfTarget(step.target, step, habits)}`;
   }
+}
+
+function textOfKeys(keys: readonly string[]): string {
+  return keys.join() === KEYS.join() ? 'keys of all segments and buckets' : `the keys ${keys.join(', ')}`;
 }
 
 function textOfTarget(target: Target, { cluster }: Step, habits: Habits): string {

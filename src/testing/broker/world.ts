@@ -19,6 +19,7 @@ import { Link } from './link.js';
 import { atMost, Pace } from './pace.js';
 import type { BrokerSetup } from './setup.js';
 import { LOOPS } from './store-faults.js';
+import { FurtherTopics } from './topics.js';
 
 const USUAL_TICKS = 8;
 /** The number of ticks in each pause, and how much longer than usual they are. */
@@ -51,6 +52,7 @@ export class BrokerWorld {
   /** By the caller, and then by the cluster that it calls. */
   private readonly links: Readonly<Record<ClusterName, Readonly<Record<ClusterName, Link>>>>;
   private readonly judge: BrokerJudge;
+  private readonly topics: FurtherTopics;
   private readonly patienceMs: number | undefined;
   /** The last backup of each cluster. It is put back only once. */
   private readonly backups = new Map<BrokerCluster, () => Promise<void>>();
@@ -71,6 +73,10 @@ export class BrokerWorld {
         links[from][to].carry(name, () => this.clusters[to].serve(name, args));
       return new BrokerCluster(from, setups[from], { pace, judge, send });
     });
+    this.topics = new FurtherTopics(
+      () => this.all,
+      (place) => judge.deleting(place),
+    );
     [this.pace, this.links, this.judge] = [pace, links, judge];
   }
 
@@ -119,6 +125,7 @@ export class BrokerWorld {
   async catchUp(): Promise<void> {
     this.endFaults();
     await this.recover();
+    await this.topics.finishDeletions();
     await this.until(async () => {
       let obstacle: string | undefined;
       let backlog = 0;
@@ -130,7 +137,7 @@ export class BrokerWorld {
         backlog += left;
       }
       // Consume last, so that the consumers also get a duplicate that was stored before the backlog ended.
-      for (const cluster of this.all) await cluster.consume();
+      for (const cluster of this.all) await this.consume(cluster);
       return { obstacle: this.judge.missing() ?? obstacle, backlog, isBusy };
     });
   }
@@ -138,7 +145,7 @@ export class BrokerWorld {
   /** Waits until each consumer has every message. A stored cursor may need much longer. */
   deliver(): Promise<void> {
     return this.until(async () => {
-      for (const cluster of this.all) await cluster.consume();
+      for (const cluster of this.all) await this.consume(cluster);
       return { obstacle: this.judge.missing() };
     });
   }
@@ -167,10 +174,14 @@ export class BrokerWorld {
         if (this.pace.isHolding) await atMost(CLOCK_STEP_MS);
         return;
       }
+      case 'writeTopic':
+        return this.topics.write(cluster, step.topic, step.keys);
+      case 'deleteTopic':
+        return this.topics.delete(cluster, step.topic);
       case 'reshape':
         return cluster.reshape(shapeOfForm(step.form));
       case 'consume':
-        return cluster.consume();
+        return this.consume(cluster);
       case 'prune':
         return cluster.prune();
       case 'expire':
@@ -208,6 +219,8 @@ export class BrokerWorld {
         });
       case 'failInTurn':
         return faults.failInTurn(this.callOf(step.target));
+      case 'replayInTurn':
+        return faults.replayInTurn(requestOf(this.habits, step.request));
       case 'crashWithin':
         return faults.crash(this.callOf(step.target), step.statements);
       case 'hold':
@@ -215,6 +228,11 @@ export class BrokerWorld {
         // The next step must find a loop in the middle of its work.
         for (let i = 0; step.target === 'loops' && faults.isArmed && i < USUAL_TICKS; i++) await this.pace.tick();
     }
+  }
+
+  private async consume(cluster: BrokerCluster): Promise<void> {
+    await cluster.consume();
+    for (const place of this.topics.placesOn(cluster)) await cluster.consume(place);
   }
 
   private callOf(target: Target): string {
@@ -264,6 +282,7 @@ export class BrokerWorld {
     // No call may be half done: its messages would be on neither side of the backup, and a pruning would come after the backup.
     for (const { faults } of this.all) faults.end();
     await this.recover();
+    await this.topics.finishDeletions();
     for (const one of this.all) await this.until(async () => ({ obstacle: await one.retryCalls() }));
     const putBack = await cluster.spared('backUp', () => setup.backUp?.());
     const putBackJudge = this.judge.backUp(cluster.name);
