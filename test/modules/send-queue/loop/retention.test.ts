@@ -489,6 +489,22 @@ describe('a deletion after the copy', () => {
     expect([stage.west.values(), stage.codes().filter((code) => code !== 'callOverdue')]).toEqual([['0'], []]);
   });
 
+  it('draws no report if a failover brings the batch back while the loop looks for it', async () => {
+    const stage = stageOf(true);
+    stage.start();
+    await stage.copy('0');
+    await stage.pass(3_000);
+    const restore = stage.east.backUp();
+    stage.east.delete(0, () => true);
+    stage.faults.loadProgress = (segment) => {
+      stage.faults = {};
+      restore();
+      return stage.real.loadProgress(segment);
+    };
+    await stage.pass(11_000);
+    expect([stage.east.values(), stage.reports]).toEqual([['0'], []]);
+  });
+
   it('does not keep a restore of the source from being reported', async () => {
     const stage = stageOf(true);
     stage.start();
