@@ -505,6 +505,19 @@ describe('a deletion after the copy', () => {
     expect([stage.east.values(), stage.reports]).toEqual([['0'], []]);
   });
 
+  it('draws no report if a failover brings back a batch that was deleted before its cursor was stored', async () => {
+    const stage = stageOf(true);
+    stage.faults.saveProgress = never;
+    stage.start();
+    await stage.copy('0');
+    const restore = stage.east.backUp();
+    stage.east.delete(0, () => true);
+    await stage.pass(11_000);
+    restore();
+    await stage.pass(11_000);
+    expect([stage.west.values(), stage.reports]).toEqual([['0'], []]);
+  });
+
   it('does not keep a restore of the source from being reported', async () => {
     const stage = stageOf(true);
     stage.start();
