@@ -15,9 +15,8 @@ import {
 import pg from 'pg';
 import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest';
 import { type PostgresServer, startPostgres } from '../../../scripts/postgres/server.js';
-import { blocksOf } from '../../project/manual.js';
+import { CLUSTER_STORE, CLUSTER_TABLES } from './manual-sql.js';
 
-const PAGE = 'docs/library/replicate-cluster.md';
 const PATIENCE = { timeout: 60_000 };
 
 let manual: {
@@ -31,8 +30,7 @@ let schemas = 0;
 
 beforeAll(async () => {
   const folder = mkdtempSync(join(tmpdir(), 'isthmus-manual-store-'));
-  const block = blocksOf(PAGE, 'ts').find(({ text }) => text.includes('function postgresStore'));
-  writeFileSync(join(folder, 'store.ts'), block?.text ?? '');
+  writeFileSync(join(folder, 'store.ts'), CLUSTER_STORE);
   manual = await import(join(folder, 'store.ts'));
   rmSync(folder, { recursive: true });
   server = await startPostgres({ fsync: 'off' });
@@ -42,7 +40,7 @@ afterAll(() => server?.stop());
 async function cluster(name: string) {
   const schema = `cluster_${schemas++}`;
   const pool = new pg.Pool({ connectionString: server.url, options: `-c search_path=${schema}` });
-  await pool.query(`CREATE SCHEMA ${schema}; ${blocksOf(PAGE, 'sql')[0]?.text}`);
+  await pool.query(`CREATE SCHEMA ${schema}; ${CLUSTER_TABLES}`);
   const [stop, store, reports] = [new AbortController(), manual.postgresStore(pool), [] as ClusterReport[]];
   const host = { wait, now: Date.now, onError: (report: ClusterReport) => reports.push(report), signal: stop.signal };
   const format = { sizeOf: (data: string) => data.length };
