@@ -2,9 +2,11 @@ import { describe, expect, it } from 'vitest';
 import { shapeOf } from '../../src/modules/join-lattice/index.js';
 import { siblingBoundaries } from '../../src/modules/merge-rule/index.js';
 import { hashKey } from '../../src/modules/ring/index.js';
-import { layoutStage } from './layouts-stage.js';
+import type { IsConsumed, ManualOperation } from '../../src/replication/index.js';
+import { type Batch, type Cluster, defined, layoutStage, type Setup, type Stage } from './layouts-stage.js';
+import type { Snapshot } from './memory-store.js';
 
-const TWO = ['east', 'west'];
+const TWO = ['east', 'west'] as const;
 const KEYS = Array.from({ length: 12 }, (_, i) => `key ${i}`);
 const always = () => true;
 
@@ -46,7 +48,7 @@ describe('a change of the layout', () => {
 
 describe('pruneSegments', () => {
   /** East has written to segment 0 and split it, and then its child 1. Both stores have windows and progress. */
-  async function afterSplits(setup = {}) {
+  async function afterSplits(setup: Setup<'east' | 'west'> = {}) {
     const lag = { maxReplicaLagMs: 1_000 };
     const stage = layoutStage(TWO, { options: { east: lag, west: lag }, ...setup });
     for (const one of stage.all) one.produce(KEYS);
@@ -54,7 +56,7 @@ describe('pruneSegments', () => {
     await stage.east.split();
     await stage.east.split();
     await stage.pass(20_000);
-    const prune = (isConsumed) => stage.time.run(stage.east.replication.pruneSegments('t', isConsumed));
+    const prune = (isConsumed: IsConsumed) => stage.time.run(stage.east.replication.pruneSegments('t', isConsumed));
     return { ...stage, prune };
   }
 
@@ -101,8 +103,8 @@ describe('pruneSegments', () => {
   it('changes nothing if the store lacks deleteSegment, or if isConsumed returns no boolean', async () => {
     const { east, prune } = await afterSplits({ stores: { east: { without: ['deleteSegment'] } } });
     await expect(prune(always)).rejects.toThrow('the store has no deleteSegment');
-    await expect(prune(() => 'no')).rejects.toThrow('the result of isConsumed is "no"');
-    await expect(prune(undefined)).rejects.toThrow('isConsumed');
+    await expect(prune(() => 'no' as never)).rejects.toThrow('the result of isConsumed is "no"');
+    await expect(prune(undefined as never)).rejects.toThrow('isConsumed');
     expect(east.layout().segments.size).toBe(5);
   });
 });
@@ -112,19 +114,19 @@ describe('three clusters in a random course', () => {
 
   it.each(seeds)('end with equal shapes, each message once, and each key in order (seed %i)', async (seed) => {
     let draws = 0;
-    const draw = (count) => hashKey(`${seed} ${draws++}`) % count;
-    const pick = (list) => list[draw(list.length)];
+    const draw = (count: number) => hashKey(`${seed} ${draws++}`) % count;
+    const pick = <Item>(list: readonly Item[]) => defined(list[draw(list.length)]);
     const stage = layoutStage(['east', 'west', 'north']);
     const topics = ['t', 'u'];
     for (const one of stage.all) one.create('u', [0x8000]);
-    const replicas = new Map();
-    const ask = (one, topic, operation) => {
+    const replicas = new Map<Cluster, Snapshot<Batch>>();
+    const ask = (one: Cluster, topic: string, operation: ManualOperation) => {
       one.replication.changeLayout(topic, operation).catch((error) => {
         if (error.name !== 'IsthmusError') throw error;
       });
     };
-    const anySegment = (one, topic) => pick(one.layout(topic).active).segmentId;
-    const actions = [
+    const anySegment = (one: Cluster, topic: string) => pick(one.layout(topic).active).segmentId;
+    const actions: ((one: Cluster, topic: string) => void)[] = [
       (one, topic) => ask(one, topic, { type: 'split', segmentId: anySegment(one, topic) }),
       (one, topic) =>
         ask(one, topic, { type: 'rebucket', segmentId: anySegment(one, topic), splits: pick([[], [0x8000]]) }),
@@ -138,7 +140,7 @@ describe('three clusters in a random course', () => {
       },
       (one) => replicas.set(one, one.store.snapshot()),
       (one) => {
-        if (replicas.has(one)) one.store.restore(replicas.get(one));
+        if (replicas.has(one)) one.store.restore(defined(replicas.get(one)));
         replicas.delete(one);
       },
       (_, topic) => {
@@ -167,7 +169,7 @@ describe('three clusters in a random course', () => {
 });
 
 /** Each cluster has the messages that their origins still have, none twice, none of another generation, and each key in its order. */
-function expectCopies(stage, topic) {
+function expectCopies(stage: Stage, topic: string) {
   const surviving = stage.all.flatMap((one) => one.messages(topic).filter(({ origin }) => origin === one.name));
   for (const one of stage.all) {
     const messages = one.messages(topic);
@@ -176,11 +178,11 @@ function expectCopies(stage, topic) {
       surviving.filter(({ number }) => !numbers.has(number)),
       `missing on ${one.name}`,
     ).toEqual([]);
-    const last = new Map();
+    const last = new Map<string, number>();
     const wrong = messages.filter(({ origin, key, number, generation }) => {
       const isInOrder = number > (last.get(`${origin} ${key}`) ?? -1);
       last.set(`${origin} ${key}`, number);
-      return !isInOrder || generation !== one.store.factsOf(topic).generation;
+      return !isInOrder || generation !== defined(one.store.factsOf(topic)).generation;
     });
     expect(wrong, `repeated, late or deleted on ${one.name}`).toEqual([]);
   }

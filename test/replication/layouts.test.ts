@@ -1,14 +1,17 @@
 import { describe, expect, it } from 'vitest';
 import { createLayout } from '../../src/modules/layout/index.js';
-import { layoutStage } from './layouts-stage.js';
+import type { ManualOperation } from '../../src/replication/index.js';
+import { type Batch, defined, layoutStage, type Stage } from './layouts-stage.js';
+import type { Call, MemoryStore } from './memory-store.js';
 
-const TWO = ['east', 'west'];
-const THREE = ['east', 'west', 'north'];
+const TWO = ['east', 'west'] as const;
+const THREE = ['east', 'west', 'north'] as const;
 const HALVES = { boundaries: [0x8000] };
-const MERGE = { type: 'merge', boundary: 0x8000 };
+const MERGE: ManualOperation = { type: 'merge', boundary: 0x8000 };
 
-const agree = (stage, shape, withinMs?) => stage.until(() => stage.shapes().every((one) => one === shape), withinMs);
-const failing = (wanted) => (call) => {
+const agree = (stage: Stage, shape: string, withinMs?: number) =>
+  stage.until(() => stage.shapes().every((one) => one === shape), withinMs);
+const failing = (wanted: Call) => (call: Call) => {
   if (call === wanted) throw new Error('the disk is full');
 };
 
@@ -30,7 +33,7 @@ describe('the convergence of layouts', () => {
     );
 
     const { length } = stage.exchanges;
-    const term = () => JSON.parse(east.store.records('t').get('convergence')).term;
+    const term = () => JSON.parse(defined(east.store.records('t').get('convergence'))).term;
     const first = term();
     await stage.pass(130_000);
     expect(stage.exchanges).toHaveLength(length);
@@ -61,7 +64,7 @@ describe('the convergence of layouts', () => {
     expect(stage.east.counts('north')).toMatchObject({ divergedTopics: 1, divergedRanges: 1 });
     expect(stage.east.counts('north').lagMs).toBeGreaterThanOrEqual(4_900);
     expect(stage.east.counts('west').divergedTopics).toBe(0);
-    expect(stage.east.convergence().unheard).toEqual(['north']);
+    expect(stage.east.convergence()?.unheard).toEqual(['north']);
     for (const one of stage.all) one.start();
     await agree(stage, '0/1 4000/1 8000/1');
   });
@@ -102,7 +105,7 @@ describe('the convergence of layouts', () => {
     // The mark keeps the controller of west, which remembers the term and the epoch of east.
     await west.change(MERGE);
     for (const splits of [[1], [1, 2], [1, 2, 3]]) {
-      await east.change({ type: 'rebucket', segmentId: east.layout().active[0].segmentId, splits });
+      await east.change({ type: 'rebucket', segmentId: defined(east.layout().active[0]).segmentId, splits });
     }
     await stage.pass(2_000);
     east.store.restore(snapshot);
@@ -160,8 +163,8 @@ describe('the convergence of layouts', () => {
     await east.split();
     await stage.until(() => west.codes().includes('capsExceeded'));
     expect(west.layout().active).toHaveLength(4);
-    expect(west.convergence().peers).toMatchObject([{ cluster: 'east', leftOut: true }]);
-    expect(east.convergence().effectiveCaps.maxSegments).toBe(2);
+    expect(west.convergence()?.peers).toMatchObject([{ cluster: 'east', leftOut: true }]);
+    expect(east.convergence()?.effectiveCaps.maxSegments).toBe(2);
   });
 });
 
@@ -199,7 +202,7 @@ describe('a requested merge', () => {
     const stage = layoutStage(TWO, HALVES);
     await stage.east.change(MERGE);
     await stage.pass(130_000);
-    expect(stage.east.convergence().coldMarks.segments).toEqual([0x8000]);
+    expect(stage.east.convergence()?.coldMarks.segments).toEqual([0x8000]);
     await stage.east.change({ type: 'withdraw', boundary: 0x8000 });
     stage.east.start();
     await stage.west.change(MERGE);
@@ -245,7 +248,7 @@ describe('a requested merge', () => {
     await stage.east.change(MERGE, 'only');
     await stage.pass(5_000);
     expect(stage.east.shape('only')).toBe('0/1 8000/1');
-    expect(stage.east.convergence('only').peers[0].lastError).toContain('the peer does not have the topic');
+    expect(stage.east.convergence('only')?.peers[0]?.lastError).toContain('the peer does not have the topic');
   });
 
   it('stops waiting for a peer that deletes the topic', async () => {
@@ -285,7 +288,10 @@ describe('changeLayout', () => {
     [{ type: 'withdraw' }, 'invalidArgument', 'operation.range'],
   ])('refuses %j', async (operation, code, text) => {
     const { east } = layoutStage(TWO);
-    await expect(east.change(operation)).rejects.toMatchObject({ code, message: expect.stringContaining(text) });
+    await expect(east.change(operation as never)).rejects.toMatchObject({
+      code,
+      message: expect.stringContaining(text),
+    });
     expect(east.layout().epoch).toBe(0);
   });
 
@@ -311,11 +317,11 @@ describe('changeLayout', () => {
   it.each([
     [
       'a restore to another layout with the same epoch',
-      (store) => store.setLayout('t', createLayout({ ...HALVES, buckets: 1, nowMs: 5 })),
+      (store: MemoryStore<Batch>) => store.setLayout('t', createLayout({ ...HALVES, buckets: 1, nowMs: 5 })),
     ],
     [
       'a deletion and a creation',
-      (store) => {
+      (store: MemoryStore<Batch>) => {
         store.delete('t');
         store.create('t', createLayout({ ...HALVES, buckets: 1, nowMs: 5 }));
       },
