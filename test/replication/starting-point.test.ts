@@ -203,6 +203,23 @@ describe("a peer with startAt: 'latest'", () => {
     expect([sent, codes()]).toEqual([['new'], ['sourceRestored']]);
   });
 
+  it('takes no excluded batch for a new one when a failover has removed the batch of its starting point', async () => {
+    const { start, peer, produce, run, pass, east: store, sent, codes } = operatorStage();
+    produce('a', 'old');
+    const first = start({});
+    await pass(SECOND);
+    const replica = store.snapshot();
+    produce('a', 'undone');
+    await run(first.addPeer('west', peer('west', LATEST)));
+    store.restore(replica);
+    await pass(10 * SECOND);
+    first.crash();
+    start({ west: peer('west', LATEST) });
+    await pass(10 * SECOND);
+    expect(codes()).not.toContain('reusedPositions');
+    expect(sent).toEqual([]);
+  });
+
   it('does not get the history after a failover of the source in the middle of the join', async () => {
     const { start, peer, produce, pass, east: store, sent } = operatorStage();
     for (const name of ['a', 'b']) produce(name, 'old');
