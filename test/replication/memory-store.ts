@@ -173,7 +173,14 @@ export class MemoryStore<Data> implements ClusterStore<Data> {
       this.#undisturbed.add(name);
       const stored = this.#topics.get(name);
       const draft: Draft<Data> = { topic: stored && { ...stored, records: new Map(stored.records) }, appends: [] };
-      const result = await work(this.#withoutMissing(this.#writes(name, draft)));
+      let result: Result;
+      try {
+        result = await work(this.#withoutMissing(this.#writes(name, draft)));
+      } catch (error) {
+        // After a conflict, the work can have seen the writes of others, so its error counts as little as its result.
+        if (this.#undisturbed.has(name)) throw error;
+        continue;
+      }
       const isCommitted = await this.#call('commit', name, () => {
         if (!this.#undisturbed.delete(name)) return false;
         if (draft.topic === undefined) return true;

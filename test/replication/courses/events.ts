@@ -105,6 +105,7 @@ export class Events {
         const [first] = site.store.batches(name, segmentId);
         if (upTo === undefined || first === undefined || !isUpTo(first.position, upTo)) continue;
         site.store.trim(name, upTo, segmentId);
+        for (const membership of this.host.memberships) membership.takeDeletion();
         this.#tell(`deletes ${name}, segment ${segmentId}, up to ${formatSourcePosition(upTo)}, as allowed`);
         this.world.judge.count('allowed deletions');
       }
@@ -130,6 +131,7 @@ export class Events {
     const kept = site.writes.filter((write) => write.topic.name === topic.name && site.keeps(write));
     site.store.trim(topic.name, position, segmentId);
     for (const write of kept) if (!site.keeps(write)) write.isDeletedEarly = true;
+    for (const membership of this.host.memberships) membership.takeDeletion();
     this.#tell(`deletes ${topic.name}, segment ${segmentId}, up to ${formatSourcePosition(position)}, too early`);
   }
 

@@ -75,10 +75,11 @@ export class Reports {
     return wasPruned && /pruned an ancestor.*can be missing/.test(message);
   }
 
-  #hasHadTrouble({ memberships }: Host, peer: Site): boolean {
+  #hasHadTrouble({ memberships, startedAtMs }: Host, peer: Site): boolean {
     const route = memberships.find((one) => one.peer === peer)?.route;
-    const hasCrashed = this.world.hosts.some((one) => one.site === peer && one.crashedAtMs !== undefined);
-    return hasCrashed || Math.max(peer.troubledUntilMs, route?.cutUntilMs ?? 0, route?.lossyUntilMs ?? 0) > 0;
+    const host = this.world.hosts.find(({ site }) => site === peer);
+    const wasDown = host?.replication === undefined || host.crashedAtMs !== undefined || host.startedAtMs >= startedAtMs;
+    return wasDown || Math.max(peer.troubledUntilMs, route?.cutUntilMs ?? 0, route?.lossyUntilMs ?? 0) > 0;
   }
 
   /** The request has reached a process of the peer that has ended, or that only receives. */

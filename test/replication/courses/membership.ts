@@ -2,7 +2,7 @@
 import type { ClusterReplication, Peer } from '../../../src/replication/index.js';
 import type { Time } from '../../modules/send-queue/loop/stage.js';
 import type { Route } from './route.js';
-import type { Duty, Site } from './site.js';
+import type { Duty, Site, Written } from './site.js';
 
 /** A process stores a join again that a failover has undone. It has this long, once its store works. */
 const REPAIR_MS = 30_000;
@@ -12,6 +12,8 @@ export class Membership {
   joinedAtMs: number | undefined;
   /** The topics in which a segment was pruned without regard to this peer, after it had left. */
   readonly prunedWithout = new Set<string>();
+  /** The peer has no claim to a batch that was deleted before its join, although a failover can bring that batch back. */
+  readonly #deletedBeforeJoin = new Set<Written>();
   #startAt: 'earliest' | 'latest' = 'earliest';
   #hasLeft = false;
   /** A pair joins at most once after the first start. */
@@ -69,13 +71,22 @@ export class Membership {
     if (this.state === 'joining' && given !== undefined) {
       replication.addPeer(peer.name, given).then(() => this.#takeJoin(), crashed);
     } else if (this.state === 'leaving') {
-      replication.removePeer(peer.name).then(() => {
+      const takeRemoval = () => {
         this.state = 'out';
-      }, crashed);
+      };
+      // A failover can have removed each trace of the peer.
+      const takeError = ({ message }: Error) => message.includes('must be one of the peers') && takeRemoval();
+      replication.removePeer(peer.name).then(takeRemoval, takeError);
     }
   }
 
+  takeDeletion(): void {
+    if (this.state === 'in') return;
+    for (const write of this.source.writes) if (!this.source.keeps(write)) this.#deletedBeforeJoin.add(write);
+  }
+
   takePruning(topic: string): void {
+    this.takeDeletion();
     if (this.#hasLeft && this.state !== 'in') this.prunedWithout.add(topic);
   }
 
@@ -108,11 +119,12 @@ export class Membership {
     const { source } = this;
     this.state = 'in';
     this.joinedAtMs = this.time.nowMs;
-    if (this.#startAt === 'earliest') this.#change('optional', 'required', (write) => source.keeps(write));
+    const isOwed = (write: Written) => source.keeps(write) && !this.#deletedBeforeJoin.has(write);
+    if (this.#startAt === 'earliest') this.#change('optional', 'required', isOwed);
     else this.#change('excluded', 'optional', ({ topic }) => !source.hasTopic(topic));
   }
 
-  #change(from: Duty, to: Duty, applies: (write: Site['writes'][number]) => boolean = () => true): void {
+  #change(from: Duty, to: Duty, applies: (write: Written) => boolean = () => true): void {
     for (const write of this.source.writes) {
       if (write.duties.get(this.peer) === from && applies(write)) write.duties.set(this.peer, to);
     }
