@@ -78,7 +78,8 @@ export class Reports {
   #hasHadTrouble({ memberships, startedAtMs }: Host, peer: Site): boolean {
     const route = memberships.find((one) => one.peer === peer)?.route;
     const host = this.world.hosts.find(({ site }) => site === peer);
-    const wasDown = host?.replication === undefined || host.crashedAtMs !== undefined || host.startedAtMs >= startedAtMs;
+    const wasDown =
+      host?.replication === undefined || host.crashedAtMs !== undefined || host.startedAtMs >= startedAtMs;
     return wasDown || Math.max(peer.troubledUntilMs, route?.cutUntilMs ?? 0, route?.lossyUntilMs ?? 0) > 0;
   }
 
