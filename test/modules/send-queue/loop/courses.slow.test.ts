@@ -1,6 +1,9 @@
 /**
- * The judge excuses no known fault. One is possible here, and `restores.test.ts` shows it: a source fails over to a clock that is behind,
- * a request with a lost batch arrives after the restart of its loop, and a later copy follows before the next check.
+ * The judge excuses no known fault. Two are possible here:
+ * - A source fails over to a clock that is behind, a request with a lost batch arrives after the restart of its loop, and a later copy
+ *   follows before the next check. `restores.test.ts` shows it.
+ * - With a plain list and no lag, a second loop overwrites the cursor just before the host deletes up to that cursor. The first loop then
+ *   sees what a failover would cause, and reports `sourceRestored`. Seed 162544 of the first kind shows it.
  */
 import fc from 'fast-check';
 import { it } from 'vitest';
