@@ -56,6 +56,31 @@ describe('replicateCluster', () => {
     await expect(settle(replication.untilCopied(lost))).rejects.toThrow('among the batches that were lost');
   });
 
+  it('is not caught up while a write to a segment waits whose seal a failover has undone', async () => {
+    const { east, west, pass } = newStage(['east', 'west'], { without: ['saveLayout'] });
+    const layout = createLayout({ buckets: 1, nowMs: 1 });
+    east.create('orders', layout);
+    east.start();
+    await pass(5_000);
+    const replica = east.store.snapshot();
+    east.store.setLayout('orders', splitSegment(layout, 0, { nowMs: 2 }));
+    east.produce('orders', 'anna', 1);
+    await pass(1_000);
+    east.store.restore(replica);
+    // The loop's read of the layout hangs, and the read of the segments' ends does not.
+    east.store.before = (call) => {
+      if (call !== 'facts') return undefined;
+      east.store.before = undefined;
+      return new Promise(() => undefined);
+    };
+    east.produce('orders', 'ben', 0);
+    for (let ms = 0; ms < 60_000 && !west.store.data('orders').includes('ben'); ms += 100) {
+      expect(east.statusOf('orders', 'west')?.state).toBe('copying');
+      await pass(100);
+    }
+    expect(west.store.data('orders')).toEqual(['anna', 'ben']);
+  });
+
   const STEPS = Array.from({ length: 30 }, (_, steps) => steps);
 
   it.each(STEPS)('rejects untilCopied if it begins %i promise steps after the deletion of its topic', async (steps) => {

@@ -150,7 +150,9 @@ export class OpenLoop<Data, Message extends MessageHashes> {
   #hasReached(ends: Ends): boolean {
     return [...ends].every(([segmentId, end]) => {
       const record = this.pair.recordOf(segmentId);
-      return record !== undefined && hasReached(record.state === 'drained' ? 'end' : record.confirmed, end);
+      // A failover can have undone the seal of a segment that this loop has drained.
+      const isDrained = record?.state === 'drained' && end === 'end';
+      return record !== undefined && (isDrained || hasReached(record.confirmed, end));
     });
   }
 
