@@ -1,5 +1,5 @@
 /** The loop of a pair, from its opening until it has come to rest. */
-import { hasReached } from '../../modules/entry/index.js';
+import { hasReached, type SourcePosition } from '../../modules/entry/index.js';
 import type { MessageHashes, ReplicationReport, StoredBatch } from '../../modules/send-queue/index.js';
 import { type LoopParts, type Run, type SegmentRecord, TopicLoop } from '../../modules/send-queue/internal.js';
 import type { ReportFacts } from '../clock.js';
@@ -49,6 +49,7 @@ export class OpenLoop<Data, Message extends MessageHashes> {
   #isVerifying = false;
   #failsSinceMs: number | undefined;
   #isReviewDue = false;
+  #firstRead: { readonly segmentId: number; readonly position: SourcePosition } | undefined;
 
   constructor(private readonly pair: LoopPair<Data, Message>) {
     const { topic, sender } = pair;
@@ -75,6 +76,12 @@ export class OpenLoop<Data, Message extends MessageHashes> {
       },
     };
     this.loop = new TopicLoop(parts, pair.records);
+  }
+
+  /** True once the loop has passed the first batch that it has read. */
+  get isServed(): boolean {
+    const first = this.#firstRead;
+    return first !== undefined && hasReached(this.loop.recordOf(first.segmentId)?.progress.cursor, first.position);
   }
 
   /** Call it once a second. */
@@ -174,6 +181,8 @@ export class OpenLoop<Data, Message extends MessageHashes> {
   #takeRead(segmentId: number, batches: readonly Pick<StoredBatch<Data>, 'position' | 'isCopy'>[]): void {
     const { pair } = this;
     this.#lingersUntilMs = this.#run.nowMs + LINGER_MS;
+    const [first] = batches;
+    this.#firstRead ??= first && { segmentId, position: first.position };
     const own = batches.findLast(({ isCopy }) => !isCopy);
     if (own === undefined) return;
     this.hasFoundWrite = true;

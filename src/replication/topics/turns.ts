@@ -11,6 +11,8 @@ const MAX_STARTING = 64;
 const START_PATIENCE_MS = 1_000;
 /** While others wait, a loop gives up its place after this time. */
 const TURN_MS = 5_000;
+/** A loop that still waits for the memory or the link keeps its place for longer. At the end of the line, it could miss each turn. */
+const UNSERVED_TURN_MS = 30_000;
 const SECOND_MS = 1_000;
 
 interface Line<Member> {
@@ -110,10 +112,10 @@ export class Turns<Data, Message extends MessageHashes> {
 
   #endTurns(urgency: Urgency, nowMs: number): void {
     const { waiting, open } = this.#lines[urgency];
-    if (open.size < MAX_LOOPS[urgency]) return;
-    for (const pair of [...open].slice(0, waiting.size)) {
-      if (nowMs - (pair.open?.openedAtMs ?? nowMs) >= TURN_MS) pair.interrupt('background');
-    }
+    if (open.size < MAX_LOOPS[urgency] || waiting.size === 0) return;
+    const isOver = ({ open: loop }: Pair<Data, Message>): boolean =>
+      loop !== undefined && nowMs - loop.openedAtMs >= (loop.isServed ? TURN_MS : UNSERVED_TURN_MS);
+    for (const pair of [...open].filter(isOver).slice(0, waiting.size)) pair.interrupt('background');
   }
 
   #openLoops(): void {
