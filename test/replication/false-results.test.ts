@@ -56,6 +56,27 @@ describe('replicateCluster', () => {
     await expect(settle(replication.untilCopied(lost))).rejects.toThrow('among the batches that were lost');
   });
 
+  it('reports a deleted batch that only an interrupted loop still had, although a later gap was reported before', async () => {
+    const { east, pass } = newStage(['east', 'west']);
+    east.create('orders');
+    const replication = east.start();
+    await pass(5_000);
+    // The request with the first batch never arrives.
+    east.to('west').before = ({ batches }) => (batches.length > 0 ? new Promise(() => undefined) : undefined);
+    east.produce('orders', 'held');
+    await pass(200);
+    east.produce('orders', 'unread');
+    east.store.trim('orders');
+    await pass(3_000);
+    const named = () => east.reports.filter(({ code }) => code === 'trimmed').map(({ after }) => after !== undefined);
+    expect(named()).toEqual([true]);
+    await replication.pause('west');
+    east.to('west').before = undefined;
+    await replication.resume('west');
+    await pass(60_000);
+    expect(named()).toEqual([true, false]);
+  });
+
   it('is not caught up while a write to a segment waits whose seal a failover has undone', async () => {
     const { east, west, pass } = newStage(['east', 'west'], { without: ['saveLayout'] });
     const layout = createLayout({ buckets: 1, nowMs: 1 });

@@ -45,21 +45,28 @@ interface Copied {
 
 export class Deletions<Data, Message> {
   #judgedUpTo: SourcePosition | undefined;
+  #judgedAfter: SourcePosition | undefined;
   #lost: Progress['lost'];
   #lastLoss: { readonly copied: Copied; readonly atMs: number } | undefined;
 
   constructor(
     private readonly shared: Shared<Data, Message>,
     private readonly source: InspectedSegment<Data>,
-    earlier: Pick<Deletions<Data, Message>, 'judgedUpTo' | 'lost'> | undefined,
+    earlier: Pick<Deletions<Data, Message>, 'judgedAfter' | 'judgedUpTo' | 'lost'> | undefined,
   ) {
     this.#judgedUpTo = earlier?.judgedUpTo;
+    this.#judgedAfter = earlier?.judgedAfter;
     this.#lost = earlier?.lost;
   }
 
   /** The deletions up to here are reported, or have done no harm. */
   get judgedUpTo(): SourcePosition | undefined {
     return this.#judgedUpTo;
+  }
+
+  /** The start of the last gap that was judged. The batches up to here were read, and need not have been copied. */
+  get judgedAfter(): SourcePosition | undefined {
+    return this.#judgedAfter;
   }
 
   /** The hull of the losses that were reported. */
@@ -69,6 +76,7 @@ export class Deletions<Data, Message> {
 
   /** After the destination has lost copies, an old deletion can do harm. */
   judgeAgainAfter(position: SourcePosition | undefined): void {
+    this.#judgedAfter = undefined;
     this.#judgedUpTo = position;
     this.#lastLoss = undefined;
   }
@@ -81,7 +89,8 @@ export class Deletions<Data, Message> {
   }
 
   async #inspectNamed(run: Run, read: InspectedRead<Data>, upTo: SourcePosition | undefined): Promise<void> {
-    const known = later(read.after, this.#judgedUpTo);
+    // A reader that begins before the last gap no longer has the batches before that gap, so their deletion can be a loss.
+    const known = isAfter(this.#judgedAfter, read.after) ? read.after : later(read.after, this.#judgedUpTo);
     if (upTo === undefined || !isAfter(upTo, known)) {
       this.#lastLoss = undefined;
       return;
@@ -101,6 +110,7 @@ export class Deletions<Data, Message> {
       this.#storeLoss(later(known, copied.all), upTo);
       this.#report(run, later(known, copied.all), upTo, problem);
     }
+    this.#judgedAfter = read.after;
     this.#judgedUpTo = later(upTo, copied.all);
   }
 

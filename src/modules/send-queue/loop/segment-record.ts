@@ -16,6 +16,7 @@ export interface Troubles {
   readonly blockage: BatchBlockage | undefined;
   readonly repeatedLosses: RepeatedLosses | undefined;
   readonly hole: Hole | undefined;
+  readonly judgedAfter: SourcePosition | undefined;
   readonly judgedUpTo: SourcePosition | undefined;
   /** The losses among those deletions. The stored progress can lack them. */
   readonly lost: Progress['lost'];

@@ -218,8 +218,8 @@ export class SegmentSender<Data, Message extends MessageHashes> {
   #troubles(): Troubles | undefined {
     const { blockage, source } = this;
     const { repeatedLosses } = this.#healer;
-    const { judgedUpTo, lost } = source.deletions;
-    const troubles = { blockage, repeatedLosses, hole: source.watch.hole, judgedUpTo, lost };
+    const { judgedAfter, judgedUpTo, lost } = source.deletions;
+    const troubles = { blockage, repeatedLosses, hole: source.watch.hole, judgedAfter, judgedUpTo, lost };
     return (blockage ?? repeatedLosses ?? troubles.hole ?? judgedUpTo) === undefined ? undefined : troubles;
   }
 
