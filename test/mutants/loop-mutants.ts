@@ -245,8 +245,8 @@ const ROWS: readonly Row[] = [
   [
     'a pause looks like deleted batches',
     'loop/losses.ts',
-    'pauses.copyAfter(range, kept);\n    if (isDeleted',
-    'undefined;\n    if (isDeleted',
+    'pauses.copyAfter(range, kept);\n    if (isHarmful',
+    'undefined;\n    if (isHarmful',
     RESTORES,
     'knows the first lost copy',
   ],

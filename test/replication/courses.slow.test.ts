@@ -1,4 +1,7 @@
-/** The random courses of `replicateCluster` with fixed seeds, and the proof that their judge finds faults. */
+/**
+ * The random courses of `replicateCluster` with fixed seeds, and the proof that their judge finds faults. The judge excuses no known fault.
+ * Course 500197 shows one: after a first join, two failovers and a crash within two seconds, a report `trimmed` names a loss that has not happened.
+ */
 import { describe, expect, it } from 'vitest';
 import { type ClusterStore, replicateCluster } from '../../src/replication/index.js';
 import { cases } from '../support/cases.js';
