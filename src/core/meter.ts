@@ -1,15 +1,27 @@
+/** The description and the unit of a metric. */
+export interface MetricOptions {
+  readonly description: string;
+  readonly unit: string;
+}
+
 /** The part of a `Meter` of `@opentelemetry/api` that isthmus uses. Any object of this form works. */
 export interface MetricMeter {
-  createObservableCounter(name: string, options: { readonly description: string; readonly unit: string }): object;
-  createObservableGauge(name: string, options: { readonly description: string; readonly unit: string }): object;
+  createObservableCounter(name: string, options: MetricOptions): object;
+  createObservableGauge(name: string, options: MetricOptions): object;
   addBatchObservableCallback(callback: MetricCallback, instruments: object[]): void;
   removeBatchObservableCallback(callback: MetricCallback, instruments: object[]): void;
 }
 
-/** Gives the observer the present value of each metric. */
-export type MetricCallback = (observer: {
+/** Takes the present value of a metric. */
+export interface MetricObserver {
   observe(instrument: object, value: number, attributes: Record<string, string | number>): void;
-}) => void;
+}
+
+/** Gives the observer the present value of each metric. */
+export type MetricCallback = (observer: MetricObserver) => void;
+
+/** Removes metrics from their meter. */
+export type RemoveMetrics = () => void;
 
 /** The kind, unit and description of each metric, by its name without the prefix `isthmus.`. */
 export type MetricTable = Readonly<Record<string, readonly ['counter' | 'gauge', string, string]>>;

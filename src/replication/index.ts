@@ -6,7 +6,7 @@
  */
 
 export type { ManualOperation } from '../core/convergence/index.js';
-export type { MetricCallback, MetricMeter } from '../core/meter.js';
+export type { MetricCallback, MetricMeter, MetricObserver, MetricOptions, RemoveMetrics } from '../core/meter.js';
 export {
   comparePositions,
   formatSourcePosition,
@@ -14,6 +14,7 @@ export {
   type SourcePosition,
 } from '../modules/dedup-keys/index.js';
 export { IsthmusError, type IsthmusErrorCode, type IsthmusErrorOptions } from '../modules/errors.js';
+export type { RemoteSegments } from '../modules/fit-checks/index.js';
 export {
   type CreateLayoutOptions,
   createLayout,
@@ -22,8 +23,8 @@ export {
   parseLayout,
   type Segment,
 } from '../modules/layout/index.js';
-export { planParts } from '../modules/re-batcher/index.js';
-export { bucketHash, hashKey, segmentHash } from '../modules/ring/index.js';
+export { type MessageHashes, type PlannedPart, type PlanPartsOptions, planParts } from '../modules/re-batcher/index.js';
+export { bucketHash, type HashRange, hashKey, segmentHash } from '../modules/ring/index.js';
 export { nextPosition, type Stamp, type StoredBatch } from '../modules/send-queue/index.js';
 export { observeCluster } from './metrics.js';
 export type {

@@ -2,7 +2,7 @@
  * The metrics of PIP-495 for a whole broker. A metric that the supervisor also has keeps its name, kind and unit. No series names a topic
  * or a segment, so their number depends only on the peers.
  */
-import { type MetricMeter, type MetricTable, observeMetrics } from '../core/meter.js';
+import { type MetricMeter, type MetricTable, observeMetrics, type RemoveMetrics } from '../core/meter.js';
 import { checkFunction, checkObject } from '../modules/errors.js';
 import type { ClusterReplication } from './replication.js';
 import type { PeerStatus } from './status.js';
@@ -34,7 +34,7 @@ type Observe = (name: keyof typeof METRICS, value: number, attributes?: Record<s
  * Reports the metrics of a replication to a meter of OpenTelemetry. They are read from `status()` at each collection. Returns a function
  * that removes them.
  */
-export function observeCluster<Data>(replication: ClusterReplication<Data>, meter: MetricMeter): () => void {
+export function observeCluster<Data>(replication: ClusterReplication<Data>, meter: MetricMeter): RemoveMetrics {
   checkObject('replication', replication);
   checkFunction('replication.status', replication.status);
   checkObject('meter', meter);

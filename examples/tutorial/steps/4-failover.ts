@@ -2,7 +2,7 @@
 import { createTopic, produce } from '../clients.js';
 import { openCluster } from '../cluster.js';
 import { memoryStore } from '../store.js';
-import { connectPair, consumedText, messagesFor, newHost } from './helpers.js';
+import { connectPair, consumedText, messagesFor, newHost, until } from './helpers.js';
 
 console.log('4. Fail over');
 
@@ -13,7 +13,11 @@ const west = await openCluster('west', memoryStore(westRows));
 await createTopic(east, 'orders');
 
 // The text of a report has positions, which differ in each run. So this step prints only its code.
-const { host, stop } = newHost((report) => console.log(`report: ${report.code}`));
+const codes: string[] = [];
+const { host, stop } = newHost((report) => {
+  codes.push(report.code);
+  console.log(`report: ${report.code}`);
+});
 const { onEast } = connectPair(host, east, west);
 await order('ordered');
 
@@ -29,6 +33,8 @@ const eastReplica = new Map(eastRows);
 await order('shipped');
 failOver('east', eastRows, eastReplica);
 await order('delivered');
+// The search for the lost message runs beside the copies, so its report can come later.
+await until(() => codes.includes('sourceRestored'));
 console.log(await consumedText(west, 'orders'));
 stop();
 
