@@ -38,7 +38,7 @@ const DUTIES: Readonly<Record<string, string>> = {
  * message once, in the order of its key, and in its segment and bucket. No copy may travel on, and no backlog may stay. A failure
  * is shrunk to a few steps.
  *
- * `setup` creates the store of the named cluster, anew for each history. Give the test a time limit of two minutes, or more for a
+ * `setup` creates the store of the named cluster, anew for each history. Give the test a time limit of five minutes, or more for a
  * store on a server. Throws `invalidArgument` for invalid seeds.
  *
  * @example
