@@ -9,7 +9,7 @@ const ENTRIES_PER_MS = 1000n;
 
 /**
  * Returns the position for a new batch of a segment. It is always after `last`, the position of the segment's last batch. It is also after
- * the positions that a failover has lost, unless the clock is now behind the clock that gave those positions.
+ * the positions that a failover has lost, unless the clock is now behind the clock of an earlier write to the segment.
  *
  * Lock the segment first, then read `last` and the clock, and hold the lock until the commit. Keep `last` when you delete its batch.
  * Throws `invalidPosition` for an invalid `last`, and `invalidArgument` unless `nowMs` is a time in whole milliseconds.
