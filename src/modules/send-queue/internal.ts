@@ -12,3 +12,4 @@ export type { LoopParts, LoopSource } from './loop/shared.js';
 export { SharedCall } from './loop/shared-call.js';
 export { TopicLoop } from './loop/topic-loop.js';
 export { Turns } from './loop/turns.js';
+export { checkCount } from './receiver/checks.js';

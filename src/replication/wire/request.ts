@@ -9,6 +9,7 @@ import {
   refuseArgument,
   show,
 } from '../../modules/errors.js';
+import { checkCount } from '../../modules/send-queue/internal.js';
 import type { ClusterRequest } from '../options.js';
 import type { Job, LoadedJob } from './jobs.js';
 
@@ -94,8 +95,4 @@ export function parseVersioned(name: string, text: string): object {
   checkObject(name, value);
   checkVersion(name, checkInteger(`the version in ${name}`, value.version, 1), WIRE_VERSION, 'invalidArgument');
   return value;
-}
-
-function checkCount(name: string, count: number, most: number): void {
-  if (count > most) throw new IsthmusError('tooLarge', `the request has ${count} ${name}: must have at most ${most}`);
 }

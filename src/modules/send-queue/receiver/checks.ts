@@ -24,7 +24,7 @@ export function checkCopyList(copies: readonly { readonly segmentId: number }[])
   checkCount('segments', new Set(copies.map((copy) => copy?.segmentId)).size, MAX_SEGMENTS);
 }
 
-function checkCount(name: string, count: number, most: number): void {
+export function checkCount(name: string, count: number, most: number): void {
   if (count > most) throw new IsthmusError('tooLarge', `the request has ${count} ${name}: must have at most ${most}`);
 }
 
