@@ -121,7 +121,7 @@ export class Deletions<Data, Message> {
   }
 
   /** Positions may have gaps. So a deletion shows only if a batch that the loop has seen is gone, with all earlier batches. */
-  async #inspectUnnamed(run: Run, { after, batches }: InspectedRead<Data>): Promise<void> {
+  async #inspectUnnamed(run: Run, { after, batches, reopen }: InspectedRead<Data>): Promise<void> {
     const { segment, progress } = this.source;
     const seen = later(after, lastSeenIn(progress.current));
     const isExplained = (stored: Progress): boolean => {
@@ -142,8 +142,15 @@ export class Deletions<Data, Message> {
     const copied = await this.#copied(run, isLoss);
     // A second loop can have passed the gap, which it then had to judge.
     const isPassed = isAfter(copied.all, seen) && (await this.#hasBatchUpTo(run, copied.all));
+    const isMissing = isLoss(copied) && !isPassed;
+    // A failover since the read can have brought deleted batches back, and taken back the record of their release.
+    const hasReturned = isMissing && (await this.#hasBatchUpTo(run, seen));
     if (run.isOver) return;
-    if (isLoss(copied) && !isPassed) {
+    if (hasReturned) {
+      this.#lastLoss = undefined;
+      return reopen();
+    }
+    if (isMissing) {
       const found = `${textOf(seen)} is gone before the loop has released it, unless a restore has removed it`;
       const problem = `if it had any: ${found}. Some messages can be missing. For an exact report, let read return deletedUpTo`;
       this.#report(run, later(after, copied.all), upTo, problem);

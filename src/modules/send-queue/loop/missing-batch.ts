@@ -1,7 +1,7 @@
 /** Decides why the source no longer has a batch that the loop has seen. */
-import { isAfter, type SourcePosition } from '../../entry/index.js';
+import { isAfter, isSameEntry, type SourcePosition } from '../../entry/index.js';
 import { hasFallen, hasNoBatch, type Progress } from './progress.js';
-import type { Retention } from './reads.js';
+import type { ReadBatch, Retention } from './reads.js';
 
 export interface MissingBatch {
   readonly position: SourcePosition;
@@ -28,6 +28,16 @@ export function provesRestore(missing: MissingBatch): boolean {
   }
 
   if (!isAfter(position, releasedUpTo)) return false;
+  // Progress that names the batch is from after its write. It has fallen because a second loop has overwritten it.
+  const isNamed = [stored.first, stored.unconfirmed].some(
+    (named) => named !== undefined && isSameEntry(named, position),
+  );
+  if (isNamed && !hasEarlier) return false;
   // A host can delete what the destination has, in any order. It deletes other batches only if they are the oldest.
   return isAfter(position, stored.cursor) && (hasEarlier || hasFallen(stored, saved) || hasNoBatch(stored));
+}
+
+/** A batch never changes. So other traits at the same position prove that a new batch has replaced it. */
+export function traitsOf({ isCopy, bytes, stamp }: ReadBatch<unknown>): string {
+  return `${isCopy} ${bytes} ${stamp?.min} ${stamp?.max}`;
 }

@@ -1,5 +1,5 @@
 /** The states of one source segment: from its stored progress, through its parents and its copies, to its end. */
-import { formatSourcePosition, type SourcePosition } from '../../entry/index.js';
+import { formatSourcePosition, isAfter, type SourcePosition } from '../../entry/index.js';
 import type { Segment } from '../../layout/index.js';
 import type { MessageHashes } from '../../re-batcher/index.js';
 import { coverTogether, overlaps } from '../../ring/index.js';
@@ -55,6 +55,8 @@ export interface Family<Sender> {
 export class SegmentSender<Data, Message extends MessageHashes> {
   readonly source: SourceSegment<Data, Message>;
   readonly release: Release<Data>;
+  /** A restore of the source takes back the record of a release, but the host can have deleted those batches since. */
+  releasedBeforeRestore: SourcePosition | undefined;
   readonly #healer: Healer<Data, Message>;
   #state: State<Data, Message> = { type: 'loading' };
   /** It answers for the segment until a comparison has shown whether the destination still has its copies. */
@@ -75,6 +77,8 @@ export class SegmentSender<Data, Message extends MessageHashes> {
       await progress.start();
       if (progress.run.isOver) return;
       if (earlier?.release !== undefined) this.release.takeRecord(earlier.release);
+      const undoneUpTo = this.releasedBeforeRestore;
+      if (isAfter(undoneUpTo, progress.current.undoneUpTo)) progress.update({ undoneUpTo });
       this.source.blockade.follow(progress.current);
       this.#enter({ type: 'waiting' });
       family.advance(this);

@@ -2,11 +2,10 @@
  * The judge excuses no known fault. These are possible here:
  * - A source fails over to a clock that is behind, a request with a lost batch arrives after the restart of its loop, and a later copy
  *   follows before the next check. `restores.test.ts` shows it.
- * - With a plain list and no lag, a second loop overwrites the cursor just before the host deletes up to that cursor. The first loop then
- *   sees what a failover would cause, and reports `sourceRestored`. Seed 162544 of the first kind shows it.
- * - A clock is set back twice, so `nextPosition` can only count. After a failover, a new batch gets the very position of a lost batch. It is
- *   not copied, and nothing reports it. Seed 170938 of the third kind shows it.
- * - With a plain list and a failover of the source, the loop reports a possible loss where there is none. Seed 172618 of the third kind shows it.
+ * - With a plain list and no lag, a second loop that has not seen the last batch overwrites the cursor after the host has deleted that
+ *   batch. The first loop then sees what a failover would cause, and reports `sourceRestored`.
+ * - A source fails over to a clock that is behind, and a new batch gets the very position of the last lost one.
+ *   If it also has the same size and stamp, or the loop is new, nothing reports it.
  */
 import fc from 'fast-check';
 import { it } from 'vitest';

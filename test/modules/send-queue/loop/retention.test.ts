@@ -463,6 +463,57 @@ describe('a deletion after the copy', () => {
     expect([stage.west.values(), stage.reports]).toEqual([numbers(2), []]);
   });
 
+  it('is no loss with a plain list after a failover that has undone its release and a seal', async () => {
+    const stage = newStage(HALVES);
+    const loop = stage.start(DEFAULT_LAG);
+    await stage.copy('0');
+    await stage.pass(50_000);
+    const restore = stage.east.backUp();
+    stage.east.reshape([0x8000, 0xc000]);
+    await stage.pass(30_000);
+    restore();
+    expect(deleteReleased(stage, loop)).toBe(1);
+    await stage.pass(11_000);
+    expect([stage.west.values(), stage.codes()]).toEqual([['0'], ['sourceRestored']]);
+  });
+
+  it('draws no report with a plain list if a failover takes back both the deletion and its release', async () => {
+    const stage = stageOf(false);
+    const first = stage.start(DEFAULT_LAG);
+    await stage.copy('0');
+    await stage.pass(50_000);
+    const restore = stage.east.backUp();
+    const beforeRelease = new Map(stage.east.rows.progress);
+    await stage.pass(30_000);
+    expect(deleteReleased(stage, first)).toBe(1);
+    first.stop();
+    stage.east.rows = { ...stage.east.rows, progress: beforeRelease };
+    // The second view is the one that judges the gap.
+    let views = 0;
+    stage.faults.describe = (request) => {
+      if (++views === 2) restore();
+      return stage.real.describe(request);
+    };
+    stage.start(DEFAULT_LAG);
+    await stage.pass(11_000);
+    expect([stage.east.log(0).length, stage.reports]).toEqual([1, []]);
+  });
+
+  it('is no restore with a plain list if a second loop stores progress that still waits for that batch', async () => {
+    const stage = stageOf(false);
+    stage.faults.store = down;
+    const loop = stage.start();
+    await stage.copy('0');
+    await stage.pass(11_000);
+    const waiting = new Map(stage.east.rows.progress);
+    stage.faults = {};
+    await stage.pass(11_000);
+    expect(deleteReleased(stage, loop)).toBe(1);
+    stage.east.rows = { ...stage.east.rows, progress: waiting };
+    await stage.pass(11_000);
+    expect([stage.west.values(), told(stage)]).toEqual([['0'], []]);
+  });
+
   it('draws no report with a plain list from a second loop that lags, if the first has drained the segment', async () => {
     const stage = stageOf(false);
     await stage.copy('0');
