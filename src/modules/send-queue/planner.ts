@@ -50,7 +50,7 @@ export class Planner<Data, Message extends MessageHashes> {
     this.#progress = shown
       .flatMap(({ range, watermark, floors }) => (watermark === undefined ? floors : [{ range, watermark }, ...floors]))
       .filter(({ range }) => overlaps(range, source.range));
-    for (const { floors, ...segment } of shown) this.#previous.set(segment.segmentId, previousOf(segment));
+    for (const segment of shown) this.#previous.set(segment.segmentId, previousOf(segment));
   }
 
   /** Returns no copy if the destination has the whole batch. After an error, the same batch can be planned again. */
@@ -135,7 +135,7 @@ export function layoutOf(segments: readonly Omit<DestinationSegment, 'snapshot'>
 function shownOf(
   { segmentId, range, snapshot }: DestinationSegment,
   source: { readonly producer: string; readonly range: HashRange },
-): ShownSegment & { readonly floors: readonly DedupFloor[] } {
+): ShownSegment {
   if (!isRecord(snapshot?.producers)) {
     const rule = 'must be the `snapshot()` of its dedup window';
     throw new IsthmusError('invalidArgument', `the snapshot of segment ${segmentId} is ${show(snapshot)}: ${rule}`);

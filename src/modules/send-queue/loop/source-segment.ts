@@ -42,8 +42,7 @@ export class SourceSegment<Data, Message> {
     shared.run.distinguishBy(this.producer);
     this.progress = new ProgressKeeper<Data>(this.newJob(), shared, this, (stored, hasFallen) => {
       this.watch.takeStored(stored);
-      // If the segment is pruned, or a restore has undone its seal, the layout ends the keeper before it writes outdated progress.
-      return hasFallen ? this.progress.run.follow(shared.layout.fresh()) : undefined;
+      return hasFallen ? this.#inspectFall() : undefined;
     });
     this.watch = new SourceWatch(this.newJob(), shared, this, troubles?.hole);
     this.deletions = new Deletions(shared, this, troubles);
@@ -99,6 +98,13 @@ export class SourceSegment<Data, Message> {
     this.progress.run.end();
     this.watch.run.end();
     this.lookout.run.end();
+  }
+
+  async #inspectFall(): Promise<void> {
+    // Once the cursor is stored again, a batch that a restore has removed looks like one that the host was allowed to delete.
+    await this.watch.untilSearched();
+    // If the segment is pruned, or a restore has undone its seal, the layout ends the keeper before it writes outdated progress.
+    await this.progress.run.follow(this.shared.layout.fresh());
   }
 
   get #described(): DescribedSource {

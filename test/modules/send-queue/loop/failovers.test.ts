@@ -153,6 +153,29 @@ describe('a receiver that forgets its windows', () => {
 });
 
 describe('a restored destination', () => {
+  it('gets further copies if a new segment has the id and the keys of a lost one, and its parent has the lost copy', async () => {
+    const stage = newStage([0x8000, 0xc000]);
+    const { west } = stage;
+    stage.start({ checkEveryMs: 3_600_000 });
+    await stage.copy('0', ['dan']);
+    west.reshape([0xc000]);
+    await stage.copy('1', ['dan']);
+    const restore = west.backUp();
+    const requests: CopyRequest<Batch>[] = [];
+    stage.faults.store = (request) => {
+      requests.push(request);
+      return stage.real.store(request);
+    };
+    west.reshape(HALVES);
+    await stage.copy('2', ['dan']);
+    restore();
+    // The parent had refused this request, and gets it again late.
+    await stage.real.store(requests[0] as CopyRequest<Batch>);
+    west.reshape(HALVES);
+    await stage.copy('3', ['dan']);
+    expect([west.values('dan'), stage.reports]).toEqual([numbers(4), []]);
+  });
+
   it('gets the batch that one of its segments has refused, although the other segment is healed from a later position', async () => {
     const stage = newStage([], HALVES);
     stage.faults.store = async (request) => {
