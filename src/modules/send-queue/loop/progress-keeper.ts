@@ -99,9 +99,7 @@ export class ProgressKeeper<Data> {
     const { run, owner } = this;
     const { source } = this.loop;
     for (let failures = 1; ; failures++) {
-      const stored = await run.insist('loadProgress', () => this.#read());
-      await this.beforeSave(stored, hasFallen(stored, this.#saved));
-      this.#merge(stored, this.#saved);
+      const stored = await this.#readBeforeSave(this.#saved);
       const progress = this.#current;
       const isStored =
         progress === this.#saved && !hasFallen(stored, progress) && withStored(stored, progress) === stored;
@@ -112,6 +110,15 @@ export class ProgressKeeper<Data> {
       run.report('callFailed', 'saveProgress has failed', outcome);
       await run.backOff(failures);
     }
+  }
+
+  /** After a delay, it reads again. Otherwise the write could replace progress on which a second loop has long relied. */
+  async #readBeforeSave(known: Progress): Promise<Progress> {
+    const stored = await this.run.insist('loadProgress', () => this.#read());
+    const delay = this.beforeSave(stored, hasFallen(stored, known));
+    await delay;
+    this.#merge(stored, known);
+    return delay === undefined ? stored : this.#readBeforeSave(stored);
   }
 
   async #read(): Promise<Progress> {

@@ -463,6 +463,24 @@ describe('a deletion after the copy', () => {
     expect([stage.west.values(), stage.reports]).toEqual([numbers(2), []]);
   });
 
+  it('keeps the cursor that a second loop has stored while the first was looking for a restore', async () => {
+    const stage = stageOf(false);
+    stage.start();
+    await stage.copy('0');
+    const { progress } = stage.east.rows;
+    progress.clear();
+    stage.faults.read = async (segment, after, maxBatches) => {
+      const isSearch = maxBatches === 1;
+      if (isSearch) await stage.time.wait(3_000);
+      return stage.real.read(segment, after, maxBatches);
+    };
+    await stage.copy('1');
+    const further = { cursor: '9000000:0' };
+    progress.set('0 west', further);
+    await stage.pass(30_000);
+    expect(progress.get('0 west')).toEqual(further);
+  });
+
   it('is no loss with a plain list after a failover that has undone its release and a seal', async () => {
     const stage = newStage(HALVES);
     const loop = stage.start(DEFAULT_LAG);
