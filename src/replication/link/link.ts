@@ -2,7 +2,7 @@
 import type { PeerState } from '../../modules/merge-rule/internal.js';
 import type { DescribedSource } from '../../modules/send-queue/index.js';
 import type { TopicId } from '../store.js';
-import type { Creation, Described, Exchanged, Failed, Job, Refusal } from '../wire/index.js';
+import type { Creation, Described, Exchanged, Failed, Job, Listed, Refusal } from '../wire/index.js';
 import { type Carrier, type DestinationEvents, describeJob, LinkDestination, WITHDRAWN } from './destination.js';
 import { Gate } from './gate.js';
 import { Lane } from './lane.js';
@@ -62,6 +62,10 @@ export class Link<Data> {
 
   exchange({ name, generation }: TopicId, state: PeerState): Promise<Exchanged | Refusal | Failed> {
     return this.#ask(this.#copies, { kind: 'exchange', topic: name, generation, state });
+  }
+
+  listGenerations(after: string | undefined): Promise<Listed | Failed> {
+    return this.#ask(this.#checks, { kind: 'listGenerations', after });
   }
 
   /** Starts no more requests, not even probes. Jobs wait. */

@@ -4,7 +4,7 @@ import { checkInteger, checkList, checkObject, messageOf, refuseArgument, show }
 import type { CopyAnswer, DescribedSegment } from '../../modules/send-queue/index.js';
 import type { ClusterResponse } from '../options.js';
 import type { TopicId } from '../store.js';
-import type { Job, LoadedJob, StoreJob } from './jobs.js';
+import type { Job, ListJob, LoadedJob, StoreJob } from './jobs.js';
 import { parseVersioned, WIRE_VERSION } from './request.js';
 
 /** The peer has the topic in the sender's generation. */
@@ -29,6 +29,13 @@ export interface Exchanged {
   readonly result: ExchangeResult;
 }
 
+/** One page of the peer's generations, in the order of the names. */
+export interface Listed {
+  readonly type: 'listed';
+  readonly topics: readonly TopicId[];
+  readonly hasMore: boolean;
+}
+
 /** The peer lacks the sender's generation of the topic. */
 export interface Refusal {
   /** A `missing` topic could be created in that generation, and a `deleted` topic cannot. */
@@ -48,12 +55,19 @@ export type Answer =
   | Described
   | Stored
   | Exchanged
+  | Listed
   | Refusal
   | Failed
   | { readonly type: 'alive' }
   | { readonly type: 'unknownKind' };
 
-const SUCCESSES = { describe: 'described', store: 'stored', exchange: 'exchanged', probe: 'alive' } as const;
+const SUCCESSES = {
+  describe: 'described',
+  store: 'stored',
+  exchange: 'exchanged',
+  listGenerations: 'listed',
+  probe: 'alive',
+} as const;
 const REFUSALS: readonly unknown[] = ['missing', 'deleted', 'otherGeneration'];
 const COPY_ANSWERS: readonly unknown[] = ['stored', 'duplicate', 'sealed', 'gap', 'partial'];
 const MAX_REASON_LENGTH = 1_000;
@@ -110,13 +124,14 @@ function checkedAnswer(answer: Answer, job: Job): Answer {
   if (answer.type === 'failed') return answer.isBusy === true ? busy(answer.reason) : failed(answer.reason);
   if (answer.type === 'unknownKind')
     return failed(`the peer does not know the job ${show(job.kind)}: upgrade the peer`);
-  if (isRefusal(answer) && job.kind !== 'probe') {
+  if (isRefusal(answer) && 'topic' in job) {
     checkInteger('the generation of the peer', answer.generation);
     return answer;
   }
   if (answer.type !== SUCCESSES[job.kind]) refuseArgument('the answer of the peer', answer, `an answer to ${job.kind}`);
   if (answer.type === 'described') checkList('the segments of the peer', answer.segments);
   if (answer.type === 'stored' && job.kind === 'store') checkStored(answer, job);
+  if (answer.type === 'listed' && job.kind === 'listGenerations') return checkedPage(answer, job);
   return answer.type === 'exchanged' ? checkedExchange(answer) : answer;
 }
 
@@ -130,6 +145,25 @@ function checkStored({ answers, rejected }: Stored, { runs }: StoreJob): void {
   const count = run === undefined ? 0 : (run.count ?? 1);
   checkInteger('the index of the rejected batch', rejected.index, first, first + count - 1);
   if (typeof rejected.reason !== 'string') refuseArgument('the reason for the rejection', rejected.reason, 'a text');
+}
+
+export function checkedTopicIds(label: string, topics: readonly TopicId[]): TopicId[] {
+  checkList(label, topics);
+  return topics.map((topic) => {
+    checkObject(`an element of ${label}`, topic);
+    if (typeof topic.name !== 'string') refuseArgument(`a name in ${label}`, topic.name, 'a text');
+    return { name: topic.name, generation: checkInteger(`a generation in ${label}`, topic.generation) };
+  });
+}
+
+/** A page that does not advance would be requested for ever. */
+function checkedPage(answer: Listed, { after }: ListJob): Listed {
+  const topics = checkedTopicIds('the generations of the peer', answer.topics);
+  const last = topics.at(-1)?.name;
+  const hasMore = answer.hasMore === true;
+  const advances = last !== undefined && (after === undefined || last > after);
+  if (hasMore && !advances) refuseArgument('the last name of the page', last, 'a name after the previous page');
+  return { type: 'listed', topics, hasMore };
 }
 
 function checkedExchange(answer: Exchanged): Exchanged | Failed {

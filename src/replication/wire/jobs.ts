@@ -30,12 +30,19 @@ export interface ExchangeJob extends TopicJob {
   readonly state: PeerState;
 }
 
+/** Asks for the generations of the names that have been deleted at least once. */
+export interface ListJob {
+  readonly kind: 'listGenerations';
+  /** The last name of the previous page. */
+  readonly after?: string | undefined;
+}
+
 /** Asks whether the peer and its store work at all. */
 export interface ProbeJob {
   readonly kind: 'probe';
 }
 
-export type Job = DescribeJob | StoreJob | ExchangeJob | ProbeJob;
+export type Job = DescribeJob | StoreJob | ExchangeJob | ListJob | ProbeJob;
 
 /** A job with its share of the request's batches. */
 export interface LoadedJob<Data> {
