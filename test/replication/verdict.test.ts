@@ -67,7 +67,7 @@ describe('the verdict on a replication', () => {
     [
       'a topic waits',
       { sender: { topics: { ...TOPICS, waiting: 3 }, waitingExample: 'a: gone' } },
-      /a: gone\..*save the messages.*the lower one, and delete the topic there/,
+      /a: gone\..*the lower one.*raiseGeneration.*save the messages.*deleteTopic/,
     ],
     ['calls fail', { sender: { failing: { count: 2, example: 'no table' } } }, /for 2 topics.*no table/],
     ['a peer is far behind', { sender: { lagMs: 61_500 } }, /is 61 s behind.*maxBytesPerSecond/],

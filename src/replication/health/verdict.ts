@@ -90,7 +90,7 @@ function* ofSender(peer: string, sender: SenderStatus, { openTopics }: Membershi
   }
   if (topics.waiting > 0) {
     const remedy =
-      'If the generations differ, save the messages that you still need from the cluster with the lower one, and delete the topic there.';
+      'If the generations differ, go to the cluster with the lower one. If it never had the deleted topic, call raiseGeneration. Otherwise save the messages that you still need, and call deleteTopic.';
     yield fault(`The peer ${peer} cannot take ${countOf(topics.waiting)}${detail(waitingExample)} ${remedy}`);
   }
   if (failing.count > 0) {

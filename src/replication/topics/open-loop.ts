@@ -15,6 +15,9 @@ const LINGER_MS = 3_000;
 const VERIFY_EVERY_MS = 1_000;
 /** A loop that fails for so long gives its memory back, and begins again. */
 const STALLED_MS = 30_000;
+/** A deletion that does not raise the generation looks like a restore. */
+const IF_DELETED =
+  'If the peer has deleted the topic instead, delete it again on each cluster, with deleteTopic of isthmus';
 
 /** A pair, as its loop sees it. */
 interface LoopPair<Data, Message extends MessageHashes> extends SourcePair<Data, Message> {
@@ -197,6 +200,7 @@ export class OpenLoop<Data, Message extends MessageHashes> {
     if (report.code === 'trimmed' || report.code === 'reusedPositions') context.hooks.onLoss(name);
     if (report.code === 'sourceRestored') context.onSourceRestored();
     if (report.code === 'restored') {
+      report.message += `. ${IF_DELETED}`;
       pair.takeWrite();
       checker.checkAll();
     }
