@@ -26,6 +26,7 @@ export {
 export { type MessageHashes, type PlannedPart, type PlanPartsOptions, planParts } from '../modules/re-batcher/index.js';
 export { bucketHash, type HashRange, hashKey, segmentHash } from '../modules/ring/index.js';
 export { nextPosition, type Stamp, type StoredBatch } from '../modules/send-queue/index.js';
+export { createTopic, deleteTopic, raiseGeneration } from './generations/index.js';
 export { observeCluster } from './metrics.js';
 export type {
   ClusterFormat,

@@ -2,6 +2,7 @@
 import type { MessageHashes } from '../modules/send-queue/index.js';
 import { ClusterClock } from './clock.js';
 import { batchFormatOf } from './format.js';
+import { Learner } from './generations/index.js';
 import { clusterStatus } from './health/index.js';
 import { Layouts } from './layouts/index.js';
 import type { Peer, ReplicateClusterOptions } from './options.js';
@@ -70,6 +71,7 @@ export function replicateCluster<Data, Message extends MessageHashes>(
   });
   members.start(peers);
   topics.start();
+  new Learner(store, clock, topics.peers).start();
   clock.keepTime();
 
   return {

@@ -30,7 +30,14 @@ export interface Snapshot<Data> {
 
 /** `commit` comes before the writes of a transaction take effect, and `committed` after that. */
 export type Call = keyof TopicWrites<unknown> | Exclude<keyof ClusterStore<unknown>, 'topic'> | 'commit' | 'committed';
-type Optional = 'lastPosition' | 'backlog' | 'createTopic' | 'saveLayout' | 'deleteSegment';
+type Optional =
+  | 'lastPosition'
+  | 'backlog'
+  | 'createTopic'
+  | 'saveLayout'
+  | 'deleteSegment'
+  | 'deleteTopic'
+  | 'saveGeneration';
 
 export interface MemoryStoreOptions<Data> {
   /** Default: the time stands still. */
@@ -41,6 +48,8 @@ export interface MemoryStoreOptions<Data> {
   readonly hasLayouts?: boolean;
   /** With true, a deletion leaves the records of the topic. */
   readonly keepsRecords?: boolean;
+  /** With true, the store has `deleteTopic`, `saveGeneration` and `listGenerations`. */
+  readonly savesGenerations?: boolean;
   /** For `backlog` and the limit of a read. Default: the `length` of a batch, or 1. */
   readonly sizeOf?: (data: Data) => number;
 }
@@ -63,7 +72,13 @@ export class MemoryStore<Data> implements ClusterStore<Data> {
   /** The topics whose open transaction has no conflict so far. */
   readonly #undisturbed = new Set<string>();
 
-  constructor(private readonly options: MemoryStoreOptions<Data> = {}) {}
+  readonly listGenerations?: () => Promise<readonly TopicId[]>;
+
+  constructor(private readonly options: MemoryStoreOptions<Data> = {}) {
+    if (!options.savesGenerations) return;
+    const all = () => Array.from(this.#topics, ([name, { generation }]) => ({ name, generation }));
+    this.listGenerations = () => this.#call('listGenerations', undefined, all);
+  }
 
   /** All calls, without the two steps of a commit. */
   get callCount(): number {
@@ -255,6 +270,16 @@ export class MemoryStore<Data> implements ClusterStore<Data> {
         this.#call('createTopic', name, () => {
           draft.topic = created(draft.topic, generation, this.options.hasLayouts === false ? undefined : layout);
         }),
+      ...(this.options.savesGenerations && {
+        deleteTopic: () =>
+          this.#call('deleteTopic', name, () => {
+            draft.topic = undefined;
+          }),
+        saveGeneration: (generation: number) =>
+          this.#call('saveGeneration', name, () => {
+            draft.topic = { ...(draft.topic ?? { ...created(undefined, 0), exists: false }), generation };
+          }),
+      }),
       saveLayout: (layout) =>
         this.#call('saveLayout', name, () => {
           existing().layout = layout;

@@ -1,7 +1,7 @@
 /** Answers a `describe`, and creates a missing topic if both clusters allow that. */
-import { IsthmusError, show } from '../../modules/errors.js';
 import { hasShape } from '../../modules/layout/index.js';
 import { type DedupSnapshot, describeSegments } from '../../modules/send-queue/index.js';
+import { createInGeneration } from '../generations/index.js';
 import type { ReceiverOptions } from '../options.js';
 import { inTransaction, layoutOf, readFacts, readRecord, windowKey } from '../records.js';
 import type { ClusterStore, TopicFacts, TopicReads, TopicWrites } from '../store.js';
@@ -48,12 +48,7 @@ async function describeOrCreate<Data>(
     return { answer: refusal };
   }
 
-  await topic.createTopic(job.generation, layoutFor(job.create, options.now()));
-  const created = await readFacts(topic);
-  if (refusalOf(created, job.generation) !== undefined) {
-    const found = `facts returns ${show({ exists: created.exists, generation: created.generation })} after createTopic`;
-    throw new IsthmusError('invalidState', `${found}: the topic must exist in generation ${job.generation}`);
-  }
+  const created = await createInGeneration(topic, job.generation, layoutFor(job.create, options.now()));
   const { answer } = await describeExisting(topic, created, job, options);
   return { answer, isCreated: true };
 }

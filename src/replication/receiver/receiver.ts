@@ -2,10 +2,19 @@
 import { type ExchangeResult, parsePeerState } from '../../core/convergence/index.js';
 import { checkFunction, checkInteger, checkObject, refuseArgument, show } from '../../modules/errors.js';
 import type { PeerState } from '../../modules/merge-rule/internal.js';
+import { pageAfter, readGenerations } from '../generations/index.js';
 import type { Receive, ReceiverOptions } from '../options.js';
 import { readFacts } from '../records.js';
 import type { ClusterStore, TopicId } from '../store.js';
-import { type Answer, type ExchangeJob, failed, formatResponse, type LoadedJob, parseRequest } from '../wire/index.js';
+import {
+  type Answer,
+  type ExchangeJob,
+  failed,
+  formatResponse,
+  type ListJob,
+  type LoadedJob,
+  parseRequest,
+} from '../wire/index.js';
 import { describeTopic } from './describe.js';
 import { refusalOf } from './generations.js';
 import { Ownership } from './ownership.js';
@@ -60,6 +69,8 @@ export function receiverWith<Data>(
         });
       case 'exchange':
         return inTurn(job, from, (topic) => exchange(topic, job, from));
+      case 'listGenerations':
+        return listGenerations(job, from);
       default:
         return { type: 'unknownKind' };
     }
@@ -75,6 +86,12 @@ export function receiverWith<Data>(
     await ownership.known();
     // On a slow topic, a steady flow of copies from one sender must not keep out those of another.
     return turns.run(JSON.stringify([from, topic.name]), () => work(topic));
+  }
+
+  async function listGenerations({ after }: ListJob, from: string): Promise<Answer> {
+    if (after !== undefined && typeof after !== 'string') refuseArgument('`after` of the job', after, 'a name');
+    await ownership.known();
+    return turns.run(JSON.stringify([from]), async () => pageAfter(await readGenerations(store), after));
   }
 
   async function exchange(topic: TopicId, job: ExchangeJob, from: string): Promise<Answer> {

@@ -1,0 +1,5 @@
+/** Keeps the generations of a store, so that the host computes none of them. */
+export { createInGeneration, createTopic, deleteTopic } from './create-delete.js';
+export { Learner } from './learner.js';
+export { pageAfter, readGenerations } from './listing.js';
+export { raiseGeneration } from './raise.js';
