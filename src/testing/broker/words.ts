@@ -34,7 +34,7 @@ export const RULES = {
   deletion:
     'Check that `read` returns `deletedUpTo`: the position of the last deleted batch of the segment that is no copy. Write it in the transaction that deletes, and read it together with the batches.',
   generation:
-    'Check that a deletion raises the generation of the name, that `facts` keeps returning that generation, and that a new topic gets it. Delete the batches of that topic with it, and nothing of another topic.',
+    'Check that a deletion raises the generation of the name, as `deleteTopic` of isthmus does, that `facts` keeps returning that generation, and that a new topic gets it. Delete the batches of that topic with it, and nothing of another topic.',
   replica:
     'Check that `read` asks the same server as `layout`. After a seal, the first empty read ends the segment, so the last batches are lost if a replica lacks them.',
 };
