@@ -1,6 +1,7 @@
 /** What the broker does for its own clients: administrators, producers, and one consumer for each topic. */
-import { createLayout, type Layout, planParts } from 'isthmus/replication';
+import { createTopic as createTopicIn, deleteTopic as deleteTopicIn, planParts } from 'isthmus/replication';
 import type { Cluster } from './cluster.js';
+import { clusterStoreOf } from './cluster-store.js';
 import { decodeBatch, encodeBatch, type Message, withHashes } from './message.js';
 import type { TopicWriter } from './topic.js';
 
@@ -18,25 +19,14 @@ export interface Delivery extends BatchId {
   readonly messages: readonly Message[];
 }
 
-/** A new topic has one segment with one bucket. */
-export function newLayout(): Layout {
-  return createLayout({ segments: 1, buckets: 1, nowMs: Date.now() });
-}
-
 /** Does nothing if the topic exists, because a peer may have created it already. */
-export function createTopic(cluster: Cluster, name: string): Promise<void> {
-  return cluster.transaction(name, async (topic) => {
-    const { exists, generation } = await topic.facts();
-    if (!exists) await topic.create(generation, newLayout());
-  });
+export async function createTopic(cluster: Cluster, name: string): Promise<void> {
+  await createTopicIn(clusterStoreOf(cluster), name);
 }
 
-/** Deletes the topic on this cluster. The higher generation keeps the peers from bringing its messages back. */
+/** Deletes the topic on this cluster. isthmus raises its generation, which keeps the peers from bringing its messages back. */
 export function deleteTopic(cluster: Cluster, name: string): Promise<void> {
-  return cluster.transaction(name, async (topic) => {
-    const { exists, generation } = await topic.facts();
-    if (exists) await topic.delete(generation + 1);
-  });
+  return deleteTopicIn(clusterStoreOf(cluster), name);
 }
 
 /** Stores messages as one batch for each active segment and bucket. The re-batcher divides them, as it does for copies. */

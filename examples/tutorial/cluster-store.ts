@@ -7,10 +7,9 @@ import type {
   StoredBatch,
   TopicWrites,
 } from 'isthmus/replication';
-import { newLayout } from './clients.js';
 import type { Cluster } from './cluster.js';
 import { type Batch, format } from './message.js';
-import type { TopicWriter } from './topic.js';
+import { newLayout, type TopicWriter } from './topic.js';
 
 /** Keeps the records of isthmus apart from the broker's own rows of a topic. */
 const RECORD = 'record/';
@@ -18,6 +17,7 @@ const RECORD = 'record/';
 export function clusterStoreOf(cluster: Cluster): ClusterStore<Batch> {
   return {
     listTopics: () => cluster.listTopics(),
+    listGenerations: () => cluster.listGenerations(),
     topic: (name) => ({
       facts: () => cluster.topic(name).facts(),
       get: (key) => cluster.topic(name).get(RECORD + key),
@@ -47,8 +47,10 @@ function writesOf(topic: TopicWriter): TopicWrites<Batch> {
     remove: (key) => topic.remove(RECORD + key),
     keys: async (prefix) => (await topic.keys(RECORD + prefix)).map((key) => key.slice(RECORD.length)),
 
-    // These three are optional. The steps 2, 3 and 5 of the tutorial use them.
+    // These are optional. The steps 2, 3 and 5 of the tutorial use them.
     createTopic: (generation, layout) => topic.create(generation, layout ?? newLayout()),
+    deleteTopic: () => topic.delete(),
+    saveGeneration: (generation) => topic.saveGeneration(generation),
     saveLayout: (layout) => topic.saveLayout(layout),
     deleteSegment: (segmentId) => topic.deleteSegment(segmentId),
   };

@@ -1,7 +1,8 @@
 /** All topics of one cluster, in one store. */
+import type { TopicId } from 'isthmus/replication';
 import { findOtherOwner, moveOneTopic } from './one-topic-rows.js';
 import type { Store } from './store.js';
-import { listTopics, TopicReader, TopicWriter } from './topic.js';
+import { listGenerations, listTopics, TopicReader, TopicWriter } from './topic.js';
 
 export class Cluster {
   readonly name: string;
@@ -14,6 +15,10 @@ export class Cluster {
 
   listTopics(): Promise<string[]> {
     return listTopics(this.store);
+  }
+
+  listGenerations(): Promise<TopicId[]> {
+    return listGenerations(this.store);
   }
 
   topic(name: string): TopicReader {

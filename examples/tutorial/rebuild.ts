@@ -3,10 +3,9 @@
  * The peers send their own messages again when the cluster starts.
  */
 import { existsSync } from 'node:fs';
-import { newLayout } from './clients.js';
 import { Cluster, openCluster } from './cluster.js';
 import { lmdbStore } from './lmdb-store.js';
-import { FACTS, type TopicReader, type TopicWriter } from './topic.js';
+import { FACTS, newLayout, type TopicReader, type TopicWriter } from './topic.js';
 
 // 1. Read the arguments.
 const [name, folder, backupFolder] = process.argv.slice(2);
@@ -31,7 +30,7 @@ for (const key of await backup.store.keys(FACTS)) {
   const old = backup.topic(key.slice(FACTS.length));
   const { exists, generation } = await old.facts();
   await cluster.transaction(old.name, async (topic) => {
-    if (!exists) return topic.delete(generation);
+    if (!exists) return topic.saveGeneration(generation);
     await topic.create(generation, newLayout());
     await takeOwnBatches(old, topic);
   });

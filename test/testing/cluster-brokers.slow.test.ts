@@ -11,7 +11,7 @@ for (const [name, breaks, ...edits] of TOPIC_BUGS) {
 }
 
 it('testBroker passes a broker whose peers create no topics', async () => {
-  expect(await verdictOn(await tutorial(WITHOUT_CREATION), { seeds: 2 })).toBe('accepted');
+  expect(await verdictOn(await tutorial(...WITHOUT_CREATION), { seeds: 2 })).toBe('accepted');
 });
 
 it('testBroker passes a broker that deletes no topic, and names that duty as unchecked', async () => {

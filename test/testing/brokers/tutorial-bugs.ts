@@ -12,14 +12,21 @@ export function tutorial(...edits: Edit[]): Promise<BrokerFactory<object>> {
   return loadBroker({ entry: 'test/testing/brokers/tutorial-setup.ts', edits });
 }
 
-export const WITHOUT_CREATION: Edit = [CLUSTER_STORE, 'createTopic: (', 'unused: ('];
+export const WITHOUT_CREATION: readonly Edit[] = [
+  [CLUSTER_STORE, 'createTopic: (', 'unused: ('],
+  [
+    CLIENTS,
+    'createTopicIn(clusterStoreOf(cluster), name)',
+    'createTopicIn({ transaction: (_, work) => clusterStoreOf(cluster).transaction(name, (topic) => work({ ...topic, createTopic: topic.unused })) }, name)',
+  ],
+];
 export const WITHOUT_DELETION: Edit = [SETUP, 'deleteTopic: (', 'unused: ('];
 
 export const TOPIC_BUGS: readonly Bug[] = [
   [
-    'forgets the generation when it deletes a topic',
+    'deletes a topic by itself, and forgets the generation',
     /^(deletions|reports|loss).*deletes the topic.*raises the generation/s,
-    [CLIENTS, 'topic.delete(generation + 1)', 'topic.delete(0)'],
+    [CLIENTS, 'deleteTopicIn(clusterStoreOf(cluster), name)', 'cluster.transaction(name, (topic) => topic.delete())'],
   ],
   [
     'keeps the batches of a deleted topic',

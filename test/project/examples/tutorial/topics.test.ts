@@ -57,7 +57,7 @@ it('createTopic keeps an existing topic, and refuses what is no name', async () 
   await produceRound(east, 'orders', 0);
   await createTopic(east, 'orders');
   for (const name of ['', undefined, 7])
-    await expect(createTopic(east, name as string)).rejects.toThrow('must be a name');
+    await expect(createTopic(east, name as string)).rejects.toThrow(/must be (a|the) name/);
   expect([await east.listTopics(), await roundsOn(east, 'orders')]).toEqual([['orders'], { east: [0] }]);
 });
 
