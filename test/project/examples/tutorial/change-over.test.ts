@@ -6,15 +6,12 @@ import {
   type ClusterStore,
   createLayout,
   createReceiver,
-  formatLayout,
   replicateCluster,
-  type TopicReads,
-  type TopicWrites,
 } from 'isthmus/replication';
 import type { ReplicationDestination } from 'isthmus/send-queue';
 import { expect, it } from 'vitest';
 import { messagesFor } from '../../../../examples/tutorial/steps/helpers.js';
-import { memoryStore, type Store, type Transaction } from '../../../../examples/tutorial/store.js';
+import { memoryStore } from '../../../../examples/tutorial/store.js';
 import { consume, produce } from '../../../testing/brokers/one-topic/clients.js';
 import { commitLayout, openTopic } from '../../../testing/brokers/one-topic/layout.js';
 import { type Batch, formatOf } from '../../../testing/brokers/one-topic/message.js';
@@ -22,6 +19,7 @@ import { destinationOf } from '../../../testing/brokers/one-topic/receive.js';
 import { replicate } from '../../../testing/brokers/one-topic/send.js';
 import { type Topic, TopicWriter } from '../../../testing/brokers/one-topic/topic.js';
 import { KEYS, newNetwork, roundsIn, upTo } from './network.js';
+import { clusterStoreOn } from './one-topic-store.js';
 
 const NAMES = ['east', 'west', 'north'];
 
@@ -29,52 +27,6 @@ interface Member {
   readonly name: string;
   readonly topic: Topic;
   readonly store: ClusterStore<Batch>;
-}
-
-/** Step 1: the store on the present rows, whose windows and progress already have the documented keys. */
-function clusterStoreOn(cluster: string, store: Store): ClusterStore<Batch> {
-  const inTurn = <Result>(work: (topic: ReturnType<typeof writesOf>) => Promise<Result>) =>
-    store.transaction((rows) => work(writesOf(cluster, rows)));
-  const reads: TopicReads<Batch> = {
-    facts: () => inTurn((topic) => topic.facts()),
-    get: (key) => store.get(key),
-    read: (...values) => inTurn((topic) => topic.read(...values)),
-  };
-  return {
-    listTopics: async () => ['orders'],
-    topic: () => reads,
-    transaction: (_, work) => inTurn(work),
-    loadState: () => store.get('replication'),
-    saveState: (text) => store.transaction((rows) => rows.put('replication', text)),
-  };
-}
-
-function writesOf(cluster: string, rows: Transaction): TopicWrites<Batch> {
-  const topic = new TopicWriter(cluster, rows);
-  return {
-    ...rows,
-    facts: async () => ({ exists: true, generation: 0, layout: await topic.layout() }),
-    async read(segmentId, after, { maxBatches }) {
-      const start = await topic.indexAfter(segmentId, after);
-      const end = Math.min(start + maxBatches, (await topic.segment(segmentId)).length);
-      const logged = await Promise.all(upTo(end - start).map((i) => topic.batch(segmentId, start + i)));
-      const batches = logged.map(({ position, batch }) => {
-        return { position, data: batch, stamp: batch.stamp, isCopy: batch.origin !== cluster };
-      });
-      return { batches, deletedUpTo: await topic.deletedUpTo(segmentId) };
-    },
-    async append(segmentId, batches) {
-      for (const batch of batches) await topic.append(segmentId, batch);
-    },
-    async saveLayout(layout) {
-      const before = await topic.layout();
-      for (const { segmentId, state } of layout.segments.values()) {
-        if (!before.segments.has(segmentId)) await topic.createSegment(segmentId);
-        if (state === 'sealed') await topic.seal(segmentId);
-      }
-      await topic.write('layout', formatLayout(layout));
-    },
-  };
 }
 
 async function splitAt(topic: Topic, boundaries: number[]): Promise<void> {
@@ -88,7 +40,11 @@ it('three clusters change over one at a time, while responses are lost and layou
   const clusters = await Promise.all(
     NAMES.map(async (name) => {
       const rows = memoryStore();
-      return { name, topic: await openTopic(name, rows), store: clusterStoreOn(name, rows) };
+      return {
+        name,
+        topic: await openTopic(name, rows),
+        store: clusterStoreOn(name, rows, (locked) => new TopicWriter(name, locked)),
+      };
     }),
   );
   const [, west, north] = clusters as [Member, Member, Member];
