@@ -6,6 +6,7 @@ import { setTimeout as wait } from 'node:timers/promises';
 import {
   type ClusterReport,
   type ClusterStore,
+  deleteTopic,
   formatSourcePosition,
   replicateCluster,
   type SourcePosition,
@@ -23,7 +24,6 @@ let manual: {
   postgresStore(pool: pg.Pool): ClusterStore<string>;
   produce(pool: pg.Pool, name: string, data: string): Promise<Write>;
   deleteBatches(pool: pg.Pool, topic: TopicId, upTo: SourcePosition): Promise<void>;
-  deleteTopic(pool: pg.Pool, name: string): Promise<void>;
 };
 let server: PostgresServer;
 let schemas = 0;
@@ -94,13 +94,24 @@ it('a topic that is created again gets no deleted message, and a late retention 
   const { east, west } = await twoClusters();
   const old = await east.produce('orders', 'old');
   await east.replication.untilCopied(old);
-  await manual.deleteTopic(west.pool, 'orders');
+  await deleteTopic(west.store, 'orders');
   const fresh = await west.produce('orders', 'new');
   await manual.deleteBatches(west.pool, old.topic, fresh.position);
   await vi.waitFor(() => expect(east.reports.map(({ code }) => code)).toContain('topicWaits'), PATIENCE);
-  await manual.deleteTopic(east.pool, 'orders');
+  await deleteTopic(east.store, 'orders');
   await west.replication.untilCopied(fresh);
   expect([await east.data('orders'), await west.data('orders')]).toEqual([['new'], ['new']]);
+});
+
+it('a cluster that joins learns the generation of a deleted topic, and can create that name', async () => {
+  const [east, west] = [await cluster('east'), await cluster('west')];
+  await east.produce('orders', 'old');
+  await deleteTopic(east.store, 'orders');
+  await west.replication.addPeer('east', { send: east.replication.receive });
+  const learned = { exists: false, generation: 1 };
+  await vi.waitFor(async () => expect(await west.store.topic('orders').facts()).toEqual(learned), PATIENCE);
+  await west.replication.untilCopied(await west.produce('orders', 'new'));
+  expect(await east.data('orders')).toEqual(['new']);
 });
 
 it('a deletion up to deletableUpTo is no loss, and an earlier deletion is reported with its position', async () => {
