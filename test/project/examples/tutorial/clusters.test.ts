@@ -4,9 +4,11 @@ import { cpSync, existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
+import { raiseGeneration } from 'isthmus/replication';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { createTopic, deleteTopic } from '../../../../examples/tutorial/clients.js';
 import { Cluster, openCluster } from '../../../../examples/tutorial/cluster.js';
+import { clusterStoreOf } from '../../../../examples/tutorial/cluster-store.js';
 import { lmdbStore } from '../../../../examples/tutorial/lmdb-store.js';
 import type { Replication } from '../../../../examples/tutorial/replicate.js';
 import { memoryStore } from '../../../../examples/tutorial/store.js';
@@ -77,6 +79,27 @@ it.each([
     await stage.expectRounds(['north'], { east: [...expected], west: [...expected], north: [4, 5] });
   },
 );
+
+it.each([
+  ['after', false],
+  ['before', true],
+])('a cluster that creates a deleted name %s its join sends each message of that topic once', async (_, isEarly) => {
+  const clusters = await allInMemory();
+  const [east, west, north] = clusters as [Cluster, Cluster, Cluster];
+  for (const cluster of [east, west]) await createTopic(cluster, 'old').then(() => deleteTopic(cluster, 'old'));
+  const stage = await newStage([east, west], ...(isEarly ? ['topicWaits'] : []));
+  if (isEarly) await createTopic(north, 'old');
+  stage.start(north, ALL);
+  for (const name of ['east', 'west']) await stage.finish(stage.on(name).addPeer('north', stage.peer('north')));
+  await stage.time.pass(1_000);
+
+  await createTopic(north, 'old');
+  await produceRound(north, 'old', 0);
+  await stage.time.pass(5_000);
+  if (isEarly) await raiseGeneration(clusterStoreOf(north), 'old', 1);
+  await stage.finish(stage.on('north').untilAllCopied({ topic: 'old' }));
+  for (const cluster of clusters) expect(await roundsOn(cluster, 'old')).toEqual({ north: [0] });
+});
 
 describe('a cluster that leaves', () => {
   const ORDERS = { name: 'orders', generation: 0 };
