@@ -13,7 +13,7 @@ import { followTime } from './stage.js';
 export const KEYS = ['anna', 'ben', 'carla', 'dan', 'lena'];
 
 /** Each report fails the test, unless its code is among `allowed`. */
-export function newNetwork(...allowed: (string | undefined)[]) {
+export function newNetwork(...allowed: string[]) {
   const time = new Time();
   const clock = followTime(time);
   const reports: ClusterReport[] = [];

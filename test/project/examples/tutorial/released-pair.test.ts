@@ -45,7 +45,7 @@ beforeAll(async () => {
 }, 300_000);
 
 /** Two clusters on the tutorial of 0.12.0, which have exchanged messages and split a segment. */
-async function newPair(...allowed: (string | undefined)[]) {
+async function newPair(...allowed: string[]) {
   const { time, hostOf, peers, receivers, finish } = newNetwork(...allowed);
   const stores = { east: memoryStore(), west: memoryStore() };
   const programs = new Map<Name, Program>();
@@ -142,8 +142,7 @@ async function newPair(...allowed: (string | undefined)[]) {
 }
 
 it("a copy of the tutorial of 0.12.0 changes over, today's tutorial replaces its peer, and copies flow after each step", async () => {
-  // The reports of the old controller have no code.
-  const pair = await newPair('callFailed', undefined);
+  const pair = await newPair('callFailed');
   for (const name of NAMES) pair.serveReceiver(name);
   await pair.changeOver('west');
   await pair.split('east', 1);
@@ -159,7 +158,7 @@ it("a copy of the tutorial of 0.12.0 changes over, today's tutorial replaces its
 });
 
 it("today's tutorial replaces that of 0.12.0 on one cluster at a time, the copies wait in between, and each arrives once", async () => {
-  const pair = await newPair('callFailed', 'unreachable', undefined);
+  const pair = await newPair('callFailed', 'unreachable');
   await pair.startNewTutorial('east');
   await pair.split('east', 1);
   await pair.split('west', 2);
