@@ -3,7 +3,7 @@ import { hasReached, later } from '../../entry/index.js';
 import { formatRange } from '../../ring/index.js';
 import { batchOf, type Claim, cursorAt, type InheritedClaim, justBefore, textOf } from './evidence.js';
 import { harmOf, intactUpTo, rewind } from './losses.js';
-import { readBatches } from './reads.js';
+import { type ReadResult, readBatches } from './reads.js';
 import { pauseBeforeHealing, type RepeatedLosses, withLoss } from './repeated-losses.js';
 import type { Run } from './run.js';
 import type { Shared } from './shared.js';
@@ -57,9 +57,15 @@ export class Healer<Data, Message> {
     return comparison;
   }
 
-  async heal(run: Run, view: View, lost: readonly Claim[]): Promise<void> {
-    await healOwnCopies(this.shared, this.source, run, { view, lost });
-    if (!run.isOver) this.#repeated = this.#withLossIn(view, lost);
+  /** Returns false, and changes nothing, if a second loop has healed the segment. The view can be older than that healing. */
+  async heal(run: Run, { view, heals }: Comparison, lost: readonly Claim[]): Promise<boolean> {
+    const { shared, source } = this;
+    const start = await readBatches(shared, run, { segment: source.segment, after: undefined, maxBatches: 1 });
+    await source.refreshProgress(run);
+    if (run.isOver || source.progress.current.heals > heals) return false;
+    healOwnCopies(source, run, { view, lost, start });
+    this.#repeated = this.#withLossIn(view, lost);
+    return true;
   }
 
   /** After a repeated loss, looks at the destination until it shows the new copies. That tells real failovers from a fault. */
@@ -88,17 +94,14 @@ export class Healer<Data, Message> {
   }
 }
 
-/** Moves the cursor back to what the destination still has. */
-async function healOwnCopies<Data, Message>(
-  shared: Shared<Data, Message>,
+/** Moves the cursor back to what the destination still has. `start` is a read of the oldest batch. */
+function healOwnCopies<Data, Message>(
   source: SourceSegment<Data, Message>,
   run: Run,
-  { view, lost }: { readonly view: View; readonly lost: readonly Claim[] },
-): Promise<void> {
+  { view, lost, start }: { readonly view: View; readonly lost: readonly Claim[]; readonly start: ReadResult<Data> },
+): void {
   const { segment, producer, pauses, deletions } = source;
-  const { batches, retention } = await readBatches(shared, run, { segment, after: undefined, maxBatches: 1 });
-  await source.refreshProgress(run);
-  if (run.isOver) return;
+  const { batches, retention } = start;
   const before = source.progress.current;
   const shown = view.evidenceOf(producer, segment.range);
   const { progress, kept, lastLost } = rewind(before, lost, shown);
@@ -108,7 +111,10 @@ async function healOwnCopies<Data, Message>(
   source.progress.update(progress);
 
   // If the host names its deletions, the next read reports them exactly.
-  if (retention !== undefined) return deletions.judgeAgainAfter(intactUpTo(before, lost, shown, pauses));
+  if (retention !== undefined) {
+    deletions.judgeAgainAfter(intactUpTo(before, lost, shown, pauses));
+    return;
+  }
 
   const oldest = batches[0]?.position;
   const deletedUpTo = oldest === undefined ? later(before.cursor, lastLost) : justBefore(oldest);

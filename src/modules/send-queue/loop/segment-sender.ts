@@ -266,7 +266,9 @@ export class SegmentSender<Data, Message extends MessageHashes> {
     });
     if (parents.length > 0) return family.reopen(parents);
     if (losses.inherited.length > 0) giveUpAncestors(source, run, { view, lost: losses.inherited });
-    if (losses.own.length > 0) await this.#healer.heal(run, view, losses.own);
+    const isCurrent = losses.own.length === 0 || (await this.#healer.heal(run, comparison, losses.own));
+    if (run.isOver) return;
+    if (!isCurrent) return family.reopen([this]);
     await giveUpPrunedParents(source, run, { view, takePruned: () => family.takePrunedAncestors(this) });
     if (run.isOver) return;
 

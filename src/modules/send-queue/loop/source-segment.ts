@@ -21,6 +21,8 @@ import { askForView, type View } from './view.js';
 export interface Comparison {
   readonly view: View;
   readonly losses: Losses | undefined;
+  /** The healings that were known before the request. */
+  readonly heals: number;
 }
 
 export class SourceSegment<Data, Message> {
@@ -66,7 +68,7 @@ export class SourceSegment<Data, Message> {
   async compareOnce(): Promise<Comparison> {
     const progress = this.progress.current;
     const view = await askForView(this.shared, this.sourcesOf(progress));
-    return { view, losses: this.lossesIn(view, progress) };
+    return { view, losses: this.lossesIn(view, progress), heals: progress.heals };
   }
 
   /** Retries until the destination answers. */

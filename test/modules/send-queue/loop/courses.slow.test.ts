@@ -2,8 +2,8 @@
  * The judge excuses no known fault. These are possible here:
  * - A source fails over to a clock that is behind, a request with a lost batch arrives after the restart of its loop, and a later copy
  *   follows before the next check. `restores.test.ts` shows it.
- * - With a plain list and no lag, a second loop that has not seen the last batch overwrites the cursor after the host has deleted that
- *   batch. The first loop then sees what a failover would cause, and reports `sourceRestored`.
+ * - Without a lag, a second loop overwrites the record that a segment is drained, the host prunes that segment, and both loops end
+ *   within a second. The next loop reports that messages can be missing. Seed 201648 of the first kind shows it.
  * - A source fails over to a clock that is behind, and a new batch gets the very position of the last lost one.
  *   If it also has the same size and stamp, or the loop is new, nothing reports it.
  */

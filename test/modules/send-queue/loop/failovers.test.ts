@@ -176,6 +176,27 @@ describe('a restored destination', () => {
     expect([west.values('dan'), stage.reports]).toEqual([numbers(4), []]);
   });
 
+  it('is not healed again by a slow loop whose view is older than the healing of a second loop', async () => {
+    const stage = newStage();
+    stage.start(DEFAULT_LAG);
+    await stage.copy('0');
+    const restore = stage.west.backUp();
+    await stage.copy('1');
+    restore();
+    stage.faults.read = async (...input) => {
+      const isOfHealing = input[1] === undefined;
+      if (isOfHealing) {
+        stage.faults = {};
+        stage.start(DEFAULT_LAG);
+        await stage.time.wait(20_000);
+      }
+      return stage.real.read(...input);
+    };
+    await stage.pass(40_000);
+    expect(stage.west.values()).toEqual(numbers(2));
+    expect([stage.codes(), stage.east.rows.progress.get('0 west')]).toMatchObject([['restored'], { heals: 1 }]);
+  });
+
   it('gets the batch that one of its segments has refused, although the other segment is healed from a later position', async () => {
     const stage = newStage([], HALVES);
     stage.faults.store = async (request) => {
