@@ -171,3 +171,24 @@ describe('a send queue whose destination has lost confirmed copies', () => {
     fc.assert(property, { numRuns: 1_000 });
   });
 });
+
+describe('a segment that no longer shows a confirmed copy in its watermark', () => {
+  it.each([
+    ['all its keys', ALL, '0:1', undefined],
+    ['half of its keys', HALVES[0], '0:1', 1n],
+    ['all its keys, but only an earlier copy', ALL, '0:0', 1n],
+  ])('with a floor for %s', (_, range, watermark, previous) => {
+    const queue = newQueue();
+    const add = (n: number) => queue.add({ position: { ledgerId: 0n, entryId: BigInt(n) }, data: n });
+    const segment = { segmentId: 0, range: ALL, entryBucketSplits: [] };
+    add(0);
+    add(1);
+    queue.start([{ ...segment, snapshot: { producers: {} } }]);
+    for (const copy of queue.take()) queue.settle(copy, 'stored');
+
+    const floors = { [queue.producer]: [{ range, watermark }] };
+    queue.start([{ ...segment, snapshot: { producers: {}, floors } }]);
+    add(2);
+    expect(queue.take().map(({ offer }) => offer.previous?.entryId)).toEqual([previous]);
+  });
+});

@@ -37,7 +37,12 @@ export function provesRestore(missing: MissingBatch): boolean {
   return isAfter(position, stored.cursor) && (hasEarlier || hasFallen(stored, saved) || hasNoBatch(stored));
 }
 
-/** A batch never changes. So other traits at the same position prove that a new batch has replaced it. */
-export function traitsOf({ isCopy, bytes, stamp }: ReadBatch<unknown>): string {
-  return `${isCopy} ${bytes} ${stamp?.min} ${stamp?.max}`;
+/** What the loop can compare of two batches without opening them. */
+export type Traits = Pick<ReadBatch<unknown>, 'bytes' | 'stamp'>;
+
+/** A host need not return a stamp with each read. */
+export function differ(a: Traits, b: Traits): boolean {
+  if (a.bytes !== b.bytes) return true;
+  if (a.stamp === undefined || b.stamp === undefined) return false;
+  return a.stamp.min !== b.stamp.min || a.stamp.max !== b.stamp.max;
 }

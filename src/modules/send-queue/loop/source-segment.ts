@@ -103,8 +103,8 @@ export class SourceSegment<Data, Message> {
   }
 
   async #inspectFall(): Promise<void> {
-    // Once the cursor is stored again, a batch that a restore has removed looks like one that the host was allowed to delete.
-    await this.watch.untilSearched();
+    // Without a lag, the stored cursor releases its batches. One that a restore has removed would then look deleted.
+    if (this.shared.settings.maxReplicaLagMs === 0) await this.watch.untilSearched();
     // If the segment is pruned, or a restore has undone its seal, the layout ends the keeper before it writes outdated progress.
     await this.progress.run.follow(this.shared.layout.fresh());
   }
