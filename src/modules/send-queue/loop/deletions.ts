@@ -41,6 +41,8 @@ interface Copied {
   readonly all: SourcePosition | undefined;
   /** It has no batch after this position. */
   readonly some: SourcePosition | undefined;
+  /** True if these facts were found for an earlier gap. A second loop can have sent more since. */
+  readonly isOld?: true;
 }
 
 export class Deletions<Data, Message> {
@@ -104,7 +106,8 @@ export class Deletions<Data, Message> {
       return read.reopen();
     }
     if (isAfter(upTo, copied.all)) {
-      const problem = isAfter(upTo, copied.some)
+      const isProven = isAfter(upTo, copied.some) && copied.isOld !== true;
+      const problem = isProven
         ? 'before the destination had them all. Some messages are missing'
         : 'and the destination is not known to have them all. Some messages can be missing';
       this.#storeLoss(later(known, copied.all), upTo);
@@ -173,7 +176,7 @@ export class Deletions<Data, Message> {
       copied = await this.#ask(run);
     }
     run.failure = undefined;
-    if (isLoss(copied)) this.#lastLoss = { copied, atMs: run.nowMs };
+    if (isLoss(copied)) this.#lastLoss = { copied: { ...copied, isOld: true }, atMs: run.nowMs };
     return copied;
   }
 

@@ -5,6 +5,7 @@ import { Changes } from '../../tasks/index.js';
 import {
   formatProgress,
   hasFallen,
+  hasNoBatch,
   hasSameInheritance,
   lastSeenIn,
   NO_PROGRESS,
@@ -45,7 +46,7 @@ export class ProgressKeeper<Data> {
   }
 
   /**
-   * Progress that was still in the store a second after its save, or was then saved again. A second loop reads before it writes, but
+   * Progress that was still in the store a second after its save. A second loop reads before it writes, but
    * a write that is under way can replace a newer one.
    */
   get kept(): Progress {
@@ -84,9 +85,12 @@ export class ProgressKeeper<Data> {
     const { run } = this;
     for (;;) {
       await this.#changes.until(() => this.#isDue());
-      const rested = run.nowMs >= this.#restsUntilMs ? this.#saved : this.#kept;
-      this.#saved = await this.#save();
-      this.#kept = rested;
+      const hasRested = run.nowMs >= this.#restsUntilMs;
+      const { progress, stored } = await this.#save();
+      // A store that keeps no progress at all must not hold up the release for ever.
+      const isReplaced = hasFallen(stored, this.#saved) && !hasNoBatch(stored);
+      if (hasRested && !isReplaced) this.#kept = this.#saved;
+      this.#saved = progress;
       run.failure = undefined;
       this.loop.owner?.onChange();
       this.#restsUntilMs = run.nowMs + SAVE_EVERY_MS;
@@ -94,8 +98,8 @@ export class ProgressKeeper<Data> {
     }
   }
 
-  /** Each attempt reads the store first, because a second loop can have written meanwhile. */
-  async #save(): Promise<Progress> {
+  /** Each attempt reads the store first, because a second loop can have written meanwhile. `stored` is from before the write. */
+  async #save(): Promise<{ readonly progress: Progress; readonly stored: Progress }> {
     const { run, owner } = this;
     const { source } = this.loop;
     for (let failures = 1; ; failures++) {
@@ -103,10 +107,10 @@ export class ProgressKeeper<Data> {
       const progress = this.#current;
       const isStored =
         progress === this.#saved && !hasFallen(stored, progress) && withStored(stored, progress) === stored;
-      if (isStored || isAhead(stored, progress)) return progress;
+      if (isStored || isAhead(stored, progress)) return { progress, stored };
       const json = formatProgress(owner.producer, progress);
       const outcome = await run.call('saveProgress', () => source.saveProgress(owner.segment, json));
-      if ('value' in outcome) return progress;
+      if ('value' in outcome) return { progress, stored };
       run.report('callFailed', 'saveProgress has failed', outcome);
       await run.backOff(failures);
     }

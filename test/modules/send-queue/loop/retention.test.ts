@@ -240,6 +240,24 @@ describe('a deletion before the copy', () => {
     expect(reportedValues(stage)).toContain('lost');
   });
 
+  it('is reported as a doubt if it follows another gap at once, because a second loop can have sent it', async () => {
+    const stage = stageOf(true);
+    for (const value of numbers(20)) stage.east.produce(['anna'], value);
+    // Before each of the first two reads of the reader, retention deletes the batch that is next.
+    let gaps = 0;
+    stage.faults.read = (segment, after, most) => {
+      if (most > 1 && gaps++ < 2) {
+        const next = stage.east.log(0).find(({ position }) => !isUpTo(position, after));
+        stage.east.delete(0, ({ position }) => isUpTo(position, next?.position));
+      }
+      return stage.east.readRetained(segment, after, most);
+    };
+    stage.start();
+    await stage.pass(5_000);
+    const verdicts = told(stage).map(({ message }) => /Some messages (are|can be) missing/.exec(message)?.[1]);
+    expect(verdicts).toEqual(['are', 'can be']);
+  });
+
   it('is reported exactly if a restore of the destination makes it one', async () => {
     const stage = stageOf(true);
     stage.start();
@@ -461,6 +479,21 @@ describe('a deletion after the copy', () => {
     stage.start(DEFAULT_LAG);
     await stage.copy('1');
     expect([stage.west.values(), stage.reports]).toEqual([numbers(2), []]);
+  });
+
+  it('is not allowed while a second loop keeps replacing the stored cursor', async () => {
+    const stage = stageOf(false);
+    const loop = stage.start();
+    await stage.copy('0');
+    await stage.pass(2_000);
+    const old = stage.east.rows.progress.get('0 west') as StoredProgress;
+    stage.faults.saveProgress = (segment) => stage.real.saveProgress(segment, old);
+    await stage.copy('1');
+    await stage.pass(5_000);
+    expect(loop.deletableUpTo(0)).toEqual(positionOf(stage, '0'));
+    stage.faults = {};
+    await stage.pass(5_000);
+    expect(loop.deletableUpTo(0)).toEqual(positionOf(stage, '1'));
   });
 
   it('keeps the cursor that a second loop has stored while the first was looking for a restore', async () => {
