@@ -19,6 +19,12 @@ export interface Delivery extends BatchId {
   readonly messages: readonly Message[];
 }
 
+/** How many batches a segment has had, and how many of them the consumer has acknowledged. */
+interface BatchCounts {
+  readonly length: number;
+  readonly acknowledged: number;
+}
+
 /** Does nothing if the topic exists, because a peer may have created it already. */
 export async function createTopic(cluster: Cluster, name: string): Promise<void> {
   await createTopicIn(clusterStoreOf(cluster), name);
@@ -45,8 +51,8 @@ export function consume(cluster: Cluster, name: string): Promise<Delivery[]> {
     const { generation } = await topic.facts();
     const deliveries: Delivery[] = [];
     for (const segmentId of (await topic.layout()).segments.keys()) {
-      const { length } = await topic.segment(segmentId);
-      for (let index = await countAcknowledged(topic, segmentId); index < length; index++) {
+      const { acknowledged, length } = await countBatches(topic, segmentId);
+      for (let index = acknowledged; index < length; index++) {
         const { batch } = await topic.batch(segmentId, index);
         deliveries.push({ generation, segmentId, index, messages: decodeBatch(batch) });
       }
@@ -62,15 +68,16 @@ export function acknowledge(cluster: Cluster, name: string, batches: readonly Ba
     for (const { generation, segmentId, index } of batches) {
       // The topic or the segment of a batch can have been deleted since its delivery.
       if (generation !== facts.generation || !facts.layout?.segments.has(segmentId)) continue;
-      const { length } = await topic.segment(segmentId);
-      const isUnacknowledged = (await countAcknowledged(topic, segmentId)) <= index && index < length;
+      const { acknowledged, length } = await countBatches(topic, segmentId);
+      const isUnacknowledged = acknowledged <= index && index < length;
       if (isUnacknowledged) await topic.write(`segment/${segmentId}/cursor/consumer`, index + 1);
     }
   });
 }
 
 /** A deleted batch counts as acknowledged. */
-export async function countAcknowledged(topic: TopicWriter, segmentId: number): Promise<number> {
-  const cursor = (await topic.read<number>(`segment/${segmentId}/cursor/consumer`)) ?? 0;
-  return Math.max(cursor, await topic.firstIndex(segmentId));
+export async function countBatches(topic: TopicWriter, segmentId: number): Promise<BatchCounts> {
+  const { length, deleted } = await topic.segment(segmentId);
+  const cursor = Number((await topic.get(`segment/${segmentId}/cursor/consumer`)) ?? 0);
+  return { length, acknowledged: Math.max(cursor, deleted?.count ?? 0) };
 }

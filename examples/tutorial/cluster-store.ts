@@ -9,7 +9,7 @@ import type {
 } from 'isthmus/replication';
 import type { Cluster } from './cluster.js';
 import { type Batch, format } from './message.js';
-import { newLayout, type TopicWriter } from './topic.js';
+import { deletedUpTo, newLayout, type TopicWriter } from './topic.js';
 
 /** Keeps the records of isthmus apart from the broker's own rows of a topic. */
 const RECORD = 'record/';
@@ -63,8 +63,9 @@ async function read(
   after: SourcePosition | undefined,
   limit: ReadLimit,
 ): Promise<SegmentRead<Batch>> {
-  const start = await topic.indexAfter(segmentId, after);
-  const end = Math.min(start + limit.maxBatches, (await topic.segment(segmentId)).length);
+  const segment = await topic.segment(segmentId);
+  const start = await topic.indexAfter(segmentId, segment, after);
+  const end = Math.min(start + limit.maxBatches, segment.length);
   const batches: StoredBatch<Batch>[] = [];
   let bytes = 0;
   for (let index = start; index < end; index++) {
@@ -74,5 +75,5 @@ async function read(
     batches.push({ position, data: batch, stamp: batch.stamp, isCopy: origin !== topic.cluster });
   }
   // With `deletedUpTo`, isthmus can name each batch that was deleted before a peer had it.
-  return { batches, deletedUpTo: await topic.deletedUpTo(segmentId) };
+  return { batches, deletedUpTo: deletedUpTo(segment) };
 }

@@ -1,6 +1,6 @@
 /** Deletes the sealed segments and the old batches that neither the consumer nor a peer needs any more. */
 import { comparePositions } from 'isthmus/replication';
-import { countAcknowledged } from './clients.js';
+import { countBatches } from './clients.js';
 import type { Cluster } from './cluster.js';
 import type { Replication } from './replicate.js';
 
@@ -11,8 +11,8 @@ const MAX_BATCHES = 1_000;
 export async function pruneSegments(cluster: Cluster, replication: Replication, name: string): Promise<void> {
   await replication.pruneSegments(name, ({ segmentId }) =>
     cluster.transaction(name, async (topic) => {
-      const { length } = await topic.segment(segmentId);
-      return (await countAcknowledged(topic, segmentId)) === length;
+      const { acknowledged, length } = await countBatches(topic, segmentId);
+      return acknowledged === length;
     }),
   );
 }
@@ -33,7 +33,8 @@ export function deleteOldBatches(
 
       // 2. The consumer must have acknowledged a batch.
       const first = await topic.firstIndex(segmentId);
-      const limit = Math.min(await countAcknowledged(topic, segmentId), first + MAX_BATCHES);
+      const { acknowledged } = await countBatches(topic, segmentId);
+      const limit = Math.min(acknowledged, first + MAX_BATCHES);
 
       // 3. The batch must be old. The ledger id of a position is the time of its write.
       let end = first;

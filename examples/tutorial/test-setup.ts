@@ -6,7 +6,7 @@ import {
   type OpenBroker,
   openClusterBroker,
 } from 'isthmus/testing';
-import { acknowledge, consume, countAcknowledged, createTopic, deleteTopic, produce } from './clients.js';
+import { acknowledge, consume, countBatches, createTopic, deleteTopic, produce } from './clients.js';
 import { type Cluster, openCluster } from './cluster.js';
 import { clusterStoreOf } from './cluster-store.js';
 import type { Batch } from './message.js';
@@ -42,7 +42,7 @@ function open(cluster: Cluster, process: BrokerProcess<Requests>): Promise<OpenB
     produce: (topic, messages) => produce(cluster, topic, messages),
     async consume(topic) {
       const deliveries = await consume(cluster, topic);
-      await acknowledge(cluster, topic, deliveries);
+      if (deliveries.length > 0) await acknowledge(cluster, topic, deliveries);
       return deliveries;
     },
     async prune(topic) {
@@ -57,7 +57,8 @@ function open(cluster: Cluster, process: BrokerProcess<Requests>): Promise<OpenB
 function deleteConsumed(cluster: Cluster, name: string): Promise<void> {
   return cluster.transaction(name, async (topic) => {
     for (const segmentId of (await topic.layout()).segments.keys()) {
-      await topic.deleteBefore(segmentId, await countAcknowledged(topic, segmentId));
+      const { acknowledged } = await countBatches(topic, segmentId);
+      await topic.deleteBefore(segmentId, acknowledged);
     }
   });
 }
@@ -84,7 +85,8 @@ function withSteps(store: Store, step: () => Promise<void> | undefined): Store {
             put: (key, text) => statement(() => rows.put(key, text)),
             remove: (key) => statement(() => rows.remove(key)),
           });
-          await step();
+          const delay = step();
+          if (delay !== undefined) await delay;
           return result;
         }),
       ),

@@ -6,6 +6,7 @@ import { acknowledge, consume, createTopic, deleteTopic, produce } from '../../.
 import { clusterStoreOf } from '../../../../examples/tutorial/cluster-store.js';
 import { deleteOldBatches } from '../../../../examples/tutorial/retention.js';
 import { messagesFor } from '../../../../examples/tutorial/steps/helpers.js';
+import { deletedUpTo } from '../../../../examples/tutorial/topic.js';
 import { inMemory, newNetwork, produceRound, roundsOn, upTo } from './network.js';
 import { restore } from './stage.js';
 
@@ -153,7 +154,7 @@ describe('retention', () => {
     await east.transaction('orders', (topic) => topic.append(0, own.batch, 'west'));
     const copy = await orders.batch(0, 1);
     for (const end of [1, 2]) await east.transaction('orders', (topic) => topic.deleteBefore(0, end));
-    expect(await orders.deletedUpTo(0)).toEqual(own.position);
+    expect(deletedUpTo(await orders.segment(0))).toEqual(own.position);
 
     clock.offsetMs -= 5_000;
     await produceRound(east, 'orders', 1);
