@@ -1,97 +1,37 @@
 /** The random histories of `testBroker`. Most bugs show only after several steps, which chance alone rarely puts together. */
 import { seededRandom } from '../lossy-network.js';
-import { type Chance, either, listOf, oneOf, someOf, upTo } from './chance.js';
+import { type Chance, either, listOf, oneOf } from './chance.js';
 import {
-  type Action,
-  CLUSTERS,
-  type ClusterName,
-  FURTHER_TOPICS,
-  type History,
-  type Hook,
-  KEYS,
-  othersOf,
-  type Pause,
-  type PlainAction,
-  type Step,
-  type Target,
-} from './history.js';
-import { LINK_FAULTS, type LinkFault } from './link.js';
-
-const request = upTo(840);
-
-function plain(...types: PlainAction['type'][]): Chance<Action> {
-  return (random) => ({ type: oneOf(...types)(random) });
-}
-
-function writing(keys: Chance<readonly string[]>, times: Chance<number>): Chance<Action> {
-  return (random) => ({ type: 'write', keys: keys(random), times: times(random) });
-}
-const writeOne = writing(listOf(oneOf(...KEYS), 1, 1), oneOf(1));
-const write = writing(listOf(oneOf(...KEYS), 1, 5), oneOf(1, 1, 2, 3));
-const writeAll = writing(oneOf(KEYS), oneOf(1, 1, 2));
-/** More batches than one read or one request usually has. */
-const writeMany = writing(oneOf(['anna'], ['anna', 'dan']), oneOf(20, 70, 300));
-
-function reshaping(boundaries: Chance<readonly number[]>, buckets: Chance<number>): Chance<Action> {
-  return (random) => ({ type: 'reshape', form: { boundaries: boundaries(random), buckets: buckets(random) } });
-}
-const reshape = reshaping(someOf([0x4000, 0x8000, 0xc000]), oneOf(1, 1, 2, 4));
-const reshapeTo = (...boundaries: number[]) => reshaping(oneOf(boundaries), oneOf(1));
-
-function strike(...faults: LinkFault[]): Chance<Action> {
-  const [fault, lateness] = [oneOf(...faults), oneOf(2, 3, 12)];
-  return (random) => ({ type: 'strike', fault: fault(random), request: request(random), lateness: lateness(random) });
-}
-
-function unreliable(type: 'unreliableLink' | 'unreliableStore'): Chance<Action> {
-  return (random) => ({ type, seed: upTo(2 ** 31)(random) });
-}
-
-function failInTurn(target: Chance<Exclude<Target, 'loops'>>): Chance<Action> {
-  return (random) => ({ type: 'failInTurn', target: target(random) });
-}
-
-/** A call has a few statements in one broker, and dozens in another. Most often, its first read is outside a lock. */
-function trap(type: 'hold' | 'crashWithin', target: Chance<Target>): Chance<Action> {
-  const statements = either(oneOf(1), upTo(4), upTo(8), upTo(24));
-  return (random) => ({ type, target: target(random), statements: statements(random) });
-}
-
-/** The steps of the source concern its requests to the destination, and the other way round. */
-type Role = 'source' | 'destination' | 'third';
-type Part = readonly [on: Role, action: Chance<Action>, pause?: Chance<Pause>];
-type Roles = Readonly<Record<Role, ClusterName>>;
-
-const atOnce = oneOf<Pause>('none');
-const soon = oneOf<Pause>('none', 'short');
-const anyTime = oneOf<Pause>('none', 'short', 'usual', 'usual', 'long');
-const long = oneOf<Pause>('long');
-
-const anyRoles: Chance<Roles> = (random) => {
-  const source = oneOf(...CLUSTERS)(random);
-  const [destination = source, third = source] = random() < 0.5 ? othersOf(source) : othersOf(source).reverse();
-  return { source, destination, third };
-};
-
-/** Steps that follow each other, with new roles for the clusters. */
-function stepsOf(parts: readonly Part[], random: () => number): Step[] {
-  const roles = anyRoles(random);
-  return parts.map(([on, action, pause]) => {
-    const peer = on === 'destination' ? roles.source : roles.destination;
-    return { ...action(random), cluster: roles[on], peer, pause: pause?.(random) ?? 'usual' };
-  });
-}
+  anyTime,
+  atOnce,
+  calm,
+  failInTurn,
+  long,
+  type Part,
+  perhaps,
+  plain,
+  type Role,
+  request,
+  reshape,
+  reshapeTo,
+  soon,
+  stepsOf,
+  strike,
+  trap,
+  unreliable,
+  write,
+  writeAll,
+  writeMany,
+  writing,
+} from './course-parts.js';
+import { factCourses } from './fact-courses.js';
+import { type Action, type History, type Hook, KEYS } from './history.js';
+import { LINK_FAULTS } from './link.js';
+import { topicCourses } from './topic-courses.js';
 
 function course(weight: number, ...parts: readonly Part[]): (readonly Part[])[] {
   return Array.from({ length: weight }, () => parts);
 }
-
-function perhaps(part: Part, random: () => number): Part[] {
-  return someOf([part])(random);
-}
-
-/** A course begins without a backlog or a retry, so that its fault strikes the intended request. */
-const calm: Part = ['source', plain('catchUp'), atOnce];
 
 function pruning(on: Role): Part[] {
   return [
@@ -265,129 +205,6 @@ const RACES = [
   course(2, calm, ['source', trap('hold', oneOf('loops')), atOnce], ['source', writeAll, atOnce], ['source', reshape]),
 ];
 
-/** A write waits for its lock, while that of another producer is stored and read. */
-const OVERTAKEN_WRITE: readonly Part[] = [
-  calm,
-  ['source', (random) => ({ type: 'hold', target: 'produce', statements: oneOf(0, 0, 1, 1, 2, 3)(random) }), atOnce],
-  ['source', writing(oneOf(KEYS), oneOf(1)), atOnce],
-  ['source', oneOf({ type: 'secondWrite', keys: KEYS, times: 1 })],
-];
-
-/** Retention deletes batches that a destination lacks. If it is a single batch, no report on another one can cover its loss. */
-const earlyDeletion: Chance<Part[]> = (random) => {
-  const failure = either(
-    failInTurn(oneOf('expire')),
-    failInTurn(oneOf('expire')),
-    trap('crashWithin', oneOf('expire')),
-  );
-  return [
-    calm,
-    ['source', plain('cut'), atOnce],
-    ['source', either(writeOne, writeOne, writeOne, writeAll, writeMany), anyTime],
-    ...perhaps(['source', reshape, soon], random),
-    ['source', plain('consume'), atOnce],
-    ...perhaps(['source', failure, atOnce], random),
-    ['source', plain('expire'), soon],
-    ...perhaps(['source', writeAll, soon], random),
-    // A restart takes the deleted batches out of the sender's memory.
-    ...oneOf<Part[]>([], [['source', plain('crash')]], [['source', plain('crash')]])(random),
-  ];
-};
-
-/** A batch comes and goes between two statements of a read, which then finds the next batch. */
-function deletionWithinRead(statements: number): Part[] {
-  return [
-    calm,
-    ['source', oneOf({ type: 'hold', target: 'loops', statements }), atOnce],
-    ['source', writing(oneOf(KEYS), oneOf(1))],
-    ['source', plain('consume'), atOnce],
-    ['source', plain('expire'), atOnce],
-    ['source', writing(oneOf(KEYS), oneOf(1)), atOnce],
-  ];
-}
-
-/** The statements of all loops are counted together, so one try rarely strikes a read at the right place. */
-const deletionsWithinReads: Chance<Part[]> = (random) => [
-  ['source', reshapeTo(), atOnce],
-  ...listOf(upTo(8), 3, 3)(random).flatMap(deletionWithinRead),
-];
-
-/** The replica lacks the last batch of a segment when the primary shows its seal. */
-const LAGGING_REPLICA: readonly Part[] = [
-  calm,
-  ['source', plain('pauseReplica'), atOnce],
-  ['source', writeAll, soon],
-  ['source', reshape, oneOf('usual', 'long')],
-  ['source', writeAll, anyTime],
-];
-
-/** Each of these entries is in every second history, if the setup has its hook. */
-const FACTS: readonly (readonly [Hook, Chance<readonly Part[]>])[] = [
-  ['intercept', oneOf(OVERTAKEN_WRITE)],
-  ['intercept', oneOf(OVERTAKEN_WRITE)],
-  ['expire', earlyDeletion],
-  ['expire', earlyDeletion],
-  ['expire', deletionsWithinReads],
-  ['pauseReplica', oneOf(LAGGING_REPLICA)],
-];
-
-function writeIn(topic: string): Chance<Action> {
-  return (random) => ({ type: 'writeTopic', topic, keys: listOf(oneOf(...KEYS), 1, 3)(random) });
-}
-
-/** One request carries several topics, whose segments and producers have the same ids. Some of the topics are new. */
-const severalTopics: Chance<Part[]> = (random) => [
-  ...perhaps(['source', strike(...LINK_FAULTS), atOnce], random),
-  ...FURTHER_TOPICS.map((topic): Part => ['source', writeIn(topic), atOnce]),
-  ['source', write, anyTime],
-  ['destination', writeIn(oneOf(...FURTHER_TOPICS)(random)), soon],
-  ...perhaps(['source', plain('crash'), soon], random),
-];
-
-/** Retention deletes the batches of a further topic before their copy. */
-const earlyDeletionInTopic: Chance<Part[]> = (random) => [
-  calm,
-  ['source', plain('cut'), atOnce],
-  ['source', writeIn(oneOf(...FURTHER_TOPICS)(random)), soon],
-  ['source', plain('consume'), atOnce],
-  ['source', plain('expire'), atOnce],
-  ['source', plain('crash')],
-];
-
-/** The clusters delete a topic one after the other. Copies of the old topic and of the new topic are on their way meanwhile. */
-const topicDeletion: Chance<Part[]> = (random) => {
-  const topic = oneOf(...FURTHER_TOPICS)(random);
-  const deletion = oneOf<Action>({ type: 'deleteTopic', topic });
-  return [
-    calm,
-    ...FURTHER_TOPICS.map((name): Part => ['destination', writeIn(name), atOnce]),
-    ['source', writeIn(topic)],
-    ['source', strike('delayRequest', 'timeOut', 'loseResponse'), atOnce],
-    ['source', writeIn(topic), soon],
-    ['destination', deletion, anyTime],
-    ['destination', writeIn(topic), soon],
-    ['source', either(writeIn(topic), plain('crash')), anyTime],
-    ...perhaps(['third', deletion, soon], random),
-    ['source', deletion, soon],
-    ['source', writeIn(topic), soon],
-  ];
-};
-
-/** A request with several topics names each failure in its response. */
-const failureInResponse: Chance<Part[]> = (random) => [
-  calm,
-  ['destination', oneOf({ type: 'replayInTurn', request: request(random) }), atOnce],
-  ['source', writeIn(oneOf(...FURTHER_TOPICS)(random))],
-];
-
-function topicCourses(lacking: readonly Hook[], random: () => number): Part[][] {
-  if (lacking.includes('topics')) return [];
-  const deletions = lacking.includes('deleteTopic') ? [] : listOf(topicDeletion, 0, 2)(random);
-  const retention = lacking.includes('expire') ? [] : someOf([earlyDeletionInTopic(random)])(random);
-  const failures = lacking.includes('intercept') ? [] : [failureInResponse(random)];
-  return [severalTopics(random), ...failures, ...deletions, ...retention];
-}
-
 /** Here, the cluster that goes back has the role `destination`. */
 const AROUND_RESTORE: readonly Part[] = [
   ['source', write, anyTime],
@@ -464,7 +281,7 @@ export function historyOf(seed: number, lacking: readonly Hook[]): History {
   const hasSecond = !lacking.includes('backUp') && random() < SECOND_RESTORES;
   // The second one can strike any cluster, even before the first one is healed. So no cluster may prune.
   const secondRestore = stepsOfAll(hasSecond ? [restore(plain('consume', 'crash'), random)] : []);
-  const facts = someOf(FACTS.filter(([hook]) => !lacking.includes(hook)))(random).map(([, parts]) => parts(random));
+  const facts = factCourses(lacking, random);
   const [ofFacts, ofTopics] = [stepsOfAll(facts), stepsOfAll(topicCourses(lacking, random))];
   return { steps: [...beginning, ...ofFacts, ...ofTopics, ...end, ...secondRestore] };
 }
