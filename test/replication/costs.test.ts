@@ -7,6 +7,22 @@ describe('the costs of a cluster', () => {
     await idleTopicsAndFailover(100);
   });
 
+  it('the reads of open loops count against the budget of the polls', async () => {
+    const { east, pass } = newStage(['east', 'west', 'north']);
+    const names = topicsOn(east, 3);
+    east.start();
+    await pass(10_000);
+    for (const name of names) east.produce(name, 'a');
+    // The loops have stored their progress by then, and stay open for three seconds.
+    await pass(1_500);
+    const polls = () => (east.store.calls.get('facts') ?? 0) + (east.store.calls.get('read') ?? 0);
+    const before = polls();
+    await pass(1_000);
+    expect(polls() - before).toBeGreaterThan(0);
+    // The budget is 70 calls in a second. The rest is for the loops' own checks.
+    expect(polls() - before).toBeLessThanOrEqual(90);
+  });
+
   it('a peer that is down costs few requests and reports and no memory, and does not delay the other peer', async () => {
     await busyTopicsAndOutage(20, 1, 2);
   });

@@ -81,10 +81,18 @@ export class Poller<Data, Message extends MessageHashes> {
   }
 
   #spendOn(name: string): void {
-    const topic = this.catalog.get(name);
-    const segments = topic === undefined ? 0 : layoutOf({ ...topic.id, layout: topic.layout }).active.length;
-    this.#calls -= 1 + segments;
+    this.#calls -= this.#callsFor(name);
     this.pollNow(name);
+  }
+
+  /** The pairs without a loop share their reads. Each open loop reads the layout and the segments by itself. */
+  #callsFor(name: string): number {
+    const topic = this.catalog.get(name);
+    if (topic === undefined) return 1;
+    const segments = layoutOf({ ...topic.id, layout: topic.layout }).active.length;
+    const loops = topic.pairs.filter((pair) => pair.isOpen).length;
+    const sharedReads = loops > 0 && loops === topic.pairs.length ? 0 : segments;
+    return 1 + sharedReads + loops * (1 + segments);
   }
 
   async #poll(name: string): Promise<void> {
