@@ -18,6 +18,8 @@ const STALLED_MS = 30_000;
 /** A deletion that does not raise the generation looks like a restore. */
 const IF_DELETED =
   'If the peer has deleted the topic instead, delete it again on each cluster, with deleteTopic of isthmus';
+/** A review follows nearly each call of the store. With async hooks, an `await` in its place would cost two more promises. */
+const RESOLVED = Promise.resolve();
 
 /** A pair, as its loop sees it. */
 interface LoopPair<Data, Message extends MessageHashes> extends SourcePair<Data, Message> {
@@ -107,11 +109,12 @@ export class OpenLoop<Data, Message extends MessageHashes> {
   reviewSoon(): void {
     if (this.#isReviewDue) return;
     this.#isReviewDue = true;
-    this.#run.start(async () => {
-      await undefined;
-      this.#isReviewDue = false;
-      if (!this.#run.isOver) this.#review();
-    });
+    this.#run.start(() =>
+      RESOLVED.then(() => {
+        this.#isReviewDue = false;
+        if (!this.#run.isOver) this.#review();
+      }),
+    );
   }
 
   close(): void {

@@ -12,7 +12,7 @@ export class Slots {
   constructor(private readonly clock: ClusterClock) {}
 
   /** After the end of the replication, no call starts. */
-  run<Value>(work: () => Promise<Value>): Promise<Value> {
+  run<Value>(work: () => Promise<Value> | Value): Promise<Value> {
     return new Promise((resolve, reject) => {
       this.#waiting.add(() => this.#occupy(work).then(resolve, reject));
       this.#startCalls();
@@ -26,7 +26,7 @@ export class Slots {
     this.#startCalls();
   }
 
-  async #occupy<Value>(work: () => Promise<Value>): Promise<Value> {
+  async #occupy<Value>(work: () => Promise<Value> | Value): Promise<Value> {
     const call = { sinceMs: this.clock.nowMs };
     this.#running.add(call);
     try {

@@ -32,7 +32,7 @@ export function sourceOf<Data, Message extends MessageHashes>(
     },
 
     async read({ segmentId }, after, limit) {
-      const read = async () => (run.isOver ? NOTHING : store.topic(name).read(segmentId, after, limit));
+      const read = () => (run.isOver ? NOTHING : store.topic(name).read(segmentId, after, limit));
       // The size of a single batch is unknown, so no memory is reserved for it.
       const result = await (limit.maxBatches === 1 ? slots.run(read) : read());
       checkObject('its result', result);
