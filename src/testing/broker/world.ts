@@ -126,6 +126,7 @@ export class BrokerWorld {
     this.endFaults();
     await this.recover();
     await this.topics.finishDeletions();
+    let consumed = { arrivals: -1, atMs: 0 };
     await this.until(async () => {
       let obstacle: string | undefined;
       let backlog = 0;
@@ -136,8 +137,14 @@ export class BrokerWorld {
         obstacle ??= failing ?? (left === 0 ? undefined : `progress: ${cluster.name} keeps a backlog of ${left}`);
         backlog += left;
       }
-      // Consume last, so that the consumers also get a duplicate that was stored before the backlog ended.
-      for (const cluster of this.all) await this.consume(cluster);
+      const now = { arrivals: this.arrivals, atMs: this.pace.nowMs };
+      // Most ticks of a backoff carry no request, and a consumer of many segments is costly.
+      const isQuiet = now.arrivals === consumed.arrivals && now.atMs - consumed.atMs < this.usualMs;
+      if (!isQuiet || (obstacle === undefined && !isBusy)) {
+        consumed = now;
+        // Consume last, so that the consumers also get a duplicate that was stored before the backlog ended.
+        for (const cluster of this.all) await this.consume(cluster);
+      }
       return { obstacle: this.judge.missing() ?? obstacle, backlog, isBusy };
     });
   }
@@ -156,6 +163,11 @@ export class BrokerWorld {
 
   private get allLinks(): Link[] {
     return Object.values(this.links).flatMap((links) => Object.values(links));
+  }
+
+  /** Rises whenever a request or a response arrives anywhere. */
+  private get arrivals(): number {
+    return this.allLinks.reduce((sum, link) => sum + link.arrivals, 0);
   }
 
   private get usualMs(): number {
