@@ -9,7 +9,7 @@ import type {
 } from 'isthmus/replication';
 import type { Cluster } from './cluster.js';
 import { type Batch, format } from './message.js';
-import { deletedUpTo, newLayout, type TopicWriter } from './topic.js';
+import { deletedUpTo, endsAt, newLayout, type TopicWriter } from './topic.js';
 
 /** Keeps the records of isthmus apart from the broker's own rows of a topic. */
 const RECORD = 'record/';
@@ -21,8 +21,13 @@ export function clusterStoreOf(cluster: Cluster): ClusterStore<Batch> {
     topic: (name) => ({
       facts: () => cluster.topic(name).facts(),
       get: (key) => cluster.topic(name).get(RECORD + key),
-      // All rows of one read must be from the same moment, so a read with several statements needs a transaction.
-      read: (segmentId, after, limit) => cluster.transaction(name, (topic) => read(topic, segmentId, after, limit)),
+      async read(segmentId, after, limit) {
+        // Most reads find nothing new. One row shows that, so they need no lock.
+        const segment = await cluster.topic(name).segment(segmentId);
+        if (endsAt(segment, after)) return { batches: [], deletedUpTo: deletedUpTo(segment) };
+        // All rows of one read must be from the same moment, so a read with several statements needs a transaction.
+        return cluster.transaction(name, (topic) => read(topic, segmentId, after, limit));
+      },
     }),
     transaction: (name, work) => cluster.transaction(name, (topic) => work(writesOf(topic))),
 

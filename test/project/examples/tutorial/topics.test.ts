@@ -1,6 +1,6 @@
 /** The topics of the tutorial's broker: their creation, their deletion, and their cleaning. */
 import { formatSourcePosition } from 'isthmus/replication';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { startBroker } from '../../../../examples/tutorial/broker.js';
 import { acknowledge, consume, createTopic, deleteTopic, produce } from '../../../../examples/tutorial/clients.js';
 import { clusterStoreOf } from '../../../../examples/tutorial/cluster-store.js';
@@ -159,5 +159,26 @@ describe('retention', () => {
     clock.offsetMs -= 5_000;
     await produceRound(east, 'orders', 1);
     expect((await orders.batch(0, 2)).position.ledgerId).toBe(copy.position.ledgerId);
+  });
+});
+
+describe('read', () => {
+  it('finds the batch after each position, and loads few rows near the end of a segment', async () => {
+    const rows = new Map<string, string>();
+    const east = await withOrders('east', rows);
+    for (let round = 0; round < 40; round++) await produceRound(east, 'orders', round);
+    const positionAt = async (index: number) => (await east.topic('orders').batch(0, index)).position;
+    const positions = await Promise.all(Array.from({ length: 40 }, (_, index) => positionAt(index)));
+    await east.transaction('orders', (topic) => topic.deleteBefore(0, 5));
+
+    const get = vi.spyOn(rows, 'get');
+    const loadedRows: number[] = [];
+    for (const [index, after] of positions.entries()) {
+      get.mockClear();
+      const { batches } = await clusterStoreOf(east).topic('orders').read(0, after, { maxBatches: 1, maxBytes: 1 });
+      expect(batches[0]?.position).toEqual(positions[Math.max(5, index + 1)]);
+      loadedRows.push(get.mock.calls.length);
+    }
+    expect(loadedRows.slice(-2)).toEqual([5, 1]);
   });
 });
