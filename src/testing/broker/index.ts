@@ -38,8 +38,8 @@ const DUTIES: Readonly<Record<string, string>> = {
  * message once, in the order of its key, and in its segment and bucket. No copy may travel on, and no backlog may stay. A failure
  * is shrunk to a few steps.
  *
- * `setup` creates the store of the named cluster, anew for each history. Give the test a time limit of five minutes, or more for a
- * store on a server. Throws `invalidArgument` for invalid seeds.
+ * `setup` creates the store of the named cluster, anew for each history. The tutorial's broker in memory needs about 90 s of CPU
+ * time. Give the test a timeout of five minutes, or more for a store on a server. Throws `invalidArgument` for invalid seeds.
  *
  * @example
  * ```ts
