@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { createLayout } from '../../src/modules/layout/index.js';
 import { replicateCluster } from '../../src/replication/index.js';
 import { FORMAT, newStage, watch } from './stage.js';
@@ -32,13 +32,28 @@ describe('replicateCluster', () => {
     east.produce('orders', 'a');
     await pass(0);
     expect(west.store.data('orders')).toEqual(['a']);
+    await pass(10_500);
     east.store.produce('orders', 'b');
-    await pass(200);
+    await pass(1_000);
     expect(west.store.data('orders')).toEqual(['a', 'b']);
+  });
+
+  it('polls a topic at each tick until the host wakes it, and then once a second', async () => {
+    const { east, west, pass } = newStage(['east', 'west']);
+    east.store.create('orders');
+    east.start();
+    for (const batch of ['a', 'b']) {
+      await pass(10_000);
+      east.store.produce('orders', batch);
+      await pass(200);
+      expect(west.store.data('orders').at(-1)).toBe(batch);
+    }
+
+    east.produce('orders', 'c');
+    await pass(200_000);
+    const topic = vi.spyOn(east.store, 'topic');
     await pass(10_000);
-    east.store.produce('orders', 'c');
-    await pass(200);
-    expect(west.store.data('orders')).toEqual(['a', 'b', 'c']);
+    expect(topic.mock.calls.length).toBeLessThan(40);
   });
 
   it('finds a new topic without wake, and does not copy a topic that the list leaves out', async () => {

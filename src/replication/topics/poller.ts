@@ -6,10 +6,13 @@ import type { Catalog } from './catalog.js';
 import type { Context } from './context.js';
 import { findNews } from './news.js';
 import { Rotation } from './rotation.js';
+import type { Topic } from './topic.js';
 
 const CALLS_PER_TICK = 7;
 /** The topics that are polled out of turn leave this much of the budget to the others. */
 const CALLS_IN_TURN = 3;
+/** A topic for which the host calls `wake` needs its polls only as a safety net. */
+const WOKEN_EVERY_MS = 1_000;
 
 export class Poller<Data, Message extends MessageHashes> {
   readonly #inTurn: Rotation<string>;
@@ -17,6 +20,8 @@ export class Poller<Data, Message extends MessageHashes> {
   /** The start of each poll under way. */
   readonly #running = new Map<string, number>();
   readonly #failures = new Map<string, string>();
+  /** The time of the next poll in turn, for each topic that the host has woken. */
+  readonly #dueMs = new WeakMap<Topic<Data, Message>, number>();
   /** It is negative after a topic with many segments. */
   #calls = 0;
 
@@ -38,6 +43,10 @@ export class Poller<Data, Message extends MessageHashes> {
 
   failureOf(name: string): string | undefined {
     return this.#failures.get(name);
+  }
+
+  takeWake(topic: Topic<Data, Message>): void {
+    if (!this.#dueMs.has(topic)) this.#dueMs.set(topic, 0);
   }
 
   pollSoon(name: string): void {
@@ -75,9 +84,21 @@ export class Poller<Data, Message extends MessageHashes> {
     }
     if (this.#calls <= 0) return;
     for (const name of this.#inTurn.next()) {
+      if (!this.#takeTurn(name)) continue;
       this.#spendOn(name);
       if (this.#calls <= 0) return;
     }
+  }
+
+  /** Returns false if the topic leaves out this turn. */
+  #takeTurn(name: string): boolean {
+    const { nowMs } = this.context.clock;
+    const topic = this.catalog.get(name);
+    const dueMs = topic && this.#dueMs.get(topic);
+    if (topic === undefined || dueMs === undefined) return true;
+    if (nowMs < dueMs) return false;
+    this.#dueMs.set(topic, nowMs + WOKEN_EVERY_MS);
+    return true;
   }
 
   #spendOn(name: string): void {

@@ -89,6 +89,7 @@ export class Topics<Data, Message extends MessageHashes> {
     if (segmentId !== undefined) checkInteger('segmentId', segmentId);
     const topic = this.#catalog.get(name);
     if (!this.#catalog.names.has(name)) this.#catalog.listSoon();
+    if (topic !== undefined) this.#poller.takeWake(topic);
     let isRead = false;
     for (const pair of topic?.pairs ?? []) {
       pair.wake(segmentId);
