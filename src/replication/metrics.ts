@@ -21,6 +21,7 @@ const METRICS = {
   'convergence.diverged_ranges': ['gauge', '{range}', 'Ranges in which the layouts differ, in all topics.'],
   'convergence.lag': ['gauge', 's', 'How long the layouts of a topic have differed, at most.'],
   'exchange.requests': ['counter', '{request}', 'Exchanges of layouts, by result: success or failure.'],
+  'slow_path.utilization': ['gauge', '1', 'The share of the byte rate of the budget that was used.'],
   'slow_path.throttled_time': ['counter', 's', 'How long the budget has held re-batching back.'],
   'rate_limit.throttled_time': ['counter', 's', 'How long the rate of the link has held requests back.'],
 } as const satisfies MetricTable;
@@ -28,20 +29,40 @@ const METRICS = {
 const HEALTHS = ['healthy', 'unhealthy', 'unknown'] as const;
 const PEER_STATES = ['starting', 'connected', 'unreachable', 'paused', 'absent'] as const;
 
+/** A budget that knows its use. `SharedLimit` of `isthmus` is one. */
+export interface ObservedBudget {
+  /** `utilisation` is the share of the byte rate that was used, from 0 to 1. */
+  report(): { readonly utilisation: number };
+}
+
+/** The options of `observeCluster`. */
+export interface ObserveClusterOptions {
+  /** The `budget` of `replicateCluster`. Without it, `isthmus.slow_path.utilization` has no series. */
+  readonly budget?: ObservedBudget | undefined;
+}
+
 type Observe = (name: keyof typeof METRICS, value: number, attributes?: Record<string, string>) => void;
 
 /**
  * Reports the metrics of a replication to a meter of OpenTelemetry. They are read from `status()` at each collection. Returns a function
  * that removes them.
  */
-export function observeCluster<Data>(replication: ClusterReplication<Data>, meter: MetricMeter): RemoveMetrics {
+export function observeCluster<Data>(
+  replication: ClusterReplication<Data>,
+  meter: MetricMeter,
+  options: ObserveClusterOptions = {},
+): RemoveMetrics {
   checkObject('replication', replication);
   checkFunction('replication.status', replication.status);
   checkObject('meter', meter);
   checkFunction('meter.addBatchObservableCallback', meter.addBatchObservableCallback);
+  checkObject('options', options);
+  const { budget } = options;
+  if (budget !== undefined) checkFunction('options.budget.report', budget?.report);
   return observeMetrics(meter, METRICS, (observe) => {
     const { cluster, health, peers } = replication.status();
     for (const state of HEALTHS) observe('cluster.health', Number(state === health), { cluster, state });
+    if (budget !== undefined) observe('slow_path.utilization', budget.report().utilisation, { cluster });
     for (const peer of peers) {
       const at = { cluster, remote_cluster: peer.peer };
       observePeer(peer, (name, value, attributes) => observe(name, value, { ...at, ...attributes }));

@@ -1,16 +1,17 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import type { MetricMeter } from '../../src/core/meter.js';
-import { type ClusterReplication, observeCluster } from '../../src/replication/index.js';
-import { observeReplication } from '../../src/runtime/index.js';
+import { type ClusterReplication, type ObserveClusterOptions, observeCluster } from '../../src/replication/index.js';
+import { observeReplication, SharedLimit } from '../../src/runtime/index.js';
+import { Time } from '../modules/send-queue/loop/stage.js';
 import { collector } from './collector.js';
 import { operatorStage, SECOND } from './operator-stage.js';
 
 const AT = 'cluster="east",remote_cluster="west"';
 
-function observed(replication: ClusterReplication<string>) {
+function observed(replication: ClusterReplication<string>, options?: ObserveClusterOptions) {
   const sdk = collector();
-  const stop = observeCluster(replication, sdk.meter);
+  const stop = observeCluster(replication, sdk.meter, options);
   return { ...sdk, stop, lines: async () => (await sdk.scrape()).split('\n') };
 }
 
@@ -95,6 +96,25 @@ describe('observeCluster', () => {
     expect(await lines()).toContain(`${lag} +Inf`);
   });
 
+  it('reports how much of its byte rate the budget has granted', async () => {
+    const time = new Time();
+    const budget = new SharedLimit({ bytesPerSecond: 1_000 }, { now: () => time.nowMs, sleep: time.wait });
+    const { scrape } = observed(operatorStage().start(), { budget });
+    const utilization = async () =>
+      Number((await scrape()).match(/^isthmus_slow_path_utilization\{cluster="east"\} (.+)/m)?.[1]);
+    expect(await utilization()).toBe(0);
+    for (let second = 0; second < 600; second++) {
+      budget.acquire('a loop', { bytes: 500, messages: 1 }, () => budget.release('a loop'));
+      await time.pass(SECOND);
+    }
+    expect(await utilization()).toBeCloseTo(0.5);
+  });
+
+  it('refuses a budget that cannot report its use', () => {
+    const options = { budget: {} as never };
+    expect(() => observed(operatorStage().start(), options)).toThrow('options.budget.report is undefined');
+  });
+
   it('reads no status after its metrics are removed', async () => {
     const east = operatorStage().start();
     let reads = 0;
@@ -110,17 +130,17 @@ describe('observeCluster', () => {
     expect(() => observeCluster(collector().meter as never, east as never)).toThrow('replication.status is undefined');
   });
 
-  it("gives ten metrics the name, kind and unit of the supervisor's", () => {
+  it("gives eleven metrics the name, kind and unit of the supervisor's", () => {
     const own = instrumentsOf((meter) => observeCluster(operatorStage().start(), meter));
     const supervisors = instrumentsOf((meter) => observeReplication(meter, { replicators: () => [] }));
     const shared = [...own.keys()].filter((name) => supervisors.has(name));
-    expect(shared).toHaveLength(10);
+    expect(shared).toHaveLength(11);
     for (const name of shared) expect(own.get(name), name).toBe(supervisors.get(name));
   });
 
   it('emits the metrics that the manual lists, and each metric that an alert names', async () => {
     const { start, pass } = operatorStage();
-    const { collect, scrape } = observed(start());
+    const { collect, scrape } = observed(start(), { budget: new SharedLimit({}) });
     await pass(SECOND);
     const page = readFileSync('docs/library/replicate-cluster.md', 'utf8');
     const listed = Array.from(page.matchAll(/^\| `(isthmus\.\S+)` \| (\w+)/gm), ([, name, kind]) => [name, kind]);
