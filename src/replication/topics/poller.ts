@@ -24,6 +24,8 @@ export class Poller<Data, Message extends MessageHashes> {
   readonly #dueMs = new WeakMap<Topic<Data, Message>, number>();
   /** It is negative after a topic with many segments. */
   #calls = 0;
+  /** The polls that wait for a slot. */
+  #waiting = 0;
 
   constructor(
     private readonly context: Context<Data, Message>,
@@ -65,7 +67,11 @@ export class Poller<Data, Message extends MessageHashes> {
     this.#running.set(name, clock.nowMs);
     clock.start(async () => {
       try {
-        await slots.run(() => this.#poll(name));
+        this.#waiting++;
+        await slots.run(() => {
+          this.#waiting--;
+          return this.#poll(name);
+        });
         this.#failures.delete(name);
       } catch (cause) {
         this.#failures.set(name, clock.report('callFailed', 'a poll has failed', { topic: name, cause }).message);
@@ -76,6 +82,8 @@ export class Poller<Data, Message extends MessageHashes> {
   }
 
   tick(): void {
+    // A store that cannot keep up gets fewer polls.
+    if (this.#waiting > 0) return;
     this.#calls = Math.min(0, this.#calls) + CALLS_PER_TICK;
     for (const name of this.#outOfTurn) {
       if (this.#calls <= CALLS_IN_TURN) break;

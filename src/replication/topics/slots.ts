@@ -1,13 +1,23 @@
-/** Limits how many calls of the store run at a time. */
+/**
+ * Limits how many calls of the store run at a time. The other calls wait here, and not in the host's pool of connections, where they
+ * would delay the producers and the receiver, and would seem to hang.
+ */
 import type { ClusterClock } from '../clock.js';
 
 const MAX_CALLS = 32;
-/** A slower call gives up its slot, so that calls that hang cannot hold up all others. */
+/** After this time, a call that seems to hang gives up its slot, so that such calls cannot hold up all others. */
 const PATIENCE_MS = 500;
 
+interface Call {
+  readonly sinceMs: number;
+}
+
 export class Slots {
-  readonly #running = new Set<{ readonly sinceMs: number }>();
+  readonly #running = new Set<Call>();
   readonly #waiting = new Set<() => void>();
+  #lastEndMs = 0;
+  /** The latest start of a call that has ended. */
+  #servedUpToMs = 0;
 
   constructor(private readonly clock: ClusterClock) {}
 
@@ -19,11 +29,24 @@ export class Slots {
     });
   }
 
+  /** Resolves when the calls that wait now have started. */
+  untilTurn(): Promise<void> {
+    return new Promise((resolve) => {
+      this.#waiting.add(resolve);
+      this.#startCalls();
+    });
+  }
+
   tick(): void {
-    for (const call of this.#running) {
-      if (this.clock.nowMs - call.sinceMs >= PATIENCE_MS) this.#running.delete(call);
-    }
+    for (const call of this.#running) if (this.#seemsToHang(call)) this.#running.delete(call);
     this.#startCalls();
+  }
+
+  /** A store that answers all calls in their order is only slow, and more calls would make it slower. */
+  #seemsToHang({ sinceMs }: Call): boolean {
+    const { nowMs } = this.clock;
+    const isOvertaken = this.#servedUpToMs > sinceMs;
+    return nowMs - sinceMs >= PATIENCE_MS && (isOvertaken || nowMs - this.#lastEndMs >= PATIENCE_MS);
   }
 
   async #occupy<Value>(work: () => Promise<Value> | Value): Promise<Value> {
@@ -35,6 +58,8 @@ export class Slots {
       return await work();
     } finally {
       this.#running.delete(call);
+      this.#lastEndMs = this.clock.nowMs;
+      this.#servedUpToMs = Math.max(this.#servedUpToMs, call.sinceMs);
       this.#startCalls();
     }
   }
