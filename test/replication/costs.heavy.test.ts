@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { busyTopicsAndOutage, heldBytes, idleTopicsAndFailover, topicsOn } from './loads.js';
+import { busyTopicsAndOutage, heldBytes, idleTopicsAndFailover, topicsOn, topicsOnSlowStore } from './loads.js';
 import { newStage } from './stage.js';
 
 describe('the costs of a large cluster', { timeout: 1_800_000 }, () => {
@@ -9,6 +9,10 @@ describe('the costs of a large cluster', { timeout: 1_800_000 }, () => {
 
   it('1,000 busy topics and a peer that is down for ten minutes cost few requests and reports, and do not delay the other peer', async () => {
     await busyTopicsAndOutage(1_000, 10, 10);
+  });
+
+  it('more topics than there can be loops are all copied from a store that serves 200 calls in a second', async () => {
+    await topicsOnSlowStore(2_500, 200);
   });
 
   it('more backlogs than there can be loops take turns, within the limit on memory', async () => {

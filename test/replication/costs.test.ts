@@ -1,5 +1,12 @@
 import { describe, expect, it } from 'vitest';
-import { busyTopicsAndOutage, heldBytes, idleTopicsAndFailover, quietTopicBesideBacklogs, topicsOn } from './loads.js';
+import {
+  busyTopicsAndOutage,
+  heldBytes,
+  idleTopicsAndFailover,
+  quietTopicBesideBacklogs,
+  topicsOn,
+  topicsOnSlowStore,
+} from './loads.js';
 import { newStage } from './stage.js';
 
 describe('the costs of a cluster', () => {
@@ -31,6 +38,13 @@ describe('the costs of a cluster', () => {
     'a quiet topic passes 100 backlogs of batches of %i bytes within a second',
     async (bytes) => {
       expect(await quietTopicBesideBacklogs(100, bytes)).toBeLessThanOrEqual(64 * 2 ** 20);
+    },
+  );
+
+  it.each([200, 40])(
+    'a store that serves %i calls in a second gets few calls at a time, and all topics are copied',
+    async (rate) => {
+      await topicsOnSlowStore(100, rate);
     },
   );
 

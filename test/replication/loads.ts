@@ -116,3 +116,31 @@ export async function quietTopicBesideBacklogs(backlogs: number, batchBytes: num
   expect(east.reports).toEqual([]);
   return mostHeld;
 }
+
+/** The store of the sender serves one call after the other, as a busy database does. The topics have writes at the start, and again later. */
+export async function topicsOnSlowStore(count: number, callsPerSecond: number): Promise<void> {
+  const { east, west, north, pass, time } = newStage(['east', 'west', 'north']);
+  const names = topicsOn(east, count);
+  const calls = { open: 0, most: 0 };
+  let freeAtMs = 0;
+  east.store.before = async (call) => {
+    if (call === 'committed') return;
+    calls.most = Math.max(calls.most, ++calls.open);
+    freeAtMs = Math.max(freeAtMs, time.nowMs) + 1_000 / callsPerSecond;
+    await time.wait(Math.ceil(freeAtMs - time.nowMs));
+    calls.open--;
+  };
+  east.start();
+  for (const batch of ['first', 'second']) {
+    for (const name of names) east.produce(name, batch);
+    const callsBefore = east.store.callCount;
+    const isCopied = (name: string) => [west, north].every(({ store }) => store.data(name).includes(batch));
+    while (!names.every(isCopied)) {
+      await pass(1_000);
+      // There are 32 slots. Work of several calls can give up its slot before it ends.
+      expect(calls.most, 'the calls in the store at a time').toBeLessThanOrEqual(3 * 32);
+      expect((east.store.callCount - callsBefore) / count, 'the calls for a topic').toBeLessThan(100);
+    }
+  }
+  expect(east.reports).toEqual([]);
+}

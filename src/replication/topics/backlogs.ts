@@ -71,12 +71,12 @@ export class Backlogs<Data, Message extends MessageHashes> {
   }
 
   async #measure(pair: Pair<Data, Message>, lag: Lag): Promise<void> {
-    const { clock, store, settings } = this.context;
+    const { clock, store, slots, settings } = this.context;
     this.#running.add(lag);
     const outcome = await clock.call(
       'backlog',
       async () => {
-        const backlog = await sumOf(store.topic(pair.topic.id.name), pair);
+        const backlog = await slots.run(() => sumOf(store.topic(pair.topic.id.name), pair));
         const ageMs = backlog?.oldestAtMs === undefined ? undefined : Math.max(0, settings.now() - backlog.oldestAtMs);
         return { backlog, oldestMs: ageMs === undefined ? undefined : clock.nowMs - ageMs };
       },

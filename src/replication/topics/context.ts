@@ -24,7 +24,7 @@ export interface Context<Data, Message> {
   readonly format: BatchFormat<Data, Message>;
   readonly budget: RebatchBudget | undefined;
   readonly hooks: TopicHooks;
-  /** For the calls that no memory is reserved for, and that many topics make at once. */
+  /** For the calls of the store that many topics make at once. */
   readonly slots: Slots;
   /** A loop has found that the store of this cluster was restored. */
   onSourceRestored(): void;

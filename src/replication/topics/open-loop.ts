@@ -145,12 +145,12 @@ export class OpenLoop<Data, Message extends MessageHashes> {
     const span = this.loop.hasCompared ? lag.closeSpan(this.#run.nowMs) : undefined;
     if (span === undefined) return;
     const { topic, sender } = this.pair;
-    const { clock, store, settings } = sender.context;
+    const { clock, store, slots, settings } = sender.context;
     const known = { cursorOf: (id: number) => this.pair.recordOf(id)?.progress.cursor, now: settings.now };
     clock.start(async () => {
       const outcome = await clock.call(
         'a read of the ends',
-        () => readEnds(store.topic(topic.id.name), topic.id, known),
+        () => slots.run(() => readEnds(store.topic(topic.id.name), topic.id, known)),
         this.pair.place,
       );
       if ('cause' in outcome)

@@ -3,6 +3,7 @@ import { checkObject } from '../../modules/errors.js';
 import type { MessageHashes } from '../../modules/send-queue/index.js';
 import type { LoopSource, Run } from '../../modules/send-queue/internal.js';
 import { inTransaction, layoutOf, readFacts } from '../records.js';
+import type { TopicFacts } from '../store.js';
 import type { PeerSide, TopicSide } from './sides.js';
 import { hasSegment, type ProgressOwner, readProgress, writeProgress } from './stored-progress.js';
 
@@ -22,38 +23,48 @@ export function sourceOf<Data, Message extends MessageHashes>(
 ): LoopSource<Data> {
   const { store, slots, settings } = sender.context;
   const { name } = topic.id;
+  /** A closed loop calls the store no more, and takes no result. */
+  const inSlot = <Value>(work: () => Promise<Value>): Promise<Value> =>
+    slots.run(() => (run.isOver ? Promise.reject(CLOSED) : work()));
+  /** The loop repeats a read of the layout that seems to hang. While that read waits for its slot, it serves for both. */
+  let waitingFacts: Promise<TopicFacts> | undefined;
+
   return {
     cluster: settings.cluster,
 
     async layout() {
-      const facts = await readFacts(store.topic(name));
+      waitingFacts ??= inSlot(() => {
+        waitingFacts = undefined;
+        return readFacts(store.topic(name));
+      });
+      const facts = await waitingFacts;
       if (!run.isOver) topic.takeFacts(facts);
       return layoutOf(facts);
     },
 
     async read({ segmentId }, after, limit) {
-      const read = () => (run.isOver ? NOTHING : store.topic(name).read(segmentId, after, limit));
-      // The size of a single batch is unknown, so no memory is reserved for it.
-      const result = await (limit.maxBatches === 1 ? slots.run(read) : read());
+      const result = await inSlot(() => store.topic(name).read(segmentId, after, limit));
       checkObject('its result', result);
       return result;
     },
 
     async loadProgress(segment) {
-      const progress = await readProgress(store.topic(name), progressOwner, segment);
+      const progress = await inSlot(() => readProgress(store.topic(name), progressOwner, segment));
       // A loop without its starting point would report the deleted part of the excluded history as a loss.
       if (progress === undefined) await sender.confirmStarts?.();
       return progress;
     },
 
     saveProgress: (segment, progress) =>
-      inTransaction(store, name, async (locked) => {
-        const facts = await readFacts(locked);
-        // The next loop, a skip or a new starting point can follow at once.
-        if (run.isOver) return;
-        if (hasSegment(facts, progressOwner, segment)) await writeProgress(locked, progressOwner, segment, progress);
-      }),
+      inSlot(() =>
+        inTransaction(store, name, async (locked) => {
+          const facts = await readFacts(locked);
+          // The next loop, a skip or a new starting point can follow at once.
+          if (run.isOver) return;
+          if (hasSegment(facts, progressOwner, segment)) await writeProgress(locked, progressOwner, segment, progress);
+        }),
+      ),
   };
 }
 
-const NOTHING = { batches: [], deletedUpTo: undefined };
+const CLOSED = /* @__PURE__ */ new Error('the loop has been closed');

@@ -3,6 +3,7 @@ import type { MessageHashes } from '../../modules/send-queue/index.js';
 import type { ClusterClock } from '../clock.js';
 import type { Pair } from './pair.js';
 import type { Urgency } from './sides.js';
+import type { Slots } from './slots.js';
 
 /** A loop needs some tens of kilobytes. Each kind of work has its own limit, so neither can crowd out the other. */
 const MAX_LOOPS: Readonly<Record<Urgency, number>> = { urgent: 2_048, background: 512 };
@@ -13,6 +14,8 @@ const START_PATIENCE_MS = 1_000;
 const TURN_MS = 5_000;
 /** A loop that still waits for the memory or the link keeps its place for longer. At the end of the line, it could miss each turn. */
 const UNSERVED_TURN_MS = 30_000;
+/** So many loops of each kind begin at once. The next loops wait for the earlier calls of the store, so a slow store gets fewer loops. */
+const LOOPS_AT_ONCE = 16;
 const SECOND_MS = 1_000;
 
 interface Line<Member> {
@@ -35,6 +38,7 @@ export class Turns<Data, Message extends MessageHashes> {
 
   constructor(
     private readonly clock: ClusterClock,
+    private readonly slots: Slots,
     private readonly isRunning: () => boolean,
   ) {}
 
@@ -78,12 +82,12 @@ export class Turns<Data, Message extends MessageHashes> {
     this.#alarms.set(second, (this.#alarms.get(second) ?? new Set()).add(pair));
   }
 
-  /** Opens loops without a timer, but after the running code. */
+  /** Opens loops without a timer, but after the running code, and after the calls that wait for the store. */
   schedule(): void {
     if (this.#isScheduled || !this.isRunning()) return;
     this.#isScheduled = true;
     this.clock.start(async () => {
-      await undefined;
+      await this.slots.untilTurn();
       this.#isScheduled = false;
       this.#openLoops();
     });
@@ -96,7 +100,7 @@ export class Turns<Data, Message extends MessageHashes> {
     }
     this.#startsLeft = MAX_STARTING - this.#starting.size;
     if (nowMs % SECOND_MS === 0) this.#everySecond(nowMs);
-    this.#openLoops();
+    if (this.#lines.urgent.waiting.size + this.#lines.background.waiting.size > 0) this.schedule();
   }
 
   #everySecond(nowMs: number): void {
@@ -119,12 +123,15 @@ export class Turns<Data, Message extends MessageHashes> {
   }
 
   #openLoops(): void {
-    while (this.#openNext('urgent') !== undefined);
-    for (; this.#startsLeft > 0; this.#startsLeft--) {
-      const pair = this.#openNext('background');
-      if (pair === undefined) return;
-      this.#starting.add(pair);
+    for (let i = 0; i < LOOPS_AT_ONCE; i++) {
+      const urgent = this.#openNext('urgent');
+      const background = this.#startsLeft > 0 ? this.#openNext('background') : undefined;
+      if (urgent === undefined && background === undefined) return;
+      if (background === undefined) continue;
+      this.#startsLeft--;
+      this.#starting.add(background);
     }
+    this.schedule();
   }
 
   #openNext(urgency: Urgency): Pair<Data, Message> | undefined {
