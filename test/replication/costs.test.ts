@@ -48,6 +48,23 @@ describe('the costs of a cluster', () => {
     },
   );
 
+  it('a restore that removes only the last write is healed within 15 s, also if that write is old', async () => {
+    const { east, west, pass } = newStage(['east', 'west', 'north']);
+    const names = topicsOn(east, 600);
+    for (const name of names) east.store.produce(name, 'old');
+    east.start();
+    await pass(10_000);
+    // One of these topics has just had its turn.
+    for (const name of ['topic 0', 'topic 300']) {
+      const backup = west.store.snapshot();
+      east.produce(name, 'new');
+      await pass(90_000);
+      west.store.restore(backup);
+      await pass(15_000);
+      expect(west.store.data(name)).toEqual(['old', 'new']);
+    }
+  });
+
   it('a dead or paused peer costs no reads', async () => {
     const { east, west, pass, settle } = newStage(['east', 'west', 'north']);
     const names = topicsOn(east, 5);

@@ -1,6 +1,6 @@
 /**
  * Asks one peer whether it still has the copies of the topics without a loop, and whether it has got the topics that wait. A failover
- * hits the topics that were written last, so those are checked often, and the others in turn.
+ * hits the topics that were written last, so those are checked often, however long ago that was, and the others in turn.
  */
 import type { MessageHashes } from '../../modules/send-queue/index.js';
 import { lacksCopies, sourcesToCheck } from '../../modules/send-queue/internal.js';
@@ -11,12 +11,14 @@ import type { PeerSide } from './sides.js';
 
 /** The checks of a round share one request. */
 const ROUND_MS = 3_000;
-/** The calls of their stores that a round costs all peers together, apart from the recent topics. */
+/** The calls of their stores that a round costs all peers together, apart from the recent and the newest topics. */
 const CALLS_PER_ROUND = 300;
 /** A topic is recent for so long after its last copy, or for the lag of a replica. */
 const RECENT_MS = 60_000;
-/** Each round checks the last topics that were written, and some of the other recent topics in turn. */
-const PER_ROUND = { newest: 32, recent: 480 };
+/** So many of the last topics that were written count as the newest. Each round checks those that are recent. */
+const NEWEST = 32;
+/** Each round also checks so many of the newest topics, and of the recent topics, in turn. */
+const PER_ROUND = { newest: 8, recent: 480 };
 /** A check of all topics has so many checks under way. */
 const SWEEP_CHECKS = 512;
 const SWEEP_EVERY_MS = 10_000;
@@ -28,6 +30,7 @@ export class Checker<Data, Message extends MessageHashes> {
   readonly #recentUntilMs = new Map<Pair<Data, Message>, number>();
   /** The newest last. */
   readonly #newest = new Set<Pair<Data, Message>>();
+  readonly #newestInTurn = new Rotation(this.#newest);
   readonly #running = new Set<Pair<Data, Message>>();
   /** The pairs that the check of all topics has not reached, the next one last. */
   #sweep: Pair<Data, Message>[] = [];
@@ -46,12 +49,11 @@ export class Checker<Data, Message extends MessageHashes> {
     this.#newest.delete(pair);
     this.#newest.add(pair);
     const [oldest = pair] = this.#newest;
-    if (this.#newest.size > PER_ROUND.newest) this.#newest.delete(oldest);
+    if (this.#newest.size > NEWEST) this.#newest.delete(oldest);
   }
 
   forget(pair: Pair<Data, Message>): void {
-    this.#recent.delete(pair);
-    this.#recentUntilMs.delete(pair);
+    this.#endRecent(pair);
     this.#newest.delete(pair);
   }
 
@@ -76,18 +78,28 @@ export class Checker<Data, Message extends MessageHashes> {
   }
 
   #round(nowMs: number, peerCount: number): void {
-    for (const [pair, untilMs] of this.#recentUntilMs) if (untilMs < nowMs) this.forget(pair);
-    for (const pair of this.#newest) this.#check(pair);
-    let left = PER_ROUND.recent;
-    for (const pair of this.#recentInTurn.next()) {
-      this.#check(pair);
-      if (--left === 0) break;
-    }
+    for (const [pair, untilMs] of this.#recentUntilMs) if (untilMs < nowMs) this.#endRecent(pair);
+    for (const pair of this.#newest) if (this.#recent.has(pair)) this.#check(pair);
+    this.#checkNext(this.#newestInTurn, PER_ROUND.newest);
+    this.#checkNext(this.#recentInTurn, PER_ROUND.recent);
     this.#calls = Math.min(0, this.#calls) + CALLS_PER_ROUND / peerCount;
     if (this.#calls <= 0) return;
     for (const pair of this.#inTurn.next()) {
       this.#calls -= Math.max(1, this.#check(pair));
       if (this.#calls <= 0) return;
+    }
+  }
+
+  #endRecent(pair: Pair<Data, Message>): void {
+    this.#recent.delete(pair);
+    this.#recentUntilMs.delete(pair);
+  }
+
+  #checkNext(rotation: Rotation<Pair<Data, Message>>, count: number): void {
+    let left = count;
+    for (const pair of rotation.next()) {
+      this.#check(pair);
+      if (--left === 0) return;
     }
   }
 
