@@ -65,6 +65,15 @@ describe('the costs of a cluster', () => {
     }
   });
 
+  it('topics that wait for their first loop need no read of their ends', async () => {
+    const { east, pass } = newStage(['east', 'west']);
+    topicsOn(east, 400);
+    east.start();
+    await pass(2_000);
+    expect(east.peerStatus('west')?.topics.caughtUp).toBe(400);
+    expect(east.store.calls.get('lastPosition')).toBeUndefined();
+  });
+
   it('a dead or paused peer costs no reads', async () => {
     const { east, west, pass, settle } = newStage(['east', 'west', 'north']);
     const names = topicsOn(east, 5);

@@ -39,10 +39,11 @@ export class Lag {
   }
 
   /** Returns the span whose ends should be read now. Give the result to `takeEnds`. */
-  closeSpan(nowMs: number): Span | undefined {
+  closeSpan(nowMs: number, loopSinceMs: number): Span | undefined {
     const last = this.#spans.at(-1);
     const lagMs = nowMs - (this.sinceMs ?? nowMs);
     if (last?.ends !== 'open' || this.#isReadingEnds) return undefined;
+    if (nowMs - loopSinceMs < FIRST_ENDS_MS) return undefined;
     if (nowMs - last.sinceMs < Math.max(FIRST_ENDS_MS, lagMs / SPANS_PER_LAG)) return undefined;
     last.ends = 'unknown';
     this.#isReadingEnds = true;

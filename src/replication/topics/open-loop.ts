@@ -142,7 +142,7 @@ export class OpenLoop<Data, Message extends MessageHashes> {
       return;
     }
     lag.confirm((ends) => this.#hasReached(ends));
-    const span = this.loop.hasCompared ? lag.closeSpan(this.#run.nowMs) : undefined;
+    const span = this.loop.hasCompared ? lag.closeSpan(this.#run.nowMs, this.openedAtMs) : undefined;
     if (span === undefined) return;
     const { topic, sender } = this.pair;
     const { clock, store, slots, settings } = sender.context;
