@@ -5,7 +5,7 @@
 import { writeFileSync } from 'node:fs';
 import { cpus } from 'node:os';
 import { ageRows } from './age.js';
-import { clusterRows } from './cluster.js';
+import { clusterSuites } from './cluster.js';
 import { configurationRows } from './configuration.js';
 import { convergenceRows } from './convergence.js';
 import { dedupRows } from './dedup.js';
@@ -39,7 +39,7 @@ const suites = {
   dedup: dedupRows,
   queue: sendQueueRows,
   loop: loopRows,
-  cluster: clusterRows,
+  ...clusterSuites,
   replicator: replicatorRows,
   hosts: hostRows,
   spans: spanRows,

@@ -20,9 +20,12 @@ async function idleStage() {
   }
   for (const peer of ['west', 'north']) east.to(peer).delayMs = 20;
   east.start();
-  const startMs = await timeUntil(stage, () => east.replication.status().health === 'healthy');
+  const isHealthy = () => east.replication.status().health === 'healthy';
+  const beginMs = stage.time.nowMs;
+  const startCpuNs = await cpuNsOf(() => timeUntil(stage, isHealthy));
+  const start = { ms: stage.time.nowMs - beginMs, cpuNs: startCpuNs, calls: east.store.callCount };
   await stage.pass(SETTLE_MS);
-  return { ...stage, startMs };
+  return { ...stage, start };
 }
 
 type IdleStage = Awaited<ReturnType<typeof idleStage>>;
@@ -43,7 +46,9 @@ async function costRows(stage: IdleStage): Promise<Row[]> {
   const after = { calls: calls(), requests: requests() };
   if (east.reports.length > 0) throw east.reports[0];
   return [
-    goalRow('idle: from the start until healthy', stage.startMs * 1e6, 0),
+    goalRow('idle: from the start until healthy', stage.start.ms * 1e6, 0),
+    goalRow('idle: CPU time until healthy', stage.start.cpuNs, 0),
+    goalRow("idle: calls of the sender's store until healthy", stage.start.calls, 0, 'count'),
     goalRow('idle: CPU time in a second', cpuNs / SECONDS, 20e6),
     goalRow('idle: calls of the three stores in a second', (after.calls - before.calls) / SECONDS, 200, 'count'),
     goalRow('idle: requests in a minute', ((after.requests - before.requests) * 60) / SECONDS, 120, 'count'),
@@ -66,11 +71,27 @@ async function failoverRows(stage: IdleStage): Promise<Row[]> {
     return ms * 1e6;
   }
 
+  /** West loses one topic, and keeps later writes. That is no restore of a whole store. */
+  async function singleTopicNs(topic: string): Promise<number> {
+    const backup = west.store.snapshot();
+    const topics = new Map(backup.topics);
+    topics.delete(topic);
+    west.store.restore({ ...backup, topics });
+    const ms = await timeUntil(stage, () => west.store.batches(topic).length === east.store.batches(topic).length);
+    await stage.pass(SETTLE_MS);
+    return ms * 1e6;
+  }
+
   const everyTenth = TOPICS.filter((_, i) => i % 10 === 0);
   return [
     goalRow('failover: healing of 1,000 topics, written 10 s ago', await healingNs(everyTenth, 10_000), 15e9),
     goalRow('failover: healing of all topics, written 5 min ago', await healingNs(TOPICS, 300_000), 0),
-    goalRow('failover: healing of 1 topic, written 5 min ago', await healingNs(['topic-5000'], 300_000), 0),
+    goalRow(
+      'failover: healing of the last topic that was written, 5 min ago',
+      await healingNs(['topic-5000'], 300_000),
+      0,
+    ),
+    goalRow('restore: healing of 1 other old topic', await singleTopicNs('topic-2000'), 0),
   ];
 }
 
