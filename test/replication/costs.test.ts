@@ -4,6 +4,7 @@ import {
   heldBytes,
   idleTopicsAndFailover,
   quietTopicBesideBacklogs,
+  slowDown,
   topicsOn,
   topicsOnSlowStore,
 } from './loads.js';
@@ -47,6 +48,22 @@ describe('the costs of a cluster', () => {
       await topicsOnSlowStore(100, rate);
     },
   );
+
+  it('loops that are open when the store becomes slow come to rest, and leave the store to a new topic', async () => {
+    const { east, west, pass, time } = newStage(['east', 'west']);
+    const names = topicsOn(east, 200);
+    east.start();
+    await pass(5_000);
+    for (const name of names) east.produce(name, 'first');
+    await pass(500);
+    slowDown(east, time, 30);
+    for (const name of names) east.produce(name, 'second');
+    await pass(400_000);
+    east.create('new');
+    east.produce('new', 'a');
+    await pass(25_000);
+    expect(west.store.data('new')).toEqual(['a']);
+  });
 
   it('a restore that removes only the last write is healed within 15 s, also if that write is old', async () => {
     const { east, west, pass } = newStage(['east', 'west', 'north']);

@@ -1,6 +1,7 @@
 /** The loads by which the costs of a whole broker are judged. Quick tests run them with fewer topics. */
 import { expect } from 'vitest';
 import type { ClusterRequest } from '../../src/replication/index.js';
+import type { Time } from '../modules/send-queue/loop/stage.js';
 import { newStage, type StageCluster } from './stage.js';
 
 const MB = 2 ** 20;
@@ -117,19 +118,25 @@ export async function quietTopicBesideBacklogs(backlogs: number, batchBytes: num
   return mostHeld;
 }
 
-/** The store of the sender serves one call after the other, as a busy database does. The topics have writes at the start, and again later. */
-export async function topicsOnSlowStore(count: number, callsPerSecond: number): Promise<void> {
-  const { east, west, north, pass, time } = newStage(['east', 'west', 'north']);
-  const names = topicsOn(east, count);
+/** The store now serves one call after the other, as a busy database does. The result counts the calls that it has at a time. */
+export function slowDown({ store }: StageCluster, time: Time, callsPerSecond: number): { readonly most: number } {
   const calls = { open: 0, most: 0 };
   let freeAtMs = 0;
-  east.store.before = async (call) => {
+  store.before = async (call) => {
     if (call === 'committed') return;
     calls.most = Math.max(calls.most, ++calls.open);
     freeAtMs = Math.max(freeAtMs, time.nowMs) + 1_000 / callsPerSecond;
     await time.wait(Math.ceil(freeAtMs - time.nowMs));
     calls.open--;
   };
+  return calls;
+}
+
+/** The topics have writes at the start, and again later. */
+export async function topicsOnSlowStore(count: number, callsPerSecond: number): Promise<void> {
+  const { east, west, north, pass, time } = newStage(['east', 'west', 'north']);
+  const names = topicsOn(east, count);
+  const calls = slowDown(east, time, callsPerSecond);
   east.start();
   for (const batch of ['first', 'second']) {
     for (const name of names) east.produce(name, batch);

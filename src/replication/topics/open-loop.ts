@@ -13,6 +13,8 @@ import { type SourcePair, sourceOf } from './topic-source.js';
 /** A new loop costs some calls and a round trip, and a topic that has just had a batch is likely to get another. */
 const LINGER_MS = 3_000;
 const VERIFY_EVERY_MS = 1_000;
+/** A loop cannot rest during a check. On a slow store, checks at a fixed rate would keep all loops open, and the store busy. */
+const DELAYS_PER_CHECK = 10;
 /** A loop that fails for so long gives its memory back, and begins again. */
 const STALLED_MS = 30_000;
 /** A deletion that does not raise the generation looks like a restore. */
@@ -89,11 +91,16 @@ export class OpenLoop<Data, Message extends MessageHashes> {
     return first !== undefined && hasReached(this.loop.recordOf(first.segmentId)?.progress.cursor, first.position);
   }
 
+  get #checkEveryMs(): number {
+    const { loopParts, context } = this.pair.sender;
+    return Math.max(loopParts.settings.checkEveryMs, DELAYS_PER_CHECK * context.slots.delayMs);
+  }
+
   /** Call it once a second. */
   inspect(): void {
     const { nowMs } = this.#run;
     this.loop.tick();
-    if (nowMs - this.#checkedAtMs >= this.pair.sender.loopParts.settings.checkEveryMs) {
+    if (nowMs - this.#checkedAtMs >= this.#checkEveryMs) {
       this.#checkedAtMs = nowMs;
       this.loop.check();
     }

@@ -14,17 +14,24 @@ interface Call {
 
 export class Slots {
   readonly #running = new Set<Call>();
-  readonly #waiting = new Set<() => void>();
+  /** The function that starts each call, and since when the call waits. */
+  readonly #waiting = new Map<() => void, number>();
   #lastEndMs = 0;
   /** The latest start of a call that has ended. */
   #servedUpToMs = 0;
 
   constructor(private readonly clock: ClusterClock) {}
 
+  /** How long the first call in the line has waited. */
+  get delayMs(): number {
+    const [sinceMs = this.clock.nowMs] = this.#waiting.values();
+    return this.clock.nowMs - sinceMs;
+  }
+
   /** After the end of the replication, no call starts. */
   run<Value>(work: () => Promise<Value> | Value): Promise<Value> {
     return new Promise((resolve, reject) => {
-      this.#waiting.add(() => this.#occupy(work).then(resolve, reject));
+      this.#waiting.set(() => this.#occupy(work).then(resolve, reject), this.clock.nowMs);
       this.#startCalls();
     });
   }
@@ -32,7 +39,7 @@ export class Slots {
   /** Resolves when the calls that wait now have started. */
   untilTurn(): Promise<void> {
     return new Promise((resolve) => {
-      this.#waiting.add(resolve);
+      this.#waiting.set(resolve, this.clock.nowMs);
       this.#startCalls();
     });
   }
@@ -65,7 +72,7 @@ export class Slots {
   }
 
   #startCalls(): void {
-    for (const start of this.#waiting) {
+    for (const start of this.#waiting.keys()) {
       if (this.#running.size >= MAX_CALLS || this.clock.isOver) return;
       this.#waiting.delete(start);
       start();
