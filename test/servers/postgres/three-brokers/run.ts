@@ -18,7 +18,7 @@ export interface Size {
   readonly writesPerTopic: number;
 }
 
-const PATIENCE = { timeout: 240_000, interval: 2_000 };
+const PATIENCE = { timeout: 900_000, interval: 2_000 };
 const CLUSTERS = ['east', 'west', 'north'] as const;
 
 async function startServer() {
@@ -81,7 +81,7 @@ export async function runThreeBrokers({ topics: count, writesPerTopic }: Size): 
   await replica.stopStreaming();
   const producedBefore = traffic.produced.length;
   await traffic.write(eighths(1, 7));
-  for (const broker of brokers) await broker.call('untilAllCopied');
+  await Promise.all(brokers.map(untilAllCopied));
   const kept = new Set((await rowsOf('west', replica.url)).map(({ data }) => data));
   const lost = (await rowsOf('west', databases.west)).filter(({ data }) => !kept.has(data));
   expect(new Set(lost.map(({ origin }) => origin))).toEqual(new Set(CLUSTERS));
@@ -103,7 +103,7 @@ export async function runThreeBrokers({ topics: count, writesPerTopic }: Size): 
   await expect.poll(async () => (await faults()).missing, PATIENCE).toEqual([]);
   // Only when nothing is left to copy can no second copy arrive any more.
   for (const broker of brokers) {
-    await broker.call('untilAllCopied');
+    await untilAllCopied(broker);
     const healthy = { health: 'healthy', problems: [] };
     await expect.poll(() => broker.call<ClusterStatus>('status'), PATIENCE).toMatchObject(healthy);
   }
@@ -115,6 +115,11 @@ export async function runThreeBrokers({ topics: count, writesPerTopic }: Size): 
   expect(east.reports.map(({ code }) => code)).toContain('restored');
   const messages = await countOn(databases.east, 'batches');
   console.log(`${messages} messages in ${count} topics; the failover has removed at least ${lost.length} rows`);
+}
+
+/** On a busy machine, the wait can outlast the timeout of one request. */
+async function untilAllCopied(broker: Broker): Promise<void> {
+  await expect.poll(() => broker.call('untilAllCopied'), PATIENCE).toBeNull();
 }
 
 function isExplained({ cluster, code, peer }: Report): boolean {

@@ -11,7 +11,7 @@ export interface Produced {
   isAcknowledged: boolean;
 }
 
-const PRODUCERS_PER_BROKER = 2;
+const PRODUCERS_PER_BROKER = 6;
 const RETRY_MS = 200;
 
 export class Traffic {
