@@ -144,8 +144,8 @@ export async function topicsOnSlowStore(count: number, callsPerSecond: number): 
     const isCopied = (name: string) => [west, north].every(({ store }) => store.data(name).includes(batch));
     while (!names.every(isCopied)) {
       await pass(1_000);
-      // There are 32 slots. Work of several calls can give up its slot before it ends.
-      expect(calls.most, 'the calls in the store at a time').toBeLessThanOrEqual(3 * 32);
+      // There are 32 slots. The join of each peer adds 8 calls, and the list of topics and the state add a few.
+      expect(calls.most, 'the calls in the store at a time').toBeLessThanOrEqual(56);
       expect((east.store.callCount - callsBefore) / count, 'the calls for a topic').toBeLessThan(100);
     }
   }

@@ -7,6 +7,8 @@ import type { ClusterClock } from '../clock.js';
 const MAX_CALLS = 32;
 /** After this time, a call that seems to hang gives up its slot, so that such calls cannot hold up all others. */
 const PATIENCE_MS = 500;
+/** A transaction or a poll has several steps, so it may take so many times as long as another call. */
+const MAX_STEPS = 8;
 
 interface Call {
   readonly sinceMs: number;
@@ -16,9 +18,7 @@ export class Slots {
   readonly #running = new Set<Call>();
   /** The function that starts each call, and since when the call waits. */
   readonly #waiting = new Map<() => void, number>();
-  #lastEndMs = 0;
-  /** The latest start of a call that has ended. */
-  #servedUpToMs = 0;
+  #lastEnd = { atMs: 0, elapsedMs: 0 };
 
   constructor(private readonly clock: ClusterClock) {}
 
@@ -49,11 +49,12 @@ export class Slots {
     this.#startCalls();
   }
 
-  /** A store that answers all calls in their order is only slow, and more calls would make it slower. */
+  /** A store that keeps answering, and takes as long for other calls, is only slow, and more calls would make it slower. */
   #seemsToHang({ sinceMs }: Call): boolean {
     const { nowMs } = this.clock;
-    const isOvertaken = this.#servedUpToMs > sinceMs;
-    return nowMs - sinceMs >= PATIENCE_MS && (isOvertaken || nowMs - this.#lastEndMs >= PATIENCE_MS);
+    const isStoreSilent = nowMs - this.#lastEnd.atMs >= PATIENCE_MS;
+    const usualMs = isStoreSilent ? 0 : MAX_STEPS * this.#lastEnd.elapsedMs;
+    return nowMs - sinceMs >= Math.max(PATIENCE_MS, usualMs);
   }
 
   async #occupy<Value>(work: () => Promise<Value> | Value): Promise<Value> {
@@ -65,8 +66,7 @@ export class Slots {
       return await work();
     } finally {
       this.#running.delete(call);
-      this.#lastEndMs = this.clock.nowMs;
-      this.#servedUpToMs = Math.max(this.#servedUpToMs, call.sinceMs);
+      this.#lastEnd = { atMs: this.clock.nowMs, elapsedMs: this.clock.nowMs - call.sinceMs };
       this.#startCalls();
     }
   }
