@@ -7,6 +7,23 @@ describe('the costs of a large cluster', { timeout: 1_800_000 }, () => {
     await idleTopicsAndFailover(10_000);
   });
 
+  it('a restore that removes only the last write is healed within 15 s, also if that write is old', async () => {
+    const { east, west, pass } = newStage(['east', 'west', 'north']);
+    const names = topicsOn(east, 600);
+    for (const name of names) east.store.produce(name, 'old');
+    east.start();
+    await pass(10_000);
+    // One of these topics has just had its turn.
+    for (const name of ['topic 0', 'topic 300']) {
+      const backup = west.store.snapshot();
+      east.produce(name, 'new');
+      await pass(90_000);
+      west.store.restore(backup);
+      await pass(15_000);
+      expect(west.store.data(name)).toEqual(['old', 'new']);
+    }
+  });
+
   it('1,000 busy topics and a peer that is down for ten minutes cost few requests and reports, and do not delay the other peer', async () => {
     await busyTopicsAndOutage(1_000, 10, 10);
   });

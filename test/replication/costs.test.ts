@@ -65,23 +65,6 @@ describe('the costs of a cluster', () => {
     expect(west.store.data('new')).toEqual(['a']);
   });
 
-  it('a restore that removes only the last write is healed within 15 s, also if that write is old', async () => {
-    const { east, west, pass } = newStage(['east', 'west', 'north']);
-    const names = topicsOn(east, 600);
-    for (const name of names) east.store.produce(name, 'old');
-    east.start();
-    await pass(10_000);
-    // One of these topics has just had its turn.
-    for (const name of ['topic 0', 'topic 300']) {
-      const backup = west.store.snapshot();
-      east.produce(name, 'new');
-      await pass(90_000);
-      west.store.restore(backup);
-      await pass(15_000);
-      expect(west.store.data(name)).toEqual(['old', 'new']);
-    }
-  });
-
   it('topics that wait for their first loop need no read of their ends', async () => {
     const { east, pass } = newStage(['east', 'west']);
     topicsOn(east, 400);
