@@ -71,17 +71,6 @@ async function failoverRows(stage: IdleStage): Promise<Row[]> {
     return ms * 1e6;
   }
 
-  /** West loses one topic, and keeps later writes. That is no restore of a whole store. */
-  async function singleTopicNs(topic: string): Promise<number> {
-    const backup = west.store.snapshot();
-    const topics = new Map(backup.topics);
-    topics.delete(topic);
-    west.store.restore({ ...backup, topics });
-    const ms = await timeUntil(stage, () => west.store.batches(topic).length === east.store.batches(topic).length);
-    await stage.pass(SETTLE_MS);
-    return ms * 1e6;
-  }
-
   const everyTenth = TOPICS.filter((_, i) => i % 10 === 0);
   return [
     goalRow('failover: healing of 1,000 topics, written 10 s ago', await healingNs(everyTenth, 10_000), 15e9),
@@ -91,7 +80,6 @@ async function failoverRows(stage: IdleStage): Promise<Row[]> {
       await healingNs(['topic-5000'], 300_000),
       0,
     ),
-    goalRow('restore: healing of 1 other old topic', await singleTopicNs('topic-2000'), 0),
   ];
 }
 
