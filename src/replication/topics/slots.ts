@@ -9,6 +9,8 @@ const MAX_CALLS = 32;
 const PATIENCE_MS = 500;
 /** A transaction or a poll has several steps, so it may take so many times as long as another call. */
 const MAX_STEPS = 8;
+/** After so long without the end of any call, the time of the last call says nothing about the store. */
+const SILENCE_MS = 3_000;
 
 interface Call {
   readonly sinceMs: number;
@@ -18,6 +20,7 @@ export class Slots {
   readonly #running = new Set<Call>();
   /** The function that starts each call, and since when the call waits. */
   readonly #waiting = new Map<() => void, number>();
+  /** The longest of the calls that have just ended. Work that needs no store ends at once, and says nothing about its speed. */
   #lastEnd = { atMs: 0, elapsedMs: 0 };
 
   constructor(private readonly clock: ClusterClock) {}
@@ -52,7 +55,7 @@ export class Slots {
   /** A store that keeps answering, and takes as long for other calls, is only slow, and more calls would make it slower. */
   #seemsToHang({ sinceMs }: Call): boolean {
     const { nowMs } = this.clock;
-    const isStoreSilent = nowMs - this.#lastEnd.atMs >= PATIENCE_MS;
+    const isStoreSilent = nowMs - this.#lastEnd.atMs >= SILENCE_MS;
     const usualMs = isStoreSilent ? 0 : MAX_STEPS * this.#lastEnd.elapsedMs;
     return nowMs - sinceMs >= Math.max(PATIENCE_MS, usualMs);
   }
@@ -66,9 +69,16 @@ export class Slots {
       return await work();
     } finally {
       this.#running.delete(call);
-      this.#lastEnd = { atMs: this.clock.nowMs, elapsedMs: this.clock.nowMs - call.sinceMs };
+      this.#takeEnd(call);
       this.#startCalls();
     }
+  }
+
+  #takeEnd({ sinceMs }: Call): void {
+    const { nowMs } = this.clock;
+    const isOutdated = nowMs - this.#lastEnd.atMs >= PATIENCE_MS / 2;
+    const elapsedMs = nowMs - sinceMs;
+    if (isOutdated || elapsedMs >= this.#lastEnd.elapsedMs) this.#lastEnd = { atMs: nowMs, elapsedMs };
   }
 
   #startCalls(): void {
