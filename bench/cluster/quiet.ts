@@ -34,7 +34,8 @@ async function rowsAt(megabits: number): Promise<Row[]> {
     await stage.pass(PAUSE_MS);
     east.produce('quiet', `message ${i}`);
   }
-  const storedBytes = east.peerStatus('west')?.verbatim.bytes ?? 0;
+  // The status of the sender counts a run of copies only when all its requests are answered.
+  const storedBytes = BACKLOGS.reduce((sum, topic) => sum + west.store.batches(topic).length * BATCH.length, 0);
   await timeUntil(stage, () => west.store.batches('quiet').length === MESSAGES);
   east.stop();
   const load = `quiet topic, ${megabits} Mbit/s`;
