@@ -53,7 +53,7 @@ export interface ClusterReplication<Data> {
 
   /** Resolves when the peers have stored this write. Rejects if the write was skipped, lost or deleted with its topic. */
   untilCopied(write: Write, options?: WaitOptions): Promise<void>;
-  /** Resolves when the peers have stored all writes that were committed before this call. */
+  /** Resolves when the peers have stored all writes that were committed before this call, and a later check has found their copies. */
   untilAllCopied(options?: WaitForAllOptions): Promise<void>;
 
   /** No peer needs the batches of the segment up to this position. It is undefined if no batch may be deleted. `segmentId` is 0 by default. */

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { MemoryStoreOptions } from './memory-store.js';
+import { fail } from './operator-stage.js';
 import { newStage, watch } from './stage.js';
 
 async function started(storeOptions: MemoryStoreOptions<string> = {}) {
@@ -46,6 +47,15 @@ describe('untilCopied', () => {
       .then(() => (stored = west.store.data('orders')));
     await pass(10_000);
     expect(stored).toEqual(['a']);
+  });
+
+  it('sends a write again that a failover of the peer has removed before the call', async () => {
+    const { east, west, pass, settle, replication } = await started();
+    const replica = west.store.snapshot();
+    const write = east.produce('orders', 'a');
+    await pass(5_000);
+    west.store.restore(replica);
+    expect(await settle(replication.untilCopied(write).then(() => west.store.data('orders')))).toEqual(['a']);
   });
 
   it('rejects for a write that retention has deleted before its copy, also after a restart', async () => {
@@ -117,7 +127,69 @@ describe('untilAllCopied', () => {
     expect(stored).toEqual(['a', 'b', 'a', 'b']);
   });
 
-  it('waits for a peer that is down only if that peer lacks a write', async () => {
+  it.each([
+    ['its loop is still open', 100],
+    ['the topic is quiet', 5_000],
+  ])('sends the copies again that a failover of the peer has removed before the call, while %s', async (_, ms) => {
+    const { east, west, pass, settle, replication } = await started();
+    const replica = west.store.snapshot();
+    east.produce('orders', 'a');
+    await pass(ms);
+    west.store.restore(replica);
+    expect(await settle(replication.untilAllCopied().then(() => west.store.data('orders')))).toEqual(['a']);
+  });
+
+  it('sends a topic again that a failover of the peer has removed as a whole', async () => {
+    const { east, west, pass, settle, replication } = await started();
+    const replica = west.store.snapshot();
+    east.create('new');
+    east.produce('new', 'a');
+    await pass(5_000);
+    west.store.restore(replica);
+    expect(await settle(replication.untilAllCopied().then(() => west.store.data('new')))).toEqual(['a']);
+  });
+
+  it.each([
+    ['a write', 'orders'],
+    ['a check', undefined],
+  ])('finds a failover of one peer that happens while another peer is down and needs %s', async (_, written) => {
+    const { east, west, north, pass, settle, replication } = await started();
+    east.create('old');
+    await pass(5_000);
+    const replica = west.store.snapshot();
+    east.produce('old', 'a');
+    await pass(5_000);
+    north.isDown = true;
+    await pass(5_000);
+    if (written !== undefined) east.produce(written, 'b');
+    const stored = replication.untilAllCopied().then(() => west.store.data('old'));
+    await pass(5_000);
+    west.store.restore(replica);
+    // West takes no copies until long after the return of north.
+    west.store.before = (call) => call === 'append' && fail('the disk is full');
+    north.isDown = false;
+    await pass(20_000);
+    west.store.before = undefined;
+    expect(await settle(stored)).toEqual(['a']);
+  });
+
+  it('asks about a thousand quiet topics in a few requests, and rejects if its topic is deleted before the answer', async () => {
+    const { east, west, pass, settle, replication } = await started();
+    for (let i = 0; i < 1_000; i++) east.produce(east.create(`topic${i}`).name, 'a');
+    await pass(6_000);
+    const before = east.to('west').requests;
+    await settle(replication.untilAllCopied());
+    expect(east.to('west').requests - before).toBeLessThan(20);
+
+    west.isDown = true;
+    const wait = watch(replication.untilAllCopied({ topic: 'topic0' }));
+    await pass(1_000);
+    east.delete('topic0');
+    await pass(1_000);
+    expect(`${wait.error}`).toContain('was deleted before it was copied');
+  });
+
+  it('waits for a peer that is down only if the topics have had a write', async () => {
     const { east, north, pass, settle, replication } = await started();
     east.create('quiet');
     await pass(5_000);

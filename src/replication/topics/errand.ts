@@ -11,7 +11,8 @@ interface Watched {
 /** After its end, no wait of an errand resolves, so its work stops where it is. */
 export class Errand {
   #isOver = false;
-  #unwatch: (() => void) | undefined;
+  /** Each function ends one watch. */
+  readonly #watches = new Set<() => void>();
 
   private constructor(private readonly clock: ClusterClock) {}
 
@@ -28,7 +29,7 @@ export class Errand {
       await clock.untilEnd(Promise.race([...aborted, work(errand)]));
     } finally {
       errand.#isOver = true;
-      errand.#unwatch?.();
+      for (const unwatch of errand.#watches) unwatch();
     }
   }
 
@@ -43,25 +44,37 @@ export class Errand {
     while (!holds()) await this.follow(this.clock.sleep(TICK_MS));
   }
 
-  /** Tests the condition after each change of a pair. An errand watches one pair at a time. */
-  watch(pair: Watched, holds: () => boolean): Promise<void> {
+  backOff(failures: number): Promise<void> {
+    return this.follow(this.clock.backOff(failures));
+  }
+
+  /** Tests the condition after each change of a pair. */
+  async watch(pair: Watched, holds: () => boolean): Promise<void> {
+    await this.find(pair, () => (holds() ? true : undefined));
+  }
+
+  /** Calls `look` after each change of a pair, and resolves with its first result. */
+  find<Value>(pair: Watched, look: () => Value | undefined): Promise<Value> {
     return new Promise((resolve) => {
       if (this.#isOver) return;
       const test = (): void => {
-        if (!holds()) return;
-        this.#unwatch?.();
-        resolve();
+        const value = look();
+        if (value === undefined) return;
+        unwatch();
+        resolve(value);
       };
-      this.#unwatch = () => {
+      const unwatch = (): void => {
+        this.#watches.delete(unwatch);
         pair.watchers?.delete(test);
         if (pair.watchers?.size === 0) pair.watchers = undefined;
       };
+      this.#watches.add(unwatch);
       pair.watchers = (pair.watchers ?? new Set()).add(test);
       test();
     });
   }
 
-  /** Calls the store until it succeeds. */
+  /** Calls a store until it succeeds. */
   async insist<Value>(name: string, work: () => Promise<Value>, place: ReportFacts): Promise<Value> {
     const unlessOver = async () => (this.#isOver ? undefined : { value: await work() });
     const result = await this.follow(this.clock.insist(name, unlessOver, place));

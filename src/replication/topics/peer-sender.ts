@@ -36,7 +36,7 @@ export class PeerSender<Data, Message extends MessageHashes> {
   readonly loopParts: Pick<LoopParts<Data, Message>, 'settings' | 'budget' | 'memory' | 'counts'>;
   readonly #budget: TimedBudget | undefined;
   readonly #pausedTopics = new Set<string>();
-  #wasRunning = false;
+  #starts = 0;
 
   /** Each peer has an equal part of the memory, so that a slow peer cannot take that of the others. */
   constructor(
@@ -73,6 +73,10 @@ export class PeerSender<Data, Message extends MessageHashes> {
   /** Otherwise, no loop is open, and nothing is read for this peer. */
   get isRunning(): boolean {
     return this.link.state === 'connected' && !this.link.isPaused && !this.context.clock.isOver;
+  }
+
+  get starts(): number {
+    return this.#starts;
   }
 
   setPaused(isPaused: boolean): void {
@@ -138,8 +142,8 @@ export class PeerSender<Data, Message extends MessageHashes> {
   #followLink(): void {
     if (this.isRunning) {
       // An outage often ends with a failover.
-      if (this.#wasRunning) this.checker.checkAll();
-      this.#wasRunning = true;
+      if (this.#starts > 0) this.checker.checkAll();
+      this.#starts++;
       this.turns.schedule();
     } else {
       for (const pair of this.turns.open) pair.interrupt();

@@ -23,6 +23,8 @@ export interface PeerSide<Data, Message> {
   readonly link: Link<Data>;
   readonly loopParts: Pick<LoopParts<Data, Message>, 'settings' | 'budget' | 'memory' | 'counts'>;
   readonly isRunning: boolean;
+  /** How often it has begun to run: at first, and after each outage or pause. */
+  readonly starts: number;
   readonly confirmStarts: (() => Promise<void>) | undefined;
   isTopicPaused(name: string): boolean;
 }

@@ -14,18 +14,13 @@ import { hasHadBatch } from './looks.js';
 import { findNews } from './news.js';
 import type { Pair } from './pair.js';
 import type { PeerSender } from './peer-sender.js';
+import { findLost, nextReceipt, type Receipt, receiptOf, untilAllKept } from './receipts.js';
 import type { Topic } from './topic.js';
 
 export interface CheckedWrite {
   readonly topic: TopicId;
   readonly segmentId: number;
   readonly position: SourcePosition;
-}
-
-/** A pair has all earlier writes when this span is confirmed. */
-interface Goal<Data, Message extends MessageHashes> {
-  readonly pair: Pair<Data, Message>;
-  readonly span: Span;
 }
 
 export class Waits<Data, Message extends MessageHashes> {
@@ -72,6 +67,10 @@ export class Waits<Data, Message extends MessageHashes> {
       if (reason !== undefined) throw notCopied(write, `for ${show(pair.sender.name)}, ${reason}`);
       if (isAfter(write.position, record.progress.cursor)) throw notCopied(write, GONE);
       isProven &&= isLastCopy(record, write.position);
+      if (span !== undefined) continue;
+      // The confirmation is from before the call.
+      const lost = await findLost(errand, [receiptOf(pair)]);
+      if (lost.length > 0 || topic.isGone) return this.#forWrite(errand, write, options);
     }
     // After a failover of this cluster, the cursor also passes a batch that no longer exists.
     const exists = () => hasHadBatch(this.context.store.topic(topic.id.name), write.segmentId, write.position);
@@ -81,29 +80,29 @@ export class Waits<Data, Message extends MessageHashes> {
   async #forAll(errand: Errand, options: WaitForAllOptions): Promise<void> {
     await errand.follow(this.catalog.listNow());
     const names = options.topic === undefined ? [...this.catalog.names] : [options.topic];
-    const goals = await Promise.all(names.map((name) => this.#goalsOf(errand, name, options)));
-    for (const { pair, span } of goals.flat()) {
-      await errand.watch(pair, () => pair.isClosed || span.isConfirmed);
-      if (span.isConfirmed || !pair.topic.isGone || options.topic === undefined) continue;
-      throw new IsthmusError('invalidOperation', `the topic ${show(options.topic)} was deleted before it was copied`);
-    }
+    const receipts = (await Promise.all(names.map((name) => this.#receiptsOf(errand, name, options)))).flat();
+    await untilAllKept(errand, receipts);
+    if (options.topic === undefined || !receipts.some(({ pair }) => pair.topic.isGone)) return;
+    throw new IsthmusError('invalidOperation', `the topic ${show(options.topic)} was deleted before it was copied`);
   }
 
-  /** A quiet topic needs no loop and no request: a read shows that nothing follows its cursor. */
-  async #goalsOf(errand: Errand, name: string, options: WaitForAllOptions): Promise<Goal<Data, Message>[]> {
+  /** A quiet topic needs no loop: a read shows that nothing follows its cursor. */
+  async #receiptsOf(errand: Errand, name: string, options: WaitForAllOptions): Promise<Receipt<Data, Message>[]> {
     const look = async () => {
       const topic = await this.catalog.refresh(name);
       if (topic === undefined || topic.isGone) return undefined;
       const pairs = this.#pairsOf(topic, options);
-      const quiet = pairs.filter(({ isOpen, lag }) => !isOpen && lag === undefined);
+      const quiet = pairs.filter(isQuiet);
       const outdated = await findNews(this.context, topic, quiet);
-      return pairs.filter((pair) => !quiet.includes(pair) || outdated.includes(pair) || pair.lag !== undefined);
+      return { pairs, current: quiet.filter((pair) => !outdated.includes(pair)) };
     };
-    const pairs = await errand.insist('a poll', () => this.context.slots.run(look), { topic: name });
-    if (pairs === undefined && options.topic !== undefined) {
+    const seen = await errand.insist('a poll', () => this.context.slots.run(look), { topic: name });
+    if (seen === undefined) {
+      if (options.topic === undefined) return [];
       refuseArgument('options.topic', name, 'a topic that exists, and that listTopics names');
     }
-    return (pairs ?? []).map((pair) => ({ pair, span: pair.wake() }));
+    const isCurrent = (pair: Pair<Data, Message>): boolean => seen.current.includes(pair) && isQuiet(pair);
+    return Promise.all(seen.pairs.map((pair) => (isCurrent(pair) ? receiptOf(pair) : nextReceipt(errand, pair))));
   }
 
   /** Wakes the pair unless it has passed the write. The span is confirmed without the write only if the store lacks that write. */
@@ -138,6 +137,10 @@ export class Waits<Data, Message extends MessageHashes> {
 
 const DELETED = 'its topic has been deleted';
 const GONE = 'the store does not have it';
+
+function isQuiet<Data, Message extends MessageHashes>({ isParked, lag }: Pair<Data, Message>): boolean {
+  return isParked && lag === undefined;
+}
 
 function isLastCopy({ progress }: SegmentRecord, position: SourcePosition): boolean {
   return progress.evidence.some(({ upTo }) => isSameEntry(upTo, position));

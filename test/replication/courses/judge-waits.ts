@@ -3,6 +3,9 @@ import type { Host } from './host.js';
 import type { Written } from './site.js';
 import type { World } from './world.js';
 
+/** `untilCopied` trusts a confirmation that arrives after its call. A failover can happen while that response is on its way. */
+const RESPONSE_MS = 1_000;
+
 export class Waits {
   readonly #pending = new Set<{ readonly text: string }>();
 
@@ -18,7 +21,8 @@ export class Waits {
     if (replication === undefined) return;
     const { options, peers } = this.#choosePeers(host);
     const text = `untilCopied of ${write.messages} in ${write.topic.name}, from ${site.name} to ${options.peer ?? 'all'}`;
-    const isEarly = () => peers().some((peer) => !peer.hasHadCopyOf(write));
+    const sinceMs = this.world.time.nowMs - RESPONSE_MS;
+    const isEarly = () => peers().some((peer) => !peer.hasHadCopyOf(write, sinceMs));
     const mayReject = () => {
       const isGone = !site.keeps(write) || site.failedOverAtMs !== undefined;
       return isGone || host.memberships.some(({ peer }) => !judge.isOwed(write, peer));
@@ -33,8 +37,9 @@ export class Waits {
     const { options, peers } = this.#choosePeers(host);
     const writes = site.writes.filter(({ topic }) => site.hasTopic(topic));
     const text = `untilAllCopied after write ${judge.nextNumber - 1}, from ${site.name} to ${options.peer ?? 'all'}`;
+    const sinceMs = this.world.time.nowMs;
     const isEarly = () =>
-      peers().some((peer) => writes.some((one) => judge.isOwed(one, peer) && !peer.hasHadCopyOf(one)));
+      peers().some((peer) => writes.some((one) => judge.isOwed(one, peer) && !peer.hasHadCopyOf(one, sinceMs)));
     const mayReject = () => options.peer !== undefined && peers().length === 0;
     this.#watch(host, text, replication.untilAllCopied(options), { isEarly, mayReject });
   }

@@ -62,7 +62,8 @@ export class Site {
   readonly undoneArrivals: Arrival[] = [];
   /** The messages of `arrivals`. */
   readonly arrived = new Map<string, Arrival>();
-  readonly everArrived = new Set<string>();
+  /** The last failover that has removed each message. */
+  readonly #undoneAtMs = new Map<string, number>();
   failedOverAtMs: number | undefined;
   skewMs = 0;
   isStrict = false;
@@ -115,8 +116,9 @@ export class Site {
     return messages.every((message) => this.arrived.has(message));
   }
 
-  hasHadCopyOf({ messages }: Written): boolean {
-    return messages.every((message) => this.everArrived.has(message));
+  /** True if the store has had each message at some moment since that time. */
+  hasHadCopyOf({ messages }: Written, sinceMs: number): boolean {
+    return messages.every((message) => this.arrived.has(message) || (this.#undoneAtMs.get(message) ?? 0) >= sinceMs);
   }
 
   keepReplica(): void {
@@ -136,7 +138,10 @@ export class Site {
     for (const write of this.writes.splice(replica.writes)) write.isUndone = true;
     for (const arrival of this.arrivals.splice(replica.arrivals)) {
       this.undoneArrivals.push(arrival);
-      for (const message of arrival.batch.data.split(',')) this.arrived.delete(message);
+      for (const message of arrival.batch.data.split(',')) {
+        this.arrived.delete(message);
+        this.#undoneAtMs.set(message, nowMs);
+      }
     }
     this.failedOverAtMs = nowMs;
     this.downUntilMs = Math.max(this.downUntilMs, nowMs + this.dice.ms(700));
@@ -174,7 +179,6 @@ export class Site {
         this.arrivals.push(arrival);
         for (const message of batch.data.split(',')) {
           if (!this.arrived.has(message)) this.arrived.set(message, arrival);
-          this.everArrived.add(message);
         }
       }
     }
