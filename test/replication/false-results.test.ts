@@ -77,7 +77,7 @@ describe('replicateCluster', () => {
     expect(named()).toEqual([true, false]);
   });
 
-  it('is not caught up while a write to a segment waits whose seal a failover has undone', async () => {
+  it.each(['active', 'sealed again'])('is not caught up while a write waits in a segment that a failover has unsealed, and that is %s', async (state) => {
     const { east, west, pass } = newStage(['east', 'west'], { without: ['saveLayout'] });
     const layout = createLayout({ buckets: 1, nowMs: 1 });
     east.create('orders', layout);
@@ -95,6 +95,7 @@ describe('replicateCluster', () => {
       return new Promise(() => undefined);
     };
     east.produce('orders', 'ben', 0);
+    if (state === 'sealed again') east.store.setLayout('orders', splitSegment(layout, 0, { nowMs: 3 }));
     for (let ms = 0; ms < 60_000 && !west.store.data('orders').includes('ben'); ms += 100) {
       expect(east.statusOf('orders', 'west')?.state).toBe('copying');
       await pass(100);

@@ -2,10 +2,13 @@
  * The unconfirmed writes of one topic for one peer, by the time at which they were known. A loop that has caught up confirms them all.
  * Under steady writes it never catches up. The ends of the segments then show which positions include the writes up to a certain time.
  */
-import type { SegmentPlace } from '../../modules/entry/index.js';
+import type { SourcePosition } from '../../modules/entry/index.js';
 
-/** For each segment, a place that no earlier write comes after. */
-export type Ends = ReadonlyMap<number, SegmentPlace>;
+/** No earlier write of a segment comes after this position, or after this seal. A failover can undo a seal, which a later one then replaces. */
+export type End = { readonly upTo: SourcePosition | undefined } | { readonly sealedAtMs: number | undefined };
+
+/** By the id of each segment. */
+export type Ends = ReadonlyMap<number, End>;
 
 /** A loop that keeps up usually catches up within this time, which saves the calls for the ends. */
 const FIRST_ENDS_MS = 300;

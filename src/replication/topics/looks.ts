@@ -1,12 +1,12 @@
 /** Small reads of a topic that need no loop. */
-import { isAfter, isSameEntry, type SegmentPlace, type SourcePosition } from '../../modules/entry/index.js';
+import { isAfter, isSameEntry, type SourcePosition } from '../../modules/entry/index.js';
 import { checkList, checkObject } from '../../modules/errors.js';
 import { nextPosition, type StoredBatch } from '../../modules/send-queue/index.js';
 import { ownPosition, somewhereBefore } from '../../modules/send-queue/internal.js';
 import { TICK_MS } from '../../modules/tasks/index.js';
 import { layoutOf, readFacts } from '../records.js';
 import type { TopicId, TopicReads } from '../store.js';
-import type { Ends } from './lag.js';
+import type { End, Ends } from './lag.js';
 
 /** What follows a position of a segment. */
 export interface Next {
@@ -56,17 +56,17 @@ export async function readEnds<Data>(
 ): Promise<Ends | undefined> {
   const facts = await readFacts(topic);
   if (!facts.exists || facts.generation !== generation) return undefined;
-  const ends = new Map<number, SegmentPlace>();
-  for (const { segmentId, state } of layoutOf(facts).segments.values()) {
-    if (state === 'sealed') ends.set(segmentId, 'end');
+  const ends = new Map<number, End>();
+  for (const { segmentId, state, sealedAtMs } of layoutOf(facts).segments.values()) {
+    if (state === 'sealed') ends.set(segmentId, { sealedAtMs });
     else if (topic.lastPosition !== undefined)
-      ends.set(segmentId, optionalPosition(await topic.lastPosition(segmentId)));
+      ends.set(segmentId, { upTo: optionalPosition(await topic.lastPosition(segmentId)) });
     else {
       // Positions begin with the time, so one of the near future is likely to be an end. The read is the proof.
       const guesses = [known.cursorOf(segmentId), nextPosition(undefined, known.now() + TICK_MS)];
       const found = await firstEnd(topic, segmentId, guesses);
       if (found === undefined) return undefined;
-      ends.set(segmentId, found.end);
+      ends.set(segmentId, found);
     }
   }
   return ends;
@@ -76,8 +76,8 @@ async function firstEnd<Data>(
   topic: TopicReads<Data>,
   segmentId: number,
   guesses: readonly (SourcePosition | undefined)[],
-): Promise<{ readonly end: SourcePosition | undefined } | undefined> {
-  for (const end of guesses) if (isEnd(await readNext(topic, segmentId, end), end)) return { end };
+): Promise<End | undefined> {
+  for (const upTo of guesses) if (isEnd(await readNext(topic, segmentId, upTo), upTo)) return { upTo };
   return undefined;
 }
 

@@ -170,9 +170,9 @@ export class OpenLoop<Data, Message extends MessageHashes> {
   #hasReached(ends: Ends): boolean {
     return [...ends].every(([segmentId, end]) => {
       const record = this.pair.recordOf(segmentId);
-      // A failover can have undone the seal of a segment that this loop has drained.
-      const isDrained = record?.state === 'drained' && end === 'end';
-      return record !== undefined && (isDrained || hasReached(record.confirmed, end));
+      if (record === undefined) return false;
+      if ('upTo' in end) return hasReached(record.confirmed, end.upTo);
+      return record.state === 'drained' && record.segment.sealedAtMs === end.sealedAtMs;
     });
   }
 
