@@ -192,6 +192,26 @@ describe('the record of a cluster', () => {
     expect([storedPeers(store.state), sent, codes()]).toMatchObject([[{ isPaused: true }], [], ['sourceRestored']]);
   });
 
+  it.each([
+    ['its first write', ['a']],
+    ['its second write', ['a', 'b']],
+  ])('is written again, without a report, if the late write of a crashed process replaces %s', async (_, topics) => {
+    const { start, run, pass, east: store, codes } = operatorStage();
+    const old = start();
+    await pass(SECOND);
+    const late: ((value: unknown) => void)[] = [];
+    store.before = (call) => call === 'saveState' && new Promise((resolve) => late.push(resolve));
+    old.pause('west', 'late').catch(() => 'the process has crashed');
+    await pass(SECOND);
+    old.crash();
+    store.before = undefined;
+    const east = start();
+    for (const topic of topics) await run(east.pause('west', topic));
+    for (const resolve of late) resolve(undefined);
+    await pass(10 * SECOND);
+    expect([storedPeers(store.state), codes()]).toMatchObject([[{ pausedTopics: topics }], []]);
+  });
+
   it('keeps what a second process has written, and the first process follows it', async () => {
     const { start, peer, run, pass, east: store } = operatorStage();
     const old = start();

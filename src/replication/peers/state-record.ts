@@ -2,7 +2,7 @@
 import { messageOf } from '../../modules/errors.js';
 import { OVERDUE_MS } from '../../modules/tasks/index.js';
 import type { PeersContext } from './context.js';
-import { type ClusterState, emptyState, formatState, parseState } from './state.js';
+import { type ClusterState, emptyState, fateOf, formatState, parseState } from './state.js';
 
 /** Returns the same state if nothing changes. If it throws, only its own update rejects. */
 export type Change = (state: ClusterState) => ClusterState;
@@ -10,7 +10,7 @@ export type Change = (state: ClusterState) => ClusterState;
 export interface StateListener {
   /** The state may have changed. */
   onChange(): void;
-  /** The store has lost a write of the record, and so perhaps the writes before it. The record is written again after this call. */
+  /** The store has lost a write of the record, and perhaps the writes before it. The record is written again after this call. */
   onRolledBack(stored: ClusterState | undefined): void;
 }
 
@@ -23,6 +23,8 @@ interface Update {
 export class StateRecord<Data> {
   readonly #updates: Update[] = [];
   #known: ClusterState | undefined;
+  /** The revision that this process has found at its start. */
+  #firstRevision = 0;
   #isRefused = false;
   #failure: string | undefined;
   /** The start of the present read and write. It is undefined between them. */
@@ -102,9 +104,15 @@ export class StateRecord<Data> {
 
   #newerOf(stored: ClusterState | undefined): ClusterState {
     const known = this.#known;
-    if (known === undefined) return stored ?? emptyState(this.context.settings.cluster);
-    if (stored !== undefined && stored.revision >= known.revision) return stored;
-    this.context.clock.report('sourceRestored', 'the store has lost a write of saveState, which is repeated', {});
+    if (known === undefined) {
+      this.#firstRevision = stored?.revision ?? 0;
+      return stored ?? emptyState(this.context.settings.cluster);
+    }
+    const fate = fateOf(known, stored, this.#firstRevision);
+    if (fate === 'kept') return stored ?? known;
+    if (fate === 'undone') {
+      this.context.clock.report('sourceRestored', 'the store has lost a write of saveState, which is repeated', {});
+    }
     this.listener.onRolledBack(stored);
     return known;
   }

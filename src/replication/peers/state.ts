@@ -94,6 +94,21 @@ function knownMember(state: ClusterState, name: string): Member {
   throw new IsthmusError('invalidOperation', `the peer is ${show(name)}: must be one of the peers ${names}`);
 }
 
+/**
+ * Says what has become of the record that a process knows. The last write of a crashed process can reach the store after the first writes
+ * of its successor. It has the revision after the first one that the successor has read, so that revision proves no failover.
+ */
+export function fateOf(
+  known: ClusterState,
+  stored: ClusterState | undefined,
+  firstRevision: number,
+): 'kept' | 'overwritten' | 'undone' {
+  if (stored === undefined) return 'undone';
+  if (stored.revision > known.revision) return 'kept';
+  if (stored.revision === firstRevision + 1) return formatState(stored) === formatState(known) ? 'kept' : 'overwritten';
+  return stored.revision === known.revision ? 'kept' : 'undone';
+}
+
 export function formatState(state: ClusterState): string {
   return JSON.stringify({ version: VERSION, ...state });
 }
