@@ -77,31 +77,59 @@ describe('replicateCluster', () => {
     expect(named()).toEqual([true, false]);
   });
 
-  it.each(['active', 'sealed again'])('is not caught up while a write waits in a segment that a failover has unsealed, and that is %s', async (state) => {
-    const { east, west, pass } = newStage(['east', 'west'], { without: ['saveLayout'] });
-    const layout = createLayout({ buckets: 1, nowMs: 1 });
-    east.create('orders', layout);
-    east.start();
-    await pass(5_000);
-    const replica = east.store.snapshot();
-    east.store.setLayout('orders', splitSegment(layout, 0, { nowMs: 2 }));
-    east.produce('orders', 'anna', 1);
-    await pass(1_000);
-    east.store.restore(replica);
-    // The loop's read of the layout hangs, and the read of the segments' ends does not.
-    east.store.before = (call) => {
-      if (call !== 'facts') return undefined;
-      east.store.before = undefined;
-      return new Promise(() => undefined);
-    };
-    east.produce('orders', 'ben', 0);
-    if (state === 'sealed again') east.store.setLayout('orders', splitSegment(layout, 0, { nowMs: 3 }));
-    for (let ms = 0; ms < 60_000 && !west.store.data('orders').includes('ben'); ms += 100) {
-      expect(east.statusOf('orders', 'west')?.state).toBe('copying');
-      await pass(100);
-    }
-    expect(west.store.data('orders')).toEqual(['anna', 'ben']);
-  });
+  it.each(['active', 'sealed again'])(
+    'is not caught up while a write waits in a segment that a failover has unsealed, and that is %s',
+    async (state) => {
+      const { east, west, pass } = newStage(['east', 'west'], { without: ['saveLayout'] });
+      const layout = createLayout({ buckets: 1, nowMs: 1 });
+      east.create('orders', layout);
+      east.start();
+      await pass(5_000);
+      const replica = east.store.snapshot();
+      east.store.setLayout('orders', splitSegment(layout, 0, { nowMs: 2 }));
+      east.produce('orders', 'anna', 1);
+      await pass(1_000);
+      east.store.restore(replica);
+      // The loop's read of the layout hangs, and the read of the segments' ends does not.
+      east.store.before = (call) => {
+        if (call !== 'facts') return undefined;
+        east.store.before = undefined;
+        return new Promise(() => undefined);
+      };
+      east.produce('orders', 'ben', 0);
+      if (state === 'sealed again') east.store.setLayout('orders', splitSegment(layout, 0, { nowMs: 3 }));
+      for (let ms = 0; ms < 60_000 && !west.store.data('orders').includes('ben'); ms += 100) {
+        expect(east.statusOf('orders', 'west')?.state).toBe('copying');
+        await pass(100);
+      }
+      expect(west.store.data('orders')).toEqual(['anna', 'ben']);
+    },
+  );
+
+  it.each(['a batch', 'a pause'])(
+    'is unhealthy for 15 minutes after a failover of its store has undone %s',
+    async (undone) => {
+      const { east, pass, settle } = newStage(['east', 'west']);
+      east.create('orders');
+      const replication = east.start();
+      await pass(5_000);
+      const replica = east.store.snapshot();
+      await settle(
+        undone === 'a batch'
+          ? replication.untilCopied(east.produce('orders', 'a'))
+          : replication.pause('west', 'other'),
+      );
+      east.store.restore(replica);
+      await pass(14 * 60_000);
+      expect(east.codes()).toEqual(['sourceRestored']);
+      expect(replication.status()).toMatchObject({
+        health: 'unhealthy',
+        problems: [expect.stringContaining('sourceRestored')],
+      });
+      await pass(2 * 60_000);
+      expect(replication.status().health).toBe('healthy');
+    },
+  );
 
   const STEPS = Array.from({ length: 30 }, (_, steps) => steps);
 

@@ -6,13 +6,14 @@ import type { SenderStatus } from '../../src/replication/topics/index.js';
 const TOPICS = { starting: 0, caughtUp: 5, copying: 1, waiting: 0, blocked: 0, paused: 0 };
 const BATCH = { peer: 'west', topic: { name: 'a', generation: 0 }, segmentId: 0, position: '7:0', reason: 'too old' };
 
-interface Changes extends Partial<Omit<HealthFacts, 'peers'>> {
+interface Changes extends Partial<Omit<HealthFacts, 'peers' | 'topics'>> {
+  readonly topics?: Partial<HealthFacts['topics']>;
   readonly member?: Partial<Membership>;
   readonly sender?: Partial<SenderStatus> | 'none';
 }
 
 /** The verdict on a healthy cluster with one peer, after these changes. */
-function verdictAfter({ member, sender, ...cluster }: Changes) {
+function verdictAfter({ member, sender, topics, ...cluster }: Changes) {
   const stored = { name: 'west', isGiven: true, openTopics: [], skippedBatches: 0, losses: 0 };
   const connected = { state: 'connected', lagMs: 0, topics: TOPICS, blocked: [], failing: { count: 0 } };
   const peer = {
@@ -23,7 +24,7 @@ function verdictAfter({ member, sender, ...cluster }: Changes) {
   return verdictOf({
     isOver: false,
     record,
-    topics: { hasListed: true, failure: undefined },
+    topics: { hasListed: true, failure: undefined, sinceRestoreMs: undefined, ...topics },
     peers: [peer],
     ...cluster,
   });
@@ -34,6 +35,7 @@ describe('the verdict on a replication', () => {
     ['all peers keep up', {}],
     ['a peer is a minute behind', { sender: { lagMs: 60_000 } }],
     ['a loss is 15 minutes old', { member: { losses: 1, sinceLossMs: 900_000 } }],
+    ['a restore of its store is 15 minutes old', { topics: { sinceRestoreMs: 900_000 } }],
     ['an operator has skipped a batch', { member: { skippedBatches: 1 } }],
   ])('is healthy if %s', (_, changes) => {
     expect(verdictAfter(changes)).toEqual({ health: 'healthy', problems: [] });
@@ -71,6 +73,7 @@ describe('the verdict on a replication', () => {
     ],
     ['calls fail', { sender: { failing: { count: 2, example: 'no table' } } }, /for 2 topics.*no table/],
     ['a peer is far behind', { sender: { lagMs: 61_500 } }, /is 61 s behind.*maxBytesPerSecond/],
+    ['its store was restored', { topics: { sinceRestoreMs: 899_900 } }, /lost its last writes.*sourceRestored/],
     ['a loss is recent', { member: { losses: 1, sinceLossMs: 899_900 } }, /were deleted.*deletableUpTo/],
   ])('is unhealthy, and names the cause, if %s', (_, changes, text) => {
     expect(verdictAfter(changes)).toEqual({ health: 'unhealthy', problems: [expect.stringMatching(text)] });

@@ -1,14 +1,14 @@
 /** Puts the status together from counts, so that its cost does not grow with the topics. */
 import type { Membership, PeersStatus } from '../peers/index.js';
 import type { ClusterStatus, ConvergenceCounts, PeerStatus } from '../status.js';
-import type { SenderStatus } from '../topics/index.js';
-import { type PeerFacts, type TopicsFacts, verdictOf } from './verdict.js';
+import type { SenderStatus, TopicsStatus } from '../topics/index.js';
+import { type PeerFacts, verdictOf } from './verdict.js';
 
 export interface StatusSources {
   readonly cluster: string;
   readonly clock: { readonly isOver: boolean };
   readonly peers: { status(): PeersStatus };
-  readonly topics: { readonly peers: ReadonlyMap<string, { status(): SenderStatus }>; status(): TopicsFacts };
+  readonly topics: { readonly peers: ReadonlyMap<string, { status(): SenderStatus }>; status(): TopicsStatus };
   convergenceOf(peer: string): ConvergenceCounts;
 }
 

@@ -2,7 +2,7 @@
 import { show } from '../../modules/errors.js';
 import type { Membership, PeersStatus } from '../peers/index.js';
 import type { ClusterStatus } from '../status.js';
-import type { SenderStatus } from '../topics/index.js';
+import type { SenderStatus, TopicsStatus } from '../topics/index.js';
 
 const FAR_BEHIND_MS = 60_000;
 /** A loss cannot be undone, so it counts against the health only for this time. The stored count stays. */
@@ -14,15 +14,10 @@ export interface PeerFacts {
   readonly sender: SenderStatus | undefined;
 }
 
-export interface TopicsFacts {
-  readonly hasListed: boolean;
-  readonly failure: string | undefined;
-}
-
 export interface HealthFacts {
   readonly isOver: boolean;
   readonly record: Omit<PeersStatus, 'peers'>;
-  readonly topics: TopicsFacts;
+  readonly topics: TopicsStatus;
   readonly peers: readonly PeerFacts[];
 }
 
@@ -48,10 +43,15 @@ function* findingsOf({ isOver, record, topics, peers }: HealthFacts): Iterable<F
   } else if (!record.isLoaded) yield unknown('The record of the cluster is not loaded yet.');
   if (topics.failure !== undefined) yield fault(`The store cannot be read: ${sentence(topics.failure)} Fix the store.`);
   else if (!topics.hasListed) yield unknown('The topics are not listed yet.');
+  if (isRecent(topics.sinceRestoreMs)) {
+    const cause = 'The store of this cluster was restored or has failed over, and has lost its last writes.';
+    const remedy = 'Let your producers send their lost messages again. A peer that had them then has them twice.';
+    yield fault(`${cause} The reports with the code sourceRestored name them. ${remedy}`);
+  }
   if (!record.isLoaded) return;
   for (const { member, sender } of peers) {
     const peer = show(member.name);
-    if (member.sinceLossMs !== undefined && member.sinceLossMs < RECENT_LOSS_MS) {
+    if (isRecent(member.sinceLossMs)) {
       const cause = `Batches were deleted before the peer ${peer} had them, or have reused positions.`;
       const remedy = 'Delete only up to deletableUpTo, and take each position from nextPosition.';
       yield fault(`${cause} The reports with the codes trimmed and reusedPositions name them. ${remedy}`);
@@ -112,6 +112,10 @@ function* ofSender(peer: string, sender: SenderStatus, { openTopics }: Membershi
   else if (topics.starting > 0) {
     yield unknown(`The peer ${peer} has not been compared yet for ${countOf(topics.starting)}.`);
   } else if (lagMs === undefined) yield unknown(`The lag of the peer ${peer} is not known yet.`);
+}
+
+function isRecent(sinceLossMs: number | undefined): boolean {
+  return sinceLossMs !== undefined && sinceLossMs < RECENT_LOSS_MS;
 }
 
 function fault(text: string): Finding {

@@ -17,5 +17,6 @@ export interface Senders<Data> {
   leave(name: string): void;
   /** Returns undefined for a topic that no sender has. */
   get(topic: string): object | undefined;
+  takeRestore(): void;
   skip(batch: BlockedBatch): Promise<boolean>;
 }

@@ -43,6 +43,7 @@ export class Peers<Data> {
   ) {
     this.#record = new StateRecord(context, {
       onChange: () => this.#followState(),
+      onRestored: () => senders.takeRestore(),
       onRolledBack: (stored) => {
         for (const [name, { joining }] of this.#given) joining.takeRollback(memberOf(stored, name));
         this.#followState();

@@ -10,6 +10,8 @@ export type Change = (state: ClusterState) => ClusterState;
 export interface StateListener {
   /** The state may have changed. */
   onChange(): void;
+  /** A failover or a restore is proven. `onRolledBack` follows. */
+  onRestored(): void;
   /** The store has lost a write of the record, and perhaps the writes before it. The record is written again after this call. */
   onRolledBack(stored: ClusterState | undefined): void;
 }
@@ -112,6 +114,7 @@ export class StateRecord<Data> {
     if (fate === 'kept') return stored ?? known;
     if (fate === 'undone') {
       this.context.clock.report('sourceRestored', 'the store has lost a write of saveState, which is repeated', {});
+      this.listener.onRestored();
     }
     this.listener.onRolledBack(stored);
     return known;

@@ -3,4 +3,4 @@ export type { TopicHooks } from './context.js';
 export type { GuardedPeer, SenderControls } from './peer-sender.js';
 export { loadProgress, type ProgressOwner, storeStart } from './stored-progress.js';
 export type { SenderStatus } from './tally.js';
-export { Topics } from './topics.js';
+export { Topics, type TopicsStatus } from './topics.js';

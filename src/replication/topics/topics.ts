@@ -23,6 +23,14 @@ const PASS_COPIES_EVERY_MS = 2_000;
 /** Each topic that a restore of this cluster has hit reports it, and one look at all topics serves them all. */
 const STIR_ALL_EVERY_MS = 60_000;
 
+export interface TopicsStatus {
+  readonly hasListed: boolean;
+  /** A report, while the list of topics or a poll fails. */
+  readonly failure: string | undefined;
+  /** The time since this process has last reported `sourceRestored`. */
+  readonly sinceRestoreMs: number | undefined;
+}
+
 export class Topics<Data, Message extends MessageHashes> {
   readonly #context: Context<Data, Message>;
   readonly #peers = new Map<string, PeerSender<Data, Message>>();
@@ -30,15 +38,13 @@ export class Topics<Data, Message extends MessageHashes> {
   readonly #poller: Poller<Data, Message>;
   readonly #waits: Waits<Data, Message>;
   readonly #withCopies = new Set<string>();
-  #wasRestored = false;
+  #restoredAtMs: number | undefined;
+  #isStirWanted = false;
   #stirredAtMs = Number.NEGATIVE_INFINITY;
 
   constructor(parts: Omit<Context<Data, Message>, 'slots' | 'onSourceRestored'>) {
     const { clock } = parts;
-    const onSourceRestored = (): void => {
-      this.#wasRestored = true;
-    };
-    this.#context = { ...parts, slots: new Slots(clock), onSourceRestored };
+    this.#context = { ...parts, slots: new Slots(clock), onSourceRestored: () => this.takeRestore() };
     this.#catalog = new Catalog(this.#context, {
       onListed: (name) => this.#poller.pollNow(name),
       onAdded: (topic, isOld) => {
@@ -105,6 +111,12 @@ export class Topics<Data, Message extends MessageHashes> {
     this.#withCopies.add(name);
   }
 
+  /** The store of this cluster was restored, or has failed over. */
+  takeRestore(): void {
+    this.#restoredAtMs = this.#context.clock.nowMs;
+    this.#isStirWanted = true;
+  }
+
   deletableUpTo(id: TopicId, segmentId = 0): SourcePosition | undefined {
     checkInteger('segmentId', segmentId);
     const pairs = this.#decidingTopic(id)?.pairs;
@@ -164,9 +176,12 @@ export class Topics<Data, Message extends MessageHashes> {
     return this.#waits.untilAllCopied(options);
   }
 
-  /** `failure` is a report, while the list of topics or a poll fails. */
-  status(): { readonly hasListed: boolean; readonly failure: string | undefined } {
-    return { hasListed: this.#catalog.hasListed, failure: this.#catalog.failure ?? this.#poller.failure };
+  status(): TopicsStatus {
+    return {
+      hasListed: this.#catalog.hasListed,
+      failure: this.#catalog.failure ?? this.#poller.failure,
+      sinceRestoreMs: this.#restoredAtMs === undefined ? undefined : this.#context.clock.nowMs - this.#restoredAtMs,
+    };
   }
 
   topicStatus(name: string): Omit<TopicStatus, 'convergence'> | undefined {
@@ -201,8 +216,8 @@ export class Topics<Data, Message extends MessageHashes> {
       for (const name of this.#withCopies) for (const pair of this.#catalog.get(name)?.pairs ?? []) pair.stir();
       this.#withCopies.clear();
     }
-    if (this.#wasRestored && clock.nowMs - this.#stirredAtMs >= STIR_ALL_EVERY_MS) {
-      this.#wasRestored = false;
+    if (this.#isStirWanted && clock.nowMs - this.#stirredAtMs >= STIR_ALL_EVERY_MS) {
+      this.#isStirWanted = false;
       this.#stirredAtMs = clock.nowMs;
       for (const { pairs } of this.#peers.values()) for (const pair of pairs) pair.stir();
     }

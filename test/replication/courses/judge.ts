@@ -86,7 +86,9 @@ export class Judge implements Listener {
     for (const host of this.world.hosts) {
       const { site, replication, startedAtMs } = host;
       if (replication === undefined) continue;
-      const isHealthy = replication.status().health === 'healthy';
+      const { health, problems } = replication.status();
+      // A past loss must not excuse a verdict that overlooks a missing batch.
+      const isHealthy = health === 'healthy' || problems.every((problem) => this.#isOfPastLoss(site, problem));
       if (isHealthy) this.count('healthy moments');
       for (const { write, peer, joinedAtMs = 0 } of this.#missing(host)) {
         const failedOverAtMs = Math.max(site.failedOverAtMs ?? 0, peer.failedOverAtMs ?? 0);
@@ -130,16 +132,23 @@ export class Judge implements Listener {
 
   #unfinishedIn({ site, replication, memberships }: Host): string[] {
     const { problems, peers } = replication?.status() ?? { problems: ['it does not run'], peers: [] };
-    const isOfLoss = (problem: string) => problem.startsWith('Batches were deleted') && this.#reports.hasLoss(site);
     const count = this.world.topics.filter((name) => site.idOf(name) !== undefined).length;
     const behind = memberships.filter(({ peer, state }) => {
       const status = peers.find((one) => one.peer === peer.name);
       return state !== 'in' || status?.lagMs !== 0 || status.topics.caughtUp !== count;
     });
     return [
-      ...problems.filter((problem) => !isOfLoss(problem)).map((problem) => `a problem stays: ${site.name}: ${problem}`),
+      ...problems
+        .filter((problem) => !this.#isOfPastLoss(site, problem))
+        .map((problem) => `a problem stays: ${site.name}: ${problem}`),
       ...behind.map(({ peer }) => `a peer is not caught up: ${site.name} to ${peer.name}`),
     ];
+  }
+
+  /** Such a problem outlasts a course. */
+  #isOfPastLoss(site: Site, problem: string): boolean {
+    if (problem.startsWith('The store of this cluster was restored')) return site.failedOverAtMs !== undefined;
+    return problem.startsWith('Batches were deleted') && this.#reports.hasLoss(site);
   }
 
   #differencesIn(name: string): string[] {
