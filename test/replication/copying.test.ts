@@ -102,7 +102,9 @@ describe('replicateCluster', () => {
 
       expect(west.store.data('good')).toEqual(['a']);
       expect(east.replication.status().health).not.toBe('healthy');
-      expect(east.reports).toMatchObject([{ code: 'callFailed', topic: 'bad 0' }]);
+      expect([...new Set(east.reports.map(({ code, topic }) => `${code} in ${topic}`))]).toEqual([
+        'callFailed in bad 0',
+      ]);
     },
   );
 

@@ -335,6 +335,45 @@ describe('a new peer at the earliest message', () => {
     expect([sent, codes()]).toEqual([['1'], []]);
   });
 
+  it.each(['read', 'put'])('gets no report of earlier deletions although %s fails during its join', async (failing) => {
+    const { start, produce, pass, east: store, sent, codes } = operatorStage();
+    store.trim('a', produce('a', 'deleted').position);
+    produce('a', '1');
+    store.before = (call) => call === failing && fail('timeout');
+    start();
+    await pass(SECOND);
+    store.before = undefined;
+    await pass(10 * SECOND);
+    expect([sent, codes()]).toEqual([['1'], ['callFailed']]);
+  });
+
+  it('gets a report only of the deletions after its join when a failover of the source has undone that join', async () => {
+    const { start, produce, pass, east: store, west, network, reports } = operatorStage();
+    store.trim('a', produce('a', 'deleted').position);
+    store.trim('b', produce('b', 'deleted').position);
+    const lost = produce('b', 'lost');
+    produce('a', '1');
+    const replica = store.snapshot();
+    network.isDown = true;
+    start();
+    await pass(SECOND);
+    store.restore(replica);
+    store.trim('b', lost.position);
+    network.isDown = false;
+    await pass(20 * SECOND);
+    const losses = reports.filter(({ code }) => code === 'trimmed').map(({ topic }) => topic);
+    expect([west.data('a'), losses]).toEqual([['1'], ['b']]);
+  });
+
+  it('gets the other topics after a second if the reads of one topic fail', async () => {
+    const { start, produce, pass, east: store, sent } = operatorStage();
+    for (const name of ['bad', 'good']) produce(name, name);
+    store.before = (call, topic) => call === 'read' && topic === 'bad' && fail('no table');
+    start();
+    await pass(1_200);
+    expect(sent).toEqual(['good']);
+  });
+
   it('gets a batch that lies before a deleted one', async () => {
     const { start, produce, pass, east: store, sent } = operatorStage();
     produce('a', '1');

@@ -75,12 +75,17 @@ export class GivenPeer<Data> {
       await this.record.refresh();
       if (this.#sending?.sender !== sender) throw new IsthmusError('invalidOperation', 'the link has been closed');
     };
-    const send: Peer<Data>['send'] = async (request) => {
+    const guardedSend: Peer<Data>['send'] = async (request) => {
       if (request.batches.length > 0) await confirmStarts();
       return peer.send(request);
     };
-    const guarded = { send, confirmStarts, maxBytesPerSecond: peer.maxBytesPerSecond };
-    const sender = this.senders.join(this.name, this.joining.guardsStarts ? guarded : peer);
+    const sender = this.senders.join(this.name, {
+      send: this.joining.excludesBatches ? guardedSend : (request) => peer.send(request),
+      maxBytesPerSecond: peer.maxBytesPerSecond,
+      confirmStart: async (topic) => {
+        if (this.joining.guardsStart(topic)) await confirmStarts();
+      },
+    });
     return { sender, isPaused: false, pausedTopics: new Set() };
   }
 

@@ -1,18 +1,19 @@
 /** Makes a peer a member, and keeps its starting points through a failover of the store. */
 import type { PeersContext, Senders } from './context.js';
+import { DeletedHistory } from './deleted-history.js';
 import { StartingPoints } from './starting-points.js';
 import { type Join, type Member, memberOf, withOpenTopics, withPeer } from './state.js';
 import type { StateRecord } from './state-record.js';
 import { TopicRounds } from './topic-rounds.js';
 
 /** After this time, the peer no longer waits for a few topics that fail or hang. Their names must fit into the record of the cluster. */
-const PATIENCE_MS = 5_000;
+const PATIENCE_MS = { forStarts: 5_000, forHistory: 1_000 };
 const MAX_OPEN_TOPICS = 100;
 
 export class Joining<Data> {
   readonly #rounds: TopicRounds<Data>;
   #join: Join | undefined;
-  #starts: StartingPoints<Data> | undefined;
+  #starts: StartingPoints<Data> | DeletedHistory<Data> | undefined;
   /** As stored. It is undefined while the peer may get no topic. */
   #openTopics: readonly string[] | undefined;
   #isCancelled = false;
@@ -45,9 +46,14 @@ export class Joining<Data> {
     return this.#openTopics ?? [];
   }
 
-  /** True if a failover of the store could lose a starting point, which this process would then store again. */
-  get guardsStarts(): boolean {
-    return this.#starts !== undefined;
+  /** True if a failover of the store could make a loop send batches that the join has excluded. */
+  get excludesBatches(): boolean {
+    return this.#starts instanceof StartingPoints;
+  }
+
+  /** True if a failover of the store could lose a starting point of this topic, which this process would then store again. */
+  guardsStart(topic: string): boolean {
+    return this.#starts instanceof DeletedHistory ? this.#starts.has(topic) : this.excludesBatches;
   }
 
   /** True if the stored member shows that another process has removed the peer, which may have begun a new join since. */
@@ -96,16 +102,19 @@ export class Joining<Data> {
 
   async #finish(join: Join): Promise<void> {
     const { context, name } = this;
-    const starts = new StartingPoints(context, name, join, () => this.#isCancelled || context.clock.isOver);
+    const isCancelled = (): boolean => this.#isCancelled || context.clock.isOver;
     const isLatest = join.startAt === 'latest';
+    const starts = new StartingPoints(context, name, join, isCancelled);
+    const history = isLatest || join.isRejoin ? undefined : new DeletedHistory(context, name, isCancelled);
     const needsAll = isLatest || join.openTopics === undefined;
     const open = new Set([...(needsAll ? await this.#rounds.listTopics() : []), ...(join.openTopics ?? [])]);
     const isUnprepared = (topic: string) => join.openTopics?.includes(topic) ?? true;
     const work = this.#rounds.run(open, (topic) =>
-      isUnprepared(topic) ? starts.prepare(topic) : this.#recall(starts, topic),
+      isUnprepared(topic) ? (history ?? starts).prepare(topic) : this.#recall(starts, topic),
     );
+    const patienceMs = history === undefined ? PATIENCE_MS.forStarts : PATIENCE_MS.forHistory;
     while (this.#openTopics?.length !== 0) {
-      await Promise.race([work, context.clock.sleep(PATIENCE_MS)]);
+      await Promise.race([work, context.clock.sleep(patienceMs)]);
       if (this.#isCancelled) return;
       if (open.size > MAX_OPEN_TOPICS || open.size === this.#openTopics?.length) continue;
       const openTopics = [...open];
@@ -113,6 +122,7 @@ export class Joining<Data> {
       await this.record.update((state) => withOpenTopics(state, name, join, rest));
       this.#openTopics = openTopics;
       if (isLatest) this.#starts = starts;
+      else if (history !== undefined && history.fixedTopics.length > 0) this.#starts = history;
       // A failover can have lost earlier starts, although this write of the record has succeeded.
       this.#doubtStarts();
       this.onReady();

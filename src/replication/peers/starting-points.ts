@@ -1,5 +1,5 @@
 /**
- * The work of one join in each topic. A topic whose start is fixed at the latest message has the record `start/<peer>` with the id of that join, which is stored
+ * The work of a join at the latest message, or of a second join. A topic whose start is fixed at the latest message has the record `start/<peer>` with the id of that join, which is stored
  * in one transaction with the progress of all its segments.
  */
 import type { SourcePosition } from '../../modules/entry/index.js';
@@ -7,16 +7,12 @@ import { checkVersion } from '../../modules/errors.js';
 import type { Segment } from '../../modules/layout/index.js';
 import { inTransaction, layoutOf, progressKey, readFacts, readRecord } from '../records.js';
 import type { TopicFacts, TopicReads, TopicWrites } from '../store.js';
-import { loadProgress, storeStart } from '../topics/index.js';
-import { deletedHistoryOf, lastPositionOf } from './bounds.js';
+import { hasProgress, loadProgress, storeStart } from '../topics/index.js';
+import { lastPositionOf } from './bounds.js';
 import type { PeersContext } from './context.js';
 import type { Join } from './state.js';
 
 const VERSION = 1;
-/** A new peer waits so long for the look at the deleted history of one topic. */
-const LOOK_MS = 1_000;
-/** After so many looks in a row have hung, the join gives up the others, so that hung topics delay the peer only once. */
-const MAX_HUNG_LOOKS = 8;
 
 interface TopicStart {
   readonly facts: TopicFacts;
@@ -28,7 +24,6 @@ export class StartingPoints<Data> {
   /** The starts that this process has fixed or found. A failover of the store can lose them, and they could not be found again. */
   readonly #fixed = new Map<string, TopicStart>();
   readonly #key: string;
-  #hungLooks = 0;
 
   constructor(
     private readonly context: PeersContext<Data>,
@@ -46,7 +41,6 @@ export class StartingPoints<Data> {
   /** A second call for a topic, also in a later process, changes nothing. */
   async prepare(name: string): Promise<void> {
     if (this.join.startAt === 'latest') return this.#change(name, (topic, facts) => this.#fix(name, topic, facts));
-    if (!this.join.isRejoin) return this.#passDeletedHistory(name);
     if ((await this.#lastJoinOf(this.context.store.topic(name))) === undefined) return;
     await this.#change(name, (topic, facts) => this.#forgetStart(topic, facts));
   }
@@ -66,36 +60,10 @@ export class StartingPoints<Data> {
     });
   }
 
-  /**
-   * What was deleted before a peer first joined is no loss. This work only saves a report of it, so the join does not wait for a topic
-   * that fails or hangs. The loop of that topic reports the failure.
-   */
-  async #passDeletedHistory(name: string): Promise<void> {
-    if (this.#hungLooks >= MAX_HUNG_LOOKS) return;
-    const { store, clock } = this.context;
-    let isLate = false;
-    const pass = async () => {
-      const reads = store.topic(name);
-      const seen = await readFacts(reads);
-      if (!seen.exists || (await deletedHistoryOf(reads, layoutOf(seen))).length === 0) return;
-      await this.#change(name, async (topic, facts) => {
-        if (await this.#hasProgress(topic, facts)) return;
-        const history = await deletedHistoryOf(topic, layoutOf(facts));
-        // Once the peer has joined, a deletion can be a loss.
-        if (isLate) return;
-        for (const [segment, upTo] of history) await storeStart(topic, this.#pairOf(facts), segment, upTo);
-      });
-    };
-    const hasEnded = () => true;
-    const isInTime = await Promise.race([pass().then(hasEnded, hasEnded), clock.sleep(LOOK_MS)]);
-    this.#hungLooks = isInTime === true ? 0 : this.#hungLooks + 1;
-    isLate = true;
-  }
-
   async #fix(name: string, topic: TopicWrites<Data>, facts: TopicFacts): Promise<void> {
     if (await this.#recall(name, topic, facts)) return;
     // Progress without an earlier membership comes from `replicateTopic`. A new start would drop its backlog.
-    if (!this.join.isRejoin && (await this.#hasProgress(topic, facts))) return;
+    if (!this.join.isRejoin && (await hasProgress(topic, this.#pairOf(facts), facts))) return;
     const positions: [number, SourcePosition | undefined][] = [];
     for (const { segmentId } of segmentsOf(facts)) positions.push([segmentId, await lastPositionOf(topic, segmentId)]);
     const start = { facts, positions };
@@ -132,13 +100,6 @@ export class StartingPoints<Data> {
   async #forgetStart(topic: TopicWrites<Data>, facts: TopicFacts): Promise<void> {
     for (const { segmentId } of segmentsOf(facts)) await topic.remove(progressKey(segmentId, this.peer));
     await topic.remove(this.#key);
-  }
-
-  async #hasProgress(topic: TopicWrites<Data>, facts: TopicFacts): Promise<boolean> {
-    for (const segment of segmentsOf(facts)) {
-      if ((await loadProgress(topic, this.#pairOf(facts), segment)) !== undefined) return true;
-    }
-    return false;
   }
 
   async #lastJoinOf(topic: TopicReads<Data>): Promise<unknown> {

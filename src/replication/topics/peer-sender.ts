@@ -20,13 +20,13 @@ const CHECK_EVERY_MS = 10_000;
 export type SenderControls = Pick<PeerSender<unknown, MessageHashes>, 'setPaused' | 'setTopicPaused'>;
 
 export interface GuardedPeer<Data> extends Peer<Data> {
-  /** Rejects if a failover of the store may have removed the starting points of the peer. */
-  readonly confirmStarts?: () => Promise<void>;
+  /** Rejects if a failover of the store may have removed the starting point of the peer in this topic. */
+  readonly confirmStart?: (topic: string) => Promise<void>;
 }
 
 export class PeerSender<Data, Message extends MessageHashes> {
   readonly link: Link<Data>;
-  readonly confirmStarts: GuardedPeer<Data>['confirmStarts'];
+  readonly confirmStart: GuardedPeer<Data>['confirmStart'];
   readonly pairs = new Set<Pair<Data, Message>>();
   readonly tally = new Tally(this.pairs);
   readonly turns: Turns<Data, Message>;
@@ -46,7 +46,7 @@ export class PeerSender<Data, Message extends MessageHashes> {
     private readonly cluster: { readonly catalog: Catalog<Data, Message>; peerCount(): number },
   ) {
     const { clock, settings, format, budget } = context;
-    this.confirmStarts = peer.confirmStarts;
+    this.confirmStart = peer.confirmStart;
     this.link = new Link({
       from: settings.cluster,
       to: name,

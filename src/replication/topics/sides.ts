@@ -25,6 +25,6 @@ export interface PeerSide<Data, Message> {
   readonly isRunning: boolean;
   /** How often it has begun to run: at first, and after each outage or pause. */
   readonly starts: number;
-  readonly confirmStarts: (() => Promise<void>) | undefined;
+  readonly confirmStart: ((topic: string) => Promise<void>) | undefined;
   isTopicPaused(name: string): boolean;
 }

@@ -56,6 +56,17 @@ export async function loadProgress<Data>(
   return progress === NO_PROGRESS ? undefined : progress;
 }
 
+export async function hasProgress<Data>(
+  topic: TopicReads<Data>,
+  owner: ProgressOwner,
+  facts: TopicFacts,
+): Promise<boolean> {
+  for (const segment of layoutOf(facts).segments.values()) {
+    if ((await loadProgress(topic, owner, segment)) !== undefined) return true;
+  }
+  return false;
+}
+
 /** Excludes the batches up to `last`, and all pruned ancestors, for good. */
 export async function storeStart<Data>(
   topic: TopicWrites<Data>,
