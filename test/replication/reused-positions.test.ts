@@ -24,7 +24,7 @@ describe('a store whose positions return after a failover', () => {
     ]);
     expect(east.replication.status()).toMatchObject({
       health: 'unhealthy',
-      problems: [expect.stringContaining('reusedPositions')],
+      problems: [expect.stringContaining('sourceRestored'), expect.stringContaining('reusedPositions')],
       peers: [{ losses: 1 }],
     });
   });

@@ -25,8 +25,7 @@ interface Update {
 export class StateRecord<Data> {
   readonly #updates: Update[] = [];
   #known: ClusterState | undefined;
-  /** The revision that this process has found at its start. */
-  #firstRevision = 0;
+  #firstWrite: ClusterState | undefined;
   #isRefused = false;
   #failure: string | undefined;
   /** The start of the present read and write. It is undefined between them. */
@@ -86,6 +85,7 @@ export class StateRecord<Data> {
       state = { ...state, revision: state.revision + 1 };
       const text = formatState(state);
       await this.#insist('saveState', () => this.context.store.saveState(text));
+      this.#firstWrite ??= state;
     }
     this.#known = state;
     this.#isRefused = false;
@@ -106,11 +106,8 @@ export class StateRecord<Data> {
 
   #newerOf(stored: ClusterState | undefined): ClusterState {
     const known = this.#known;
-    if (known === undefined) {
-      this.#firstRevision = stored?.revision ?? 0;
-      return stored ?? emptyState(this.context.settings.cluster);
-    }
-    const fate = fateOf(known, stored, this.#firstRevision);
+    if (known === undefined) return stored ?? emptyState(this.context.settings.cluster);
+    const fate = fateOf(known, stored, this.#firstWrite);
     if (fate === 'kept') return stored ?? known;
     if (fate === 'undone') {
       this.context.clock.report('sourceRestored', 'the store has lost a write of saveState, which is repeated', {});

@@ -96,17 +96,16 @@ function knownMember(state: ClusterState, name: string): Member {
 
 /**
  * Says what has become of the record that a process knows. The last write of a crashed process can reach the store after the first writes
- * of its successor. It has the revision after the first one that the successor has read, so that revision proves no failover.
+ * of its successor. It then has the revision of the successor's first write, and another content.
  */
 export function fateOf(
   known: ClusterState,
   stored: ClusterState | undefined,
-  firstRevision: number,
+  firstWrite: ClusterState | undefined,
 ): 'kept' | 'overwritten' | 'undone' {
   if (stored === undefined) return 'undone';
-  if (stored.revision > known.revision) return 'kept';
-  if (stored.revision === firstRevision + 1) return formatState(stored) === formatState(known) ? 'kept' : 'overwritten';
-  return stored.revision === known.revision ? 'kept' : 'undone';
+  if (stored.revision === firstWrite?.revision && formatState(stored) !== formatState(firstWrite)) return 'overwritten';
+  return stored.revision >= known.revision ? 'kept' : 'undone';
 }
 
 export function formatState(state: ClusterState): string {
