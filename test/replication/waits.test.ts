@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { MemoryStoreOptions } from './memory-store.js';
-import { fail } from './operator-stage.js';
+import { fail, hang } from './operator-stage.js';
 import { newStage, watch } from './stage.js';
 
 async function started(storeOptions: MemoryStoreOptions<string> = {}) {
@@ -256,6 +256,19 @@ describe('the lag', () => {
     west.isDown = false;
     await pass(6_000);
     expect(east.statusOf('orders', 'west')).toMatchObject({ state: 'caughtUp', lagMs: 0 });
+  });
+
+  it('includes the time for which the store was down at the start', async () => {
+    const { east, pass } = await started({ without: ['backlog'] });
+    east.stop();
+    east.produce('orders', 'a');
+    east.store.before = () => fail('the store is down');
+    east.to('west').before = ({ batches }) => batches.length > 0 && hang();
+    east.start();
+    await pass(80_000);
+    east.store.before = undefined;
+    await pass(10_000);
+    expect(east.peerStatus('west')?.lagMs).toBe(90_000);
   });
 
   it('has the counts and the true age after a start if the store has backlog', async () => {

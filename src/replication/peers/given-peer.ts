@@ -16,16 +16,19 @@ interface Sending {
 export class GivenPeer<Data> {
   readonly joining: Joining<Data>;
   #sending: Sending | undefined;
+  /** Since when the peer has had no sender. */
+  #waitsSinceMs: number;
   readonly #waiters: { resolve(): void; reject(error: unknown): void }[] = [];
 
   constructor(
-    context: PeersContext<Data>,
+    private readonly context: PeersContext<Data>,
     private readonly record: StateRecord<Data>,
     private readonly senders: Senders<Data>,
     private readonly name: string,
     private peer: Peer<Data>,
     onReady: () => void,
   ) {
+    this.#waitsSinceMs = context.clock.nowMs;
     this.joining = new Joining(context, record, senders, name, onReady);
   }
 
@@ -82,6 +85,7 @@ export class GivenPeer<Data> {
     const sender = this.senders.join(this.name, {
       send: this.joining.excludesBatches ? guardedSend : (request) => peer.send(request),
       maxBytesPerSecond: peer.maxBytesPerSecond,
+      waitsSinceMs: this.#waitsSinceMs,
       confirmStart: async (topic) => {
         if (this.joining.guardsStart(topic)) await confirmStarts();
       },
@@ -92,6 +96,7 @@ export class GivenPeer<Data> {
   #stop(): void {
     if (this.#sending === undefined) return;
     this.#sending = undefined;
+    this.#waitsSinceMs = this.context.clock.nowMs;
     this.senders.leave(this.name);
   }
 }

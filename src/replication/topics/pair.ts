@@ -138,7 +138,7 @@ export class Pair<Data, Message extends MessageHashes> {
   }
 
   start(): void {
-    this.takeWrite();
+    this.takeWrite(this.isOld ? this.sender.waitsSinceMs : undefined);
     this.#ask(this.isOld ? 'background' : 'urgent');
     this.takeLayout();
   }
@@ -161,10 +161,10 @@ export class Pair<Data, Message extends MessageHashes> {
     this.#open?.loop.poll();
   }
 
-  takeWrite(): Span {
+  takeWrite(sinceMs: number = this.sender.context.clock.nowMs): Span {
     const isFirst = this.lag === undefined;
     this.lag ??= new Lag();
-    const span = this.lag.takeWrite(this.sender.context.clock.nowMs);
+    const span = this.lag.takeWrite(sinceMs);
     if (isFirst) this.update();
     return span;
   }

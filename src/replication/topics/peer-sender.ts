@@ -20,6 +20,8 @@ const CHECK_EVERY_MS = 10_000;
 export type SenderControls = Pick<PeerSender<unknown, MessageHashes>, 'setPaused' | 'setTopicPaused'>;
 
 export interface GuardedPeer<Data> extends Peer<Data> {
+  /** The clock's time since which the peer has waited for this sender, for example because the store was down at the start. */
+  readonly waitsSinceMs?: number;
   /** Rejects if a failover of the store may have removed the starting point of the peer in this topic. */
   readonly confirmStart?: (topic: string) => Promise<void>;
 }
@@ -27,6 +29,7 @@ export interface GuardedPeer<Data> extends Peer<Data> {
 export class PeerSender<Data, Message extends MessageHashes> {
   readonly link: Link<Data>;
   readonly confirmStart: GuardedPeer<Data>['confirmStart'];
+  readonly waitsSinceMs: number;
   readonly pairs = new Set<Pair<Data, Message>>();
   readonly tally = new Tally(this.pairs);
   readonly turns: Turns<Data, Message>;
@@ -47,6 +50,7 @@ export class PeerSender<Data, Message extends MessageHashes> {
   ) {
     const { clock, settings, format, budget } = context;
     this.confirmStart = peer.confirmStart;
+    this.waitsSinceMs = peer.waitsSinceMs ?? clock.nowMs;
     this.link = new Link({
       from: settings.cluster,
       to: name,

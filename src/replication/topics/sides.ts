@@ -22,6 +22,8 @@ export interface PeerSide<Data, Message> {
   readonly name: string;
   readonly link: Link<Data>;
   readonly loopParts: Pick<LoopParts<Data, Message>, 'settings' | 'budget' | 'memory' | 'counts'>;
+  /** The lag of the topics that it has found at its start counts from this time. */
+  readonly waitsSinceMs: number;
   readonly isRunning: boolean;
   /** How often it has begun to run: at first, and after each outage or pause. */
   readonly starts: number;
