@@ -31,6 +31,7 @@ export class Events {
   delete(name = this.#anyTopic()): void {
     if (this.host.site.idOf(name) === undefined) return;
     this.host.site.store.delete(name);
+    this.host.site.deletedAtMs.set(name, this.world.time.nowMs);
     this.world.deleted.add(name);
     this.#tell(`deletes ${name}`);
     this.host.wake(name);

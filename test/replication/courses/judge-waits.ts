@@ -38,8 +38,10 @@ export class Waits {
     const writes = site.writes.filter(({ topic }) => site.hasTopic(topic));
     const text = `untilAllCopied after write ${judge.nextNumber - 1}, from ${site.name} to ${options.peer ?? 'all'}`;
     const sinceMs = this.world.time.nowMs;
+    // The deletion of a topic ends the wait for its writes, even if a failover then brings the topic back.
+    const awaited = () => writes.filter(({ topic }) => (site.deletedAtMs.get(topic.name) ?? 0) < sinceMs);
     const isEarly = () =>
-      peers().some((peer) => writes.some((one) => judge.isOwed(one, peer) && !peer.hasHadCopyOf(one, sinceMs)));
+      peers().some((peer) => awaited().some((one) => judge.isOwed(one, peer) && !peer.hasHadCopyOf(one, sinceMs)));
     const mayReject = () => options.peer !== undefined && peers().length === 0;
     this.#watch(host, text, replication.untilAllCopied(options), { isEarly, mayReject });
   }

@@ -64,6 +64,8 @@ export class Site {
   readonly arrived = new Map<string, Arrival>();
   /** The last failover that has removed each message. */
   readonly #undoneAtMs = new Map<string, number>();
+  /** The last deletion of each name, also if a failover has undone it. */
+  readonly deletedAtMs = new Map<string, number>();
   failedOverAtMs: number | undefined;
   skewMs = 0;
   isStrict = false;
