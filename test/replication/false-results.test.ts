@@ -106,6 +106,29 @@ describe('replicateCluster', () => {
     },
   );
 
+  it('is not caught up while a write waits in a segment that a failover has unsealed after its last read', async () => {
+    const { east, west, pass, time } = newStage(['east', 'west'], { without: ['saveLayout'] });
+    const layout = createLayout({ buckets: 1, nowMs: 1 });
+    east.create('orders', layout);
+    east.start();
+    await pass(5_000);
+    const replica = east.store.snapshot();
+    east.store.produce('orders', 'anna');
+    east.store.setLayout('orders', splitSegment(layout, 0, { nowMs: 2 }));
+    // The loop reads the segment to its end, and then waits for the confirmation.
+    east.to('west').before = ({ batches }) => batches.length > 0 && time.wait(1_050);
+    east.replication.wake('orders');
+    await pass(1_040);
+    east.to('west').before = undefined;
+    east.store.restore(replica);
+    east.produce('orders', 'ben', 0);
+    for (let ms = 0; ms < 60_000 && !west.store.data('orders').includes('ben'); ms += 10) {
+      expect(east.statusOf('orders', 'west')?.state).toBe('copying');
+      await pass(10);
+    }
+    expect(west.store.data('orders')).toContain('ben');
+  });
+
   it.each(['a batch', 'a pause'])(
     'is unhealthy for 15 minutes after a failover of its store has undone %s',
     async (undone) => {

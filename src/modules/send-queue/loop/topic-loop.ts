@@ -111,8 +111,9 @@ export class TopicLoop<Data, Message extends MessageHashes> {
 
   wake(segmentId?: number): void {
     const sender = segmentId === undefined ? undefined : this.#tree.get(segmentId);
-    // A write to an unknown or a drained segment shows that the layout has changed.
-    if (sender?.state.type !== 'copying') this.#awaitedLayout = this.#shared.layout.refresh();
+    // A write to an unknown or a sealed segment can show that the layout has changed, because a failover can undo a seal.
+    if (sender?.state.type !== 'copying' || sender.source.segment.state === 'sealed')
+      this.#awaitedLayout = this.#shared.layout.refresh();
     for (const { state } of sender === undefined ? this.#tree.senders : [sender]) {
       if (state.type === 'copying') state.copier.reader.wake();
     }
