@@ -203,6 +203,25 @@ describe("a peer with startAt: 'latest'", () => {
     expect([sent, codes()]).toEqual([['new'], ['sourceRestored']]);
   });
 
+  it('does not get the history if the process crashes before it has repaired a join that a failover has undone', async () => {
+    const { start, peer, produce, run, pass, east: store, sent } = operatorStage();
+    produce('a', 'old');
+    const east = start({});
+    await pass(SECOND);
+    const replica = store.snapshot();
+    await run(east.addPeer('west', peer('west', LATEST)));
+    await pass(SECOND);
+    store.restore(replica);
+    store.before = (call) => call === 'put' && fail('the disk is full');
+    await pass(10 * SECOND);
+    east.crash();
+    store.before = undefined;
+    await run(start({}).addPeer('west', peer('west', LATEST)));
+    produce('a', 'new');
+    await pass(10 * SECOND);
+    expect(sent).toEqual(['new']);
+  });
+
   it('takes no excluded batch for a new one when a failover has removed the batch of its starting point', async () => {
     const { start, peer, produce, run, pass, east: store, sent, codes } = operatorStage();
     produce('a', 'old');

@@ -2,7 +2,7 @@
 import type { PeersContext, Senders } from './context.js';
 import { DeletedHistory } from './deleted-history.js';
 import { StartingPoints } from './starting-points.js';
-import { type Join, type Member, memberOf, withOpenTopics, withPeer } from './state.js';
+import { type ClusterState, type Join, type Member, memberOf, withAllOpen, withOpenTopics, withPeer } from './state.js';
 import type { StateRecord } from './state-record.js';
 import { TopicRounds } from './topic-rounds.js';
 
@@ -16,12 +16,16 @@ export class Joining<Data> {
   #starts: StartingPoints<Data> | DeletedHistory<Data> | undefined;
   /** As stored. It is undefined while the peer may get no topic. */
   #openTopics: readonly string[] | undefined;
+  /** What the record of the join should list. It is undefined if the join should end. */
+  #rest: string[] | undefined;
   #isCancelled = false;
   /** The store may lack starting points that this process has fixed. */
   #isInDoubt = false;
   #isRestoring = false;
   /** A failover has taken the store back to a time before the starts were fixed. */
   #isJoinUndone = false;
+  /** Such a failover has removed starts, which are not all stored again yet. */
+  #lacksStarts = false;
 
   constructor(
     private readonly context: PeersContext<Data>,
@@ -78,8 +82,15 @@ export class Joining<Data> {
 
   /** `stored` is the member as a failover has left it. */
   takeRollback(stored: Member | undefined): void {
-    this.#isJoinUndone ||= stored?.join?.id !== this.#join?.id || stored?.join?.openTopics === undefined;
+    const isUndone = stored?.join?.id !== this.#join?.id || stored?.join?.openTopics === undefined;
+    this.#isJoinUndone ||= isUndone;
+    this.#lacksStarts ||= isUndone && this.excludesBatches;
     this.#doubtStarts();
+  }
+
+  /** The record must not call the join complete while starts are missing. After a crash, the peer would get the excluded history. */
+  withMissingStarts(state: ClusterState): ClusterState {
+    return this.#lacksStarts && this.#join !== undefined ? withAllOpen(state, this.name, this.#join) : state;
   }
 
   /** The peer is not ready until each start has been found in the store, or has been stored again. */
@@ -96,6 +107,10 @@ export class Joining<Data> {
         await this.#rounds.run(new Set(fixed), (topic) => starts.restore(topic));
       }
       this.#isRestoring = false;
+      if (this.#lacksStarts) {
+        this.#lacksStarts = false;
+        await this.#storeRest();
+      }
       this.onReady();
     });
   }
@@ -118,8 +133,8 @@ export class Joining<Data> {
       if (this.#isCancelled) return;
       if (open.size > MAX_OPEN_TOPICS || open.size === this.#openTopics?.length) continue;
       const openTopics = [...open];
-      const rest = isLatest || open.size > 0 ? openTopics.filter(isUnprepared) : undefined;
-      await this.record.update((state) => withOpenTopics(state, name, join, rest));
+      this.#rest = isLatest || open.size > 0 ? openTopics.filter(isUnprepared) : undefined;
+      await this.#storeRest();
       this.#openTopics = openTopics;
       if (isLatest) this.#starts = starts;
       else if (history !== undefined && history.fixedTopics.length > 0) this.#starts = history;
@@ -130,7 +145,16 @@ export class Joining<Data> {
     if (!isLatest) return;
     // Until each replica has the starts, a later process must learn them, so that it can store them again.
     await context.clock.sleep(context.settings.maxReplicaLagMs);
-    await this.record.update((state) => withOpenTopics(state, name, join));
+    this.#rest = undefined;
+    await this.#storeRest();
+  }
+
+  async #storeRest(): Promise<void> {
+    const join = this.#join;
+    if (join === undefined) return;
+    await this.record.update((state) =>
+      this.#lacksStarts ? state : withOpenTopics(state, this.name, join, this.#rest),
+    );
   }
 
   /** A topic without a start was created after the join, unless a failover has undone the join. */

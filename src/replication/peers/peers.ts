@@ -44,9 +44,10 @@ export class Peers<Data> {
     this.#record = new StateRecord(context, {
       onChange: () => this.#followState(),
       onRestored: () => senders.takeRestore(),
-      onRolledBack: (stored) => {
+      onRolledBack: (stored, known) => {
         for (const [name, { joining }] of this.#given) joining.takeRollback(memberOf(stored, name));
         this.#followState();
+        return [...this.#given.values()].reduce((state, { joining }) => joining.withMissingStarts(state), known);
       },
     });
   }

@@ -12,8 +12,8 @@ export interface StateListener {
   onChange(): void;
   /** A failover or a restore is proven. `onRolledBack` follows. */
   onRestored(): void;
-  /** The store has lost a write of the record, and perhaps the writes before it. The record is written again after this call. */
-  onRolledBack(stored: ClusterState | undefined): void;
+  /** The store has lost a write of the record, and perhaps the writes before it. Returns the state to write instead. */
+  onRolledBack(stored: ClusterState | undefined, known: ClusterState): ClusterState;
 }
 
 interface Update {
@@ -113,8 +113,7 @@ export class StateRecord<Data> {
       this.context.clock.report('sourceRestored', 'the store has lost a write of saveState, which is repeated', {});
       this.listener.onRestored();
     }
-    this.listener.onRolledBack(stored);
-    return known;
+    return this.listener.onRolledBack(stored, known);
   }
 
   async #insist<Value>(name: string, work: () => Promise<Value>): Promise<Value> {

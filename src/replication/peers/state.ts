@@ -71,6 +71,12 @@ export function withOpenTopics(state: ClusterState, name: string, join: Join, op
   return withMember(state, name, (member) => ({ ...member, join: openTopics && { ...join, openTopics } }));
 }
 
+/** A later process then does the work of the join in each topic. Changes nothing if the join has ended. */
+export function withAllOpen(state: ClusterState, name: string, join: Join): ClusterState {
+  if (memberOf(state, name)?.join?.id !== join.id) return state;
+  return withMember(state, name, (member) => ({ ...member, join: { ...join, openTopics: undefined } }));
+}
+
 export function withPause(
   state: ClusterState,
   name: string,
