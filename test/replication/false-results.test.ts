@@ -121,6 +121,7 @@ describe('replicateCluster', () => {
     await pass(1_040);
     east.to('west').before = undefined;
     east.store.restore(replica);
+    east.store.before = (call) => call === 'facts' && time.wait(200);
     east.produce('orders', 'ben', 0);
     for (let ms = 0; ms < 60_000 && !west.store.data('orders').includes('ben'); ms += 10) {
       expect(east.statusOf('orders', 'west')?.state).toBe('copying');
