@@ -1,6 +1,7 @@
 /**
  * The random courses of `replicateCluster` with fixed seeds, and the proof that their judge finds faults. The judge excuses no known fault.
- * Course 500197 shows one: after a first join, two failovers and a crash within two seconds, a report `trimmed` names a loss that has not happened.
+ * One needs a failover of both clusters: the first removes the record of a release, and the second then draws a report that released
+ * batches "can be missing". Course 1100110 has shown it.
  */
 import { describe, expect, it } from 'vitest';
 import { type ClusterStore, replicateCluster } from '../../src/replication/index.js';
