@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { createLayout, splitSegment } from '../../src/modules/layout/index.js';
 import type { MemoryStoreOptions } from './memory-store.js';
 import { fail, hang } from './operator-stage.js';
 import { newStage, watch } from './stage.js';
@@ -47,6 +48,21 @@ describe('untilCopied', () => {
       .then(() => (stored = west.store.data('orders')));
     await pass(10_000);
     expect(stored).toEqual(['a']);
+  });
+
+  it('does not trust the stored progress of a drained segment', async () => {
+    const { east, west, pass, settle } = await started({ without: ['saveLayout'] });
+    const layout = createLayout({ buckets: 1, nowMs: 1 });
+    east.create('split', layout);
+    await pass(5_000);
+    const replica = west.store.snapshot();
+    const write = east.produce('split', 'a');
+    east.store.setLayout('split', splitSegment(layout, 0, { nowMs: 2 }));
+    await pass(5_000);
+    west.store.restore(replica);
+    east.to('west').delayMs = 500;
+    const replication = east.start();
+    expect(await settle(replication.untilCopied(write).then(() => west.store.data('split')))).toEqual(['a']);
   });
 
   it('sends a write again that a failover of the peer has removed before the call', async () => {

@@ -67,8 +67,8 @@ export class Waits<Data, Message extends MessageHashes> {
       if (reason !== undefined) throw notCopied(write, `for ${show(pair.sender.name)}, ${reason}`);
       if (isAfter(write.position, record.progress.cursor)) throw notCopied(write, GONE);
       isProven &&= isLastCopy(record, write.position);
-      if (span !== undefined) continue;
-      // The confirmation is from before the call.
+      // A loop takes a drained segment from its stored progress, so that confirmation too can be from before the call.
+      if (span !== undefined && record.state !== 'drained') continue;
       const lost = await findLost(errand, [receiptOf(pair)]);
       if (lost.length > 0 || topic.isGone) return this.#forWrite(errand, write, options);
     }
