@@ -222,6 +222,24 @@ describe("a peer with startAt: 'latest'", () => {
     expect(sent).toEqual(['new']);
   });
 
+  it('gets nothing of a pruned segment that a failover of the source brings back', async () => {
+    const { start, peer, run, pass, east: store, sent, now } = operatorStage();
+    const first = createLayout({ segments: 1, buckets: 1, nowMs: now() });
+    store.create('a', first);
+    store.produce('a', 'old');
+    store.setLayout('a', splitSegment(first, 0, { nowMs: now() }));
+    const east = start({});
+    await pass(SECOND);
+    const replica = store.snapshot();
+    expect(await run(east.pruneSegments('a', () => true))).toEqual([0]);
+    await run(east.addPeer('west', peer('west', LATEST)));
+    await pass(SECOND);
+    store.restore(replica);
+    store.produce('a', '1', 1);
+    await pass(20 * SECOND);
+    expect(sent).toEqual(['1']);
+  });
+
   it('takes no excluded batch for a new one when a failover has removed the batch of its starting point', async () => {
     const { start, peer, produce, run, pass, east: store, sent, codes } = operatorStage();
     produce('a', 'old');

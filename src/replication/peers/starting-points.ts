@@ -90,6 +90,10 @@ export class StartingPoints<Data> {
       if (segment === undefined || segment.createdAtMs !== then.get(id)?.createdAtMs) continue;
       await storeStart(topic, this.#pairOf(facts), segment, last);
     }
+    for (const segment of now.values()) {
+      if (!wasPruned(segment, then)) continue;
+      await storeStart(topic, this.#pairOf(facts), segment, await lastPositionOf(topic, segment.segmentId));
+    }
     await topic.put(this.#key, JSON.stringify({ version: VERSION, join: this.join.id }));
   }
 
@@ -119,6 +123,12 @@ export class StartingPoints<Data> {
   #pairOf(facts: TopicFacts) {
     return { cluster: this.context.settings.cluster, peer: this.peer, facts };
   }
+}
+
+/** True if the segment was sealed and pruned before the start was fixed. A failover has then brought it back. */
+function wasPruned({ segmentId, state, sealedAtMs = 0 }: Segment, then: ReadonlyMap<number, Segment>): boolean {
+  if (state !== 'sealed' || then.has(segmentId)) return false;
+  return [...then.values()].some((later) => later.segmentId > segmentId && later.createdAtMs >= sealedAtMs);
 }
 
 function segmentsOf(facts: TopicFacts): Iterable<Segment> {
