@@ -53,6 +53,11 @@ export class ClusterClock extends Tasks<ClusterReport, ReportFacts> {
     });
   }
 
+  /** A link keeps a check through an outage, which it reports itself. */
+  protected override canBeOverdue(name: string): boolean {
+    return name !== 'a check';
+  }
+
   protected failAlone(error: unknown): void {
     this.failLoop(error);
   }

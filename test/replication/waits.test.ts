@@ -205,6 +205,16 @@ describe('untilAllCopied', () => {
     expect(`${wait.error}`).toContain('was deleted before it was copied');
   });
 
+  it('draws no report of an overdue call while its check waits for a peer that is down', async () => {
+    const { east, west, pass, replication } = await started();
+    east.produce('orders', 'a');
+    await pass(5_000);
+    west.isDown = true;
+    const wait = watch(replication.untilAllCopied());
+    await pass(70_000);
+    expect([wait.state, [...new Set(east.codes())]]).toEqual(['pending', ['unreachable']]);
+  });
+
   it('waits for a peer that is down only if the topics have had a write', async () => {
     const { east, north, pass, settle, replication } = await started();
     east.create('quiet');
