@@ -212,6 +212,27 @@ describe('the record of a cluster', () => {
     expect([storedPeers(store.state), codes()]).toMatchObject([[{ pausedTopics: topics }], []]);
   });
 
+  it('is written again if a crashed process has repaired a failover late, with a higher revision', async () => {
+    const { start, peer, produce, run, pass, east: store, west, codes } = operatorStage();
+    const replica = store.snapshot();
+    const old = start({ north: peer('north') });
+    await pass(SECOND);
+    store.restore(replica);
+    const late: ((value: unknown) => void)[] = [];
+    store.before = (call) => call === 'saveState' && new Promise((resolve) => late.push(resolve));
+    old.addPeer('west', peer('west')).catch(() => 'the process has crashed');
+    await pass(SECOND);
+    old.crash();
+    store.before = undefined;
+    const east = start({ west: peer('west'), north: peer('north') });
+    await pass(SECOND);
+    for (const resolve of late) resolve(undefined);
+    await pass(10 * SECOND);
+    expect(east.status().problems).toEqual([]);
+    await run(east.untilCopied(produce('a', '1')));
+    expect([west.data('a'), codes()]).toEqual([['1'], ['sourceRestored']]);
+  });
+
   it('keeps what a second process has written, and the first process follows it', async () => {
     const { start, peer, run, pass, east: store } = operatorStage();
     const old = start();

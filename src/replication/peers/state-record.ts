@@ -2,7 +2,7 @@
 import { messageOf } from '../../modules/errors.js';
 import { OVERDUE_MS } from '../../modules/tasks/index.js';
 import type { PeersContext } from './context.js';
-import { type ClusterState, emptyState, fateOf, formatState, parseState } from './state.js';
+import { asNextWrite, type ClusterState, emptyState, fateOf, formatState, parseState, writerOf } from './state.js';
 
 /** Returns the same state if nothing changes. If it throws, only its own update rejects. */
 export type Change = (state: ClusterState) => ClusterState;
@@ -82,7 +82,8 @@ export class StateRecord<Data> {
       }
     }
     if (state !== stored) {
-      state = { ...state, revision: state.revision + 1 };
+      const writer = writerOf(this.#firstWrite) ?? `${state.revision}-${this.context.settings.now()}`;
+      state = asNextWrite(state, stored, writer);
       const text = formatState(state);
       await this.#insist('saveState', () => this.context.store.saveState(text));
       this.#firstWrite ??= state;

@@ -4,6 +4,8 @@ import { checkInteger, checkVersion, IsthmusError, isRecord, messageOf, show } f
 const VERSION = 1;
 /** The record must stay small, because each change writes all of it. */
 const MAX_PAUSED_TOPICS = 1_000;
+/** Only so many processes can write the record at one time without undoing each other's changes. */
+const MAX_WRITERS = 8;
 const NAME = 'the record of loadState';
 
 /** A join has work to do in each topic. It is stored until that work is done, and a start at `latest` until each replica has it. */
@@ -30,13 +32,27 @@ export interface ClusterState {
   readonly cluster: string;
   /** Rises with each write, so that a process notices when a failover of the store has undone one. */
   readonly revision: number;
+  /** The ids of the last processes that have written the record, so that each notices a write that knows nothing of its own. */
+  readonly writers: readonly string[];
   readonly peers: readonly Member[];
   /** The names that were removed, and have not joined again. */
   readonly formerPeers: readonly string[];
 }
 
 export function emptyState(cluster: string): ClusterState {
-  return { cluster, revision: 0, peers: [], formerPeers: [] };
+  return { cluster, revision: 0, writers: [], peers: [], formerPeers: [] };
+}
+
+/** Makes a state the one that a process writes in the place of `stored`. That process is the last of its writers. */
+export function asNextWrite(state: ClusterState, stored: ClusterState | undefined, writer: string): ClusterState {
+  const others = new Set([...state.writers, ...(stored?.writers ?? [])].filter((one) => one !== writer));
+  const revision = Math.max(state.revision, stored?.revision ?? 0) + 1;
+  return { ...state, revision, writers: [...others, writer].slice(-MAX_WRITERS) };
+}
+
+/** The id of the process that has written this state. */
+export function writerOf(state: ClusterState | undefined): string | undefined {
+  return state?.writers.at(-1);
 }
 
 export function memberOf(state: ClusterState | undefined, name: string): Member | undefined {
@@ -102,7 +118,7 @@ function knownMember(state: ClusterState, name: string): Member {
 
 /**
  * Says what has become of the record that a process knows. The last write of a crashed process can reach the store after the first writes
- * of its successor. It then has the revision of the successor's first write, and another content.
+ * of its successor. It then has the revision of the successor's first write, or a higher one if a failover came before the crash.
  */
 export function fateOf(
   known: ClusterState,
@@ -110,8 +126,15 @@ export function fateOf(
   firstWrite: ClusterState | undefined,
 ): 'kept' | 'overwritten' | 'undone' {
   if (stored === undefined) return 'undone';
-  if (stored.revision === firstWrite?.revision && formatState(stored) !== formatState(firstWrite)) return 'overwritten';
+  if (firstWrite !== undefined && ignores(stored, firstWrite)) return 'overwritten';
   return stored.revision >= known.revision ? 'kept' : 'undone';
+}
+
+/** True if `stored` is no older than the first write of a process, and does not build on it. */
+function ignores(stored: ClusterState, firstWrite: ClusterState): boolean {
+  // Two processes that begin in the same millisecond can have the same id.
+  if (stored.revision === firstWrite.revision) return formatState(stored) !== formatState(firstWrite);
+  return stored.revision > firstWrite.revision && !stored.writers.some((one) => one === writerOf(firstWrite));
 }
 
 export function formatState(state: ClusterState): string {
@@ -127,6 +150,7 @@ export function parseState(text: unknown, cluster: string): ClusterState | undef
   return unlessDamaged(() => ({
     cluster: textOf('cluster', json.cluster),
     revision: checkInteger('revision', json.revision),
+    writers: namesOf('writers', json.writers ?? []),
     peers: listOf('peers', json.peers).map(parseMember),
     formerPeers: namesOf('formerPeers', json.formerPeers),
   }));
