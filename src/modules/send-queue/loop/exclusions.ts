@@ -23,6 +23,10 @@ export function withSkipped(progress: Progress, position: SourcePosition): Progr
   return { ...progress, skipped: [...others, position], lost };
 }
 
+export function liesIn(position: SourcePosition, span: PositionSpan | undefined): boolean {
+  return span !== undefined && isAfter(position, span.after) && !isAfter(position, span.upTo);
+}
+
 /** Returns `before` if it includes the span. */
 export function hullOf(before: PositionSpan | undefined, span: PositionSpan): PositionSpan {
   if (before === undefined) return span;
@@ -45,6 +49,5 @@ export function reasonNotCopied(progress: Progress, position: SourcePosition): s
   const { startAfter, lost } = progress;
   if (!isAfter(position, startAfter)) return 'it is not after the starting point';
   if (isSkipped(progress, position)) return 'it has been skipped';
-  const isLost = lost !== undefined && isAfter(position, lost.after) && !isAfter(position, lost.upTo);
-  return isLost ? 'it lies among the batches that were lost' : undefined;
+  return liesIn(position, lost) ? 'it lies among the batches that were lost' : undefined;
 }
