@@ -8,6 +8,7 @@ import { Copier } from './copier.js';
 import { intersection, textOf } from './evidence.js';
 import { giveUpAncestors, Healer } from './healing.js';
 import { bequestOf, type Progress, withBequest } from './progress.js';
+import { withLasting } from './progress-merge.js';
 import { giveUpPrunedParents, type PrunedSegment } from './pruned-parents.js';
 import { readBatches } from './reads.js';
 import { Release } from './release.js';
@@ -77,6 +78,7 @@ export class SegmentSender<Data, Message extends MessageHashes> {
       await progress.start();
       if (progress.run.isOver) return;
       if (earlier?.release !== undefined) this.release.takeRecord(earlier.release);
+      if (earlier !== undefined) this.#keepLasting(earlier);
       const undoneUpTo = this.releasedBeforeRestore;
       if (isAfter(undoneUpTo, progress.current.undoneUpTo)) progress.update({ undoneUpTo });
       this.source.blockade.follow(progress.current);
@@ -217,6 +219,14 @@ export class SegmentSender<Data, Message extends MessageHashes> {
       unconfirmedBytes: state.type === 'copying' ? state.copier.reader.heldBytes : 0,
       ...this.#obstacle(),
     };
+  }
+
+  /** A failover of the source can take back the record of a release, after which the host has still deleted those batches. */
+  #keepLasting(earlier: SegmentRecord): void {
+    const { producer, progress } = this.source;
+    if (earlier.producer !== producer || earlier.progress.heals < progress.current.heals) return;
+    const kept = withLasting(progress.current, earlier.progress.lasting);
+    if (kept !== progress.current) progress.update(kept);
   }
 
   #troubles(): Troubles | undefined {
