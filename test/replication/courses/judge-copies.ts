@@ -2,7 +2,11 @@
 import { FORMAT } from '../stage.js';
 import type { Arrival, Site, Written } from './site.js';
 
-export function complaintsOfCopies(site: Site, written: readonly Written[]): string[] {
+export function complaintsOfCopies(
+  site: Site,
+  written: readonly Written[],
+  isReportedAsLost: (write: Written) => boolean,
+): string[] {
   const complaints: string[] = [];
   const writeOf = (message: string) => written[Number.parseInt(message.split('=')[1] as string, 10)] as Written;
   const complain = (fault: string, message: string, { topic, batch }: Arrival) =>
@@ -20,16 +24,20 @@ export function complaintsOfCopies(site: Site, written: readonly Written[]): str
     }
   }
 
-  // A write that its own cluster has lost has no place in the order of that cluster.
+  // A write that its own cluster has lost has no place in the order of that cluster. Nor does the manual promise an order
+  // for a deleted batch that was reported as lost: only a late request can bring it, which its sender cannot call back.
+  const hasOrder = (write: Written) => !write.isUndone && (write.origin.keeps(write) || !isReportedAsLost(write));
   const seen = new Set<string>();
   const lastOfKey = new Map<string, number>();
   for (const arrival of site.arrivals) {
     for (const message of arrival.batch.data.split(',')) {
-      const { number, isUndone, topic, origin } = writeOf(message);
+      const write = writeOf(message);
+      const { number, topic, origin } = write;
       const key = `${topic.name} ${topic.generation} ${origin.name} ${message.split('=')[0]}`;
       if (seen.has(message)) complain('a message is repeated', message, arrival);
-      else if (!isUndone && number < (lastOfKey.get(key) ?? 0)) complain('a message is out of order', message, arrival);
-      else if (!isUndone) lastOfKey.set(key, number);
+      else if (number >= (lastOfKey.get(key) ?? 0)) {
+        if (!write.isUndone) lastOfKey.set(key, number);
+      } else if (hasOrder(write)) complain('a message is out of order', message, arrival);
       seen.add(message);
     }
   }

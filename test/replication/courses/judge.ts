@@ -119,7 +119,9 @@ export class Judge implements Listener {
   }
 
   judgeEnd(): void {
-    const ofCopies = this.world.hosts.flatMap(({ site }) => complaintsOfCopies(site, this.written));
+    const ofCopies = this.world.hosts.flatMap(({ site }) =>
+      complaintsOfCopies(site, this.written, (write) => this.#reports.namesLoss(write, site)),
+    );
     for (const complaint of [...ofCopies, ...this.unfinished()]) this.complain(complaint);
   }
 
