@@ -2,10 +2,8 @@
  * The random courses of `replicateCluster` with fixed seeds, and the proof that their judge finds faults. The judge excuses no known fault.
  * These need several rare events, and the manual names each. A change of the code can give a seed another course.
  *
- * - 1600666: a failover removes the record of a release, and a failover of the peer then draws a report that batches "can be missing".
- * - 1600810: a second failover brings deleted copies back, which draw a report `reusedPositions`.
  * - 1601896: a topic hangs during a first join, so its deleted history draws a report `trimmed`.
- * - 1600421, 1600679: a late request brings a lost or skipped batch of a sealed segment after the copies of its children.
+ * - 1600679, 1700683: a peer begins to accept a skipped batch of a sealed segment, and a late request brings it after the copies of the children.
  * - 1600997, 1601472: a failover undoes a skip. `untilCopied` resolves for that batch, or the batch arrives after the copies of the children.
  */
 import { describe, expect, it } from 'vitest';
