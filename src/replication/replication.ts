@@ -51,7 +51,7 @@ export interface ClusterReplication<Data> {
   /** Gives up a batch of `status().peers[].blocked` for that peer. */
   skip(batch: BlockedBatch): Promise<void>;
 
-  /** Resolves when the peers have stored this write. Rejects if the write was skipped, lost or deleted with its topic. */
+  /** Resolves when the peers have stored this write. Rejects if the write was skipped or lost, and can reject once it is deleted. */
   untilCopied(write: Write, options?: WaitOptions): Promise<void>;
   /** Resolves when the peers have stored all writes that were committed before this call, and a later check has found their copies. */
   untilAllCopied(options?: WaitForAllOptions): Promise<void>;

@@ -56,6 +56,44 @@ describe('replicateCluster', () => {
     await expect(settle(replication.untilCopied(lost))).rejects.toThrow('among the batches that were lost');
   });
 
+  it('rejects untilCopied for a write that a failover has removed, after retention has passed its position', async () => {
+    const { east, west, pass, settle } = newStage(['east', 'west']);
+    const topic = east.create('orders');
+    const replication = east.start();
+    await pass(5_000);
+    const replica = east.store.snapshot();
+    const undone = { topic, position: east.store.produce('orders', 'a') };
+    east.store.restore(replica);
+    await pass(100);
+    const later = east.produce('orders', 'b');
+    await pass(120_000);
+    expect(replication.deletableUpTo(topic)).toEqual(later.position);
+    east.store.trim('orders');
+
+    expect(west.store.data('orders')).toEqual(['b']);
+    await expect(settle(replication.untilCopied(undone))).rejects.toThrow('the store does not have it');
+    await settle(replication.untilCopied(later));
+  });
+
+  it('rejects untilCopied for a lost write, although the process that reported the loss could not store it', async () => {
+    const { east, west, pass, settle } = newStage(['east', 'west']);
+    east.create('orders');
+    east.start();
+    await pass(5_000);
+    east.store.before = (call) => {
+      if (call === 'put') throw new Error('the disk is full');
+    };
+    const lost = east.produce('orders', 'a');
+    east.store.trim('orders');
+    east.produce('orders', 'b');
+    await pass(1_000);
+    east.stop();
+    east.store.before = undefined;
+
+    expect(west.store.data('orders')).toEqual(['b']);
+    await expect(settle(east.start().untilCopied(lost))).rejects.toThrow('is not known to be copied');
+  });
+
   it('reports a deleted batch that only an interrupted loop still had, although a later gap was reported before', async () => {
     const { east, pass } = newStage(['east', 'west']);
     east.create('orders');

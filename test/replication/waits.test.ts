@@ -102,6 +102,19 @@ describe('untilCopied', () => {
     },
   );
 
+  it('resolves for a copied write that retention deletes while the wait asks a peer that is down', async () => {
+    const { east, west, pass, settle, replication } = await started();
+    const write = east.produce('orders', 'a');
+    east.produce('orders', 'b');
+    await pass(120_000);
+    west.isDown = true;
+    const copied = replication.untilCopied(write).then(() => west.store.data('orders'));
+    await pass(1_000);
+    east.store.trim('orders');
+    west.isDown = false;
+    expect(await settle(copied)).toEqual(['a', 'b']);
+  });
+
   it('rejects for a deleted topic, an unknown peer or segment, its signal, and the end of the replication', async () => {
     const { east, west, pass, settle, replication } = await started();
     west.isDown = true;

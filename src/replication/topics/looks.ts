@@ -32,15 +32,13 @@ export function isEnd({ batch, deletedUpTo }: Next, after: SourcePosition | unde
   return batch === undefined && !isAfter(deletedUpTo, after);
 }
 
-/** False if the segment has neither this batch nor a deletion that explains its absence. */
-export async function hasHadBatch<Data>(
+export async function hasBatch<Data>(
   topic: TopicReads<Data>,
   segmentId: number,
   position: SourcePosition,
 ): Promise<boolean> {
   for (let after = somewhereBefore(position); ; ) {
-    const { batch, deletedUpTo } = await readNext(topic, segmentId, after);
-    if (!isAfter(position, deletedUpTo)) return true;
+    const { batch } = await readNext(topic, segmentId, after);
     if (batch === undefined) return false;
     if (!isAfter(position, batch.position) || !isAfter(batch.position, after))
       return isSameEntry(batch.position, position);

@@ -10,7 +10,7 @@ import type { Catalog } from './catalog.js';
 import type { Context } from './context.js';
 import { Errand } from './errand.js';
 import type { Span } from './lag.js';
-import { hasHadBatch } from './looks.js';
+import { hasBatch } from './looks.js';
 import { findNews } from './news.js';
 import type { Pair } from './pair.js';
 import type { PeerSender } from './peer-sender.js';
@@ -55,6 +55,7 @@ export class Waits<Data, Message extends MessageHashes> {
     if (topic.isGone) throw notCopied(write, DELETED);
     const goals = this.#pairsOf(topic, options).map((pair) => ({ pair, span: this.#spanFor(pair, write) }));
     let isProven = true;
+    const receipts: Receipt<Data, Message>[] = [];
     for (const { pair, span } of goals) {
       const hasPassed = () => !isAfter(write.position, pair.trustedRecordOf(write.segmentId)?.confirmed);
       const hasFoundNothing = () => span?.isConfirmed === true && pair.lag === undefined && pair.doubt === undefined;
@@ -68,13 +69,16 @@ export class Waits<Data, Message extends MessageHashes> {
       if (isAfter(write.position, record.progress.cursor)) throw notCopied(write, GONE);
       isProven &&= isLastCopy(record, write.position);
       // A loop takes a drained segment from its stored progress, so that confirmation too can be from before the call.
-      if (span !== undefined && record.state !== 'drained') continue;
-      const lost = await findLost(errand, [receiptOf(pair)]);
+      if (span === undefined || record.state === 'drained') receipts.push(receiptOf(pair));
+    }
+    // The cursor also passes a batch that a failover has removed, or whose loss was not stored. Later, both look like a batch that
+    // was deleted after its copy. So this read comes before the checks, which can outlast the retention.
+    const exists = () => hasBatch(this.context.store.topic(topic.id.name), write.segmentId, write.position);
+    if (!isProven && !(await errand.insist('read', exists, { topic: topic.id.name }))) throw notCopied(write, GONE);
+    for (const receipt of receipts) {
+      const lost = await findLost(errand, [receipt]);
       if (lost.length > 0 || topic.isGone) return this.#forWrite(errand, write, options);
     }
-    // After a failover of this cluster, the cursor also passes a batch that no longer exists.
-    const exists = () => hasHadBatch(this.context.store.topic(topic.id.name), write.segmentId, write.position);
-    if (!isProven && !(await errand.insist('read', exists, { topic: topic.id.name }))) throw notCopied(write, GONE);
   }
 
   async #forAll(errand: Errand, options: WaitForAllOptions): Promise<void> {
