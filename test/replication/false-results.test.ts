@@ -94,6 +94,37 @@ describe('replicateCluster', () => {
     await expect(settle(east.start().untilCopied(lost))).rejects.toThrow('is not known to be copied');
   });
 
+  it.each([
+    ['at once', 0, false],
+    ['after the next copy', 1_000, false],
+    ['when the topic is quiet', 20_000, false],
+    ['together with a split, after the next copy', 1_000, true],
+    ['together with a split, when the topic is quiet', 20_000, true],
+  ])('keeps a skip that a failover undoes %s', async (_, ms, splits) => {
+    const { east, west, pass, settle } = newStage(['east', 'west'], { without: ['saveLayout'] });
+    const layout = createLayout({ buckets: 1, nowMs: 1 });
+    east.create('orders', layout);
+    west.store.reasonToReject = (batch) => (batch === 'bad' ? 'it is bad' : undefined);
+    const skipped = east.produce('orders', 'bad');
+    east.produce('orders', 'good');
+    const replication = east.start();
+    await pass(5_000);
+    const replica = east.store.snapshot();
+    if (splits) east.store.setLayout('orders', splitSegment(layout, 0, { nowMs: 2 }));
+    const skips = east.peerStatus('west')?.blocked.map((batch) => replication.skip(batch)) ?? [];
+    await settle(Promise.all([...skips, ...(ms === 0 ? [replication.pause('west')] : [])]));
+    await pass(ms);
+    east.store.restore(replica);
+    if (!splits) await settle(replication.pause('west'));
+    await settle(replication.resume('west'));
+    await pass(20_000);
+
+    expect(west.store.data('orders')).toEqual(['good']);
+    await expect(settle(replication.untilCopied(skipped))).rejects.toThrow('it has been skipped');
+    await pass(5_000);
+    await expect(settle(east.start().untilCopied(skipped))).rejects.toThrow('it has been skipped');
+  });
+
   it('reports a deleted batch that only an interrupted loop still had, although a later gap was reported before', async () => {
     const { east, pass } = newStage(['east', 'west']);
     east.create('orders');

@@ -6,7 +6,13 @@ export { isSkipped, reasonNotCopied, startingAfter, withSkipped } from './loop/e
 export { MemoryPool } from './loop/memory-pool.js';
 export { formatProgress, NO_PROGRESS, type Progress, parseProgress } from './loop/progress.js';
 export { Run, type SharedClock } from './loop/run.js';
-export { lacksCopies, nextDueMs, type SegmentRecord, sourcesToCheck, withoutBlockage } from './loop/segment-record.js';
+export {
+  lacksCopies,
+  nextDueMs,
+  type SegmentRecord,
+  sourcesToCheck,
+  withSkippedBlockage,
+} from './loop/segment-record.js';
 export { checkFunctions, checkHost, type Limits, limitsOf } from './loop/settings.js';
 export type { LoopParts, LoopSource } from './loop/shared.js';
 export { SharedCall } from './loop/shared-call.js';

@@ -5,7 +5,7 @@ import {
   type BatchBlockage,
   nextDueMs,
   type SegmentRecord,
-  withoutBlockage,
+  withSkippedBlockage,
 } from '../../modules/send-queue/internal.js';
 import type { ReportFacts } from '../clock.js';
 import type { TopicPeerStatus } from '../status.js';
@@ -251,8 +251,8 @@ export class Pair<Data, Message extends MessageHashes> {
   }
 
   /** Call it within `withoutLoop`. */
-  unblock(segmentId: number): void {
-    this.records = this.records.map((one) => (one.segment.segmentId === segmentId ? withoutBlockage(one) : one));
+  takeSkip(producer: string, position: SourcePosition): void {
+    this.records = this.records.map((one) => (one.producer === producer ? withSkippedBlockage(one, position) : one));
   }
 
   close(): void {

@@ -153,7 +153,7 @@ export class Topics<Data, Message extends MessageHashes> {
       const isNew = await inTransaction(this.#context.store, id.name, (topic) => {
         return storeSkip(topic, pair.progressOwner, record.segment, position);
       });
-      pair.unblock(segmentId);
+      pair.takeSkip(record.producer, position);
       return isNew;
     });
   }

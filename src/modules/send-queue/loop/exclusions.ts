@@ -40,8 +40,12 @@ export function withExclusions(own: Progress, stored: Progress): Progress {
   if (isAfter(stored.startAfter, own.startAfter)) merged = { ...merged, startAfter: stored.startAfter };
   const lost = stored.lost === undefined ? own.lost : hullOf(own.lost, stored.lost);
   if (lost !== own.lost) merged = { ...merged, lost };
-  const skipped = stored.skipped.filter((position) => !isSkipped(own, position));
-  return skipped.reduce(withSkipped, merged);
+  return withSkipsOf(merged, stored);
+}
+
+/** Returns `own` if no skip is new. */
+export function withSkipsOf(own: Progress, other: Progress): Progress {
+  return other.skipped.filter((position) => !isSkipped(own, position)).reduce(withSkipped, own);
 }
 
 /** Says why the destination lacks, or can lack, a batch that the cursor has passed. */

@@ -3,6 +3,7 @@ import type { SourcePosition } from '../../entry/index.js';
 import type { Segment } from '../../layout/index.js';
 import type { DescribedSegment, DescribedSource } from '../receiver/messages.js';
 import type { BatchBlockage } from './blockade.js';
+import { isSkipped, withSkipped } from './exclusions.js';
 import { lossesIn, sourcesOf } from './losses.js';
 import type { Progress } from './progress.js';
 import type { ReleaseRecord } from './release.js';
@@ -64,10 +65,11 @@ export function nextDueMs(records: readonly SegmentRecord[], { maxReplicaLagMs }
   return Number.isFinite(dueMs) ? dueMs : undefined;
 }
 
-export function withoutBlockage(record: SegmentRecord): SegmentRecord {
-  const { state, troubles } = record;
+export function withSkippedBlockage(record: SegmentRecord, position: SourcePosition): SegmentRecord {
+  const { state, progress, troubles } = record;
   return {
     ...record,
+    progress: isSkipped(progress, position) ? progress : withSkipped(progress, position),
     state: state === 'blocked' ? 'copying' : state,
     troubles: troubles && { ...troubles, blockage: undefined },
   };

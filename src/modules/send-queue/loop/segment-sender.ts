@@ -1,5 +1,5 @@
 /** The states of one source segment: from its stored progress, through its parents and its copies, to its end. */
-import { formatSourcePosition, isAfter, type SourcePosition } from '../../entry/index.js';
+import { formatSourcePosition, type SourcePosition } from '../../entry/index.js';
 import type { Segment } from '../../layout/index.js';
 import type { MessageHashes } from '../../re-batcher/index.js';
 import { coverTogether, overlaps } from '../../ring/index.js';
@@ -8,7 +8,6 @@ import { Copier } from './copier.js';
 import { intersection, textOf } from './evidence.js';
 import { giveUpAncestors, Healer } from './healing.js';
 import { bequestOf, type Progress, withBequest } from './progress.js';
-import { withLasting } from './progress-merge.js';
 import { giveUpPrunedParents, type PrunedSegment } from './pruned-parents.js';
 import { readBatches } from './reads.js';
 import { Release } from './release.js';
@@ -17,6 +16,7 @@ import type { SegmentRecord, Troubles } from './segment-record.js';
 import type { Shared } from './shared.js';
 import { SourceSegment } from './source-segment.js';
 import type { ReplicatedSegment } from './status.js';
+import { withLastLoop, withRestored } from './undone-facts.js';
 
 /** A timer keeps a closed loop in memory, so a long pause has short steps. */
 const PAUSE_STEP_MS = 1_000;
@@ -56,8 +56,8 @@ export interface Family<Sender> {
 export class SegmentSender<Data, Message extends MessageHashes> {
   readonly source: SourceSegment<Data, Message>;
   readonly release: Release<Data>;
-  /** A restore of the source takes back the record of a release, but the host can have deleted those batches since. */
-  releasedBeforeRestore: SourcePosition | undefined;
+  /** What was known of the segment before a restore of the source has changed the layout. Set it before the progress is loaded. */
+  beforeRestore: SegmentRecord | undefined;
   readonly #healer: Healer<Data, Message>;
   #state: State<Data, Message> = { type: 'loading' };
   /** It answers for the segment until a comparison has shown whether the destination still has its copies. */
@@ -78,9 +78,7 @@ export class SegmentSender<Data, Message extends MessageHashes> {
       await progress.start();
       if (progress.run.isOver) return;
       if (earlier?.release !== undefined) this.release.takeRecord(earlier.release);
-      if (earlier !== undefined) this.#keepLasting(earlier);
-      const undoneUpTo = this.releasedBeforeRestore;
-      if (isAfter(undoneUpTo, progress.current.undoneUpTo)) progress.update({ undoneUpTo });
+      this.#takeKnown(earlier);
       this.source.blockade.follow(progress.current);
       this.#enter({ type: 'waiting' });
       family.advance(this);
@@ -221,12 +219,12 @@ export class SegmentSender<Data, Message extends MessageHashes> {
     };
   }
 
-  /** A failover of the source can take back the record of a release, after which the host has still deleted those batches. */
-  #keepLasting(earlier: SegmentRecord): void {
+  #takeKnown(earlier: SegmentRecord | undefined): void {
     const { producer, progress } = this.source;
-    if (earlier.producer !== producer || earlier.progress.heals < progress.current.heals) return;
-    const kept = withLasting(progress.current, earlier.progress.lasting);
-    if (kept !== progress.current) progress.update(kept);
+    let merged = progress.current;
+    if (earlier?.producer === producer) merged = withLastLoop(merged, earlier);
+    if (this.beforeRestore !== undefined) merged = withRestored(merged, this.beforeRestore);
+    if (merged !== progress.current) progress.update(merged);
   }
 
   #troubles(): Troubles | undefined {
