@@ -156,8 +156,7 @@ export class Events {
     if (backToMs === undefined) return false;
     this.#tell(`fails over, and loses ${(time.nowMs - backToMs) / 1000} s`);
     for (const membership of this.host.memberships) membership.takeFailover(backToMs);
-    // A process that has crashed before the failover cannot store an undone join again either.
-    if (this.host.replication === undefined) for (const membership of this.host.memberships) membership.takeCrash();
+    this.host.takeFailover();
     if (dice.oneIn(3)) this.crash();
     return true;
   }

@@ -71,10 +71,29 @@ export class Host {
     for (const membership of this.memberships) membership.takeCrash();
   }
 
+  /** A process that has ended before a failover cannot store a join again, and neither can a successor that has not read that join yet. */
+  takeFailover(): void {
+    const { replication } = this;
+    for (const membership of this.memberships) {
+      if (replication === undefined) membership.takeCrash();
+      else if (membership.state === 'in' && !this.#knowsJoin(replication, membership)) {
+        membership.takeCrash();
+        membership.finishChange(replication);
+      }
+    }
+  }
+
   /** Returns the replication that was woken. */
   wake(topic: string, segmentId?: number): ClusterReplication<string> | undefined {
     if (this.forgetsToWake && this.parts.dice.oneIn(2)) return undefined;
     this.replication?.wake(topic, segmentId);
     return this.replication;
+  }
+
+  /** A process counts the topics of a peer once it has read the join and its starting points. */
+  #knowsJoin(replication: ClusterReplication<string>, { peer, joinedAtMs = 0 }: Membership): boolean {
+    if (this.crashedAtMs === undefined || this.crashedAtMs < joinedAtMs) return true;
+    const topics = replication.status().peers.find((one) => one.peer === peer.name)?.topics ?? {};
+    return Object.values(topics).some((count) => count !== 0);
   }
 }
