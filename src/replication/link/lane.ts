@@ -4,6 +4,7 @@ import { TICK_MS } from '../../modules/tasks/index.js';
 import { type Answer, type Failed, failed } from '../wire/index.js';
 import { FairQueue } from './fair-queue.js';
 import type { Gate } from './gate.js';
+import { JobLimit } from './job-limit.js';
 import type { LinkOptions } from './options.js';
 import { halvesOf, type Packed, pack } from './packing.js';
 import type { Rate } from './rate.js';
@@ -29,6 +30,7 @@ interface Flight<Data> extends SizedRequest {
 export class Lane<Data> {
   readonly #queue = new FairQueue<Data>();
   readonly #limit: RequestLimit;
+  readonly #jobLimit = new JobLimit();
   readonly #flights = new Set<Flight<Data>>();
   /** The halves of failed requests. */
   readonly #retries: (readonly Slice<Data>[])[] = [];
@@ -79,7 +81,7 @@ export class Lane<Data> {
     if (retry?.length === 0) return true;
     const { slices, isFull }: Packed<Data> =
       retry === undefined
-        ? pack(this.#queue, Math.min(limit, this.rate.bytesPerTick), isCrowded)
+        ? pack(this.#queue, Math.min(limit, this.rate.bytesPerTick), this.#jobLimit.jobs, isCrowded)
         : { slices: retry, isFull: false };
     if (slices.length === 0) return false;
 
@@ -104,7 +106,10 @@ export class Lane<Data> {
     const jobs = flight.slices.map((slice) => slice.work.load(slice));
     const outcome = await carry(this.options, jobs);
     const elapsedMs = this.options.clock.nowMs - flight.sinceMs;
-    if ('value' in outcome) this.#lastElapsedMs = elapsedMs;
+    if ('value' in outcome) {
+      this.#lastElapsedMs = elapsedMs;
+      this.#jobLimit.takeResponse(jobs.length, elapsedMs);
+    }
     if (!this.#flights.has(flight)) return;
     if ('cause' in outcome) {
       // The request keeps its place until the probe has ended, so that a dead peer gets no further requests meanwhile.

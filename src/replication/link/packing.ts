@@ -1,10 +1,7 @@
 /** Chooses the slices of the next request, and divides a failed request to find its fault. */
-import { MAX_JOBS } from '../wire/index.js';
 import type { FairQueue } from './fair-queue.js';
 import type { Slice } from './work.js';
 
-/** Each job costs the peer at least one call of its store, and the response waits for all of them. */
-const MAX_SLICES = MAX_JOBS / 4;
 /** With one run for each copy, the header still stays within its limit. */
 const MAX_COPIES = 2 ** 14;
 /** A job up to this size adds little to the time of the requests in flight. */
@@ -17,14 +14,19 @@ export interface Packed<Data> {
 }
 
 /** Takes jobs from the queue in their turns. The first slice may exceed the limit. With `onlySmall`, it stops at a large job. */
-export function pack<Data>(queue: FairQueue<Data>, maxBytes: number, onlySmall: boolean): Packed<Data> {
+export function pack<Data>(
+  queue: FairQueue<Data>,
+  maxBytes: number,
+  maxJobs: number,
+  onlySmall: boolean,
+): Packed<Data> {
   const slices: Slice<Data>[] = [];
   let bytes = 0;
   let copies = 0;
   for (let work = queue.peek(); work !== undefined; work = queue.peek()) {
     const travelsAlone = work.hasCopies && work.flow.isSuspect;
     if (travelsAlone && slices.length > 0) break;
-    if ((onlySmall && work.bytes > SMALL_BYTES) || slices.length === MAX_SLICES || copies === MAX_COPIES) break;
+    if ((onlySmall && work.bytes > SMALL_BYTES) || slices.length === maxJobs || copies === MAX_COPIES) break;
     const slice = work.slice(maxBytes - bytes, MAX_COPIES - copies);
     if (slices.length > 0 && bytes + slice.bytes > maxBytes) return { slices, isFull: true };
     queue.serve(slice);

@@ -11,6 +11,8 @@ import type { Topic } from './topic.js';
 const CALLS_PER_TICK = 7;
 /** The topics that are polled out of turn leave this much of the budget to the others. */
 const CALLS_IN_TURN = 3;
+/** The next polls wait so long for the earlier ones, so that a poll that hangs holds up no other topic. */
+const PATIENCE_MS = 1_000;
 /** A topic for which the host calls `wake` needs its polls only as a safety net. */
 const WOKEN_EVERY_MS = 1_000;
 
@@ -83,7 +85,7 @@ export class Poller<Data, Message extends MessageHashes> {
 
   tick(): void {
     // A store that cannot keep up gets fewer polls.
-    if (this.#waiting > 0) return;
+    if (this.#waiting > 0 || this.#isPolling) return;
     this.#calls = Math.min(0, this.#calls) + CALLS_PER_TICK;
     for (const name of this.#outOfTurn) {
       if (this.#calls <= CALLS_IN_TURN) break;
@@ -96,6 +98,12 @@ export class Poller<Data, Message extends MessageHashes> {
       this.#spendOn(name);
       if (this.#calls <= 0) return;
     }
+  }
+
+  get #isPolling(): boolean {
+    const { nowMs } = this.context.clock;
+    for (const sinceMs of this.#running.values()) if (nowMs - sinceMs < PATIENCE_MS) return true;
+    return false;
   }
 
   /** Returns false if the topic leaves out this turn. */
