@@ -41,6 +41,19 @@ describe('the verdict on a replication', () => {
     expect(verdictAfter(changes)).toEqual({ health: 'healthy', problems: [] });
   });
 
+  it.each([
+    [1, false],
+    [2, true],
+  ])('with %i blocked topics, points to the store of the peer before a skip: %s', (blocked, namesStore) => {
+    const { problems } = verdictAfter({ sender: { topics: { ...TOPICS, blocked }, blocked: [BATCH] } });
+    expect(/store of the peer can write.*skip/.test(problems.join())).toBe(namesStore);
+  });
+
+  it('takes a topic whose start is not stored for no pause of an operator', () => {
+    const { problems } = verdictAfter({ member: { openTopics: ['a'] }, sender: { topics: { ...TOPICS, paused: 1 } } });
+    expect(problems).toEqual([expect.stringContaining('cannot finish its join')]);
+  });
+
   it.each<[string, Changes, string]>([
     ['the record is not loaded', { record: { isLoaded: false, failure: undefined } }, 'is not loaded'],
     ['the topics are not listed', { topics: { hasListed: false, failure: undefined } }, 'are not listed'],
@@ -69,7 +82,7 @@ describe('the verdict on a replication', () => {
     [
       'a topic waits',
       { sender: { topics: { ...TOPICS, waiting: 3 }, waitingExample: 'a: gone' } },
-      /a: gone\..*the lower one.*raiseGeneration.*save the messages.*deleteTopic/,
+      /a: gone\..*by mistake.*saveGeneration.*the lower one.*raiseGeneration.*save the messages.*deleteTopic/,
     ],
     ['calls fail', { sender: { failing: { count: 2, example: 'no table' } } }, /for 2 topics.*no table/],
     ['a peer is far behind', { sender: { lagMs: 61_500 } }, /is 61 s behind.*maxBytesPerSecond/],

@@ -85,12 +85,13 @@ function* ofSender(peer: string, sender: SenderStatus, { openTopics }: Membershi
   if (topics.blocked > 0) {
     const [first] = blocked;
     const example = first && `${show(first.topic.name)} at ${first.position}: ${first.reason}`;
-    const remedy = 'Remove the cause, or pass the batch to skip.';
+    const ofStore = topics.blocked > 1 ? 'First check that the store of the peer can write at all. ' : '';
+    const remedy = `${ofStore}Remove the cause, or pass the batch to skip, which gives up its messages.`;
     yield fault(`A batch blocks ${countOf(topics.blocked)} for the peer ${peer}${detail(example)} ${remedy}`);
   }
   if (topics.waiting > 0) {
     const remedy =
-      'If the generations differ, go to the cluster with the lower one. If it never had the deleted topic, call raiseGeneration. Otherwise save the messages that you still need, and call deleteTopic.';
+      'If a cluster has deleted the topic by mistake, lower its generation with saveGeneration of your store. If the generations differ otherwise, go to the cluster with the lower one. If it never had the deleted topic, call raiseGeneration. Otherwise save the messages that you still need, and call deleteTopic.';
     yield fault(`The peer ${peer} cannot take ${countOf(topics.waiting)}${detail(waitingExample)} ${remedy}`);
   }
   if (failing.count > 0) {
