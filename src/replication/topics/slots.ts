@@ -16,6 +16,8 @@ interface Call {
   readonly sinceMs: number;
 }
 
+type Work<Value> = () => Promise<Value> | Value;
+
 export class Slots {
   readonly #running = new Set<Call>();
   /** The function that starts each call, and since when the call waits. */
@@ -31,10 +33,10 @@ export class Slots {
     return this.clock.nowMs - sinceMs;
   }
 
-  /** After the end of the replication, no call starts. */
-  run<Value>(work: () => Promise<Value> | Value): Promise<Value> {
+  /** With a free slot, `work` starts at once. After the end of the replication, no call starts. */
+  run<Value>(work: Work<Value>): Promise<Value> {
     return new Promise((resolve, reject) => {
-      this.#waiting.set(() => this.#occupy(work).then(resolve, reject), this.clock.nowMs);
+      this.#waiting.set(() => this.#occupy(work, resolve, reject), this.clock.nowMs);
       this.#startCalls();
     });
   }
@@ -60,18 +62,26 @@ export class Slots {
     return nowMs - sinceMs >= Math.max(PATIENCE_MS, usualMs);
   }
 
-  async #occupy<Value>(work: () => Promise<Value> | Value): Promise<Value> {
+  /** Each call of the store passes here, so it makes as few promises as it can. */
+  #occupy<Value>(work: Work<Value>, resolve: (value: Value) => void, reject: (cause: unknown) => void): void {
     const call = { sinceMs: this.clock.nowMs };
     this.#running.add(call);
-    try {
-      // A host that throws at once must not start the next call within this one.
-      await undefined;
-      return await work();
-    } finally {
-      this.#running.delete(call);
-      this.#takeEnd(call);
-      this.#startCalls();
-    }
+    attempt(work).then(
+      (value) => {
+        this.#free(call);
+        resolve(value);
+      },
+      (cause: unknown) => {
+        this.#free(call);
+        reject(cause);
+      },
+    );
+  }
+
+  #free(call: Call): void {
+    this.#running.delete(call);
+    this.#takeEnd(call);
+    this.#startCalls();
   }
 
   #takeEnd({ sinceMs }: Call): void {
@@ -87,5 +97,14 @@ export class Slots {
       this.#waiting.delete(start);
       start();
     }
+  }
+}
+
+/** A host that throws at once must not start the next call within this one. */
+function attempt<Value>(work: Work<Value>): Promise<Value> {
+  try {
+    return Promise.resolve(work());
+  } catch (cause) {
+    return Promise.reject(cause);
   }
 }

@@ -29,15 +29,22 @@ export function sourceOf<Data, Message extends MessageHashes>(
   /** The loop repeats a read of the layout that seems to hang. While that read waits for its slot, it serves for both. */
   let waitingFacts: Promise<TopicFacts> | undefined;
 
+  function askForFacts(): Promise<TopicFacts> {
+    let hasStarted = false;
+    const facts = inSlot(() => {
+      hasStarted = true;
+      waitingFacts = undefined;
+      return readFacts(store.topic(name));
+    });
+    if (!hasStarted) waitingFacts = facts;
+    return facts;
+  }
+
   return {
     cluster: settings.cluster,
 
     async layout() {
-      waitingFacts ??= inSlot(() => {
-        waitingFacts = undefined;
-        return readFacts(store.topic(name));
-      });
-      const facts = await waitingFacts;
+      const facts = await (waitingFacts ?? askForFacts());
       if (!run.isOver) topic.takeFacts(facts);
       return layoutOf(facts);
     },

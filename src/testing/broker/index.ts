@@ -1,6 +1,7 @@
 /** One property for a whole broker in any format: three of its clusters replicate to each other through random histories. */
 import { checkedSeeds, searchHistories } from '../histories/search.js';
 import { lackOfHook, printUnchecked, type RegisterTest } from '../suite/index.js';
+import { outsideOfTest } from './outside-of-test.js';
 import { searchOn } from './search.js';
 import type { BrokerFactory } from './setup.js';
 
@@ -38,8 +39,8 @@ const DUTIES: Readonly<Record<string, string>> = {
  * message once, in the order of its key, and in its segment and bucket. No copy may travel on, and no backlog may stay. A failure
  * is shrunk to a few steps.
  *
- * `setup` creates the store of the named cluster, anew for each history. The tutorial's broker in memory needs about 90 s of CPU
- * time. Give the test a timeout of five minutes, or more for a store on a server. Throws `invalidArgument` for invalid seeds.
+ * `setup` creates the store of the named cluster, anew for each history. The tutorial's broker in memory needs just under a
+ * minute. Give the test a timeout of five minutes, or more for a store on a server. Throws `invalidArgument` for invalid seeds.
  *
  * @example
  * ```ts
@@ -58,7 +59,7 @@ export function testBroker<Requests extends object>(
   options: BrokerTestOptions = {},
 ): void {
   const seeds = checkedSeeds(options.seeds ?? DEFAULT_SEEDS);
-  test('Broker: through all faults, each message arrives once, in order, and in its segment and bucket', async () => {
+  const run = outsideOfTest(async () => {
     const { search, lacking } = await searchOn(setup);
     await searchHistories(search, seeds);
     printUnchecked(
@@ -66,4 +67,5 @@ export function testBroker<Requests extends object>(
       lacking.map((hook) => lackOfHook(hook, DUTIES[hook])),
     );
   });
+  test('Broker: through all faults, each message arrives once, in order, and in its segment and bucket', run);
 }

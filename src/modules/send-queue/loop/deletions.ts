@@ -5,7 +5,7 @@ import { TICK_MS } from '../../tasks/index.js';
 import { batchOf, type Claim, highestOf, includes, justBefore, textOf } from './evidence.js';
 import { hullOf } from './exclusions.js';
 import { copiedUpTo } from './losses.js';
-import { hasNoBatch, lastSeenIn, type Progress, releasedBy } from './progress.js';
+import { hasNoBatch, lastSeenIn, type PositionSpan, type Progress, releasedBy } from './progress.js';
 import type { ProgressKeeper } from './progress-keeper.js';
 import { type ReadResult, readBatches } from './reads.js';
 import type { Run } from './run.js';
@@ -83,20 +83,21 @@ export class Deletions<Data, Message> {
     this.#lastLoss = undefined;
   }
 
-  async inspect(run: Run, read: InspectedRead<Data>): Promise<void> {
+  /** Returns undefined if the read needs no further look, as most reads do. */
+  inspect(run: Run, read: InspectedRead<Data>): Promise<void> | undefined {
     // An earlier loop can have ended before it had stored a loss that it had reported.
     if (this.#lost !== undefined) this.#storeLoss(this.#lost.after, this.#lost.upTo);
-    if (read.retention !== undefined) await this.#inspectNamed(run, read, read.retention.deletedUpTo);
-    else if (read.isLate) await this.#inspectUnnamed(run, read);
-  }
+    if (read.retention === undefined) return read.isLate ? this.#inspectUnnamed(run, read) : undefined;
 
-  async #inspectNamed(run: Run, read: InspectedRead<Data>, upTo: SourcePosition | undefined): Promise<void> {
+    const upTo = read.retention.deletedUpTo;
     // A reader that begins before the last gap no longer has the batches before that gap, so their deletion can be a loss.
     const known = isAfter(this.#judgedAfter, read.after) ? read.after : later(read.after, this.#judgedUpTo);
-    if (upTo === undefined || !isAfter(upTo, known)) {
-      this.#lastLoss = undefined;
-      return;
-    }
+    if (upTo !== undefined && isAfter(upTo, known)) return this.#inspectNamed(run, read, { after: known, upTo });
+    this.#lastLoss = undefined;
+    return undefined;
+  }
+
+  async #inspectNamed(run: Run, read: InspectedRead<Data>, { after: known, upTo }: PositionSpan): Promise<void> {
     const copied = await this.#copied(run, ({ all }) => isAfter(upTo, all));
     // A run that has ended reports nothing, so the next reader must judge this gap again.
     if (run.isOver) return;

@@ -66,10 +66,10 @@ export class Run extends Tasks<ReplicationReport, Facts> {
     });
   }
 
-  /** Lets the process do its other work, if the loop has read much without a pause. */
-  async breatheAfter(batches: readonly { readonly bytes: number }[]): Promise<void> {
+  /** Lets the process do its other work, if the loop has read much without a pause. Returns undefined otherwise. */
+  breatheAfter(batches: readonly { readonly bytes: number }[]): Promise<void> | undefined {
     const pause = this.#turns.takeRead(batches, this.nowMs);
-    if (pause !== undefined) await this.follow(pause);
+    return pause && this.follow(pause);
   }
 
   protected override canBeOverdue(name: string): boolean {

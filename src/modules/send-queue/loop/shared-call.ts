@@ -66,10 +66,10 @@ export class SharedCall<Value> {
     const run = this.run.job();
     this.#open.push(run);
     this.#lastStartMs = this.run.nowMs;
-    run.start(async () => {
-      const value = await run.insist(this.call.name, () => this.call.work());
+    const take = (value: Value): void => {
       if (!run.isOver) this.#take(number, value);
-    });
+    };
+    run.start(() => run.insist(this.call.name, () => this.call.work()).then(take));
   }
 
   #take(number: number, value: Value): void {
