@@ -16,6 +16,8 @@ export interface MissingBatch {
   readonly stored: Progress;
   /** The host was allowed to delete up to here. */
   readonly releasedUpTo: SourcePosition | undefined;
+  /** True if the layout has just shown a restore, before which this loop had read the batch, and had not released it. */
+  readonly isAtRisk: boolean;
 }
 
 /** True if no deletion explains the loss. */
@@ -27,6 +29,8 @@ export function provesRestore(missing: MissingBatch): boolean {
     return isAfter(position, retention.deletedUpTo) && (!isCopy || isCopyUndone);
   }
 
+  // The stored cursor can be from a write that came after the restore.
+  if (missing.isAtRisk && hasEarlier) return true;
   if (!isAfter(position, releasedUpTo)) return false;
   // Progress that names the batch is from after its write. It has fallen because a second loop has overwritten it.
   const isNamed = [stored.first, stored.unconfirmed].some(

@@ -16,7 +16,7 @@ import type { SegmentRecord, Troubles } from './segment-record.js';
 import type { Shared } from './shared.js';
 import { SourceSegment } from './source-segment.js';
 import type { ReplicatedSegment } from './status.js';
-import { withLastLoop, withRestored } from './undone-facts.js';
+import { unreleasedIn, withLastLoop, withRestored } from './undone-facts.js';
 
 /** A timer keeps a closed loop in memory, so a long pause has short steps. */
 const PAUSE_STEP_MS = 1_000;
@@ -282,7 +282,8 @@ export class SegmentSender<Data, Message extends MessageHashes> {
 
     const isResting = shared.owner !== undefined && run.nowMs < (source.blockade.current?.retryAtMs ?? 0);
     if (isResting && losses.own.length === 0) return this.#becomeBlocked();
-    source.watch.takeStart(source.lastCopyIn(view));
+    source.watch.takeStart(source.lastCopyIn(view), this.beforeRestore && unreleasedIn(this.beforeRestore));
+    this.beforeRestore = undefined;
     const events = {
       onDrained: () => this.#takeEnd(),
       onSuspicion: () => family.reopen([this]),

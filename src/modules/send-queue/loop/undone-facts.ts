@@ -1,7 +1,7 @@
 /** A failover of the source takes back stored progress. Some facts in it still hold, and a process that knows them stores them again. */
 import { isAfter } from '../../entry/index.js';
 import { withSkipsOf } from './exclusions.js';
-import type { Progress } from './progress.js';
+import { lastSeenIn, type PositionSpan, type Progress } from './progress.js';
 import { withLasting } from './progress-merge.js';
 import type { SegmentRecord } from './segment-record.js';
 
@@ -18,4 +18,10 @@ export function withLastLoop(loaded: Progress, { progress }: SegmentRecord): Pro
 export function withRestored(loaded: Progress, { progress, deletableUpTo }: SegmentRecord): Progress {
   const explained = isAfter(deletableUpTo, loaded.undoneUpTo) ? { ...loaded, undoneUpTo: deletableUpTo } : loaded;
   return withSkipsOf(explained, progress);
+}
+
+/** The batches that a loop has read, and that the host was not allowed to delete. */
+export function unreleasedIn({ progress, deletableUpTo }: SegmentRecord): PositionSpan | undefined {
+  const upTo = lastSeenIn(progress);
+  return upTo && { after: deletableUpTo, upTo };
 }

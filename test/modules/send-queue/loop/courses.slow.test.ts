@@ -4,6 +4,8 @@
  *   follows before the next check. `restores.test.ts` shows it.
  * - Without a lag, a second loop overwrites the record that a segment is drained, the host prunes that segment, and both loops end
  *   within a second. The next loop reports that messages can be missing. Seed 201648 of the first kind shows it.
+ * - With a plain list, a failover of the source takes back the record of a release, the host deletes those batches, and its process ends at
+ *   once. The next loop reports that messages can be missing. Seed 241425 of the second kind shows it.
  * - A source fails over to a clock that is behind, and a new batch gets the very position of the last lost one.
  *   If it also has the same size and stamp, or the loop is new, nothing reports it.
  */
