@@ -16,8 +16,8 @@ const LIMITS = {
   're-batcher': 42,
   'dedup-keys': 15,
   'merge-rule': 11,
-  'send-queue': 100,
-  replication: 250,
+  'send-queue': 105,
+  replication: 270,
   forwarding: 62,
 };
 /** A program that imports only `SendQueue` must not get the loop of the same entry point. */

@@ -27,7 +27,7 @@ export { type MessageHashes, type PlannedPart, type PlanPartsOptions, planParts 
 export { bucketHash, type HashRange, hashKey, segmentHash } from '../modules/ring/index.js';
 export { nextPosition, type Stamp, type StoredBatch } from '../modules/send-queue/index.js';
 export { createTopic, deleteTopic, raiseGeneration } from './generations/index.js';
-export { type ObserveClusterOptions, type ObservedBudget, observeCluster } from './metrics.js';
+export { type BudgetUse, type ObserveClusterOptions, type ObservedBudget, observeCluster } from './metrics.js';
 export type {
   ClusterFormat,
   ClusterRequest,

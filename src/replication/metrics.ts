@@ -29,10 +29,15 @@ const METRICS = {
 const HEALTHS = ['healthy', 'unhealthy', 'unknown'] as const;
 const PEER_STATES = ['starting', 'connected', 'unreachable', 'paused', 'absent'] as const;
 
+/** What a budget says about its use. */
+export interface BudgetUse {
+  /** The share of the byte rate that was used, from 0 to 1. */
+  readonly utilisation: number;
+}
+
 /** A budget that knows its use. `SharedLimit` of `isthmus` is one. */
 export interface ObservedBudget {
-  /** `utilisation` is the share of the byte rate that was used, from 0 to 1. */
-  report(): { readonly utilisation: number };
+  report(): BudgetUse;
 }
 
 /** The options of `observeCluster`. */
