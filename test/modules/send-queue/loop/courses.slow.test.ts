@@ -1,11 +1,13 @@
 /**
- * The judge excuses no known fault. These are possible here:
+ * The judge excuses no known fault. These need several rare events, and a change of the code can give a seed another course:
  * - A source fails over to a clock that is behind, a request with a lost batch arrives after the restart of its loop, and a later copy
  *   follows before the next check. `restores.test.ts` shows it.
  * - Without a lag, a second loop overwrites the record that a segment is drained, the host prunes that segment, and both loops end
  *   within a second. The next loop reports that messages can be missing. Seed 201648 of the first kind shows it.
  * - With a plain list, a failover of the source takes back the record of a release, the host deletes those batches, and its process ends at
  *   once. The next loop reports that messages can be missing. Seed 241425 of the second kind shows it.
+ * - After a failover, one loop sends a batch again to other buckets, and the host prunes its segment before a second loop has compared it
+ *   again. That loop reports that messages can be missing. Seed 251042 of the third kind shows it.
  * - A source fails over to a clock that is behind, and a new batch gets the very position of the last lost one.
  *   If it also has the same size and stamp, or the loop is new, nothing reports it.
  */
