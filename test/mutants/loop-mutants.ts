@@ -357,8 +357,8 @@ const ROWS: readonly Row[] = [
   [
     'a plain list is never doubted',
     'loop/deletions.ts',
-    'else if (read.isLate)',
-    'else if (false)',
+    'return read.isLate ?',
+    'return false ?',
     RETENTION,
     'while no loop runs',
   ],

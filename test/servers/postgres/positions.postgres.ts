@@ -47,7 +47,9 @@ it('append_batch gives the positions of nextPosition, also after all batches are
     CREATE FUNCTION clock_timestamp() RETURNS timestamptz LANGUAGE sql AS $$
       SELECT to_timestamp(ms / 1000) + (ms % 1000 * 1000 + 700) * interval '1 microsecond' FROM clock $$`);
   let segmentId = 0;
-  const offsetsMs = fc.array(fc.oneof(fc.integer({ min: -2, max: 2 }), fc.constantFrom(3_600_000, -5_000)), { minLength: 5 });
+  const offsetsMs = fc.array(fc.oneof(fc.integer({ min: -2, max: 2 }), fc.constantFrom(3_600_000, -5_000)), {
+    minLength: 5,
+  });
   const property = fc.asyncProperty(offsetsMs, async (offsets) => {
     await pool.query('INSERT INTO segments (segment_id) VALUES ($1)', [++segmentId]);
     let last: SourcePosition | undefined;
