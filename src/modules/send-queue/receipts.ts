@@ -5,6 +5,7 @@
 import type { DedupFloor } from '../dedup-keys/index.js';
 import { isAfter, later, type SourcePosition } from '../entry/index.js';
 import { coverTogether, equalRanges, type HashRange } from '../ring/index.js';
+import { intersection } from './loop/evidence.js';
 
 /** A segment in a view of the destination. */
 export interface ShownSegment {
@@ -42,10 +43,8 @@ export class Receipts {
   }
 
   #isInherited(position: SourcePosition | undefined, range: HashRange, floors: readonly DedupFloor[]): boolean {
-    const { start, end } = this.sourceRange;
-    const keys = { start: Math.max(range.start, start), end: Math.min(range.end, end) };
     const reached = floors.filter(({ watermark }) => !isAfter(position, watermark)).map((floor) => floor.range);
-    return coverTogether(reached, keys);
+    return coverTogether(reached, intersection(range, this.sourceRange));
   }
 }
 
