@@ -7,7 +7,7 @@ import { clusterStatus } from './health/index.js';
 import { Layouts } from './layouts/index.js';
 import type { Peer, ReplicateClusterOptions } from './options.js';
 import { Peers } from './peers/index.js';
-import { receiverWith } from './receiver/index.js';
+import { receiverWith, TopicTurns } from './receiver/index.js';
 import type { ClusterReplication } from './replication.js';
 import { checkStore, settingsOf } from './settings.js';
 import type { ClusterStore } from './store.js';
@@ -36,6 +36,7 @@ export function replicateCluster<Data, Message extends MessageHashes>(
   const settings = settingsOf(options);
   const { cluster, now, caps } = settings;
   const clock = new ClusterClock(options);
+  const incoming = new TopicTurns(now);
   const layouts: Layouts = new Layouts({
     store,
     cluster,
@@ -54,6 +55,7 @@ export function replicateCluster<Data, Message extends MessageHashes>(
     budget: options.budget,
     hooks: {
       hasAllPeers: () => members.mayDelete(),
+      receiverDelayMs: () => incoming.delayMs,
       onLoss: (peer) => members.countLoss(peer),
       onTopic: (topic, layout) => layouts.onTopic(topic, layout),
       onGone: (topic) => layouts.onGone(topic),
@@ -64,7 +66,7 @@ export function replicateCluster<Data, Message extends MessageHashes>(
     const names = members.names();
     if (names !== undefined) layouts.setPeers(names);
   });
-  const receive = receiverWith(store, settings, {
+  const receive = receiverWith(store, settings, incoming, {
     onExchange: (topic, state, from) => layouts.onExchange(topic, state, from),
     onCreated: ({ name }) => topics.wake(name),
     onStored: (topic) => topics.takeCopies(topic),

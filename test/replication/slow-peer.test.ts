@@ -1,4 +1,4 @@
-import { expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { newStage } from './stage.js';
 
 it.each([2_500, 4_000])('two senders keep up with a topic whose commits take %i ms on the peer', async (commitMs) => {
@@ -59,4 +59,60 @@ it('polls wait for each other on a slow store', async () => {
   await pass(10_000);
   expect(calls).toBeGreaterThan(50);
   expect(calls).toBeLessThan(300);
+});
+
+/** A store with a pool of connections, on which each call takes a while. */
+function slowDown({ store }, time, callMs: number, connections: number): void {
+  const freeAtMs = new Array(connections).fill(0);
+  store.before = () => {
+    const i = freeAtMs.indexOf(Math.min(...freeAtMs));
+    freeAtMs[i] = Math.max(freeAtMs[i], time.nowMs) + callMs;
+    return time.wait(freeAtMs[i] - time.nowMs);
+  };
+}
+
+describe('a failover to a store that cannot keep up', () => {
+  const topics = Array.from({ length: 120 }, (_, i) => `topic-${i}`);
+
+  async function failOver() {
+    const stage = newStage(['east', 'west', 'north']);
+    const { east, west, north, time, pass } = stage;
+    for (const cluster of [east, west, north]) cluster.start();
+    for (const topic of topics) east.create(topic);
+    await pass(5_000);
+    const replica = west.store.snapshot();
+    for (const topic of topics) east.produce(topic, 'a');
+    await pass(6_000);
+    slowDown(west, time, 80, 4);
+    west.store.restore(replica);
+    const missing = () => topics.filter((topic) => west.store.data(topic).length === 0).length;
+    return { ...stage, missing };
+  }
+
+  it('heals first, with no request sent twice, and passes the copies afterwards', async () => {
+    const { east, west, pass, missing } = await failOver();
+    const bytesBefore = east.to('west').batchBytes;
+    await pass(60_000);
+    expect(missing()).toBe(0);
+    expect(east.to('west').batchBytes - bytesBefore).toBe(topics.length);
+
+    west.store.before = undefined;
+    await pass(80_000);
+    const deletable = topics.filter((name) => west.replication.deletableUpTo({ name, generation: 0 }) !== undefined);
+    expect(deletable).toEqual(topics);
+  });
+});
+
+it('many slow topics hold up a healthy topic only until they are known', async () => {
+  const { east, west, time, pass } = newStage(['east', 'west']);
+  const slow = Array.from({ length: 40 }, (_, i) => `slow-${i}`);
+  for (const topic of [...slow, 'healthy']) east.create(topic);
+  east.start();
+  await pass(5_000);
+  west.store.before = (call, topic) => call === 'commit' && topic !== 'healthy' && time.wait(20_000);
+  for (let second = 0; second < 150; second++) {
+    for (const topic of [...slow, 'healthy']) east.produce(topic, `${second}`);
+    await pass(1_000);
+    if (second > 90) expect(west.store.data('healthy').length).toBeGreaterThan(second - 10);
+  }
 });

@@ -3,6 +3,7 @@ import { backoffMs, withJitter } from '../../modules/backoff.js';
 import { messageOf } from '../../modules/errors.js';
 import { hashKey } from '../../modules/ring/index.js';
 import { type Outcome, TICK_MS } from '../../modules/tasks/index.js';
+import type { Alive, Failed } from '../wire/index.js';
 import type { LinkOptions, LinkState } from './options.js';
 import { carry } from './transport.js';
 
@@ -19,6 +20,8 @@ export class Gate<Data> {
   state: LinkState = 'starting';
   /** Why the peer is unreachable. */
   failure: string | undefined;
+  /** How far the peer was behind with its jobs at the last probe. */
+  peerDelayMs = 0;
   #mode: 'running' | 'paused' | 'closed' = 'running';
   /** The failed probes since the last success. */
   #failures = 0;
@@ -89,6 +92,7 @@ export class Gate<Data> {
     if ('value' in outcome) {
       this.#failures = 0;
       this.failure = undefined;
+      this.peerDelayMs = outcome.value;
       for (const verdict of questions) verdict(true);
       this.#enter('connected');
       this.onOpen();
@@ -101,14 +105,17 @@ export class Gate<Data> {
     await clock.sleep(withJitter(backoffMs(BACKOFF, this.#failures - 1), random));
   }
 
-  async #ask(): Promise<Outcome<unknown>> {
+  /** Returns the delay of the peer. */
+  async #ask(): Promise<Outcome<number>> {
     const outcome = await Promise.race([
       carry(this.options, [{ job: { kind: 'probe' }, batches: [] }]),
       this.options.clock.sleep(PROBE_TIMEOUT_MS),
     ]);
     if (outcome === undefined) return { cause: new Error(`send has not answered for ${PROBE_TIMEOUT_MS / 1000} s`) };
-    const answer = 'value' in outcome ? outcome.value[0] : undefined;
-    return answer?.type === 'failed' ? { cause: new Error(`the peer has failed: ${answer.reason}`) } : outcome;
+    if ('cause' in outcome) return outcome;
+    const answer = outcome.value[0] as Alive | Failed;
+    if (answer.type === 'failed') return { cause: new Error(`the peer has failed: ${answer.reason}`) };
+    return { value: answer.delayMs };
   }
 
   #giveUp(cause: unknown): void {

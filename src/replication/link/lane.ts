@@ -188,12 +188,16 @@ export class Lane<Data> {
     this.#isWatching = false;
   }
 
-  /** A request that is only slow is answered before the probe that follows it. */
+  /** A request that is only slow is answered before the probe that follows it, or still waits in the peer's line. */
   #doubt(flight: Flight<Data>, waitedMs: number): void {
     flight.patienceMs = Number.POSITIVE_INFINITY;
     const problem = `send has not answered for ${waitedMs / 1000} s, while other requests succeed`;
     this.gate.verify((isPeerWell) => {
       if (!this.#flights.has(flight)) return;
+      if (isPeerWell && waitedMs < HANG_MS && this.gate.peerDelayMs >= waitedMs / 2) {
+        flight.patienceMs = waitedMs + PATIENCE_MS;
+        return;
+      }
       if (flight.slices.length === 1) for (const { work } of flight.slices) work.flow.hangs++;
       this.#repeat(flight, isPeerWell, waitedMs >= HANG_MS ? failed(problem) : undefined);
     });

@@ -11,6 +11,8 @@ import { Rate } from './rate.js';
 import { Flow, SmallWork, type Work } from './work.js';
 
 export class Link<Data> {
+  /** How long the last small job of a loop has taken, with its wait for a request. */
+  delayMs = 0;
   readonly #gate: Gate<Data>;
   readonly #rate: Rate;
   readonly #copies: Lane<Data>;
@@ -20,7 +22,7 @@ export class Link<Data> {
   readonly #open = new Set<Work<Data>>();
 
   /** Probes the peer, unless the link is paused at once. */
-  constructor(options: LinkOptions<Data>) {
+  constructor(private readonly options: LinkOptions<Data>) {
     const { clock } = options;
     this.#gate = new Gate(options, () => {
       this.#copies.schedule();
@@ -88,8 +90,11 @@ export class Link<Data> {
   }
 
   #submit<Result>(lane: Lane<Data>, create: (onDone: (result: Result) => void) => Work<Data>): Promise<Result> {
+    const { clock } = this.options;
+    const sinceMs = clock.nowMs;
     return new Promise((resolve) => {
       const work = create((result) => {
+        if (lane === this.#copies && !work.hasCopies) this.delayMs = clock.nowMs - sinceMs;
         this.#open.delete(work);
         resolve(result);
       });

@@ -38,23 +38,23 @@ export interface ReceiverHooks {
  * jobs, 1,048,576 batches or 33,554,432 characters in its header (`tooLarge`). A failure of your store goes to the sender in the response.
  */
 export function createReceiver<Data>(store: ClusterStore<Data>, options: ReceiverOptions): Receive<Data> {
-  return receiverWith(store, options, {});
+  return receiverWith(store, options, new TopicTurns(() => options.now()), {});
 }
 
 export function receiverWith<Data>(
   store: ClusterStore<Data>,
   options: ReceiverOptions,
+  turns: TopicTurns,
   hooks: ReceiverHooks,
 ): Receive<Data> {
   checkArguments(store, options);
-  const turns = new TopicTurns(() => options.now());
   const ownership = new Ownership(store, options.cluster);
 
   async function answer({ job, batches }: LoadedJob<Data>, from: string): Promise<Answer> {
     switch (job.kind) {
       case 'probe':
         await ownership.check();
-        return { type: 'alive' };
+        return { type: 'alive', delayMs: turns.delayMs };
       case 'describe':
         return inTurn(job, from, async (topic) => {
           const description = await describeTopic(store, job, options);

@@ -10,15 +10,20 @@ const MAX_RUNNING = 8;
 const SLOW_MS = 1_000;
 /** With so many slow topics, the whole store is slow, and more calls would not help. */
 const MAX_SLOW = 24;
+/** The topics that were slow last time leave the other places to those that were not. */
+const MAX_SLOW_AGAIN = 8;
+const MAX_REMEMBERED = 10_000;
 /** After this time, the topic gets another try. Transactions keep that safe, even if the old work goes on. */
 const ABANDON_MS = 60_000;
 
 interface Task {
+  readonly arrivedMs: number;
   readonly work: () => Promise<Answer>;
   readonly resolve: (answer: Answer) => void;
 }
 
 interface Turn {
+  readonly arrivedMs: number;
   readonly sinceMs: number;
 }
 
@@ -29,16 +34,26 @@ export class TopicTurns {
   readonly #ready = new Set<string>();
   readonly #running = new Map<string, Turn>();
   readonly #slow = new Map<string, Turn>();
+  readonly #wereSlow = new Set<string>();
 
   constructor(private readonly now: () => number) {}
 
+  /** How long ago the oldest job has arrived that waits for a place, or that has only just got one. */
+  get delayMs(): number {
+    const nowMs = this.now();
+    const [next] = this.#ready;
+    const waiting = next === undefined ? [] : (this.#tasks.get(next)?.slice(0, 1) ?? []);
+    const started = [...this.#running.values()].filter(({ sinceMs }) => distance(nowMs, sinceMs) < SLOW_MS);
+    return Math.max(0, ...[...waiting, ...started].map(({ arrivedMs }) => distance(nowMs, arrivedMs)));
+  }
+
   run(topic: string, work: () => Promise<Answer>): Promise<Answer> {
     if (this.#slow.has(topic)) return Promise.resolve(SLOW_TOPIC);
-    if (this.#slow.size >= MAX_SLOW) return Promise.resolve(SLOW_STORE);
+    if (this.#slow.size >= (this.#wereSlow.has(topic) ? MAX_SLOW_AGAIN : MAX_SLOW)) return Promise.resolve(SLOW_STORE);
     return new Promise((resolve) => {
       const tasks = this.#tasks.get(topic) ?? [];
       this.#tasks.set(topic, tasks);
-      tasks.push({ work, resolve });
+      tasks.push({ arrivedMs: this.now(), work, resolve });
       if (!this.#running.has(topic)) this.#ready.add(topic);
       this.#startNext();
     });
@@ -46,12 +61,12 @@ export class TopicTurns {
 
   /** Call it for each request. */
   findSlowTopics(nowMs: number): void {
-    // The clock may jump in both directions.
-    const ageOf = ({ sinceMs }: Turn) => Math.abs(nowMs - sinceMs);
+    const ageOf = ({ sinceMs }: Turn) => distance(nowMs, sinceMs);
     for (const [topic, turn] of this.#running) {
       if (ageOf(turn) < SLOW_MS) continue;
       this.#running.delete(topic);
       this.#slow.set(topic, turn);
+      if (this.#wereSlow.size < MAX_REMEMBERED) this.#wereSlow.add(topic);
       this.#failTasks(topic, SLOW_TOPIC);
     }
     for (const [topic, turn] of this.#slow) if (ageOf(turn) >= ABANDON_MS) this.#slow.delete(topic);
@@ -73,17 +88,23 @@ export class TopicTurns {
     }
   }
 
-  async #take(topic: string, { work, resolve }: Task): Promise<void> {
-    const turn = { sinceMs: this.now() };
+  async #take(topic: string, { arrivedMs, work, resolve }: Task): Promise<void> {
+    const turn = { arrivedMs, sinceMs: this.now() };
     this.#running.set(topic, turn);
     resolve(await work().catch(failed));
     if (this.#slow.get(topic) === turn) this.#slow.delete(topic);
     if (this.#running.get(topic) !== turn) return;
     this.#running.delete(topic);
+    this.#wereSlow.delete(topic);
     if (this.#tasks.get(topic)?.length === 0) this.#tasks.delete(topic);
     else this.#ready.add(topic);
     this.#startNext();
   }
+}
+
+/** The clock may jump in both directions. */
+function distance(aMs: number, bMs: number): number {
+  return Math.abs(aMs - bMs);
 }
 
 const SLOW_TOPIC = /* @__PURE__ */ busy("an earlier call of the peer's store for this topic has not ended");

@@ -19,6 +19,8 @@ const RECENT_MS = 60_000;
 const NEWEST = 32;
 /** Each round also checks so many of the newest topics, and of the recent topics, in turn. */
 const PER_ROUND = { newest: 8, recent: 480 };
+/** A peer that has not answered so many checks by the next round gets a rest, for as many rounds as it was behind. */
+const BEHIND = { checks: 32, mostRounds: 10 };
 /** A check of all topics has so many checks under way. */
 const SWEEP_CHECKS = 512;
 const SWEEP_EVERY_MS = 10_000;
@@ -34,9 +36,12 @@ export class Checker<Data, Message extends MessageHashes> {
   readonly #running = new Set<Pair<Data, Message>>();
   /** The pairs that the check of all topics has not reached, the next one last. */
   #sweep: Pair<Data, Message>[] = [];
+  /** The pairs that the peer has not confirmed since that check began. Their losses are no sign of a further failover. */
+  #unconfirmed = new Set<Pair<Data, Message>>();
   #isSweepWanted = false;
   #sweptAtMs = Number.NEGATIVE_INFINITY;
   #calls = 0;
+  #restingRounds = 0;
 
   constructor(private readonly sender: PeerSide<Data, Message> & { readonly pairs: ReadonlySet<Pair<Data, Message>> }) {
     this.#inTurn = new Rotation(sender.pairs);
@@ -55,6 +60,16 @@ export class Checker<Data, Message extends MessageHashes> {
   forget(pair: Pair<Data, Message>): void {
     this.#endRecent(pair);
     this.#newest.delete(pair);
+    this.#unconfirmed.delete(pair);
+  }
+
+  takeIntact(pair: Pair<Data, Message>): void {
+    this.#unconfirmed.delete(pair);
+  }
+
+  /** The peer has lost copies of this pair. */
+  takeRestore(pair: Pair<Data, Message>): void {
+    if (!this.#unconfirmed.has(pair)) this.checkAll();
   }
 
   /** There is a reason to think that the peer has failed over. */
@@ -70,6 +85,7 @@ export class Checker<Data, Message extends MessageHashes> {
       this.#isSweepWanted = false;
       this.#sweptAtMs = nowMs;
       this.#sweep = [...new Set([...this.#recent, ...this.sender.pairs])].reverse();
+      this.#unconfirmed = new Set(this.#sweep.filter(({ open }) => !open?.loop.hasCompared));
     }
     for (const pair of this.#sweep.splice(Math.max(0, this.#sweep.length - SWEEP_CHECKS + this.#running.size))) {
       pair.open?.loop.check();
@@ -79,6 +95,10 @@ export class Checker<Data, Message extends MessageHashes> {
 
   #round(nowMs: number, peerCount: number): void {
     for (const [pair, untilMs] of this.#recentUntilMs) if (untilMs < nowMs) this.#endRecent(pair);
+    const isBehind = this.#running.size >= BEHIND.checks;
+    const isResting = isBehind || this.#restingRounds > 0;
+    this.#restingRounds = Math.min(BEHIND.mostRounds, Math.max(0, this.#restingRounds + (isBehind ? 1 : -1)));
+    if (isResting) return this.#checkNext(this.#newestInTurn, PER_ROUND.newest);
     for (const pair of this.#newest) if (this.#recent.has(pair)) this.#check(pair);
     this.#checkNext(this.#newestInTurn, PER_ROUND.newest);
     this.#checkNext(this.#recentInTurn, PER_ROUND.recent);
@@ -128,6 +148,7 @@ export class Checker<Data, Message extends MessageHashes> {
       if (answer.type !== 'described') pair.takeRefusal(answer);
       else if (pair.refusal !== undefined) pair.endRefusal();
       else if (lacksCopies(pair.records, answer.segments)) pair.takeLoss();
+      else this.takeIntact(pair);
       pair.failure = undefined;
     } catch (cause) {
       pair.failure = clock.report('callFailed', 'a check has failed', { ...pair.place, cause }).message;

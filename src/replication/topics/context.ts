@@ -10,6 +10,8 @@ import type { Slots } from './slots.js';
 export interface TopicHooks {
   /** False while the members are unknown, and while a member has not joined. Nothing is deletable or copied to all peers then. */
   hasAllPeers(): boolean;
+  /** How far the receiver of this process is behind with the jobs of its peers. */
+  receiverDelayMs(): number;
   onLoss(peer: string): void;
   /** A topic is new, or a read has shown another layout. Reads can overtake each other. */
   onTopic(topic: TopicId, layout: Layout | undefined): void;
@@ -26,6 +28,8 @@ export interface Context<Data, Message> {
   readonly hooks: TopicHooks;
   /** For the calls of the store that many topics make at once. */
   readonly slots: Slots;
+  /** True while the store cannot keep up with the copies in either direction. Work that can wait must then leave it to them. */
+  isStoreBusy(): boolean;
   /** A loop has found that the store of this cluster was restored. */
   onSourceRestored(): void;
 }

@@ -5,12 +5,14 @@ import { nextPosition, type StoredBatch } from '../../modules/send-queue/index.j
 import { ownPosition, somewhereBefore } from '../../modules/send-queue/internal.js';
 import { TICK_MS } from '../../modules/tasks/index.js';
 import { layoutOf, readFacts } from '../records.js';
-import type { TopicId, TopicReads } from '../store.js';
+import type { ReadLimit, TopicId, TopicReads } from '../store.js';
 import type { End, Ends } from './lag.js';
+
+export const ONE_BATCH: ReadLimit = { maxBatches: 1, maxBytes: 1 };
 
 /** What follows a position of a segment. */
 export interface Next {
-  readonly batch: Pick<StoredBatch<unknown>, 'position' | 'isCopy'> | undefined;
+  readonly batches: readonly Pick<StoredBatch<unknown>, 'position' | 'isCopy'>[];
   readonly deletedUpTo: SourcePosition | undefined;
 }
 
@@ -18,18 +20,18 @@ export async function readNext<Data>(
   topic: TopicReads<Data>,
   segmentId: number,
   after: SourcePosition | undefined,
+  limit = ONE_BATCH,
 ): Promise<Next> {
-  const result = await topic.read(segmentId, after, { maxBatches: 1, maxBytes: 1 });
+  const result = await topic.read(segmentId, after, { ...limit });
   checkObject('the result of read', result);
   checkList('`batches` in the result of read', result.batches);
-  const [first] = result.batches;
-  const batch = first && { position: ownPosition(first.position), isCopy: first.isCopy };
-  return { batch, deletedUpTo: optionalPosition(result.deletedUpTo) };
+  const batches = result.batches.map(({ position, isCopy }) => ({ position: ownPosition(position), isCopy }));
+  return { batches, deletedUpTo: optionalPosition(result.deletedUpTo) };
 }
 
 /** True if the segment has never had a batch after that position. */
-export function isEnd({ batch, deletedUpTo }: Next, after: SourcePosition | undefined): boolean {
-  return batch === undefined && !isAfter(deletedUpTo, after);
+function isEnd({ batches, deletedUpTo }: Next, after: SourcePosition | undefined): boolean {
+  return batches.length === 0 && !isAfter(deletedUpTo, after);
 }
 
 export async function hasBatch<Data>(
@@ -38,7 +40,7 @@ export async function hasBatch<Data>(
   position: SourcePosition,
 ): Promise<boolean> {
   for (let after = somewhereBefore(position); ; ) {
-    const { batch } = await readNext(topic, segmentId, after);
+    const [batch] = (await readNext(topic, segmentId, after)).batches;
     if (batch === undefined) return false;
     if (!isAfter(position, batch.position) || !isAfter(batch.position, after))
       return isSameEntry(batch.position, position);

@@ -1,41 +1,58 @@
 /** Compares the records of pairs without a loop with their topic. */
-import { formatSourcePosition } from '../../modules/entry/index.js';
+import { formatSourcePosition, isAfter, type SourcePosition } from '../../modules/entry/index.js';
 import type { Layout, MessageHashes } from '../../modules/send-queue/index.js';
 import type { SegmentRecord } from '../../modules/send-queue/internal.js';
 import { layoutOf } from '../records.js';
 import type { Context } from './context.js';
-import { isEnd, readNext } from './looks.js';
+import { ONE_BATCH, readNext } from './looks.js';
 import type { Pair } from './pair.js';
 import type { Topic } from './topic.js';
 
-/** Returns the pairs whose records are outdated. Call it after a read of the facts. Pairs with the same cursor share a read. */
+/** The reads of one look at a segment. It leaves a longer row of copies to a loop. */
+const LOOKS = [ONE_BATCH, { maxBatches: 32, maxBytes: 256 * 1024 }, ONE_BATCH];
+
+/** What follows the cursors of a pair: nothing, only copies from other clusters, or something that can need a copy. */
+export type News = 'none' | 'copies' | 'work';
+
+/** Call it after a read of the facts. Pairs with the same cursor share their reads. */
 export async function findNews<Data, Message extends MessageHashes>(
   { store }: Context<Data, Message>,
   topic: Topic<Data, Message>,
   pairs: readonly Pair<Data, Message>[],
-): Promise<Pair<Data, Message>[]> {
+): Promise<Map<Pair<Data, Message>, News>> {
   const layout = layoutOf({ ...topic.id, layout: topic.layout });
-  const ends = new Map<string, boolean>();
+  const seen = new Map<string, News>();
 
-  async function isAtEnd({ segment: { segmentId }, progress: { cursor } }: SegmentRecord): Promise<boolean> {
-    const key = `${segmentId} ${cursor && formatSourcePosition(cursor)}`;
-    const known = ends.get(key);
-    if (known !== undefined) return known;
-    const next = await readNext(store.topic(topic.id.name), segmentId, cursor);
-    if (next.batch?.isCopy === false) topic.takeBatch(segmentId, next.batch.position);
-    ends.set(key, isEnd(next, cursor));
-    return isEnd(next, cursor);
+  async function lookAfter(segmentId: number, cursor: SourcePosition | undefined): Promise<News> {
+    let after = cursor;
+    for (const limit of LOOKS) {
+      const { batches, deletedUpTo } = await readNext(store.topic(topic.id.name), segmentId, after, limit);
+      const own = batches.find(({ isCopy }) => isCopy !== true);
+      if (own?.isCopy === false) topic.takeBatch(segmentId, own.position);
+      if (own !== undefined || isAfter(deletedUpTo, cursor)) return 'work';
+      if (batches.length === 0) return after === cursor ? 'none' : 'copies';
+      after = batches.at(-1)?.position;
+    }
+    return 'work';
   }
 
-  async function hasNews(records: readonly SegmentRecord[]): Promise<boolean> {
-    if (!haveLayout(records, layout)) return true;
-    for (const record of records) if (record.state === 'copying' && !(await isAtEnd(record))) return true;
-    return false;
+  async function newsOf(records: readonly SegmentRecord[]): Promise<News> {
+    if (!haveLayout(records, layout)) return 'work';
+    let result: News = 'none';
+    for (const { state, segment, progress } of records) {
+      if (state !== 'copying') continue;
+      const key = `${segment.segmentId} ${progress.cursor && formatSourcePosition(progress.cursor)}`;
+      const news = seen.get(key) ?? (await lookAfter(segment.segmentId, progress.cursor));
+      seen.set(key, news);
+      if (news === 'work') return news;
+      if (news === 'copies') result = news;
+    }
+    return result;
   }
 
-  const outdated: Pair<Data, Message>[] = [];
-  for (const pair of pairs) if (await hasNews(pair.records)) outdated.push(pair);
-  return outdated;
+  const byPair = new Map<Pair<Data, Message>, News>();
+  for (const pair of pairs) byPair.set(pair, await newsOf(pair.records));
+  return byPair;
 }
 
 function haveLayout(records: readonly SegmentRecord[], { segments }: Layout): boolean {

@@ -13,8 +13,10 @@ import { type SourcePair, sourceOf } from './topic-source.js';
 /** A new loop costs some calls and a round trip, and a topic that has just had a batch is likely to get another. */
 const LINGER_MS = 3_000;
 const VERIFY_EVERY_MS = 1_000;
-/** A loop cannot rest during a check. On a slow store, checks at a fixed rate would keep all loops open, and the store busy. */
+/** A loop cannot rest during a check. With a slow store on either side, checks at a fixed rate would keep all loops open, and the store busy. */
 const DELAYS_PER_CHECK = 10;
+/** One slow answer must not put the next check off for long. */
+const LONGEST_LINK_DELAY_MS = 6_000;
 /** A loop that fails for so long gives its memory back, and begins again. */
 const STALLED_MS = 30_000;
 /** A deletion that does not raise the generation looks like a restore. */
@@ -25,7 +27,7 @@ const RESOLVED = Promise.resolve();
 
 /** A pair, as its loop sees it. */
 interface LoopPair<Data, Message extends MessageHashes> extends SourcePair<Data, Message> {
-  readonly sender: PeerSide<Data, Message> & { readonly checker: { checkAll(): void } };
+  readonly sender: PeerSide<Data, Message>;
   readonly place: ReportFacts;
   readonly creation: Creation | undefined;
   readonly records: readonly SegmentRecord[];
@@ -36,6 +38,7 @@ interface LoopPair<Data, Message extends MessageHashes> extends SourcePair<Data,
   recordOf(segmentId: number): SegmentRecord | undefined;
   takeWrite(): unknown;
   takeStart(): void;
+  takeRestore(): void;
   takeRefusal(refusal: Refusal): void;
   takeCrash(open: OpenLoop<Data, Message>, cause: unknown): void;
   interrupt(urgency: Urgency): void;
@@ -92,8 +95,9 @@ export class OpenLoop<Data, Message extends MessageHashes> {
   }
 
   get #checkEveryMs(): number {
-    const { loopParts, context } = this.pair.sender;
-    return Math.max(loopParts.settings.checkEveryMs, DELAYS_PER_CHECK * context.slots.delayMs);
+    const { loopParts, context, link } = this.pair.sender;
+    const delayMs = Math.max(context.slots.delayMs, Math.min(LONGEST_LINK_DELAY_MS, link.delayMs));
+    return Math.max(loopParts.settings.checkEveryMs, DELAYS_PER_CHECK * delayMs);
   }
 
   /** Call it once a second. */
@@ -206,13 +210,12 @@ export class OpenLoop<Data, Message extends MessageHashes> {
 
   #takeReport(report: ReplicationReport): void {
     const { pair } = this;
-    const { context, checker, name } = pair.sender;
+    const { context, name } = pair.sender;
     if (report.code === 'trimmed' || report.code === 'reusedPositions') context.hooks.onLoss(name);
     if (report.code === 'sourceRestored') context.onSourceRestored();
     if (report.code === 'restored') {
       report.message += `. ${IF_DELETED}`;
-      pair.takeWrite();
-      checker.checkAll();
+      pair.takeRestore();
     }
     // The next review takes the true failure from the loop.
     pair.failure ??= report.message;

@@ -12,7 +12,7 @@ import type { TopicPeerStatus } from '../status.js';
 import { type Creation, creationOf, describeRefusal, type Refusal } from '../wire/index.js';
 import { Lag, type Span } from './lag.js';
 import { OpenLoop } from './open-loop.js';
-import type { PeerSide, TopicSide, Urgency } from './sides.js';
+import { type PeerSide, type TopicSide, URGENCIES, type Urgency } from './sides.js';
 import type { ProgressOwner } from './stored-progress.js';
 
 const NO_RECORDS: readonly SegmentRecord[] = [];
@@ -27,7 +27,7 @@ interface Keepers<Member> {
     takeClosed(pair: Member): void;
     isPlaceWanted(pair: Member): boolean;
   };
-  readonly checker: { takeRecent(pair: Member): void; checkAll(): void };
+  readonly checker: Record<'takeRecent' | 'takeIntact' | 'takeRestore', (pair: Member) => void>;
   readonly tally: { take(pair: Member): void; takePins(pair: Member): void };
   remove(pair: Member): void;
 }
@@ -92,9 +92,9 @@ export class Pair<Data, Message extends MessageHashes> {
     return this.#hasStarted || !this.isOld;
   }
 
-  /** True if the records are all that is known about the topic. */
+  /** True if the records are all that is known about the writes of the topic. The loop for spare work can be long in coming. */
   get isParked(): boolean {
-    return !this.isOpen && this.#need === undefined && this.refusal === undefined && !this.isClosed;
+    return !this.isOpen && (this.#need ?? 'spare') === 'spare' && this.refusal === undefined && !this.isClosed;
   }
 
   get needsPoll(): boolean {
@@ -152,9 +152,9 @@ export class Pair<Data, Message extends MessageHashes> {
   }
 
   /** Lets a loop look at the topic, although no write is known. */
-  stir(): void {
+  stir(urgency: Urgency): void {
     if (this.#open !== undefined) this.#open.loop.poll();
-    else this.#ask('background');
+    else this.#ask(urgency);
   }
 
   pollLoop(): void {
@@ -177,6 +177,13 @@ export class Pair<Data, Message extends MessageHashes> {
   takeStart(): void {
     this.#hasStarted = true;
     this.sender.turns.takeStart(this);
+    this.sender.checker.takeIntact(this);
+  }
+
+  /** A loop has found that the peer has lost copies. */
+  takeRestore(): void {
+    this.takeWrite();
+    this.sender.checker.takeRestore(this);
   }
 
   takeRefusal(refusal: Refusal): void {
@@ -277,7 +284,7 @@ export class Pair<Data, Message extends MessageHashes> {
   }
 
   #ask(urgency: Urgency): void {
-    if (this.#need !== 'urgent') this.#need = urgency;
+    this.#need = URGENCIES.find((one) => one === urgency || one === this.#need);
     this.#queue();
   }
 

@@ -62,7 +62,7 @@ export class PeerSender<Data, Message extends MessageHashes> {
       onState: () => this.#followLink(),
       onUnreachable: (cause) => clock.report('unreachable', 'the peer cannot be reached', { peer: name, cause }),
     });
-    this.turns = new Turns(clock, context.slots, () => this.isRunning);
+    this.turns = new Turns(context, () => this.isRunning);
     this.checker = new Checker(this);
     this.backlogs = new Backlogs(context, this.tally.lagging);
     this.#budget = budget && new TimedBudget(budget, clock);

@@ -9,6 +9,8 @@ import { Rotation } from './rotation.js';
 import type { Topic } from './topic.js';
 
 const CALLS_PER_TICK = 7;
+/** A busy store gets the polls of one tick in this time. */
+const BUSY_EVERY_MS = 500;
 /** The topics that are polled out of turn leave this much of the budget to the others. */
 const CALLS_IN_TURN = 3;
 /** The next polls wait so long for the earlier ones, so that a poll that hangs holds up no other topic. */
@@ -84,8 +86,8 @@ export class Poller<Data, Message extends MessageHashes> {
   }
 
   tick(): void {
-    // A store that cannot keep up gets fewer polls.
-    if (this.#waiting > 0 || this.#isPolling) return;
+    const { clock, isStoreBusy } = this.context;
+    if (this.#waiting > 0 || this.#isPolling || (isStoreBusy() && clock.nowMs % BUSY_EVERY_MS !== 0)) return;
     this.#calls = Math.min(0, this.#calls) + CALLS_PER_TICK;
     for (const name of this.#outOfTurn) {
       if (this.#calls <= CALLS_IN_TURN) break;
@@ -137,6 +139,8 @@ export class Poller<Data, Message extends MessageHashes> {
     if (topic === undefined) return;
     for (const pair of topic.pairs) pair.pollLoop();
     const parked = topic.pairs.filter((pair) => pair.needsPoll);
-    for (const pair of await findNews(this.context, topic, parked)) pair.stir();
+    for (const [pair, news] of await findNews(this.context, topic, parked)) {
+      if (news !== 'none') pair.stir(news === 'copies' ? 'spare' : 'background');
+    }
   }
 }

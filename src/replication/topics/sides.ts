@@ -6,8 +6,14 @@ import type { Link } from '../link/index.js';
 import type { TopicFacts, TopicId } from '../store.js';
 import type { Context } from './context.js';
 
-/** A known write is `urgent`. The first comparison, old backlogs and checks are done in the `background`. */
-export type Urgency = 'urgent' | 'background';
+/**
+ * A known write is `urgent`. The first comparison and old backlogs are done in the `background`. Making batches deletable is `spare`
+ * work, for which a busy store has little time.
+ */
+export type Urgency = (typeof URGENCIES)[number];
+
+/** The most urgent first. */
+export const URGENCIES = ['urgent', 'background', 'spare'] as const;
 
 export interface TopicSide {
   readonly id: TopicId;

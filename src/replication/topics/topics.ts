@@ -20,6 +20,8 @@ import { Waits } from './waits.js';
 
 /** A cursor passes the copies from other clusters only so that they become deletable, which is not urgent. */
 const PASS_COPIES_EVERY_MS = 2_000;
+/** A store is busy if calls wait so long, and for some time afterwards. */
+const BUSY = { delayMs: 300, lastsMs: 2_000 };
 /** Each topic that a restore of this cluster has hit reports it, and one look at all topics serves them all. */
 const STIR_ALL_EVERY_MS = 60_000;
 
@@ -39,12 +41,18 @@ export class Topics<Data, Message extends MessageHashes> {
   readonly #waits: Waits<Data, Message>;
   readonly #withCopies = new Set<string>();
   #restoredAtMs: number | undefined;
+  #busyUntilMs = 0;
   #isStirWanted = false;
   #stirredAtMs = Number.NEGATIVE_INFINITY;
 
-  constructor(parts: Omit<Context<Data, Message>, 'slots' | 'onSourceRestored'>) {
+  constructor(parts: Omit<Context<Data, Message>, 'slots' | 'isStoreBusy' | 'onSourceRestored'>) {
     const { clock } = parts;
-    this.#context = { ...parts, slots: new Slots(clock), onSourceRestored: () => this.takeRestore() };
+    this.#context = {
+      ...parts,
+      slots: new Slots(clock),
+      isStoreBusy: () => clock.nowMs < this.#busyUntilMs,
+      onSourceRestored: () => this.takeRestore(),
+    };
     this.#catalog = new Catalog(this.#context, {
       onListed: (name) => this.#poller.pollNow(name),
       onAdded: (topic, isOld) => {
@@ -208,18 +216,20 @@ export class Topics<Data, Message extends MessageHashes> {
   }
 
   #tick(): void {
-    const { clock, slots } = this.#context;
+    const { clock, slots, hooks } = this.#context;
     slots.tick();
+    const delayMs = Math.max(slots.delayMs, hooks.receiverDelayMs());
+    if (delayMs >= BUSY.delayMs) this.#busyUntilMs = clock.nowMs + BUSY.lastsMs;
     this.#catalog.tick();
     this.#poller.tick();
     if (clock.nowMs % PASS_COPIES_EVERY_MS === 0) {
-      for (const name of this.#withCopies) for (const pair of this.#catalog.get(name)?.pairs ?? []) pair.stir();
+      for (const name of this.#withCopies) for (const pair of this.#catalog.get(name)?.pairs ?? []) pair.stir('spare');
       this.#withCopies.clear();
     }
     if (this.#isStirWanted && clock.nowMs - this.#stirredAtMs >= STIR_ALL_EVERY_MS) {
       this.#isStirWanted = false;
       this.#stirredAtMs = clock.nowMs;
-      for (const { pairs } of this.#peers.values()) for (const pair of pairs) pair.stir();
+      for (const { pairs } of this.#peers.values()) for (const pair of pairs) pair.stir('spare');
     }
     for (const sender of this.#peers.values()) sender.tick();
   }

@@ -1,13 +1,12 @@
 /** Decides when the pairs of one peer get their loops. */
 import type { MessageHashes } from '../../modules/send-queue/index.js';
-import type { ClusterClock } from '../clock.js';
+import type { Context } from './context.js';
 import type { Pair } from './pair.js';
-import type { Urgency } from './sides.js';
-import type { Slots } from './slots.js';
+import { URGENCIES, type Urgency } from './sides.js';
 
-/** A loop needs some tens of kilobytes. Each kind of work has its own limit, so neither can crowd out the other. */
-const MAX_LOOPS: Readonly<Record<Urgency, number>> = { urgent: 2_048, background: 512 };
-/** So many background loops begin in a tick, and only as the earlier ones get going, so that a start does not flood the store. */
+/** A loop needs some tens of kilobytes. Each kind of work has its own limit, so none can crowd out another. */
+const MAX_LOOPS: Readonly<Record<Urgency, number>> = { urgent: 2_048, background: 512, spare: 256 };
+/** So many loops that are not urgent begin in a tick, and only as the earlier ones get going, so that a start does not flood the store. */
 const MAX_STARTING = 64;
 const START_PATIENCE_MS = 1_000;
 /** While others wait, a loop gives up its place after this time. */
@@ -16,6 +15,8 @@ const TURN_MS = 5_000;
 const UNSERVED_TURN_MS = 30_000;
 /** So many loops of each kind begin at once. The next loops wait for the earlier calls of the store, so a slow store gets fewer loops. */
 const LOOPS_AT_ONCE = 16;
+/** While the store is busy, one loop for spare work begins in this time. */
+const SPARE_EVERY_MS = 2_000;
 const SECOND_MS = 1_000;
 
 interface Line<Member> {
@@ -28,35 +29,35 @@ export class Turns<Data, Message extends MessageHashes> {
   readonly #lines: Readonly<Record<Urgency, Line<Pair<Data, Message>>>> = {
     urgent: { waiting: new Set(), open: new Set() },
     background: { waiting: new Set(), open: new Set() },
+    spare: { waiting: new Set(), open: new Set() },
   };
   readonly #starting = new Set<Pair<Data, Message>>();
   /** The parked pairs that need a loop at some time, by that second. */
   readonly #alarms = new Map<number, Set<Pair<Data, Message>>>();
   readonly #alarmOf = new Map<Pair<Data, Message>, number>();
   #startsLeft = MAX_STARTING;
+  #spareAtMs = 0;
   #isScheduled = false;
 
   constructor(
-    private readonly clock: ClusterClock,
-    private readonly slots: Slots,
+    private readonly context: Pick<Context<Data, Message>, 'clock' | 'slots' | 'isStoreBusy'>,
     private readonly isRunning: () => boolean,
   ) {}
 
   get open(): Pair<Data, Message>[] {
-    return [...this.#lines.urgent.open, ...this.#lines.background.open];
+    return URGENCIES.flatMap((urgency) => [...this.#lines[urgency].open]);
   }
 
   /** True if other pairs wait for the place that the loop of this pair has. */
   isPlaceWanted(pair: Pair<Data, Message>): boolean {
-    const urgency = this.#lines.urgent.open.has(pair) ? 'urgent' : 'background';
+    const urgency = URGENCIES.find((one) => this.#lines[one].open.has(pair)) ?? 'spare';
     const { waiting, open } = this.#lines[urgency];
     return waiting.size > 0 && open.size + waiting.size > MAX_LOOPS[urgency];
   }
 
   /** Without an urgency, the pair leaves its line. A pair that is already in the line keeps its place. */
   queue(pair: Pair<Data, Message>, urgency: Urgency | undefined): void {
-    if (urgency !== 'urgent') this.#lines.urgent.waiting.delete(pair);
-    if (urgency !== 'background') this.#lines.background.waiting.delete(pair);
+    for (const other of URGENCIES) if (other !== urgency) this.#lines[other].waiting.delete(pair);
     if (urgency === undefined) return;
     this.#lines[urgency].waiting.add(pair);
     this.schedule();
@@ -67,8 +68,7 @@ export class Turns<Data, Message extends MessageHashes> {
   }
 
   takeClosed(pair: Pair<Data, Message>): void {
-    this.#lines.urgent.open.delete(pair);
-    this.#lines.background.open.delete(pair);
+    for (const urgency of URGENCIES) this.#lines[urgency].open.delete(pair);
     this.#starting.delete(pair);
     this.schedule();
   }
@@ -77,7 +77,7 @@ export class Turns<Data, Message extends MessageHashes> {
     this.#alarms.get(this.#alarmOf.get(pair) ?? -1)?.delete(pair);
     this.#alarmOf.delete(pair);
     if (atMs === undefined) return;
-    const second = Math.ceil(Math.max(atMs, this.clock.nowMs + 1) / SECOND_MS);
+    const second = Math.ceil(Math.max(atMs, this.context.clock.nowMs + 1) / SECOND_MS);
     this.#alarmOf.set(pair, second);
     this.#alarms.set(second, (this.#alarms.get(second) ?? new Set()).add(pair));
   }
@@ -86,32 +86,31 @@ export class Turns<Data, Message extends MessageHashes> {
   schedule(): void {
     if (this.#isScheduled || !this.isRunning()) return;
     this.#isScheduled = true;
-    this.clock.start(async () => {
-      await this.slots.untilTurn();
+    this.context.clock.start(async () => {
+      await this.context.slots.untilTurn();
       this.#isScheduled = false;
       this.#openLoops();
     });
   }
 
   tick(): void {
-    const { nowMs } = this.clock;
+    const { nowMs } = this.context.clock;
     for (const pair of this.#starting) {
       if (nowMs - (pair.open?.openedAtMs ?? 0) >= START_PATIENCE_MS) this.#starting.delete(pair);
     }
     this.#startsLeft = MAX_STARTING - this.#starting.size;
     if (nowMs % SECOND_MS === 0) this.#everySecond(nowMs);
-    if (this.#lines.urgent.waiting.size + this.#lines.background.waiting.size > 0) this.schedule();
+    if (URGENCIES.some((urgency) => this.#lines[urgency].waiting.size > 0)) this.schedule();
   }
 
   #everySecond(nowMs: number): void {
     for (const pair of this.#alarms.get(nowMs / SECOND_MS) ?? []) {
       this.setAlarm(pair, undefined);
-      pair.stir();
+      pair.stir(pair.blockages.length > 0 ? 'background' : 'spare');
     }
     this.#alarms.delete(nowMs / SECOND_MS);
     for (const pair of this.open) pair.open?.inspect();
-    this.#endTurns('urgent', nowMs);
-    this.#endTurns('background', nowMs);
+    for (const urgency of URGENCIES) this.#endTurns(urgency, nowMs);
   }
 
   #endTurns(urgency: Urgency, nowMs: number): void {
@@ -125,13 +124,21 @@ export class Turns<Data, Message extends MessageHashes> {
   #openLoops(): void {
     for (let i = 0; i < LOOPS_AT_ONCE; i++) {
       const urgent = this.#openNext('urgent');
-      const background = this.#startsLeft > 0 ? this.#openNext('background') : undefined;
+      const background = this.#startsLeft > 0 ? (this.#openNext('background') ?? this.#openSpare()) : undefined;
       if (urgent === undefined && background === undefined) return;
       if (background === undefined) continue;
       this.#startsLeft--;
       this.#starting.add(background);
     }
     this.schedule();
+  }
+
+  #openSpare(): Pair<Data, Message> | undefined {
+    const { nowMs } = this.context.clock;
+    if (this.context.isStoreBusy() && nowMs < this.#spareAtMs) return undefined;
+    const pair = this.#openNext('spare');
+    if (pair !== undefined) this.#spareAtMs = nowMs + SPARE_EVERY_MS;
+    return pair;
   }
 
   #openNext(urgency: Urgency): Pair<Data, Message> | undefined {

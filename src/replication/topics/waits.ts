@@ -90,15 +90,15 @@ export class Waits<Data, Message extends MessageHashes> {
     throw new IsthmusError('invalidOperation', `the topic ${show(options.topic)} was deleted before it was copied`);
   }
 
-  /** A quiet topic needs no loop: a read shows that nothing follows its cursor. */
+  /** A quiet topic needs no loop: a read shows that no write follows its cursor. */
   async #receiptsOf(errand: Errand, name: string, options: WaitForAllOptions): Promise<Receipt<Data, Message>[]> {
     const look = async () => {
       const topic = await this.catalog.refresh(name);
       if (topic === undefined || topic.isGone) return undefined;
       const pairs = this.#pairsOf(topic, options);
       const quiet = pairs.filter(isQuiet);
-      const outdated = await findNews(this.context, topic, quiet);
-      return { pairs, current: quiet.filter((pair) => !outdated.includes(pair)) };
+      const news = await findNews(this.context, topic, quiet);
+      return { pairs, current: quiet.filter((pair) => news.get(pair) !== 'work') };
     };
     const seen = await errand.insist('a poll', () => this.context.slots.run(look), { topic: name });
     if (seen === undefined) {

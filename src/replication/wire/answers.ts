@@ -51,6 +51,12 @@ export interface Failed {
   readonly isBusy?: boolean;
 }
 
+export interface Alive {
+  readonly type: 'alive';
+  /** The receiver still works on jobs that have arrived so long ago. */
+  readonly delayMs: number;
+}
+
 export type Answer =
   | Described
   | Stored
@@ -58,7 +64,7 @@ export type Answer =
   | Listed
   | Refusal
   | Failed
-  | { readonly type: 'alive' }
+  | Alive
   | { readonly type: 'unknownKind' };
 
 const SUCCESSES = {
@@ -129,6 +135,7 @@ function checkedAnswer(answer: Answer, job: Job): Answer {
     return answer;
   }
   if (answer.type !== SUCCESSES[job.kind]) refuseArgument('the answer of the peer', answer, `an answer to ${job.kind}`);
+  if (answer.type === 'alive') checkInteger('the delay of the peer', answer.delayMs);
   if (answer.type === 'described') checkList('the segments of the peer', answer.segments);
   if (answer.type === 'stored' && job.kind === 'store') checkStored(answer, job);
   if (answer.type === 'listed' && job.kind === 'listGenerations') return checkedPage(answer, job);
