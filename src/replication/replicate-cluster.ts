@@ -7,7 +7,7 @@ import { clusterStatus } from './health/index.js';
 import { Layouts } from './layouts/index.js';
 import type { Peer, ReplicateClusterOptions } from './options.js';
 import { Peers } from './peers/index.js';
-import { receiverWith, TopicTurns } from './receiver/index.js';
+import { type ReceiverHooks, receiverWith, TopicTurns } from './receiver/index.js';
 import type { ClusterReplication } from './replication.js';
 import { checkStore, settingsOf } from './settings.js';
 import type { ClusterStore } from './store.js';
@@ -66,11 +66,11 @@ export function replicateCluster<Data, Message extends MessageHashes>(
     const names = members.names();
     if (names !== undefined) layouts.setPeers(names);
   });
-  const receive = receiverWith(store, settings, incoming, {
+  const hooks: ReceiverHooks = {
     onExchange: (topic, state, from) => layouts.onExchange(topic, state, from),
     onCreated: ({ name }) => topics.wake(name),
     onStored: (topic) => topics.takeCopies(topic),
-  });
+  };
   members.start(peers);
   topics.start();
   new Learner(store, clock, topics.peers).start();
@@ -78,7 +78,7 @@ export function replicateCluster<Data, Message extends MessageHashes>(
 
   return {
     done: clock.done,
-    receive,
+    receive: receiverWith(store, settings, hooks, incoming),
     wake: (topic, segmentId) => topics.wake(topic, segmentId),
     addPeer: (name, peer) => members.add(name, peer),
     removePeer: (name) => members.remove(name),

@@ -38,14 +38,14 @@ export interface ReceiverHooks {
  * jobs, 1,048,576 batches or 33,554,432 characters in its header (`tooLarge`). A failure of your store goes to the sender in the response.
  */
 export function createReceiver<Data>(store: ClusterStore<Data>, options: ReceiverOptions): Receive<Data> {
-  return receiverWith(store, options, new TopicTurns(() => options.now()), {});
+  return receiverWith(store, options, {});
 }
 
 export function receiverWith<Data>(
   store: ClusterStore<Data>,
   options: ReceiverOptions,
-  turns: TopicTurns,
   hooks: ReceiverHooks,
+  turns = new TopicTurns(() => options.now()),
 ): Receive<Data> {
   checkArguments(store, options);
   const ownership = new Ownership(store, options.cluster);

@@ -49,7 +49,7 @@ export class TopicTurns {
 
   run(topic: string, work: () => Promise<Answer>): Promise<Answer> {
     if (this.#slow.has(topic)) return Promise.resolve(SLOW_TOPIC);
-    if (this.#slow.size >= (this.#wereSlow.has(topic) ? MAX_SLOW_AGAIN : MAX_SLOW)) return Promise.resolve(SLOW_STORE);
+    if (this.#hasNoPlace(topic)) return Promise.resolve(SLOW_STORE);
     return new Promise((resolve) => {
       const tasks = this.#tasks.get(topic) ?? [];
       this.#tasks.set(topic, tasks);
@@ -70,8 +70,14 @@ export class TopicTurns {
       this.#failTasks(topic, SLOW_TOPIC);
     }
     for (const [topic, turn] of this.#slow) if (ageOf(turn) >= ABANDON_MS) this.#slow.delete(topic);
-    if (this.#slow.size >= MAX_SLOW) for (const topic of this.#ready) this.#failTasks(topic, SLOW_STORE);
+    if (this.#slow.size >= MAX_SLOW_AGAIN) {
+      for (const topic of this.#ready) if (this.#hasNoPlace(topic)) this.#failTasks(topic, SLOW_STORE);
+    }
     this.#startNext();
+  }
+
+  #hasNoPlace(topic: string): boolean {
+    return this.#slow.size >= (this.#wereSlow.has(topic) ? MAX_SLOW_AGAIN : MAX_SLOW);
   }
 
   #failTasks(topic: string, answer: Answer): void {
