@@ -1,0 +1,102 @@
+/** The store of the lean host: a folder with one file for each topic. */
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import type { ClusterStore, StoredBatch, TopicReads, TopicWork, TopicWrites } from 'isthmus/replication';
+import { lastPositionOf, positionAt, runOf, slicesAfter } from './runs.js';
+import { type Changes, TopicFile } from './topic-file.js';
+
+export class LeanStore implements ClusterStore<Uint8Array> {
+  /** The topics that this cluster sends. */
+  readonly sent: string[] = [];
+  readonly files = new Map<string, TopicFile>();
+  readonly #cluster: string;
+  readonly #folder: string;
+  readonly #locks = new Map<string, Promise<unknown>>();
+  #state: string | undefined;
+
+  constructor(cluster: string, folder: string) {
+    this.#cluster = cluster;
+    this.#folder = folder;
+    mkdirSync(folder);
+  }
+
+  async listTopics(): Promise<readonly string[]> {
+    return [...this.sent];
+  }
+
+  topic(name: string): TopicReads<Uint8Array> {
+    const file = () => this.files.get(name);
+    return {
+      facts: async () => file()?.facts,
+      get: async (key) => file()?.records.get(key),
+      lastPosition: async (segmentId) => lastPositionOf(file()?.segments.get(segmentId) ?? []),
+      read: async (segmentId, after, limit) => ({
+        batches: file()?.read(segmentId, after, limit) ?? [],
+        deletedUpTo: undefined,
+      }),
+    };
+  }
+
+  transaction<Result>(name: string, work: TopicWork<Uint8Array, Result>): Promise<Result> {
+    const file = this.files.get(name) ?? new TopicFile(join(this.#folder, `${name}.log`));
+    this.files.set(name, file);
+    const turn = (this.#locks.get(name) ?? Promise.resolve()).then(async () => {
+      const changes: Changes = { records: new Map(), appends: [] };
+      const result = await work(writesOf(this.#cluster, file, changes));
+      file.commit(changes);
+      return result;
+    });
+    this.#locks.set(
+      name,
+      turn.catch(() => undefined),
+    );
+    return turn;
+  }
+
+  async loadState(): Promise<string | undefined> {
+    return this.#state;
+  }
+
+  async saveState(text: string): Promise<void> {
+    writeFileSync(join(this.#folder, 'state'), text);
+    this.#state = text;
+  }
+}
+
+/** Collects the writes in `changes`. The reads see those writes. */
+function writesOf(cluster: string, file: TopicFile, changes: Changes): TopicWrites<Uint8Array> {
+  const { records, appends } = changes;
+  const appendsTo = (segmentId: number) => appends.filter((append) => append.segmentId === segmentId);
+  const get = (key: string) => (records.has(key) ? records : file.records).get(key);
+  const lastPosition = (segmentId: number) =>
+    lastPositionOf(appendsTo(segmentId)) ?? lastPositionOf(file.segments.get(segmentId) ?? []);
+  return {
+    facts: async () => changes.facts ?? file.facts,
+    get: async (key) => get(key),
+    put: async (key, text) => records.set(key, text),
+    remove: async (key) => records.set(key, undefined),
+    keys: async (prefix) =>
+      [...new Set([...file.records.keys(), ...records.keys()])].filter(
+        (key) => key.startsWith(prefix) && get(key) !== undefined,
+      ),
+    lastPosition: async (segmentId) => lastPosition(segmentId),
+    async read(segmentId, after, limit) {
+      const committed = file.read(segmentId, after, limit);
+      if (committed.length > 0) return { batches: committed, deletedUpTo: undefined };
+      const batches = slicesAfter(appendsTo(segmentId), after, limit).flatMap(({ run, from, to }) =>
+        run.batches
+          .slice(from, to)
+          .map(
+            (data, i): StoredBatch<Uint8Array> => ({ position: positionAt(run, from + i), data, isCopy: run.isCopy }),
+          ),
+      );
+      return { batches, deletedUpTo: undefined };
+    },
+    async append(segmentId, batches, origin) {
+      appends.push({ segmentId, batches, ...runOf(batches, origin !== cluster, lastPosition(segmentId)) });
+    },
+    async createTopic(generation, layout) {
+      changes.facts = { exists: true, generation, layout };
+    },
+  };
+}

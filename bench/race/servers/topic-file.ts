@@ -1,0 +1,100 @@
+/** One topic in an append-only file. It stores all that a restart would need, but the race has no restart, so nothing reads that back. */
+import { openSync, readSync, writevSync } from 'node:fs';
+import {
+  formatLayout,
+  type ReadLimit,
+  type SourcePosition,
+  type StoredBatch,
+  type TopicFacts,
+} from 'isthmus/replication';
+import { joinNeighbours } from './pieces.js';
+import { positionAt, type Run, slicesAfter, startOf } from './runs.js';
+
+/** The writes of one transaction. */
+export interface Changes {
+  facts?: TopicFacts;
+  /** Undefined removes the record. */
+  readonly records: Map<string, string | undefined>;
+  readonly appends: Append[];
+}
+
+export interface Append extends Run {
+  readonly segmentId: number;
+  readonly batches: readonly Uint8Array[];
+}
+
+interface StoredRun extends Run {
+  /** Where its first batch starts in the file. */
+  readonly offset: number;
+}
+
+export class TopicFile {
+  facts: TopicFacts | undefined;
+  /** The bytes of all batches. */
+  batchBytes = 0;
+  readonly records = new Map<string, string>();
+  readonly segments = new Map<number, StoredRun[]>();
+  readonly #descriptor: number;
+  #size = 0;
+
+  constructor(path: string) {
+    this.#descriptor = openSync(path, 'a+');
+  }
+
+  /** One system call writes the batches together with the records, such as the dedup window. Nothing is flushed. */
+  commit(changes: Changes): void {
+    const { facts, records, appends } = changes;
+    if (facts === undefined && records.size === 0 && appends.length === 0) return;
+    const head = headOf(changes);
+    const pieces: NodeJS.ArrayBufferView[] = [head];
+    let offset = this.#size + head.length;
+    for (const { segmentId, batches, ...run } of appends) {
+      pieces.push(run.positions, run.starts, ...joinNeighbours(batches));
+      offset += run.positions.byteLength + run.starts.byteLength;
+      if (!this.segments.has(segmentId)) this.segments.set(segmentId, []);
+      this.segments.get(segmentId)?.push({ ...run, offset });
+      offset += startOf(run, run.count);
+      this.batchBytes += startOf(run, run.count);
+    }
+    // A failed write ends the race, so the index needs no rollback.
+    this.#size += writevSync(this.#descriptor, pieces);
+    if (this.#size !== offset) throw new Error(`the file has ${this.#size} bytes: expected ${offset}`);
+
+    this.facts = facts ?? this.facts;
+    for (const [key, text] of records) {
+      if (text === undefined) this.records.delete(key);
+      else this.records.set(key, text);
+    }
+  }
+
+  /** One system call reads all batches into one buffer. */
+  read(segmentId: number, after: SourcePosition | undefined, limit: ReadLimit): StoredBatch<Uint8Array>[] {
+    const slices = slicesAfter(this.segments.get(segmentId) ?? [], after, limit);
+    const [first, last] = [slices.at(0), slices.at(-1)];
+    if (first === undefined || last === undefined) return [];
+    const start = first.run.offset + startOf(first.run, first.from);
+    const bytes = Buffer.allocUnsafe(last.run.offset + startOf(last.run, last.to) - start);
+    readSync(this.#descriptor, bytes, 0, bytes.length, start);
+
+    const { buffer, byteOffset } = bytes;
+    const batches: StoredBatch<Uint8Array>[] = [];
+    for (const { run, from, to } of slices) {
+      const base = byteOffset + run.offset - start;
+      for (let i = from; i < to; i++) {
+        const data = new Uint8Array(buffer, base + startOf(run, i), startOf(run, i + 1) - startOf(run, i));
+        batches.push({ position: positionAt(run, i), data, isCopy: run.isCopy });
+      }
+    }
+    return batches;
+  }
+}
+
+/** One line of JSON, with all that is no batch. */
+function headOf({ facts, records, appends }: Changes): Buffer {
+  const head = {
+    facts: facts && { ...facts, layout: facts.layout && formatLayout(facts.layout) },
+    records: [...records],
+    appends: appends.map(({ segmentId, isCopy, count }) => ({ segmentId, isCopy, count })),
+  };
+  return Buffer.from(`${JSON.stringify(head)}\n`);
+}

@@ -1,0 +1,76 @@
+/** One process of the tutorial's broker, with the store, the transport and the options of its `server.ts`. */
+import { join } from 'node:path';
+import { setTimeout as wait } from 'node:timers/promises';
+import { type Broker, startBroker } from '../../../examples/tutorial/broker.js';
+import { createTopic } from '../../../examples/tutorial/clients.js';
+import { Cluster } from '../../../examples/tutorial/cluster.js';
+import { connect, serverFor } from '../../../examples/tutorial/http.js';
+import { lmdbStore } from '../../../examples/tutorial/lmdb-store.js';
+import { decodeBatch, encodeBatch, type Message, withHashes } from '../../../examples/tutorial/message.js';
+import { LOOPBACK, listen } from '../loopback.js';
+import { KEY_BYTES } from '../units.js';
+import { readSettings, serveCommands } from './control.js';
+
+/** Hides a topic from the replication while its backlog is written. */
+class HidingCluster extends Cluster {
+  readonly hidden = new Set<string>();
+
+  override async listTopics(): Promise<string[]> {
+    return (await super.listTopics()).filter((topic) => !this.hidden.has(topic));
+  }
+}
+
+const settings = readSettings();
+const cluster = new HidingCluster(settings.cluster, lmdbStore(join(settings.folder, settings.cluster)));
+const peerName = cluster.name === 'east' ? 'west' : 'east';
+
+let connectPeer: (peer: Broker) => void;
+const peer = new Promise<Broker>((resolve) => {
+  connectPeer = resolve;
+});
+const broker = startBroker({ wait, onError: console.error, maxReplicaLagMs: 0 }, cluster, {
+  [peerName]: { send: async (request) => (await peer).receive(request) },
+});
+
+function messagesOf(unit: Buffer): Message[] {
+  const lines = unit.toString('latin1').split('\n').slice(0, -1);
+  return lines.map((line) => ({ key: line.slice(0, KEY_BYTES), value: line.slice(KEY_BYTES) }));
+}
+
+async function lengthOf(name: string): Promise<number> {
+  const topic = cluster.topic(name);
+  return (await topic.facts()).exists ? (await topic.segment(0)).length : 0;
+}
+
+const deliverNewUnits: () => void = serveCommands({
+  listen: () =>
+    listen(
+      serverFor(cluster.name, { ...broker, receive: (request) => broker.receive(request).finally(deliverNewUnits) }),
+    ),
+  start: async (peerPort) => connectPeer(connect(peerName, `http://${LOOPBACK}:${peerPort}`)),
+  create(topic) {
+    cluster.hidden.add(topic);
+    return createTopic(cluster, topic);
+  },
+  // One transaction for all units saves the flushes. Each unit is stored as `produce` stores it.
+  fill: (name, writes) =>
+    cluster.transaction(name, async (topic) => {
+      for (const units of writes) {
+        for (const unit of units) await topic.append(0, encodeBatch(messagesOf(unit).map(withHashes)), cluster.name);
+      }
+    }),
+  copy(topic) {
+    cluster.hidden.delete(topic);
+    // The topic exists, so this only wakes the replication.
+    void broker.createTopic(topic);
+  },
+  produce: (topic, unit) => broker.produce(topic, messagesOf(unit)),
+  hasAll: async (topic, { units }) => (await lengthOf(topic)) >= units,
+  async *read(topic, skipped) {
+    const length = await lengthOf(topic);
+    for (let index = skipped; index < length; index++) {
+      const messages = decodeBatch((await cluster.topic(topic).batch(0, index)).batch);
+      yield Buffer.from(messages.map(({ key, value }) => `${key}${value}\n`).join(''), 'latin1');
+    }
+  },
+});

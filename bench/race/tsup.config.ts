@@ -1,0 +1,12 @@
+import { defineConfig } from 'tsup';
+
+/** Bundles the servers of the race, because users run bundled code too. */
+export default defineConfig({
+  entry: ['bench/race/servers/lean-server.ts', 'bench/race/servers/tutorial-server.ts'],
+  outDir: 'dist/bench/race',
+  format: ['esm'],
+  platform: 'node',
+  target: 'node20',
+  splitting: false,
+  silent: true,
+});
