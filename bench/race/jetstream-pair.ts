@@ -29,7 +29,7 @@ export async function startJetStream(stage: Stage): Promise<Pair> {
   let sourceBytes = 0;
   return {
     async fill(heat) {
-      for (const topic of topicsOf(heat)) await fillStream(east, topic, heat);
+      await Promise.all(topicsOf(heat).map((topic) => fillStream(east, topic, heat)));
       sourceBytes = await storedBytes(east);
     },
     async copy(heat) {
