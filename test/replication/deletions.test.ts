@@ -189,6 +189,18 @@ describe('the generations of the peers', () => {
     expect([north.store.factsOf('orders')?.generation, orders()]).toEqual([0, [[], [], ['old']]]);
   });
 
+  it.each([1, 5])('are not stored if the name reaches generation %i after the store was listed', async (generation) => {
+    const { north, joinNorth } = await afterDeletion();
+    north.store.before = (call, name) => {
+      if (call !== 'transaction' || name !== 'orders') return;
+      north.store.before = undefined;
+      return raiseGeneration(north.store, 'orders', generation);
+    };
+    await joinNorth();
+    expect(north.store.factsOf('orders')).toMatchObject({ exists: false, generation });
+    expect(north.store.calls.get('saveGeneration')).toBe(1);
+  });
+
   it('arrive in pages, also after a failure of the peer, and although one name cannot be stored', async () => {
     const { east, west, pass } = newStage(['east', 'west'], OPTIONS);
     const names = Array.from({ length: 5_100 }, (_, i) => `topic-${i}`);
