@@ -14,9 +14,12 @@ import {
   type Described,
   type DescribeJob,
   describeRefusal,
+  emptyRunsOf,
   type Failed,
   failed,
   type Refusal,
+  type Stored,
+  type StoreJob,
 } from '../wire/index.js';
 import { type Copied, StoreWork } from './store-work.js';
 import { Flow, SmallWork, type Work } from './work.js';
@@ -85,13 +88,19 @@ export class LinkDestination<Data> implements ReplicationDestination<Data> {
     return Array.from(bySegment, ([segmentId, ofSegment]) => ({ segmentId, answers: ofSegment }));
   }
 
+  async advance({ copies, ...request }: CopyRequest<undefined>): Promise<void> {
+    const { name, generation } = this.topic;
+    const job: StoreJob = { kind: 'store', topic: name, generation, request, runs: emptyRunsOf(copies) };
+    await this.#call<Stored>((onDone) => new SmallWork(this.#flow, job, onDone));
+  }
+
   /** Withdraws all calls, which then reject. A request under way may still take effect. */
   close(): void {
     this.#isClosed = true;
     for (const work of this.#open) if (!work.isDone) work.fail(WITHDRAWN);
   }
 
-  async #call<Success extends Described | Copied>(
+  async #call<Success extends Described | Copied | Stored>(
     create: (onDone: (result: Success | Refusal | Failed) => void) => Work<Data>,
   ): Promise<Success> {
     if (this.#isClosed) throw new Error(WITHDRAWN.reason);

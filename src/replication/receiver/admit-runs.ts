@@ -43,7 +43,7 @@ export function checkedRuns<Data>(job: StoreJob, batches: readonly Data[]): Chec
   const runs: LoadedRun<Data>[] = [];
   const copies = job.runs.flatMap((run, index) => {
     checkObject(`runs[${index}]`, run);
-    const count = checkInteger(`runs[${index}].count`, run.count ?? 1, 1, batches.length - start);
+    const count = checkInteger(`runs[${index}].count`, run.count ?? 1, 0, batches.length - start);
     const loaded = { index, start, segmentId: run.segmentId, batches: batches.slice(start, start + count) };
     start += count;
     runs.push(loaded);
@@ -57,7 +57,7 @@ export function checkedRuns<Data>(job: StoreJob, batches: readonly Data[]): Chec
 
 function endsOf<Data>(run: Run, data: LoadedRun<Data>): RequestedCopy<LoadedRun<Data>>[] {
   const { count = 1, first = '', ...copy } = run;
-  if (count === 1) return [{ ...copy, data }];
+  if (count <= 1) return [{ ...copy, data }];
   if (comparePositions(parseSourcePosition(first), parseSourcePosition(copy.offer?.position)) >= 0) {
     refuseArgument(`runs[${data.index}].first`, first, `a position before ${copy.offer.position}`);
   }

@@ -49,6 +49,7 @@ export async function storeCopies<Data>(
 function batchesBySegment<Data>(runs: readonly LoadedRun<Data>[]): Map<number, Data[]> {
   const bySegment = new Map<number, Data[]>();
   for (const { segmentId, batches } of runs) {
+    if (batches.length === 0) continue;
     const ofSegment = bySegment.get(segmentId) ?? [];
     bySegment.set(segmentId, ofSegment);
     for (const batch of batches) ofSegment.push(batch);

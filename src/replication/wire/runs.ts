@@ -4,7 +4,7 @@ import type { RequestedCopy } from '../../modules/send-queue/index.js';
 
 /** The offer has the position of the last batch, and the `previous` of the first batch. */
 export interface Run extends Omit<RequestedCopy<unknown>, 'data'> {
-  /** The number of batches. Default 1. */
+  /** The number of batches. Default 1. A run without batches only moves the window, past a skipped batch. */
   readonly count?: number;
   /** The position of the first batch, if there are several. */
   readonly first?: string;
@@ -22,6 +22,10 @@ export function runsOf(copies: readonly RequestedCopy<unknown>[]): Run[] {
     start = i + 1;
   }
   return runs;
+}
+
+export function emptyRunsOf(copies: readonly RequestedCopy<undefined>[]): Run[] {
+  return copies.map(({ data: _, ...run }) => ({ ...run, count: 0 }));
 }
 
 const OWN_FIELDS: readonly string[] = ['data', 'position', 'previous'];

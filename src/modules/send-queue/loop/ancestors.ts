@@ -32,7 +32,11 @@ export class Ancestors {
 }
 
 /** `keys` is the range of the destination's segment. Any later copy names its previous copy instead. */
-function withAncestors<Data>(copy: RequestedCopy<Data>, keys: HashRange, progress: Progress): RequestedCopy<Data> {
+export function withAncestors<Data>(
+  copy: RequestedCopy<Data>,
+  keys: HashRange,
+  progress: Progress,
+): RequestedCopy<Data> {
   if (copy.offer.previous !== null) return copy;
   // The host may have deleted the windows of an ancestor whose keys have had later copies.
   const claims = within(progress.inherited, keys).filter(({ range }) => !spans(progress.evidence, range));

@@ -14,6 +14,7 @@ import { Release } from './release.js';
 import type { Run } from './run.js';
 import type { SegmentRecord, Troubles } from './segment-record.js';
 import type { Shared } from './shared.js';
+import { advanceWindows, lastSkippedIn } from './skipped-end.js';
 import { SourceSegment } from './source-segment.js';
 import type { ReplicatedSegment } from './status.js';
 import { unreleasedIn, withLastLoop, withRestored } from './undone-facts.js';
@@ -285,7 +286,7 @@ export class SegmentSender<Data, Message extends MessageHashes> {
     source.watch.takeStart(source.lastCopyIn(view), this.beforeRestore && unreleasedIn(this.beforeRestore));
     this.beforeRestore = undefined;
     const events = {
-      onDrained: () => this.#takeEnd(),
+      onDrained: () => this.#finish(run),
       onSuspicion: () => family.reopen([this]),
       onBlocked: () => this.#becomeBlocked(),
     };
@@ -305,6 +306,20 @@ export class SegmentSender<Data, Message extends MessageHashes> {
       this.#enter({ type: 'waiting' });
       this.#earlier = earlier;
       this.family.advance(this);
+    });
+  }
+
+  #finish(run: Run): void {
+    const lastSkipped = lastSkippedIn(this.source.progress.current);
+    if (lastSkipped === undefined) {
+      this.#takeEnd();
+      return;
+    }
+    run.start(async () => {
+      const hasAdvanced = await advanceWindows(this.shared, this.source, run, lastSkipped);
+      if (run.isOver) return;
+      if (hasAdvanced) this.#takeEnd();
+      else this.family.reopen([this]);
     });
   }
 

@@ -1,6 +1,7 @@
 /** What a loop gets from its user, and what all its segments share. */
 import type { SourcePosition } from '../../entry/index.js';
 import type { Layout, Segment } from '../../layout/index.js';
+import type { CopyRequest } from '../receiver/messages.js';
 import type { Memory } from './memory.js';
 import type { BatchFormat, RebatchBudget, ReplicationDestination, ReplicationSource, StoredBatch } from './ports.js';
 import type { Run } from './run.js';
@@ -15,6 +16,11 @@ export interface LoopSource<Data> extends Omit<ReplicationSource<Data>, 'read'> 
   ): ReturnType<ReplicationSource<Data>['read']>;
 }
 
+export interface LoopDestination<Data> extends ReplicationDestination<Data> {
+  /** Offers copies without batches, which only move windows. A later view shows the result. Only a loop that skips batches needs it. */
+  advance?(request: CopyRequest<undefined>): Promise<void>;
+}
+
 /** The user of a loop that is one of many, and that is closed when it is at rest. Such a loop holds no batches of a blocked segment. */
 export interface LoopOwner {
   /** Called in the middle of a step, so look at the loop only later. */
@@ -26,7 +32,7 @@ export interface LoopOwner {
 export interface LoopParts<Data, Message> {
   readonly run: Run;
   readonly source: LoopSource<Data>;
-  readonly destination: ReplicationDestination<Data>;
+  readonly destination: LoopDestination<Data>;
   readonly format: BatchFormat<Data, Message>;
   readonly budget: RebatchBudget | undefined;
   readonly settings: Settings;
