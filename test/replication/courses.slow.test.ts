@@ -3,7 +3,6 @@
  * These need several rare events, and the manual names each. A change of the code can give a seed another course.
  *
  * - 1601896: a topic hangs during a first join, so its deleted history draws a report `trimmed`.
- * - 1600679, 1700683: a peer begins to accept a skipped batch of a sealed segment, and a late request brings it after the copies of the children.
  * - 1701207: a failover undoes a deletion that came too early, and the process ends too. `untilCopied` then resolves for the lost batch.
  */
 import { describe, expect, it } from 'vitest';

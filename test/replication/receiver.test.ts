@@ -21,6 +21,7 @@ function west(options: MemoryStoreOptions<string> = {}, hooks: ReceiverHooks = {
 
 const failure = (text: string) => ({ type: 'failed', reason: expect.stringContaining(text) });
 const busy = (text: string) => ({ ...failure(text), isBusy: true });
+const unwritable = (text: string) => ({ ...failure(text), isUnwritable: true });
 const never = () => new Promise(() => {});
 const WINDOW = `segment/0/window/${PRODUCER}`;
 
@@ -258,20 +259,24 @@ describe('the failures at a receiver', () => {
   });
 
   it.each([
-    ['`exists` in the result of facts', { facts: async () => ({ exists: 1, generation: 0 }) }],
-    ['`generation` in the result of facts', { facts: async () => ({ exists: true, generation: '0' }) }],
-    ['`layout` in the result of facts', { facts: async () => ({ exists: true, generation: 0, layout: {} }) }],
-    ['the text that put has stored', { get: async () => ({ producers: {} }) }],
-    ['is damaged', { get: async () => 'null' }],
-    ['A later version', { get: async () => '{"version":2,"producers":{}}' }],
-    ['the result of reasonToReject', { reasonToReject: () => true }],
-    ['disk full', { put: () => Promise.reject(new Error('disk full')) }],
-  ])('a wrong function of the host fails the job with "%s", and nothing is stored', async (text, wrong) => {
+    ['`exists` in the result of facts', { facts: async () => ({ exists: 1, generation: 0 }) }, unwritable],
+    ['`generation` in the result of facts', { facts: async () => ({ exists: true, generation: '0' }) }, unwritable],
+    [
+      '`layout` in the result of facts',
+      { facts: async () => ({ exists: true, generation: 0, layout: {} }) },
+      unwritable,
+    ],
+    ['the text that put has stored', { get: async () => ({ producers: {} }) }, failure],
+    ['is damaged', { get: async () => 'null' }, failure],
+    ['A later version', { get: async () => '{"version":2,"producers":{}}' }, failure],
+    ['the result of reasonToReject', { reasonToReject: () => true }, failure],
+    ['disk full', { put: () => Promise.reject(new Error('disk full')) }, unwritable],
+  ])('a wrong function of the host fails the job with "%s", and nothing is stored', async (text, wrong, answer) => {
     const { store, ask } = west();
     store.create('good');
     const transaction = store.transaction.bind(store);
     store.transaction = (name, work) => transaction(name, (topic) => work({ ...topic, ...wrong } as typeof topic));
-    expect(await ask(good)).toEqual([failure(text)]);
+    expect(await ask(good)).toEqual([answer(text)]);
     expect(store.data('good')).toEqual([]);
   });
 
@@ -283,7 +288,7 @@ describe('the failures at a receiver', () => {
     expect(await ask(describeJob('new', { create: {} }))).toEqual([failure('after createTopic')]);
     store.before = (call) => call === 'put' && Promise.reject(new Error('disk full'));
     store.transaction = (name, work) => transaction(name, work).catch(() => undefined as never);
-    expect(await ask(good)).toEqual([failure('must await its work')]);
+    expect(await ask(good)).toEqual([unwritable('must await its work')]);
   });
 
   it('an exchange needs a handler and the same generation', async () => {

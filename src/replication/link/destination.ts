@@ -8,6 +8,7 @@ import type {
   ReplicationDestination,
   SegmentResponse,
 } from '../../modules/send-queue/index.js';
+import { UnwritableDestination } from '../../modules/send-queue/internal.js';
 import type { TopicId } from '../store.js';
 import {
   type Creation,
@@ -113,7 +114,8 @@ export class LinkDestination<Data> implements ReplicationDestination<Data> {
       return work;
     });
     if (this.#isClosed) throw new Error(WITHDRAWN.reason);
-    if (result.type === 'failed') throw new Error(result.reason);
+    if (result.type === 'failed')
+      throw result.isUnwritable ? new UnwritableDestination(result.reason) : new Error(result.reason);
     if (!('generation' in result)) return result;
     this.events.onRefused?.(result);
     throw new Error(describeRefusal(this.topic, result));

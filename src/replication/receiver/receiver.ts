@@ -20,6 +20,7 @@ import { refusalOf } from './generations.js';
 import { Ownership } from './ownership.js';
 import { storeCopies } from './store-copies.js';
 import { TopicTurns } from './topic-turns.js';
+import { WriteCheck } from './write-check.js';
 
 /** Connects a receiver to the replication in its process. */
 export interface ReceiverHooks {
@@ -49,11 +50,13 @@ export function receiverWith<Data>(
   checkArguments(store, options);
   const turns = new TopicTurns(() => options.now());
   const ownership = new Ownership(store, options.cluster);
+  const writeCheck = new WriteCheck(store);
 
   async function answer({ job, batches }: LoadedJob<Data>, from: string): Promise<Answer> {
     switch (job.kind) {
       case 'probe':
         await ownership.check();
+        await writeCheck.checkStore();
         return { type: 'alive' };
       case 'describe':
         return inTurn(job, from, async (topic) => {
@@ -63,7 +66,9 @@ export function receiverWith<Data>(
         });
       case 'store':
         return inTurn(job, from, async (topic) => {
-          const stored = await storeCopies(store, job, batches, from, () => options.now());
+          const stored = await storeCopies(store, job, batches, from, () => options.now()).catch((cause: unknown) =>
+            writeCheck.explain(topic.name, cause),
+          );
           if (stored.type === 'stored' && stored.answers.includes('stored')) hooks.onStored?.(topic);
           return stored;
         });

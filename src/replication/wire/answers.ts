@@ -49,6 +49,8 @@ export interface Failed {
   readonly reason: string;
   /** True if the receiver has not tried the job, because its store is still busy with earlier jobs. */
   readonly isBusy?: boolean;
+  /** True if the topic takes no write at all, so the batches of the job are not the cause. */
+  readonly isUnwritable?: boolean;
 }
 
 export type Answer =
@@ -89,6 +91,10 @@ export function busy(reason: string): Failed {
   return { ...failed(reason), isBusy: true };
 }
 
+export function unwritable(cause: unknown): Failed {
+  return { ...failed(cause), isUnwritable: true };
+}
+
 export function describeRefusal({ generation }: TopicId, refusal: Refusal): string {
   switch (refusal.type) {
     case 'missing':
@@ -121,7 +127,7 @@ export function parseResponse(response: ClusterResponse, jobs: readonly LoadedJo
 
 function checkedAnswer(answer: Answer, job: Job): Answer {
   checkObject('the answer of the peer', answer);
-  if (answer.type === 'failed') return answer.isBusy === true ? busy(answer.reason) : failed(answer.reason);
+  if (answer.type === 'failed') return checkedFailure(answer);
   if (answer.type === 'unknownKind')
     return failed(`the peer does not know the job ${show(job.kind)}: upgrade the peer`);
   if (isRefusal(answer) && 'topic' in job) {
@@ -133,6 +139,11 @@ function checkedAnswer(answer: Answer, job: Job): Answer {
   if (answer.type === 'stored' && job.kind === 'store') checkStored(answer, job);
   if (answer.type === 'listed' && job.kind === 'listGenerations') return checkedPage(answer, job);
   return answer.type === 'exchanged' ? checkedExchange(answer) : answer;
+}
+
+function checkedFailure({ reason, isBusy, isUnwritable }: Failed): Failed {
+  if (isBusy === true) return busy(reason);
+  return isUnwritable === true ? unwritable(reason) : failed(reason);
 }
 
 function checkStored({ answers, rejected }: Stored, { runs }: StoreJob): void {

@@ -13,6 +13,9 @@ export interface Obstacle {
   readonly reason: string;
 }
 
+/** The error of a destination that can store no batch at present. No batch counts as blocked because of it. */
+export class UnwritableDestination extends Error {}
+
 export interface BatchBlockage extends Obstacle {
   readonly segmentId: number;
   readonly sinceMs: number;
