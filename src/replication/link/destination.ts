@@ -8,15 +8,19 @@ import type {
   ReplicationDestination,
   SegmentResponse,
 } from '../../modules/send-queue/index.js';
+import { UnwritableDestination } from '../../modules/send-queue/internal.js';
 import type { TopicId } from '../store.js';
 import {
   type Creation,
   type Described,
   type DescribeJob,
   describeRefusal,
+  emptyRunsOf,
   type Failed,
   failed,
   type Refusal,
+  type Stored,
+  type StoreJob,
 } from '../wire/index.js';
 import { type Copied, StoreWork } from './store-work.js';
 import { Flow, SmallWork, type Work } from './work.js';
@@ -85,13 +89,19 @@ export class LinkDestination<Data> implements ReplicationDestination<Data> {
     return Array.from(bySegment, ([segmentId, ofSegment]) => ({ segmentId, answers: ofSegment }));
   }
 
+  async advance({ copies, ...request }: CopyRequest<undefined>): Promise<void> {
+    const { name, generation } = this.topic;
+    const job: StoreJob = { kind: 'store', topic: name, generation, request, runs: emptyRunsOf(copies) };
+    await this.#call<Stored>((onDone) => new SmallWork(this.#flow, job, onDone));
+  }
+
   /** Withdraws all calls, which then reject. A request under way may still take effect. */
   close(): void {
     this.#isClosed = true;
     for (const work of this.#open) if (!work.isDone) work.fail(WITHDRAWN);
   }
 
-  async #call<Success extends Described | Copied>(
+  async #call<Success extends Described | Copied | Stored>(
     create: (onDone: (result: Success | Refusal | Failed) => void) => Work<Data>,
   ): Promise<Success> {
     if (this.#isClosed) throw new Error(WITHDRAWN.reason);
@@ -104,7 +114,8 @@ export class LinkDestination<Data> implements ReplicationDestination<Data> {
       return work;
     });
     if (this.#isClosed) throw new Error(WITHDRAWN.reason);
-    if (result.type === 'failed') throw new Error(result.reason);
+    if (result.type === 'failed')
+      throw result.isUnwritable ? new UnwritableDestination(result.reason) : new Error(result.reason);
     if (!('generation' in result)) return result;
     this.events.onRefused?.(result);
     throw new Error(describeRefusal(this.topic, result));
