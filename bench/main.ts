@@ -27,6 +27,7 @@ import { senderRows } from './sender.js';
 import { spanRows } from './spans.js';
 import { stormRows } from './storm.js';
 import { verbatimRows } from './verbatim.js';
+import { wideSuites } from './wide.js';
 
 const json = process.argv.includes('--json');
 const only = process.argv[process.argv.indexOf('--only') + 1];
@@ -40,6 +41,7 @@ const suites = {
   queue: sendQueueRows,
   loop: loopRows,
   ...clusterSuites,
+  ...wideSuites,
   replicator: replicatorRows,
   hosts: hostRows,
   spans: spanRows,

@@ -4,3 +4,4 @@ export * from './hash.js';
 export * from './key-bytes.js';
 export * from './partition-hash.js';
 export * from './range.js';
+export * from './search.js';

@@ -5,10 +5,12 @@ export { somewhereBefore } from './loop/evidence.js';
 export { isSkipped, reasonNotCopied, startingAfter, withSkipped } from './loop/exclusions.js';
 export { MemoryPool } from './loop/memory-pool.js';
 export { formatProgress, NO_PROGRESS, type Progress, parseProgress } from './loop/progress.js';
+export { ResumingSearch } from './loop/resuming-search.js';
 export { Run, type SharedClock } from './loop/run.js';
 export {
   lacksCopies,
   nextDueMs,
+  recordIn,
   type SegmentRecord,
   sourcesToCheck,
   withSkippedBlockage,
@@ -19,3 +21,4 @@ export { SharedCall } from './loop/shared-call.js';
 export { TopicLoop } from './loop/topic-loop.js';
 export { Turns } from './loop/turns.js';
 export { checkCount } from './receiver/checks.js';
+export { describeLayout } from './receiver/describe-segments.js';

@@ -58,6 +58,7 @@ export class Layouts {
   /** `layout` is the stored layout of the topic, as last read. */
   onDescribed({ name, generation }: TopicId, layout: Layout | undefined, peer: string, described: Described): void {
     const { exchanges } = this.#shared;
+    if (described.isBrief === true) return;
     if (layout === undefined || !hasShape(layout) || exchanges.isFixed(name, this.options.cluster)) return;
     const shape = described.canConverge && !exchanges.isFixed(name, peer) ? shapeIn(described) : undefined;
     if (!this.#controllers.has(name) && (shape === undefined || equalShapes(shape, shapeOf(layout)))) return;

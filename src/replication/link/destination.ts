@@ -31,6 +31,8 @@ export interface RejectedCopy {
 export interface DestinationEvents {
   /** Asked for each `describe`. Undefined if the peer must not create the topic. */
   creation?(): Creation | undefined;
+  /** Asked for each `describe`. True if the answer need not show the shape. */
+  isBrief?(): boolean;
   onDescribed?(answer: Described): void;
   /** The call rejects afterwards. */
   onRefused?(refusal: Refusal): void;
@@ -60,7 +62,7 @@ export class LinkDestination<Data> implements ReplicationDestination<Data> {
   ) {}
 
   async describe({ cluster: _, ...request }: DescribeRequest): Promise<readonly DescribedSegment[]> {
-    const job = describeJob(this.topic, request, this.events.creation?.());
+    const job = { ...describeJob(this.topic, request, this.events.creation?.()), isBrief: this.events.isBrief?.() };
     const answer = await this.#call<Described>((onDone) => new SmallWork(this.#flow, job, onDone));
     this.events.onDescribed?.(answer);
     return answer.segments;

@@ -1,6 +1,7 @@
 /** Answers a `describe`, and creates a missing topic if both clusters allow that. */
 import { hasShape } from '../../modules/layout/index.js';
-import { type DedupSnapshot, describeSegments } from '../../modules/send-queue/index.js';
+import type { DedupSnapshot } from '../../modules/send-queue/index.js';
+import { describeLayout } from '../../modules/send-queue/internal.js';
 import { createInGeneration } from '../generations/index.js';
 import type { ReceiverOptions } from '../options.js';
 import { inTransaction, layoutOf, readFacts, readRecord, windowKey } from '../records.js';
@@ -60,16 +61,14 @@ async function describeExisting<Data>(
   { cluster }: ReceiverOptions,
 ): Promise<{ readonly answer: Described; readonly lacksWindow: boolean }> {
   let lacksWindow = false;
-  const segments = await describeSegments(
-    { ...job.request, cluster },
-    cluster,
-    layoutOf(facts),
-    async (id, producer) => {
-      const window = await readRecord(topic, windowKey(id, producer));
-      lacksWindow ||= window === undefined;
-      return window as DedupSnapshot | undefined;
-    },
-  );
+  async function readWindow(segmentId: number, producer: string): Promise<DedupSnapshot | undefined> {
+    const window = await readRecord(topic, windowKey(segmentId, producer));
+    lacksWindow ||= window === undefined;
+    return window as DedupSnapshot | undefined;
+  }
+  const layout = layoutOf(facts);
+  const segments = await describeLayout({ ...job.request, cluster }, cluster, layout, readWindow, job.isBrief === true);
   const canConverge = facts.layout !== undefined && hasShape(facts.layout);
-  return { answer: { type: 'described', segments, canConverge }, lacksWindow };
+  const isBrief = segments.length < layout.active.length;
+  return { answer: { type: 'described', segments, canConverge, ...(isBrief && { isBrief }) }, lacksWindow };
 }

@@ -5,10 +5,13 @@
 import type { SourcePosition } from '../../modules/entry/index.js';
 
 /** No earlier write of a segment comes after this position, or after this seal. A failover can undo a seal, which a later one then replaces. */
-export type End = { readonly upTo: SourcePosition | undefined } | { readonly sealedAtMs: number | undefined };
+export type End = { readonly segmentId: number } & (
+  | { readonly upTo: SourcePosition | undefined }
+  | { readonly sealedAtMs: number | undefined }
+);
 
-/** By the id of each segment. */
-export type Ends = ReadonlyMap<number, End>;
+/** One for each segment. */
+export type Ends = readonly End[];
 
 /** A loop that keeps up usually catches up within this time, which saves the calls for the ends. */
 const FIRST_ENDS_MS = 300;

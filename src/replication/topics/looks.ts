@@ -54,17 +54,17 @@ export async function readEnds<Data>(
 ): Promise<Ends | undefined> {
   const facts = await readFacts(topic);
   if (!facts.exists || facts.generation !== generation) return undefined;
-  const ends = new Map<number, End>();
+  const ends: End[] = [];
   for (const { segmentId, state, sealedAtMs } of layoutOf(facts).segments.values()) {
-    if (state === 'sealed') ends.set(segmentId, { sealedAtMs });
+    if (state === 'sealed') ends.push({ segmentId, sealedAtMs });
     else if (topic.lastPosition !== undefined)
-      ends.set(segmentId, { upTo: optionalPosition(await topic.lastPosition(segmentId)) });
+      ends.push({ segmentId, upTo: optionalPosition(await topic.lastPosition(segmentId)) });
     else {
       // Positions begin with the time, so one of the near future is likely to be an end. The read is the proof.
       const guesses = [known.cursorOf(segmentId), nextPosition(undefined, known.now() + TICK_MS)];
       const found = await firstEnd(topic, segmentId, guesses);
       if (found === undefined) return undefined;
-      ends.set(segmentId, found);
+      ends.push(found);
     }
   }
   return ends;
@@ -75,7 +75,7 @@ async function firstEnd<Data>(
   segmentId: number,
   guesses: readonly (SourcePosition | undefined)[],
 ): Promise<End | undefined> {
-  for (const upTo of guesses) if (isEnd(await readNext(topic, segmentId, upTo), upTo)) return { upTo };
+  for (const upTo of guesses) if (isEnd(await readNext(topic, segmentId, upTo), upTo)) return { segmentId, upTo };
   return undefined;
 }
 

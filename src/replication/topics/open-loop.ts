@@ -1,11 +1,17 @@
 /** The loop of a pair, from its opening until it has come to rest. */
 import { hasReached, type SourcePosition } from '../../modules/entry/index.js';
 import type { MessageHashes, ReplicationReport, StoredBatch } from '../../modules/send-queue/index.js';
-import { type LoopParts, type Run, type SegmentRecord, TopicLoop } from '../../modules/send-queue/internal.js';
+import {
+  type LoopParts,
+  ResumingSearch,
+  type Run,
+  type SegmentRecord,
+  TopicLoop,
+} from '../../modules/send-queue/internal.js';
 import type { ReportFacts } from '../clock.js';
 import type { LinkDestination } from '../link/index.js';
 import type { Creation, Refusal } from '../wire/index.js';
-import type { Ends, Lag } from './lag.js';
+import type { End, Ends, Lag } from './lag.js';
 import { readEnds } from './looks.js';
 import type { PeerSide, Urgency } from './sides.js';
 import { type SourcePair, sourceOf } from './topic-source.js';
@@ -50,12 +56,15 @@ export class OpenLoop<Data, Message extends MessageHashes> {
   hasFoundWrite = false;
   readonly #run: Run;
   readonly #destination: LinkDestination<Data>;
+  readonly #unreached = new ResumingSearch();
   #lingersUntilMs = 0;
   #checkedAtMs: number;
   #verifiedAtMs = Number.NEGATIVE_INFINITY;
   #isVerifying = false;
   #failsSinceMs: number | undefined;
   #isReviewDue = false;
+  /** Each segment asks the peer for itself. So only the first request, and the first after each check, asks for the whole shape. */
+  #needsShape = true;
   #firstRead: { readonly segmentId: number; readonly position: SourcePosition } | undefined;
 
   constructor(private readonly pair: LoopPair<Data, Message>) {
@@ -67,6 +76,11 @@ export class OpenLoop<Data, Message extends MessageHashes> {
     this.#run.done.catch((cause: unknown) => pair.takeCrash(this, cause));
     this.#destination = sender.link.destination(topic.id, {
       creation: () => pair.creation,
+      isBrief: () => {
+        const isBrief = !this.#needsShape;
+        this.#needsShape = false;
+        return isBrief;
+      },
       onDescribed: (described) => hooks.onDescribed(topic.id, topic.layout, sender.name, described),
       onRefused: (refusal) => pair.takeRefusal(refusal),
       onRejected: (copy) => this.loop.takeRejection(copy),
@@ -102,6 +116,7 @@ export class OpenLoop<Data, Message extends MessageHashes> {
     this.loop.tick();
     if (nowMs - this.#checkedAtMs >= this.#checkEveryMs) {
       this.#checkedAtMs = nowMs;
+      this.#needsShape = true;
       this.loop.check();
     }
     const { failure } = this.loop;
@@ -168,12 +183,13 @@ export class OpenLoop<Data, Message extends MessageHashes> {
   }
 
   #hasReached(ends: Ends): boolean {
-    return [...ends].every(([segmentId, end]) => {
-      const record = this.pair.recordOf(segmentId);
+    const isReached = (end: End): boolean => {
+      const record = this.pair.recordOf(end.segmentId);
       if (record === undefined) return false;
       if ('upTo' in end) return hasReached(record.confirmed, end.upTo);
       return record.state === 'drained' && record.segment.sealedAtMs === end.sealedAtMs;
-    });
+    };
+    return this.#unreached.find(ends, (end) => !isReached(end)) === undefined;
   }
 
   /** Asks the peer now whether it has all copies. */

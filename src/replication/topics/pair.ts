@@ -4,6 +4,7 @@ import type { MessageHashes, Segment } from '../../modules/send-queue/index.js';
 import {
   type BatchBlockage,
   nextDueMs,
+  recordIn,
   type SegmentRecord,
   withSkippedBlockage,
 } from '../../modules/send-queue/internal.js';
@@ -116,7 +117,7 @@ export class Pair<Data, Message extends MessageHashes> {
 
   recordOf(segmentId: number): SegmentRecord | undefined {
     if (this.#open !== undefined) return this.#open.loop.recordOf(segmentId);
-    return this.records.find(({ segment }) => segment.segmentId === segmentId);
+    return recordIn(this.records, segmentId);
   }
 
   /** The record, unless the peer may have lost what it shows. */

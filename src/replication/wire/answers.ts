@@ -12,6 +12,8 @@ export interface Described {
   readonly type: 'described';
   /** The active segments, whose ranges and buckets are the peer's shape. */
   readonly segments: readonly DescribedSegment[];
+  /** True if one element stands for several segments outside the sources. The answer then does not show the shape. */
+  readonly isBrief?: boolean | undefined;
   /** False if the topic has no stored layout, or has fixed partitions. An exchange cannot change such a topic. */
   readonly canConverge: boolean;
 }

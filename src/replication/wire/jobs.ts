@@ -15,6 +15,8 @@ export interface DescribeJob extends TopicJob {
   readonly request: Omit<DescribeRequest, 'cluster'>;
   /** Present if the receiver may create the topic. */
   readonly create?: Creation | undefined;
+  /** True if the sender does not need the shape, so that the answer may be brief. */
+  readonly isBrief?: boolean | undefined;
 }
 
 /** Brings copies of one source segment. It never creates the topic. */

@@ -40,6 +40,19 @@ export interface SegmentRecord {
   readonly troubles: Troubles | undefined;
 }
 
+/** The records must be in the order of their segment ids, as a loop returns them. */
+export function recordIn(records: readonly SegmentRecord[], segmentId: number): SegmentRecord | undefined {
+  let [low, high] = [0, records.length];
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    const record = records[middle] as SegmentRecord;
+    if (record.segment.segmentId === segmentId) return record;
+    if (record.segment.segmentId < segmentId) low = middle + 1;
+    else high = middle;
+  }
+  return undefined;
+}
+
 /** The windows that `lacksCopies` needs. */
 export function sourcesToCheck(records: readonly SegmentRecord[]): DescribedSource[] {
   return records.filter(isChecked).flatMap((record) => sourcesOf(describedOf(record), record.progress));
@@ -48,7 +61,8 @@ export function sourcesToCheck(records: readonly SegmentRecord[]): DescribedSour
 /** True if a response to `describe` lacks copies that the destination had. Throws for a malformed response. */
 export function lacksCopies(records: readonly SegmentRecord[], response: readonly DescribedSegment[]): boolean {
   const view = new View(response);
-  const isRetained = (producer: string): boolean => records.some((record) => record.producer === producer);
+  const producers = new Set(records.map(({ producer }) => producer));
+  const isRetained = (producer: string): boolean => producers.has(producer);
   return records
     .filter(isChecked)
     .some((one) => lossesIn(view, describedOf(one), one.progress, isRetained) !== undefined);

@@ -4,7 +4,7 @@ import type { Segment } from '../../layout/index.js';
 import type { MessageHashes } from '../../re-batcher/index.js';
 import type { BatchBlockage } from './blockade.js';
 import { IdleCheck } from './idle-check.js';
-import { checkedLayout } from './layout-changes.js';
+import { LayoutReads } from './layout-changes.js';
 import type { SegmentRecord } from './segment-record.js';
 import type { SegmentSender } from './segment-sender.js';
 import { SegmentTree } from './segment-tree.js';
@@ -26,17 +26,17 @@ export class TopicLoop<Data, Message extends MessageHashes> {
   constructor(parts: LoopParts<Data, Message>, earlier: readonly SegmentRecord[] = []) {
     const { run, source, settings, owner } = parts;
     run.distinguishBy(`${source.cluster} ${settings.destinationCluster}`);
+    const reads = new LayoutReads();
     const layout = new SharedCall(run, {
       name: 'layout',
       patienceMs: LAYOUT_PATIENCE_MS,
-      work: async () => checkedLayout(await source.layout()),
+      work: async () => reads.take(await source.layout()),
       onValue: (value) => {
         this.#tree.follow(value);
         owner?.onChange();
       },
     });
-    const isRetained = (producer: string): boolean =>
-      this.#senders.some((sender) => sender.source.producer === producer);
+    const isRetained = (producer: string): boolean => this.#tree.senderOf(producer) !== undefined;
     this.#shared = { ...parts, layout, isRetained };
     this.#tree = new SegmentTree(this.#shared, earlier);
     this.#idleCheck = new IdleCheck(this.#shared, this.#tree);
@@ -45,24 +45,22 @@ export class TopicLoop<Data, Message extends MessageHashes> {
 
   /** True if the destination has all that the last reads have found, and no `wake` is outstanding. */
   get isCaughtUp(): boolean {
-    return this.#hasLayout && this.#senders.every((sender) => sender.isCaughtUp);
+    return this.#hasLayout && this.#tree.overview.isCaughtUp;
   }
 
   /** True if no segment is on its way to a comparison with the destination. */
   get hasCompared(): boolean {
-    const isStarting = ({ state }: SegmentSender<Data, Message>) =>
-      state.type === 'loading' || state.type === 'opening';
-    return this.#senders.length > 0 && !this.#senders.some(isStarting);
+    return this.#senders.length > 0 && !this.#tree.overview.isStarting;
   }
 
   /** True if nothing happens until a new batch, or until `nextDueMs` of its records. Closing the loop then loses nothing. */
   get isAtRest(): boolean {
-    return this.#hasLayout && this.#senders.every((sender) => sender.isAtRest);
+    return this.#hasLayout && this.#tree.overview.isAtRest;
   }
 
   /** True if `verify` would make batches deletable. */
   get hasRipeMark(): boolean {
-    return this.#senders.some((sender) => sender.isOpen && sender.release.hasRipeMark(this.#shared.run.nowMs));
+    return this.#tree.overview.hasRipeMark;
   }
 
   get holdsMemory(): boolean {
@@ -71,15 +69,12 @@ export class TopicLoop<Data, Message extends MessageHashes> {
 
   get blockages(): BatchBlockage[] {
     if (this.#senders.length === 0) return this.records().flatMap(({ troubles }) => troubles?.blockage ?? []);
-    return this.#senders.flatMap((sender) => sender.blockage ?? []);
+    return this.#tree.overview.blockages;
   }
 
   /** The text of a report, while anything fails but a blocked batch. */
   get failure(): string | undefined {
-    const failures = this.#senders.map((sender) =>
-      sender.blockage === undefined ? sender.status().failure : undefined,
-    );
-    return this.#sharedFailure ?? failures.find((failure) => failure !== undefined);
+    return this.#sharedFailure ?? this.#tree.overview.failure;
   }
 
   poll(): void {
@@ -103,8 +98,9 @@ export class TopicLoop<Data, Message extends MessageHashes> {
     return this.#idleCheck.call.fresh();
   }
 
-  /** Overtakes the shared calls that hang. */
+  /** Overtakes the shared calls that hang, and notices what has changed with the time alone. */
   tick(): void {
+    this.#tree.overview.takeAll();
     this.#shared.layout.poll();
     this.#idleCheck.call.poll();
   }
@@ -117,11 +113,13 @@ export class TopicLoop<Data, Message extends MessageHashes> {
     for (const { state } of sender === undefined ? this.#tree.senders : [sender]) {
       if (state.type === 'copying') state.copier.reader.wake();
     }
+    if (sender === undefined) this.#tree.overview.takeAll();
+    else this.#tree.overview.take(sender.source.segment.segmentId);
   }
 
   /** Call it before the response to that request arrives. */
   takeRejection({ producer, position, reason }: Readonly<Record<'producer' | 'position' | 'reason', string>>): void {
-    const source = this.#senders.find((sender) => sender.source.producer === producer)?.source;
+    const source = this.#tree.senderOf(producer)?.source;
     if (source !== undefined) source.blockade.rejection = { position: parseSourcePosition(position), reason };
   }
 
@@ -141,13 +139,17 @@ export class TopicLoop<Data, Message extends MessageHashes> {
     return this.#tree.get(segmentId)?.record() ?? this.#tree.earlier.get(segmentId);
   }
 
+  /** In the order of the segment ids. */
   records(): SegmentRecord[] {
     const senders = this.#senders;
-    return senders.length === 0 ? [...this.#tree.earlier.values()] : senders.map((sender) => sender.record());
+    const records = senders.length === 0 ? [...this.#tree.earlier.values()] : senders.map((sender) => sender.record());
+    return records.sort((a, b) => a.segment.segmentId - b.segment.segmentId);
   }
 
   status(): ReplicationStatus {
     const { run, counts } = this.#shared;
+    // Without an owner, the overview does not learn of each change.
+    this.#tree.overview.takeAll();
     const segments = this.#senders.map((sender) => sender.status()).sort((a, b) => a.segmentId - b.segmentId);
     const failure = this.#sharedFailure;
     const isWell = !run.isOver && failure === undefined && segments.every((one) => one.failure === undefined);

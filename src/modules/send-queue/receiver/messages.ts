@@ -23,7 +23,7 @@ export interface StoredWindow {
   readonly snapshot: DedupSnapshot;
 }
 
-/** An active segment of the destination, with its windows for the sources of a `DescribeRequest`. */
+/** An active segment of the destination, with its windows for the sources of a `DescribeRequest`. Outside those sources, it can stand for several segments. */
 export interface DescribedSegment {
   readonly segmentId: number;
   readonly createdAtMs: number;
