@@ -42,7 +42,7 @@ const start: Load = async (way, segments) => {
   end(stage);
   return [
     { measure: 'start: CPU time', value: ns },
-    { measure: 'start: kB received', value: stage.receivedBytes / 1_000, unit: 'count' },
+    { measure: 'start: kB on the link', value: stage.bytes / 1_000, unit: 'count' },
     { measure: 'start: kB of heap', value: heap / 1_000, unit: 'count' },
   ];
 };
@@ -95,7 +95,7 @@ const fanOut: Load = async (way, segments) => {
   }
   stage.start();
   await stage.untilStored(segments);
-  const segmentId = mergeAll(stage);
+  const segmentId = reshape(stage, 1);
   await nsPerWrite(stage, segmentId, hashes, 1);
   const batch = await nsPerWrite(stage, segmentId, hashes, 5);
   const check = await cpuNsOf(() => stage.time.pass(CHECK_EVERY_MS));
@@ -110,9 +110,9 @@ const fanOut: Load = async (way, segments) => {
   ];
 };
 
-/** Returns the id of the new segment. */
-function mergeAll(stage: WideStage): number {
-  const layout = applyShape(stage.east.layout, shapeOf(layoutWith(1)), { nowMs: stage.time.nowMs });
+/** Gives the source so many segments, and returns the id of the last one. */
+function reshape(stage: WideStage, segments: number): number {
+  const layout = applyShape(stage.east.layout, shapeOf(layoutWith(segments)), { nowMs: stage.time.nowMs });
   stage.changeLayout(layout);
   return layout.nextSegmentId - 1;
 }
@@ -120,7 +120,7 @@ function mergeAll(stage: WideStage): number {
 const merge: Load = async (way, segments) => {
   const stage = await started(new WideStage(way, segments));
   const merging = await cpuNsOf(async () => {
-    await nsPerWrite(stage, mergeAll(stage), [0], 1);
+    await nsPerWrite(stage, reshape(stage, 1), [0], 1);
   });
   // The old segments need their own checks for as long as a replica can lag.
   await stage.time.pass(9 * CHECK_EVERY_MS);
@@ -132,6 +132,20 @@ const merge: Load = async (way, segments) => {
     { measure: '30 idle seconds after that merge: CPU time', value: idle },
     { measure: '30 idle seconds after that merge: windows read', value: stage.west.gets - gets, unit: 'count' },
   ];
+};
+
+const split: Load = async (way, segments) => {
+  const stage = new WideStage(way, 1, segments);
+  stage.write(0, stage.westHashes);
+  stage.start();
+  await stage.untilStored(segments);
+  const ns = await cpuNsOf(async () => {
+    reshape(stage, segments);
+    stage.writeToEachSegment();
+    await stage.untilStored(2 * segments);
+  });
+  end(stage);
+  return [{ measure: 'split of one segment into all: CPU time', value: ns }];
 };
 
 async function rowsOf(load: Load, way: Way): Promise<Row[]> {
@@ -163,5 +177,5 @@ export const wideSuites = {
   wideStart: suiteOf(start, slowStart),
   wideWrite: suiteOf(write),
   wideFanOut: suiteOf(fanOut),
-  wideMerge: suiteOf(merge),
+  wideChange: suiteOf(merge, split),
 };

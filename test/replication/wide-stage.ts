@@ -111,8 +111,8 @@ export class WideStage {
   readonly east: WideStore;
   readonly west: WideStore;
   readonly reports: Error[] = [];
-  /** The bytes of all responses to the sender. */
-  receivedBytes = 0;
+  /** The bytes of all requests and responses. */
+  bytes = 0;
   readonly #stop = new AbortController();
   #wake: (segmentId?: number) => void = () => undefined;
 
@@ -133,15 +133,15 @@ export class WideStage {
       const source = { ...sourceOf(place, 'west'), layout: async () => this.east.present(this.east.layout) };
       const receiver = destinationOf({ ...place, store: this.west, cluster: 'west', layout: this.west.layout }, 'east');
       const destination: typeof receiver = {
-        describe: async (request) => JSON.parse(this.#receive(JSON.stringify(await receiver.describe(request)))),
-        store: async (request) => JSON.parse(this.#receive(JSON.stringify(await receiver.store(request)))),
+        describe: async (request) => this.#throughJson(await receiver.describe(this.#throughJson(request))),
+        store: async (request) => this.#throughJson(await receiver.store(this.#throughJson(request))),
       };
       this.#wake = replicateTopic(source, destination, { ...options, destinationCluster: 'west', pollMs: 60_000 }).wake;
       return;
     }
     const now = () => this.time.nowMs;
     const receive = createReceiver(this.west, { cluster: 'west', now });
-    const send: typeof receive = async (request) => this.#receive(await receive(request));
+    const send: typeof receive = async (request) => this.#carry(await receive({ ...request, header: this.#carry(request.header) }));
     const replication = replicateCluster(this.east, { west: { send } }, { ...options, cluster: 'east', now });
     this.#wake = (segmentId) => replication.wake(TOPIC, segmentId);
   }
@@ -177,8 +177,12 @@ export class WideStage {
     if (this.west.size !== count) throw new Error(`west has ${this.west.size} of ${count} batches: ${this.reports[0]}`);
   }
 
-  #receive(response: string): string {
-    this.receivedBytes += response.length;
-    return response;
+  #throughJson<Value>(value: Value): Value {
+    return JSON.parse(this.#carry(JSON.stringify(value)));
+  }
+
+  #carry(text: string): string {
+    this.bytes += text.length;
+    return text;
   }
 }

@@ -11,7 +11,7 @@ import {
   type SourcePosition,
 } from '../entry/index.js';
 import { checkInteger, IsthmusError, show } from '../errors.js';
-import { covers, type HashRange, parseRange } from '../ring/index.js';
+import { covers, type HashRange, parseRange, withoutIncluded } from '../ring/index.js';
 
 /** The messages of one producer that an earlier segment has stored. A replicator must not send them again. */
 export interface DedupFloor {
@@ -76,12 +76,7 @@ export function floorsAfter(
 
 /** Leaves out each floor that another one includes. Of equal floors, the first stays. */
 export function distinctFloors(floors: readonly DedupFloor[]): readonly DedupFloor[] {
-  let kept: DedupFloor[] = [];
-  for (const floor of floors) {
-    if (kept.some((other) => includes(other, floor))) continue;
-    kept = [...kept.filter((other) => !includes(floor, other)), floor];
-  }
-  return kept;
+  return withoutIncluded(floors, includes);
 }
 
 /** True if a floor has the whole chunked message that begins at `first`, provided that its key is in the floor's range. */

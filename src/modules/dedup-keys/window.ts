@@ -12,7 +12,7 @@ import {
   type SourcePosition,
 } from '../entry/index.js';
 import { checkInteger, checkList, checkVersion, IsthmusError, isRecord, show } from '../errors.js';
-import { checkRange, equalRanges, FULL_RANGE, type HashRange, overlaps, parseRange, RING_END } from '../ring/index.js';
+import { checkRange, equalRanges, FULL_RANGE, type HashRange, overlapSearch, overlaps, parseRange, RING_END } from '../ring/index.js';
 import {
   copyFloor,
   type DedupFloor,
@@ -245,7 +245,8 @@ export class DedupWindow {
     const child = new DedupWindow();
     const producers = new Set(parents.flatMap(({ window }) => [...window.states.keys()]));
     // Parents overlap if they are partitions of a classic topic. Their ranges do not say which keys they have.
-    const keyed = parents.filter((one, i) => parents.every(({ range }, j) => i === j || !overlaps(one.range, range)));
+    const parentsIn = overlapSearch(parents);
+    const keyed = parents.filter(({ range }) => parentsIn(range).length === 1);
     for (const producer of producers) {
       const states = parents.flatMap(({ window }) => window.states.get(producer) ?? []);
       const known = states.filter(({ watermark }) => watermark !== undefined);

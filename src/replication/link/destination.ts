@@ -31,7 +31,7 @@ export interface RejectedCopy {
 export interface DestinationEvents {
   /** Asked for each `describe`. Undefined if the peer must not create the topic. */
   creation?(): Creation | undefined;
-  /** Asked for each `describe`. True if the answer need not show the shape. */
+  /** Asked for each `describe`. True if the answer need not show the shape. The job then has no creation, unless the topic is missing. */
   isBrief?(): boolean;
   onDescribed?(answer: Described): void;
   /** The call rejects afterwards. */
@@ -62,8 +62,10 @@ export class LinkDestination<Data> implements ReplicationDestination<Data> {
   ) {}
 
   async describe({ cluster: _, ...request }: DescribeRequest): Promise<readonly DescribedSegment[]> {
-    const job = { ...describeJob(this.topic, request, this.events.creation?.()), isBrief: this.events.isBrief?.() };
-    const answer = await this.#call<Described>((onDone) => new SmallWork(this.#flow, job, onDone));
+    const ask = (job: DescribeJob) => this.#submit<Described>((onDone) => new SmallWork(this.#flow, job, onDone));
+    const brief = this.events.isBrief?.() ? await ask({ ...describeJob(this.topic, request), isBrief: true }) : undefined;
+    const needsCreation = brief === undefined || brief.type === 'missing';
+    const answer = this.#successIn(needsCreation ? await ask(describeJob(this.topic, request, this.events.creation?.())) : brief);
     this.events.onDescribed?.(answer);
     return answer.segments;
   }
@@ -96,8 +98,14 @@ export class LinkDestination<Data> implements ReplicationDestination<Data> {
   async #call<Success extends Described | Copied>(
     create: (onDone: (result: Success | Refusal | Failed) => void) => Work<Data>,
   ): Promise<Success> {
+    return this.#successIn(await this.#submit(create));
+  }
+
+  #submit<Success extends Described | Copied>(
+    create: (onDone: (result: Success | Refusal | Failed) => void) => Work<Data>,
+  ): Promise<Success | Refusal | Failed> {
     if (this.#isClosed) throw new Error(WITHDRAWN.reason);
-    const result = await this.carrier.submit<Success | Refusal | Failed>((onDone) => {
+    return this.carrier.submit<Success | Refusal | Failed>((onDone) => {
       const work = create((value) => {
         this.#open.delete(work);
         onDone(value);
@@ -105,6 +113,9 @@ export class LinkDestination<Data> implements ReplicationDestination<Data> {
       this.#open.add(work);
       return work;
     });
+  }
+
+  #successIn<Success extends Described | Copied>(result: Success | Refusal | Failed): Success {
     if (this.#isClosed) throw new Error(WITHDRAWN.reason);
     if (result.type === 'failed') throw new Error(result.reason);
     if (!('generation' in result)) return result;

@@ -63,7 +63,7 @@ export class OpenLoop<Data, Message extends MessageHashes> {
   #isVerifying = false;
   #failsSinceMs: number | undefined;
   #isReviewDue = false;
-  /** Each segment asks the peer for itself. So only the first request, and the first after each check, asks for the whole shape. */
+  /** Each segment asks the peer for itself. So only the first request, and the first of each check, carries or gets a whole shape. */
   #needsShape = true;
   #firstRead: { readonly segmentId: number; readonly position: SourcePosition } | undefined;
 

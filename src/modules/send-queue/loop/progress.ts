@@ -1,10 +1,10 @@
 /** The progress of one source segment for one destination, and its stored form. */
 import { formatSourcePosition, isAfter, later, parseSourcePosition, type SourcePosition } from '../../entry/index.js';
 import { checkInteger, checkVersion, IsthmusError, isRecord, show } from '../../errors.js';
-import { FULL_RANGE, type HashRange, overlaps, parseRange } from '../../ring/index.js';
+import { FULL_RANGE, type HashRange, parseRange } from '../../ring/index.js';
 import { ownPosition } from '../input.js';
 import { checkProducerKey } from '../receiver/checks.js';
-import { type Claim, type InheritedClaim, outside, rangesOf, within } from './evidence.js';
+import { type Claim, type InheritedClaim, outside, overlapping, rangesOf, within } from './evidence.js';
 import type { StoredProgress } from './ports.js';
 import type { Settings } from './settings.js';
 
@@ -97,9 +97,11 @@ export function releasedBy({ cursor, lasting }: Progress, { maxReplicaLagMs }: S
   return maxReplicaLagMs === 0 ? later(cursor, lasting?.cursor) : lasting?.cursor;
 }
 
-/** The claims that the children of a drained segment inherit. */
-export function bequestOf(producer: string, { evidence, inherited }: Progress): readonly InheritedClaim[] {
-  return [...evidence.map((claim) => ({ ...claim, producer })), ...outside(inherited, rangesOf(evidence))];
+/** The claims that the children of a drained segment inherit for these keys. */
+export function bequestOf(producer: string, progress: Progress, keys = FULL_RANGE): readonly InheritedClaim[] {
+  const evidence = within(progress.evidence, keys);
+  const inherited = outside(within(progress.inherited, keys), rangesOf(evidence));
+  return [...evidence.map((claim) => ({ ...claim, producer })), ...inherited];
 }
 
 /** Replaces the claims for the keys that a segment has taken over from one parent. Returns the same list if they are unchanged. */
@@ -108,10 +110,11 @@ export function withBequest(
   bequest: readonly InheritedClaim[],
   keys: HashRange,
 ): readonly InheritedClaim[] {
-  const before = inherited.filter(({ range }) => overlaps(range, keys));
+  const before = overlapping(inherited, keys);
   const after = within(bequest, keys);
   const isSame = JSON.stringify(before.map(formatClaim)) === JSON.stringify(after.map(formatClaim));
-  return isSame ? inherited : [...outside(inherited, [keys]), ...after];
+  if (isSame) return inherited;
+  return [...(before.length === 0 ? inherited : outside(inherited, [keys])), ...after];
 }
 
 export function formatProgress(producer: string, progress: Progress): StoredProgress {

@@ -62,6 +62,8 @@ export class SegmentSender<Data, Message extends MessageHashes> {
   #state: State<Data, Message> = { type: 'loading' };
   /** It answers for the segment until a comparison has shown whether the destination still has its copies. */
   #earlier: SegmentRecord | undefined;
+  /** In the present state, the progress of each parent from which this segment has inherited. */
+  #bequests: Set<Progress> | undefined;
 
   constructor(
     private readonly shared: Shared<Data, Message>,
@@ -253,8 +255,11 @@ export class SegmentSender<Data, Message extends MessageHashes> {
 
   #inheritFrom(parent: SourceSegment<Data, Message>): void {
     const { segment, progress } = this.source;
-    const bequest = bequestOf(parent.producer, parent.progress.current);
+    this.#bequests ??= new Set();
+    if (this.#bequests.has(parent.progress.current)) return;
+    this.#bequests.add(parent.progress.current);
     const keys = intersection(parent.segment.range, segment.range);
+    const bequest = bequestOf(parent.producer, parent.progress.current, keys);
     const inherited = withBequest(progress.current.inherited, bequest, keys);
     if (inherited !== progress.current.inherited) progress.update({ inherited });
     if (coverTogether(progress.current.takenOver, keys)) return;
@@ -340,6 +345,7 @@ export class SegmentSender<Data, Message extends MessageHashes> {
 
   #enter(state: State<Data, Message>): void {
     this.#state = state;
+    this.#bequests = undefined;
     if (this.isOpen) this.#earlier = undefined;
     this.shared.owner?.onChange();
   }
