@@ -8,7 +8,7 @@ import { type DestinationEvents, Link, type LinkOptions } from '../../src/replic
 import { layoutOf } from '../../src/replication/records.js';
 import { cases } from '../support/cases.js';
 import { VirtualTime } from '../support/virtual-time.js';
-import { copiesOf, PRODUCER, SOURCES } from './jobs.js';
+import { copiesOf, PRODUCER, runsOf, SOURCES } from './jobs.js';
 import { MemoryStore } from './memory-store.js';
 
 class Clock extends Tasks<never, object> {
@@ -37,7 +37,7 @@ function linked(options: Partial<LinkOptions<string>> = {}) {
   const reports: unknown[] = [];
   const link: Link<string> = new Link({
     ...{ from: 'east', to: 'west', clock, maxRequestBytes: 2.5 * 2 ** 20 },
-    sizeOf: (data: string) => data.length,
+    now: () => time.nowMs,
     send: (request) => {
       requests.push(request);
       return stage.transport(request);
@@ -51,7 +51,7 @@ function linked(options: Partial<LinkOptions<string>> = {}) {
     store.create(name);
     const destination = link.destination({ name, generation: 0 }, events);
     const copy = (batches: readonly string[], first = 0) => {
-      return destination.store({ producer: PRODUCER, copies: copiesOf(batches, first) });
+      return destination.store({ producer: PRODUCER, runs: runsOf(copiesOf(batches, first)) });
     };
     return { destination, copy };
   }
@@ -369,6 +369,7 @@ it('loops on a link that loses, repeats and delays requests store each batch onc
     const loops = names(5).map((name) => {
       east.create(name);
       for (const batch of batches) east.produce(name, batch);
+      const destination = stage.link.destination({ name, generation: 0 }, { creation: () => ({}) });
       return replicateTopic<string, never>(
         {
           cluster: 'east',
@@ -379,7 +380,10 @@ it('loops on a link that loses, repeats and delays requests store each batch onc
           loadProgress: async () => undefined,
           saveProgress: async () => {},
         },
-        stage.link.destination({ name, generation: 0 }, { creation: () => ({}) }),
+        {
+          describe: (request) => destination.describe(request),
+          store: ({ producer, copies }) => destination.store({ producer, runs: runsOf(copies) }),
+        },
         {
           destinationCluster: 'west',
           format: { sizeOf: (data) => data.length, decode: unused, encode: unused },

@@ -5,8 +5,8 @@ import { shapeOf } from '../../src/modules/join-lattice/index.js';
 import { createLayout, formatLayout, type Layout, parseLayout, splitSegment } from '../../src/modules/layout/index.js';
 import { type ReceiverHooks, receiverWith } from '../../src/replication/receiver/index.js';
 import { layoutOf } from '../../src/replication/records.js';
-import { creationOf, formatRequest, type LoadedJob, parseResponse, runsOf } from '../../src/replication/wire/index.js';
-import { ALL_KEYS, copiesOf, describeJob, PRODUCER, storeJob } from './jobs.js';
+import { creationOf, formatRequest, type LoadedJob, parseResponse, runOf } from '../../src/replication/wire/index.js';
+import { ALL_KEYS, copiesOf, describeJob, PRODUCER, runsOf, storeJob } from './jobs.js';
 import { MemoryStore, type MemoryStoreOptions } from './memory-store.js';
 
 function west(options: MemoryStoreOptions<string> = {}, hooks: ReceiverHooks = {}) {
@@ -106,7 +106,7 @@ describe('the copies at a receiver', () => {
     const copies = copiesOf(['a', 'b']).map((copy, i) =>
       i === 0 ? copy : { ...copy, ...fields, offer: { ...copy.offer, ...offer } },
     );
-    expect(runsOf(copies)).toEqual(copies.map(({ data: _, ...run }) => run));
+    expect(runsOf(copies).map(runOf)).toEqual(copies.map(({ data: _, ...run }) => run));
   });
 
   it('a sealed segment, an unknown segment and a reused id take no copies', async () => {
@@ -121,7 +121,7 @@ describe('the copies at a receiver', () => {
     const { store, ask } = west();
     store.create('t');
     store.reasonToReject = (batch) => (batch === 'c' ? 'too ugly' : undefined);
-    const runs = [...runsOf(copiesOf(['a', 'b'])), ...runsOf(copiesOf(['c', 'd'], 2))];
+    const runs = [...runsOf(copiesOf(['a', 'b'])), ...runsOf(copiesOf(['c', 'd'], 2))].map(runOf);
     expect(await ask(storeJob('t', copiesOf([...'abcd']), { runs }))).toEqual([
       { type: 'stored', answers: ['stored'], rejected: { index: 2, reason: 'too ugly' } },
     ]);
@@ -244,7 +244,7 @@ describe('the failures at a receiver', () => {
     ['the generation of the job is -1', { generation: -1 }],
     ['its runs have 0', { runs: [] }],
     ['a producer key', { request: {} }],
-    ['a position before 1:1', { runs: [{ ...runsOf(copiesOf(['x', 'y']))[0], first: '1:1' }] }],
+    ['a position before 1:1', { runs: [{ ...runsOf(copiesOf(['x', 'y'])).map(runOf)[0], first: '1:1' }] }],
   ])('a job fails alone with "%s"', async (text, fields) => {
     const { store, ask } = west();
     for (const name of ['good', 'bad']) store.create(name);

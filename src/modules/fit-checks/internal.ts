@@ -1,6 +1,6 @@
 /** The names that other folders need beside the published ones. */
 
-export { checkStamp } from './fit.js';
+export { ANY_BUCKET, checkStamp, fitInto } from './fit.js';
 export {
   entryPartitionHash,
   HashSurvey,

@@ -4,9 +4,11 @@ export { type BatchBlockage, UnwritableDestination } from './loop/blockade.js';
 export { somewhereBefore } from './loop/evidence.js';
 export { isSkipped, reasonNotCopied, startingAfter, withSkipped } from './loop/exclusions.js';
 export { MemoryPool } from './loop/memory-pool.js';
+export { Overtaking } from './loop/overtaking.js';
 export { formatProgress, NO_PROGRESS, type Progress, parseProgress } from './loop/progress.js';
 export { ResumingSearch } from './loop/resuming-search.js';
 export { Run, type SharedClock } from './loop/run.js';
+export { type CopyRun, dataOf, firstOfRuns, type RunRequest, restOfRuns } from './loop/runs.js';
 export {
   lacksCopies,
   nextDueMs,
@@ -15,8 +17,8 @@ export {
   sourcesToCheck,
   withSkippedBlockage,
 } from './loop/segment-record.js';
-export { checkFunctions, checkHost, type Limits, limitsOf } from './loop/settings.js';
-export type { LoopParts, LoopSource } from './loop/shared.js';
+export { COPY_BYTES, checkFunctions, checkHost, type Limits, limitsOf, REQUESTS_IN_FLIGHT } from './loop/settings.js';
+export type { LoopDestination, LoopParts, LoopSource } from './loop/shared.js';
 export { SharedCall } from './loop/shared-call.js';
 export { TopicLoop } from './loop/topic-loop.js';
 export { Turns } from './loop/turns.js';

@@ -3,7 +3,15 @@ import { type DedupFloor, DedupWindow, type Offer } from '../dedup-keys/index.js
 import { comparePositions, isSameEntry, type SourcePosition } from '../entry/index.js';
 import { checkList, IsthmusError, isRecord, show } from '../errors.js';
 import { checkFit } from '../fit-checks/index.js';
-import { type Rectangle, type RemoteSegments, routesOf } from '../fit-checks/internal.js';
+import {
+  ANY_BUCKET,
+  fitInto,
+  type Rectangle,
+  type RemoteSegments,
+  routesOf,
+  sourceOfRange,
+} from '../fit-checks/internal.js';
+import type { Segment } from '../layout/index.js';
 import { type IsTooLarge, type MessageHashes, type PlannedPart, planParts } from '../re-batcher/index.js';
 import {
   contains,
@@ -37,6 +45,8 @@ export class Planner<Data, Message extends MessageHashes> {
   #progress: readonly DedupFloor[];
   /** The position of the last offer to each segment. */
   readonly #previous = new Map<number, SourcePosition | undefined>();
+  /** The segment that takes the verbatim copies. */
+  #cover: Segment | undefined;
 
   /** `previousOf` is called only if all segments are valid. */
   constructor(
@@ -71,6 +81,18 @@ export class Planner<Data, Message extends MessageHashes> {
     const { segmentId } = fit;
     const offer = this.#nextOffer(segmentId, position, 0);
     return [{ kind: 'verbatim', segmentId, producer, offer, data: copyIfList(data) }];
+  }
+
+  /** Call it after a verbatim copy. True if `plan` would give this later batch a verbatim copy too, which is for the same segment. */
+  canFollow({ data, stamp = ANY_BUCKET, mustRebatch }: QueuedBatch<Data>): boolean {
+    const { range, division } = this.#source;
+    this.#cover ??= routesOf(this.#layout).cover(sourceOfRange(range));
+    return !mustRebatch && fitInto(this.#cover, stamp).kind === 'verbatim' && !division?.isWanted(data);
+  }
+
+  /** Takes the last batch that has followed a verbatim copy. */
+  takeRunEnd(segmentId: number, position: SourcePosition): void {
+    this.#previous.set(segmentId, position);
   }
 
   #decode(data: Data): readonly Message[] {

@@ -1,24 +1,23 @@
 /** Presents a link to the loop of one topic. */
-import { formatSourcePosition, parseSourcePosition } from '../../modules/dedup-keys/index.js';
-import type {
-  CopyAnswer,
-  CopyRequest,
-  DescribedSegment,
-  DescribeRequest,
-  ReplicationDestination,
-  SegmentResponse,
-} from '../../modules/send-queue/index.js';
-import { UnwritableDestination } from '../../modules/send-queue/internal.js';
+import { entryKey } from '../../modules/entry/index.js';
+import type { CopyAnswer, DescribedSegment, DescribeRequest, SegmentResponse } from '../../modules/send-queue/index.js';
+import {
+  type CopyRun,
+  type LoopDestination,
+  type RunRequest,
+  restOfRuns,
+  UnwritableDestination,
+} from '../../modules/send-queue/internal.js';
 import type { TopicId } from '../store.js';
 import {
   type Creation,
   type Described,
   type DescribeJob,
   describeRefusal,
-  emptyRunsOf,
   type Failed,
   failed,
   type Refusal,
+  runOf,
   type Stored,
   type StoreJob,
 } from '../wire/index.js';
@@ -46,7 +45,6 @@ export interface DestinationEvents {
 
 /** The link as its destinations see it. */
 export interface Carrier<Data> {
-  sizeOf(data: Data): number;
   /** `create` gets the function that takes the result of the job. */
   submit<Result>(create: (onDone: (result: Result) => void) => Work<Data>): Promise<Result>;
 }
@@ -54,9 +52,11 @@ export interface Carrier<Data> {
 export const WITHDRAWN = /* @__PURE__ */ failed('the job has been withdrawn from its link');
 
 /** A call waits while the link is paused or the peer is unreachable. It rejects only for a fault of its own topic. */
-export class LinkDestination<Data> implements ReplicationDestination<Data> {
+export class LinkDestination<Data> implements LoopDestination<Data> {
   readonly #flow = new Flow();
   readonly #open = new Set<Work<Data>>();
+  /** For each producer key, a promise that resolves when its last call is on its way. */
+  readonly #lastSent = new Map<string, Promise<void>>();
   #isClosed = false;
 
   constructor(
@@ -67,35 +67,42 @@ export class LinkDestination<Data> implements ReplicationDestination<Data> {
 
   async describe({ cluster: _, ...request }: DescribeRequest): Promise<readonly DescribedSegment[]> {
     const ask = (job: DescribeJob) => this.#submit<Described>((onDone) => new SmallWork(this.#flow, job, onDone));
-    const brief = this.events.isBrief?.() ? await ask({ ...describeJob(this.topic, request), isBrief: true }) : undefined;
+    const brief = this.events.isBrief?.()
+      ? await ask({ ...describeJob(this.topic, request), isBrief: true })
+      : undefined;
     const needsCreation = brief === undefined || brief.type === 'missing';
-    const answer = this.#successIn(needsCreation ? await ask(describeJob(this.topic, request, this.events.creation?.())) : brief);
+    const answer = this.#successIn(
+      needsCreation ? await ask(describeJob(this.topic, request, this.events.creation?.())) : brief,
+    );
     this.events.onDescribed?.(answer);
     return answer.segments;
   }
 
-  async store(request: CopyRequest<Data>): Promise<readonly SegmentResponse[]> {
+  /** The calls for one source segment travel in their order, because the peer refuses copies that come too early. */
+  async store(request: RunRequest<Data>): Promise<readonly SegmentResponse[]> {
+    const { producer, runs } = request;
+    const earlier = this.#lastSent.get(producer);
+    let onSent = (): void => undefined;
+    this.#lastSent.set(
+      producer,
+      new Promise((resolve) => {
+        onSent = resolve;
+      }),
+    );
+    await earlier;
     const { answers, rejection } = await this.#call<Copied>((onDone) => {
-      return new StoreWork(this.#flow, this.topic, request, (data) => this.carrier.sizeOf(data), onDone);
-    });
-    const rejected = request.copies[answers.length];
+      return new StoreWork(this.#flow, this.topic, request, { onSent, onDone });
+    }).finally(onSent);
+    const rejected = restOfRuns(runs, answers.length)[0]?.batches[0];
     if (rejection !== undefined && rejected !== undefined) {
-      const { ledgerId, entryId } = parseSourcePosition(rejected.offer.position);
-      const position = formatSourcePosition({ ledgerId, entryId });
-      this.events.onRejected?.({ producer: request.producer, position, reason: rejection });
+      this.events.onRejected?.({ producer, position: entryKey(rejected.position), reason: rejection });
     }
-    const bySegment = new Map<number, CopyAnswer[]>();
-    for (const [i, { segmentId }] of request.copies.entries()) {
-      const ofSegment = bySegment.get(segmentId) ?? [];
-      bySegment.set(segmentId, ofSegment);
-      ofSegment.push(answers[i] ?? 'gap');
-    }
-    return Array.from(bySegment, ([segmentId, ofSegment]) => ({ segmentId, answers: ofSegment }));
+    return responseTo(runs, answers);
   }
 
-  async advance({ copies, ...request }: CopyRequest<undefined>): Promise<void> {
+  async advance({ producer, runs }: RunRequest<never>): Promise<void> {
     const { name, generation } = this.topic;
-    const job: StoreJob = { kind: 'store', topic: name, generation, request, runs: emptyRunsOf(copies) };
+    const job: StoreJob = { kind: 'store', topic: name, generation, request: { producer }, runs: runs.map(runOf) };
     await this.#call<Stored>((onDone) => new SmallWork(this.#flow, job, onDone));
   }
 
@@ -111,7 +118,7 @@ export class LinkDestination<Data> implements ReplicationDestination<Data> {
     return this.#successIn(await this.#submit(create));
   }
 
-  #submit<Success extends Described | Copied>(
+  #submit<Success extends Described | Copied | Stored>(
     create: (onDone: (result: Success | Refusal | Failed) => void) => Work<Data>,
   ): Promise<Success | Refusal | Failed> {
     if (this.#isClosed) throw new Error(WITHDRAWN.reason);
@@ -125,7 +132,7 @@ export class LinkDestination<Data> implements ReplicationDestination<Data> {
     });
   }
 
-  #successIn<Success extends Described | Copied>(result: Success | Refusal | Failed): Success {
+  #successIn<Success extends Described | Copied | Stored>(result: Success | Refusal | Failed): Success {
     if (this.#isClosed) throw new Error(WITHDRAWN.reason);
     if (result.type === 'failed')
       throw result.isUnwritable ? new UnwritableDestination(result.reason) : new Error(result.reason);
@@ -133,6 +140,18 @@ export class LinkDestination<Data> implements ReplicationDestination<Data> {
     this.events.onRefused?.(result);
     throw new Error(describeRefusal(this.topic, result));
   }
+}
+
+/** `answers` is for the first copies. The peer has not stored the later ones. */
+function responseTo<Data>(runs: readonly CopyRun<Data>[], answers: readonly CopyAnswer[]): SegmentResponse[] {
+  const bySegment = new Map<number, CopyAnswer[]>();
+  let next = 0;
+  for (const { segmentId, batches } of runs) {
+    const ofSegment = bySegment.get(segmentId) ?? [];
+    bySegment.set(segmentId, ofSegment);
+    for (const end = next + batches.length; next < end; next++) ofSegment.push(answers[next] ?? 'gap');
+  }
+  return Array.from(bySegment, ([segmentId, ofSegment]) => ({ segmentId, answers: ofSegment }));
 }
 
 export function describeJob(topic: TopicId, request: DescribeJob['request'], create?: Creation): DescribeJob {

@@ -19,6 +19,15 @@ const HANG_MS = 30_000;
 /** The pause of a job that the peer was too busy for grows with the time for which that job has waited. */
 const BUSY_PAUSE = { leastMs: 2 * TICK_MS, partOfTime: 1 / 8 };
 
+interface Places {
+  /** The requests with any number of jobs that may be in flight. They may have the bytes of so many requests of the quick size. */
+  readonly maxLarge: number;
+  /** True if one more request with only small jobs may be in flight. */
+  readonly hasSparePlace: boolean;
+  /** While fewer jobs are in flight, there is little to join, so any number of requests may be. That fills a long link with one topic. */
+  readonly fewJobs: number;
+}
+
 interface Flight<Data> extends SizedRequest {
   readonly slices: readonly Slice<Data>[];
   readonly isRetry: boolean;
@@ -40,12 +49,11 @@ export class Lane<Data> {
   #isScheduled = false;
   #isWatching = false;
 
-  /** Beside `maxLarge` requests of any size, one request of small jobs may be in flight if `hasSparePlace`. */
   constructor(
     private readonly options: LinkOptions<Data>,
     private readonly gate: Gate<Data>,
     private readonly rate: Rate,
-    private readonly places: { readonly maxLarge: number; readonly hasSparePlace: boolean },
+    private readonly places: Places,
   ) {
     this.#limit = new RequestLimit(options.maxRequestBytes);
   }
@@ -68,13 +76,17 @@ export class Lane<Data> {
   }
 
   #sendNext(): boolean {
-    const { maxLarge, hasSparePlace } = this.places;
+    const { maxLarge, hasSparePlace, fewJobs } = this.places;
     const flights = [...this.#flights];
-    if (!this.gate.isOpen || flights.length >= maxLarge + Number(hasSparePlace)) return false;
+    const jobCount = flights.reduce((count, { slices }) => count + slices.length, 0);
+    const freePlaces = Math.max(maxLarge + Number(hasSparePlace) - flights.length, fewJobs - jobCount);
+    if (!this.gate.isOpen || freePlaces <= 0) return false;
     if ((this.#retries[0] ?? this.#queue.peek()) === undefined || !this.rate.allowsRequest()) return false;
 
     const limit = this.#limit.bytes;
-    const isCrowded = flights.length >= maxLarge || sum(flights, 'bytes') >= maxLarge * limit;
+    const { quickBytes } = this.#limit;
+    const bytesBefore = sum(flights, 'bytes');
+    const isCrowded = freePlaces <= Number(hasSparePlace) || bytesBefore >= maxLarge * quickBytes;
     // The search for one bad job must leave room for the other topics.
     const mayRetry = flights.filter(({ isRetry }) => isRetry).length < Math.max(1, maxLarge - 1);
     const retry = mayRetry ? this.#retries.shift()?.filter(({ work }) => !work.isDone) : undefined;
@@ -89,6 +101,8 @@ export class Lane<Data> {
     const flight = {
       slices,
       limit,
+      quickBytes,
+      bytesBefore,
       bytes: sum(slices, 'bytes'),
       isFull: isFull && limit <= this.rate.bytesPerTick,
       isRetry: retry !== undefined,
@@ -104,8 +118,10 @@ export class Lane<Data> {
 
   async #fly(flight: Flight<Data>): Promise<void> {
     const jobs = flight.slices.map((slice) => slice.work.load(slice));
+    const { clock, now } = this.options;
+    const startMs = now();
     const outcome = await carry(this.options, jobs);
-    const elapsedMs = this.options.clock.nowMs - flight.sinceMs;
+    const elapsedMs = Math.max(0, now() - startMs, clock.nowMs - flight.sinceMs - TICK_MS);
     if ('value' in outcome) {
       this.#lastElapsedMs = elapsedMs;
       this.#jobLimit.takeResponse(jobs.length, elapsedMs);

@@ -1,6 +1,7 @@
 /** The parts of a link: one gate, one lane for the loops and exchanges, and one lane for the checks of quiet topics. */
 import type { PeerState } from '../../modules/merge-rule/internal.js';
 import type { DescribedSource } from '../../modules/send-queue/index.js';
+import { REQUESTS_IN_FLIGHT } from '../../modules/send-queue/internal.js';
 import type { TopicId } from '../store.js';
 import type { Creation, Described, Exchanged, Failed, Job, Listed, Refusal } from '../wire/index.js';
 import { type Carrier, type DestinationEvents, describeJob, LinkDestination, WITHDRAWN } from './destination.js';
@@ -29,10 +30,14 @@ export class Link<Data> {
       this.#checks.schedule();
     });
     this.#rate = new Rate(options.maxBytesPerSecond, clock, () => this.#copies.schedule());
-    this.#copies = new Lane(options, this.#gate, this.#rate, { maxLarge: 3, hasSparePlace: true });
+    this.#copies = new Lane(options, this.#gate, this.#rate, {
+      maxLarge: 3,
+      hasSparePlace: true,
+      fewJobs: REQUESTS_IN_FLIGHT,
+    });
     const noRate = new Rate(undefined, clock, () => this.#checks.schedule());
-    this.#checks = new Lane(options, this.#gate, noRate, { maxLarge: 1, hasSparePlace: false });
-    this.#carrier = { sizeOf: options.sizeOf, submit: (create) => this.#submit(this.#copies, create) };
+    this.#checks = new Lane(options, this.#gate, noRate, { maxLarge: 1, hasSparePlace: false, fewJobs: 0 });
+    this.#carrier = { submit: (create) => this.#submit(this.#copies, create) };
   }
 
   get state(): LinkState {

@@ -9,8 +9,11 @@ const CAREFUL_GROWTH = 1.125;
 
 export interface SizedRequest {
   readonly bytes: number;
-  /** The limit at the time of the request. Several requests are in flight, and their effects must not multiply. */
+  /** The limits at the time of the request. Several requests are in flight, and their effects must not multiply. */
   readonly limit: number;
+  readonly quickBytes: number;
+  /** The bytes of the requests that were in flight at its start. */
+  readonly bytesBefore: number;
   /** True if the limit has kept something out of the request. */
   readonly isFull: boolean;
 }
@@ -31,17 +34,28 @@ export class RequestLimit {
     return Math.min(this.#quickBytes, this.#safeBytes);
   }
 
-  takeResponse({ bytes, limit, isFull }: SizedRequest, elapsedMs: number): void {
+  /** It can exceed the largest request. More requests are then in flight. */
+  get quickBytes(): number {
+    return this.#quickBytes;
+  }
+
+  takeResponse({ bytes, limit, quickBytes, bytesBefore, isFull }: SizedRequest, elapsedMs: number): void {
     // If even the smallest requests are slow, the way to the peer has become longer.
     this.#baseMs = isFull && limit <= LEAST_BYTES ? elapsedMs : Math.min(this.#baseMs, elapsedMs);
     const delayMs = elapsedMs - this.#baseMs;
     if (delayMs > MAX_DELAY_MS) {
       // A small request is slow for another reason than its size.
       if (!isFull && bytes < FIRST_BYTES) return;
-      const fitting = Math.max(LEAST_BYTES, limit / 4, (Math.min(bytes, limit) * MAX_DELAY_MS) / delayMs);
+      const fitting = Math.max(
+        LEAST_BYTES,
+        limit / 4,
+        (Math.min(bytesBefore + bytes, quickBytes) * MAX_DELAY_MS) / delayMs,
+      );
       this.#quickBytes = Math.min(this.#quickBytes, fitting);
-    } else if (isFull && delayMs < MAX_DELAY_MS) {
-      this.#quickBytes = Math.max(this.#quickBytes, limit * (delayMs === 0 ? 2 : CAREFUL_GROWTH));
+    } else if ((isFull && limit >= quickBytes) || bytesBefore + bytes >= quickBytes) {
+      this.#quickBytes = Math.max(this.#quickBytes, quickBytes * growthAt(elapsedMs, delayMs));
+    }
+    if (isFull && delayMs <= MAX_DELAY_MS) {
       // A request from before a failure must not undo the effect of that failure.
       if (limit > this.#safeBytes) return;
       this.#safeBytes = Math.min(this.maxBytes, Math.max(this.#safeBytes, limit * CAREFUL_GROWTH));
@@ -53,4 +67,11 @@ export class RequestLimit {
     if (bytes <= limit / 2) return;
     this.#safeBytes = Math.min(this.#safeBytes, Math.max(LEAST_BYTES, Math.min(bytes, limit) / 2));
   }
+}
+
+/** The delay grows with the bytes in flight, so the factor leaves it below its limit. The first request has no delay by definition. */
+function growthAt(elapsedMs: number, delayMs: number): number {
+  if (delayMs >= MAX_DELAY_MS * 0.8) return 1;
+  if (delayMs >= MAX_DELAY_MS / 4) return CAREFUL_GROWTH;
+  return delayMs < MAX_DELAY_MS / 10 && elapsedMs < MAX_DELAY_MS / 2 ? 4 : 2;
 }

@@ -1,6 +1,13 @@
 /** The copies of one call of `store`, on their way through a link. */
-import { checkInteger } from '../../modules/errors.js';
-import type { CopyAnswer, CopyRequest, RequestedCopy } from '../../modules/send-queue/index.js';
+import type { CopyAnswer } from '../../modules/send-queue/index.js';
+import {
+  COPY_BYTES,
+  type CopyRun,
+  dataOf,
+  firstOfRuns,
+  type RunRequest,
+  restOfRuns,
+} from '../../modules/send-queue/internal.js';
 import type { TopicId } from '../store.js';
 import {
   type Answer,
@@ -8,14 +15,10 @@ import {
   isRefusal,
   type LoadedJob,
   type Refusal,
-  type Run,
-  runsOf,
+  runOf,
   type Stored,
 } from '../wire/index.js';
 import type { Flow, Slice, Work } from './work.js';
-
-/** The size that a copy counts for its offer, as in the loop. */
-const COPY_BYTES = 256;
 
 export interface Copied {
   readonly type: 'copied';
@@ -25,52 +28,56 @@ export interface Copied {
   readonly rejection: string | undefined;
 }
 
+export interface StoreEvents {
+  /** The last slice is on its way, or will never be. It can be called again. */
+  onSent(): void;
+  onDone(result: Copied | Refusal | Failed): void;
+}
+
 export class StoreWork<Data> implements Work<Data> {
   readonly hasCopies = true;
   isDone = false;
   bytes = 0;
-  /** The copies that are not confirmed yet begin at `#answers.length`. The list ends before a rejected copy. */
-  #copies: readonly RequestedCopy<Data>[];
-  readonly #request: Omit<CopyRequest<Data>, 'copies'>;
-  readonly #sizes: readonly number[];
+  /** The copies that are not confirmed yet. The list ends before a rejected copy. */
+  #runs: readonly CopyRun<Data>[];
+  readonly #producer: string;
   readonly #answers: CopyAnswer[] = [];
-  /** The runs of the slice that was sent last. */
-  #runs: readonly Run[] = [];
   #rejection: string | undefined;
 
   constructor(
     readonly flow: Flow,
     private readonly topic: TopicId,
-    { copies, ...request }: CopyRequest<Data>,
-    sizeOf: (data: Data) => number,
-    private readonly onDone: (result: Copied | Refusal | Failed) => void,
+    { producer, runs }: RunRequest<Data>,
+    private readonly events: StoreEvents,
   ) {
-    this.#copies = copies;
-    this.#request = request;
-    this.#sizes = copies.map(({ data }) => checkInteger('the result of sizeOf', Math.ceil(sizeOf(data))));
-    for (const size of this.#sizes) this.bytes += size + COPY_BYTES;
+    this.#producer = producer;
+    this.#runs = runs;
+    this.bytes = this.slice(Number.POSITIVE_INFINITY, Number.POSITIVE_INFINITY).bytes;
   }
 
   slice(maxBytes: number, maxCopies: number): Slice<Data> {
     let count = 0;
     let bytes = 0;
-    for (let i = this.#answers.length; i < this.#copies.length; i++) {
-      const withNext = bytes + (this.#sizes[i] as number) + COPY_BYTES;
-      if (count > 0 && (withNext > maxBytes || count >= maxCopies)) break;
-      bytes = withNext;
-      count++;
+    const slice = (): Slice<Data> => ({ work: this, count, bytes, batchBytes: bytes - count * COPY_BYTES });
+    for (const { batches } of this.#runs) {
+      for (const batch of batches) {
+        const withNext = bytes + batch.bytes + COPY_BYTES;
+        if (count > 0 && (withNext > maxBytes || count >= maxCopies)) return slice();
+        bytes = withNext;
+        count++;
+      }
     }
-    return { work: this, count, bytes, batchBytes: bytes - count * COPY_BYTES };
+    return slice();
   }
 
-  load({ count }: Slice<Data>): LoadedJob<Data> {
-    const copies = this.#copies.slice(this.#answers.length, this.#answers.length + count);
+  load({ count, bytes }: Slice<Data>): LoadedJob<Data> {
+    const runs = firstOfRuns(this.#runs, count);
+    const batches: Data[] = [];
+    for (const run of runs) for (const batch of run.batches) batches.push(dataOf(batch));
+    if (bytes >= this.bytes) this.events.onSent();
     const { name, generation } = this.topic;
-    this.#runs = runsOf(copies);
-    return {
-      job: { kind: 'store', topic: name, generation, request: this.#request, runs: this.#runs },
-      batches: copies.map(({ data }) => data),
-    };
+    const request = { producer: this.#producer };
+    return { job: { kind: 'store', topic: name, generation, request, runs: runs.map(runOf) }, batches };
   }
 
   take(answer: Answer, slice: Slice<Data>): void {
@@ -83,29 +90,32 @@ export class StoreWork<Data> implements Work<Data> {
   }
 
   #takeStored({ answers, rejected }: Stored, slice: Slice<Data>): void {
+    const sent = firstOfRuns(this.#runs, slice.count);
     const start = this.#answers.length;
     for (const [i, answer] of answers.entries()) {
-      for (let left = this.#runs[i]?.count ?? 1; left > 0; left--) this.#answers.push(answer);
+      for (let left = sent[i]?.batches.length ?? 0; left > 0; left--) this.#answers.push(answer);
     }
     const isConfirmed = answers.every((answer) => answer === 'stored' || answer === 'duplicate');
-    if (!isConfirmed || (rejected === undefined && answers.length < this.#runs.length)) {
+    if (!isConfirmed || (rejected === undefined && answers.length < sent.length)) {
       this.#finish({ type: 'copied', answers: this.#answers, rejection: undefined });
       return;
     }
     if (rejected !== undefined) {
       // The peer does not know the positions within a run, so the batches before the rejected batch need a run of their own.
-      this.#copies = this.#copies.slice(0, start + rejected.index);
+      this.#runs = firstOfRuns(this.#runs, rejected.index);
       this.#rejection = rejected.reason;
     }
+    this.#runs = restOfRuns(this.#runs, this.#answers.length - start);
     this.bytes -= slice.bytes;
-    if (this.#answers.length < this.#copies.length) return;
+    if (this.#runs.length > 0) return;
     this.flow.isSuspect = false;
     this.#finish({ type: 'copied', answers: this.#answers, rejection: this.#rejection });
   }
 
   #finish(result: Copied | Refusal | Failed): void {
     this.isDone = true;
-    this.#copies = [];
-    this.onDone(result);
+    this.#runs = [];
+    this.events.onSent();
+    this.events.onDone(result);
   }
 }

@@ -1,6 +1,6 @@
 /** Sends all topics to one peer. */
 import type { MessageHashes } from '../../modules/send-queue/index.js';
-import { type LoopParts, MemoryPool } from '../../modules/send-queue/internal.js';
+import { type LoopParts, MemoryPool, Overtaking, REQUESTS_IN_FLIGHT } from '../../modules/send-queue/internal.js';
 import { Link } from '../link/index.js';
 import type { Peer } from '../options.js';
 import { Backlogs } from './backlogs.js';
@@ -36,7 +36,7 @@ export class PeerSender<Data, Message extends MessageHashes> {
   readonly checker: Checker<Data, Message>;
   readonly backlogs: Backlogs<Data, Message>;
   /** What its loops share. */
-  readonly loopParts: Pick<LoopParts<Data, Message>, 'settings' | 'budget' | 'memory' | 'counts'>;
+  readonly loopParts: Pick<LoopParts<Data, Message>, 'settings' | 'budget' | 'memory' | 'overtaking' | 'counts'>;
   readonly #budget: TimedBudget | undefined;
   readonly #pausedTopics = new Set<string>();
   #starts = 0;
@@ -48,17 +48,17 @@ export class PeerSender<Data, Message extends MessageHashes> {
     peer: GuardedPeer<Data>,
     private readonly cluster: { readonly catalog: Catalog<Data, Message>; peerCount(): number },
   ) {
-    const { clock, settings, format, budget } = context;
+    const { clock, settings, budget } = context;
     this.confirmStart = peer.confirmStart;
     this.waitsSinceMs = peer.waitsSinceMs ?? clock.nowMs;
     this.link = new Link({
       from: settings.cluster,
       to: name,
       send: (request) => peer.send(request),
-      sizeOf: (data) => format.sizeOf(data),
       maxRequestBytes: settings.maxRequestBytes,
       maxBytesPerSecond: peer.maxBytesPerSecond,
       clock,
+      now: settings.now,
       onState: () => this.#followLink(),
       onUnreachable: (cause) => clock.report('unreachable', 'the peer cannot be reached', { peer: name, cause }),
     });
@@ -67,9 +67,18 @@ export class PeerSender<Data, Message extends MessageHashes> {
     this.backlogs = new Backlogs(context, this.tally.lagging);
     this.#budget = budget && new TimedBudget(budget, clock);
     this.loopParts = {
-      settings: { ...settings, destinationCluster: name, maxRequestsInFlight: 1, checkEveryMs: CHECK_EVERY_MS },
+      settings: {
+        ...settings,
+        destinationCluster: name,
+        maxRequestsInFlight: REQUESTS_IN_FLIGHT,
+        checkEveryMs: CHECK_EVERY_MS,
+      },
       budget: this.#budget,
-      memory: new MemoryPool(() => settings.maxBytesInFlight / cluster.peerCount(), 2 * settings.maxRequestBytes),
+      memory: new MemoryPool(
+        () => settings.maxBytesInFlight / cluster.peerCount(),
+        (REQUESTS_IN_FLIGHT + 1) * settings.maxRequestBytes,
+      ),
+      overtaking: new Overtaking(),
       counts: { verbatim: { copies: 0, bytes: 0 }, part: { copies: 0, bytes: 0 } },
     };
   }

@@ -2,9 +2,10 @@
 import { formatSourcePosition } from '../../entry/index.js';
 import type { HashRange } from '../../ring/index.js';
 import type { OfferWithAncestors } from '../receiver/ancestry.js';
-import type { CopyAnswer, RequestedCopy } from '../receiver/messages.js';
+import type { CopyAnswer } from '../receiver/messages.js';
 import { spans, within } from './evidence.js';
 import type { Progress } from './progress.js';
+import type { OfferedCopy } from './runs.js';
 
 /**
  * A real loss of an ancestor shows in the next view, which ends the copier. So a host that refuses so often in a row cannot handle the
@@ -16,27 +17,23 @@ const MOST_REFUSALS = 2;
 export class Ancestors {
   #refusals = 0;
 
-  name<Data>(copy: RequestedCopy<Data>, keys: HashRange, progress: Progress): RequestedCopy<Data> {
+  name<Copy extends OfferedCopy>(copy: Copy, keys: HashRange, progress: Progress): Copy {
     return this.#refusals < MOST_REFUSALS ? withAncestors(copy, keys, progress) : copy;
   }
 
   /** Returns the result of `readAnswers`. A response for which it throws counts as a refusal. */
-  takeResponse<Data>(copies: readonly RequestedCopy<Data>[], readAnswers: () => CopyAnswer[]): CopyAnswer[] {
-    const named = copies.flatMap(({ offer }, i) => ('ancestors' in offer ? [i] : []));
+  takeResponse(runs: readonly OfferedCopy[], readAnswers: () => CopyAnswer[][]): CopyAnswer[][] {
+    const named = runs.flatMap(({ offer }, i) => ('ancestors' in offer ? [i] : []));
     if (named.length === 0) return readAnswers();
     this.#refusals++;
     const answers = readAnswers();
-    if (named.every((i) => answers[i] !== 'gap')) this.#refusals = 0;
+    if (named.every((i) => answers[i]?.[0] !== 'gap')) this.#refusals = 0;
     return answers;
   }
 }
 
 /** `keys` is the range of the destination's segment. Any later copy names its previous copy instead. */
-export function withAncestors<Data>(
-  copy: RequestedCopy<Data>,
-  keys: HashRange,
-  progress: Progress,
-): RequestedCopy<Data> {
+export function withAncestors<Copy extends OfferedCopy>(copy: Copy, keys: HashRange, progress: Progress): Copy {
   if (copy.offer.previous !== null) return copy;
   // The host may have deleted the windows of an ancestor whose keys have had later copies.
   const claims = within(progress.inherited, keys).filter(({ range }) => !spans(progress.evidence, range));

@@ -20,7 +20,7 @@ export class Parts<Data, Message extends MessageHashes> {
     private readonly size: RequestSize,
   ) {}
 
-  readonly shouldDivide = (data: Data): boolean => sizeOf(this.shared.format, data) + COPY_BYTES > this.size.copyBytes;
+  readonly shouldDivide = ({ bytes }: Encoded<Data>): boolean => bytes + COPY_BYTES > this.size.copyBytes;
 
   readonly isTooLarge = (messages: readonly Message[]): boolean => {
     const bytes = this.encode(messages).bytes + COPY_BYTES;

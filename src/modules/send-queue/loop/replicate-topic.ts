@@ -3,8 +3,10 @@ import { checkInteger, checkObject } from '../../errors.js';
 import type { MessageHashes } from '../../re-batcher/index.js';
 import { TICK_MS } from '../../tasks/index.js';
 import { EqualShares } from './memory.js';
+import { Overtaking } from './overtaking.js';
 import type { ReplicateTopicOptions, ReplicationDestination, ReplicationSource } from './ports.js';
 import { Run } from './run.js';
+import { copyRequestOf } from './runs.js';
 import { checkPorts, settingsOf } from './settings.js';
 import type { TopicReplication } from './status.js';
 import { TopicLoop } from './topic-loop.js';
@@ -40,15 +42,19 @@ export function replicateTopic<Data, Message extends MessageHashes>(
     source: {
       cluster: source.cluster,
       layout: () => source.layout(),
-      read: (segment, after, { maxBatches }) => source.read(segment, after, maxBatches),
+      read: (segment, after, { maxBatches, maxBytes }) => source.read(segment, after, maxBatches, maxBytes),
       loadProgress: (segment) => source.loadProgress(segment),
       saveProgress: (segment, progress) => source.saveProgress(segment, progress),
     },
-    destination,
+    destination: {
+      describe: (request) => destination.describe(request),
+      store: (request) => destination.store(copyRequestOf(request)),
+    },
     format: options.format,
     budget: options.budget,
     settings,
     memory: new EqualShares(settings),
+    overtaking: new Overtaking(),
     counts: { verbatim: { copies: 0, bytes: 0 }, part: { copies: 0, bytes: 0 } },
     owner: undefined,
   });

@@ -9,6 +9,9 @@ export const COPY_BYTES = 256;
 /** With one request in flight, this fills 80 % of a link of 100 Mbit/s and 40 ms. As base64, it stays under the 4 MB of gRPC. */
 const DEFAULT_REQUEST_BYTES = 2.5 * 2 ** 20;
 
+/** Enough for a request every 10 ms on a link of 150 ms. */
+export const REQUESTS_IN_FLIGHT = 16;
+
 export interface Limits {
   readonly maxRequestBytes: number;
   /** True if the host has set `maxRequestBytes`. */
@@ -51,7 +54,7 @@ export function settingsOf<Data, Message>(
   return {
     ...limitsOf(options, 16 * 2 ** 20),
     destinationCluster,
-    maxRequestsInFlight: checkInteger('maxRequestsInFlight', options.maxRequestsInFlight ?? 1, 1, 64),
+    maxRequestsInFlight: checkInteger('maxRequestsInFlight', options.maxRequestsInFlight ?? REQUESTS_IN_FLIGHT, 1, 64),
     pollMs: checkInteger('pollMs', options.pollMs ?? TICK_MS, TICK_MS),
     checkEveryMs: checkInteger('checkEveryMs', options.checkEveryMs ?? 10_000, TICK_MS),
   };

@@ -1,10 +1,13 @@
 /** What a loop gets from its user, and what all its segments share. */
 import type { SourcePosition } from '../../entry/index.js';
 import type { Layout, Segment } from '../../layout/index.js';
-import type { CopyRequest } from '../receiver/messages.js';
+import type { SegmentResponse } from '../receiver/messages.js';
 import type { Memory } from './memory.js';
+import type { Overtaking } from './overtaking.js';
 import type { BatchFormat, RebatchBudget, ReplicationDestination, ReplicationSource, StoredBatch } from './ports.js';
+import type { ReadLimit } from './read-size.js';
 import type { Run } from './run.js';
+import type { RunRequest } from './runs.js';
 import type { Settings } from './settings.js';
 import type { SharedCall } from './shared-call.js';
 
@@ -12,13 +15,15 @@ export interface LoopSource<Data> extends Omit<ReplicationSource<Data>, 'read'> 
   read(
     segment: Segment,
     after: SourcePosition | undefined,
-    limit: { readonly maxBatches: number; readonly maxBytes: number },
+    limit: ReadLimit,
   ): ReturnType<ReplicationSource<Data>['read']>;
 }
 
-export interface LoopDestination<Data> extends ReplicationDestination<Data> {
+export interface LoopDestination<Data> extends Pick<ReplicationDestination<Data>, 'describe'> {
+  /** The response has an answer for each batch of each run. */
+  store(request: RunRequest<Data>): Promise<readonly SegmentResponse[]>;
   /** Offers copies without batches, which only move windows. A later view shows the result. Only a loop that skips batches needs it. */
-  advance?(request: CopyRequest<undefined>): Promise<void>;
+  advance?(request: RunRequest<never>): Promise<void>;
 }
 
 /** The user of a loop that is one of many, and that is closed when it is at rest. Such a loop holds no batches of a blocked segment. */
@@ -37,6 +42,7 @@ export interface LoopParts<Data, Message> {
   readonly budget: RebatchBudget | undefined;
   readonly settings: Settings;
   readonly memory: Memory;
+  readonly overtaking: Overtaking;
   readonly counts: Readonly<Record<'verbatim' | 'part', { copies: number; bytes: number }>>;
   readonly owner: LoopOwner | undefined;
 }

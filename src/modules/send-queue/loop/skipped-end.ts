@@ -5,11 +5,11 @@
 import { DedupWindow, formatOffer } from '../../dedup-keys/index.js';
 import { isAfter, isSameEntry, later, type SourcePosition } from '../../entry/index.js';
 import { type HashRange, overlaps } from '../../ring/index.js';
-import type { RequestedCopy } from '../receiver/messages.js';
 import { withAncestors } from './ancestors.js';
 import { textOf, withClaims } from './evidence.js';
 import type { Progress } from './progress.js';
 import type { Run } from './run.js';
+import type { CopyRun } from './runs.js';
 import type { Shared } from './shared.js';
 import type { SourceSegment } from './source-segment.js';
 import type { Target } from './view.js';
@@ -49,7 +49,7 @@ export async function advanceWindows<Data, Message>(
       run.report('refused', `the windows of the destination do not move past the skipped batch ${textOf(upTo)}`);
     }
     if (attempts > 0) await run.backOff(attempts);
-    await run.ask('store', async () => destination.advance?.({ producer, copies }));
+    await run.ask('store', async () => destination.advance?.({ producer, runs: copies }));
   }
 }
 
@@ -59,11 +59,11 @@ function emptyCopyFor(
   producer: string,
   sourceRange: HashRange,
   position: SourcePosition,
-): RequestedCopy<undefined> | undefined {
+): CopyRun<never> | undefined {
   const previous = DedupWindow.restore(snapshot).watermark(producer);
   if (!overlaps(range, sourceRange) || !isAfter(position, previous)) return undefined;
   // The target can have the first parts of the skipped batch.
   const lowestHash = previous?.part !== undefined && isSameEntry(previous, position) ? previous.part + 1 : 0;
   const offer = formatOffer({ position, previous, lowestHash, sourceRange });
-  return { segmentId, createdAtMs, offer, data: undefined };
+  return { segmentId, createdAtMs, offer, batches: [] };
 }

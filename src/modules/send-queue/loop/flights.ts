@@ -1,0 +1,95 @@
+/** The requests of one segment that are in flight. Further requests fill a long link, but must not queue up before a slow link or store. */
+import type { CopyAnswer } from '../receiver/messages.js';
+import type { Overtaking, RequestKind } from './overtaking.js';
+
+/** A response within this time is far from any usual timeout. */
+const QUICK_MS = 500;
+const SLOW_MS = 1_000;
+/**
+ * Each request costs the destination a transaction. If so many small requests are in flight, they probably wait for each other there.
+ * For some time, the copies then wait here instead, where they are joined.
+ */
+const CROWD = { requests: 16, allowed: 2, lastsMs: 30_000 };
+
+/** A request of this part of the largest size counts as large. */
+const LARGE_PART = 3 / 4;
+
+export interface Flight {
+  readonly bytes: number;
+  readonly kind: RequestKind;
+  readonly startMs: number;
+  /** True if it has started before the response to an earlier request. */
+  readonly isEarly: boolean;
+}
+
+export class Flights {
+  /** The oldest first. */
+  readonly #flights = new Set<Flight>();
+  #bytes = 0;
+  /** The bytes that may be in flight, in units of the largest request. */
+  #width = 1;
+  #crowdedUntilMs = 0;
+  /** The requests from the first one that has overtaken another, until none is in flight. */
+  #refused: { readonly kind: RequestKind; bytes: number } | undefined;
+
+  constructor(
+    private readonly maxRequests: number,
+    private readonly overtaking: Overtaking,
+    private readonly size: { readonly bytes: number },
+  ) {}
+
+  get count(): number {
+    return this.#flights.size;
+  }
+
+  /** `heldBytes` counts all unconfirmed batches of the segment. */
+  hasRoom(heldBytes: number, nowMs: number): boolean {
+    if (this.count === 0) return true;
+    const nextBytes = Math.min(this.size.bytes, heldBytes - this.#bytes);
+    const kind = this.#kindOf(nextBytes);
+    if (this.count >= this.maxRequests || !this.overtaking.allows(kind, nowMs)) return false;
+    if (kind === 'small' && this.count >= CROWD.allowed && nowMs < this.#crowdedUntilMs) return false;
+    return this.#bytes + nextBytes <= this.#width * this.size.bytes;
+  }
+
+  start(bytes: number, nowMs: number): Flight {
+    const flight = { bytes, kind: this.#kindOf(bytes), startMs: nowMs, isEarly: this.count > 0 };
+    this.#flights.add(flight);
+    this.#bytes += bytes;
+    if (flight.kind === 'small' && this.count >= CROWD.requests) this.#crowdedUntilMs = nowMs + CROWD.lastsMs;
+    return flight;
+  }
+
+  end(flight: Flight, result: 'confirmed' | 'failed' | CopyAnswer, nowMs: number): void {
+    this.#flights.delete(flight);
+    this.#bytes -= flight.bytes;
+    if (result === 'confirmed') this.#takeConfirmed(flight, nowMs);
+    else if (result === 'failed') this.#width = 1;
+    else if (result === 'gap' && flight.isEarly) this.#takeOvertaking(flight, nowMs);
+    if (this.count === 0) this.#refused = undefined;
+  }
+
+  #takeConfirmed({ bytes, startMs }: Flight, nowMs: number): void {
+    this.overtaking.takeConfirmed(bytes);
+    const elapsedMs = nowMs - startMs;
+    if (elapsedMs > SLOW_MS) {
+      this.#width = Math.max(1, this.#width / 2);
+      this.#crowdedUntilMs = nowMs + CROWD.lastsMs;
+    } else if (elapsedMs <= QUICK_MS && this.size.bytes > 0) {
+      // Only bytes that were in flight together show what the link can carry.
+      const provenWidth = (2 * (this.#bytes + bytes)) / this.size.bytes;
+      this.#width = Math.max(this.#width, Math.min(provenWidth, this.#width + 1));
+    }
+  }
+
+  #takeOvertaking({ kind, bytes }: Flight, nowMs: number): void {
+    this.#refused ??= { kind, bytes: 0 };
+    this.#refused.bytes += bytes;
+    this.overtaking.takeRefused(this.#refused.kind, this.#refused.bytes, nowMs);
+    this.#width = 1;
+  }
+
+  #kindOf(bytes: number): RequestKind {
+    return bytes >= this.size.bytes * LARGE_PART ? 'large' : 'small';
+  }
+}
