@@ -1,9 +1,10 @@
 /**
  * The random courses of `replicateCluster` with fixed seeds, and the proof that their judge finds faults. The judge excuses no known fault.
- * These need several rare events, and the manual names each. A change of the code can give a seed another course.
+ * These need several rare events, and the manual names each. A seed soon gets another course, so the list names none.
  *
- * - 1601896: a topic hangs during a first join, so its deleted history draws a report `trimmed`.
- * - 1701207: a failover undoes a deletion that came too early, and the process ends too. `untilCopied` then resolves for the lost batch.
+ * - A topic hangs during a first join, so its deleted history draws a report `trimmed`.
+ * - A failover undoes a skip or a deletion that came too early, and the process ends too. `untilCopied` then resolves for that batch.
+ * - A write of the state hides the failover that undoes a join at `latest`, and the process ends too. The peer gets the excluded history.
  */
 import { describe, expect, it } from 'vitest';
 import { type ClusterStore, replicateCluster } from '../../src/replication/index.js';

@@ -187,6 +187,36 @@ describe("a peer with startAt: 'latest'", () => {
     },
   );
 
+  it.each(['first', 'second'])(
+    'does not get the history if a write of the state hides the failover that undoes its %s join',
+    async (join) => {
+      const { start, peer, produce, run, pass, east: store, sent } = operatorStage();
+      const east = start({ north: peer('north') });
+      if (join === 'second') {
+        await run(east.addPeer('west', peer('west')));
+        await run(east.untilCopied(produce('a', 'copied')));
+        await pass(10 * SECOND);
+        await run(east.removePeer('west'));
+        sent.length = 0;
+      }
+      for (const name of ['a', 'quiet']) produce(name, 'old');
+      await pass(SECOND);
+      const replica = store.snapshot();
+      await run(east.addPeer('west', peer('west', LATEST)));
+      await pass(2 * MINUTE);
+      store.before = (call) => call === 'saveState' && store.restore(replica);
+      await run(east.pause('north'));
+      store.before = undefined;
+      await run(east.untilCopied(produce('a', 'new'), { peer: 'west' }));
+      await pass(10 * SECOND);
+      east.crash();
+      produce('quiet', 'later');
+      start({ west: peer('west', LATEST) });
+      await pass(10 * SECOND);
+      expect(sent).toEqual(['new', 'later']);
+    },
+  );
+
   it('draws no report of deleted history when a failover of the source has undone the join', async () => {
     const { start, peer, produce, run, pass, east: store, sent, codes } = operatorStage();
     store.trim(produce('a', 'old').topic.name);

@@ -26,10 +26,10 @@ export class GivenPeer<Data> {
     private readonly senders: Senders<Data>,
     private readonly name: string,
     private peer: Peer<Data>,
-    onReady: () => void,
+    onReadiness: () => void,
   ) {
     this.#waitsSinceMs = context.clock.nowMs;
-    this.joining = new Joining(context, record, senders, name, onReady);
+    this.joining = new Joining(context, record, senders, name, onReadiness);
   }
 
   get isSending(): boolean {
@@ -76,6 +76,9 @@ export class GivenPeer<Data> {
     // A loop whose progress a failover has removed reads the excluded history. A later read of the record shows that failover.
     const confirmStarts = async (): Promise<void> => {
       await this.record.refresh();
+      checkOpen();
+    };
+    const checkOpen = (): void => {
       if (this.#sending?.sender !== sender) throw new IsthmusError('invalidOperation', 'the link has been closed');
     };
     const guardedSend: Peer<Data>['send'] = async (request) => {
@@ -86,8 +89,11 @@ export class GivenPeer<Data> {
       send: this.joining.excludesBatches ? guardedSend : (request) => peer.send(request),
       maxBytesPerSecond: peer.maxBytesPerSecond,
       waitsSinceMs: this.#waitsSinceMs,
-      confirmStart: async (topic) => {
-        if (this.joining.guardsStart(topic)) await confirmStarts();
+      confirmStart: async (topic, hasProgress) => {
+        if (!this.joining.guardsStart(topic)) return;
+        if (!hasProgress) await confirmStarts();
+        await this.joining.checkStart(topic);
+        checkOpen();
       },
     });
     return { sender, isPaused: false, pausedTopics: new Set() };

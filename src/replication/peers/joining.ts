@@ -32,7 +32,7 @@ export class Joining<Data> {
     private readonly record: StateRecord<Data>,
     senders: Senders<Data>,
     private readonly name: string,
-    private readonly onReady: () => void,
+    private readonly onReadiness: () => void,
   ) {
     this.#rounds = new TopicRounds(context, senders, name, () => this.#isCancelled);
   }
@@ -73,7 +73,7 @@ export class Joining<Data> {
     this.#join = memberOf(stored, this.name)?.join;
     if (this.#join !== undefined) return this.#finish(this.#join);
     this.#openTopics = [];
-    this.onReady();
+    this.onReadiness();
   }
 
   cancel(): void {
@@ -86,6 +86,18 @@ export class Joining<Data> {
     this.#isJoinUndone ||= isUndone;
     this.#lacksStarts ||= isUndone && this.excludesBatches;
     this.#doubtStarts();
+  }
+
+  /** A write of the record that overlaps a failover hides that failover. Only the topic then shows that its start is lost. */
+  async checkStart(topic: string): Promise<void> {
+    const starts = this.#starts;
+    if (!(starts instanceof StartingPoints) || this.openTopics.includes(topic) || !(await starts.isLost(topic))) return;
+    // Another process can have removed the peer, and stored the start of a new join.
+    await this.record.refresh();
+    if (this.#isCancelled) return;
+    this.takeRollback(undefined);
+    this.onReadiness();
+    await this.record.update((state) => this.withMissingStarts(state));
   }
 
   /** The record must not call the join complete while starts are missing. After a crash, the peer would get the excluded history. */
@@ -111,7 +123,7 @@ export class Joining<Data> {
         this.#lacksStarts = false;
         await this.#storeRest();
       }
-      this.onReady();
+      this.onReadiness();
     });
   }
 
@@ -140,7 +152,7 @@ export class Joining<Data> {
       else if (history !== undefined && history.fixedTopics.length > 0) this.#starts = history;
       // A failover can have lost earlier starts, although this write of the record has succeeded.
       this.#doubtStarts();
-      this.onReady();
+      this.onReadiness();
     }
     if (!isLatest) return;
     // Until each replica has the starts, a later process must learn them, so that it can store them again.

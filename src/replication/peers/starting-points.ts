@@ -51,6 +51,15 @@ export class StartingPoints<Data> {
     return this.#fixed.has(name);
   }
 
+  /** True if the topic has had a start in its present generation, and lacks it now. */
+  async isLost(name: string): Promise<boolean> {
+    const start = this.#fixed.get(name);
+    const topic = this.context.store.topic(name);
+    if (start === undefined || (await this.#lastJoinOf(topic)) === this.join.id) return false;
+    const { exists, generation } = await readFacts(topic);
+    return exists && generation === start.facts.generation;
+  }
+
   /** Stores the start of a topic again if the store has lost it. */
   async restore(name: string): Promise<void> {
     const start = this.#fixed.get(name);

@@ -23,7 +23,7 @@ export interface GuardedPeer<Data> extends Peer<Data> {
   /** The clock's time since which the peer has waited for this sender, for example because the store was down at the start. */
   readonly waitsSinceMs?: number;
   /** Rejects if a failover of the store may have removed the starting point of the peer in this topic. */
-  readonly confirmStart?: (topic: string) => Promise<void>;
+  readonly confirmStart?: (topic: string, hasProgress: boolean) => Promise<void>;
 }
 
 export class PeerSender<Data, Message extends MessageHashes> {

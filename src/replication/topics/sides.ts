@@ -27,6 +27,6 @@ export interface PeerSide<Data, Message> {
   readonly isRunning: boolean;
   /** How often it has begun to run: at first, and after each outage or pause. */
   readonly starts: number;
-  readonly confirmStart: ((topic: string) => Promise<void>) | undefined;
+  readonly confirmStart: ((topic: string, hasProgress: boolean) => Promise<void>) | undefined;
   isTopicPaused(name: string): boolean;
 }

@@ -58,7 +58,7 @@ export function sourceOf<Data, Message extends MessageHashes>(
     async loadProgress(segment) {
       const progress = await inSlot(() => readProgress(store.topic(name), progressOwner, segment));
       // A loop without its starting point would report the deleted part of the excluded history as a loss.
-      if (progress === undefined) await sender.confirmStart?.(name);
+      await sender.confirmStart?.(name, progress !== undefined);
       return progress;
     },
 
