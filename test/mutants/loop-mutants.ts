@@ -140,8 +140,8 @@ const ROWS: readonly Row[] = [
   [
     'a child inherits only from its parent',
     'loop/progress.ts',
-    ', ...outside(inherited, rangesOf(evidence))',
-    '',
+    ', ...inherited];',
+    '];',
     RESTORES,
     'a grandparent',
   ],

@@ -141,7 +141,8 @@ export class WideStage {
     }
     const now = () => this.time.nowMs;
     const receive = createReceiver(this.west, { cluster: 'west', now });
-    const send: typeof receive = async (request) => this.#carry(await receive({ ...request, header: this.#carry(request.header) }));
+    const send: typeof receive = async (request) =>
+      this.#carry(await receive({ ...request, header: this.#carry(request.header) }));
     const replication = replicateCluster(this.east, { west: { send } }, { ...options, cluster: 'east', now });
     this.#wake = (segmentId) => replication.wake(TOPIC, segmentId);
   }

@@ -55,6 +55,11 @@ export class ConsumerProgress {
     return progress;
   }
 
+  /** Changes whenever this progress goes back. */
+  get rewindCount(): number {
+    return this.rewinds;
+  }
+
   next(segmentId: number): number {
     return this.places.get(segmentId)?.next ?? 0;
   }

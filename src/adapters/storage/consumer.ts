@@ -63,10 +63,21 @@ export async function subscribe(
   return new TopicConsumer(topic, subscription.key, progress, codecs, { ...options, maxEntries, maxBytes });
 }
 
+/** The segments that had entries at the last look at all segments, and that have not had their turn since. */
+interface Round {
+  readonly state: TopicState;
+  readonly rewindCount: number;
+  /** The next one last. */
+  readonly segmentIds: number[];
+}
+
+type Chosen = readonly [segmentId: number, SegmentRecord];
+
 class TopicConsumer implements Consumer {
   private readonly calls = new Sequence();
   /** The segment of the last delivery. Segments take turns, so that a busy one does not hold up the others. */
   private lastId = -1;
+  private round: Round | undefined;
   private readonly switched: SwitchedMessages;
 
   constructor(
@@ -121,8 +132,11 @@ class TopicConsumer implements Consumer {
     this.switched.follow(values, this.progress.generation, (segmentId, next) => this.progress.skipTo(segmentId, next));
   }
 
-  private async nextSegment(signal: AbortSignal): Promise<readonly [number, SegmentRecord]> {
+  private async nextSegment(signal: AbortSignal): Promise<Chosen> {
     const { topic, progress } = this;
+    signal.throwIfAborted();
+    const inRound = await this.nextInRound();
+    if (inRound !== undefined) return inRound;
     for (;;) {
       const state = topic.known ?? (await topic.state());
       const pick = (values: Values) => {
@@ -139,17 +153,34 @@ class TopicConsumer implements Consumer {
     }
   }
 
+  /** Reads only the record of the next segment. Returns undefined if that does not suffice. */
+  private async nextInRound(): Promise<Chosen | undefined> {
+    const { topic, progress, round } = this;
+    const segmentId = round?.segmentIds.pop();
+    if (round === undefined || segmentId === undefined) return undefined;
+    const values = await topic.records.read([topic.keys.topic, this.switched.key, topic.keys.segment(segmentId)]);
+    if (values.text(topic.keys.topic) !== round.state.text || progress.rewindCount !== round.rewindCount)
+      return undefined;
+    this.followSwitch(values);
+    const segment = values.get(topic.keys.segment(segmentId));
+    return segment === undefined || progress.isAtEnd(segmentId, segment) ? undefined : [segmentId, segment];
+  }
+
   /** Returns a segment that has changed since it was delivered to its end, and whose ancestors are all delivered to their end. */
-  private choose({ layout }: TopicState, values: Values): readonly [number, SegmentRecord] | undefined {
+  private choose(state: TopicState, values: Values): Chosen | undefined {
     const finished = new Set<number>();
-    const ready: (readonly [number, SegmentRecord])[] = [];
-    for (const { segmentId, parentIds } of parentsFirst(layout)) {
+    const ready: Chosen[] = [];
+    for (const { segmentId, parentIds } of parentsFirst(state.layout)) {
       const segment = values.get(this.topic.keys.segment(segmentId));
       if (segment === undefined || !parentIds.every((parentId) => finished.has(parentId))) continue;
       if (!this.progress.isAtEnd(segmentId, segment)) ready.push([segmentId, segment]);
       else if (segment.sealed) finished.add(segmentId);
     }
-    return ready.find(([segmentId]) => segmentId > this.lastId) ?? ready[0];
+    const later = ready.filter(([segmentId]) => segmentId > this.lastId);
+    const [first, ...others] = later.length > 0 ? later : ready;
+    const segmentIds = others.map(([segmentId]) => segmentId).reverse();
+    this.round = { state, rewindCount: this.progress.rewindCount, segmentIds };
+    return first;
   }
 
   /** Decodes entries and moves past them. Stops before an unreadable entry, and throws if no message comes before it. */

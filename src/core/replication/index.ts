@@ -1,4 +1,6 @@
 /** Replicates one source segment to one remote topic, in order and without loss, with limited memory and rates. */
+
+export { Fifo } from '../../modules/fifo.js';
 export * from './continuity/decision.js';
 export * from './continuity/facts.js';
 export * from './continuity/forgotten-sources.js';
@@ -37,7 +39,6 @@ export * from './cursor/reset.js';
 export * from './cursor/restores.js';
 export * from './cursor/sharing.js';
 export * from './lanes/failures.js';
-export { Fifo } from './lanes/fifo.js';
 export { type Plan, type PlanInput, type PlannedSend, planSends, slowPathCost } from './planning/plan-sends.js';
 export type { PreparedPlans } from './planning/prepared-plans.js';
 export * from './rate-limit.js';

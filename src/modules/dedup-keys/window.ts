@@ -12,7 +12,16 @@ import {
   type SourcePosition,
 } from '../entry/index.js';
 import { checkInteger, checkList, checkVersion, IsthmusError, isRecord, show } from '../errors.js';
-import { checkRange, equalRanges, FULL_RANGE, type HashRange, overlapSearch, overlaps, parseRange, RING_END } from '../ring/index.js';
+import {
+  checkRange,
+  equalRanges,
+  FULL_RANGE,
+  type HashRange,
+  overlapSearch,
+  overlaps,
+  parseRange,
+  RING_END,
+} from '../ring/index.js';
 import {
   copyFloor,
   type DedupFloor,
@@ -243,22 +252,31 @@ export class DedupWindow {
 
   private static childOf(parents: readonly ParentWindow[]): DedupWindow {
     const child = new DedupWindow();
-    const producers = new Set(parents.flatMap(({ window }) => [...window.states.keys()]));
+    const numbered = parents.map(({ window, range }, index) => ({ window, range, index }));
+    const parentsIn = overlapSearch(numbered);
     // Parents overlap if they are partitions of a classic topic. Their ranges do not say which keys they have.
-    const parentsIn = overlapSearch(parents);
-    const keyed = parents.filter(({ range }) => parentsIn(range).length === 1);
-    for (const producer of producers) {
-      const states = parents.flatMap(({ window }) => window.states.get(producer) ?? []);
+    const keyed = new Set(numbered.filter(({ range }) => parentsIn(range).length === 1));
+    const byProducer = new Map<string, typeof numbered>();
+    for (const parent of numbered) {
+      for (const producer of parent.window.states.keys()) {
+        const holders = byProducer.get(producer) ?? [];
+        byProducer.set(producer, holders);
+        holders.push(parent);
+      }
+    }
+    for (const [producer, holders] of byProducer) {
+      const states = holders.flatMap(({ window }) => window.states.get(producer) ?? []);
       const known = states.filter(({ watermark }) => watermark !== undefined);
       const sourceRange = commonRange(known.length > 0 ? known : states);
       const source = sourceRange ?? FULL_RANGE;
-      const touched = parents.filter(
-        ({ window, range }) => window.watermark(producer) !== undefined || overlaps(source, range),
-      );
+      const withWatermark = holders.filter(({ window }) => window.watermark(producer) !== undefined);
+      const touched = [...new Set([...withWatermark, ...parentsIn(source)])].sort((a, b) => a.index - b.index);
       const positions = touched.map(({ window }) => window.handedOn(producer));
       const watermark = lowestPosition(positions);
       const checksum = touched[positions.indexOf(watermark)]?.window.checksum(producer);
-      const all = keyed.flatMap(({ window, range }) => window.floorsHandedOn(producer, range));
+      const all = holders
+        .filter((parent) => keyed.has(parent))
+        .flatMap(({ window, range }) => window.floorsHandedOn(producer, range));
       const floors = floorsAfter(distinctFloors(all), watermark);
       if ((watermark ?? floors) !== undefined) child.states.set(producer, { watermark, floors, sourceRange, checksum });
     }

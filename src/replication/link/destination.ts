@@ -63,9 +63,13 @@ export class LinkDestination<Data> implements ReplicationDestination<Data> {
 
   async describe({ cluster: _, ...request }: DescribeRequest): Promise<readonly DescribedSegment[]> {
     const ask = (job: DescribeJob) => this.#submit<Described>((onDone) => new SmallWork(this.#flow, job, onDone));
-    const brief = this.events.isBrief?.() ? await ask({ ...describeJob(this.topic, request), isBrief: true }) : undefined;
+    const brief = this.events.isBrief?.()
+      ? await ask({ ...describeJob(this.topic, request), isBrief: true })
+      : undefined;
     const needsCreation = brief === undefined || brief.type === 'missing';
-    const answer = this.#successIn(needsCreation ? await ask(describeJob(this.topic, request, this.events.creation?.())) : brief);
+    const answer = this.#successIn(
+      needsCreation ? await ask(describeJob(this.topic, request, this.events.creation?.())) : brief,
+    );
     this.events.onDescribed?.(answer);
     return answer.segments;
   }

@@ -18,6 +18,8 @@ import { type SourcePair, sourceOf } from './topic-source.js';
 
 /** A new loop costs some calls and a round trip, and a topic that has just had a batch is likely to get another. */
 const LINGER_MS = 3_000;
+/** A new loop starts each segment, so a topic with many segments keeps its loop for longer. */
+const LINGER_MS_PER_SEGMENT = 100;
 const VERIFY_EVERY_MS = 1_000;
 /** A loop cannot rest during a check. On a slow store, checks at a fixed rate would keep all loops open, and the store busy. */
 const DELAYS_PER_CHECK = 10;
@@ -209,7 +211,8 @@ export class OpenLoop<Data, Message extends MessageHashes> {
 
   #takeRead(segmentId: number, batches: readonly Pick<StoredBatch<Data>, 'position' | 'isCopy'>[]): void {
     const { pair } = this;
-    this.#lingersUntilMs = this.#run.nowMs + LINGER_MS;
+    const segments = pair.topic.layout?.segments.size ?? 1;
+    this.#lingersUntilMs = this.#run.nowMs + Math.max(LINGER_MS, segments * LINGER_MS_PER_SEGMENT);
     const [first] = batches;
     this.#firstRead ??= first && { segmentId, position: first.position };
     const own = batches.findLast(({ isCopy }) => !isCopy);

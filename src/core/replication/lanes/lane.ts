@@ -6,12 +6,12 @@
 import type { SourcePosition } from '../../../modules/entry/index.js';
 import { comparePositions } from '../../../modules/entry/index.js';
 import { show } from '../../../modules/errors.js';
+import { Fifo } from '../../../modules/fifo.js';
 import type { HashRange } from '../../../modules/ring/index.js';
 import type { DuplicateCause } from '../counters.js';
 import type { LaneSend } from '../segment/entry-record.js';
 import type { LaneReport } from '../segment/segment-events.js';
 import type { Failure } from './failures.js';
-import { Fifo } from './fifo.js';
 
 /**
  * The states of a lane:

@@ -1,6 +1,6 @@
 /** The checkpoint of one lane. It passes the copies in the remote segment one by one, as the cursor passes their entries. */
 import { comparePositions, hasReached, type SourcePosition } from '../../../modules/entry/index.js';
-import { Fifo } from '../lanes/fifo.js';
+import { Fifo } from '../../../modules/fifo.js';
 import type { Candidate } from './checkpoints.js';
 
 export class LaneCheckpoint {

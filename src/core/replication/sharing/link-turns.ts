@@ -2,7 +2,7 @@
  * Decides which producer sends next on the link to one cluster. Sends wait here and not in the network, where everything else would
  * wait behind them. The producers take turns, and those of segments that are up to date come first.
  */
-import { Fifo } from '../lanes/fifo.js';
+import { Fifo } from '../../../modules/fifo.js';
 import { type Departure, FlightWindow } from './flight-window.js';
 
 const FIRST_WINDOW_BYTES = 1024 * 1024;

@@ -1,5 +1,6 @@
 /** The unconfirmed spans of one source for one segment: which to offer next, and what follows from an answer. */
 
+import { Fifo } from '../../fifo.js';
 import { earlier, later } from '../contract/span.js';
 import type { Target } from '../placing/targets.js';
 
@@ -55,7 +56,7 @@ export class Lane<Item, Whole extends Iterable<Item>> {
   /** The segment has all its records up to here. It never falls. */
   #confirmed: bigint;
   /** The parts that are not confirmed, in the order of their reads. */
-  readonly #parts: Part<Whole | readonly Item[]>[] = [];
+  readonly #parts = new Fifo<Part<Whole | readonly Item[]>>();
   /** How many of the first parts are sent since the last rewind: 0 to their number. */
   #sent = 0;
   /** The number of offers without an answer. While it is not 0, the lane does not rewind. */
@@ -97,7 +98,7 @@ export class Lane<Item, Whole extends Iterable<Item>> {
 
   /** The first read of which the segment has not confirmed its part. */
   get oldest(): Read | undefined {
-    return this.#parts[0]?.read;
+    return this.#parts.first?.read;
   }
 
   /** False if the lane has only empty spans. */
@@ -111,7 +112,7 @@ export class Lane<Item, Whole extends Iterable<Item>> {
 
   /** Lets each part that the lane has now count as its whole read. */
   countWholeReads(): void {
-    for (const [i, part] of this.#parts.entries()) this.#parts[i] = { ...part, bytes: part.read.bytes };
+    for (const part of this.#parts.takeAll()) this.#parts.push({ ...part, bytes: part.read.bytes });
   }
 
   /** Takes the next span that may be sent now. Reads that are not divided stay verbatim, unless offers overtake each other. */
@@ -122,19 +123,19 @@ export class Lane<Item, Whole extends Iterable<Item>> {
       this.#sent = 0;
     }
     const start = this.#sent;
-    const first = parts[start];
+    const first = parts.at(start);
     if (first === undefined || this.#state !== 'sending') return undefined;
     if (this.#inFlight + 1 > (this.#failures > 0 ? 1 : this.#depth)) return undefined;
     let end = start + 1;
     const isOvertaking = this.#sinceGap < this.#joinFor;
     // A failed offer is repeated at the size of one read, because the store may have found it too large.
     if ((isOvertaking || isDivided) && this.#failures === 0) {
-      for (let { bytes } = first; end < parts.length; end++) {
-        bytes += parts[end]?.bytes ?? 0;
+      for (let { bytes } = first; end < parts.size; end++) {
+        bytes += parts.at(end)?.bytes ?? 0;
         if (bytes > maxJoinedBytes) break;
       }
       // An offer that is not full waits for more reads, or for answers.
-      if (end === parts.length && this.#inFlight >= (isOvertaking ? 1 : SMALL_OFFERS)) return undefined;
+      if (end === parts.size && this.#inFlight >= (isOvertaking ? 1 : SMALL_OFFERS)) return undefined;
     }
     const joined: Item[] = [];
     let bytes = 0;
@@ -148,8 +149,8 @@ export class Lane<Item, Whole extends Iterable<Item>> {
     this.#inFlight++;
     return {
       // The reads between two parts had no record for this segment, so the span includes them.
-      after: earlier(parts[start - 1]?.read.upTo ?? this.#confirmed, first.read.after),
-      upTo: (parts[end - 1] ?? first).read.upTo,
+      after: earlier(parts.at(start - 1)?.read.upTo ?? this.#confirmed, first.read.after),
+      upTo: (parts.at(end - 1) ?? first).read.upTo,
       records: end === start + 1 ? first.records : joined,
       bytes,
       readBytes,

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { Fifo } from '../../../src/core/replication/lanes/fifo.js';
+import { Fifo } from '../../src/modules/fifo.js';
 
 describe('the queue `Fifo`', () => {
   it('for any sequence of calls, a queue returns the same items as an array', () => {

@@ -17,6 +17,17 @@ export class Fifo<T> {
     return index < length ? this.leaving[length - 1 - index] : this.arrived[index - length];
   }
 
+  /** The items from the index `start` up to the one before `end`. */
+  slice(start: number, end: number): T[] {
+    const items: T[] = [];
+    for (let index = start; index < Math.min(end, this.size); index++) items.push(this.at(index) as T);
+    return items;
+  }
+
+  some(matches: (item: T) => boolean): boolean {
+    return this.leaving.some(matches) || this.arrived.some(matches);
+  }
+
   push(item: T): void {
     this.arrived.push(item);
   }
