@@ -137,14 +137,7 @@ const ROWS: readonly Row[] = [
     RESTORES,
     'before the first copy of a child',
   ],
-  [
-    'a child inherits only from its parent',
-    'loop/progress.ts',
-    ', ...inherited];',
-    '];',
-    RESTORES,
-    'a grandparent',
-  ],
+  ['a child inherits only from its parent', 'loop/progress.ts', ', ...inherited];', '];', RESTORES, 'a grandparent'],
   [
     'a dropped queue goes on',
     'loop/segment-sender.ts',

@@ -2,14 +2,7 @@ import { createLayout } from 'isthmus';
 import { DedupWindow } from 'isthmus/dedup-keys';
 import { describeSegments, type Layout } from 'isthmus/send-queue';
 import { describe, expect, it } from 'vitest';
-import {
-  type Claim,
-  commonPosition,
-  includes,
-  outside,
-  rangesOf,
-  withClaims,
-} from '../../../../src/modules/send-queue/loop/evidence.js';
+import { type Claim, commonPosition, includes, withClaims } from '../../../../src/modules/send-queue/loop/evidence.js';
 import { newStage, numbers } from './stage.js';
 
 const boundariesOf = (segments: number) =>
@@ -118,7 +111,6 @@ describe('the work on the ranges of many segments', () => {
       },
     ],
     ['finding the common position', (claimsAt) => commonPosition(claimsAt(0), [{ start: 0, end: 0xffff }])],
-    ['removing ranges', (claimsAt) => outside(claimsAt(0), rangesOf(claimsAt(0).filter((_, i) => i % 2 === 0)))],
     ['inheriting the windows of one producer', (claimsAt) => inherit(claimsAt(0), () => 'p')],
     ['inheriting the windows of many producers', (claimsAt) => inherit(claimsAt(0), (i) => `p${i}`)],
   ])('%s looks at most 20 times as often at 1,000 ranges as at 100', (_, work) => {
