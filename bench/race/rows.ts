@@ -23,9 +23,9 @@ export interface Row {
 }
 
 const SINGLE_100_B: Load = { topics: 1, units: 200_000, messagesInUnit: 1, messageBytes: 100, destinationSegments: 1 };
-const SINGLE_1_KB: Load = { ...SINGLE_100_B, units: 50_000, messageBytes: 1_000 };
-const BATCH_10_KB: Load = { ...SINGLE_100_B, units: 10_000, messagesInUnit: 100 };
-const BATCH_100_KB: Load = { ...BATCH_10_KB, units: 1_000, messageBytes: 1_000 };
+const SINGLE_1_KB: Load = { ...SINGLE_100_B, units: 100_000, messageBytes: 1_000 };
+const BATCH_10_KB: Load = { ...SINGLE_100_B, units: 15_000, messagesInUnit: 100 };
+const BATCH_100_KB: Load = { ...BATCH_10_KB, units: 1_500, messageBytes: 1_000 };
 
 /** Small units call each function often, so that the compiler of Node optimises it. */
 export const SMALL_UNITS: Load = { ...SINGLE_100_B, units: 20_000 };

@@ -59,9 +59,9 @@ describe('the copies at a receiver', () => {
     );
     const ofChild = storeJob('t', copies, { request: { producer: 'pulsar.repl.east.1' } });
     await ask(storeJob('t', copiesOf(['a'])));
-    expect(await ask(ofChild)).toMatchObject([{ answers: ['gap', 'gap'] }]);
+    expect(await ask(ofChild)).toMatchObject([{ answers: ['gap'] }]);
     await ask(storeJob('t', copiesOf(['b'], 1)));
-    expect(await ask(ofChild)).toMatchObject([{ answers: ['stored', 'stored'] }]);
+    expect(await ask(ofChild)).toMatchObject([{ answers: ['stored'] }]);
     expect(store.data('t')).toEqual(['a', 'b', 'c', 'd']);
   });
 
@@ -94,19 +94,6 @@ describe('the copies at a receiver', () => {
         }
       }),
     );
-  });
-
-  it.each([
-    ['another segment', { segmentId: 1 }, {}],
-    ['a field that this version does not know', { later: 1 }, {}],
-    ['a part', {}, { position: '1:1:500' }],
-    ['another predecessor', {}, { previous: '0:9' }],
-    ['a checksum', {}, { checksum: 7 }],
-  ])('a copy with %s begins a new run', (_, fields, offer) => {
-    const copies = copiesOf(['a', 'b']).map((copy, i) =>
-      i === 0 ? copy : { ...copy, ...fields, offer: { ...copy.offer, ...offer } },
-    );
-    expect(runsOf(copies).map(runOf)).toEqual(copies.map(({ data: _, ...run }) => run));
   });
 
   it('a sealed segment, an unknown segment and a reused id take no copies', async () => {

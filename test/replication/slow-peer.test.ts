@@ -92,7 +92,8 @@ describe('a failover to a store that cannot keep up', () => {
   it('heals first, with no request sent twice, and passes the copies afterwards', async () => {
     const { east, west, pass, missing } = await failOver();
     const bytesBefore = east.to('west').batchBytes;
-    await pass(60_000);
+    // The 120 copies and their comparisons alone take the store 30 s.
+    await pass(100_000);
     expect(missing()).toBe(0);
     expect(east.to('west').batchBytes - bytesBefore).toBe(topics.length);
 

@@ -31,6 +31,7 @@ interface Places {
 interface Flight<Data> extends SizedRequest {
   readonly slices: readonly Slice<Data>[];
   readonly isRetry: boolean;
+  readonly isSpare: boolean;
   readonly sinceMs: number;
   /** Infinite once the request has been found late. */
   patienceMs: number;
@@ -86,7 +87,8 @@ export class Lane<Data> {
     const limit = this.#limit.bytes;
     const { quickBytes } = this.#limit;
     const bytesBefore = sum(flights, 'bytes');
-    const isCrowded = freePlaces <= Number(hasSparePlace) || bytesBefore >= maxLarge * quickBytes;
+    const isCrowded = freePlaces <= Number(hasSparePlace) || bytesBefore + limit > maxLarge * quickBytes;
+    if (isCrowded && flights.some(({ isSpare }) => isSpare)) return false;
     // The search for one bad job must leave room for the other topics.
     const mayRetry = flights.filter(({ isRetry }) => isRetry).length < Math.max(1, maxLarge - 1);
     const retry = mayRetry ? this.#retries.shift()?.filter(({ work }) => !work.isDone) : undefined;
@@ -106,6 +108,7 @@ export class Lane<Data> {
       bytes: sum(slices, 'bytes'),
       isFull: isFull && limit <= this.rate.bytesPerTick,
       isRetry: retry !== undefined,
+      isSpare: isCrowded,
       sinceMs: this.options.clock.nowMs,
       patienceMs: Math.max(PATIENCE_MS * 2 ** hangs, Math.min(HANG_MS, 3 * this.#lastElapsedMs)),
     };

@@ -6,6 +6,7 @@ const LEAST_BYTES = 2 * 1024;
 /** A request may take this much longer than the quickest request. */
 const MAX_DELAY_MS = 2 * TICK_MS;
 const CAREFUL_GROWTH = 1.125;
+const LARGE_PART = 3 / 4;
 
 export interface SizedRequest {
   readonly bytes: number;
@@ -43,6 +44,8 @@ export class RequestLimit {
     // If even the smallest requests are slow, the way to the peer has become longer.
     this.#baseMs = isFull && limit <= LEAST_BYTES ? elapsedMs : Math.min(this.#baseMs, elapsedMs);
     const delayMs = elapsedMs - this.#baseMs;
+    // A small request can pass the others, so its speed says nothing about theirs.
+    const isLarge = isFull || bytes >= limit * LARGE_PART;
     if (delayMs > MAX_DELAY_MS) {
       // A small request is slow for another reason than its size.
       if (!isFull && bytes < FIRST_BYTES) return;
@@ -52,7 +55,7 @@ export class RequestLimit {
         (Math.min(bytesBefore + bytes, quickBytes) * MAX_DELAY_MS) / delayMs,
       );
       this.#quickBytes = Math.min(this.#quickBytes, fitting);
-    } else if ((isFull && limit >= quickBytes) || bytesBefore + bytes >= quickBytes) {
+    } else if (isLarge && (limit >= quickBytes || bytesBefore + bytes >= quickBytes)) {
       this.#quickBytes = Math.max(this.#quickBytes, quickBytes * growthAt(elapsedMs, delayMs));
     }
     if (isFull && delayMs <= MAX_DELAY_MS) {

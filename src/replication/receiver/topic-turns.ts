@@ -10,9 +10,9 @@ const MAX_RUNNING = 8;
 const SLOW_MS = 1_000;
 /** With so many slow topics, the whole store is slow, and more calls would not help. */
 const MAX_SLOW = 24;
-/** The topics that were slow last time leave the other places to those that were not. */
+/** The topics that have been slow in the last minutes leave the other places to those that have not. */
 const MAX_SLOW_AGAIN = 8;
-const MAX_REMEMBERED = 10_000;
+const REMEMBER_MS = 300_000;
 /** After this time, the topic gets another try. Transactions keep that safe, even if the old work goes on. */
 const ABANDON_MS = 60_000;
 
@@ -34,7 +34,8 @@ export class TopicTurns {
   readonly #ready = new Set<string>();
   readonly #running = new Map<string, Turn>();
   readonly #slow = new Map<string, Turn>();
-  readonly #wereSlow = new Set<string>();
+  /** The last slow turn of each topic, the oldest first. */
+  readonly #wereSlow = new Map<string, Turn>();
 
   constructor(private readonly now: () => number) {}
 
@@ -66,10 +67,15 @@ export class TopicTurns {
       if (ageOf(turn) < SLOW_MS) continue;
       this.#running.delete(topic);
       this.#slow.set(topic, turn);
-      if (this.#wereSlow.size < MAX_REMEMBERED) this.#wereSlow.add(topic);
+      this.#wereSlow.delete(topic);
+      this.#wereSlow.set(topic, turn);
       this.#failTasks(topic, SLOW_TOPIC);
     }
     for (const [topic, turn] of this.#slow) if (ageOf(turn) >= ABANDON_MS) this.#slow.delete(topic);
+    for (const [topic, turn] of this.#wereSlow) {
+      if (ageOf(turn) < REMEMBER_MS) break;
+      this.#wereSlow.delete(topic);
+    }
     if (this.#slow.size >= MAX_SLOW_AGAIN) {
       for (const topic of this.#ready) if (this.#hasNoPlace(topic)) this.#failTasks(topic, SLOW_STORE);
     }
@@ -101,7 +107,6 @@ export class TopicTurns {
     if (this.#slow.get(topic) === turn) this.#slow.delete(topic);
     if (this.#running.get(topic) !== turn) return;
     this.#running.delete(topic);
-    this.#wereSlow.delete(topic);
     if (this.#tasks.get(topic)?.length === 0) this.#tasks.delete(topic);
     else this.#ready.add(topic);
     this.#startNext();

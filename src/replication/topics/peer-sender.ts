@@ -1,6 +1,6 @@
 /** Sends all topics to one peer. */
 import type { MessageHashes } from '../../modules/send-queue/index.js';
-import { type LoopParts, MemoryPool, Overtaking, REQUESTS_IN_FLIGHT } from '../../modules/send-queue/internal.js';
+import { MemoryPool, Overtaking, REQUESTS_IN_FLIGHT } from '../../modules/send-queue/internal.js';
 import { Link } from '../link/index.js';
 import type { Peer } from '../options.js';
 import { Backlogs } from './backlogs.js';
@@ -8,6 +8,7 @@ import type { Catalog } from './catalog.js';
 import { Checker } from './checker.js';
 import type { Context } from './context.js';
 import { Pair } from './pair.js';
+import type { PeerSide } from './sides.js';
 import { type SenderStatus, Tally } from './tally.js';
 import { TimedBudget } from './timed-budget.js';
 import type { Topic } from './topic.js';
@@ -36,7 +37,7 @@ export class PeerSender<Data, Message extends MessageHashes> {
   readonly checker: Checker<Data, Message>;
   readonly backlogs: Backlogs<Data, Message>;
   /** What its loops share. */
-  readonly loopParts: Pick<LoopParts<Data, Message>, 'settings' | 'budget' | 'memory' | 'overtaking' | 'counts'>;
+  readonly loopParts: PeerSide<Data, Message>['loopParts'];
   readonly #budget: TimedBudget | undefined;
   readonly #pausedTopics = new Set<string>();
   #starts = 0;
@@ -79,6 +80,7 @@ export class PeerSender<Data, Message extends MessageHashes> {
         (REQUESTS_IN_FLIGHT + 1) * settings.maxRequestBytes,
       ),
       overtaking: new Overtaking(),
+      readHabit: { keepsMaxBytes: undefined },
       counts: { verbatim: { copies: 0, bytes: 0 }, part: { copies: 0, bytes: 0 } },
     };
   }

@@ -27,7 +27,7 @@ export interface PeerSide<Data, Message> {
   readonly context: Context<Data, Message>;
   readonly name: string;
   readonly link: Link<Data>;
-  readonly loopParts: Pick<LoopParts<Data, Message>, 'settings' | 'budget' | 'memory' | 'overtaking' | 'counts'>;
+  readonly loopParts: Omit<LoopParts<Data, Message>, 'run' | 'source' | 'destination' | 'format' | 'owner'>;
   /** The lag of the topics that it has found at its start counts from this time. */
   readonly waitsSinceMs: number;
   readonly isRunning: boolean;

@@ -1,4 +1,5 @@
 /** The requests of one segment that are in flight. Further requests fill a long link, but must not queue up before a slow link or store. */
+import { TICK_MS } from '../../tasks/index.js';
 import type { CopyAnswer } from '../receiver/messages.js';
 import type { Overtaking, RequestKind } from './overtaking.js';
 
@@ -13,6 +14,8 @@ const CROWD = { requests: 16, allowed: 2, lastsMs: 30_000 };
 
 /** A request of this part of the largest size counts as large. */
 const LARGE_PART = 3 / 4;
+/** One large request, and a small one beside it. */
+const LEAST_WIDTH = 1.25;
 
 export interface Flight {
   readonly bytes: number;
@@ -27,7 +30,9 @@ export class Flights {
   readonly #flights = new Set<Flight>();
   #bytes = 0;
   /** The bytes that may be in flight, in units of the largest request. */
-  #width = 1;
+  #width = LEAST_WIDTH;
+  /** True if the last request was confirmed, and was not slow. Undefined before the first response. */
+  #isInTime: boolean | undefined;
   #crowdedUntilMs = 0;
   /** The requests from the first one that has overtaken another, until none is in flight. */
   #refused: { readonly kind: RequestKind; bytes: number } | undefined;
@@ -44,10 +49,13 @@ export class Flights {
 
   /** `heldBytes` counts all unconfirmed batches of the segment. */
   hasRoom(heldBytes: number, nowMs: number): boolean {
-    if (this.count === 0) return true;
+    const [oldest] = this.#flights;
+    if (oldest === undefined) return true;
+    if (this.#isInTime === false || nowMs - oldest.startMs > SLOW_MS) return false;
     const nextBytes = Math.min(this.size.bytes, heldBytes - this.#bytes);
     const kind = this.#kindOf(nextBytes);
     if (this.count >= this.maxRequests || !this.overtaking.allows(kind, nowMs)) return false;
+    if (kind === 'small' && this.#isInTime === undefined) return false;
     if (kind === 'small' && this.count >= CROWD.allowed && nowMs < this.#crowdedUntilMs) return false;
     return this.#bytes + nextBytes <= this.#width * this.size.bytes;
   }
@@ -64,29 +72,29 @@ export class Flights {
     this.#flights.delete(flight);
     this.#bytes -= flight.bytes;
     if (result === 'confirmed') this.#takeConfirmed(flight, nowMs);
-    else if (result === 'failed') this.#width = 1;
-    else if (result === 'gap' && flight.isEarly) this.#takeOvertaking(flight, nowMs);
+    else this.#isInTime = false;
+    if (result === 'failed') this.#width = LEAST_WIDTH;
+    if (result === 'gap' && flight.isEarly) this.#takeOvertaking(flight, nowMs);
     if (this.count === 0) this.#refused = undefined;
   }
 
   #takeConfirmed({ bytes, startMs }: Flight, nowMs: number): void {
     this.overtaking.takeConfirmed(bytes);
     const elapsedMs = nowMs - startMs;
-    if (elapsedMs > SLOW_MS) {
-      this.#width = Math.max(1, this.#width / 2);
-      this.#crowdedUntilMs = nowMs + CROWD.lastsMs;
-    } else if (elapsedMs <= QUICK_MS && this.size.bytes > 0) {
-      // Only bytes that were in flight together show what the link can carry.
-      const provenWidth = (2 * (this.#bytes + bytes)) / this.size.bytes;
-      this.#width = Math.max(this.#width, Math.min(provenWidth, this.#width + 1));
-    }
+    this.#isInTime = elapsedMs <= SLOW_MS;
+    if (!this.#isInTime) this.#width = Math.max(LEAST_WIDTH, this.#width / 2);
+    if (elapsedMs > QUICK_MS || this.size.bytes === 0) return;
+    // The link has carried this request in that time, so it carries a few times as much within a quick time.
+    const growth = elapsedMs <= TICK_MS ? 3 : 1;
+    const usedWidth = (this.#bytes + bytes) / this.size.bytes;
+    if (usedWidth + 1 >= this.#width) this.#width += (growth * bytes) / this.size.bytes;
   }
 
   #takeOvertaking({ kind, bytes }: Flight, nowMs: number): void {
     this.#refused ??= { kind, bytes: 0 };
     this.#refused.bytes += bytes;
     this.overtaking.takeRefused(this.#refused.kind, this.#refused.bytes, nowMs);
-    this.#width = 1;
+    this.#width = LEAST_WIDTH;
   }
 
   #kindOf(bytes: number): RequestKind {

@@ -4,7 +4,7 @@
  */
 import type { Memory, MemoryUser } from './memory.js';
 
-const SHARE_OF_FREE = 1 / 4;
+const SHARE_OF_FREE = 1 / 2;
 /** The line leaves this part to the readers without a backlog. */
 const RESERVE = 1 / 8;
 /** A reader without a backlog may always hold so much of the free memory. */

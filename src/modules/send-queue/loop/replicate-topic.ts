@@ -55,6 +55,7 @@ export function replicateTopic<Data, Message extends MessageHashes>(
     settings,
     memory: new EqualShares(settings),
     overtaking: new Overtaking(),
+    readHabit: { keepsMaxBytes: undefined },
     counts: { verbatim: { copies: 0, bytes: 0 }, part: { copies: 0, bytes: 0 } },
     owner: undefined,
   });

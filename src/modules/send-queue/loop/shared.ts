@@ -5,7 +5,7 @@ import type { SegmentResponse } from '../receiver/messages.js';
 import type { Memory } from './memory.js';
 import type { Overtaking } from './overtaking.js';
 import type { BatchFormat, RebatchBudget, ReplicationDestination, ReplicationSource, StoredBatch } from './ports.js';
-import type { ReadLimit } from './read-size.js';
+import type { ReadHabit, ReadLimit } from './read-size.js';
 import type { Run } from './run.js';
 import type { RunRequest } from './runs.js';
 import type { Settings } from './settings.js';
@@ -43,6 +43,7 @@ export interface LoopParts<Data, Message> {
   readonly settings: Settings;
   readonly memory: Memory;
   readonly overtaking: Overtaking;
+  readonly readHabit: ReadHabit;
   readonly counts: Readonly<Record<'verbatim' | 'part', { copies: number; bytes: number }>>;
   readonly owner: LoopOwner | undefined;
 }
