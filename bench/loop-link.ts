@@ -1,25 +1,28 @@
 /**
- * `replicateTopic` on a healthy link in virtual time: 100 Mbit/s, a round trip of 40 ms, and batches of 10 to 190 kB. On the shared
- * link, the requests in flight divide the bandwidth, as in gRPC, so a small request overtakes a large request.
+ * `replicateTopic` with its defaults on a healthy link in virtual time, with batches of 10 to 190 kB. On a `shared` link, the requests
+ * in flight divide the bandwidth, as in gRPC, so a small request overtakes a large request. A link with `jitter` sends one request after
+ * the other, and delays each by up to 10 ms more.
  */
 import { setImmediate as turn } from 'node:timers/promises';
 import { replicateTopic } from 'isthmus/send-queue';
 import { seededRandom, VirtualClock } from 'isthmus/testing';
 import { FORMAT, LoopDestination, LoopSource, type SizedBatch } from './loop-host.js';
 
-const BYTES_PER_MS = 12_500;
-const ONE_WAY_MS = 20;
-const END_MS = 60_000;
+const JITTER_MS = 10;
 const MEAN_BATCH_BYTES = 100_000;
 
+export const NEAR = { name: '100 Mbit/s and 40 ms', bytesPerMs: 12_500, oneWayMs: 20, endMs: 60_000 };
+export const FAR = { name: '1 Gbit/s and 100 ms', bytesPerMs: 125_000, oneWayMs: 50, endMs: 20_000 };
+
 export interface LinkCase {
+  readonly link: typeof NEAR;
   /** The rate of the producers, as a share of the link. Above 1, there is always a backlog. */
   readonly load: number;
-  readonly isOrdered: boolean;
-  readonly maxRequestsInFlight?: number;
+  readonly order: 'ordered' | 'shared' | 'jitter';
 }
 
 export interface LinkResult {
+  /** The bytes that have arrived, whether or not they were stored. */
   readonly sentBytes: number;
   readonly storedBytes: number;
   /** The bytes that the link could have carried. */
@@ -34,7 +37,8 @@ interface Transfer {
   readonly onArrival: () => void;
 }
 
-export async function runOnLink({ load, isOrdered, maxRequestsInFlight }: LinkCase): Promise<LinkResult> {
+export async function runOnLink({ link, load, order }: LinkCase): Promise<LinkResult> {
+  const { bytesPerMs, oneWayMs, endMs } = link;
   const clock = new VirtualClock(0);
   const wait = (ms: number): Promise<void> => new Promise((resolve) => clock.schedule(ms, resolve));
   const random = seededRandom(1);
@@ -48,16 +52,16 @@ export async function runOnLink({ load, isOrdered, maxRequestsInFlight }: LinkCa
 
   async function carry<Response>(bytes: number, handle: () => Promise<Response>): Promise<Response> {
     await new Promise<void>((onArrival) => transfers.push({ bytesLeft: bytes, onArrival }));
-    await wait(ONE_WAY_MS);
+    await wait(oneWayMs + (order === 'jitter' ? Math.round(random() * JITTER_MS) : 0));
     const response = await handle();
-    await wait(ONE_WAY_MS);
+    await wait(oneWayMs);
     return response;
   }
 
   function transferForOneMs(): void {
-    let bytesLeft = BYTES_PER_MS;
+    let bytesLeft = bytesPerMs;
     while (bytesLeft >= 1 && transfers.length > 0) {
-      const active = isOrdered ? transfers.slice(0, 1) : transfers;
+      const active = order === 'shared' ? transfers : transfers.slice(0, 1);
       const each = Math.min(bytesLeft / active.length, ...active.map((transfer) => transfer.bytesLeft));
       for (const transfer of active) transfer.bytesLeft -= each;
       bytesLeft -= each * active.length;
@@ -73,9 +77,11 @@ export async function runOnLink({ load, isOrdered, maxRequestsInFlight }: LinkCa
       describe: (request) => carry(100, () => receiver.describe(request)),
       store(request) {
         const bytes = request.copies.reduce((sum, { data }) => sum + data.bytes, 0);
-        result.sentBytes += bytes;
         result.largestRequestBytes = Math.max(result.largestRequestBytes, bytes);
-        return carry(bytes, () => receiver.store(request));
+        return carry(bytes, () => {
+          result.sentBytes += bytes;
+          return receiver.store(request);
+        });
       },
     },
     {
@@ -84,12 +90,11 @@ export async function runOnLink({ load, isOrdered, maxRequestsInFlight }: LinkCa
       wait,
       signal: stop.signal,
       onError: console.error,
-      maxRequestsInFlight,
     },
   );
 
-  while (clock.nowMs < END_MS) {
-    if (random() < (load * BYTES_PER_MS) / MEAN_BATCH_BYTES) {
+  while (clock.nowMs < endMs) {
+    for (let due = (load * bytesPerMs) / MEAN_BATCH_BYTES; due > 0 && random() < due; due--) {
       source.append({ bytes: Math.round(10_000 + random() * 180_000), writtenAtMs: clock.nowMs });
     }
     transferForOneMs();
@@ -100,5 +105,5 @@ export async function runOnLink({ load, isOrdered, maxRequestsInFlight }: LinkCa
   stop.abort();
   clock.advance(100);
   await done;
-  return { ...result, capacityBytes: END_MS * BYTES_PER_MS };
+  return { ...result, capacityBytes: endMs * bytesPerMs };
 }

@@ -4,7 +4,7 @@ import { formatOffer } from 'isthmus/dedup-keys';
 import { replicateTopic, type Segment, SendQueue } from 'isthmus/send-queue';
 import { type Candidate, measure, type Row, rowOf } from './harness.js';
 import { FORMAT, LAYOUT, LoopDestination, LoopSource, type SizedBatch } from './loop-host.js';
-import { type LinkCase, runOnLink } from './loop-link.js';
+import { FAR, type LinkCase, NEAR, runOnLink } from './loop-link.js';
 
 const SEGMENT = LAYOUT.active[0] as Segment;
 /** What the loop reads at once. */
@@ -63,22 +63,28 @@ function backlogOf(name: string, batch: SizedBatch, copy: Copy): Candidate {
   };
 }
 
-async function backlogRow(link: LinkCase): Promise<Row> {
-  const { storedBytes, capacityBytes } = await runOnLink(link);
-  const name = `${link.isOrdered ? 'ordered' : 'shared'} link, ${link.maxRequestsInFlight ?? 1} in flight`;
-  return { ...rowOf(`loop, backlog, ${name}: stored`, 'capacity', storedBytes, capacityBytes), unit: 'bytes' };
+async function linkRows(linkCase: Omit<LinkCase, 'load'>): Promise<Row[]> {
+  const name = `${linkCase.link.name}, ${linkCase.order}`;
+  const half = await runOnLink({ ...linkCase, load: 0.5 });
+  const full = await runOnLink({ ...linkCase, load: 2 });
+  return [
+    { ...rowOf(`loop, half load, ${name}: sent`, 'stored', half.sentBytes, half.storedBytes), unit: 'bytes' },
+    rowOf(
+      `loop, half load, ${name}: longest wait`,
+      'round trip',
+      half.longestWaitMs * 1e6,
+      linkCase.link.oneWayMs * 2e6,
+    ),
+    { ...rowOf(`loop, backlog, ${name}: sent`, 'stored', full.sentBytes, full.storedBytes), unit: 'bytes' },
+    { ...rowOf(`loop, backlog, ${name}: stored`, 'capacity', full.storedBytes, full.capacityBytes), unit: 'bytes' },
+  ];
 }
 
 export async function loopRows(): Promise<Row[]> {
-  const half = await runOnLink({ load: 0.5, isOrdered: false });
-  const rows: Row[] = [
-    { ...rowOf('loop, half load, shared link: sent', 'stored', half.sentBytes, half.storedBytes), unit: 'bytes' },
-    rowOf('loop, half load, shared link: longest wait', 'round trip', half.longestWaitMs * 1e6, 40e6),
-    await backlogRow({ load: 2, isOrdered: false }),
-    await backlogRow({ load: 2, isOrdered: true }),
-    await backlogRow({ load: 2, isOrdered: true, maxRequestsInFlight: 2 }),
-    await backlogRow({ load: 2, isOrdered: false, maxRequestsInFlight: 2 }),
-  ];
+  const rows: Row[] = [];
+  for (const link of [NEAR, FAR]) {
+    for (const order of ['ordered', 'jitter', 'shared'] as const) rows.push(...(await linkRows({ link, order })));
+  }
   const batch = { bytes: 1_000, writtenAtMs: 0 };
   const [loop, bare] = await measure([
     backlogOf('loop', batch, withLoop),

@@ -17,6 +17,7 @@ import {
   type Refusal,
   runOf,
   type Stored,
+  type StoreJob,
 } from '../wire/index.js';
 import type { Flow, Slice, Work } from './work.js';
 
@@ -40,17 +41,17 @@ export class StoreWork<Data> implements Work<Data> {
   bytes = 0;
   /** The copies that are not confirmed yet. The list ends before a rejected copy. */
   #runs: readonly CopyRun<Data>[];
-  readonly #producer: string;
+  readonly #job: Omit<StoreJob, 'runs'>;
   readonly #answers: CopyAnswer[] = [];
   #rejection: string | undefined;
 
   constructor(
     readonly flow: Flow,
-    private readonly topic: TopicId,
-    { producer, runs }: RunRequest<Data>,
+    { name, generation }: TopicId,
+    { producer, runs, isEarly }: RunRequest<Data>,
     private readonly events: StoreEvents,
   ) {
-    this.#producer = producer;
+    this.#job = { kind: 'store', topic: name, generation, request: { producer }, isEarly: isEarly || undefined };
     this.#runs = runs;
     this.bytes = this.slice(Number.POSITIVE_INFINITY, Number.POSITIVE_INFINITY).bytes;
   }
@@ -75,9 +76,7 @@ export class StoreWork<Data> implements Work<Data> {
     const batches: Data[] = [];
     for (const run of runs) for (const batch of run.batches) batches.push(dataOf(batch));
     if (bytes >= this.bytes) this.events.onSent();
-    const { name, generation } = this.topic;
-    const request = { producer: this.#producer };
-    return { job: { kind: 'store', topic: name, generation, request, runs: runs.map(runOf) }, batches };
+    return { job: { ...this.#job, runs: runs.map(runOf) }, batches };
   }
 
   take(answer: Answer, slice: Slice<Data>): void {

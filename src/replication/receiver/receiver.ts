@@ -14,8 +14,10 @@ import {
   type ListJob,
   type LoadedJob,
   parseRequest,
+  type StoreJob,
 } from '../wire/index.js';
 import { describeTopic } from './describe.js';
+import { EarlyJobs } from './early-jobs.js';
 import { refusalOf } from './generations.js';
 import { Ownership } from './ownership.js';
 import { storeCopies } from './store-copies.js';
@@ -29,6 +31,8 @@ export interface ReceiverHooks {
   onCreated?(topic: TopicId): void;
   /** Called after new copies have been committed. */
   onStored?(topic: TopicId): void;
+  /** It must also resolve at the end of the replication. Without it, a job that comes too early is refused at once. */
+  sleep?: (ms: number) => Promise<unknown>;
 }
 
 /**
@@ -50,6 +54,7 @@ export function receiverWith<Data>(
 ): Receive<Data> {
   checkArguments(store, options);
   const ownership = new Ownership(store, options.cluster);
+  const earlyJobs = hooks.sleep && new EarlyJobs(hooks.sleep);
   const writeCheck = new WriteCheck(store);
 
   async function answer({ job, batches }: LoadedJob<Data>, from: string): Promise<Answer> {
@@ -65,13 +70,7 @@ export function receiverWith<Data>(
           return description.answer;
         });
       case 'store':
-        return inTurn(job, from, async (topic) => {
-          const stored = await storeCopies(store, job, batches, from, () => options.now()).catch((cause: unknown) =>
-            writeCheck.explain(topic.name, cause),
-          );
-          if (stored.type === 'stored' && stored.answers.includes('stored')) hooks.onStored?.(topic);
-          return stored;
-        });
+        return earlyJobs?.run(from, job, () => storeInTurn(job, batches, from)) ?? storeInTurn(job, batches, from);
       case 'exchange':
         return inTurn(job, from, (topic) => exchange(topic, job, from));
       case 'listGenerations':
@@ -79,6 +78,16 @@ export function receiverWith<Data>(
       default:
         return { type: 'unknownKind' };
     }
+  }
+
+  function storeInTurn(job: StoreJob, batches: readonly Data[], from: string): Promise<Answer> {
+    return inTurn(job, from, async (topic) => {
+      const stored = await storeCopies(store, job, batches, from, () => options.now()).catch((cause: unknown) =>
+        writeCheck.explain(topic.name, cause),
+      );
+      if (stored.type === 'stored' && stored.answers.includes('stored')) hooks.onStored?.(topic);
+      return stored;
+    });
   }
 
   async function inTurn(

@@ -1,0 +1,148 @@
+/** The requests of one busy topic on a long link, and the reads that fill them. */
+import { describe, expect, it } from 'vitest';
+import { createReceiver } from '../../src/replication/index.js';
+import { newStage } from './stage.js';
+
+const MB = 2 ** 20;
+const batchesOf = (count: number, bytes: number) => Array.from({ length: count }, (_, i) => `${i}`.padEnd(bytes));
+
+function withBacklog(batches: readonly string[]) {
+  const stage = newStage(['east', 'west']);
+  stage.east.create('orders');
+  for (const batch of batches) stage.east.produce('orders', batch);
+  stage.west.start({}, {});
+  async function msUntilCopied(): Promise<number> {
+    let ms = 0;
+    for (; stage.west.store.data('orders').length < batches.length && ms < 60_000; ms += 50) await stage.pass(50);
+    expect(stage.west.store.data('orders').map(Number)).toEqual(batches.map(Number));
+    expect(stage.east.codes()).toEqual([]);
+    return ms;
+  }
+  return { ...stage, route: stage.east.to('west'), msUntilCopied };
+}
+
+describe('a backlog of 100 MB over a round trip of 100 ms, which takes 4 s with one request in flight', () => {
+  const batches = batchesOf(1_000, 100_000);
+  /** Each second request overtakes the one before it. */
+  function overtaking(time) {
+    let count = 0;
+    return () => time.wait(count++ % 2 === 0 ? 20 : 1);
+  }
+
+  it.each(['keeps', 'changes'])('fills a link that %s the order, and sends nothing twice', async (order) => {
+    const { east, route, time, msUntilCopied } = withBacklog(batches);
+    route.delayMs = 50;
+    if (order === 'changes') route.before = overtaking(time);
+    east.start();
+    expect(await msUntilCopied()).toBeLessThan(2_200);
+    expect(route.batchBytes).toBe(100_000_000);
+  });
+
+  it('sends little twice to a receiver that cannot let a request wait', async () => {
+    const { east, west, route, time, msUntilCopied } = withBacklog([...batches, ...batches]);
+    west.stop();
+    Object.assign(route, { delayMs: 50, before: overtaking(time) });
+    east.start();
+    await msUntilCopied();
+    expect(route.batchBytes).toBeLessThan(1.05 * 200_000_000);
+  });
+
+  it('goes on if each third request reaches another process', async () => {
+    const { east, west, time, msUntilCopied } = withBacklog(batches);
+    const other = createReceiver(west.store, { cluster: 'west', now: () => time.nowMs });
+    const delay = overtaking(time);
+    let count = 0;
+    async function send(request) {
+      await time.wait(50).then(delay);
+      return (count++ % 3 === 0 ? other(request) : west.receive(request)).finally(() => time.wait(50));
+    }
+    east.start({}, { west: { send } });
+    expect(await msUntilCopied()).toBeLessThan(10_000);
+  });
+});
+
+it('a request that waits for a lost one is answered at the end of the replication', async () => {
+  const { east, west, route, pass } = withBacklog(batchesOf(1_000, 100_000));
+  let open = 0;
+  let isLost = false;
+  async function send(request) {
+    if (!isLost && request.header.includes('isEarly') && west.store.data('orders').length > 200) {
+      isLost = true;
+      await new Promise(() => {});
+    }
+    open++;
+    return route.send(request).finally(() => open--);
+  }
+  route.delayMs = 10;
+  east.start({}, { west: { send } });
+  while (!isLost) await pass(10);
+  await pass(200);
+  expect(open).toBeGreaterThan(0);
+  for (const cluster of [east, west]) cluster.stop();
+  await pass(200);
+  expect(open).toBe(0);
+});
+
+describe('100 writes a second', () => {
+  async function delaysOf(setUp): Promise<number[]> {
+    const stage = withBacklog(['first']);
+    const { east, west, pass } = stage;
+    setUp(stage);
+    east.start();
+    await pass(2_000);
+    const behind: number[] = [];
+    for (let i = 1; i <= 600; i++) {
+      east.produce('orders', `${i}`);
+      await pass(10);
+      behind.push(i + 1 - west.store.data('orders').length);
+    }
+    return behind.slice(400).map((count) => count * 10);
+  }
+
+  it('wait for no earlier response on a long link', async () => {
+    expect(Math.max(...(await delaysOf(({ route }) => Object.assign(route, { delayMs: 45 }))))).toBeLessThan(50);
+  });
+
+  it('are joined for a store that cannot take them one by one', async () => {
+    const delays = await delaysOf(({ west, time }) => {
+      west.store.before = (call) => call === 'commit' && time.wait(30);
+    });
+    expect(Math.max(...delays)).toBeLessThan(150);
+  });
+});
+
+describe('the reads of a backlog', () => {
+  /** Returns the bytes of each read. */
+  function watchReads(store, keepsMaxBytes: boolean): number[] {
+    const reads: number[] = [];
+    const topicOf = store.topic.bind(store);
+    store.topic = (name) => ({
+      ...topicOf(name),
+      async read(segmentId, after, limit) {
+        const given = keepsMaxBytes ? limit : { ...limit, maxBytes: Number.POSITIVE_INFINITY };
+        const result = await topicOf(name).read(segmentId, after, given);
+        reads.push(result.batches.reduce((sum, { data }) => sum + data.length, 0));
+        return result;
+      },
+    });
+    return reads;
+  }
+  const smallThenLarge = [...batchesOf(30_000, 10), ...batchesOf(1_000, 50_000)];
+
+  it('are few for small batches, and stay within one request when large batches follow', async () => {
+    const { east, msUntilCopied } = withBacklog(smallThenLarge);
+    const reads = watchReads(east.store, true);
+    east.start();
+    await msUntilCopied();
+    expect(reads.filter((bytes) => bytes > 100 && bytes < 50_000).length).toBeLessThan(15);
+    expect(Math.max(...reads)).toBeLessThanOrEqual(2.5 * MB);
+  });
+
+  it('ask a store that ignores maxBytes for at most 256 batches', async () => {
+    const { east, msUntilCopied } = withBacklog(smallThenLarge);
+    const reads = watchReads(east.store, false);
+    east.start();
+    await msUntilCopied();
+    expect(Math.max(...reads)).toBeLessThanOrEqual(256 * 50_000);
+  });
+});
