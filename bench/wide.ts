@@ -8,7 +8,7 @@ import { cpuNsOf, liveHeapBytes } from './cluster/measures.js';
 import { median, type Row } from './harness.js';
 
 const SEGMENTS = { many: 1_000, few: 100 };
-const ROUNDS = 3;
+const ROUNDS = 5;
 const WRITES = 300;
 const CHECK_EVERY_MS = 10_000;
 
@@ -36,10 +36,13 @@ function end(stage: WideStage): void {
 
 const start: Load = async (way, segments) => {
   const stage = new WideStage(way, segments);
-  const heapBefore = liveHeapBytes();
+  liveHeapBytes();
   const ns = await cpuNsOf(() => started(stage));
-  const heap = liveHeapBytes() - heapBefore;
+  // The compiled code of earlier runs goes at any time. So this compares with the heap just after the end, which has the stores too.
+  const running = liveHeapBytes();
   end(stage);
+  await stage.time.pass(CHECK_EVERY_MS);
+  const heap = running - liveHeapBytes();
   return [
     { measure: 'start: CPU time', value: ns },
     { measure: 'start: kB on the link', value: stage.bytes / 1_000, unit: 'count' },

@@ -8,7 +8,7 @@ import {
   type TopicWork,
   type TopicWrites,
 } from 'isthmus/replication';
-import { type Layout, replicateTopic, type StoredBatch } from 'isthmus/send-queue';
+import { type Layout, type MessageHashes, replicateTopic, type StoredBatch } from 'isthmus/send-queue';
 import { Time } from '../modules/send-queue/loop/stage.js';
 import { destinationOf, sourceOf } from './topic-ports.js';
 
@@ -22,7 +22,7 @@ export type Way = (typeof WAYS)[number];
 const FORMAT = {
   sizeOf: (batch: string) => batch.length,
   decode: (batch: string) => batch.split(',').map((hash) => ({ segmentHash: Number(hash), bucketHash: 0 })),
-  encode: (messages: readonly { readonly segmentHash: number }[]) => messages.map((one) => one.segmentHash).join(','),
+  encode: (messages: readonly MessageHashes[]) => messages.map((one) => one.segmentHash).join(','),
 };
 
 export function layoutWith(segments: number): Layout {
@@ -149,6 +149,7 @@ export class WideStage {
 
   stop(): void {
     this.#stop.abort();
+    this.#wake = () => undefined;
   }
 
   /** Writes one batch to a segment of east, with a message for each hash. */
