@@ -78,7 +78,9 @@ async function fillStream({ connection, manager }: Client, name: string, heat: H
 async function checkStream({ manager }: Client, name: string, heat: Heat): Promise<void> {
   const check = new TopicCheck({ ...heat, destinationSegments: 1 });
   const consumer = await manager.jetstream().consumers.get(name);
-  for await (const message of await consumer.consume({ max_messages: Math.ceil(BYTES_IN_A_PULL / unitBytesOf(heat)) })) {
+  for await (const message of await consumer.consume({
+    max_messages: Math.ceil(BYTES_IN_A_PULL / unitBytesOf(heat)),
+  })) {
     check.add(message.data);
     if (message.info.pending === 0) break;
   }

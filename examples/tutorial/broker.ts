@@ -53,7 +53,10 @@ export function startBroker(host: Host, cluster: Cluster, peers: Peers): Broker 
 
     createTopic: (topic) => createTopic(cluster, topic).then(() => replication.wake(topic)),
     deleteTopic: (topic) => deleteTopic(cluster, topic).then(() => replication.wake(topic)),
-    produce: (topic, messages) => produce(cluster, topic, messages).then(() => replication.wake(topic)),
+    async produce(topic, messages) {
+      // Without the segment, isthmus would read each segment of the topic.
+      for (const segmentId of await produce(cluster, topic, messages)) replication.wake(topic, segmentId);
+    },
     consume: (topic) => consume(cluster, topic),
     acknowledge: (topic, batches) => acknowledge(cluster, topic, batches),
 

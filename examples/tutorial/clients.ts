@@ -35,13 +35,16 @@ export function deleteTopic(cluster: Cluster, name: string): Promise<void> {
   return deleteTopicIn(clusterStoreOf(cluster), name);
 }
 
-/** Stores messages as one batch for each active segment and bucket. The re-batcher divides them, as it does for copies. */
-export function produce(cluster: Cluster, name: string, messages: readonly Message[]): Promise<void> {
+/**
+ * Stores messages as one batch for each active segment and bucket, and returns the ids of those segments. The re-batcher divides the
+ * messages, as it does for copies.
+ */
+export function produce(cluster: Cluster, name: string, messages: readonly Message[]): Promise<Set<number>> {
   return cluster.transaction(name, async (topic) => {
     const segments = { cluster: cluster.name, active: (await topic.layout()).active };
-    for (const part of planParts(messages.map(withHashes), ALL_HASHES, segments)) {
-      await topic.append(part.segmentId, encodeBatch(part.messages), cluster.name);
-    }
+    const parts = planParts(messages.map(withHashes), ALL_HASHES, segments);
+    for (const part of parts) await topic.append(part.segmentId, [encodeBatch(part.messages)], cluster.name);
+    return new Set(parts.map(({ segmentId }) => segmentId));
   });
 }
 
@@ -52,8 +55,7 @@ export function consume(cluster: Cluster, name: string): Promise<Delivery[]> {
     const deliveries: Delivery[] = [];
     for (const segmentId of (await topic.layout()).segments.keys()) {
       const { acknowledged, length } = await countBatches(topic, segmentId);
-      for (let index = acknowledged; index < length; index++) {
-        const { batch } = await topic.batch(segmentId, index);
+      for (const { index, batch } of await topic.slice(segmentId, acknowledged, length)) {
         deliveries.push({ generation, segmentId, index, messages: decodeBatch(batch) });
       }
     }

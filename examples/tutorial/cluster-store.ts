@@ -1,14 +1,15 @@
 /** The store, as isthmus sees it. isthmus sends, receives and changes layouts through these functions. */
-import type {
-  ClusterStore,
-  ReadLimit,
-  SegmentRead,
-  SourcePosition,
-  StoredBatch,
-  TopicWrites,
+import {
+  type ClusterStore,
+  comparePositions,
+  type ReadLimit,
+  type SegmentRead,
+  type SourcePosition,
+  type TopicWrites,
 } from 'isthmus/replication';
 import type { Cluster } from './cluster.js';
-import { type Batch, format } from './message.js';
+import type { Batch } from './message.js';
+import type { IsWanted } from './read-pages.js';
 import { deletedUpTo, endsAt, newLayout, type TopicWriter } from './topic.js';
 
 /** Keeps the records of isthmus apart from the broker's own rows of a topic. */
@@ -44,9 +45,7 @@ function writesOf(topic: TopicWriter): TopicWrites<Batch> {
     read: (segmentId, after, limit) => read(topic, segmentId, after, limit),
 
     // isthmus stores the copies and its own records in the same transaction, so that no copy is stored twice.
-    async append(segmentId, batches, origin) {
-      for (const batch of batches) await topic.append(segmentId, batch, origin);
-    },
+    append: (segmentId, batches, origin) => topic.append(segmentId, batches, origin),
     get: (key) => topic.get(RECORD + key),
     put: (key, text) => topic.put(RECORD + key, text),
     remove: (key) => topic.remove(RECORD + key),
@@ -69,16 +68,10 @@ async function read(
   limit: ReadLimit,
 ): Promise<SegmentRead<Batch>> {
   const segment = await topic.segment(segmentId);
-  const start = await topic.indexAfter(segmentId, segment, after);
-  const end = Math.min(start + limit.maxBatches, segment.length);
-  const batches: StoredBatch<Batch>[] = [];
-  let bytes = 0;
-  for (let index = start; index < end; index++) {
-    const { position, origin, batch } = await topic.batch(segmentId, index);
-    bytes += format.sizeOf(batch);
-    if (bytes > limit.maxBytes && batches.length > 0) break;
-    batches.push({ position, data: batch, stamp: batch.stamp, isCopy: origin !== topic.cluster });
-  }
+  const isNew: IsWanted = ({ position }) => after === undefined || comparePositions(position, after) > 0;
+  const batches = (await topic.batches(segmentId, segment, isNew, limit)).map(({ position, origin, batch }) => {
+    return { position, data: batch, stamp: batch.stamp, isCopy: origin !== topic.cluster };
+  });
   // With `deletedUpTo`, isthmus can name each batch that was deleted before a peer had it.
   return { batches, deletedUpTo: deletedUpTo(segment) };
 }

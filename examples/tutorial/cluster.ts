@@ -1,12 +1,14 @@
 /** All topics of one cluster, in one store. */
 import type { TopicId } from 'isthmus/replication';
 import { findOtherOwner, moveOneTopic } from './one-topic-rows.js';
+import type { Bookmarks } from './read-pages.js';
 import type { Store } from './store.js';
 import { listGenerations, listTopics, TopicReader, TopicWriter } from './topic.js';
 
 export class Cluster {
   readonly name: string;
   readonly store: Store;
+  private readonly bookmarks: Bookmarks = new Map();
 
   constructor(name: string, store: Store) {
     this.name = name;
@@ -22,12 +24,12 @@ export class Cluster {
   }
 
   topic(name: string): TopicReader {
-    return new TopicReader(this.name, name, this.store);
+    return new TopicReader(this.name, name, this.store, this.bookmarks);
   }
 
   /** Within `work`, use only the topic that it gets. */
   transaction<Result>(name: string, work: (topic: TopicWriter) => Promise<Result>): Promise<Result> {
-    return this.store.transaction((rows) => work(new TopicWriter(this.name, name, rows)));
+    return this.store.transaction((rows) => work(new TopicWriter(this.name, name, rows, this.bookmarks)));
   }
 }
 

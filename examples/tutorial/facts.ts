@@ -9,7 +9,7 @@ export interface FactsRow {
 
 /** Nearly each call reads this row, and `parseLayout` checks the whole layout. The key is the text, so no entry is ever outdated. */
 const parsed = new Map<string, TopicFacts>();
-const MAX_PARSED = 1_000;
+const MAX_PARSED = 10_000;
 
 export function parseFacts(text: string | undefined): TopicFacts {
   if (text === undefined) return { exists: false, generation: 0 };

@@ -1,7 +1,11 @@
-/** Carries the requests of a broker over HTTP, as `POST /CLUSTER/METHOD` with a list of arguments. It has neither TLS nor authentication. */
-import { createServer, type Server } from 'node:http';
-import { json } from 'node:stream/consumers';
+/**
+ * Carries the requests of a broker over HTTP, as `POST /CLUSTER/METHOD`. The body is a list of arguments in JSON, except for `receive`.
+ * It has neither TLS nor authentication.
+ */
+import { createServer, type IncomingMessage, request, type Server } from 'node:http';
+import { finished } from 'node:stream/promises';
 import type { Broker } from './broker.js';
+import { formatRequest, parseRequest } from './request-body.js';
 
 /** Each request must end, because a request without a response holds up its topics. */
 const TIMEOUT_MS = 10_000;
@@ -9,33 +13,41 @@ const TIMEOUT_MS = 10_000;
 export function serverFor(cluster: string, broker: Broker): Server {
   // Each path names the cluster. Otherwise a client with a wrong address would change another cluster.
   const routes = new Map(Object.entries(broker).map(([method, handle]) => [pathOf(cluster, method), handle]));
-  return createServer(async (request, response) => {
+  return createServer(async (input, output) => {
     try {
-      const handle = routes.get(request.url ?? '');
-      if (handle === undefined) throw new Error(`the cluster ${cluster} has no route ${request.url}`);
-      const values = await json(request);
+      const handle = routes.get(input.url ?? '');
+      if (handle === undefined) throw new Error(`the cluster ${cluster} has no route ${input.url}`);
+      const body = await bodyOf(input);
+      const values = input.url === pathOf(cluster, 'receive') ? [parseRequest(body)] : JSON.parse(body.toString());
       if (!Array.isArray(values)) throw new Error(`the body is ${JSON.stringify(values)}: must be a list of arguments`);
       const result = await handle(...values);
-      response.end(JSON.stringify(result ?? null));
+      output.end(JSON.stringify(result ?? null));
     } catch (error) {
-      response.writeHead(500, { 'content-type': 'text/plain' }).end(String(error));
+      output.writeHead(500, { 'content-type': 'text/plain' }).end(String(error));
     }
   });
 }
 
 /** The broker of a cluster in another process. */
 export function connect(cluster: string, address: string): Broker {
-  async function call<Result>(method: keyof Broker, values: readonly unknown[]): Promise<Result> {
+  async function post<Result>(method: keyof Broker, body: Buffer | string): Promise<Result> {
     const url = new URL(pathOf(cluster, method), address);
-    const body = JSON.stringify(values);
-    const response = await fetch(url, { method: 'POST', body, signal: AbortSignal.timeout(TIMEOUT_MS) });
-    const text = await response.text();
-    if (!response.ok) throw new Error(`${url} responds with ${response.status}: ${text}`);
+    // `fetch` would need more CPU time for each request and each byte.
+    const response = await new Promise<IncomingMessage>((resolve, reject) => {
+      const output = request(url, { method: 'POST', signal: AbortSignal.timeout(TIMEOUT_MS) }, resolve);
+      output.on('error', reject).end(body);
+    });
+    const text = (await bodyOf(response)).toString();
+    if (response.statusCode !== 200) throw new Error(`${url} responds with ${response.statusCode}: ${text}`);
     return JSON.parse(text);
   }
 
+  function call<Result>(method: keyof Broker, values: readonly unknown[]): Promise<Result> {
+    return post(method, JSON.stringify(values));
+  }
+
   return {
-    receive: (...values) => call('receive', values),
+    receive: (value) => post('receive', formatRequest(value)),
     createTopic: (...values) => call('createTopic', values),
     deleteTopic: (...values) => call('deleteTopic', values),
     produce: (...values) => call('produce', values),
@@ -51,4 +63,11 @@ export function connect(cluster: string, address: string): Broker {
 
 function pathOf(cluster: string, method: string): string {
   return `/${encodeURIComponent(cluster)}/${method}`;
+}
+
+async function bodyOf(message: IncomingMessage): Promise<Buffer> {
+  const chunks: Buffer[] = [];
+  message.on('data', (chunk) => chunks.push(chunk));
+  await finished(message);
+  return Buffer.concat(chunks);
 }

@@ -41,12 +41,10 @@ console.log(`${folder} has ${count} batches of ${name}`);
 async function takeOwnBatches(old: TopicReader, topic: TopicWriter): Promise<void> {
   for (const segmentId of (await old.layout()).segments.keys()) {
     const { length } = await old.segment(segmentId);
-    for (let index = await old.firstIndex(segmentId); index < length; index++) {
-      const { origin, batch } = await old.batch(segmentId, index);
-      if (origin !== name) continue;
-      // With another origin, the batch counts as a copy, and is not sent to the peers a second time.
-      await topic.append(0, batch, `${name} (lost)`);
-      count++;
-    }
+    const own = (await old.slice(segmentId, 0, length)).filter(({ origin }) => origin === name);
+    const batches = own.map(({ batch }) => batch);
+    // With another origin, a batch counts as a copy, and is not sent to the peers a second time.
+    await topic.append(0, batches, `${name} (lost)`);
+    count += batches.length;
   }
 }

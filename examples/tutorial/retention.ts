@@ -2,6 +2,7 @@
 import { comparePositions } from 'isthmus/replication';
 import { countBatches } from './clients.js';
 import type { Cluster } from './cluster.js';
+import type { IsWanted } from './read-pages.js';
 import type { Replication } from './replicate.js';
 
 /** For each segment and call. It keeps the transaction short. */
@@ -32,17 +33,15 @@ export function deleteOldBatches(
       if (upTo === undefined) continue;
 
       // 2. The consumer must have acknowledged a batch.
-      const first = await topic.firstIndex(segmentId);
+      const segment = await topic.segment(segmentId);
       const { acknowledged } = await countBatches(topic, segmentId);
-      const limit = Math.min(acknowledged, first + MAX_BATCHES);
+      const limit = Math.min(acknowledged, (segment.deleted?.count ?? 0) + MAX_BATCHES);
 
       // 3. The batch must be old. The ledger id of a position is the time of its write.
-      let end = first;
-      for (; end < limit; end++) {
-        const { position } = await topic.batch(segmentId, end);
-        if (comparePositions(position, upTo) > 0 || position.ledgerId >= keepFromMs) break;
-      }
-      await topic.deleteBefore(segmentId, end);
+      const mustStay: IsWanted = ({ index, position }) =>
+        index >= limit || comparePositions(position, upTo) > 0 || position.ledgerId >= keepFromMs;
+      const [kept] = await topic.batches(segmentId, segment, mustStay, { maxBatches: 1, maxBytes: 1 });
+      await topic.deleteBefore(segmentId, kept?.index ?? limit);
     }
   });
 }

@@ -1,4 +1,4 @@
-/** One process of the tutorial's broker, with the store, the transport and the options of its `server.ts`. */
+/** One process of the tutorial's broker, with the store and the transport of its `server.ts`. Only east sends. */
 import { join } from 'node:path';
 import { setTimeout as wait } from 'node:timers/promises';
 import { type Broker, startBroker } from '../../../examples/tutorial/broker.js';
@@ -7,6 +7,7 @@ import { Cluster } from '../../../examples/tutorial/cluster.js';
 import { connect, serverFor } from '../../../examples/tutorial/http.js';
 import { lmdbStore } from '../../../examples/tutorial/lmdb-store.js';
 import { decodeBatch, encodeBatch, type Message, withHashes } from '../../../examples/tutorial/message.js';
+import type { Peers } from '../../../examples/tutorial/replicate.js';
 import { LOOPBACK, listen } from '../loopback.js';
 import { KEY_BYTES } from '../units.js';
 import { readSettings, serveCommands } from './control.js';
@@ -22,15 +23,14 @@ class HidingCluster extends Cluster {
 
 const settings = readSettings();
 const cluster = new HidingCluster(settings.cluster, lmdbStore(join(settings.folder, settings.cluster)));
-const peerName = cluster.name === 'east' ? 'west' : 'east';
 
 let connectPeer: (peer: Broker) => void;
 const peer = new Promise<Broker>((resolve) => {
   connectPeer = resolve;
 });
-const broker = startBroker({ wait, onError: console.error, maxReplicaLagMs: 0 }, cluster, {
-  [peerName]: { send: async (request) => (await peer).receive(request) },
-});
+const peers: Peers =
+  cluster.name === 'east' ? { west: { send: async (request) => (await peer).receive(request) } } : {};
+const broker = startBroker({ wait, onError: console.error, maxReplicaLagMs: 0 }, cluster, peers);
 
 function messagesOf(unit: Buffer): Message[] {
   const lines = unit.toString('latin1').split('\n').slice(0, -1);
@@ -47,18 +47,18 @@ const deliverNewUnits: () => void = serveCommands({
     listen(
       serverFor(cluster.name, { ...broker, receive: (request) => broker.receive(request).finally(deliverNewUnits) }),
     ),
-  start: async (peerPort) => connectPeer(connect(peerName, `http://${LOOPBACK}:${peerPort}`)),
+  start: async (peerPort) => connectPeer(connect('west', `http://${LOOPBACK}:${peerPort}`)),
   create(topic) {
     cluster.hidden.add(topic);
     return createTopic(cluster, topic);
   },
-  // One transaction for all units saves the flushes. Each unit is stored as `produce` stores it.
-  fill: (name, writes) =>
-    cluster.transaction(name, async (topic) => {
-      for (const units of writes) {
-        for (const unit of units) await topic.append(0, encodeBatch(messagesOf(unit).map(withHashes)), cluster.name);
-      }
-    }),
+  // One transaction for each write saves flushes. Its units end up in the same pages as with `produce`.
+  async fill(name, writes) {
+    for (const units of writes) {
+      const batches = units.map((unit) => encodeBatch(messagesOf(unit).map(withHashes)));
+      await cluster.transaction(name, (topic) => topic.append(0, batches, cluster.name));
+    }
+  },
   copy(topic) {
     cluster.hidden.delete(topic);
     // The topic exists, so this only wakes the replication.
@@ -67,9 +67,8 @@ const deliverNewUnits: () => void = serveCommands({
   produce: (topic, unit) => broker.produce(topic, messagesOf(unit)),
   hasAll: async (topic, { units }) => (await lengthOf(topic)) >= units,
   async *read(topic, skipped) {
-    const length = await lengthOf(topic);
-    for (let index = skipped; index < length; index++) {
-      const messages = decodeBatch((await cluster.topic(topic).batch(0, index)).batch);
+    for (const { batch } of await cluster.topic(topic).slice(0, skipped, await lengthOf(topic))) {
+      const messages = decodeBatch(batch);
       yield Buffer.from(messages.map(({ key, value }) => `${key}${value}\n`).join(''), 'latin1');
     }
   },

@@ -39,11 +39,11 @@ export const TOPIC_BUGS: readonly Bug[] = [
     /^topics: /,
     [
       CLUSTER_STORE,
-      'await topic.append(segmentId, batch, origin);',
-      `{
+      '(segmentId, batches, origin) => topic.append(segmentId, batches, origin)',
+      `async (segmentId, batches, origin) => {
         const first = new topic.constructor(topic.cluster, 'audit', topic.transaction);
         const isMixed = topic.name === 'audit2' && (await first.facts()).exists;
-        await (isMixed ? first : topic).append(segmentId, batch, origin);
+        await (isMixed ? first : topic).append(segmentId, batches, origin);
       }`,
     ],
   ],

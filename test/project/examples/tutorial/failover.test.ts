@@ -18,6 +18,7 @@ import type { Host } from '../../../testing/brokers/one-topic/host.js';
 import * as oneTopicHttp from '../../../testing/brokers/one-topic/http.js';
 import { openTopic } from '../../../testing/brokers/one-topic/layout.js';
 import { type Driver, onOrders, rowsOfOrders } from './drivers.js';
+import { batchesIn } from './stores.js';
 
 const KEYS = Array.from({ length: 12 }, (_, i) => `key-${i}`);
 
@@ -65,8 +66,9 @@ async function storedOn(call: Call): Promise<Map<string, number[]>> {
   const { segments } = row('layout');
   for (const [segmentId, { hashRange }] of Object.entries<{ hashRange: { start: number; end: number } }>(segments)) {
     const { length } = row(`segment/${segmentId}/state`);
-    for (let index = 0; index < length; index++) {
-      const { origin, payload } = row(`segment/${segmentId}/batch/${index}`);
+    const batches = [...batchesIn(rows, Number(segmentId))];
+    expect(batches.map(([index]) => index)).toEqual(Array.from({ length }, (_, index) => index));
+    for (const [, { origin, payload }] of batches) {
       for (const { key, value } of JSON.parse(payload)) {
         const hash = murmurhash.v3(key, 0) >>> 16;
         expect(hashRange.start <= hash && hash <= hashRange.end, `${key} in segment ${segmentId}`).toBe(true);

@@ -81,8 +81,8 @@ export function inMemory(name: string, rows?: Map<string, string>): Promise<Clus
 }
 
 /** Produces the value `CLUSTER-ROUND` for each key. */
-export function produceRound(cluster: Cluster, topic: string, round: number): Promise<void> {
-  return produce(cluster, topic, messagesFor(KEYS, `${cluster.name}-${round}`));
+export async function produceRound(cluster: Cluster, topic: string, round: number): Promise<void> {
+  await produce(cluster, topic, messagesFor(KEYS, `${cluster.name}-${round}`));
 }
 
 /** The rounds of each origin among these messages, in their order. All keys must have the same. */

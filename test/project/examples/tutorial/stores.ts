@@ -40,10 +40,26 @@ export async function addSnapshot(archive: Archive, folder: string): Promise<voi
   for (const segment of archive.layout) {
     const known = archive.segments.get(segment.segmentId) ?? { segment, batches: [] };
     archive.segments.set(segment.segmentId, known);
-    for (;;) {
-      const text = archive.rows.get(`segment/${segment.segmentId}/batch/${known.batches.length}`);
-      if (text === undefined) break;
-      known.batches.push(JSON.parse(text));
+    for (const [index, batch] of batchesIn(archive.rows, segment.segmentId)) {
+      if (index === known.batches.length) known.batches.push(batch);
+    }
+  }
+}
+
+/** The batches of a segment with their indexes, in the order of their rows. A row is one JSON object, or a page of the tutorial. */
+export function* batchesIn(rows: ReadonlyMap<string, string>, segmentId: number): Generator<[number, StoredBatch]> {
+  const prefix = `segment/${segmentId}/batch/`;
+  const numbers = [...rows.keys()]
+    .filter((key) => key.startsWith(prefix))
+    .map((key) => Number(key.slice(prefix.length)));
+  for (const number of numbers.sort((a, b) => a - b)) {
+    let rest = rows.get(`${prefix}${number}`) ?? '';
+    if (rest.startsWith('{')) yield [number, JSON.parse(rest)];
+    while (rest.startsWith('[')) {
+      const start = rest.indexOf('\n') + 1;
+      const [index, , origin, , , length] = JSON.parse(rest.slice(0, start));
+      yield [index, { origin, payload: rest.slice(start, start + length) }];
+      rest = rest.slice(start + length);
     }
   }
 }
