@@ -1,7 +1,8 @@
 /** A durable store in a folder, for one process at a time. It needs the package `lmdb`. */
 import { closeSync, fsyncSync, mkdirSync, openSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
-import { open } from 'lmdb';
+import { asBinary, open } from 'lmdb';
+import { scratchFor } from './scratch.js';
 import { localStore, type Reads, type Store } from './store.js';
 
 export function lmdbStore(folder: string): Store {
@@ -19,10 +20,16 @@ export function lmdbStore(folder: string): Store {
     db.transactionSync(() => {
       for (const [key, text] of changes) {
         if (text === undefined) db.removeSync(key);
-        else db.putSync(key, text);
+        else db.putSync(key, encoded(text));
       }
     });
   });
+}
+
+/** `putSync` takes these bytes in place of a string, and copies them at once. */
+function encoded(text: string): string {
+  const bytes = scratchFor(text.length);
+  return asBinary(bytes.subarray(0, bytes.write(text))) as string;
 }
 
 /** A new file or folder survives a power failure only when the folder above it is flushed. Windows cannot flush a folder. */

@@ -1,6 +1,7 @@
 /** The body of a request between clusters: a line of JSON, and then all payloads as they are. */
 import type { ClusterRequest } from 'isthmus/replication';
 import type { Batch } from './message.js';
+import { scratchFor } from './scratch.js';
 
 interface FirstLine {
   readonly from: string;
@@ -10,12 +11,15 @@ interface FirstLine {
 }
 
 export function formatRequest({ from, header, batches }: ClusterRequest<Batch>): Buffer {
-  const described: FirstLine['batches'] = batches.map(({ stamp, payload }) => [stamp.min, stamp.max, Buffer.byteLength(payload)]);
-  const line = `${JSON.stringify({ from, header, batches: described } satisfies FirstLine)}\n`;
-  const body = Buffer.allocUnsafe(described.reduce((sum, [, , bytes]) => sum + bytes, Buffer.byteLength(line)));
-  let end = body.write(line);
-  for (const { payload } of batches) end += body.write(payload, end);
-  return body;
+  const payloads = scratchFor(batches.reduce((sum, { payload }) => sum + payload.length, 0));
+  let end = 0;
+  const described: FirstLine['batches'] = batches.map(({ stamp, payload }) => {
+    const bytes = payloads.write(payload, end);
+    end += bytes;
+    return [stamp.min, stamp.max, bytes];
+  });
+  const line: FirstLine = { from, header, batches: described };
+  return Buffer.concat([Buffer.from(`${JSON.stringify(line)}\n`), payloads.subarray(0, end)]);
 }
 
 export function parseRequest(body: Buffer): ClusterRequest<Batch> {
