@@ -45,6 +45,7 @@ export interface DestinationEvents {
 
 /** The link as its destinations see it. */
 export interface Carrier<Data> {
+  roundTripMs(): number | undefined;
   /** `create` gets the function that takes the result of the job. */
   submit<Result>(create: (onDone: (result: Result) => void) => Work<Data>): Promise<Result>;
 }
@@ -64,6 +65,10 @@ export class LinkDestination<Data> implements LoopDestination<Data> {
     private readonly topic: TopicId,
     private readonly events: DestinationEvents,
   ) {}
+
+  get roundTripMs(): number | undefined {
+    return this.carrier.roundTripMs();
+  }
 
   async describe({ cluster: _, ...request }: DescribeRequest): Promise<readonly DescribedSegment[]> {
     const ask = (job: DescribeJob) => this.#submit<Described>((onDone) => new SmallWork(this.#flow, job, onDone));

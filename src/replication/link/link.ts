@@ -37,7 +37,10 @@ export class Link<Data> {
     });
     const noRate = new Rate(undefined, clock, () => this.#checks.schedule());
     this.#checks = new Lane(options, this.#gate, noRate, { maxLarge: 1, hasSparePlace: false, fewJobs: 0 });
-    this.#carrier = { submit: (create) => this.#submit(this.#copies, create) };
+    this.#carrier = {
+      roundTripMs: () => this.#copies.roundTripMs,
+      submit: (create) => this.#submit(this.#copies, create),
+    };
   }
 
   get state(): LinkState {

@@ -75,10 +75,7 @@ export class PeerSender<Data, Message extends MessageHashes> {
         checkEveryMs: CHECK_EVERY_MS,
       },
       budget: this.#budget,
-      memory: new MemoryPool(
-        () => settings.maxBytesInFlight / cluster.peerCount(),
-        (REQUESTS_IN_FLIGHT + 1) * settings.maxRequestBytes,
-      ),
+      memory: new MemoryPool(() => settings.maxBytesInFlight / cluster.peerCount()),
       overtaking: new Overtaking(),
       readHabit: { keepsMaxBytes: undefined },
       counts: { verbatim: { copies: 0, bytes: 0 }, part: { copies: 0, bytes: 0 } },

@@ -1,7 +1,8 @@
 /** The requests of one segment that are in flight. Further requests fill a long link, but must not queue up before a slow link or store. */
 import { TICK_MS } from '../../tasks/index.js';
 import type { CopyAnswer } from '../receiver/messages.js';
-import type { Overtaking, RequestKind } from './overtaking.js';
+import type { RequestKind } from './overtaking.js';
+import type { Distance, LoopParts } from './shared.js';
 
 /** A response within this time is far from any usual timeout. */
 const QUICK_MS = 500;
@@ -16,6 +17,8 @@ const CROWD = { requests: 16, allowed: 2, lastsMs: 30_000 };
 const LARGE_PART = 3 / 4;
 /** One large request, and a small one beside it. */
 const LEAST_WIDTH = 1.25;
+/** No process sends much faster. */
+const FAST_BYTES_PER_MS = 1_000_000;
 
 export interface Flight {
   readonly bytes: number;
@@ -38,10 +41,15 @@ export class Flights {
   #refused: { readonly kind: RequestKind; bytes: number } | undefined;
 
   constructor(
-    private readonly maxRequests: number,
-    private readonly overtaking: Overtaking,
+    private readonly loop: Pick<LoopParts<never, unknown>, 'settings' | 'overtaking'> & {
+      readonly destination: Distance;
+    },
     private readonly size: { readonly bytes: number },
   ) {}
+
+  get bytes(): number {
+    return this.#bytes;
+  }
 
   get count(): number {
     return this.#flights.size;
@@ -54,10 +62,13 @@ export class Flights {
     if (this.#isInTime === false || nowMs - oldest.startMs > SLOW_MS) return false;
     const nextBytes = Math.min(this.size.bytes, heldBytes - this.#bytes);
     const kind = this.#kindOf(nextBytes);
-    if (this.count >= this.maxRequests || !this.overtaking.allows(kind, nowMs)) return false;
+    const { settings, overtaking, destination } = this.loop;
+    if (this.count >= settings.maxRequestsInFlight || !overtaking.allows(kind, nowMs)) return false;
     if (kind === 'small' && this.#isInTime === undefined) return false;
     if (kind === 'small' && this.count >= CROWD.allowed && nowMs < this.#crowdedUntilMs) return false;
-    return this.#bytes + nextBytes <= this.#width * this.size.bytes;
+    // One request travels while the destination stores another. More are useful only to fill the way between them.
+    const usefulBytes = 2 * this.size.bytes + (destination.roundTripMs ?? Number.POSITIVE_INFINITY) * FAST_BYTES_PER_MS;
+    return this.#bytes + nextBytes <= Math.min(usefulBytes, this.#width * this.size.bytes);
   }
 
   start(bytes: number, nowMs: number): Flight {
@@ -79,7 +90,7 @@ export class Flights {
   }
 
   #takeConfirmed({ bytes, startMs }: Flight, nowMs: number): void {
-    this.overtaking.takeConfirmed(bytes);
+    this.loop.overtaking.takeConfirmed(bytes);
     const elapsedMs = nowMs - startMs;
     this.#isInTime = elapsedMs <= SLOW_MS;
     if (!this.#isInTime) this.#width = Math.max(LEAST_WIDTH, this.#width / 2);
@@ -93,7 +104,7 @@ export class Flights {
   #takeOvertaking({ kind, bytes }: Flight, nowMs: number): void {
     this.#refused ??= { kind, bytes: 0 };
     this.#refused.bytes += bytes;
-    this.overtaking.takeRefused(this.#refused.kind, this.#refused.bytes, nowMs);
+    this.loop.overtaking.takeRefused(this.#refused.kind, this.#refused.bytes, nowMs);
     this.#width = LEAST_WIDTH;
   }
 

@@ -28,11 +28,7 @@ export class MemoryPool implements Memory {
   readonly #line = new Map<MemoryUser, number>();
   #sum = 0;
 
-  /** Reading more than `usefulBytes` ahead gains nothing. */
-  constructor(
-    private readonly limit: () => number,
-    private readonly usefulBytes: number,
-  ) {}
+  constructor(private readonly limit: () => number) {}
 
   roomFor(user: MemoryUser): number {
     return Math.max(this.#fairRoom(user), this.#accountOf(user).granted);
@@ -75,7 +71,7 @@ export class MemoryPool implements Memory {
     // The first reader in the line would never get its turn if the others took all that becomes free.
     const [first] = this.#line.values();
     const spare = first === undefined ? free : free - this.#neededFor(first);
-    const room = Math.min(this.usefulBytes, spare * SHARE_OF_FREE) - heldBytes;
+    const room = spare * SHARE_OF_FREE - heldBytes;
     return hasBacklog ? room : Math.max(room, Math.min(QUIET_BYTES - heldBytes, free));
   }
 

@@ -34,12 +34,10 @@ export class EqualShares implements Memory {
 
   /** A reader keeps its equal share, so a segment that is blocked holds up no other segment. */
   roomFor(reader: object): number {
-    const { maxBytesInFlight, maxRequestBytes, maxRequestsInFlight } = this.settings;
+    const { maxBytesInFlight } = this.settings;
     const held = this.#held.get(reader) ?? 0;
     const share = maxBytesInFlight / Math.max(1, this.#held.size);
-    // The next request is read while the others are in flight. Reading further ahead gains nothing.
-    const useful = (maxRequestsInFlight + 1) * maxRequestBytes;
-    return Math.min(useful - held, Math.max(share - held, maxBytesInFlight - this.#sum));
+    return Math.max(share - held, maxBytesInFlight - this.#sum);
   }
 
   mayRead(reader: MemoryUser, batchBytes: number): boolean {

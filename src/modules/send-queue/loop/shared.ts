@@ -19,7 +19,12 @@ export interface LoopSource<Data> extends Omit<ReplicationSource<Data>, 'read'> 
   ): ReturnType<ReplicationSource<Data>['read']>;
 }
 
-export interface LoopDestination<Data> extends Pick<ReplicationDestination<Data>, 'describe'> {
+export interface Distance {
+  /** The time of the quickest recent response, if it is known. */
+  readonly roundTripMs?: number | undefined;
+}
+
+export interface LoopDestination<Data> extends Distance, Pick<ReplicationDestination<Data>, 'describe'> {
   /** The response has an answer for each batch of each run. */
   store(request: RunRequest<Data>): Promise<readonly SegmentResponse[]>;
   /** Offers copies without batches, which only move windows. A later view shows the result. Only a loop that skips batches needs it. */
