@@ -26,6 +26,8 @@ export interface Flight {
   readonly startMs: number;
   /** True if it has started before the response to an earlier request. */
   readonly isEarly: boolean;
+  /** True while no other request has been in flight beside it. */
+  isAlone: boolean;
 }
 
 export class Flights {
@@ -72,7 +74,14 @@ export class Flights {
   }
 
   start(bytes: number, nowMs: number): Flight {
-    const flight = { bytes, kind: this.#kindOf(bytes), startMs: nowMs, isEarly: this.count > 0 };
+    const flight = {
+      bytes,
+      kind: this.#kindOf(bytes),
+      startMs: nowMs,
+      isEarly: this.count > 0,
+      isAlone: this.count === 0,
+    };
+    for (const other of this.#flights) other.isAlone = false;
     this.#flights.add(flight);
     this.#bytes += bytes;
     if (flight.kind === 'small' && this.count >= CROWD.requests) this.#crowdedUntilMs = nowMs + CROWD.lastsMs;
@@ -84,7 +93,7 @@ export class Flights {
     this.#bytes -= flight.bytes;
     if (result === 'confirmed') this.#takeConfirmed(flight, nowMs);
     else this.#isInTime = false;
-    if (result === 'failed') this.#width = LEAST_WIDTH;
+    if (result === 'failed') this.#takeFailure(flight, nowMs);
     if (result === 'gap' && flight.isEarly) this.#takeOvertaking(flight, nowMs);
     if (this.count === 0) this.#refused = undefined;
   }
@@ -99,6 +108,12 @@ export class Flights {
     const growth = elapsedMs <= TICK_MS ? 3 : 1;
     const usedWidth = (this.#bytes + bytes) / this.size.bytes;
     if (usedWidth + 1 >= this.#width) this.#width += (growth * bytes) / this.size.bytes;
+  }
+
+  /** A store without locks can fail one of two requests that meet. */
+  #takeFailure({ kind, bytes, isAlone }: Flight, nowMs: number): void {
+    this.#width = LEAST_WIDTH;
+    if (!isAlone) this.loop.overtaking.takeRefused(kind, bytes, nowMs);
   }
 
   #takeOvertaking({ kind, bytes }: Flight, nowMs: number): void {

@@ -37,7 +37,7 @@ export class Overtaking {
   /** `kind` is that of the request that has overtaken another. `bytes` counts the later requests too. */
   takeRefused(kind: RequestKind, bytes: number, nowMs: number): void {
     const caution = this.#cautions[kind];
-    caution.bytes = (bytes + VIEW_BYTES) * CONFIRMED_PER_REFUSED;
+    caution.bytes = Math.max(caution.bytes, (bytes + VIEW_BYTES) * CONFIRMED_PER_REFUSED);
     caution.untilMs = nowMs + LONGEST_CAUTION_MS;
   }
 }
