@@ -12,7 +12,7 @@ const ROWS: readonly Row[] = [
   [
     'a confirmed copy leaves no evidence',
     'loop/copier.ts',
-    'lastConfirmed.set(target, copy.offer.position);',
+    'lastConfirmed.set(target, (batches[count - 1] as RunBatch<Data>).position);',
     '',
     RESTORES,
     'before the next copy',
@@ -84,7 +84,7 @@ const ROWS: readonly Row[] = [
   [
     'a read names its segment by the id alone',
     'loop/reads.ts',
-    'if (!isIdle) await run.follow(layout.fresh());',
+    'if (!isIdle && !isExpected) await run.follow(layout.fresh());',
     '',
     RESTORES,
     'under the name of a lost segment',
@@ -230,7 +230,7 @@ const ROWS: readonly Row[] = [
   [
     'a request that has timed out is repeated at its size',
     'loop/copier.ts',
-    'this.#size.takeFailure(bytes);',
+    'this.#size.takeFailure(request.bytes);',
     '',
     COPYING,
     'smaller requests after a timeout',
@@ -286,8 +286,8 @@ const ROWS: readonly Row[] = [
   [
     'a request follows a failed one',
     'loop/copier.ts',
-    'hasRoom && attempt.failure === undefined ?',
-    'hasRoom ?',
+    'maySend = attempt.failure === undefined &&',
+    'maySend =',
     COPYING,
     'requests',
   ],

@@ -1,6 +1,7 @@
 /** The requests of one segment that are in flight. Further requests fill a long link, but must not queue up before a slow link or store. */
 import { TICK_MS } from '../../tasks/index.js';
 import type { CopyAnswer } from '../receiver/messages.js';
+import type { MemoryUser } from './memory.js';
 import type { RequestKind } from './overtaking.js';
 import type { Distance, LoopParts } from './shared.js';
 
@@ -57,8 +58,7 @@ export class Flights {
     return this.#flights.size;
   }
 
-  /** `heldBytes` counts all unconfirmed batches of the segment. */
-  hasRoom(heldBytes: number, nowMs: number): boolean {
+  hasRoom({ heldBytes, hasBacklog }: Pick<MemoryUser, 'heldBytes' | 'hasBacklog'>, nowMs: number): boolean {
     const [oldest] = this.#flights;
     if (oldest === undefined) return true;
     if (this.#isInTime === false || nowMs - oldest.startMs > SLOW_MS) return false;
@@ -66,7 +66,8 @@ export class Flights {
     const kind = this.#kindOf(nextBytes);
     const { settings, overtaking, destination } = this.loop;
     if (this.count >= settings.maxRequestsInFlight || !overtaking.allows(kind, nowMs)) return false;
-    if (kind === 'small' && this.#isInTime === undefined) return false;
+    // The next read of a backlog fills a small request.
+    if (kind === 'small' && (hasBacklog || this.#isInTime === undefined)) return false;
     if (kind === 'small' && this.count >= CROWD.allowed && nowMs < this.#crowdedUntilMs) return false;
     // One request travels while the destination stores another. More are useful only to fill the way between them.
     const usefulBytes = 2 * this.size.bytes + (destination.roundTripMs ?? Number.POSITIVE_INFINITY) * FAST_BYTES_PER_MS;
