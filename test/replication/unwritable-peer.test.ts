@@ -48,6 +48,15 @@ describe('a peer whose store can only read', () => {
   });
 });
 
+it('a store that also fails other writes now and then blocks no batch', async () => {
+  const { east, west, pass } = await caughtUp(1);
+  let puts = 0;
+  west.store.before = (call) => (call === 'append' || (call === 'put' && puts++ % 4 === 0)) && fail('flaky');
+  east.produce('topic0', 'b');
+  await pass(2 * MINUTE);
+  expect(new Set(east.codes())).toEqual(new Set(['callFailed']));
+});
+
 describe('a peer whose store can write', () => {
   it('blocks the one batch for which append fails', async () => {
     const { east, west, pass } = await caughtUp(1);
