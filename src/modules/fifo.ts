@@ -28,6 +28,11 @@ export class Fifo<T> {
     return this.leaving.some(matches) || this.arrived.some(matches);
   }
 
+  /** The oldest item that matches. */
+  find(matches: (item: T) => boolean): T | undefined {
+    return this.leaving.findLast(matches) ?? this.arrived.find(matches);
+  }
+
   push(item: T): void {
     this.arrived.push(item);
   }

@@ -4,7 +4,9 @@ export class Changes {
   #test: (() => void) | undefined;
 
   /** Tests the condition again. */
-  readonly notify = (): void => this.#test?.();
+  notify(): void {
+    this.#test?.();
+  }
 
   /** Drops the waiting task, which then never continues. */
   abandon(): void {

@@ -28,7 +28,7 @@ export class Reader<Item, Whole extends Iterable<Item>> {
     private readonly reads: Reads,
     private readonly changes: Changes,
   ) {
-    this.#share = budget.join(changes.notify);
+    this.#share = budget.join(() => changes.notify());
   }
 
   get exceedsMaxBytes(): boolean {

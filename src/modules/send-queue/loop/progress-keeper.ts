@@ -94,7 +94,7 @@ export class ProgressKeeper<Data> {
       run.failure = undefined;
       this.loop.owner?.onChange();
       this.#restsUntilMs = run.nowMs + SAVE_EVERY_MS;
-      void run.sleep(SAVE_EVERY_MS).then(this.#changes.notify);
+      void run.sleep(SAVE_EVERY_MS).then(() => this.#changes.notify());
     }
   }
 
