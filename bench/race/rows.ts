@@ -47,7 +47,7 @@ export const ROWS: readonly Row[] = [
     title: 're-batched to 4 segments',
     load: { ...BATCH_10_KB, units: 5_000, destinationSegments: 4 },
     // A mirror cannot re-batch, so it copies the same units as they are. The layouts of the tutorial would converge within the row.
-    contenders: ['JetStream', 'lean'],
+    contenders: ['JetStream', 'lean', 'bare'],
   },
 ];
 

@@ -1,14 +1,20 @@
 /** Copies topics with one segment, without isthmus. It has no dedup window, no retry and no stored progress. */
 import type { ClusterStore, Receive, SourcePosition } from 'isthmus/replication';
+import { format, type Message } from './lean-format.js';
 
 const READ_LIMIT = { maxBatches: 4_096, maxBytes: 2 ** 20 };
 const REQUESTS_IN_FLIGHT = 16;
+const HASHES = 2 ** 16;
 
-/** Returns a function like `wake`. The header of a request is the name of its topic. */
+/** The topic, and the number of batches for each segment of the destination. */
+type Header = readonly [topic: string, counts: readonly number[]];
+
+/** Returns a function like `wake`. `segmentsOf` gives the number of equal segments that a topic has on the destination. */
 export function bareSender(
   store: ClusterStore<Uint8Array>,
   from: string,
   send: Receive<Uint8Array>,
+  segmentsOf: (topic: string) => number,
 ): (topic: string) => void {
   const loops = new Map<string, () => void>();
   return (topic) => {
@@ -26,7 +32,9 @@ export function bareSender(
         const { batches } = await store.topic(topic).read(0, after, READ_LIMIT);
         if (batches.length === 0) return;
         after = batches.at(-1)?.position;
-        responses.push(send({ from, header: topic, batches: batches.map(({ data }) => data) }));
+        const bySegment = divide(batches.map(({ data }) => data), segmentsOf(topic));
+        const header: Header = [topic, bySegment.map(({ length }) => length)];
+        responses.push(send({ from, header: JSON.stringify(header), batches: [] as Uint8Array[].concat(...bySegment) }));
         if (responses.length >= REQUESTS_IN_FLIGHT) await responses.shift();
       }
     }
@@ -36,9 +44,28 @@ export function bareSender(
   }
 }
 
+/** Returns the batches for each segment. */
+function divide(batches: Uint8Array[], segments: number): Uint8Array[][] {
+  if (segments === 1) return [batches];
+  const bySegment = Array.from({ length: segments }, (): Uint8Array[] => []);
+  for (const batch of batches) {
+    const parts = bySegment.map((): Message[] => []);
+    for (const message of format.decode(batch)) parts[Math.floor((message.segmentHash * segments) / HASHES)]?.push(message);
+    for (const [i, part] of parts.entries()) if (part.length > 0) bySegment[i]?.push(format.encode(part));
+  }
+  return bySegment;
+}
+
 export function bareReceiver(store: ClusterStore<Uint8Array>): Receive<Uint8Array> {
   return async ({ from, header, batches }) => {
-    await store.transaction(header, (topic) => topic.append(0, batches, from));
+    const [name, counts]: Header = JSON.parse(header);
+    await store.transaction(name, async (topic) => {
+      let start = 0;
+      for (const [segmentId, count] of counts.entries()) {
+        if (count > 0) await topic.append(segmentId, batches.slice(start, start + count), from);
+        start += count;
+      }
+    });
     return 'stored';
   };
 }

@@ -17,7 +17,7 @@ export interface RaceHost {
   create(topic: string, segments: number): Promise<void>;
   /** Stores each unit as a batch of a local producer. */
   fill(topic: string, writes: Iterable<readonly Buffer[]>): Promise<void>;
-  copy(topic: string): void;
+  copy(topic: string, heat: Heat): void;
   produce(topic: string, unit: Buffer): Promise<void>;
   hasAll(topic: string, heat: Heat): Promise<boolean>;
   /** The units of all segments. Each segment leaves out its first `skipped` units. */
@@ -74,7 +74,7 @@ export function serveCommands(host: RaceHost): () => void {
       for (const topic of topicsOf(heat)) await host.create(topic, heat.destinationSegments);
     },
     async copy(heat) {
-      for (const topic of topicsOf(heat)) host.copy(topic);
+      for (const topic of topicsOf(heat)) host.copy(topic, heat);
     },
     async untilStored(heat) {
       for (const topic of topicsOf(heat)) await until(`${topic} has all units`, () => host.hasAll(topic, heat));

@@ -2,11 +2,11 @@
 import { bucketHash, type ClusterFormat, hashKey, type MessageHashes, segmentHash } from 'isthmus/replication';
 import { KEY_BYTES, LINE_END } from '../units.js';
 
-interface Message extends MessageHashes {
+export interface Message extends MessageHashes {
   readonly line: Uint8Array;
 }
 
-export const format: ClusterFormat<Uint8Array, Message> = {
+export const format: Required<ClusterFormat<Uint8Array, Message>> = {
   sizeOf: (batch) => batch.length,
   decode(batch) {
     const { buffer, byteOffset, length } = batch;

@@ -18,6 +18,8 @@ const { cluster, folder, isBare } = readSettings();
 const store = new LeanStore(cluster, join(folder, cluster));
 const server = createServer({ noDelay: true });
 const connection = new Promise<Socket>((resolve) => server.once('connection', resolve));
+/** The bare loop does not ask the destination for its layout. */
+const destinationSegments = new Map<string, number>();
 let wake: (topic: string, segmentId: number) => void;
 
 function replicate(peers: Record<string, Peer<Uint8Array>>) {
@@ -26,7 +28,8 @@ function replicate(peers: Record<string, Peer<Uint8Array>>) {
 
 async function startSource(): Promise<void> {
   const send = senderOn(await connection);
-  wake = isBare ? bareSender(store, cluster, send) : replicate({ west: { send } }).wake;
+  const segmentsOf = (topic: string): number => destinationSegments.get(topic) ?? 1;
+  wake = isBare ? bareSender(store, cluster, send, segmentsOf) : replicate({ west: { send } }).wake;
 }
 
 async function startDestination(sourcePort: number): Promise<void> {
@@ -61,7 +64,8 @@ const deliverNewUnits = serveCommands({
   async fill(topic, writes) {
     for (const units of writes) await append(topic, units);
   },
-  copy(topic) {
+  copy(topic, heat) {
+    destinationSegments.set(topic, heat.destinationSegments);
     store.sent.push(topic);
     wake(topic, 0);
   },
