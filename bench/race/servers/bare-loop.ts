@@ -32,9 +32,14 @@ export function bareSender(
         const { batches } = await store.topic(topic).read(0, after, READ_LIMIT);
         if (batches.length === 0) return;
         after = batches.at(-1)?.position;
-        const bySegment = divide(batches.map(({ data }) => data), segmentsOf(topic));
+        const bySegment = divide(
+          batches.map(({ data }) => data),
+          segmentsOf(topic),
+        );
         const header: Header = [topic, bySegment.map(({ length }) => length)];
-        responses.push(send({ from, header: JSON.stringify(header), batches: [] as Uint8Array[].concat(...bySegment) }));
+        responses.push(
+          send({ from, header: JSON.stringify(header), batches: bySegment.reduce((all, one) => all.concat(one)) }),
+        );
         if (responses.length >= REQUESTS_IN_FLIGHT) await responses.shift();
       }
     }
@@ -50,7 +55,8 @@ function divide(batches: Uint8Array[], segments: number): Uint8Array[][] {
   const bySegment = Array.from({ length: segments }, (): Uint8Array[] => []);
   for (const batch of batches) {
     const parts = bySegment.map((): Message[] => []);
-    for (const message of format.decode(batch)) parts[Math.floor((message.segmentHash * segments) / HASHES)]?.push(message);
+    for (const message of format.decode(batch))
+      parts[Math.floor((message.segmentHash * segments) / HASHES)]?.push(message);
     for (const [i, part] of parts.entries()) if (part.length > 0) bySegment[i]?.push(format.encode(part));
   }
   return bySegment;
