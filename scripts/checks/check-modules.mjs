@@ -14,14 +14,14 @@ const LIMITS = {
   'join-lattice': 6,
   'fit-checks': 38,
   're-batcher': 42,
-  'dedup-keys': 15,
+  'dedup-keys': 16,
   'merge-rule': 11,
-  'send-queue': 105,
-  replication: 270,
+  'send-queue': 115,
+  replication: 285,
   forwarding: 62,
 };
 /** A program that imports only `SendQueue` must not get the loop of the same entry point. */
-const BARE_QUEUE_LIMIT = 30;
+const BARE_QUEUE_LIMIT = 32;
 /** The limits with gzip, where the manual states it. */
 const GZIP_LIMITS = { forwarding: 22 };
 

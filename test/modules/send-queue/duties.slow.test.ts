@@ -6,29 +6,17 @@ import { buildModule, timesFound } from '../../mutants/mutated.js';
 import { arbHistory, play } from './careless-host.js';
 
 it.each([
-  ['chain its offers', 'planner', 'this.#previous.set(segmentId, position);', '', 'lost'],
+  ['chain its offers', 'planner', 'this.#previous.set(segmentId, position);\n    return', 'return', 'lost'],
   ['read watermarks', 'planner', 'window.watermark(source.producer)', 'undefined', 'stalled|duplicated'],
   ['read floors', 'planner', 'window.floors(source.producer)', '[]', 'duplicated'],
   ['read part indexes', 'planner', '(watermark.part ?? RING_END)', 'RING_END', 'lost'],
   ['re-batch a partly stored batch', 'planner', ' || done.length > 0 ||', ' ||', 'stalled|duplicated'],
-  [
-    'plan all batches again at a start',
-    'queue',
-    'unconfirmed: new Map()',
-    'unconfirmed: this.#attempt?.unconfirmed ?? new Map()',
-    'lost',
-  ],
+  ['plan all batches again at a start', 'queue', 'planned: 0', 'planned: this.#attempt?.planned ?? 0', 'stalled'],
   ['distrust a missing response', 'queue', "type === 'stored'", "type === undefined || type === 'stored'", 'lost'],
   ['distrust a gap', 'queue', "type === 'stored'", "type === 'gap' || type === 'stored'", 'lost'],
   ['ask for a start after a failure', 'queue', 'this.#attempt = undefined;', '', 'stalled'],
-  [
-    'ignore responses to an earlier start',
-    'queue',
-    '!copies?.has(copy)) return;',
-    '!copies) return; if (!copies.has(copy)) [copy] = copies;',
-    'lost',
-  ],
-  ['wait for all parts', 'queue', 'copies.delete(copy)', 'copies.clear()', 'lost'],
+  ['ignore responses to an earlier start', 'queue', 'taken.attempt === this.#attempt && ', '', 'lost'],
+  ['wait for all parts', 'queue', 'slot.unconfirmed--', 'slot.unconfirmed = 0', 'lost'],
   ['wait for its parents', 'queue', ' || !this.#areParentsDrained()', '', 'reordered'],
   ['wait for the end of a parent', 'queue', 'this.#hasEnded && ', '', 'reordered'],
   ['wait for its grandparents', 'queue', ' && this.#areParentsDrained()', '', 'reordered'],
