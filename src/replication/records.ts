@@ -1,7 +1,8 @@
 /** Reads the host's store with checks: the facts of a topic, its layout, and the records that isthmus keeps in it. */
 import { checkInteger, checkObject, IsthmusError, messageOf, refuseArgument, show } from '../modules/errors.js';
 import { checkSegments, createLayout, type Layout } from '../modules/layout/index.js';
-import type { ClusterStore, TopicFacts, TopicReads, TopicWork } from './store.js';
+import { NO_BYTE_LIMIT } from '../modules/send-queue/internal.js';
+import type { ClusterStore, ReadLimit, TopicFacts, TopicReads, TopicWork } from './store.js';
 
 /** All records of a segment begin with this. */
 export function segmentPrefix(segmentId: number): string {
@@ -19,6 +20,8 @@ export function windowKey(segmentId: number, producer: string): string {
 export function progressKey(segmentId: number, peer: string): string {
   return `${segmentPrefix(segmentId)}progress/${peer}`;
 }
+
+export const ONE_BATCH: ReadLimit = { maxBatches: 1, maxBytes: NO_BYTE_LIMIT };
 
 const NEVER_CREATED: TopicFacts = { exists: false, generation: 0 };
 

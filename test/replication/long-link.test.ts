@@ -91,23 +91,38 @@ describe('100 writes a second', () => {
     east.start();
     await pass(2_000);
     const behind: number[] = [];
-    for (let i = 1; i <= 600; i++) {
+    for (let i = 1; i <= 1_000; i++) {
       east.produce('orders', `${i}`);
       await pass(10);
       behind.push(i + 1 - west.store.data('orders').length);
     }
-    return behind.slice(400).map((count) => count * 10);
+    return behind.slice(600).map((count) => count * 10);
   }
 
   it('wait for no earlier response on a long link', async () => {
     expect(Math.max(...(await delaysOf(({ route }) => Object.assign(route, { delayMs: 45 }))))).toBeLessThan(50);
   });
 
-  it('are joined for a store that cannot take them one by one', async () => {
+  it.each([30, 200, 700])('are joined for a store whose commits take %i ms', async (commitMs) => {
     const delays = await delaysOf(({ west, time }) => {
-      west.store.before = (call) => call === 'commit' && time.wait(30);
+      west.store.before = (call) => call === 'commit' && time.wait(commitMs);
     });
-    expect(Math.max(...delays)).toBeLessThan(150);
+    // A commit below one tick looks like a long link, until a few requests have queued up.
+    expect(Math.max(...delays)).toBeLessThanOrEqual(Math.max(250, 2 * commitMs + 10));
+  });
+
+  it('do not pile up behind a request that hangs', async () => {
+    const { east, route, time, pass } = withBacklog(['first']);
+    route.delayMs = 20;
+    east.start();
+    await pass(1_000);
+    route.before = () => time.wait(1_500);
+    const requests = route.requests;
+    for (let i = 1; i <= 30; i++) {
+      east.produce('orders', `${i}`);
+      await pass(50);
+    }
+    expect(route.requests - requests).toBeLessThan(6);
   });
 });
 
@@ -138,11 +153,35 @@ describe('the reads of a backlog', () => {
     expect(Math.max(...reads)).toBeLessThanOrEqual(2.5 * MB);
   });
 
-  it('ask a store that ignores maxBytes for at most 256 batches', async () => {
-    const { east, msUntilCopied } = withBacklog(smallThenLarge);
+  it('ask a store that ignores maxBytes for at most 256 batches, also after bursts of any length', async () => {
+    const { east, west, pass } = withBacklog([]);
     const reads = watchReads(east.store, false);
     east.start();
-    await msUntilCopied();
+    const bursts = [40, 1, 40, 57, 2, 57, 64, 1, 64].map((count) => batchesOf(count, 10));
+    for (const burst of [...bursts, smallThenLarge]) {
+      await pass(200);
+      for (const batch of burst) east.produce('orders', batch);
+    }
+    await pass(10_000);
+    expect(west.store.data('orders')).toHaveLength(east.store.data('orders').length);
     expect(Math.max(...reads)).toBeLessThanOrEqual(256 * 50_000);
+  });
+
+  it('get all batches of a store that returns nothing if the first batch exceeds maxBytes', async () => {
+    const { east, west, pass, msUntilCopied } = withBacklog([...batchesOf(100, 10), ...batchesOf(2, 300_000)]);
+    const topicOf = east.store.topic.bind(east.store);
+    east.store.topic = (name) => ({
+      ...topicOf(name),
+      async read(segmentId, after, limit) {
+        const result = await topicOf(name).read(segmentId, after, limit);
+        return (result.batches[0]?.data.length ?? 0) > limit.maxBytes ? { ...result, batches: [] } : result;
+      },
+    });
+    east.start();
+    await msUntilCopied();
+    await pass(10_000);
+    east.store.produce('orders', 'without wake'.padEnd(300_000));
+    await pass(2_000);
+    expect(west.store.data('orders')).toHaveLength(103);
   });
 });

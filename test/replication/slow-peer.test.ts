@@ -117,3 +117,47 @@ it('many slow topics hold up a healthy topic only until they are known', async (
     if (second > 90) expect(west.store.data('healthy').length).toBeGreaterThan(second - 10);
   }
 });
+
+it('late responses for slow topics do not make a healthy topic wait', async () => {
+  const { east, west, time, pass } = newStage(['east', 'west']);
+  const slow = Array.from({ length: 16 }, (_, i) => `slow-${i}`);
+  for (const topic of [...slow, 'healthy']) east.create(topic);
+  east.start();
+  await pass(5_000);
+  west.store.before = (call, topic) => call === 'commit' && topic !== 'healthy' && time.wait(50_000);
+  for (let second = 0; second < 280; second++) {
+    for (const topic of [...slow, 'healthy']) east.produce(topic, `${second}`);
+    await pass(1_000);
+    if (second > 20) expect(west.store.data('healthy').length).toBeGreaterThan(second - 15);
+  }
+});
+
+it('on a peer with few transactions, no topic falls ever further behind', async () => {
+  const stage = newStage(['east', 'west']);
+  const { east, west, time, pass } = stage;
+  const topics = Array.from({ length: 100 }, (_, i) => `topic-${i}`);
+  for (const topic of topics) east.create(topic);
+  east.start();
+  await pass(5_000);
+  slowDown(west, time, 25, 2);
+  for (let second = 0; second < 150; second++) {
+    for (const [i, topic] of topics.entries()) if (i < 10 || (i + second) % 4 === 0) east.produce(topic, 'a');
+    await pass(1_000);
+  }
+  expect(east.peerStatus('west')?.lagMs).toBeLessThan(60_000);
+});
+
+it('quiet topics become deletable while the receiver is behind with other topics', async () => {
+  const { east, west, time, pass } = newStage(['east', 'west']);
+  const [busy, quiet] = [30, 100].map((count) => Array.from({ length: count }, (_, i) => `${count}-${i}`));
+  for (const topic of busy) east.create(topic);
+  for (const topic of quiet) west.produce(west.create(topic).name, 'a');
+  for (const cluster of [east, west]) cluster.start();
+  await pass(5_000);
+  west.store.before = (call, topic) => call === 'append' && busy.includes(topic) && time.wait(600);
+  for (let second = 0; second < 100; second++) {
+    for (const topic of busy) east.produce(topic, 'a');
+    await pass(1_000);
+  }
+  expect(quiet.filter((name) => west.replication.deletableUpTo({ name, generation: 0 }) === undefined)).toEqual([]);
+});

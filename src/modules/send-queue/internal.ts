@@ -6,7 +6,9 @@ export { isSkipped, reasonNotCopied, startingAfter, withSkipped } from './loop/e
 export { MemoryPool } from './loop/memory-pool.js';
 export { Overtaking } from './loop/overtaking.js';
 export { formatProgress, NO_PROGRESS, type Progress, parseProgress } from './loop/progress.js';
+export { NO_BYTE_LIMIT, ReadHabit } from './loop/read-habit.js';
 export { ResumingSearch } from './loop/resuming-search.js';
+export { RoundTrip } from './loop/round-trip.js';
 export { Run, type SharedClock } from './loop/run.js';
 export { type CopyRun, dataOf, firstOfRuns, type RunRequest, restOfRuns } from './loop/runs.js';
 export {

@@ -50,6 +50,14 @@ export class FairQueue<Data> {
     work.flow.servedUpTo = Math.max(start, work.flow.servedUpTo) + bytes;
   }
 
+  /**
+   * Takes a request that has had no room for more jobs. Transactions are then scarcer than bytes, and ever new small jobs must not keep a
+   * larger job waiting. So after one round through the queue, a new job comes after all that have waited.
+   */
+  takeCrowd(jobs: number): void {
+    this.#share += (BACKLOG_BYTES * jobs) / (jobs + this.#entries.length);
+  }
+
   #removeTop(): Entry<Data> {
     const entries = this.#entries;
     const top = entries[0] as Entry<Data>;

@@ -9,7 +9,6 @@ import type { LinkOptions } from './options.js';
 import { halvesOf, type Packed, pack } from './packing.js';
 import type { Rate } from './rate.js';
 import { RequestLimit, type SizedRequest } from './request-limit.js';
-import { RoundTrip } from './round-trip.js';
 import { carry } from './transport.js';
 import type { Slice, Work } from './work.js';
 
@@ -42,7 +41,6 @@ export class Lane<Data> {
   readonly #queue = new FairQueue<Data>();
   readonly #limit: RequestLimit;
   readonly #jobLimit = new JobLimit();
-  readonly #roundTrip = new RoundTrip();
   readonly #flights = new Set<Flight<Data>>();
   /** The halves of failed requests. */
   readonly #retries: (readonly Slice<Data>[])[] = [];
@@ -59,10 +57,6 @@ export class Lane<Data> {
     private readonly places: Places,
   ) {
     this.#limit = new RequestLimit(options.maxRequestBytes);
-  }
-
-  get roundTripMs(): number | undefined {
-    return this.#roundTrip.ms;
   }
 
   add(work: Work<Data>): void {
@@ -132,8 +126,8 @@ export class Lane<Data> {
     const outcome = await carry(this.options, jobs);
     const elapsedMs = Math.max(0, now() - startMs, clock.nowMs - flight.sinceMs - TICK_MS);
     if ('value' in outcome) {
-      this.#lastElapsedMs = elapsedMs;
-      this.#roundTrip.take(elapsedMs, clock.nowMs);
+      // A request that was given up has waited for a slow topic, and says nothing about the next one.
+      if (this.#flights.has(flight)) this.#lastElapsedMs = elapsedMs;
       this.#jobLimit.takeResponse(jobs.length, elapsedMs);
     }
     if (!this.#flights.has(flight)) return;

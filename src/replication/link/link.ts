@@ -1,7 +1,8 @@
 /** The parts of a link: one gate, one lane for the loops and exchanges, and one lane for the checks of quiet topics. */
 import type { PeerState } from '../../modules/merge-rule/internal.js';
 import type { DescribedSource } from '../../modules/send-queue/index.js';
-import { REQUESTS_IN_FLIGHT } from '../../modules/send-queue/internal.js';
+import { REQUESTS_IN_FLIGHT, RoundTrip } from '../../modules/send-queue/internal.js';
+import type { ClusterRequest, ClusterResponse } from '../options.js';
 import type { TopicId } from '../store.js';
 import type { Creation, Described, Exchanged, Failed, Job, Listed, Refusal } from '../wire/index.js';
 import { type Carrier, type DestinationEvents, describeJob, LinkDestination, WITHDRAWN } from './destination.js';
@@ -20,10 +21,12 @@ export class Link<Data> {
   /** Checks have their own request in flight, so that neither kind of work can crowd out the other. */
   readonly #checks: Lane<Data>;
   readonly #carrier: Carrier<Data>;
+  readonly #roundTrip = new RoundTrip();
   readonly #open = new Set<Work<Data>>();
 
   /** Probes the peer, unless the link is paused at once. */
-  constructor(private readonly options: LinkOptions<Data>) {
+  constructor(private readonly given: LinkOptions<Data>) {
+    const options: LinkOptions<Data> = { ...given, send: (request) => this.#send(request) };
     const { clock } = options;
     this.#gate = new Gate(options, () => {
       this.#copies.schedule();
@@ -38,7 +41,7 @@ export class Link<Data> {
     const noRate = new Rate(undefined, clock, () => this.#checks.schedule());
     this.#checks = new Lane(options, this.#gate, noRate, { maxLarge: 1, hasSparePlace: false, fewJobs: 0 });
     this.#carrier = {
-      roundTripMs: () => this.#copies.roundTripMs,
+      roundTripMs: () => this.#roundTrip.ms,
       submit: (create) => this.#submit(this.#copies, create),
     };
   }
@@ -93,12 +96,23 @@ export class Link<Data> {
     for (const work of this.#open) work.fail(WITHDRAWN);
   }
 
+  /** The time of a request with copies includes a transaction, so only the others show the distance. */
+  #send(request: ClusterRequest<Data>): Promise<ClusterResponse> {
+    const { send, now, clock } = this.given;
+    if (request.batches.length > 0) return send(request);
+    const startMs = now();
+    return Promise.resolve(send(request)).then((response) => {
+      this.#roundTrip.take(Math.max(0, now() - startMs), clock.nowMs);
+      return response;
+    });
+  }
+
   #ask<Result>(lane: Lane<Data>, job: Job): Promise<Result> {
     return this.#submit<Result>(lane, (onDone) => new SmallWork(new Flow(), job, onDone));
   }
 
   #submit<Result>(lane: Lane<Data>, create: (onDone: (result: Result) => void) => Work<Data>): Promise<Result> {
-    const { clock } = this.options;
+    const { clock } = this.given;
     const sinceMs = clock.nowMs;
     return new Promise((resolve) => {
       const work = create((result) => {

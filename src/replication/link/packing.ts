@@ -24,9 +24,13 @@ export function pack<Data>(
   let bytes = 0;
   let copies = 0;
   for (let work = queue.peek(); work !== undefined; work = queue.peek()) {
+    if (slices.length === maxJobs) {
+      queue.takeCrowd(maxJobs);
+      break;
+    }
     const travelsAlone = work.hasCopies && work.flow.isSuspect;
     if (travelsAlone && slices.length > 0) break;
-    if ((onlySmall && work.bytes > SMALL_BYTES) || slices.length === maxJobs || copies === MAX_COPIES) break;
+    if ((onlySmall && work.bytes > SMALL_BYTES) || copies === MAX_COPIES) break;
     const slice = work.slice(maxBytes - bytes, MAX_COPIES - copies);
     if (slices.length > 0 && bytes + slice.bytes > maxBytes) return { slices, isFull: true };
     queue.serve(slice);

@@ -2,9 +2,9 @@
 import type { SourcePosition } from '../../modules/entry/index.js';
 import { IsthmusError } from '../../modules/errors.js';
 import { nextPosition } from '../../modules/send-queue/index.js';
+import { ONE_BATCH } from '../records.js';
 import type { TopicReads, TopicWrites } from '../store.js';
 
-const ONE_BATCH = { maxBatches: 1, maxBytes: 1 };
 const RECENT_BATCHES = { maxBatches: 100, maxBytes: 2 ** 20 };
 const RECENT_MS = 100;
 

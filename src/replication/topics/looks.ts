@@ -4,11 +4,9 @@ import { checkList, checkObject } from '../../modules/errors.js';
 import { nextPosition, type StoredBatch } from '../../modules/send-queue/index.js';
 import { ownPosition, somewhereBefore } from '../../modules/send-queue/internal.js';
 import { TICK_MS } from '../../modules/tasks/index.js';
-import { layoutOf, readFacts } from '../records.js';
-import type { ReadLimit, TopicId, TopicReads } from '../store.js';
+import { layoutOf, ONE_BATCH, readFacts } from '../records.js';
+import type { TopicId, TopicReads } from '../store.js';
 import type { End, Ends } from './lag.js';
-
-export const ONE_BATCH: ReadLimit = { maxBatches: 1, maxBytes: 1 };
 
 /** What follows a position of a segment. */
 export interface Next {

@@ -2,14 +2,14 @@
 import { formatSourcePosition, isAfter, type SourcePosition } from '../../modules/entry/index.js';
 import type { Layout, MessageHashes } from '../../modules/send-queue/index.js';
 import type { SegmentRecord } from '../../modules/send-queue/internal.js';
-import { layoutOf } from '../records.js';
+import { layoutOf, ONE_BATCH } from '../records.js';
 import type { Context } from './context.js';
-import { ONE_BATCH, readNext } from './looks.js';
+import { readNext } from './looks.js';
 import type { Pair } from './pair.js';
 import type { Topic } from './topic.js';
 
 /** The reads of one look at a segment. It leaves a longer row of copies to a loop. */
-const LOOKS = [ONE_BATCH, { maxBatches: 32, maxBytes: 256 * 1024 }, ONE_BATCH];
+const LOOKS = [ONE_BATCH, ONE_BATCH, { maxBatches: 32, maxBytes: 256 * 1024 }, ONE_BATCH];
 
 /** What follows the cursors of a pair: nothing, only copies from other clusters, or something that can need a copy. */
 export type News = 'none' | 'copies' | 'work';
@@ -30,8 +30,9 @@ export async function findNews<Data, Message extends MessageHashes>(
       const own = batches.find(({ isCopy }) => isCopy !== true);
       if (own?.isCopy === false) topic.takeBatch(segmentId, own.position);
       if (own !== undefined || isAfter(deletedUpTo, cursor)) return 'work';
-      if (batches.length === 0) return after === cursor ? 'none' : 'copies';
-      after = batches.at(-1)?.position;
+      // A store can wrongly return nothing for a batch above the limit in bytes.
+      if (batches.length === 0 && limit === ONE_BATCH) return after === cursor ? 'none' : 'copies';
+      after = batches.at(-1)?.position ?? after;
     }
     return 'work';
   }

@@ -1,6 +1,6 @@
 /** Sends all topics to one peer. */
 import type { MessageHashes } from '../../modules/send-queue/index.js';
-import { MemoryPool, Overtaking, REQUESTS_IN_FLIGHT } from '../../modules/send-queue/internal.js';
+import { MemoryPool, Overtaking, REQUESTS_IN_FLIGHT, ReadHabit } from '../../modules/send-queue/internal.js';
 import { Link } from '../link/index.js';
 import type { Peer } from '../options.js';
 import { Backlogs } from './backlogs.js';
@@ -77,7 +77,7 @@ export class PeerSender<Data, Message extends MessageHashes> {
       budget: this.#budget,
       memory: new MemoryPool(() => settings.maxBytesInFlight / cluster.peerCount()),
       overtaking: new Overtaking(),
-      readHabit: { keepsMaxBytes: undefined },
+      readHabit: new ReadHabit(),
       counts: { verbatim: { copies: 0, bytes: 0 }, part: { copies: 0, bytes: 0 } },
     };
   }

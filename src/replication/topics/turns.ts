@@ -15,8 +15,8 @@ const TURN_MS = 5_000;
 const UNSERVED_TURN_MS = 30_000;
 /** So many loops of each kind begin at once. The next loops wait for the earlier calls of the store, so a slow store gets fewer loops. */
 const LOOPS_AT_ONCE = 16;
-/** While the store is busy, one loop for spare work begins in this time. */
-const SPARE_EVERY_MS = 2_000;
+/** While the store is busy, one loop for spare work begins at a time. The next one waits a few times as long as that start has taken. */
+const SPARE = { pausePerStart: 4, longestPauseMs: 5_000 };
 const SECOND_MS = 1_000;
 
 interface Line<Member> {
@@ -36,6 +36,8 @@ export class Turns<Data, Message extends MessageHashes> {
   readonly #alarms = new Map<number, Set<Pair<Data, Message>>>();
   readonly #alarmOf = new Map<Pair<Data, Message>, number>();
   #startsLeft = MAX_STARTING;
+  /** The last loop for spare work, until it has got going. */
+  #lastSpare: Pair<Data, Message> | undefined;
   #spareAtMs = 0;
   #isScheduled = false;
 
@@ -65,6 +67,10 @@ export class Turns<Data, Message extends MessageHashes> {
 
   takeStart(pair: Pair<Data, Message>): void {
     this.#starting.delete(pair);
+    if (pair !== this.#lastSpare || pair.open === undefined) return;
+    const { nowMs } = this.context.clock;
+    this.#spareAtMs = Math.min(this.#spareAtMs, nowMs + 1 + SPARE.pausePerStart * (nowMs - pair.open.openedAtMs));
+    this.#lastSpare = undefined;
   }
 
   takeClosed(pair: Pair<Data, Message>): void {
@@ -137,7 +143,9 @@ export class Turns<Data, Message extends MessageHashes> {
     const { nowMs } = this.context.clock;
     if (this.context.isStoreBusy() && nowMs < this.#spareAtMs) return undefined;
     const pair = this.#openNext('spare');
-    if (pair !== undefined) this.#spareAtMs = nowMs + SPARE_EVERY_MS;
+    if (pair === undefined) return undefined;
+    this.#lastSpare = pair;
+    this.#spareAtMs = nowMs + SPARE.longestPauseMs;
     return pair;
   }
 

@@ -1,6 +1,7 @@
 /** The requests of one segment that are in flight. Further requests fill a long link, but must not queue up before a slow link or store. */
 import { TICK_MS } from '../../tasks/index.js';
 import type { CopyAnswer } from '../receiver/messages.js';
+import { Crowding } from './crowding.js';
 import type { MemoryUser } from './memory.js';
 import type { RequestKind } from './overtaking.js';
 import type { Distance, LoopParts } from './shared.js';
@@ -8,12 +9,6 @@ import type { Distance, LoopParts } from './shared.js';
 /** A response within this time is far from any usual timeout. */
 const QUICK_MS = 500;
 const SLOW_MS = 1_000;
-/**
- * Each request costs the destination a transaction. If so many small requests are in flight, they probably wait for each other there.
- * For some time, the copies then wait here instead, where they are joined.
- */
-const CROWD = { requests: 16, allowed: 2, lastsMs: 30_000 };
-
 /** A request of this part of the largest size counts as large. */
 const LARGE_PART = 3 / 4;
 /** One large request, and a small one beside it. */
@@ -25,8 +20,8 @@ export interface Flight {
   readonly bytes: number;
   readonly kind: RequestKind;
   readonly startMs: number;
-  /** True if it has started before the response to an earlier request. */
-  readonly isEarly: boolean;
+  /** The requests that were in flight at its start. */
+  readonly before: number;
   /** True while no other request has been in flight beside it. */
   isAlone: boolean;
 }
@@ -37,9 +32,9 @@ export class Flights {
   #bytes = 0;
   /** The bytes that may be in flight, in units of the largest request. */
   #width = LEAST_WIDTH;
-  /** True if the last request was confirmed, and was not slow. Undefined before the first response. */
-  #isInTime: boolean | undefined;
-  #crowdedUntilMs = 0;
+  /** False after a request that was slow, or was not stored whole. */
+  #isInTime = true;
+  readonly #crowding: Crowding;
   /** The requests from the first one that has overtaken another, until none is in flight. */
   #refused: { readonly kind: RequestKind; bytes: number } | undefined;
 
@@ -48,7 +43,9 @@ export class Flights {
       readonly destination: Distance;
     },
     private readonly size: { readonly bytes: number },
-  ) {}
+  ) {
+    this.#crowding = new Crowding(loop.destination);
+  }
 
   get bytes(): number {
     return this.#bytes;
@@ -61,14 +58,14 @@ export class Flights {
   hasRoom({ heldBytes, hasBacklog }: Pick<MemoryUser, 'heldBytes' | 'hasBacklog'>, nowMs: number): boolean {
     const [oldest] = this.#flights;
     if (oldest === undefined) return true;
-    if (this.#isInTime === false || nowMs - oldest.startMs > SLOW_MS) return false;
+    if (!this.#isInTime || nowMs - oldest.startMs > SLOW_MS) return false;
     const nextBytes = Math.min(this.size.bytes, heldBytes - this.#bytes);
     const kind = this.#kindOf(nextBytes);
     const { settings, overtaking, destination } = this.loop;
     if (this.count >= settings.maxRequestsInFlight || !overtaking.allows(kind, nowMs)) return false;
     // The next read of a backlog fills a small request.
-    if (kind === 'small' && (hasBacklog || this.#isInTime === undefined)) return false;
-    if (kind === 'small' && this.count >= CROWD.allowed && nowMs < this.#crowdedUntilMs) return false;
+    if (kind === 'small' && (hasBacklog || !this.#crowding.allowsOverlap(this.count, oldest.startMs, nowMs)))
+      return false;
     // One request travels while the destination stores another. More are useful only to fill the way between them.
     const usefulBytes = 2 * this.size.bytes + (destination.roundTripMs ?? Number.POSITIVE_INFINITY) * FAST_BYTES_PER_MS;
     return this.#bytes + nextBytes <= Math.min(usefulBytes, this.#width * this.size.bytes);
@@ -79,29 +76,32 @@ export class Flights {
       bytes,
       kind: this.#kindOf(bytes),
       startMs: nowMs,
-      isEarly: this.count > 0,
+      before: this.count,
       isAlone: this.count === 0,
     };
     for (const other of this.#flights) other.isAlone = false;
     this.#flights.add(flight);
     this.#bytes += bytes;
-    if (flight.kind === 'small' && this.count >= CROWD.requests) this.#crowdedUntilMs = nowMs + CROWD.lastsMs;
     return flight;
   }
 
-  end(flight: Flight, result: 'confirmed' | 'failed' | CopyAnswer, nowMs: number): void {
+  end(flight: Flight, result: 'failed' | CopyAnswer, nowMs: number): void {
     this.#flights.delete(flight);
     this.#bytes -= flight.bytes;
-    if (result === 'confirmed') this.#takeConfirmed(flight, nowMs);
+    if (result === 'stored') this.#takeConfirmed(flight, nowMs);
     else this.#isInTime = false;
     if (result === 'failed') this.#takeFailure(flight, nowMs);
-    if (result === 'gap' && flight.isEarly) this.#takeOvertaking(flight, nowMs);
+    if (result === 'gap' && flight.before > 0) this.#takeOvertaking(flight, nowMs);
+    // A second sender has been quicker, so further requests in flight would carry its copies too.
+    if (result === 'duplicate' || result === 'partial')
+      this.loop.overtaking.takeRefused(flight.kind, flight.bytes, nowMs);
     if (this.count === 0) this.#refused = undefined;
   }
 
-  #takeConfirmed({ bytes, startMs }: Flight, nowMs: number): void {
+  #takeConfirmed({ bytes, kind, startMs, before }: Flight, nowMs: number): void {
     this.loop.overtaking.takeConfirmed(bytes);
     const elapsedMs = nowMs - startMs;
+    this.#crowding.takeResponse(elapsedMs, kind === 'small' ? before : 0, nowMs);
     this.#isInTime = elapsedMs <= SLOW_MS;
     if (!this.#isInTime) this.#width = Math.max(LEAST_WIDTH, this.#width / 2);
     if (elapsedMs > QUICK_MS || this.size.bytes === 0) return;

@@ -4,9 +4,10 @@ import type { MessageHashes } from '../../re-batcher/index.js';
 import { TICK_MS } from '../../tasks/index.js';
 import { EqualShares } from './memory.js';
 import { Overtaking } from './overtaking.js';
+import { PlainDestination } from './plain-destination.js';
 import type { ReplicateTopicOptions, ReplicationDestination, ReplicationSource } from './ports.js';
+import { ReadHabit } from './read-habit.js';
 import { Run } from './run.js';
-import { copyRequestOf } from './runs.js';
 import { checkPorts, settingsOf } from './settings.js';
 import type { TopicReplication } from './status.js';
 import { TopicLoop } from './topic-loop.js';
@@ -46,16 +47,13 @@ export function replicateTopic<Data, Message extends MessageHashes>(
       loadProgress: (segment) => source.loadProgress(segment),
       saveProgress: (segment, progress) => source.saveProgress(segment, progress),
     },
-    destination: {
-      describe: (request) => destination.describe(request),
-      store: (request) => destination.store(copyRequestOf(request)),
-    },
+    destination: new PlainDestination(destination, run),
     format: options.format,
     budget: options.budget,
     settings,
     memory: new EqualShares(settings),
     overtaking: new Overtaking(),
-    readHabit: { keepsMaxBytes: undefined },
+    readHabit: new ReadHabit(),
     counts: { verbatim: { copies: 0, bytes: 0 }, part: { copies: 0, bytes: 0 } },
     owner: undefined,
   });

@@ -246,7 +246,7 @@ describe('a deletion before the copy', () => {
     // Before each of the first two reads of the reader, retention deletes the batch that is next.
     let gaps = 0;
     stage.faults.read = (segment, after, most) => {
-      if (most > 1 && gaps++ < 2) {
+      if (most >= 8 && gaps++ < 2) {
         const next = stage.east.log(0).find(({ position }) => !isUpTo(position, after));
         stage.east.delete(0, ({ position }) => isUpTo(position, next?.position));
       }

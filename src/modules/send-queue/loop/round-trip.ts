@@ -1,4 +1,4 @@
-/** The time of the quickest recent response. The way to a peer can become longer, as after its move to another region. */
+/** The time of the quickest recent response. The way to a destination can become longer, as after its move to another region. */
 
 const RECENT_MS = 10_000;
 
