@@ -12,11 +12,17 @@ export function withStored(own: Progress, stored: Progress): Progress {
 
   if (isAfter(stored.undoneUpTo, own.undoneUpTo)) merged = { ...merged, undoneUpTo: stored.undoneUpTo };
 
-  for (const keys of stored.takenOver.flatMap((range) => keysWithout(range, own.takenOver))) {
-    const inherited = withBequest(merged.inherited, within(stored.inherited, keys), keys);
+  return withExclusions(withInheritanceOf(merged, stored), stored);
+}
+
+/** Adds the keys that only `other` has taken over from the ancestors, with their claims. Returns `own` if no key is new. */
+export function withInheritanceOf(own: Progress, other: Progress): Progress {
+  let merged = own;
+  for (const keys of other.takenOver.flatMap((range) => keysWithout(range, own.takenOver))) {
+    const inherited = withBequest(merged.inherited, within(other.inherited, keys), keys);
     merged = { ...merged, inherited, takenOver: [...merged.takenOver, keys] };
   }
-  return withExclusions(merged, stored);
+  return merged;
 }
 
 /** Returns `progress` unless the checkpoint is further than its own. */
