@@ -286,8 +286,8 @@ const ROWS: readonly Row[] = [
   [
     'a request follows a failed one',
     'loop/copier.ts',
-    'maySend = attempt.failure === undefined &&',
-    'maySend =',
+    'attempt.failure === undefined && !attempt.givesWay',
+    '!attempt.givesWay',
     COPYING,
     'requests',
   ],

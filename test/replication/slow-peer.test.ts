@@ -161,3 +161,16 @@ it('quiet topics become deletable while the receiver is behind with other topics
   }
   expect(quiet.filter((name) => west.replication.deletableUpTo({ name, generation: 0 }) === undefined)).toEqual([]);
 });
+
+it('a topic whose checks fail stays unhealthy while a new loop waits for the peer', async () => {
+  const { east, west, pass } = newStage(['east', 'west']);
+  east.produce(east.create('orders').name, 'a');
+  east.start();
+  await pass(5_000);
+  west.store.before = (_, topic) => topic === 'orders' && new Promise(() => {});
+  await pass(45_000);
+  for (let second = 0; second < 120; second++) {
+    expect(east.replication.status().health).toBe('unhealthy');
+    await pass(1_000);
+  }
+});

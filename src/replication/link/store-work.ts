@@ -44,6 +44,8 @@ export class StoreWork<Data> implements Work<Data> {
   readonly #job: Omit<StoreJob, 'runs'>;
   readonly #answers: CopyAnswer[] = [];
   #rejection: string | undefined;
+  /** How often the first of those copies has been sent. */
+  #sends = 0;
 
   constructor(
     readonly flow: Flow,
@@ -75,6 +77,7 @@ export class StoreWork<Data> implements Work<Data> {
     const runs = firstOfRuns(this.#runs, count);
     const batches: Data[] = [];
     for (const run of runs) for (const batch of run.batches) batches.push(dataOf(batch));
+    this.#sends++;
     if (bytes >= this.bytes) this.events.onSent();
     return { job: { ...this.#job, runs: runs.map(runOf) }, batches };
   }
@@ -91,7 +94,11 @@ export class StoreWork<Data> implements Work<Data> {
   #takeStored({ answers, rejected }: Stored, slice: Slice<Data>): void {
     const sent = firstOfRuns(this.#runs, slice.count);
     const start = this.#answers.length;
-    for (const [i, answer] of answers.entries()) {
+    // An earlier request without a response has probably stored a duplicate. The loop would take it for the copy of a second sender.
+    const ofDuplicate = this.#sends > 1 ? 'stored' : 'duplicate';
+    this.#sends = 0;
+    for (const [i, given] of answers.entries()) {
+      const answer = given === 'duplicate' ? ofDuplicate : given;
       for (let left = sent[i]?.batches.length ?? 0; left > 0; left--) this.#answers.push(answer);
     }
     const isConfirmed = answers.every((answer) => answer === 'stored' || answer === 'duplicate');

@@ -67,6 +67,8 @@ export class OpenLoop<Data, Message extends MessageHashes> {
   #verifiedAtMs = Number.NEGATIVE_INFINITY;
   #isVerifying = false;
   #failsSinceMs: number | undefined;
+  /** The failure of a check or of the last loop. It lasts until this loop has compared the topic with the peer. */
+  #earlierFailure: string | undefined;
   #isReviewDue = false;
   /** Each segment asks the peer for itself. So only the first request, and the first of each check, carries or gets a whole shape. */
   #needsShape = true;
@@ -77,6 +79,7 @@ export class OpenLoop<Data, Message extends MessageHashes> {
     const { clock, format, hooks } = sender.context;
     this.openedAtMs = clock.nowMs;
     this.#checkedAtMs = clock.nowMs;
+    this.#earlierFailure = pair.failure;
     this.#run = clock.newRun(pair.place, (report) => this.#takeReport(report));
     this.#run.done.catch((cause: unknown) => pair.takeCrash(this, cause));
     this.#destination = sender.link.destination(topic.id, {
@@ -127,7 +130,7 @@ export class OpenLoop<Data, Message extends MessageHashes> {
     }
     const { failure } = this.loop;
     this.#failsSinceMs = failure === undefined ? undefined : (this.#failsSinceMs ?? nowMs);
-    this.pair.failure = failure;
+    this.pair.failure = failure ?? this.#earlierFailure;
     const isStalled = nowMs - (this.#failsSinceMs ?? nowMs) >= STALLED_MS && this.loop.holdsMemory;
     if (isStalled) this.pair.interrupt('background');
     else this.#review();
@@ -156,7 +159,8 @@ export class OpenLoop<Data, Message extends MessageHashes> {
     const { isCaughtUp } = loop;
     if (pair.lag !== undefined) this.#confirm(pair.lag, isCaughtUp);
     if (isCaughtUp || this.hasFoundWrite || loop.blockages.length > 0) pair.takeStart();
-    if (pair.failure !== undefined) pair.failure = loop.failure;
+    if (this.#earlierFailure !== undefined && loop.hasCompared) this.#earlierFailure = undefined;
+    if (pair.failure !== undefined) pair.failure = loop.failure ?? this.#earlierFailure;
     const needsVerdict = pair.doubt !== undefined || loop.hasRipeMark;
     if (needsVerdict && loop.hasCompared) this.#verify();
     const mayPark = nowMs >= this.#lingersUntilMs || pair.isPlaceWanted;

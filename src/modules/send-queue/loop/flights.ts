@@ -92,9 +92,6 @@ export class Flights {
     else this.#isInTime = false;
     if (result === 'failed') this.#takeFailure(flight, nowMs);
     if (result === 'gap' && flight.before > 0) this.#takeOvertaking(flight, nowMs);
-    // A second sender has been quicker, so further requests in flight would carry its copies too.
-    if (result === 'duplicate' || result === 'partial')
-      this.loop.overtaking.takeRefused(flight.kind, flight.bytes, nowMs);
     if (this.count === 0) this.#refused = undefined;
   }
 
