@@ -14,11 +14,13 @@ export function withLastLoop(loaded: Progress, { progress }: SegmentRecord): Pro
   return withSkipsOf(withInheritanceOf(released, progress), progress);
 }
 
-/** Takes the record from before a restore that has changed the layout. That restore can also have removed released batches. */
-export function withRestored(loaded: Progress, record: SegmentRecord): Progress {
-  const { deletableUpTo } = record;
+/**
+ * Takes the record from before a restore that has changed the layout. That restore can also have removed released batches. Their release
+ * does not return, because they would then look deleted, and a new batch at one of their positions would be dropped without a report.
+ */
+export function withRestored(loaded: Progress, { progress, deletableUpTo }: SegmentRecord): Progress {
   const explained = isAfter(deletableUpTo, loaded.undoneUpTo) ? { ...loaded, undoneUpTo: deletableUpTo } : loaded;
-  return withLastLoop(explained, record);
+  return withSkipsOf(withInheritanceOf(explained, progress), progress);
 }
 
 /** The batches that a loop has read, and that the host was not allowed to delete. */

@@ -36,3 +36,9 @@ it.each<[string, Kind]>([
   });
   await fc.assert(property, { numRuns: cases(120), includeErrorInReport: true });
 });
+
+it('released batches that an old backup lacks are reported, also if that backup undoes a split', async () => {
+  const kind: Kind = { restored: ['west'], hasOldBackups: true, retention: 'none' };
+  const [east, west] = await runCourse(280_115, kind);
+  judge(west, east, kind);
+});
