@@ -1,6 +1,6 @@
 /** Finds the changes for which the host has not called `wake`. It has a budget, so it visits few topics at each tick, and many in turn. */
 import type { MessageHashes } from '../../modules/send-queue/index.js';
-import { OVERDUE_MS } from '../../modules/tasks/index.js';
+import { OVERDUE_MS, TICK_MS } from '../../modules/tasks/index.js';
 import { layoutOf } from '../records.js';
 import type { Catalog } from './catalog.js';
 import type { Context } from './context.js';
@@ -9,8 +9,8 @@ import { Rotation } from './rotation.js';
 import type { Topic } from './topic.js';
 
 const CALLS_PER_TICK = 7;
-/** A busy store gets the polls of one tick in this time. */
-const BUSY_EVERY_MS = 500;
+/** With many topics, the polls of several ticks run together, because a process that wakes up is slow. A busy store gets those of one. */
+const JOINED = { fromTopics: 500, ticks: 5 };
 /** The topics that are polled out of turn leave this much of the budget to the others. */
 const CALLS_IN_TURN = 3;
 /** The next polls wait so long for the earlier ones, so that a poll that hangs holds up no other topic. */
@@ -87,10 +87,13 @@ export class Poller<Data, Message extends MessageHashes> {
 
   tick(): void {
     const { clock, isStoreBusy } = this.context;
-    if (this.#waiting > 0 || this.#isPolling || (isStoreBusy() && clock.nowMs % BUSY_EVERY_MS !== 0)) return;
-    this.#calls = Math.min(0, this.#calls) + CALLS_PER_TICK;
+    const isBusy = isStoreBusy();
+    const ticks = isBusy || this.catalog.names.size >= JOINED.fromTopics ? JOINED.ticks : 1;
+    if (clock.nowMs % (ticks * TICK_MS) !== 0 || this.#waiting > 0 || this.#isPolling) return;
+    const shares = isBusy ? 1 : ticks;
+    this.#calls = Math.min(0, this.#calls) + shares * CALLS_PER_TICK;
     for (const name of this.#outOfTurn) {
-      if (this.#calls <= CALLS_IN_TURN) break;
+      if (this.#calls <= shares * CALLS_IN_TURN) break;
       this.#outOfTurn.delete(name);
       this.#spendOn(name);
     }
