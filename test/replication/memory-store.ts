@@ -157,7 +157,7 @@ export class MemoryStore<Data> implements ClusterStore<Data> {
 
   listTopics(): Promise<readonly string[]> {
     return this.#call('listTopics', undefined, () => {
-      return [...this.#topics].filter(([, { exists }]) => exists).map(([name]) => name);
+      return [...this.#topics.keys()].filter((name) => this.#topics.get(name)?.exists);
     });
   }
 

@@ -34,6 +34,8 @@ export class Catalog<Data, Message extends MessageHashes> implements TopicOwner<
   readonly #old = new Set<string>();
   readonly #list: SharedCall<Listing>;
   #renewed = new Set<string>();
+  /** A new set for each of the same long lists would be most of the garbage at rest. */
+  #last: { readonly list: readonly string[]; readonly names: ReadonlySet<string> } = { list: [], names: new Set() };
   #hasListed = false;
   #listedAtMs = Number.NEGATIVE_INFINITY;
   #isListWanted = false;
@@ -133,8 +135,12 @@ export class Catalog<Data, Message extends MessageHashes> implements TopicOwner<
     this.#renewed = renewed;
     const names = await this.context.store.listTopics();
     checkList('its result', names);
-    for (const name of names) if (typeof name !== 'string') refuseArgument('a name in its result', name, 'a text');
-    return { names: new Set(names), renewed };
+    const { list } = this.#last;
+    if (names.length !== list.length || list.some((name, i) => name !== names[i])) {
+      for (const name of names) if (typeof name !== 'string') refuseArgument('a name in its result', name, 'a text');
+      this.#last = { list: [...names], names: new Set(names) };
+    }
+    return { names: this.#last.names, renewed };
   }
 
   #takeList({ names, renewed }: Listing): void {
