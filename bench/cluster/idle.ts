@@ -7,9 +7,8 @@ import { cpuNsOf, goalRow, liveHeapBytes, timeUntil, topicNames } from './measur
 const TOPICS = topicNames(10_000);
 /** After so long, each copy has outlived the lag of a replica, and no topic counts as recently written. */
 const SETTLE_MS = 240_000;
-/** The start leaves garbage, which Node collects within the first quiet minute. */
-const REST_SECONDS = 60;
-const SECONDS = 60;
+/** It includes the full garbage collections that Node makes after a process has become quiet. */
+const SECONDS = 120;
 const TICK_MS = 100;
 
 /** Each topic has one batch, which both peers have. */
@@ -43,7 +42,6 @@ async function costRows(stage: IdleStage): Promise<Row[]> {
       await stage.pass(TICK_MS);
     }
   }
-  const firstCpuNs = await cpuNsOf(() => rest(REST_SECONDS));
   const before = { calls: calls(), requests: requests() };
   const cpuNs = await cpuNsOf(() => rest(SECONDS));
   const after = { calls: calls(), requests: requests() };
@@ -52,7 +50,6 @@ async function costRows(stage: IdleStage): Promise<Row[]> {
     goalRow('idle: from the start until healthy', stage.start.ms * 1e6, 0),
     goalRow('idle: CPU time until healthy', stage.start.cpuNs, 0),
     goalRow("idle: calls of the sender's store until healthy", stage.start.calls, 0, 'count'),
-    goalRow('idle: CPU time in a second of the first quiet minute', firstCpuNs / REST_SECONDS, 0),
     goalRow('idle: CPU time in a second', cpuNs / SECONDS, 20e6),
     goalRow('idle: calls of the three stores in a second', (after.calls - before.calls) / SECONDS, 200, 'count'),
     goalRow('idle: requests in a minute', ((after.requests - before.requests) * 60) / SECONDS, 120, 'count'),
