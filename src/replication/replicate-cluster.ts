@@ -70,7 +70,6 @@ export function replicateCluster<Data, Message extends MessageHashes>(
     onExchange: (topic, state, from) => layouts.onExchange(topic, state, from),
     onCreated: ({ name }) => topics.wake(name),
     onStored: (topic) => topics.takeCopies(topic),
-    sleep: (ms) => clock.untilEnd(clock.sleep(ms)).catch(() => undefined),
   };
   members.start(peers);
   topics.start();

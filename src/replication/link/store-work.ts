@@ -50,10 +50,10 @@ export class StoreWork<Data> implements Work<Data> {
   constructor(
     readonly flow: Flow,
     { name, generation }: TopicId,
-    { producer, runs, isEarly }: RunRequest<Data>,
+    { producer, runs }: RunRequest<Data>,
     private readonly events: StoreEvents,
   ) {
-    this.#job = { kind: 'store', topic: name, generation, request: { producer }, isEarly: isEarly || undefined };
+    this.#job = { kind: 'store', topic: name, generation, request: { producer } };
     this.#runs = runs;
     this.bytes = this.slice(Number.POSITIVE_INFINITY, Number.POSITIVE_INFINITY).bytes;
   }

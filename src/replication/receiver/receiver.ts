@@ -17,7 +17,6 @@ import {
   type StoreJob,
 } from '../wire/index.js';
 import { describeTopic } from './describe.js';
-import { EarlyJobs } from './early-jobs.js';
 import { refusalOf } from './generations.js';
 import { Ownership } from './ownership.js';
 import { storeCopies } from './store-copies.js';
@@ -31,8 +30,6 @@ export interface ReceiverHooks {
   onCreated?(topic: TopicId): void;
   /** Called after new copies have been committed. */
   onStored?(topic: TopicId): void;
-  /** It must also resolve at the end of the replication. Without it, a job that comes too early is refused at once. */
-  sleep?: (ms: number) => Promise<unknown>;
 }
 
 /**
@@ -54,7 +51,6 @@ export function receiverWith<Data>(
 ): Receive<Data> {
   checkArguments(store, options);
   const ownership = new Ownership(store, options.cluster);
-  const earlyJobs = hooks.sleep && new EarlyJobs(hooks.sleep);
   const writeCheck = new WriteCheck(store);
 
   async function answer({ job, batches }: LoadedJob<Data>, from: string): Promise<Answer> {
@@ -70,7 +66,7 @@ export function receiverWith<Data>(
           return description.answer;
         });
       case 'store':
-        return earlyJobs?.run(from, job, () => storeInTurn(job, batches, from)) ?? storeInTurn(job, batches, from);
+        return storeInTurn(job, batches, from);
       case 'exchange':
         return inTurn(job, from, (topic) => exchange(topic, job, from));
       case 'listGenerations':

@@ -24,8 +24,6 @@ export interface StoreJob extends TopicJob {
   readonly kind: 'store';
   readonly request: Omit<CopyRequest<unknown>, 'copies'>;
   readonly runs: readonly Run[];
-  /** True if earlier copies were still under way, which this job can have overtaken. */
-  readonly isEarly?: true | undefined;
 }
 
 /** Brings the sender's state of the topic's layout. */

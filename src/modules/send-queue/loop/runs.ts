@@ -23,8 +23,6 @@ export interface CopyRun<Data> extends OfferedCopy {
 export interface RunRequest<Data> {
   readonly producer: string;
   readonly runs: readonly CopyRun<Data>[];
-  /** True if an earlier request for this source segment has no response yet. */
-  readonly isEarly?: boolean;
 }
 
 /** The request of `replicateTopic` has an offer for each copy. */
