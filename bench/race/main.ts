@@ -1,9 +1,10 @@
 /**
  * Races `replicateCluster` against the stream mirror of NATS JetStream. Each contender has two server processes.
  *
- *   npm run race -- [--rows PATTERN] [--contenders PATTERN] [--rounds 3] [--scale 1] [--node=FLAG ...]
+ *   npm run race -- [--rows PATTERN] [--contenders PATTERN] [--rounds 3] [--scale 1] [--warm-up 1] [--node=FLAG ...]
  *
- * `--scale` multiplies the units. `--node` gives a flag such as `--cpu-prof` to the servers on Node. NATS_SERVER names the program.
+ * `--scale` multiplies the units. `--warm-up` is the share of the load that each contender copies before the measurement.
+ * `--node` gives a flag such as `--cpu-prof` to the servers on Node. NATS_SERVER names the program.
  *
  *   JetStream  file storage, and a leaf node connection. It has no batches, so one of our batches is one message of that size there.
  *   lean       `replicateCluster` with its defaults, on a log in a file and frames over TCP. Like JetStream, it does not flush.
@@ -20,7 +21,7 @@ import type { Contender } from './rows.js';
 import { HEADING, linesOf } from './table.js';
 import { type Result, runTrial } from './trial.js';
 
-const { rows, rounds, nodeFlags } = readOptions();
+const { rows, rounds, warmUp, nodeFlags } = readOptions();
 const starts: Record<Contender, StartPair> = {
   JetStream: startJetStream,
   lean: hostPair('lean-server', nodeFlags),
@@ -37,7 +38,7 @@ console.log(HEADING);
 for (const row of rows) {
   const results = new Map<Contender, Result[]>(row.contenders.map((name) => [name, []]));
   for (let round = 0; round < rounds; round++) {
-    for (const [name, ofContender] of results) ofContender.push(await runTrial(row, starts[name]));
+    for (const [name, ofContender] of results) ofContender.push(await runTrial(row, starts[name], warmUp));
   }
   for (const line of linesOf(row, results)) console.log(line);
 }

@@ -6,6 +6,8 @@ export interface Options {
   /** With the chosen contenders and the scaled loads. */
   readonly rows: readonly Row[];
   readonly rounds: number;
+  /** The size of the load before the measured load, as a share of it. */
+  readonly warmUp: number;
   readonly nodeFlags: readonly string[];
 }
 
@@ -16,6 +18,7 @@ export function readOptions(): Options {
       contenders: { type: 'string', default: '' },
       rounds: { type: 'string', default: '3' },
       scale: { type: 'string', default: '1' },
+      'warm-up': { type: 'string', default: '1' },
       node: { type: 'string', multiple: true, default: [] },
     },
   });
@@ -30,7 +33,8 @@ export function readOptions(): Options {
     const choices = ROWS.map(({ title, contenders }) => `${title}: ${contenders.join(', ')}`);
     throw new Error(`--rows and --contenders match none of these:\n${choices.join('\n')}`);
   }
-  return { rows, rounds: positive('--rounds', values.rounds), nodeFlags: values.node };
+  const warmUp = positive('--warm-up', values['warm-up']);
+  return { rows, rounds: positive('--rounds', values.rounds), warmUp, nodeFlags: values.node };
 }
 
 function positive(flag: string, text: string): number {

@@ -55,9 +55,9 @@ export function scaled(load: Load, scale: number): Load {
   return { ...load, units: Math.ceil(load.units * scale) };
 }
 
-/** A fifth of the topics, or of the units of a single topic. */
-export function warmUpOf(load: Load): Load {
-  return load.topics > 1 ? { ...load, topics: Math.ceil(load.topics / 5) } : scaled(load, 1 / 5);
+/** A share of the topics, or of the units of a single topic. */
+export function warmUpOf(load: Load, share: number): Load {
+  return load.topics > 1 ? { ...load, topics: Math.ceil(load.topics * share) } : scaled(load, share);
 }
 
 /** A load in topics of its own. */

@@ -1,11 +1,13 @@
 /** The folder, the processes and the link of one trial. */
 import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, rmSync } from 'node:fs';
+import { appendFileSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { cpuMsOf } from './cpu-time.js';
 import { startRelay } from './relay.js';
+
+const BLOCK = Buffer.alloc(2 ** 22, 1);
 
 export class Stage {
   readonly folder = mkdtempSync(join(tmpdir(), 'isthmus-race-'));
@@ -37,6 +39,16 @@ export class Stage {
     const relay = await startRelay(port, this.#roundTripMs / 2);
     this.onClose(relay.close);
     return relay.port;
+  }
+
+  /**
+   * A virtual machine gives unused memory back to its host, and pays for the next use of each page. That can take longer than the copying,
+   * and would depend on the trial before. So this writes a file and deletes it, whose pages then serve the files of the trial.
+   */
+  touchFreeMemory(bytes: number): void {
+    const file = join(this.folder, 'pages');
+    for (let written = 0; written < bytes; written += BLOCK.length) appendFileSync(file, BLOCK);
+    rmSync(file);
   }
 
   async cpuMs(): Promise<number> {

@@ -4,7 +4,7 @@ import { median } from '../harness.js';
 import type { Pair, StartPair } from './pair.js';
 import { type Heat, type Row, SMALL_UNITS, topicsOf, warmUpOf } from './rows.js';
 import { Stage } from './stage.js';
-import { unitOf } from './units.js';
+import { unitBytesOf, unitOf } from './units.js';
 import { until } from './until.js';
 
 export interface Result {
@@ -14,7 +14,7 @@ export interface Result {
   readonly cpuMs: number;
 }
 
-export async function runTrial(row: Row, start: StartPair): Promise<Result> {
+export async function runTrial(row: Row, start: StartPair, warmUp: number): Promise<Result> {
   const stage = new Stage(row.roundTripMs);
   try {
     const pair = await start(stage);
@@ -23,7 +23,7 @@ export async function runTrial(row: Row, start: StartPair): Promise<Result> {
         ? runBacklog(stage, pair, heat)
         : runSteady(stage, pair, heat, row.unitsPerSecond);
     await runBacklog(stage, pair, { ...SMALL_UNITS, name: 'small' });
-    await run({ ...warmUpOf(row.load), name: 'warm' });
+    await run({ ...warmUpOf(row.load, warmUp), name: 'warm' });
     const heat = { ...row.load, name: 'orders' };
     const result = await run(heat);
     await pair.check(heat);
@@ -35,6 +35,7 @@ export async function runTrial(row: Row, start: StartPair): Promise<Result> {
 
 async function runBacklog(stage: Stage, pair: Pair, heat: Heat): Promise<Result> {
   await pair.fill(heat);
+  stage.touchFreeMemory(2 * heat.topics * heat.units * unitBytesOf(heat));
   const cpuMsBefore = await stage.cpuMs();
   const startMs = performance.now();
   await pair.copy(heat);

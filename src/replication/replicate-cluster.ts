@@ -70,6 +70,7 @@ export function replicateCluster<Data, Message extends MessageHashes>(
     onExchange: (topic, state, from) => layouts.onExchange(topic, state, from),
     onCreated: ({ name }) => topics.wake(name),
     onStored: (topic) => topics.takeCopies(topic),
+    sleep: (ms) => clock.untilEnd(clock.sleep(ms)).catch(() => undefined),
   };
   members.start(peers);
   topics.start();

@@ -29,16 +29,18 @@ describe('a backlog of 100 MB over a round trip of 100 ms, which takes 4 s with 
     return () => time.wait(count++ % 2 === 0 ? 20 : 1);
   }
 
-  it('fills a link that keeps the order, and sends nothing twice', async () => {
-    const { east, route, msUntilCopied } = withBacklog(batches);
+  it.each(['keeps', 'changes'])('fills a link that %s the order, and sends nothing twice', async (order) => {
+    const { east, route, time, msUntilCopied } = withBacklog(batches);
     route.delayMs = 50;
+    if (order === 'changes') route.before = overtaking(time);
     east.start();
     expect(await msUntilCopied()).toBeLessThan(2_200);
     expect(route.batchBytes).toBe(100_000_000);
   });
 
-  it('sends little twice over a link that changes the order', async () => {
-    const { east, route, time, msUntilCopied } = withBacklog([...batches, ...batches]);
+  it('sends little twice to a receiver that cannot let a request wait', async () => {
+    const { east, west, route, time, msUntilCopied } = withBacklog([...batches, ...batches]);
+    west.stop();
     Object.assign(route, { delayMs: 50, before: overtaking(time) });
     east.start();
     await msUntilCopied();
@@ -57,6 +59,28 @@ describe('a backlog of 100 MB over a round trip of 100 ms, which takes 4 s with 
     east.start({}, { west: { send } });
     expect(await msUntilCopied()).toBeLessThan(10_000);
   });
+});
+
+it('a request that waits for a lost one is answered at the end of the replication', async () => {
+  const { east, west, route, pass } = withBacklog(batchesOf(1_000, 100_000));
+  let open = 0;
+  let isLost = false;
+  async function send(request) {
+    if (!isLost && request.header.includes('mayWait') && west.store.data('orders').length > 200) {
+      isLost = true;
+      await new Promise(() => {});
+    }
+    open++;
+    return route.send(request).finally(() => open--);
+  }
+  route.delayMs = 10;
+  east.start({}, { west: { send } });
+  while (!isLost) await pass(10);
+  await pass(200);
+  expect(open).toBeGreaterThan(0);
+  for (const cluster of [east, west]) cluster.stop();
+  await pass(200);
+  expect(open).toBe(0);
 });
 
 describe('100 writes a second', () => {

@@ -1,9 +1,10 @@
 /** The re-batcher for messages of any format: it needs only their hashes, and leaves the writing of the parts to its caller. */
 import { checkFunction, checkInteger, checkList, checkObject, IsthmusError, show } from '../errors.js';
 import type { Rectangle } from '../fit-checks/internal.js';
-import { type RemoteSegments, sourceOfRange } from '../fit-checks/internal.js';
+import { type RemoteSegments, type SourceSegment, sourceOfRange } from '../fit-checks/internal.js';
 import { type HashRange, isRingHash, RING_END } from '../ring/index.js';
-import { divide, type HashedBatch, hashColumns, routesFor, shrink } from './division.js';
+import { divide, type HashColumns, type HashedBatch, routesFor, shrink } from './division.js';
+import { withScratch } from './scratch.js';
 
 /** The two hashes of a message, each of 0..0xFFFF. All messages of a key must have the same. */
 export interface MessageHashes {
@@ -59,7 +60,20 @@ export function planParts<Message extends MessageHashes>(
   checkObject('options', options);
   if (options.isTooLarge !== undefined && options.isTooLarge !== null) checkFunction('isTooLarge', options.isTooLarge);
   const source = sourceOfRange(sourceRange);
-  const hashes = hashesOf(messages);
+  checkList('messages', messages);
+  return withScratch((scratch) => {
+    scratch.columnsFor(messages.length);
+    return partsOf(messages, hashesOf(messages, scratch.hashes), source, remote, options);
+  });
+}
+
+function partsOf<Message>(
+  messages: readonly Message[],
+  hashes: HashedBatch,
+  source: SourceSegment,
+  remote: RemoteSegments,
+  options: PlanPartsOptions<Message>,
+): PlannedPart<Message>[] {
   const routes = routesFor(hashes, source, remote);
   if (routes.classic) {
     const rule = 'they are chosen by the key, so only `rebatch` can divide a batch for them';
@@ -85,10 +99,8 @@ export function planParts<Message extends MessageHashes>(
 }
 
 /** Checks and copies the hashes, so that no code of the caller runs during the division. */
-function hashesOf(messages: readonly MessageHashes[]): HashedBatch {
-  checkList('messages', messages);
+function hashesOf(messages: readonly MessageHashes[], columns: HashColumns): HashedBatch {
   const count = messages.length;
-  const columns = hashColumns(count);
   const { keyHashes, bucketHashes } = columns;
   for (let i = 0; i < count; i++) {
     const { segmentHash, bucketHash }: Partial<MessageHashes> = messages[i] ?? {};

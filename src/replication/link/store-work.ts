@@ -35,6 +35,9 @@ export interface StoreEvents {
   onDone(result: Copied | Refusal | Failed): void;
 }
 
+/** A smaller job is refused if it comes too early. Sending it again costs less than a wait for a job that may be lost. */
+const BYTES_TO_WAIT = 64 * 1024;
+
 export class StoreWork<Data> implements Work<Data> {
   readonly hasCopies = true;
   isDone = false;
@@ -42,6 +45,7 @@ export class StoreWork<Data> implements Work<Data> {
   /** The copies that are not confirmed yet. The list ends before a rejected copy. */
   #runs: readonly CopyRun<Data>[];
   readonly #job: Omit<StoreJob, 'runs'>;
+  readonly #isEarly: boolean;
   readonly #answers: CopyAnswer[] = [];
   #rejection: string | undefined;
   /** How often the first of those copies has been sent. */
@@ -50,10 +54,11 @@ export class StoreWork<Data> implements Work<Data> {
   constructor(
     readonly flow: Flow,
     { name, generation }: TopicId,
-    { producer, runs }: RunRequest<Data>,
+    { producer, runs, isEarly }: RunRequest<Data>,
     private readonly events: StoreEvents,
   ) {
     this.#job = { kind: 'store', topic: name, generation, request: { producer } };
+    this.#isEarly = isEarly === true;
     this.#runs = runs;
     this.bytes = this.slice(Number.POSITIVE_INFINITY, Number.POSITIVE_INFINITY).bytes;
   }
@@ -61,16 +66,15 @@ export class StoreWork<Data> implements Work<Data> {
   slice(maxBytes: number, maxCopies: number): Slice<Data> {
     let count = 0;
     let bytes = 0;
-    const slice = (): Slice<Data> => ({ work: this, count, bytes, batchBytes: bytes - count * COPY_BYTES });
     for (const { batches } of this.#runs) {
       for (const batch of batches) {
         const withNext = bytes + batch.bytes + COPY_BYTES;
-        if (count > 0 && (withNext > maxBytes || count >= maxCopies)) return slice();
+        if (count > 0 && (withNext > maxBytes || count >= maxCopies)) return this.#sliceOf(count, bytes);
         bytes = withNext;
         count++;
       }
     }
-    return slice();
+    return this.#sliceOf(count, bytes);
   }
 
   load({ count, bytes }: Slice<Data>): LoadedJob<Data> {
@@ -79,7 +83,8 @@ export class StoreWork<Data> implements Work<Data> {
     for (const run of runs) for (const batch of run.batches) batches.push(dataOf(batch));
     this.#sends++;
     if (bytes >= this.bytes) this.events.onSent();
-    return { job: { ...this.#job, runs: runs.map(runOf) }, batches };
+    const mayWait = (this.#isEarly && bytes >= BYTES_TO_WAIT) || undefined;
+    return { job: { ...this.#job, runs: runs.map(runOf), mayWait }, batches };
   }
 
   take(answer: Answer, slice: Slice<Data>): void {
@@ -89,6 +94,10 @@ export class StoreWork<Data> implements Work<Data> {
 
   fail(failure: Failed): void {
     this.#finish(failure);
+  }
+
+  #sliceOf(count: number, bytes: number): Slice<Data> {
+    return { work: this, count, bytes, batchBytes: bytes - count * COPY_BYTES };
   }
 
   #takeStored({ answers, rejected }: Stored, slice: Slice<Data>): void {

@@ -58,12 +58,14 @@ export function checkedRuns<Data>(job: StoreJob, batches: readonly Data[]): Chec
 function endsOf<Data>(run: Run, data: LoadedRun<Data>): RequestedCopy<LoadedRun<Data>>[] {
   const { count = 1, first = '', ...copy } = run;
   if (count <= 1) return [{ ...copy, data }];
-  if (comparePositions(parseSourcePosition(first), parseSourcePosition(copy.offer?.position)) >= 0) {
+  const last = parseSourcePosition(copy.offer?.position);
+  if (comparePositions(parseSourcePosition(first), last) >= 0) {
     refuseArgument(`runs[${data.index}].first`, first, `a position before ${copy.offer.position}`);
   }
   return [
     { ...copy, offer: { ...copy.offer, position: first }, data },
-    { ...copy, offer: { ...copy.offer, previous: first }, data },
+    // Both can be parts of one batch. Only the first part can overlap with what the window had before.
+    { ...copy, offer: { ...copy.offer, previous: first, lowestHash: last.part ?? 0 }, data },
   ];
 }
 

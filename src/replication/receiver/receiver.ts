@@ -17,6 +17,7 @@ import {
   type StoreJob,
 } from '../wire/index.js';
 import { describeTopic } from './describe.js';
+import { EarlyJobs } from './early-jobs.js';
 import { refusalOf } from './generations.js';
 import { Ownership } from './ownership.js';
 import { storeCopies } from './store-copies.js';
@@ -30,6 +31,8 @@ export interface ReceiverHooks {
   onCreated?(topic: TopicId): void;
   /** Called after new copies have been committed. */
   onStored?(topic: TopicId): void;
+  /** It must also resolve at the end of the replication. Without it, a job that comes too early is refused at once. */
+  sleep?: (ms: number) => Promise<unknown>;
 }
 
 /**
@@ -51,6 +54,7 @@ export function receiverWith<Data>(
 ): Receive<Data> {
   checkArguments(store, options);
   const ownership = new Ownership(store, options.cluster);
+  const earlyJobs = hooks.sleep && new EarlyJobs(hooks.sleep);
   const writeCheck = new WriteCheck(store);
 
   async function answer({ job, batches }: LoadedJob<Data>, from: string): Promise<Answer> {
@@ -66,7 +70,7 @@ export function receiverWith<Data>(
           return description.answer;
         });
       case 'store':
-        return storeInTurn(job, batches, from);
+        return earlyJobs?.run(from, job, () => storeInTurn(job, batches, from)) ?? storeInTurn(job, batches, from);
       case 'exchange':
         return inTurn(job, from, (topic) => exchange(topic, job, from));
       case 'listGenerations':

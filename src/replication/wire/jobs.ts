@@ -24,6 +24,8 @@ export interface StoreJob extends TopicJob {
   readonly kind: 'store';
   readonly request: Omit<CopyRequest<unknown>, 'copies'>;
   readonly runs: readonly Run[];
+  /** True if the job is large, and can have overtaken earlier copies that were still under way. */
+  readonly mayWait?: true | undefined;
 }
 
 /** Brings the sender's state of the topic's layout. */

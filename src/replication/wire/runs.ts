@@ -3,7 +3,7 @@ import { formatSourcePosition } from '../../modules/entry/index.js';
 import type { RequestedCopy } from '../../modules/send-queue/index.js';
 import type { CopyRun } from '../../modules/send-queue/internal.js';
 
-/** The offer has the position of the last batch, and the `previous` of the first batch. */
+/** The offer has the position of the last batch, and the `previous` and `lowestHash` of the first batch. */
 export interface Run extends Omit<RequestedCopy<unknown>, 'data'> {
   /** The number of batches. Default 1. A run without batches only moves the window, past a skipped batch. */
   readonly count?: number;

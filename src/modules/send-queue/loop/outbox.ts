@@ -1,11 +1,12 @@
 /** Plans the copies of a queue for one view of the destination, and packs them into requests. */
-import { formatOffer } from '../../dedup-keys/index.js';
+import { formatOffer, type Offer } from '../../dedup-keys/index.js';
 import { IsthmusError, isRecord, refuseArgument, show } from '../../errors.js';
+import { Fifo } from '../../fifo.js';
 import type { MessageHashes } from '../../re-batcher/index.js';
-import type { SendQueue } from '../queue.js';
+import type { PlannedBatch, SendQueue, Slot } from '../queue.js';
 import { MAX_COPIES } from '../receiver/checks.js';
 import type { CopyAnswer, SegmentResponse } from '../receiver/messages.js';
-import type { CopyToSend } from '../types.js';
+import type { PartCopy } from '../types.js';
 import type { Debt } from './debt.js';
 import type { Parts } from './parts.js';
 import type { CopyRun, RunBatch } from './runs.js';
@@ -17,15 +18,19 @@ const ANSWERS: readonly unknown[] = ['stored', 'duplicate', 'sealed', 'gap', 'pa
 /** The queue of a loop keeps each batch with its size. */
 export type LoopQueue<Data, Message extends MessageHashes> = SendQueue<RunBatch<Data>, Message>;
 
-/** A part, or a verbatim copy with the batches that follow it. */
-export interface Outgoing<Data, Message> {
-  readonly copy: CopyToSend<RunBatch<Data>, Message>;
+/** Consecutive copies of one kind for one segment. */
+export interface Outgoing<Data> {
+  readonly kind: 'verbatim' | 'part';
   readonly target: Target;
+  /** The offer of the first copy. */
+  readonly offer: Offer;
   readonly batches: RunBatch<Data>[];
+  /** The source batch of each copy. */
+  readonly slots: Slot<RunBatch<Data>>[];
 }
 
-export interface OutgoingRequest<Data, Message> {
-  readonly runs: readonly Outgoing<Data, Message>[];
+export interface OutgoingRequest<Data> {
+  readonly runs: readonly Outgoing<Data>[];
   /** The number of copies in all runs. */
   readonly count: number;
   /** It includes `COPY_BYTES` for each copy. */
@@ -43,7 +48,7 @@ export class Outbox<Data, Message extends MessageHashes> {
   blockage: Blockage | undefined;
   readonly #targets: ReadonlyMap<number, Target>;
   /** The copies that did not fit into the last request. */
-  readonly #planned: Outgoing<Data, Message>[] = [];
+  readonly #planned = new Fifo<Outgoing<Data>>();
 
   /** Starts the queue again. Throws if the view does not suit it. */
   constructor(
@@ -57,8 +62,9 @@ export class Outbox<Data, Message extends MessageHashes> {
   }
 
   /** Returns all copies that wait, up to the limit of a request. Planning also passes the batches that need no copy. */
-  nextRequest(maxBytes: number): OutgoingRequest<Data, Message> | undefined {
-    const runs: Outgoing<Data, Message>[] = [];
+  nextRequest(maxBytes: number): OutgoingRequest<Data> | undefined {
+    const runs: Outgoing<Data>[] = [];
+    const lastRuns = new Map<Target, Outgoing<Data>>();
     let count = 0;
     let bytes = 0;
     function takeIfFits(batch: RunBatch<Data>): boolean {
@@ -70,13 +76,20 @@ export class Outbox<Data, Message extends MessageHashes> {
     }
 
     for (;;) {
-      if (this.#planned.length === 0) this.#planBatch();
-      const next = this.#planned[0];
+      if (this.#planned.size === 0) this.#planBatch();
+      const next = this.#planned.first;
       if (next === undefined || !takeIfFits(firstOf(next))) return count === 0 ? undefined : { runs, count, bytes };
-      runs.push(next);
       this.#planned.shift();
-      if (next.copy.kind !== 'verbatim') continue;
-      this.queue.extend(next.copy, ({ data }) => {
+      const last = lastRuns.get(next.target);
+      if (next.kind === 'part' && last?.kind === 'part') {
+        last.batches.push(...next.batches);
+        last.slots.push(...next.slots);
+        continue;
+      }
+      runs.push(next);
+      lastRuns.set(next.target, next);
+      if (next.kind !== 'verbatim') continue;
+      this.queue.extend(next.slots, next.target.segmentId, ({ data }) => {
         const fits = takeIfFits(data);
         if (fits) next.batches.push(data);
         return fits;
@@ -85,39 +98,40 @@ export class Outbox<Data, Message extends MessageHashes> {
   }
 
   #planBatch(): void {
+    this.parts.forget();
     if (this.blockage !== undefined || this.debt.isOpen) return;
+    let planned: PlannedBatch<RunBatch<Data>, Message> | undefined;
     try {
-      this.#planned.push(...this.queue.take(1).map((copy) => this.#outgoing(copy)));
+      planned = this.queue.planNext();
     } catch (cause) {
       this.blockage = { cause, of: 'batch' };
     }
+    if (planned === undefined) return;
     const cost = { bytes: 0, messages: 0 };
-    for (const outgoing of this.#planned) {
-      const { copy } = outgoing;
-      if (copy.kind === 'verbatim') return;
-      cost.bytes += firstOf(outgoing).bytes;
+    for (const copy of planned.copies) {
+      const { kind, segmentId, offer } = copy;
+      const batch = kind === 'verbatim' ? copy.data : this.#partOf(copy);
+      const target = this.#targets.get(segmentId) as Target;
+      this.#planned.push({ kind, target, offer, batches: [batch], slots: [planned.slot] });
+      if (kind === 'verbatim') continue;
+      cost.bytes += batch.bytes;
       cost.messages += copy.messages.length;
     }
     if (cost.messages > 0) this.debt.pay(cost);
   }
 
-  #outgoing(copy: CopyToSend<RunBatch<Data>, Message>): Outgoing<Data, Message> {
-    const target = this.#targets.get(copy.segmentId) as Target;
-    if (copy.kind === 'verbatim') return { copy, target, batches: [copy.data] };
-    const { data, bytes } = this.parts.encode(copy.messages);
-    return { copy, target, batches: [{ position: copy.offer.position, data, bytes }] };
+  #partOf({ offer, messages }: PartCopy<Message>): RunBatch<Data> {
+    const { data, bytes } = this.parts.encode(messages);
+    return { position: offer.position, lowestHash: offer.lowestHash, data, bytes };
   }
 }
 
-export function copyRunOf<Data, Message>({ copy, target, batches }: Outgoing<Data, Message>): CopyRun<Data> {
-  return { segmentId: target.segmentId, createdAtMs: target.createdAtMs, offer: formatOffer(copy.offer), batches };
+export function copyRunOf<Data>({ offer, target, batches }: Outgoing<Data>): CopyRun<Data> {
+  return { segmentId: target.segmentId, createdAtMs: target.createdAtMs, offer: formatOffer(offer), batches };
 }
 
 /** Returns the answers for each run. Throws unless the response has exactly one answer for each copy. */
-export function answersTo<Data, Message>(
-  request: OutgoingRequest<Data, Message>,
-  response: readonly SegmentResponse[],
-): CopyAnswer[][] {
+export function answersTo<Data>(request: OutgoingRequest<Data>, response: readonly SegmentResponse[]): CopyAnswer[][] {
   if (!Array.isArray(response) || !response.every((one) => isRecord(one) && Array.isArray(one.answers))) {
     refuseArgument('the response', response, 'a list with the `response` of admitCopies for each segment');
   }
@@ -138,6 +152,6 @@ export function answersTo<Data, Message>(
   throw new IsthmusError('invalidArgument', `the response is ${show(response)}: ${rule}`);
 }
 
-function firstOf<Data, Message>({ batches }: Outgoing<Data, Message>): RunBatch<Data> {
+function firstOf<Data>({ batches }: Outgoing<Data>): RunBatch<Data> {
   return batches[0] as RunBatch<Data>;
 }

@@ -13,7 +13,7 @@ export interface Encoded<Data> {
 
 export class Parts<Data, Message extends MessageHashes> {
   /** The queue asks for the size of each part before it returns that part, so each part is encoded only once. */
-  readonly #encoded = new WeakMap<readonly Message[], Encoded<Data>>();
+  readonly #encoded = new Map<readonly Message[], Encoded<Data>>();
 
   constructor(
     private readonly shared: Shared<Data, Message>,
@@ -38,5 +38,10 @@ export class Parts<Data, Message extends MessageHashes> {
     const encoded = { data, bytes: sizeOf(format, data) };
     this.#encoded.set(messages, encoded);
     return encoded;
+  }
+
+  /** Call it before each batch. */
+  forget(): void {
+    if (this.#encoded.size > 0) this.#encoded.clear();
   }
 }

@@ -10,11 +10,13 @@ export type OfferedCopy = Omit<RequestedCopy<unknown>, 'data'>;
 
 export interface RunBatch<Data> {
   readonly position: SourcePosition;
+  /** Only a part has it. */
+  readonly lowestHash?: number | undefined;
   readonly data: Data;
   readonly bytes: number;
 }
 
-/** The offer is that of the first batch. Only verbatim copies have followers. */
+/** The offer is that of the first batch. */
 export interface CopyRun<Data> extends OfferedCopy {
   readonly batches: readonly RunBatch<Data>[];
 }
@@ -23,6 +25,8 @@ export interface CopyRun<Data> extends OfferedCopy {
 export interface RunRequest<Data> {
   readonly producer: string;
   readonly runs: readonly CopyRun<Data>[];
+  /** True if an earlier request for this source segment has no response yet. */
+  readonly isEarly?: boolean;
 }
 
 /** The request of `replicateTopic` has an offer for each copy. */
@@ -73,5 +77,5 @@ export function restOfRuns<Data>(runs: readonly CopyRun<Data>[], count: number):
 
 function offerAfter<Data>(previous: string, batch: RunBatch<Data>, first: OfferJson): OfferJson {
   const { sourceRange = FULL_RANGE } = first;
-  return { position: formatSourcePosition(batch.position), previous, lowestHash: 0, sourceRange };
+  return { position: formatSourcePosition(batch.position), previous, lowestHash: batch.lowestHash ?? 0, sourceRange };
 }
