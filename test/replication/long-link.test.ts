@@ -83,6 +83,26 @@ it('a request that waits for a lost one is answered at the end of the replicatio
   expect(open).toBe(0);
 });
 
+it.each([
+  [1_000, false],
+  [70_000, true],
+])('a request of %i bytes that follows an open request may wait at the receiver: %s', async (bytes, mayWait) => {
+  const { east, route, pass, west } = withBacklog(['first']);
+  const early: boolean[] = [];
+  route.delayMs = 45;
+  route.before = ({ header, batches }) => batches.length > 0 && early.push(header.includes('mayWait'));
+  east.start();
+  await pass(2_000);
+  for (const batch of batchesOf(50, bytes)) {
+    east.produce('orders', batch);
+    await pass(20);
+  }
+  await pass(1_000);
+  expect(west.store.data('orders')).toHaveLength(51);
+  expect(early.length).toBeGreaterThan(25);
+  expect(early.includes(true)).toBe(mayWait);
+});
+
 describe('100 writes a second', () => {
   async function delaysOf(setUp): Promise<number[]> {
     const stage = withBacklog(['first']);
