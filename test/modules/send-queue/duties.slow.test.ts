@@ -15,7 +15,7 @@ it.each([
   ['distrust a missing response', 'queue', "type === 'stored'", "type === undefined || type === 'stored'", 'lost'],
   ['distrust a gap', 'queue', "type === 'stored'", "type === 'gap' || type === 'stored'", 'lost'],
   ['ask for a start after a failure', 'queue', 'this.#attempt = undefined;', '', 'stalled'],
-  ['ignore responses to an earlier start', 'queue', 'taken.attempt === this.#attempt && ', '', 'lost'],
+  ['ignore responses to an earlier start', 'queue', 'taken.attempt !== this.#attempt || ', '', 'lost'],
   ['wait for all parts', 'queue', 'slot.unconfirmed--', 'slot.unconfirmed = 0', 'lost'],
   ['wait for its parents', 'queue', ' || !this.#areParentsDrained()', '', 'reordered'],
   ['wait for the end of a parent', 'queue', 'this.#hasEnded && ', '', 'reordered'],
