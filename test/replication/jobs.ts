@@ -1,5 +1,6 @@
 import { parseSourcePosition } from '../../src/modules/entry/index.js';
 import type { RequestedCopy } from '../../src/modules/send-queue/index.js';
+import type { RunBatch } from '../../src/modules/send-queue/loop/runs.js';
 import { type Job, type LoadedJob, runOf } from '../../src/replication/wire/index.js';
 
 export const PRODUCER = 'pulsar.repl.east.0';
@@ -18,13 +19,13 @@ export function copiesOf(batches: readonly string[], first = 0, target = {}): Re
 
 /** Joins the whole batches that follow each other in one segment, as a loop does. */
 export function runsOf(copies: readonly RequestedCopy<string>[]) {
-  const runs = [];
+  const runs: (Omit<RequestedCopy<string>, 'data'> & { batches: RunBatch<string>[] })[] = [];
   for (const [i, { data, ...copy }] of copies.entries()) {
     const batch = { position: parseSourcePosition(copy.offer.position), data, bytes: data.length };
     const before = copies[i - 1];
     const follows = before?.offer.position === copy.offer.previous && before.segmentId === copy.segmentId;
-    const areWhole = batch.position.part === undefined && runs.at(-1)?.batches[0].position.part === undefined;
-    if (follows && areWhole) runs.at(-1).batches.push(batch);
+    const areWhole = batch.position.part === undefined && runs.at(-1)?.batches[0]?.position.part === undefined;
+    if (follows && areWhole) runs.at(-1)?.batches.push(batch);
     else runs.push({ ...copy, batches: [batch] });
   }
   return runs;

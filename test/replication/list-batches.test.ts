@@ -28,7 +28,8 @@ function newHost(culprit: Culprit) {
       spoil('decode', [batch]);
       return batch.map((segmentHash) => ({ segmentHash, bucketHash: 0 }));
     },
-    encode: (messages: readonly { segmentHash: number }[]) => messages.map(({ segmentHash }) => segmentHash),
+    encode: (messages: readonly { segmentHash: number | undefined }[]) =>
+      messages.map(({ segmentHash = 0 }) => segmentHash),
   };
   const east = new MemoryStore<Batch>();
   east.create('t', LAYOUT);

@@ -1,6 +1,8 @@
 /** The requests of one busy topic on a long link, and the reads that fill them. */
 import { describe, expect, it } from 'vitest';
-import { createReceiver } from '../../src/replication/index.js';
+import { type ClusterRequest, createReceiver } from '../../src/replication/index.js';
+import type { Time } from '../modules/send-queue/loop/stage.js';
+import type { MemoryStore } from './memory-store.js';
 import { newStage } from './stage.js';
 
 const MB = 2 ** 20;
@@ -24,7 +26,7 @@ function withBacklog(batches: readonly string[]) {
 describe('a backlog of 100 MB over a round trip of 100 ms, which takes 4 s with one request in flight', () => {
   const batches = batchesOf(1_000, 100_000);
   /** Each second request overtakes the one before it. */
-  function overtaking(time) {
+  function overtaking(time: Time) {
     let count = 0;
     return () => time.wait(count++ % 2 === 0 ? 20 : 1);
   }
@@ -52,7 +54,7 @@ describe('a backlog of 100 MB over a round trip of 100 ms, which takes 4 s with 
     const other = createReceiver(west.store, { cluster: 'west', now: () => time.nowMs });
     const delay = overtaking(time);
     let count = 0;
-    async function send(request) {
+    async function send(request: ClusterRequest<string>) {
       await time.wait(50).then(delay);
       return (count++ % 3 === 0 ? other(request) : west.receive(request)).finally(() => time.wait(50));
     }
@@ -65,7 +67,7 @@ it('a request that waits for a lost one is answered at the end of the replicatio
   const { east, west, route, pass } = withBacklog(batchesOf(1_000, 100_000));
   let open = 0;
   let isLost = false;
-  async function send(request) {
+  async function send(request: ClusterRequest<string>) {
     if (!isLost && request.header.includes('mayWait') && west.store.data('orders').length > 200) {
       isLost = true;
       await new Promise(() => {});
@@ -104,7 +106,7 @@ it.each([
 });
 
 describe('100 writes a second', () => {
-  async function delaysOf(setUp): Promise<number[]> {
+  async function delaysOf(setUp: (stage: ReturnType<typeof withBacklog>) => unknown): Promise<number[]> {
     const stage = withBacklog(['first']);
     const { east, west, pass } = stage;
     setUp(stage);
@@ -148,7 +150,7 @@ describe('100 writes a second', () => {
 
 describe('the reads of a backlog', () => {
   /** Returns the bytes of each read. */
-  function watchReads(store, keepsMaxBytes: boolean): number[] {
+  function watchReads(store: MemoryStore<string>, keepsMaxBytes: boolean): number[] {
     const reads: number[] = [];
     const topicOf = store.topic.bind(store);
     store.topic = (name) => ({

@@ -2,6 +2,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { createLayout } from '../../src/modules/layout/index.js';
+import type { ClusterRequest } from '../../src/replication/index.js';
 import { FORMAT, newStage } from './stage.js';
 
 const KEYS = Array.from({ length: 40 }, (_, i) => `key${i}`);
@@ -46,7 +47,7 @@ describe('the parts of a backlog', () => {
         const { east, route, pass, expectNumbers } = withBacklog(30);
         route.delayMs = 10;
         let count = 0;
-        async function send(request) {
+        async function send(request: ClusterRequest<string>) {
           const response = await route.send(request);
           if (request.batches.length > 0 && ++count % lossEvery === 0) throw new Error('the response is lost');
           return response;
@@ -66,7 +67,7 @@ describe('the parts of a backlog', () => {
   it.each([0, 3, 7])('pass up to a batch whose part %i is rejected, and go on after a fix', async (index) => {
     const { east, west, pass, expectNumbers } = withBacklog(100);
     const partOf = (text: string) => {
-      const [{ segmentHash, bucketHash }] = FORMAT.decode(text);
+      const { segmentHash = 0, bucketHash = 0 } = FORMAT.decode(text)[0] ?? {};
       return 2 * (segmentHash >> 14) + (bucketHash >> 15);
     };
     west.store.reasonToReject = (part) => (part.endsWith('=60') && partOf(part) === index ? 'too ugly' : undefined);

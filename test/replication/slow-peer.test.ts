@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { newStage } from './stage.js';
+import type { Time } from '../modules/send-queue/loop/stage.js';
+import { newStage, type StageCluster } from './stage.js';
 
 it.each([2_500, 4_000])('two senders keep up with a topic whose commits take %i ms on the peer', async (commitMs) => {
   const { east, west, north, time, pass } = newStage(['east', 'west', 'north']);
@@ -62,7 +63,7 @@ it('polls wait for each other on a slow store', async () => {
 });
 
 /** A store with a pool of connections, on which each call takes a while. */
-function slowDown({ store }, time, callMs: number, connections: number): void {
+function slowDown({ store }: StageCluster, time: Time, callMs: number, connections: number): void {
   const freeAtMs = new Array(connections).fill(0);
   store.before = () => {
     const i = freeAtMs.indexOf(Math.min(...freeAtMs));
@@ -149,12 +150,12 @@ it('on a peer with few transactions, no topic falls ever further behind', async 
 
 it('quiet topics become deletable while the receiver is behind with other topics', async () => {
   const { east, west, time, pass } = newStage(['east', 'west']);
-  const [busy, quiet] = [30, 100].map((count) => Array.from({ length: count }, (_, i) => `${count}-${i}`));
+  const [busy = [], quiet = []] = [30, 100].map((count) => Array.from({ length: count }, (_, i) => `${count}-${i}`));
   for (const topic of busy) east.create(topic);
   for (const topic of quiet) west.produce(west.create(topic).name, 'a');
   for (const cluster of [east, west]) cluster.start();
   await pass(5_000);
-  west.store.before = (call, topic) => call === 'append' && busy.includes(topic) && time.wait(600);
+  west.store.before = (call, topic = '') => call === 'append' && busy.includes(topic) && time.wait(600);
   for (let second = 0; second < 100; second++) {
     for (const topic of busy) east.produce(topic, 'a');
     await pass(1_000);

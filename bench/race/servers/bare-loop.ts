@@ -56,7 +56,7 @@ function divide(batches: Uint8Array[], segments: number): Uint8Array[][] {
   for (const batch of batches) {
     const parts = bySegment.map((): Message[] => []);
     for (const message of format.decode(batch))
-      parts[Math.floor((message.segmentHash * segments) / HASHES)]?.push(message);
+      parts[Math.floor(((message.segmentHash ?? 0) * segments) / HASHES)]?.push(message);
     for (const [i, part] of parts.entries()) if (part.length > 0) bySegment[i]?.push(format.encode(part));
   }
   return bySegment;

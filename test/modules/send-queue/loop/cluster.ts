@@ -201,7 +201,7 @@ export class Cluster {
     return {
       cluster: this.name,
       layout: async () => this.rows.layout,
-      read: async (...input) => this.#read(...input),
+      read: async (segment, after, maxBatches) => this.#read(segment, after, maxBatches),
       loadProgress: async ({ segmentId }) => this.rows.progress.get(`${segmentId} ${to}`),
       saveProgress: async ({ segmentId }, progress) => this.rows.progress.set(`${segmentId} ${to}`, overJson(progress)),
     };

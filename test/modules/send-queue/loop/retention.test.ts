@@ -245,12 +245,12 @@ describe('a deletion before the copy', () => {
     for (const value of numbers(20)) stage.east.produce(['anna'], value);
     // Before each of the first two reads of the reader, retention deletes the batch that is next.
     let gaps = 0;
-    stage.faults.read = (segment, after, most) => {
+    stage.faults.read = (segment, after, most, maxBytes) => {
       if (most >= 8 && gaps++ < 2) {
         const next = stage.east.log(0).find(({ position }) => !isUpTo(position, after));
         stage.east.delete(0, ({ position }) => isUpTo(position, next?.position));
       }
-      return stage.east.readRetained(segment, after, most);
+      return stage.east.readRetained(segment, after, most, maxBytes);
     };
     stage.start();
     await stage.pass(5_000);
@@ -502,10 +502,10 @@ describe('a deletion after the copy', () => {
     await stage.copy('0');
     const { progress } = stage.east.rows;
     progress.clear();
-    stage.faults.read = async (segment, after, maxBatches) => {
+    stage.faults.read = async (segment, after, maxBatches, maxBytes) => {
       const isSearch = maxBatches === 1;
       if (isSearch) await stage.time.wait(3_000);
-      return stage.real.read(segment, after, maxBatches);
+      return stage.real.read(segment, after, maxBatches, maxBytes);
     };
     await stage.copy('1');
     const further = { cursor: '9000000:0' };
