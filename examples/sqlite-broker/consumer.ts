@@ -40,7 +40,7 @@ async function consumeWhileLeased(broker: Broker, job: ConsumerJob, lease: Lease
   while (!stop.aborted) {
     const { messages, acknowledge } = await consumer.receive(signal);
     if (!lease.holds()) return;
-    // 3. Never continue after a failed delivery, because the next acknowledgement would include it.
+    // 3. Do not continue after a failed delivery, because later messages of its keys would overtake it.
     await job.handle(messages);
     await acknowledge();
   }

@@ -5,9 +5,23 @@ export const IDENTITY_MUTANTS: readonly TestedMutant[] = [
   {
     what: 'identity: a used number always counts as a retry',
     file: 'adapters/storage/producer.ts',
-    from: 'fingerprints.differs(sequence, fingerprint)',
-    to: 'false',
+    from: 'if (reuse !== undefined) refused',
+    to: 'if (false) refused',
     test: 'adapters/storage/shared-producer-name.test.ts',
+  },
+  {
+    what: 'identity: a name forgets that it has reused a number',
+    file: 'adapters/storage/fingerprints.ts',
+    from: 'this.putFirst({ reusedUpTo: last });',
+    to: '',
+    test: 'adapters/storage/used-numbers.test.ts',
+  },
+  {
+    what: 'identity: a later send of the same process replaces a receipt that is still needed',
+    file: 'adapters/storage/receipts.ts',
+    from: ' || this.needed.has(other)',
+    to: '',
+    test: 'adapters/storage/lost-response.test.ts',
   },
   {
     what: 'identity: a cluster takes the requests for another',

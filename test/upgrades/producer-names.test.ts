@@ -92,6 +92,21 @@ it('a name that 0.10.0 has left shrinks after a week without a send, and continu
   expect(await stored()).toEqual(upTo(151));
 });
 
+it('a name that the last release has shrunk gets no confirmation for other messages after a refusal', async () => {
+  const { clock, topics, stored } = await bothVersions();
+  for (const id of upTo(150)) await send(topics.release, id);
+  for (const days of [0, 7]) {
+    clock.aheadMs += days * 24 * 3_600_000;
+    await topics.release.prune();
+  }
+  for (const sequence of [1, 11, 150]) {
+    const reuse = topics.today.producer('shop').send(numbered(777, 1), { sequence });
+    await expect(reuse).rejects.toMatchObject({ code: 'invalidState' });
+  }
+  await send(topics.release, 150);
+  expect(await stored()).toEqual(upTo(151));
+});
+
 it('the last release refuses reused numbers of a name that has shrunk today, and continues that name', async () => {
   const { storage, clock, topics, stored } = await bothVersions();
   for (const id of upTo(150)) await send(topics.today, id);

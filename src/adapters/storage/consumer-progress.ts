@@ -3,9 +3,11 @@
  * time, or after `prune` has deleted entries that only another consumer of the subscription has received.
  */
 import { entryChecksum } from '../../core/replication/index.js';
+import type { Layout } from '../../modules/layout/index.js';
 import { getOrCreate, Sequence } from '../../platform/index.js';
 import type { StoredEntry } from '../../ports/index.js';
 import type { SegmentRecord } from './format.js';
+import { OpenDeliveries } from './open-deliveries.js';
 import type { Subscription } from './subscription.js';
 import { indexAfter, type TopicState, type TopicStore } from './topic-store.js';
 
@@ -29,14 +31,16 @@ const fingerprintOf = ({ bytes }: StoredEntry): number => entryChecksum(bytes) |
 
 export class ConsumerProgress {
   private readonly places = new Map<number, Place>();
+  private readonly deliveries = new OpenDeliveries();
   private readonly checks = new Sequence();
-  /** Counts the steps back. The positions of a delivery from before one may belong to other entries. */
+  /** Counts the steps back. The positions from before one may belong to other entries. */
   private rewinds = 0;
 
   private constructor(
     private readonly topic: TopicStore,
     private readonly subscription: Subscription,
     readonly generation: number,
+    private layout: Layout,
     private prunedEntries: number,
   ) {}
 
@@ -44,7 +48,7 @@ export class ConsumerProgress {
     const { generation, next } = await subscription.open();
     const { layout, prunedEntries = 0 } = await topic.state();
     const values = await topic.records.read(topic.segmentKeys(layout));
-    const progress = new ConsumerProgress(topic, subscription, generation, prunedEntries);
+    const progress = new ConsumerProgress(topic, subscription, generation, layout, prunedEntries);
     for (const segmentId of layout.segments.keys()) {
       const [acknowledged, start] = [next[segmentId] ?? 0, values.get(topic.keys.segment(segmentId))?.start];
       // A segment was pruned between the two reads.
@@ -78,6 +82,7 @@ export class ConsumerProgress {
 
   /** Moves past the entries that a switch has acknowledged. */
   skipTo(segmentId: number, next: number): void {
+    this.deliveries.closeAll((open) => open.segmentId === segmentId && open.next <= next);
     if (next > this.next(segmentId)) this.places.set(segmentId, { next, acknowledged: next, fingerprints: [] });
   }
 
@@ -99,28 +104,51 @@ export class ConsumerProgress {
   /** Forgets the segments that are gone. Throws if they had entries that were not delivered. */
   follow(state: TopicState): void {
     const missed = this.missedIn(state);
+    this.layout = state.layout;
     this.prunedEntries = state.prunedEntries ?? 0;
     for (const segmentId of this.places.keys())
       if (!state.layout.segments.has(segmentId)) this.places.delete(segmentId);
+    this.deliveries.closeAll(({ segmentId }) => !state.layout.segments.has(segmentId));
     if (missed > 0) throw this.missedError(missed);
   }
 
-  /** Returns the function that acknowledges all that is delivered by now. */
-  acknowledgement(): () => Promise<void> {
-    const { rewinds, subscription, topic } = this;
-    const delivered = Array.from(this.places, ([segmentId, place]) => ({ segmentId, place, next: place.next }));
-    return async () => {
-      const moved = delivered.filter(({ place, next }) => next > place.acknowledged);
-      const values = await topic.records.read(moved.map(({ segmentId }) => topic.keys.segment(segmentId)));
-      const kept = moved.filter(({ segmentId }) => values.text(topic.keys.segment(segmentId)) !== undefined);
-      for (const { segmentId } of kept)
-        await this.verify(segmentId, topic.segmentIn(values, segmentId, this.generation));
-      if (this.rewinds !== rewinds) return;
-      const positions = Object.fromEntries(kept.map(({ segmentId, next }) => [segmentId, next]));
-      if (!(await subscription.acknowledge(this.generation, positions))) throw subscription.removedError();
-      if (this.rewinds !== rewinds) return;
-      for (const { place, next } of kept) place.acknowledged = Math.max(place.acknowledged, next);
+  /** Throws if the consumer has too many open deliveries. The topic would otherwise grow in silence. */
+  checkOpen(maxOpen: number): void {
+    const excess = this.deliveries.excess(maxOpen);
+    if (excess === undefined) return;
+    const advice =
+      'Acknowledge each delivery, or call `acknowledge({ withEarlier: true })` if all earlier ones are processed too. ' +
+      'To get a failed delivery again, subscribe again. If your handlers are only slow, raise `maxOpenDeliveries`';
+    throw this.topic.error(`has a consumer that ${excess}, and \`maxOpenDeliveries\` is ${maxOpen}. ${advice}`);
+  }
+
+  /** Opens a delivery of the passed entries from the index `from` on. Returns the function that acknowledges it. */
+  openDelivery(segmentId: number, from: number): (withEarlier: boolean) => Promise<void> {
+    const delivery = this.deliveries.add(segmentId, from, this.next(segmentId));
+    return (withEarlier) => {
+      this.deliveries.close(delivery);
+      if (withEarlier) this.deliveries.closeAll(({ number }) => number < delivery.number);
+      return this.store();
     };
+  }
+
+  /** Moves the subscription as far as the open deliveries allow. */
+  private async store(): Promise<void> {
+    const { rewinds, subscription, topic } = this;
+    const bounds = this.deliveries.bounds(this.layout);
+    const moved: { readonly segmentId: number; readonly place: Place; readonly next: number }[] = [];
+    for (const [segmentId, place] of this.places) {
+      const next = bounds.get(segmentId) ?? place.next;
+      if (next > place.acknowledged) moved.push({ segmentId, place, next });
+    }
+    const values = await topic.records.read(moved.map(({ segmentId }) => topic.keys.segment(segmentId)));
+    const kept = moved.filter(({ segmentId }) => values.text(topic.keys.segment(segmentId)) !== undefined);
+    for (const { segmentId } of kept) await this.verify(segmentId, topic.segmentIn(values, segmentId, this.generation));
+    if (this.rewinds !== rewinds) return this.store();
+    const positions = Object.fromEntries(kept.map(({ segmentId, next }) => [segmentId, next]));
+    if (!(await subscription.acknowledge(this.generation, positions))) throw subscription.removedError();
+    if (this.rewinds !== rewinds) return;
+    for (const { place, next } of kept) place.acknowledged = Math.max(place.acknowledged, next);
   }
 
   /** Makes sure that the segment still has the delivered entries. Otherwise, goes back to the first entry that differs. */
@@ -153,6 +181,7 @@ export class ConsumerProgress {
     const known = count > 0 && count <= place.fingerprints.length ? place.fingerprints.slice(-count) : [];
     const next = await this.firstOther(segmentId, segment, from, known);
     Object.assign(place, { next, acknowledged: stored, fingerprints: known.slice(0, next - from) });
+    this.deliveries.closeAll((open) => open.segmentId === segmentId && open.from >= next);
     this.rewinds++;
   }
 

@@ -11,19 +11,24 @@ import { Sequence } from '../../platform/index.js';
 import type { ReadLimits, StoredEntry } from '../../ports/index.js';
 import { ConsumerProgress } from './consumer-progress.js';
 import type { SegmentRecord } from './format.js';
-import { parentsFirst } from './layouts.js';
 import type { Values } from './records.js';
+import { SegmentTable } from './segment-table.js';
 import { Subscription } from './subscription.js';
 import { whileReceiving } from './switch-consumers.js';
 import { SwitchedMessages } from './switch-progress.js';
 import type { TopicState, TopicStore } from './topic-store.js';
 
-/** The size of a consumer's deliveries, and what it does with an unreadable entry. */
+/** The size and the number of a consumer's deliveries, and what it does with an unreadable entry. */
 export interface ConsumerOptions {
   /** The most entries in one delivery; default 100. */
   readonly maxEntries?: number;
   /** The most bytes of entries in one delivery; default 1 MiB. A larger entry is delivered alone. */
   readonly maxBytes?: number;
+  /**
+   * `receive` rejects while so many deliveries are not acknowledged; default 1,000. It also rejects while one delivery is not
+   * acknowledged after ten times as many deliveries, because the topic keeps all entries from there on.
+   */
+  readonly maxOpenDeliveries?: number;
   /** Gets each entry that `readEntry` cannot read, which is then skipped. Without it, `receive` rejects at such an entry. */
   readonly onUnreadable?: (entry: StoredEntry, error: unknown) => void;
 }
@@ -33,10 +38,12 @@ export interface Delivery {
   readonly segmentId: number;
   readonly messages: readonly Message[];
   /**
-   * Acknowledges this delivery and all earlier ones, also those of other segments. The next consumer of the
-   * subscription starts after them. So call it only when all of them are processed.
+   * Acknowledges this delivery. With `withEarlier`, it also acknowledges all earlier deliveries of this consumer, of all segments.
+   *
+   * The next consumer of the subscription gets each unacknowledged delivery again. To keep each key in order, it also gets the later
+   * deliveries of that segment and of its descendants again.
    */
-  acknowledge(): Promise<void>;
+  acknowledge(options?: { readonly withEarlier?: boolean }): Promise<void>;
 }
 
 /** Reads a topic for one subscription, with the messages of each key in order. */
@@ -58,9 +65,11 @@ export async function subscribe(
 ): Promise<Consumer> {
   const maxEntries = checkInteger('maxEntries', options.maxEntries ?? 100, 1);
   const maxBytes = checkInteger('maxBytes', options.maxBytes ?? 1024 * 1024, 1);
+  const maxOpenDeliveries = checkInteger('maxOpenDeliveries', options.maxOpenDeliveries ?? 1_000, 1);
   const subscription = new Subscription(topic, 'consumers', name);
   const progress = await ConsumerProgress.open(topic, subscription);
-  return new TopicConsumer(topic, subscription.key, progress, codecs, { ...options, maxEntries, maxBytes });
+  const settings = { ...options, maxEntries, maxBytes, maxOpenDeliveries };
+  return new TopicConsumer(topic, subscription.key, progress, codecs, settings);
 }
 
 /** The segments that had entries at the last look at all segments, and that have not had their turn since. */
@@ -78,6 +87,7 @@ class TopicConsumer implements Consumer {
   /** The segment of the last delivery. Segments take turns, so that a busy one does not hold up the others. */
   private lastId = -1;
   private round: Round | undefined;
+  private table: SegmentTable | undefined;
   private readonly switched: SwitchedMessages;
 
   constructor(
@@ -85,7 +95,7 @@ class TopicConsumer implements Consumer {
     private readonly key: string,
     private readonly progress: ConsumerProgress,
     private readonly codecs: Codecs,
-    private readonly options: ConsumerOptions & ReadLimits,
+    private readonly options: ConsumerOptions & ReadLimits & { readonly maxOpenDeliveries: number },
   ) {
     this.switched = new SwitchedMessages(key);
   }
@@ -97,6 +107,7 @@ class TopicConsumer implements Consumer {
   private nextDelivery(signal: AbortSignal): Promise<Delivery> {
     const { topic, progress } = this;
     return this.calls.run(async () => {
+      progress.checkOpen(this.options.maxOpenDeliveries);
       for (;;) {
         const [segmentId, segment] = await this.nextSegment(signal);
         const next = progress.next(segmentId);
@@ -105,7 +116,9 @@ class TopicConsumer implements Consumer {
         if (progress.next(segmentId) !== next) continue;
         progress.skipPruned(segmentId, entries[0] === undefined ? segment.start : Number(entries[0].position.entryId));
         const messages = this.deliver(segmentId, entries);
-        if (messages.length > 0) return { segmentId, messages, acknowledge: progress.acknowledgement() };
+        if (messages.length === 0) continue;
+        const acknowledge = progress.openDelivery(segmentId, next);
+        return { segmentId, messages, acknowledge: (options) => acknowledge(options?.withEarlier === true) };
       }
     }, signal);
   }
@@ -139,15 +152,17 @@ class TopicConsumer implements Consumer {
     if (inRound !== undefined) return inRound;
     for (;;) {
       const state = topic.known ?? (await topic.state());
+      const table = this.table?.state === state ? this.table : new SegmentTable(topic, state);
+      this.table = table;
       const pick = (values: Values) => {
         const now = topic.stateIn(values);
         topic.checkGeneration(now, progress.generation);
         if (now.text !== state.text) return 'changed';
         this.followSwitch(values);
         progress.follow(state);
-        return this.choose(state, values);
+        return this.choose(table, values);
       };
-      const keys = [topic.keys.topic, this.switched.key, ...topic.segmentKeys(state.layout)];
+      const keys = [topic.keys.topic, this.switched.key, ...table.keys];
       const chosen = await topic.records.until(keys, pick, signal);
       if (chosen !== 'changed') return chosen;
     }
@@ -167,11 +182,10 @@ class TopicConsumer implements Consumer {
   }
 
   /** Returns a segment that has changed since it was delivered to its end, and whose ancestors are all delivered to their end. */
-  private choose(state: TopicState, values: Values): Chosen | undefined {
+  private choose(table: SegmentTable, values: Values): Chosen | undefined {
     const finished = new Set<number>();
     const ready: Chosen[] = [];
-    for (const { segmentId, parentIds } of parentsFirst(state.layout)) {
-      const segment = values.get(this.topic.keys.segment(segmentId));
+    for (const { segmentId, parentIds, record: segment } of table.in(values)) {
       if (segment === undefined || !parentIds.every((parentId) => finished.has(parentId))) continue;
       if (!this.progress.isAtEnd(segmentId, segment)) ready.push([segmentId, segment]);
       else if (segment.sealed) finished.add(segmentId);
@@ -179,7 +193,7 @@ class TopicConsumer implements Consumer {
     const later = ready.filter(([segmentId]) => segmentId > this.lastId);
     const [first, ...others] = later.length > 0 ? later : ready;
     const segmentIds = others.map(([segmentId]) => segmentId).reverse();
-    this.round = { state, rewindCount: this.progress.rewindCount, segmentIds };
+    this.round = { state: table.state, rewindCount: this.progress.rewindCount, segmentIds };
     return first;
   }
 

@@ -17,6 +17,8 @@ const FINGERPRINT_LENGTH = 8;
  * enough, because each run may begin with the same header.
  */
 const FIRST_SENDS = 10;
+/** A silent name also keeps the hashes of so many last sends, because a job that has crashed may not have counted them. */
+const LAST_SENDS = 10;
 
 /**
  * Depends only on the payloads and the keys, with the flags that say how to read them. A correct retry can have another
@@ -45,19 +47,27 @@ export function allFingerprintKeys(topic: TopicKeys, producer: string, last: num
   return Array.from({ length: Math.min(RECORDS, blockOf(last) + 1) }, (_, slot) => topic.fingerprints(producer, slot));
 }
 
-/** The records that a transaction must lock for these sequence numbers. */
+/** The records that a transaction must lock for these sequence numbers. The first record has all that outlasts the ring. */
 export function fingerprintKeys(topic: TopicKeys, producer: string, sequences: readonly number[]): string[] {
-  return Array.from(new Set(sequences.map(blockOf)), (block) => topic.fingerprints(producer, block % RECORDS));
+  return Array.from(new Set([0, ...sequences.map(blockOf)]), (block) => topic.fingerprints(producer, block % RECORDS));
 }
 
-/** The record that a silent name keeps in place of this one: only the hashes of its first sends, if the record has them. */
+/** The numbers of the last sends, whose hashes a silent name keeps. */
+export function tailOf(last: number): number[] {
+  const count = Math.min(last, LAST_SENDS);
+  return Array.from({ length: count }, (_, i) => last - count + 1 + i);
+}
+
+/** The record that a silent name keeps in place of this one. Only the first record of a name leaves anything. */
 export function shrunk(
   record: FingerprintRecord | undefined,
   generation: number | undefined,
 ): FingerprintRecord | undefined {
   if (record === undefined || record.generation !== generation) return undefined;
+  const { tail, reusedUpTo } = record;
   const sends = firstSendsIn(record);
-  return sends && { generation: record.generation, contentBlock: 0, sends };
+  if ((sends ?? tail ?? reusedUpTo) === undefined) return undefined;
+  return { generation: record.generation, contentBlock: 0, sends: sends ?? [], tail, reusedUpTo };
 }
 
 export function isShrunk({ contentBlock, sends, seen }: FingerprintRecord): boolean {
@@ -68,10 +78,14 @@ function firstSendsIn({ contentBlock, sends, first }: FingerprintRecord): Finger
   return contentBlock === 0 ? sends.slice(0, FIRST_SENDS) : first;
 }
 
-/** The fingerprints of one producer name within one transaction. */
+/** Why a send under a used number does not count as a retry. */
+export type Reuse = 'differs' | 'unverifiable';
+
+/** The fingerprints of one producer name within one transaction, which must lock the records of `fingerprintKeys`. */
 export class Fingerprints {
   private readonly blocks = new Map<number, (string | null)[]>();
   private readonly changed = new Set<number>();
+  private first: FingerprintRecord | undefined;
 
   constructor(
     private readonly transaction: Transaction,
@@ -80,11 +94,16 @@ export class Fingerprints {
     private readonly generation: number,
   ) {}
 
-  /** False also if an earlier release has stored the send, or if its hash is gone. Those of the first sends never go. */
-  differs(sequence: number, fingerprint: string): boolean {
-    const stored =
-      this.sendsOf(blockOf(sequence))[indexOf(sequence)] ?? this.firstIn(blockOf(sequence))?.[sequence - 1];
-    return (stored ?? fingerprint) !== fingerprint;
+  /**
+   * Judges a send under a used number; undefined means a retry. Other messages prove that the counter of the name is wrong, so
+   * from then on, the numbers up to `last` count as a retry only with an equal hash.
+   */
+  reuseOf(sequence: number, fingerprint: string, last: number): Reuse | undefined {
+    const stored = this.hashOf(sequence);
+    if (stored === fingerprint) return undefined;
+    if (stored === null) return sequence <= (this.firstRecord().reusedUpTo ?? 0) ? 'unverifiable' : undefined;
+    this.putFirst({ reusedUpTo: last });
+    return 'differs';
   }
 
   add(sequence: number, fingerprint: string): void {
@@ -92,18 +111,43 @@ export class Fingerprints {
     this.changed.add(blockOf(sequence));
   }
 
+  /** Copies the hashes of the last sends into the first record, where they outlast the shrinking. */
+  keepTail(last: number): void {
+    const sends = tailOf(last).map((sequence) => this.hashOf(sequence));
+    if (sends.some((hash) => hash !== null)) this.putFirst({ tail: { last, sends } });
+  }
+
+  /** Stores the added hashes. */
   save(): void {
     const { transaction, generation } = this;
     for (const block of this.changed) {
-      const first = block > 0 ? this.firstIn(block) : undefined;
+      const kept = block % RECORDS === 0 ? shrunk(this.firstRecord(), generation) : undefined;
+      const first = block > 0 ? kept?.sends : undefined;
       const sends = this.sendsOf(block);
-      transaction.put(this.keyOf(block), { generation, contentBlock: block, sends, ...(first && { first }) });
+      transaction.put(this.keyOf(block), { ...kept, generation, contentBlock: block, sends, ...(first && { first }) });
     }
   }
 
-  /** The hashes of the first sends, if the record of this block has them. */
-  private firstIn(block: number): FingerprintRecord['first'] {
-    return shrunk(this.transaction.get(this.keyOf(block)), this.generation)?.sends;
+  /** Null if an earlier release has stored the send, or if its hash is gone. */
+  private hashOf(sequence: number): string | null {
+    const inRing = this.sendsOf(blockOf(sequence))[indexOf(sequence)];
+    if (typeof inRing === 'string') return inRing;
+    const record = this.firstRecord();
+    const { last = 0, sends = [] } = record.tail ?? {};
+    return firstSendsIn(record)?.[sequence - 1] ?? sends[sends.length - 1 - (last - sequence)] ?? null;
+  }
+
+  private firstRecord(): FingerprintRecord {
+    if (this.first !== undefined) return this.first;
+    const { transaction, generation } = this;
+    const stored = transaction.get(this.keyOf(0));
+    this.first = stored?.generation === generation ? stored : { generation, contentBlock: 0, sends: [] };
+    return this.first;
+  }
+
+  private putFirst(change: Pick<FingerprintRecord, 'tail' | 'reusedUpTo'>): void {
+    this.first = { ...this.firstRecord(), ...change };
+    this.transaction.put(this.keyOf(0), this.first);
   }
 
   private sendsOf(block: number): (string | null)[] {

@@ -76,9 +76,12 @@ export function checkChange(change: StorageChange, { updateLimits }: BrokerStora
   return change;
 }
 
+export const isTooLarge = (error: unknown): error is IsthmusError =>
+  error instanceof IsthmusError && error.code === 'tooLarge';
+
 /** For `catch`: returns the error of a transaction that exceeds the limits, and throws any other error. */
 export function onlyTooLarge(error: unknown): IsthmusError {
-  if (error instanceof IsthmusError && error.code === 'tooLarge') return error;
+  if (isTooLarge(error)) return error;
   throw error;
 }
 

@@ -12,10 +12,11 @@ import {
 } from '../../modules/entry/index.js';
 import { checkInteger, IsthmusError, show } from '../../modules/errors.js';
 import { getOrCreate, within } from '../../platform/index.js';
-import { Fingerprints, fingerprintKeys, fingerprintOf } from './fingerprints.js';
+import { Fingerprints, fingerprintKeys, fingerprintOf, type Reuse } from './fingerprints.js';
 import { checkName } from './format.js';
 import { onlyTooLarge, STAMP_BYTES } from './limits.js';
 import { checkMessages } from './message-check.js';
+import { updateWithReceipt } from './receipts.js';
 import type { Transaction } from './records.js';
 import { clearOutdatedSequences, hasOutdatedSequences, Sequences } from './sequences.js';
 import type { TopicState, TopicStore } from './topic-store.js';
@@ -35,9 +36,9 @@ export interface SendOptions {
    * payloads and keys does nothing, so you can retry after a failure or a crash. Event times and properties may differ;
    * those of the stored send stay. A send that leaves out a number is refused.
    *
-   * Other payloads or keys under one of the last 10,000 numbers are refused with `invalidState`. An older number
-   * counts as a retry, as does each number from before a week of silence. So instances that send different messages
-   * need different producer names.
+   * Other payloads or keys are refused with `invalidState`, under the first 10 and the last 10,000 numbers; after a week
+   * of silence, under the first and the last 10. Any other used number counts as a retry, unless the name has been refused
+   * since that send. So instances that send different messages need different producer names.
    */
   readonly sequence?: number;
 }
@@ -46,9 +47,12 @@ export interface SendOptions {
 export interface Producer {
   /**
    * Stores all messages or none, after those of earlier calls. Resolves when they survive a crash. Rejects with `tooLarge` or
-   * `invalidArgument` before anything is stored. After an error of the storage, the messages may be stored or not, and the calls
-   * that are waiting reject too. The list and its messages are copied, so you may use them again at once. The buffers `payload` and
-   * `orderingKey` are not copied: do not change them before the call has settled.
+   * `invalidArgument` before anything is stored. The list and its messages are copied, so you may use them again at once. The
+   * buffers `payload` and `orderingKey` are not copied: do not change them before the call has settled.
+   *
+   * If the storage fails during the commit of a send without `sequence`, the call waits up to 30 s for the storage, and resolves if
+   * it finds the messages stored. If it rejects with the error of the storage, they may still be stored, and the calls that are
+   * waiting reject too.
    */
   send(messages: readonly MessageFields[], options?: SendOptions): Promise<void>;
   /** The highest `sequence` that is stored for this producer name; 0 if there is none. */
@@ -158,7 +162,7 @@ export class TopicProducer implements Producer {
     const needsTopic = isNumbered && segmentIds.size === 0;
     if (isNumbered) locked.push(...this.sequences.keys, ...fingerprintKeys(keys, this.name, sequences));
     if (needsTopic) locked.push(keys.topic);
-    return records.update(locked, (transaction) => {
+    const work = (transaction: Transaction) => {
       const isOpen = (segmentId: number) => {
         const segment = transaction.get(keys.segment(segmentId));
         if (segment?.generation !== generation || segment.sealed) return false;
@@ -171,7 +175,11 @@ export class TopicProducer implements Producer {
       const refused = this.append(transaction, generation, group, fingerprints);
       if (savesFingerprints) fingerprints.save();
       return refused;
-    });
+    };
+    // The caller can safely retry a numbered send, so only the others need a receipt.
+    const [unnumbered] = group.flatMap(({ send, entries }) => (send.numbered === undefined ? entries : []));
+    if (unnumbered === undefined) return records.update(locked, work);
+    return updateWithReceipt(records, keys.segment(unnumbered.segmentId), locked, work);
   }
 
   /** Encodes as many waiting sends as one transaction takes. An invalid send is rejected, and leaves the queue. */
@@ -237,10 +245,9 @@ export class TopicProducer implements Producer {
         if (sequence > expected) {
           const rule = `the next one of producer ${show(name)} is ${expected}`;
           refused.set(send, new IsthmusError('invalidArgument', `sequence is ${sequence}: ${rule}`));
-        } else if (sequence < expected && fingerprints.differs(sequence, fingerprint)) {
-          const found = `producer ${show(name)} has stored other messages under this number`;
-          const rule = 'Retry with the same payloads and keys, and give each running instance its own producer name';
-          refused.set(send, new IsthmusError('invalidState', `sequence is ${sequence}: ${found}. ${rule}`));
+        } else if (sequence < expected) {
+          const reuse = fingerprints.reuseOf(sequence, fingerprint, expected - 1);
+          if (reuse !== undefined) refused.set(send, reuseError(name, sequence, reuse));
         }
         if (sequence !== expected) continue;
         fingerprints.add(sequence, fingerprint);
@@ -263,6 +270,18 @@ export class TopicProducer implements Producer {
     const what = `has a sealed segment, and no layout has replaced it within ${layoutTimeoutMs} ms`;
     throw topic.error(`${what}: start its layout controller`);
   }
+}
+
+const REUSES: Readonly<Record<Reuse, string>> = {
+  differs: 'has stored other messages under this number. Retry with the same payloads and keys',
+  unverifiable:
+    'has reused a number for other messages, and its send under this number is too old to compare. ' +
+    'Continue from `lastSequence() + 1`',
+};
+
+function reuseError(name: string, sequence: number, reuse: Reuse): Error {
+  const rule = `${REUSES[reuse]}, and give each running instance its own producer name`;
+  return new IsthmusError('invalidState', `sequence is ${sequence}: producer ${show(name)} ${rule}`);
 }
 
 /** Faster than `detached`, and also right for a message whose fields are getters of a class. */

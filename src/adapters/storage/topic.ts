@@ -32,7 +32,7 @@ export interface BrokerTopic {
   loadLayout(): Promise<Layout>;
   producer(name: string, options?: ProducerOptions): Producer;
   /**
-   * Opens a consumer after the last acknowledged delivery of a subscription. A new subscription starts at the oldest entries. Two
+   * Opens a consumer at the first unacknowledged delivery of each segment. A new subscription starts at the oldest entries. Two
    * consumers of one subscription each get all messages, but `prune` does not wait for the slower one: its `receive` then rejects
    * once. Give each a subscription of its own, or use `Broker.lease` to run only one of them.
    */
@@ -46,7 +46,7 @@ export interface BrokerTopic {
    * the ids of the deleted segments. It works in short transactions, and a call that fails keeps its progress.
    *
    * Once a day, it also shrinks each producer name that has been silent for a week to its last sequence number and
-   * the hashes of its first ten sends.
+   * the hashes of its first and last ten sends.
    */
   prune(): Promise<readonly number[]>;
   source(remote: string): EntrySource;

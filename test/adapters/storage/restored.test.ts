@@ -67,6 +67,29 @@ describe('a consumer whose storage goes back in time', () => {
     expect(await drain(await topic.subscribe('s'))).toEqual(from(10, 5));
   });
 
+  it('does not wait for the acknowledgement of a lost delivery', async () => {
+    const { topic, send, backUp, consumer } = await restorable();
+    await drain(consumer);
+    const restore = backUp();
+    await send(3, 3);
+    await consumer.receive();
+    restore();
+    await send(10, 5);
+    expect(await drain(consumer)).toEqual(from(10, 5));
+    expect(await drain(await topic.subscribe('s'))).toEqual([]);
+  });
+
+  it('keeps a delivery open of which the storage has lost only the end', async () => {
+    const { topic, send, backUp, consumer } = await restorable();
+    const restore = backUp();
+    await send(3, 3);
+    await consumer.receive();
+    restore();
+    await send(10, 5);
+    expect(await drain(consumer)).toEqual(from(10, 5));
+    expect(await drain(await topic.subscribe('s'))).toEqual([...upTo(3), ...from(10, 5)]);
+  });
+
   it('gets the messages of segments that reuse the ids of a lost split', async () => {
     const { topic, send, backUp, consumer } = await restorable();
     const restore = backUp();

@@ -47,6 +47,7 @@ it('two instances may repeat the same sends, also across a split and with anothe
 it('the broker knows the last 10,000 sends, and still accepts the retry of an older send', async () => {
   const { first, second } = await instances();
   await Promise.all(upTo(10_101).map((i) => first.send(numbered(i, 1), { sequence: i + 1 })));
+  await expect(second.send(numbered(49, 1), { sequence: 50 })).resolves.toBeUndefined();
   for (const sequence of [102, 10_100, 10_101])
     await expect(second.send(numbered(0, 2), { sequence })).rejects.toMatchObject(REFUSED);
   await expect(second.send(numbered(0, 1), { sequence: 1 })).resolves.toBeUndefined();

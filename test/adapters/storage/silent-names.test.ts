@@ -1,4 +1,4 @@
-/** Pruning shrinks a producer name that has long been silent to its last number and the hashes of its first sends. */
+/** Pruning shrinks a producer name that has long been silent to its last number and the hashes of its first and last sends. */
 import type { BrokerStorage } from 'isthmus';
 import { memoryStorage } from 'isthmus/adapters/memory';
 import { expect, it } from 'vitest';
@@ -84,8 +84,9 @@ it.each([1, 50, 300, 10_150, 10_250])(
     const { topic, send, sendMany, pruneAfterDays } = await stage();
     await sendMany('shop', count);
     for (const _ of upTo(30)) await pruneAfterDays(1);
+    await sendMany('shop', count);
     await expect(send('shop', 1, 7)).rejects.toMatchObject(REFUSED);
-    await sendMany('shop', count + 1);
+    for (const sequence of [1, count, count + 1]) await send('shop', sequence);
     await expect(send('shop', 1, 7)).rejects.toMatchObject(REFUSED);
     expect(await drain(await topic.subscribe('s'))).toEqual(upTo(count + 1).map((i) => i + 1));
   },
@@ -99,7 +100,7 @@ it('such a job is also refused if each run begins with the same messages', async
   await expect(send('shop', 10, 7)).rejects.toMatchObject(REFUSED);
 });
 
-it('a longest name with all its first hashes leaves less than 1 kB', async () => {
+it('a longest name with all its first and last hashes leaves less than 1 kB', async () => {
   const { send, sendMany, pruneAfterDays, bytes } = await stage();
   // These names fill the shared record, so the next name needs records of its own.
   for (const i of upTo(40)) await send(`${i}`.padEnd(200, 'x'), 1);

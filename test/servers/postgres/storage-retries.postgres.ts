@@ -51,6 +51,16 @@ it('a send whose commit gets no response is stored once, although its retry has 
   expect(await stored()).toEqual(ROWS);
 });
 
+it('a send without a number whose commit gets no response is stored once, although the program retries', async () => {
+  const { start, link, stored } = await producerStage(server);
+  const producer = (await start()).producer('shop');
+  for (const row of ROWS) {
+    const send = () => producer.send([plain(row)]);
+    await Promise.all([row % 25 === 0 && link.loseCommitResponse(), send().catch(send)]);
+  }
+  expect(await stored()).toEqual(ROWS);
+});
+
 it('two instances send different messages under one name, and exactly the confirmed sends are stored', async () => {
   const { start, stored } = await producerStage(server);
   const producers = [(await start()).producer('shop'), (await start()).producer('shop')];
