@@ -52,9 +52,9 @@ export function fingerprintKeys(topic: TopicKeys, producer: string, sequences: r
   return Array.from(new Set([0, ...sequences.map(blockOf)]), (block) => topic.fingerprints(producer, block % RECORDS));
 }
 
-/** The numbers of the last sends, whose hashes a silent name keeps. */
+/** The numbers of the last sends, whose hashes a silent name keeps besides those of its first sends. */
 export function tailOf(last: number): number[] {
-  const count = Math.min(last, LAST_SENDS);
+  const count = Math.max(0, Math.min(last - FIRST_SENDS, LAST_SENDS));
   return Array.from({ length: count }, (_, i) => last - count + 1 + i);
 }
 
