@@ -1,6 +1,6 @@
 import { memoryStorage } from 'isthmus/adapters/memory';
 import { openBroker } from 'isthmus/adapters/storage';
-import { expect, it, vi } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
 
 it('a consumer with a backlog in 200 segments reads few records for each delivery', async () => {
   const storage = memoryStorage();
@@ -16,4 +16,19 @@ it('a consumer with a backlog in 200 segments reads few records for each deliver
     received += (await consumer.receive()).messages.length;
   expect(get.mock.calls.flatMap(([keys]) => keys).length).toBeLessThan(10 * deliveries);
   expect(await consumer.backlog()).toBe(0);
+});
+
+it('a consumer that has caught up with 200 segments parses only the records that have changed', async () => {
+  const broker = await openBroker(memoryStorage(), { cluster: 'east', remotes: [] });
+  const topic = await broker.createTopic('orders', { segments: 200, buckets: 1 });
+  const consumer = await topic.subscribe('billing');
+  const send = (key: string) => topic.producer('shop').send([{ partitionKey: key, payload: Buffer.from(key) }]);
+  await send('anna');
+  await consumer.receive();
+  await send('ben');
+
+  const parse = vi.spyOn(JSON, 'parse');
+  onTestFinished(() => parse.mockRestore());
+  expect((await consumer.receive()).messages).toMatchObject([{ partitionKey: 'ben' }]);
+  expect(parse.mock.calls.length).toBeLessThan(10);
 });
