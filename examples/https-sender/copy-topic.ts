@@ -17,7 +17,8 @@ const layouts = new PulsarLayouts({ client, topic });
 const requests = topicRequests(new PulsarAdmin({ urls: [adminUrl] }), topic);
 const source = pulsarSource({ client, cluster: 'pulsar', topic, subscription: 'isthmus.narad', requests, layouts });
 
-// 2. The destination is the folder of the sender, which delivers from there.
+// 2. The destination is the folder of the sender, which delivers from there. A message with more than a key and a payload,
+// such as properties, is held until you add the option `toRecord`.
 const sender = createHttpsSender({ folder, remote });
 const ports = sender.replicatorPorts({ source: topic, maxUnsent });
 const replicator = createReplicator({ source, ...ports }, { codecs: await defaultCodecs() });

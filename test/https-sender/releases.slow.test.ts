@@ -146,6 +146,36 @@ describe('what earlier releases stored', () => {
     await eventually(() => sender.status().state !== 'unknown');
     expect(sender.status()).toMatchObject({ state: 'target_replaced', unsent: 60 });
   });
+
+  it.each(['program', 'unlinked'] as const)(
+    'the backlog in the folder %s of 159466fc waits for consent after its topic is deleted, and then arrives once',
+    async (name) => {
+      const target = await startFakeTarget({ topics: { bills: {} } });
+      onTestFinished(() => target.down());
+      const remote = { url: target.url, caPem: target.caPem, ...target.credential };
+      const folder = folderWith(name, '159466fc');
+      const lines: string[] = [];
+      const log = (line: string) => void lines.push(line);
+      const start = (topic: string) =>
+        createHttpsSender({ folder, remote: { ...remote, topic }, logger: { error: log, warn: log, info: log } });
+      // A start with the former topic replaces the sample's URL, whose server has ended.
+      await target.down();
+      await start('orders').stop();
+      await target.up();
+      const sender = start('bills');
+      onTestFinished(() => sender.stop());
+      await eventually(() => /another topic wait|a former topic/.test(lines.join()));
+      expect(sender.status()).toMatchObject({ state: 'target_replaced', unsent: 60 });
+      await sender.acceptTarget();
+      await sender.flush();
+      expect(
+        target
+          .stored('bills')
+          .map(({ key, payload }) => `${key}=${payload}`)
+          .sort(),
+      ).toEqual([...UNSENT].sort());
+    },
+  );
 });
 
 describe('a folder that the sender cannot read', () => {

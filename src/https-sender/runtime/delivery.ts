@@ -20,6 +20,8 @@ const CHECK_RETRY_MS = 6_000;
 const UNCHECKED = 'unchecked';
 const POLL_MS = 20;
 const STOP_TIMEOUT_MS = 3_000;
+/** A status is often logged, and the target server's explanation can quote the payload. */
+const SEE_BLOCKED_RECORD = 'the target does not accept a record: blockedRecord() has its explanation';
 
 const WARNINGS: Readonly<Record<CheckWarning, string>> = {
   certificate_ends_soon: 'the certificate of the target expires within 14 days',
@@ -175,8 +177,8 @@ export class Delivery {
     const { state = this.refusal?.class ?? 'unknown', status } =
       (this.refusal === undefined && links[0]?.summary) || {};
     const blocked = this.blockedRecord();
-    const reason =
-      state === 'tls_failed' ? remotes[0]?.dials.tlsFailure : state === blocked?.state ? blocked.reason : undefined;
+    const isExplained = state === blocked?.state && blocked.reason !== undefined;
+    const reason = state === 'tls_failed' ? remotes[0]?.dials.tlsFailure : isExplained ? SEE_BLOCKED_RECORD : undefined;
     return {
       state,
       unsent,
@@ -205,6 +207,8 @@ export class Delivery {
         if (isUnchecked) await store.tables.write(new Map([[UNCHECKED, undefined]])).catch(() => undefined);
         break;
       }
+      // If this write fails, the next check repeats it.
+      if (answer.class === 'target_missing') await this.consent.note(topic, 'missing').catch(() => undefined);
       if (answer.reason !== this.refusal?.reason && !signal.aborted) {
         log(this.settings, 'error', 'the target is not ready, so records wait', { reason: answer.reason });
       }

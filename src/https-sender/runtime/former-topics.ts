@@ -1,6 +1,6 @@
 /**
- * Finds out whether the topic for which the oldest records were stored still exists. Records for a misspelled or deleted
- * topic can reach no other topic than the sender's, so they need no consent.
+ * Gives the records for a misspelled topic to the sender's topic, if the target server still lacks the misspelled topic. The
+ * records for any other topic wait for consent. A deleted topic is among those, because its records were meant for other consumers.
  */
 import { messageOf } from '../../modules/errors.js';
 import { Backoff, RETRY, sleepOrAbort, systemClock } from '../../platform/index.js';
@@ -14,7 +14,7 @@ import { HttpsTransport, systemResolver } from './transport.js';
 /** The target server locks a user out after five wrong passwords in quick succession. */
 export const LOGIN_RETRY_MS = 30_000;
 const ANSWER_MS = 15_000;
-/** How often the folder is read while records for the sender's own topic come first. */
+/** How often the folder is read while there is no topic to ask for. */
 const POLL_MS = 200;
 
 export interface FormerTopicParts {
@@ -31,7 +31,7 @@ export async function watchFormerTopics(parts: FormerTopicParts, signal: AbortSi
   const backoff = new Backoff(systemClock, RETRY.step);
   let logged: string | undefined;
   while (!signal.aborted && consent.question !== undefined) {
-    const topic = consent.blockingTopicOfSameServer;
+    const topic = consent.misspelledTopic;
     let waitMs = POLL_MS;
     let failure = {};
     if (topic !== undefined) {
@@ -42,6 +42,7 @@ export async function watchFormerTopics(parts: FormerTopicParts, signal: AbortSi
           log('warn', 'a former topic does not exist, so its records go to the topic of this sender', { topic });
           continue;
         }
+        if (outcome.type === 'answer' && outcome.status === 200) await consent.note(topic, 'found');
         waitMs = Math.max(leastWaitMs(outcome), backoff.nextMs());
       } catch (error) {
         failure = { failure: messageOf(error) };

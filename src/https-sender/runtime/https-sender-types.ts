@@ -5,7 +5,8 @@ import type { LinkRefusal } from './link-answers.js';
 import type { SenderLogger } from './log.js';
 import type { RefusalHandler } from './machine-run.js';
 import type { RemoteDraft } from './new-remote.js';
-import type { SenderReplicationOptions, SenderReplicationPorts } from './replicator-ports.js';
+import type { SenderReplicationOptions } from './replication-options.js';
+import type { SenderReplicationPorts } from './replicator-ports.js';
 
 /** The target server, the credentials and the topic of an `HttpsSender`. */
 export interface HttpsRemote extends Omit<RemoteDraft, 'name' | 'password'> {
@@ -38,8 +39,8 @@ export interface HttpsSenderStatus {
   /** The HTTP status of the answer that caused the state. */
   readonly status?: number;
   /**
-   * The target server's explanation why it refuses the blocked record, the code of a TLS error, or the problem of the
-   * folder: a failed start, a full disk, another process, or records for another topic. It can quote the payload.
+   * The code of a TLS error, or the problem of the folder: a failed start, a full disk, another process, or records for
+   * another topic. It quotes no record, so for a refused record it only refers to `blockedRecord()`.
    */
   readonly reason?: string;
   /** The number of stored records that the target server does not have yet; undefined until the folder is open. */
@@ -69,7 +70,7 @@ export interface HttpsSender {
   skip(offset: number): Promise<void>;
   /**
    * Ends the state `target_replaced`: sends the waiting records to the configured topic, although that topic was
-   * deleted and recreated, or the records were stored for another topic that may still exist.
+   * deleted and recreated, or the records were stored for another topic.
    */
   acceptTarget(): Promise<void>;
   /**

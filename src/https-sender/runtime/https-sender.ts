@@ -14,7 +14,8 @@ import type { HttpsSender, HttpsSenderOptions, HttpsSenderStatus } from './https
 import type { SenderLogger } from './log.js';
 import { sealedRemote } from './new-remote.js';
 import { OUTBOX, Outbox } from './outbox.js';
-import { replicatorPorts, type SenderReplicationOptions, type SenderReplicationPorts } from './replicator-ports.js';
+import type { SenderReplicationOptions } from './replication-options.js';
+import { replicatorPorts, type SenderReplicationPorts } from './replicator-ports.js';
 
 const REMOTE = 'target';
 const POLL_MS = 20;

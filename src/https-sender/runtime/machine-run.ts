@@ -1,5 +1,5 @@
 /** Passes events to the state machine of a node's sender, and carries out its effects. */
-import { messageOf, show } from '../../modules/errors.js';
+import { messageOf } from '../../modules/errors.js';
 import { callHost, Timer } from '../../platform/index.js';
 import {
   type NodeReport,
@@ -124,7 +124,10 @@ export class MachineRun {
     try {
       // The call is deferred, because the effects of the current event must be carried out before those of the answer.
       const answer = await Promise.resolve({ ...copyOf(record), ...name }).then(this.onRefused);
-      if (answer !== 'skip' && answer !== 'wait') throw new Error(`it returned ${show(answer)}: expected skip or wait`);
+      if (answer !== 'skip' && answer !== 'wait') {
+        // The log does not show the value, because it can be the record.
+        throw new Error(`it returned another value, of type ${typeof answer}: expected skip or wait`);
+      }
       decision = answer;
     } catch (error) {
       this.parts.log.repeat({ type: 'onRefusedFailed', level: 'error', ...name, reason: messageOf(error) });

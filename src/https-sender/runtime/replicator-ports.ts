@@ -6,7 +6,7 @@
 
 import { formatCursor, laterSession, parseCursor } from '../../core/replication/index.js';
 import { DedupWindow, producerKey } from '../../modules/dedup-keys/index.js';
-import { type Codecs, joinBuffers, type Message, parseEntry, readEntry } from '../../modules/entry/index.js';
+import { type Codecs, joinBuffers } from '../../modules/entry/index.js';
 import { checkInteger, IsthmusError, messageOf, show } from '../../modules/errors.js';
 import { createLayout } from '../../modules/layout/index.js';
 import {
@@ -18,25 +18,10 @@ import {
   withoutReadBack,
 } from '../../platform/index.js';
 import type { CursorRecord, CursorStore, OpenResult, RemoteTopic, Send, SendResult } from '../../ports/index.js';
-import { checkRecord, type SenderStore, type TopicRecord } from '../store/index.js';
+import type { SenderStore, TopicRecord } from '../store/index.js';
+import { plainRecord, recordsOf } from './entry-records.js';
 import { OUTBOX, type Outbox } from './outbox.js';
-
-/** How the messages of a replicated topic become the records of a sender. */
-export interface SenderReplicationOptions {
-  /** A name for the source topic, 1 to 500 characters. The folder keeps the progress under it, so each topic needs its own. */
-  readonly source: string;
-  /** The target's name in the replicator's status, and for messages that list their destinations; default `narad`. */
-  readonly cluster?: string;
-  /**
-   * Makes the record for a message; undefined leaves the message out. If it throws, the replicator holds the entry. Default: the
-   * payload, with the message's key or else its ordering key. Properties and all other fields are dropped.
-   */
-  readonly toRecord?: (message: Message) => TopicRecord | undefined;
-  /** While the folder has this many unsent records, it takes no more, and messages stay in the source topic; default 100,000. */
-  readonly maxUnsent?: number;
-  /** The codecs that open compressed entries. Default: those of `defaultCodecs`. */
-  readonly codecs?: Codecs;
-}
+import type { SenderReplicationOptions } from './replication-options.js';
 
 /** With an `EntrySource`, these are all the ports that `createReplicator` needs. */
 export interface SenderReplicationPorts {
@@ -109,7 +94,7 @@ async function commit(
   name: string,
   waiting: readonly Send[],
 ): Promise<SendResult[]> {
-  const { maxUnsent } = settings;
+  const { maxUnsent, toRecord } = settings;
   const codecs = await settings.codecs;
   const full = fullness(store, maxUnsent);
   if (full !== undefined) return waiting.map(() => full);
@@ -124,7 +109,7 @@ async function commit(
       continue;
     }
     try {
-      for (const record of recordsOf(send, codecs, settings)) records.push(record);
+      for (const record of recordsOf(joinBuffers(send.buffers), codecs, toRecord)) records.push(record);
       answer.commit();
       results.push({ type: 'stored' });
     } catch (error) {
@@ -133,22 +118,6 @@ async function commit(
   }
   await store.topics.appendAll(OUTBOX, 0, records, new Map([[windowKey(name), window.snapshot()]]));
   return results;
-}
-
-/** Throws if the entry cannot be opened, or `toRecord` fails for one of its messages. */
-function recordsOf({ buffers }: Send, codecs: Codecs, { toRecord }: Settings): TopicRecord[] {
-  const bytes = joinBuffers(buffers);
-  if (parseEntry(bytes).metadata.chunk !== undefined) {
-    throw new Error('the entry is a chunk of a large message, and the HTTPS sender does not join chunks');
-  }
-  const records = readEntry(bytes, codecs).flatMap((message) => toRecord(message) ?? []);
-  for (const record of records) checkRecord(record);
-  return records;
-}
-
-function plainRecord({ partitionKey, partitionKeyB64, orderingKey, payload }: Message): TopicRecord {
-  if (partitionKey === undefined) return { key: orderingKey ?? '', payload };
-  return { key: partitionKeyB64 === true ? Buffer.from(partitionKey, 'base64') : partitionKey, payload };
 }
 
 const windowKey = (producer: string) => `window/${producer}`;

@@ -7,6 +7,10 @@ import { type Addressee, addresseesAtStart, readdressed, type TargetTopic } from
 import { OUTBOX } from './outbox.js';
 
 const ADDRESSEES = 'addressees';
+const SIGHTINGS = 'sightings';
+
+/** What the target server has said about the name of a topic. `found` is final, so a deleted topic never counts as misspelled. */
+type Sighting = 'found' | 'missing';
 
 /** Version 0.10.0 stored no URL. */
 type StoredAddressee = Omit<Addressee, 'url'> & { readonly url?: string };
@@ -19,6 +23,7 @@ export class TopicConsent {
     private readonly store: SenderStore,
     private readonly own: TargetTopic,
     private addressees: readonly Addressee[],
+    private sightings: ReadonlyMap<string, Sighting>,
   ) {}
 
   /** Stores that new records are for the topic `own`. Call it while the registry has the remote of the previous start. */
@@ -33,8 +38,11 @@ export class TopicConsent {
       first: topics.first(OUTBOX, 0),
       next: topics.next(OUTBOX, 0),
     });
-    await tables.write(new Map([[ADDRESSEES, addressees]]));
-    return new TopicConsent(store, own, addressees);
+    const sightings = new Map(tables.get(SIGHTINGS) as readonly (readonly [string, Sighting])[] | undefined);
+    // A topic gets the link only after it has passed the checks.
+    for (const { topic } of links) sightings.set(topic, 'found');
+    await tables.write(new Map<string, unknown>().set(ADDRESSEES, addressees).set(SIGHTINGS, [...sightings]));
+    return new TopicConsent(store, own, addressees, sightings);
   }
 
   /** The decision that the user must make; undefined if all records are for the sender's topic. */
@@ -49,9 +57,25 @@ export class TopicConsent {
     return this.other !== undefined && this.other.from <= this.store.topics.first(OUTBOX, 0);
   }
 
-  /** The other topic of the oldest record. Undefined after a change of the URL, because that server cannot be asked. */
-  get blockingTopicOfSameServer(): string | undefined {
-    return this.isBlocking && this.other?.url === this.own.url ? this.other.topic : undefined;
+  /**
+   * The other topic of the oldest record, if its own sender has found it missing, and no sender has ever found it. Undefined after
+   * a change of the URL, because that server cannot be asked again.
+   */
+  get misspelledTopic(): string | undefined {
+    const { other } = this;
+    if (!this.isBlocking || other?.url !== this.own.url) return undefined;
+    return this.sightings.get(other.topic) === 'missing' ? other.topic : undefined;
+  }
+
+  /** Stores what the target server has said about a topic. */
+  note(topic: string, sighting: Sighting): Promise<void> {
+    return this.changes.run(async () => {
+      const known = this.sightings.get(topic);
+      if (known === 'found' || known === sighting) return;
+      const sightings = new Map(this.sightings).set(topic, sighting);
+      await this.store.tables.write(new Map([[SIGHTINGS, [...sightings]]]));
+      this.sightings = sightings;
+    });
   }
 
   /** Lets all records go to the sender's topic. */

@@ -12,11 +12,11 @@ export interface TopicRecord {
   readonly payload: string | Uint8Array;
 }
 
-/** Throws `invalidArgument` unless key and payload are text or bytes. */
+/** Throws `invalidArgument` unless key and payload are text or bytes. The error shows neither, because it can reach a log. */
 export function checkRecord({ key = '', payload }: TopicRecord): void {
   for (const [name, value] of Object.entries({ key, payload })) {
     if (typeof value === 'string' || value instanceof Uint8Array) continue;
-    throw new IsthmusError('invalidArgument', `${name} ${show(value)}: it must be text or a Uint8Array`);
+    throw new IsthmusError('invalidArgument', `a ${name} of type ${typeof value}: it must be text or a Uint8Array`);
   }
 }
 

@@ -12,7 +12,7 @@ const SCHEMA = {
 };
 const withSchema = () => program({ topics: { orders: SCHEMA } });
 
-it('the status has the reason why the schema refuses a record, the record can be read, and the log has neither', async () => {
+it('only blockedRecord has a refused record and its reason, and neither the status nor the log quotes them', async () => {
   const { start, lines } = await withSchema();
   const sender = start();
   expect(sender.blockedRecord()).toBeUndefined();
@@ -20,7 +20,13 @@ it('the status has the reason why the schema refuses a record, the record can be
   await eventually(() => sender.status().blockedAt !== undefined);
   const reason = `invalid argument: schema: validation failed - at '/id': got "bad", want integer`;
   const state = 'rejected_record';
-  expect(sender.status()).toEqual({ state, status: 400, reason, unsent: 1, blockedAt: { offset: 0, state } });
+  expect(sender.status()).toEqual({
+    state,
+    status: 400,
+    reason: 'the target does not accept a record: blockedRecord() has its explanation',
+    unsent: 1,
+    blockedAt: { offset: 0, state },
+  });
   const [key, payload] = [Buffer.from('anna'), Buffer.from('"bad"')];
   expect(sender.blockedRecord()).toEqual({ offset: 0, key, payload, state, status: 400, reason });
   expect(lines.join()).toMatch(/blocked at a record/);
@@ -60,15 +66,17 @@ it('with the policy "skip", each dropped record is logged with its offset', asyn
   expect(lines.filter((line) => line.includes('record'))).toEqual([expect.stringMatching(/skipped.*"offset":1/)]);
 });
 
-it.each<[string, () => unknown, RegExp]>([
+it.each<[string, (record: RefusedRecord) => unknown, RegExp]>([
   ['rejects', () => Promise.reject(new Error('the disk is full')), /onRefused failed.*the disk is full/],
   ['returns nothing', () => undefined, /onRefused failed.*expected skip or wait/],
+  ['returns a dead letter', ({ payload }) => ({ text: `${payload}` }), /onRefused failed.*expected skip or wait/],
 ])('if onRefused %s, the record waits, and the log says why', async (_, onRefused, line) => {
   const { start, lines } = await withSchema();
   const sender = start({ onRefused: onRefused as never });
   await sender.send({ payload: 'bad' });
   await eventually(() => sender.status().blockedAt !== undefined);
   expect([sender.status().unsent, lines.join('\n')]).toEqual([1, expect.stringMatching(line)]);
+  expect(lines.join()).not.toContain('bad');
 });
 
 it('a record stays in the folder until onRefused has answered, and an answer that never comes does not delay a stop', async () => {
