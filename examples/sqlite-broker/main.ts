@@ -1,10 +1,11 @@
 /** Two clusters on SQLite, connected over HTTP. They replicate 10,000 messages, and a segment is split halfway. */
+import { randomUUID } from 'node:crypto';
 import { startCluster } from './cluster.js';
 import { sqliteStorage } from './storage.js';
 
 // 1. Start both clusters. To keep their data, pass the name of a file instead of `:memory:`.
-const eastAddress = { name: 'east', port: Number(process.argv[2] ?? 7001) };
-const westAddress = { name: 'west', port: Number(process.argv[3] ?? 7002) };
+const eastAddress = { name: 'east', port: Number(process.argv[2] ?? 7001), token: randomUUID() };
+const westAddress = { name: 'west', port: Number(process.argv[3] ?? 7002), token: randomUUID() };
 const [east, west] = await Promise.all([
   startCluster(sqliteStorage(':memory:'), eastAddress, westAddress),
   startCluster(sqliteStorage(':memory:'), westAddress, eastAddress),

@@ -15,7 +15,7 @@ import { checkedPeer, describe, describeRefusal, type HttpPeer } from './peer-ch
 
 export interface LinkOptions {
   readonly cluster: string;
-  readonly peer: Pick<HttpPeer, 'url' | 'token'>;
+  readonly peer: Pick<HttpPeer, 'url' | 'token' | 'allowPlainHttp'>;
   readonly minBytesPerSecond?: number;
   readonly fetch?: typeof globalThis.fetch;
 }
@@ -47,7 +47,7 @@ export class Link {
 
   /** Throws `invalidArgument` for an invalid URL, token or rate. */
   constructor(private readonly options: LinkOptions) {
-    ({ url: this.url, token: this.token } = checkedPeer(options.cluster, options.peer));
+    ({ url: this.url, token: this.token } = checkedPeer(options.cluster, options.peer, options.fetch));
     this.minBytesPerSecond = checkInteger('minBytesPerSecond', options.minBytesPerSecond ?? 16 * 1024, 1);
   }
 

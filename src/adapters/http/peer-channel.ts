@@ -17,16 +17,22 @@ import { checkToken } from './bearer.js';
 import { parseJson, readLimited } from './body.js';
 import { destinationHeader } from './destination.js';
 import { CONTENT_TYPE, isCallErrorCode } from './messages.js';
+import { isPlainHttpAllowed, plainHttpRefusal } from './plain-http.js';
 import { isHost, type PeerAddress, redirectTarget } from './redirects.js';
 
 /** The address of another cluster's HTTP handler, and the token for it. */
 export interface HttpPeer {
-  /** The URL at which the peer's handler is mounted, with `http:` or `https:`. */
+  /** The URL at which the peer's handler is mounted. Another machine needs `https:`; see `allowPlainHttp`. */
   readonly url: string;
   /** The bearer token that identifies this cluster to the peer. */
   readonly token: string;
   /** Other hosts to which the peer may redirect, as `name` or `name:port`. They receive the token too. */
   readonly allowedHosts?: readonly string[];
+  /**
+   * Allows `http:` to other machines, for example because a service mesh or a tunnel encrypts the traffic. A `fetch` of your own
+   * allows it too. Default: false.
+   */
+  readonly allowPlainHttp?: boolean;
 }
 
 /** The options of `createHttpPeerChannel`. */
@@ -65,7 +71,9 @@ export function createHttpPeerChannel(options: HttpPeerChannelOptions): PeerChan
   const { cluster, timeoutMs = 10_000, maxResponseBytes = 4 * 1024 * 1024 } = options;
   checkInteger('timeoutMs', timeoutMs, 1, MAX_TIMEOUT_MS);
   checkInteger('maxResponseBytes', maxResponseBytes, 1);
-  const peers = new Map(Object.entries(options.peers).map(([name, peer]) => [name, checkedPeer(name, peer)]));
+  const peers = new Map(
+    Object.entries(options.peers).map(([name, peer]) => [name, checkedPeer(name, peer, options.fetch)]),
+  );
 
   /** POSTs a request to a peer and follows allowed redirects. Returns the final response, or why a redirect was refused. */
   async function post(peer: Peer, body: string, signal: AbortSignal): Promise<Response | string> {
@@ -233,7 +241,8 @@ export function describe(error: unknown): string {
   return cause === undefined ? own : `${own}: ${describe(cause)}`;
 }
 
-export function checkedPeer(name: string, { url: address, token, allowedHosts = [] }: HttpPeer): Peer {
+export function checkedPeer(name: string, peer: HttpPeer, fetch: typeof globalThis.fetch | undefined): Peer {
+  const { url: address, allowedHosts = [] } = peer;
   const refuse = (rule: string): never => {
     throw new IsthmusError('invalidArgument', `peers.${name}.${rule}`);
   };
@@ -245,5 +254,9 @@ export function checkedPeer(name: string, { url: address, token, allowedHosts = 
   for (const host of allowedHosts) {
     if (!isHost(host)) refuse(`allowedHosts has ${show(host)}: a host is a name or name:port`);
   }
-  return { name, url, token: checkToken(token, `peers.${name}.token`), allowedHosts: [...allowedHosts] };
+  const token = checkToken(peer.token, `peers.${name}.token`);
+  const allowPlainHttp = isPlainHttpAllowed(peer.allowPlainHttp, fetch);
+  const refusal = plainHttpRefusal(url, allowPlainHttp);
+  if (refusal !== undefined) refuse(`url: ${refusal}`);
+  return { name, url, token, allowedHosts: [...allowedHosts], allowPlainHttp };
 }

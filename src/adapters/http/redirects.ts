@@ -3,16 +3,18 @@
  * and never from https to http. The rules are strict because following a redirect resends the bearer token.
  */
 import { parseUrl } from '../../platform/index.js';
+import { plainHttpRefusal } from './plain-http.js';
 
 export interface PeerAddress {
   readonly url: URL;
   /** Additional hosts to which a peer cluster may redirect HTTP requests, as `name` or `name:port`. */
   readonly allowedHosts: readonly string[];
+  readonly allowPlainHttp: boolean;
 }
 
 /** Returns the URL to which the redirect leads, or the reason why it is not followed. `location` is relative to `from`. */
 export function redirectTarget(
-  { url: home, allowedHosts }: PeerAddress,
+  { url: home, allowedHosts, allowPlainHttp }: PeerAddress,
   from: URL,
   { status, location }: { readonly status: number; readonly location: string | null },
 ): URL | string {
@@ -25,7 +27,8 @@ export function redirectTarget(
   }
   if (target.username !== '' || target.password !== '') return `redirect ${status} to a URL with a credential in it`;
   const isAllowed = target.host === home.host || allowedHosts.some((host) => hostOf(host, target) === target.host);
-  return isAllowed ? target : `redirect ${status} to ${target.host} is not followed: it is not a host of this peer`;
+  const refusal = isAllowed ? plainHttpRefusal(target, allowPlainHttp) : 'it is not a host of this peer';
+  return refusal === undefined ? target : `redirect ${status} to ${target.host} is not followed: ${refusal}`;
 }
 
 /** Normalises `host[:port]` for comparison with a URL: lower case, and without the scheme's default port. */
