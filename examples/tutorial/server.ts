@@ -23,8 +23,8 @@ const host: Host = {
   wait,
   onError: (report) => console.error(`${cluster}: ${report.code}: ${report.message}`),
   budget: new SharedLimit({ bytesPerSecond: 10_000_000 }),
-  // A folder has no replica. Leave this line out if the stores of your clusters can fail over.
-  maxReplicaLagMs: 0,
+  // By default, a copied batch is kept for a minute, because the store of a peer can fail over to a replica that lags.
+  maxReplicaLagMs: process.env.MAX_REPLICA_LAG_MS ? Number(process.env.MAX_REPLICA_LAG_MS) : undefined,
 };
 const others = [...ports].filter(([name]) => name !== cluster);
 const peers = Object.fromEntries(

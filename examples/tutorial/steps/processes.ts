@@ -38,7 +38,11 @@ export async function planClusters(
       broker: connect(name, address),
       async start() {
         const log = openSync(logFile, 'a');
-        const started = fork(server, [name, join(folder, name), ...members], { stdio: ['ignore', 'pipe', log, 'ipc'] });
+        const started = fork(server, [name, join(folder, name), ...members], {
+          stdio: ['ignore', 'pipe', log, 'ipc'],
+          // These folders have no replicas, so a step need not wait a minute for each deletion.
+          env: { ...process.env, MAX_REPLICA_LAG_MS: '0' },
+        });
         closeSync(log);
         child = started;
         // The server prints one line, when it is ready.
