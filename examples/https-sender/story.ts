@@ -51,8 +51,9 @@ export async function runStory({ records, kills, folder, print }: StoryOptions):
   const file = join(folder, 'flights.ndjson');
   const config = join(folder, 'config.json');
   const remote = { url, caPem, topic: 'flights', ...credential };
-  writeFileSync(file, `${lines.join('\n')}\n`);
-  writeFileSync(config, JSON.stringify({ file, folder: join(folder, 'outbox'), remote }));
+  // The files have the records and the password, so only their owner may read them.
+  writeFileSync(file, `${lines.join('\n')}\n`, { mode: 0o600 });
+  writeFileSync(config, JSON.stringify({ file, folder: join(folder, 'outbox'), remote }), { mode: 0o600 });
   const start = (line: number) => new Life(['--import', 'tsx', PROGRAM, config, `${line}`]);
   try {
     print(`sending ${records} records to ${url}`);

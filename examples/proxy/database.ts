@@ -1,4 +1,5 @@
 /** Transactions on PostgreSQL or SQLite. Both run the same statements. */
+import { existsSync, writeFileSync } from 'node:fs';
 
 export type Query = <Row>(sql: string, ...values: readonly (string | number)[]) => Promise<Row[]>;
 
@@ -76,6 +77,8 @@ async function postgres(url: string): Promise<Driver> {
 }
 
 async function sqlite(file: string): Promise<Driver> {
+  // Only the owner may read a new file, because it has the records. SQLite gives its other files the same mode.
+  if (file !== ':memory:' && !existsSync(file)) writeFileSync(file, '', { flag: 'a', mode: 0o600 });
   const db = new (await import('better-sqlite3')).default(file);
   // With these settings, a commit survives a power failure. Only macOS needs `fullfsync`.
   db.exec('PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL; PRAGMA fullfsync = ON');

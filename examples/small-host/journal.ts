@@ -12,7 +12,8 @@ export interface Journal<Change> {
 
 /** Only one process may have the file open. */
 export async function openJournal<Change>(path: string): Promise<Journal<Change>> {
-  const file = await open(path, 'a+');
+  // The file has the messages, so only its owner may read it.
+  const file = await open(path, 'a+', 0o600);
   const bytes = await file.readFile();
   const end = bytes.lastIndexOf('\n') + 1;
   await file.truncate(end);

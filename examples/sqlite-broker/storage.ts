@@ -1,8 +1,15 @@
 /** The storage of one cluster in an SQLite file. It is all that this broker has to write itself. */
+import { existsSync, writeFileSync } from 'node:fs';
 import Database from 'better-sqlite3';
 import type { BrokerStorage, LogEntry } from 'isthmus';
 
-export function sqliteStorage(file: string, db = new Database(file)): BrokerStorage {
+function openFile(file: string): Database.Database {
+  // Only the owner may read a new file, because it has the messages. SQLite gives its other files the same mode.
+  if (file !== ':memory:' && !existsSync(file)) writeFileSync(file, '', { flag: 'a', mode: 0o600 });
+  return new Database(file);
+}
+
+export function sqliteStorage(file: string, db = openFile(file)): BrokerStorage {
   // With `synchronous = FULL`, a commit survives a power failure. On macOS, that also needs `fullfsync`.
   db.exec(`PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL; PRAGMA fullfsync = ON;
     CREATE TABLE IF NOT EXISTS records (key TEXT PRIMARY KEY, value TEXT);

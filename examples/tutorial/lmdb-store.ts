@@ -1,13 +1,15 @@
 /** A durable store in a folder, for one process at a time. It needs the package `lmdb`. */
-import { closeSync, fsyncSync, mkdirSync, openSync } from 'node:fs';
-import { dirname, resolve } from 'node:path';
+import { closeSync, fsyncSync, mkdirSync, openSync, writeFileSync } from 'node:fs';
+import { dirname, join, resolve } from 'node:path';
 import { asBinary, open } from 'lmdb';
 import { scratchFor } from './scratch.js';
 import { localStore, type Reads, type Store } from './store.js';
 
 export function lmdbStore(folder: string): Store {
   const path = resolve(folder);
-  const firstCreated = mkdirSync(path, { recursive: true });
+  // Only the owner may read a new folder and a new data file, because they have the messages.
+  const firstCreated = mkdirSync(path, { recursive: true, mode: 0o700 });
+  writeFileSync(join(path, 'data.mdb'), '', { flag: 'a', mode: 0o600 });
   // Without `overlappingSync`, a transaction is on disk before anything can read it.
   const db = open<string, string>({ path, noSubdir: false, encoding: 'string', overlappingSync: false });
   flushFolders(path, firstCreated === undefined ? path : dirname(firstCreated));

@@ -6,7 +6,9 @@ import { promisify } from 'node:util';
 import Database from 'better-sqlite3';
 import { testBrokerStorage } from 'isthmus/testing';
 import { expect, it, onTestFinished } from 'vitest';
+import { openDatabase } from '../../../examples/proxy/database.js';
 import { sqliteStorage } from '../../../examples/sqlite-broker/storage.js';
+import { modesIn, useUsualUmask } from '../../support/file-modes.js';
 import { freePort } from '../../support/free-port.js';
 import { runKilledBrokers } from '../../support/killed-brokers/run.js';
 
@@ -26,6 +28,19 @@ testBrokerStorage(() => {
   };
   return { storage, reopen: () => sqliteStorage(file), intercept };
 }, it);
+
+it.each<[string, (file: string) => Promise<unknown>]>([
+  ['the storage', async (file) => sqliteStorage(file)],
+  [
+    'the proxy',
+    async (file) => (await openDatabase(file)).transaction((query) => query('CREATE TABLE items (id TEXT)')),
+  ],
+])('only the owner can read the new SQLite files of %s', async (_, create) => {
+  useUsualUmask();
+  const folder = newFolder();
+  await create(join(folder, 'east.db'));
+  expect(modesIn(folder)).toEqual({ 'east.db': '600', 'east.db-shm': '600', 'east.db-wal': '600' });
+});
 
 it('the example replicates 10,000 messages, and ends by itself', async () => {
   const ports = await Promise.all([freePort(), freePort()]);
