@@ -164,7 +164,7 @@ describe('what earlier releases stored', () => {
       await target.up();
       const sender = start('bills');
       onTestFinished(() => sender.stop());
-      await eventually(() => /another topic wait|a former topic/.test(lines.join()));
+      await eventually(() => lines.join().includes('another topic wait') || sender.status().unsent === 0);
       expect(sender.status()).toMatchObject({ state: 'target_replaced', unsent: 60 });
       await sender.acceptTarget();
       await sender.flush();

@@ -40,11 +40,6 @@ export function isBodyTooLarge(outcome: HttpOutcome): boolean {
   return outcome.type === 'answer' && outcome.status === 413 && errorText(outcome) === 'request body too large';
 }
 
-/** True if the target server itself says that it lacks the topic. A gateway can also respond with 404 and JSON. */
-export function isTopicMissing(outcome: HttpOutcome): boolean {
-  return outcome.type === 'answer' && outcome.status === 404 && errorText(outcome) === 'topic not found';
-}
-
 /** True for the responses of a rate limit: 429, and 503, which nginx uses by default. */
 export function mayBeRateLimit(outcome: HttpOutcome): boolean {
   return outcome.type === 'answer' && (outcome.status === 429 || outcome.status === 503);

@@ -1,6 +1,6 @@
 /** Decides what the sender does next: reads, batches, retries, and what each answer of a target server means. */
 
-export { describeRequest, isTopicMissing, mayBeRateLimit } from './answers.js';
+export { mayBeRateLimit } from './answers.js';
 export type { Compress } from './chunk.js';
 export * from './events.js';
 export * from './fold.js';

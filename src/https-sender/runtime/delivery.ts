@@ -7,7 +7,7 @@ import type { CredentialKeys } from '../credentials/index.js';
 import type { CheckWarning, RefusedRecord } from '../machine/index.js';
 import type { StoredLink, StoredRemote } from '../ports/index.js';
 import { type SenderStore, takeSenderStore } from '../store/index.js';
-import { LOGIN_RETRY_MS, watchFormerTopics } from './former-topics.js';
+import { watchFormerTopics } from './former-topics.js';
 import type { HttpsSenderOptions, HttpsSenderStatus } from './https-sender-types.js';
 import { type LinkAnswer, type LinkRefusal, refused } from './link-answers.js';
 import type { RefusalHandler } from './machine-run.js';
@@ -16,6 +16,8 @@ import { createRemoteSender, type RemoteSender } from './remote-sender.js';
 import { TopicConsent } from './topic-consent.js';
 
 const CHECK_RETRY_MS = 6_000;
+/** The target server locks a user out after five wrong passwords in quick succession. */
+const LOGIN_RETRY_MS = 30_000;
 /** The folder has this key from a change of the URL or the user until the target server has passed the checks. */
 const UNCHECKED = 'unchecked';
 const POLL_MS = 20;
@@ -62,7 +64,7 @@ export class Delivery {
     const store = await takeSenderStore(folder);
     try {
       await store.topics.create(OUTBOX);
-      const consent = await TopicConsent.open(store, { topic, url: remote.binding.url });
+      const consent = await TopicConsent.open(store, topic);
       const before = store.registry.current.remotes[0]?.binding ?? remote.binding;
       if (before.url !== remote.binding.url || before.username !== remote.binding.username) {
         await store.tables.write(new Map([[UNCHECKED, true]]));
@@ -92,10 +94,8 @@ export class Delivery {
       { keys, guard, onRefused: decide, stopTimeoutMs: STOP_TIMEOUT_MS },
     );
     this.sender.start();
-    this.watching = watchFormerTopics(
-      { consent, remote, keys, guard, log: (...line) => log(settings, ...line) },
-      this.stopping.signal,
-    );
+    const report = (reason: string) => log(settings, 'error', 'records for another topic wait', { reason });
+    this.watching = watchFormerTopics(consent, report, this.stopping.signal);
     this.attaching = this.attach();
   }
 
@@ -207,8 +207,6 @@ export class Delivery {
         if (isUnchecked) await store.tables.write(new Map([[UNCHECKED, undefined]])).catch(() => undefined);
         break;
       }
-      // If this write fails, the next check repeats it.
-      if (answer.class === 'target_missing') await this.consent.note(topic, 'missing').catch(() => undefined);
       if (answer.reason !== this.refusal?.reason && !signal.aborted) {
         log(this.settings, 'error', 'the target is not ready, so records wait', { reason: answer.reason });
       }

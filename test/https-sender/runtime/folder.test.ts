@@ -21,13 +21,12 @@ it('the file keeps its data, and has spare room after a commit that is larger th
 });
 
 it('consent to another topic holds after a restart', async () => {
-  const url = 'https://narad.example';
   const store = await openSenderStore();
   await store.topics.create(OUTBOX);
-  await TopicConsent.open(store, { topic: 'orders', url });
+  await TopicConsent.open(store, 'orders');
   await store.topics.append(OUTBOX, 0, { payload: 'order' });
-  const consent = await TopicConsent.open(store, { topic: 'bills', url });
+  const consent = await TopicConsent.open(store, 'bills');
   expect(consent.isBlocking).toBe(true);
   await consent.give();
-  expect((await TopicConsent.open(store, { topic: 'bills', url })).question).toBeUndefined();
+  expect((await TopicConsent.open(store, 'bills')).question).toBeUndefined();
 });
