@@ -7,7 +7,7 @@ import type { CredentialKeys } from '../credentials/index.js';
 import type { CheckWarning, RefusedRecord } from '../machine/index.js';
 import type { StoredLink, StoredRemote } from '../ports/index.js';
 import { type SenderStore, takeSenderStore } from '../store/index.js';
-import { LOGIN_RETRY_MS, watchFormerTopics } from './former-topics.js';
+import { watchFormerTopics } from './former-topics.js';
 import type { HttpsSenderOptions, HttpsSenderStatus } from './https-sender-types.js';
 import { type LinkAnswer, type LinkRefusal, refused } from './link-answers.js';
 import type { RefusalHandler } from './machine-run.js';
@@ -16,10 +16,14 @@ import { createRemoteSender, type RemoteSender } from './remote-sender.js';
 import { TopicConsent } from './topic-consent.js';
 
 const CHECK_RETRY_MS = 6_000;
+/** The target server locks a user out after five wrong passwords in quick succession. */
+const LOGIN_RETRY_MS = 30_000;
 /** The folder has this key from a change of the URL or the user until the target server has passed the checks. */
 const UNCHECKED = 'unchecked';
 const POLL_MS = 20;
 const STOP_TIMEOUT_MS = 3_000;
+/** A status is often logged, and the target server's explanation can quote the payload. */
+const SEE_BLOCKED_RECORD = 'the target does not accept a record: blockedRecord() has its explanation';
 
 const WARNINGS: Readonly<Record<CheckWarning, string>> = {
   certificate_ends_soon: 'the certificate of the target expires within 14 days',
@@ -60,7 +64,7 @@ export class Delivery {
     const store = await takeSenderStore(folder);
     try {
       await store.topics.create(OUTBOX);
-      const consent = await TopicConsent.open(store, { topic, url: remote.binding.url });
+      const consent = await TopicConsent.open(store, topic);
       const before = store.registry.current.remotes[0]?.binding ?? remote.binding;
       if (before.url !== remote.binding.url || before.username !== remote.binding.username) {
         await store.tables.write(new Map([[UNCHECKED, true]]));
@@ -90,10 +94,8 @@ export class Delivery {
       { keys, guard, onRefused: decide, stopTimeoutMs: STOP_TIMEOUT_MS },
     );
     this.sender.start();
-    this.watching = watchFormerTopics(
-      { consent, remote, keys, guard, log: (...line) => log(settings, ...line) },
-      this.stopping.signal,
-    );
+    const report = (reason: string) => log(settings, 'error', 'records for another topic wait', { reason });
+    this.watching = watchFormerTopics(consent, report, this.stopping.signal);
     this.attaching = this.attach();
   }
 
@@ -175,8 +177,8 @@ export class Delivery {
     const { state = this.refusal?.class ?? 'unknown', status } =
       (this.refusal === undefined && links[0]?.summary) || {};
     const blocked = this.blockedRecord();
-    const reason =
-      state === 'tls_failed' ? remotes[0]?.dials.tlsFailure : state === blocked?.state ? blocked.reason : undefined;
+    const isExplained = state === blocked?.state && blocked.reason !== undefined;
+    const reason = state === 'tls_failed' ? remotes[0]?.dials.tlsFailure : isExplained ? SEE_BLOCKED_RECORD : undefined;
     return {
       state,
       unsent,
