@@ -63,6 +63,7 @@ function endlessSource(bytes: Uint8Array, entries: number): EntrySource {
       yield layout;
     },
     lastPosition: async () => positionOf(entries - 1),
+    holds: async () => true,
     acknowledged: async () => undefined,
     backlog: async () => 0,
     async read(_, after, { maxEntries, signal }) {
@@ -101,7 +102,7 @@ function countingRemote(onStored: () => void): RemoteTopic {
         close: async () => undefined,
       },
     }),
-    watermark: async () => ({ type: 'known' }),
+    watermark: async () => ({ type: 'known', checksum: undefined }),
     async *readBack() {},
   };
 }

@@ -179,7 +179,7 @@ function entrySource(topic: HostTopic, batches: number, theirPartitions: number)
 
 function copyStore(topic: HostTopic): CopyStore {
   const windowOf = (state = '{"producers":{}}') => JSON.parse(state);
-  const update: Required<CopyStore>['update'] = async (partition, decide) => {
+  const update: CopyStore['update'] = async (partition, decide) => {
     await topic.update(partition, 'window', (state) => {
       const { entries, window } = decide(windowOf(state));
       return { records: entries.flatMap(toRecords), state: JSON.stringify(window) };
@@ -190,7 +190,6 @@ function copyStore(topic: HostTopic): CopyStore {
     maxEntryBytes: 5_000_000,
     layouts: layoutsOf(topic),
     segment: async (partition) => ({ sealed: false, window: windowOf(await topic.state(partition, 'window')) }),
-    store: (partition, entries, window) => update(partition, () => ({ entries, window })),
     update,
   };
 }

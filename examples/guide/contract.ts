@@ -29,7 +29,11 @@ export interface CopyStore {
   maxEntryBytes: number;
   layouts(signal: AbortSignal): AsyncIterable<Layout>;
   segment(id: number): Promise<{ sealed: boolean; window: DedupSnapshot } | undefined>;
-  store(id: number, entries: readonly Uint8Array[], window: DedupSnapshot): Promise<'stored' | 'sealed'>;
+  /** In one transaction: gives the stored window to `decide`, and stores the entries and the window that it returns. */
+  update(
+    id: number,
+    decide: (window: DedupSnapshot) => { entries: readonly Uint8Array[]; window: DedupSnapshot },
+  ): Promise<'stored' | 'sealed'>;
 }
 
 /** Lets a controller split and merge segments. Fixed partitions need none. */

@@ -47,7 +47,6 @@ export function copyStore(stream: Stream): CopyStore {
     layouts: stream.layouts,
     segment: async (segmentId) =>
       segmentId === 0 ? { sealed: false, window: (await completedRecord(stream)).value.window } : undefined,
-    store: (segmentId, entries, window) => update(segmentId, () => ({ entries, window })),
     update,
   };
 }

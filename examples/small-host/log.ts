@@ -77,13 +77,13 @@ export class Log {
     return result;
   }
 
-  /** Stores the entries of a producer, or copies with their window. A sealed segment takes neither (duties 2 and 5). */
-  append(segmentId: number, entries: readonly Uint8Array[], window?: DedupSnapshot): Promise<'stored' | 'sealed'> {
+  /** Stores the entries of a producer. A sealed segment takes none (duty 5). */
+  append(segmentId: number, entries: readonly Uint8Array[]): Promise<'stored' | 'sealed'> {
     const texts = entries.map((bytes) => Buffer.from(bytes).toString('base64'));
     return this.transaction(async (write) => {
       const segment = this.segments.get(segmentId);
       if (segment === undefined || segment.sealed) return 'sealed';
-      await write({ type: 'append', segmentId, entries: texts, window });
+      await write({ type: 'append', segmentId, entries: texts });
       return 'stored';
     });
   }

@@ -96,7 +96,7 @@ function entrySource(cluster: string, log: Log, subscription: string): EntrySour
       }),
     release: () => log.transaction((write) => write({ type: 'unsubscribe', subscription })),
 
-    // Duty 10: the journal can be restored from a backup. This log deletes only whole segments (duty 1).
+    // These two are optional, and save the replicator a read in each check for a restore. This log deletes only whole segments.
     deletedUpTo: async () => undefined,
     async holds(segmentId, { position, checksum }) {
       if (comparePositions(position, positionOf(segmentId, 0)) < 0) return true;
@@ -156,7 +156,16 @@ function copyStore(log: Log): CopyStore {
       const segment = log.segments.get(segmentId);
       return segment && { sealed: segment.sealed, window: segment.window };
     },
-    store: (segmentId, entries, window) => log.append(segmentId, entries, withoutOldSources(window)),
+    // Duty 2: one transaction checks the seal, reads the window, and stores the copies with the next window.
+    update: (segmentId, decide) =>
+      log.transaction(async (write) => {
+        const segment = log.segments.get(segmentId);
+        if (segment === undefined || segment.sealed) return 'sealed';
+        const { entries, window } = decide(segment.window);
+        const texts = entries.map((bytes) => Buffer.from(bytes).toString('base64'));
+        await write({ type: 'append', segmentId, entries: texts, window: withoutOldSources(window) });
+        return 'stored';
+      }),
   };
 }
 

@@ -2,6 +2,7 @@
 
 import { firstEntries } from '../core/replication/index.js';
 import { type DedupSnapshot, DedupWindow, type Offer } from '../modules/dedup-keys/internal.js';
+import { IsthmusError } from '../modules/errors.js';
 import type { CopyStore, SendResult } from '../ports/index.js';
 import { Sequence } from './concurrency.js';
 import { getOrCreate } from './get-or-create.js';
@@ -23,12 +24,10 @@ export class Turns<Key> {
 export async function storeNew(
   store: CopyStore,
   segmentId: number,
-  snapshot: DedupSnapshot,
   name: string,
   sends: readonly (Offer & { readonly bytes: Uint8Array })[],
 ): Promise<SendResult[]> {
   const all: SendResult[] = [];
-  let known = snapshot;
   let isDoubted = false;
   while (all.length < sends.length) {
     const waiting = sends.slice(all.length);
@@ -37,18 +36,24 @@ export async function storeNew(
     const wasDoubted: boolean = isDoubted;
     const decide = (window: DedupSnapshot) => {
       const judged = admit(DedupWindow.restore(window), name, some, store.maxEntryBytes, wasDoubted);
-      ({ results, window: known, isDoubted } = judged);
+      ({ results, isDoubted } = judged);
       return judged;
     };
-    // Another process may have moved the window since it was read, so `update` judges the entries while the segment is locked.
-    const outcome = await (store.update?.(segmentId, decide) ?? storeUnlocked(store, segmentId, decide(known)));
+    // Another process may receive entries too, so they are judged while the segment is locked.
+    const outcome = await store.update(segmentId, decide);
     all.push(...(outcome === 'stored' ? results : waiting.map(() => SEALED)));
   }
   return all;
 }
 
-async function storeUnlocked(store: CopyStore, segmentId: number, { entries, window }: ReturnType<typeof admit>) {
-  return entries.length === 0 ? 'stored' : store.store(segmentId, entries, window);
+/** Returns the store. Throws `invalidArgument` if it lacks a method. */
+export function checkCopyStore(copies: CopyStore): CopyStore {
+  const missing = (['layouts', 'segment', 'update'] as const).find((name) => typeof copies?.[name] !== 'function');
+  if (missing === undefined) return copies;
+  const rule = 'must be a CopyStore, with the methods `layouts`, `segment` and `update`';
+  const step = 'A method `store` is not called: replace it by `update`, which reads the window in its transaction';
+  const advice = missing === 'update' ? `. ${step}` : '';
+  throw new IsthmusError('invalidArgument', `copies is an object without \`${missing}\`: ${rule}${advice}`);
 }
 
 /** True if the segment has another creation time than the sender knows, because the topic was deleted and created again. */

@@ -4,7 +4,15 @@ export class EventStream<T> {
   private readonly readers = new Set<{ queue: T[]; wake: (() => void) | undefined }>();
   private closed = false;
 
+  /** `onUnread` gets the events that are emitted while the stream is open, and has no reader. */
+  constructor(private readonly onUnread?: (event: T) => void) {}
+
+  get hasReader(): boolean {
+    return this.readers.size > 0;
+  }
+
   emit(event: T): void {
+    if (!this.hasReader && !this.closed) this.onUnread?.(event);
     for (const reader of this.readers) {
       reader.queue.push(event);
       reader.wake?.();

@@ -13,23 +13,18 @@ export interface CopySegment {
 export interface CopyStore {
   /** The largest entry that the topic stores, in bytes. */
   readonly maxEntryBytes: number;
-  /** The most entries and bytes that one call of `store` or `update` gets. A larger entry comes alone. Default: a whole request. */
+  /** The most entries and bytes that one call of `update` gets. A larger entry comes alone. Default: a whole request. */
   readonly writeLimits?: { readonly maxEntries: number; readonly maxBytes: number };
   /** Yields the layout now and after every change, until the signal aborts. */
   layouts(signal: AbortSignal): AsyncIterable<Layout>;
   /** Returns undefined if the segment does not exist, or was deleted. */
   segment(segmentId: number): Promise<CopySegment | undefined>;
   /**
-   * Atomically appends entries to a segment and replaces the segment's dedup state with `window`. If the call rejects, the source
-   * cluster resends the entries. One process never calls it concurrently for the same segment.
+   * In one transaction: locks the segment, gives its stored dedup state to `decide`, appends the returned entries, and replaces the
+   * dedup state with the returned `window`. Returns `sealed` without calling `decide` if the segment is sealed or does not exist. A
+   * store without locks may call `decide` again after a conflict. If the call rejects, the source cluster resends the entries.
    */
-  store(segmentId: number, entries: readonly Uint8Array[], window: DedupSnapshot): Promise<'stored' | 'sealed'>;
-  /**
-   * Needed if several processes receive entries for one topic; it is then called instead of `store`. In one transaction: locks the
-   * segment, gives its stored dedup state to `decide`, and stores the result as `store` does. Returns `sealed` without calling
-   * `decide` if the segment is sealed or does not exist. A store without locks may call `decide` again after a conflict.
-   */
-  update?(
+  update(
     segmentId: number,
     decide: (window: DedupSnapshot) => { readonly entries: readonly Uint8Array[]; readonly window: DedupSnapshot },
   ): Promise<'stored' | 'sealed'>;

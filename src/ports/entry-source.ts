@@ -75,7 +75,8 @@ export interface EntrySource {
    */
   acknowledged(segmentId: number, options?: { readonly isStart?: boolean }): Promise<SourcePosition | undefined>;
   /**
-   * Needed if the source can go back in time, as after a restored backup or a failover to a replica that lags. Returns false if
+   * Shows that the source has gone back in time, as after a restored backup or a failover to a replica that lags. Without this
+   * method, the replicator reads the entry again, also while another read waits. Returns false if
    * the segment ends before `evidence.position`, or if the entry there has another `entryChecksum`. Returns true if the entry is
    * there, or was deleted with all entries before it. The replicator asks at the start, after each read, and before each
    * acknowledgement. The subscription must go back together with the entries.
@@ -86,10 +87,9 @@ export interface EntrySource {
    */
   holds?(segmentId: number, evidence: Evidence, emptyUpTo?: SourcePosition): Promise<boolean>;
   /**
-   * Needed if `read` can return acknowledged entries. Entries up to this position may be deleted, and all later ones are kept;
-   * undefined if none was deleted. If the remote goes back in time, the replicator sends the kept entries again. Without this
-   * method, it reports all acknowledged entries that the remote lacks as lost. The subscription does not protect entries that are
-   * sent again, so `read` must report a `gap` for deleted ones.
+   * Entries up to this position may be deleted, and all later ones are kept; undefined if none was deleted. If the remote goes back
+   * in time, the replicator sends the kept entries again. The subscription does not protect them, so `read` must report a `gap` for
+   * deleted ones. Without this method, the replicator reads the first kept entry, and takes all positions before it for deleted.
    */
   deletedUpTo?(segmentId: number): Promise<SourcePosition | undefined>;
   /** For a source with markers: true if `read` would return no entry after `after` and up to `upTo`, and none was deleted there. */
@@ -143,7 +143,7 @@ export interface EntrySource {
    * Returns the entries after the position `after`, or from the start of the segment. Waits for the first one, unless the
    * segment is sealed and has no more, or a gap is reported. `after` need not be the position of an entry, and can have a lower ledger
    * id than the whole segment: compare it with `comparePositions`, and return whole entries. Rejects when the signal aborts. Also rejects if the segment does not
-   * exist, or the topic was recreated after `layouts` last yielded. With `holds`, a waiting read should reject when the segment
+   * exist, or the topic was recreated after `layouts` last yielded. A waiting read should reject when the segment
    * goes back to before `after`; otherwise only the next poll of the backlog notices that.
    */
   read(

@@ -4,6 +4,7 @@ import { joinBuffers } from '../modules/entry/index.js';
 import { IsthmusError, show } from '../modules/errors.js';
 import type { Layout } from '../modules/layout/index.js';
 import {
+  checkCopyStore,
   firstSends,
   isRecreated,
   queuedProducer,
@@ -33,7 +34,7 @@ const RECEIVERS = new WeakMap<CopyStore, Receiver>();
 /**
  * Makes the `CopyStore` of a topic on `cluster` a destination for the replicators of this process. The result is the `remote` of a
  * `SupervisedTopic`: call it with the name of the sending cluster to get a `RemoteTopic`. Use one `CopyStore` object for each topic.
- * If the topic also gets copies over HTTP or from another process, the store needs `update`. Throws `invalidArgument`.
+ * Throws `invalidArgument`.
  *
  * @example
  * ```ts
@@ -43,10 +44,7 @@ const RECEIVERS = new WeakMap<CopyStore, Receiver>();
  */
 export function directRemote(cluster: string, copies: CopyStore): (from: string) => RemoteTopic {
   checkName('cluster', cluster);
-  if ([copies?.layouts, copies?.segment, copies?.store].some((method) => typeof method !== 'function')) {
-    const rule = 'must be a CopyStore, with the methods `layouts`, `segment` and `store`';
-    throw new IsthmusError('invalidArgument', `copies is ${show(copies)}: ${rule}`);
-  }
+  checkCopyStore(copies);
   const receiver = RECEIVERS.get(copies) ?? { turns: new Turns(), producers: new Set() };
   RECEIVERS.set(copies, receiver);
   return (from) => remoteTopic(cluster, checkName('from', from), copies, receiver);
@@ -74,7 +72,7 @@ function remoteTopic(cluster: string, from: string, copies: CopyStore, { turns, 
     if (found?.type === 'unavailable') return sends.map(() => found);
     if (found === undefined || found.sealed) return sends.map(() => SEALED);
     const joined = sends.map((send) => ({ ...send, bytes: joinBuffers(send.buffers) }));
-    return storeNew(copies, target.segmentId, found.snapshot, name, joined);
+    return storeNew(copies, target.segmentId, name, joined);
   }
 
   return {

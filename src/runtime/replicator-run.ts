@@ -36,6 +36,7 @@ export function permittedRemote(remote: RemoteTopic, run: ReplicatorRun, partiti
       return remote.entryLimitName;
     },
     supports,
+    numbersSchemas: remote.numbersSchemas,
     ...(remote.holds && { holds: remote.holds.bind(remote) }),
     ...(pin === undefined ? {} : { pin }),
     identity: async () => remote.identity?.(),

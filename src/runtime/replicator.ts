@@ -2,6 +2,7 @@
 import { IsthmusError, show } from '../modules/errors.js';
 import { PARTITION_HASHES } from '../modules/ring/index.js';
 import { systemClock } from '../platform/index.js';
+import { logReplicatorEvent } from './event-log.js';
 import { RestartingReplicator } from './replicator/restarts.js';
 import { TopicReplicator } from './replicator/topic-replicator.js';
 import type { Replicator, ReplicatorOptions, ReplicatorPorts } from './replicator/types.js';
@@ -23,7 +24,7 @@ export type * from './replicator/types.js';
  */
 export function createReplicator(ports: ReplicatorPorts, given: ReplicatorOptions): Replicator {
   const options = given.remoteNames ? { ...given, remoteNames: [...given.remoteNames] } : given;
-  const source = withCapabilities(ports.source);
+  const source = withCapabilities(ports.source, ports.clock);
   const { cluster, claims } = source;
   const { startAt = 'earliest', move } = options;
   if (move?.hash !== undefined && !PARTITION_HASHES.includes(move.hash)) {
@@ -46,5 +47,6 @@ export function createReplicator(ports: ReplicatorPorts, given: ReplicatorOption
   return new RestartingReplicator(
     ports.clock ?? systemClock,
     (host) => new TopicReplicator(source, ports, host.isFirst ? options : later, host),
+    (event) => logReplicatorEvent(cluster, ports.remote.cluster, event),
   );
 }

@@ -1,10 +1,13 @@
 /**
  * The source as the replicator sees it. A host may implement any of the optional members of `EntrySource`. Only this file asks which
  * ones it has: a member that selects an algorithm becomes a capability, and one that has a neutral answer gets it as its default.
+ * A member that prevents a loss is derived from the required ones.
  */
 import type { SourcePosition } from '../modules/entry/index.js';
-import type { EntrySource, StoredEntry } from '../ports/index.js';
+import { systemClock } from '../platform/index.js';
+import type { Clock, EntrySource, StoredEntry } from '../ports/index.js';
 import type { NoteStore } from '../ports/private/index.js';
+import { DerivedMembers } from './derived-members.js';
 
 // `EntrySource` describes each member. The published declarations lack its private ones, so their signatures are repeated here.
 type Has<Name extends keyof EntrySource> = { readonly [One in Name]-?: NonNullable<EntrySource[One]> };
@@ -16,10 +19,10 @@ export interface Source
     MayHave<'segmentHash'> {
   /** Several processes share the segments. Without it, this process replicates all of them. */
   readonly claims: Claims | undefined;
-  /** The source can be restored, so each read and each acknowledgement is checked. Without it, its log is trusted. */
-  readonly history: Has<'holds'> | undefined;
-  /** Acknowledged entries can be read again, so a restored remote is healed. Without it, they count as deleted. */
-  readonly retention: Retention | undefined;
+  /** Any source can be restored, so each read and each acknowledgement is checked. */
+  readonly history: Has<'holds'>;
+  /** A restored remote gets the acknowledged entries that the source has kept. */
+  readonly retention: Retention;
   /** Each cursor is also stored on the source, so a restore shows even after the entries are deleted. */
   readonly notes: NoteStore | undefined;
   /** A time to live or a quota can delete unacknowledged entries, so a cursor records when it had last caught up. */
@@ -36,6 +39,8 @@ interface Claims extends Has<'claim'>, MayHave<'startAtEnd'> {
 }
 
 interface Retention extends Has<'deletedUpTo'> {
+  /** Like `read`, for acknowledged entries. It reports a gap for the deleted ones. */
+  readonly readAgain: EntrySource['read'];
   readonly entryAt: ((segmentId: number, position: SourcePosition) => Promise<StoredEntry | undefined>) | undefined;
 }
 
@@ -50,7 +55,8 @@ type MethodName = Exclude<keyof EntrySource, 'cluster' | 'segmentHash' | 'notes'
 type Method<Name extends MethodName> = NonNullable<EntrySource[Name]>;
 
 /** Looks each member up when it is used, because a host may add or wrap one after it has created the replicator. */
-export function withCapabilities(port: EntrySource): Source {
+export function withCapabilities(port: EntrySource, clock: Clock = systemClock): Source {
+  const derived = new DerivedMembers(port, clock);
   function method<Name extends MethodName>(name: Name, neutral?: Method<Name>): Method<Name> {
     const call = (...args: unknown[]): unknown => Reflect.apply((port[name] ?? neutral) as () => unknown, port, args);
     return call as Method<Name>;
@@ -74,13 +80,13 @@ export function withCapabilities(port: EntrySource): Source {
       const claim = optional('claim');
       return claim && { claim, startAtEnd: optional('startAtEnd'), readAhead: optional('readAhead') };
     },
-    get history() {
-      const holds = optional('holds');
-      return holds && { holds };
-    },
-    get retention() {
-      const deletedUpTo = optional('deletedUpTo');
-      return deletedUpTo && { deletedUpTo, entryAt: optional('entryAt') };
+    history: { holds: method('holds', (...call) => derived.holds(...call)) },
+    retention: {
+      deletedUpTo: method('deletedUpTo', (segmentId) => derived.deletedUpTo(segmentId)),
+      readAgain: (...call) => (port.deletedUpTo ? port.read(...call) : derived.readAgain(...call)),
+      get entryAt() {
+        return optional('entryAt');
+      },
     },
     get notes() {
       return port.notes;

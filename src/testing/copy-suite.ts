@@ -5,6 +5,7 @@
 import { type DedupSnapshot, DedupWindow, inheritedWindow } from '../modules/dedup-keys/internal.js';
 import { joinBuffers } from '../modules/entry/index.js';
 import type { Layout } from '../modules/layout/index.js';
+import { checkCopyStore } from '../platform/index.js';
 import type { CopyStore } from '../ports/index.js';
 import { withRetry } from './conflicts.js';
 import { bodiesOf, type RemoteTopicSetup, sendOf } from './remote-lane.js';
@@ -17,7 +18,6 @@ import {
   type RegisterTest,
   rejects,
   type SuiteSetup,
-  skip,
   testsOf,
   type WithOptionalSplit,
 } from './suite/index.js';
@@ -34,6 +34,16 @@ export interface CopyStoreSetup
 
 export const entryOf = (position: string): Uint8Array => joinBuffers(sendOf(position).buffers);
 export const windowUpTo = (position: string): DedupSnapshot => ({ producers: { suite: position } });
+
+/** Stores entries with a window, whatever window the segment has. */
+export function storeIn(
+  copies: CopyStore,
+  segmentId: number,
+  entries: readonly Uint8Array[],
+  window: DedupSnapshot,
+): ReturnType<CopyStore['update']> {
+  return checkCopyStore(copies).update(segmentId, () => ({ entries, window }));
+}
 
 /** Has each member of a snapshot, and a producer that has only floors. */
 const FULL_WINDOW: DedupSnapshot = {
@@ -88,8 +98,8 @@ export function testCopyStore(
   it('each write appends its entries in order, and replaces the dedup state of the segment', async (made) => {
     const { copies } = made;
     const segmentId = await activeSegment(copies);
-    await copies.store(segmentId, [entryOf('7:1'), entryOf('7:2')], windowUpTo('7:2'));
-    const result = await copies.store(segmentId, [entryOf('7:3')], windowUpTo('7:3'));
+    await storeIn(copies, segmentId, [entryOf('7:1'), entryOf('7:2')], windowUpTo('7:2'));
+    const result = await storeIn(copies, segmentId, [entryOf('7:3')], windowUpTo('7:3'));
     checkEqual(result, 'stored', 'a write to an active segment has another result');
     const expected = { sealed: false, bodies: '7:1 7:2 7:3', window: windowUpTo('7:3') };
     await checkStored(made, segmentId, expected, 'after two writes');
@@ -99,9 +109,9 @@ export function testCopyStore(
     const { copies } = made;
     const failNextWrite = needed(made.failNextWrite, 'failNextWrite');
     const segmentId = await activeSegment(copies);
-    await copies.store(segmentId, [entryOf('7:1')], windowUpTo('7:1'));
+    await storeIn(copies, segmentId, [entryOf('7:1')], windowUpTo('7:1'));
     await failNextWrite(segmentId);
-    const isRejected = await rejects(copies.store(segmentId, [entryOf('7:2')], windowUpTo('7:2')));
+    const isRejected = await rejects(storeIn(copies, segmentId, [entryOf('7:2')], windowUpTo('7:2')));
     check(isRejected, 'a write that has failed does not reject');
     const expected = { sealed: false, bodies: '7:1', window: windowUpTo('7:1') };
     await checkStored(made, segmentId, expected, 'after a failed write');
@@ -111,10 +121,10 @@ export function testCopyStore(
     const { copies, reopen } = made;
     const split = needed(made.split, 'split');
     const segmentId = await activeSegment(copies);
-    await copies.store(segmentId, [entryOf('7:1')], windowUpTo('7:1'));
+    await storeIn(copies, segmentId, [entryOf('7:1')], windowUpTo('7:1'));
     await split(segmentId);
     for (const store of [copies, await reopen()]) {
-      const result = await store.store(segmentId, [entryOf('7:2')], windowUpTo('7:2'));
+      const result = await storeIn(store, segmentId, [entryOf('7:2')], windowUpTo('7:2'));
       checkEqual(result, 'sealed', 'a write to a sealed segment has another result');
     }
     const expected = { sealed: true, bodies: '7:1', window: windowUpTo('7:1') };
@@ -126,48 +136,49 @@ export function testCopyStore(
     checkEqual(await copies.segment(nextSegmentId), undefined, 'a segment that does not exist is returned');
   });
 
-  for (const method of ['store', 'update'] as const) {
-    it(`\`${method}\` keeps all members of the dedup state, and removes those that the next state lacks`, async (made) => {
-      const [segmentId, write] = [await activeSegment(made.copies), writeOf(made.copies, method)];
-      await write(segmentId, [entryOf('7:5')], FULL_WINDOW);
-      const expected = { sealed: false, bodies: '7:5', window: FULL_WINDOW };
-      await checkStored(made, segmentId, expected, 'after a write with floors and incomplete messages');
-      await write(segmentId, [entryOf('7:6')], windowUpTo('7:6'));
-      const next = { sealed: false, bodies: '7:5 7:6', window: windowUpTo('7:6') };
-      await checkStored(made, segmentId, next, 'after a write with fewer members');
-      await write(segmentId, [entryOf('7:7')], LONG_WINDOW);
-      const long = { sealed: false, bodies: '7:5 7:6 7:7', window: LONG_WINDOW };
-      await checkStored(made, segmentId, long, 'after a write with 150 producers');
-    });
+  it('`update` keeps all members of the dedup state, and removes those that the next state lacks', async (made) => {
+    const { copies } = made;
+    const segmentId = await activeSegment(copies);
+    await storeIn(copies, segmentId, [entryOf('7:5')], FULL_WINDOW);
+    const expected = { sealed: false, bodies: '7:5', window: FULL_WINDOW };
+    await checkStored(made, segmentId, expected, 'after a write with floors and incomplete messages');
+    await storeIn(copies, segmentId, [entryOf('7:6')], windowUpTo('7:6'));
+    const next = { sealed: false, bodies: '7:5 7:6', window: windowUpTo('7:6') };
+    await checkStored(made, segmentId, next, 'after a write with fewer members');
+    await storeIn(copies, segmentId, [entryOf('7:7')], LONG_WINDOW);
+    const long = { sealed: false, bodies: '7:5 7:6 7:7', window: LONG_WINDOW };
+    await checkStored(made, segmentId, long, 'after a write with 150 producers');
+  });
 
-    it(
-      `if any statement of \`${method}\` fails, entries and dedup state are stored together or not at all`,
-      failEachStep(async (made, failing) => {
-        const { copies, stored } = made;
-        const [segmentId, write] = [await activeSegment(copies), writeOf(copies, method)];
-        await write(segmentId, [entryOf('7:1')], windowUpTo('7:1'));
-        const outcome = await failing(() => write(segmentId, [entryOf('7:2'), entryOf('7:3')], windowUpTo('7:3')));
-        const isStored = outcome !== undefined || bodiesOf(await stored(segmentId)) !== '7:1';
-        const [bodies, window] = isStored ? ['7:1 7:2 7:3', windowUpTo('7:3')] : ['7:1', windowUpTo('7:1')];
-        await checkStored(
-          made,
-          segmentId,
-          { sealed: false, bodies, window },
-          'after a write of which one statement has failed',
-        );
-      }),
-    );
+  it(
+    'if any statement of `update` fails, entries and dedup state are stored together or not at all',
+    failEachStep(async (made, failing) => {
+      const { copies, stored } = made;
+      const segmentId = await activeSegment(copies);
+      await storeIn(copies, segmentId, [entryOf('7:1')], windowUpTo('7:1'));
+      const outcome = await failing(() =>
+        storeIn(copies, segmentId, [entryOf('7:2'), entryOf('7:3')], windowUpTo('7:3')),
+      );
+      const isStored = outcome !== undefined || bodiesOf(await stored(segmentId)) !== '7:1';
+      const [bodies, window] = isStored ? ['7:1 7:2 7:3', windowUpTo('7:3')] : ['7:1', windowUpTo('7:1')];
+      await checkStored(
+        made,
+        segmentId,
+        { sealed: false, bodies, window },
+        'after a write of which one statement has failed',
+      );
+    }),
+  );
 
-    it(
-      `if a split runs between any two statements of \`${method}\`, the entry is stored and inherited, or refused`,
-      raceEachStep((made, racing) => checkRaceWithSplit(made, writeOf(made.copies, method), racing)),
-    );
-  }
+  it(
+    'if a split runs between any two statements of `update`, the entry is stored and inherited, or refused',
+    raceEachStep((made, racing) => checkRaceWithSplit(made, made.copies, racing)),
+  );
 
   it('the segments of a split inherit the dedup state of their parent', async (made) => {
     const split = needed(made.split, 'split');
     const segmentId = await activeSegment(made.copies);
-    await made.copies.store(segmentId, [entryOf('7:5')], FULL_WINDOW);
+    await storeIn(made.copies, segmentId, [entryOf('7:5')], FULL_WINDOW);
     await split(segmentId);
     await checkInherited(made, new Map([[segmentId, FULL_WINDOW]]), 'a split');
   });
@@ -184,8 +195,8 @@ export function testCopyStore(
   it(
     'if another process writes between any two statements of a split, the entry is stored and inherited, or refused',
     raceEachStep(async (made, racing) => {
-      const write = writeOf(await made.reopen(), 'store');
-      await checkRaceWithSplit(made, write, (first, second) => racing(second, first).then(([b, a]) => [a, b]));
+      const other = await made.reopen();
+      await checkRaceWithSplit(made, other, (first, second) => racing(second, first).then(([b, a]) => [a, b]));
     }),
   );
 
@@ -194,7 +205,7 @@ export function testCopyStore(
     raceEachStep(async ({ copies, reopen, stored }, racing) => {
       const [segmentId, other] = [await activeSegment(copies), await reopen()];
       const storeOnce = (store: CopyStore) =>
-        updateOf(store)(segmentId, ({ producers }) => {
+        store.update(segmentId, ({ producers }) => {
           return { entries: producers.suite === undefined ? [entryOf('7:1')] : [], window: windowUpTo('7:1') };
         });
       await withRetry(racing)(
@@ -220,7 +231,7 @@ export async function mergeUnequalParents(
     [left.segmentId, { producers: { suite: '7:5', other: '7:1' } }],
     [right.segmentId, { producers: { suite: '7:2', other: '7:6' } }],
   ]);
-  for (const [parentId, window] of windows) await copies.store(parentId, [entryOf('7:5')], window);
+  for (const [parentId, window] of windows) await storeIn(copies, parentId, [entryOf('7:5')], window);
   await merge(left.segmentId, right.segmentId);
   return windows;
 }
@@ -259,7 +270,7 @@ async function checkInherited(
 
 async function checkRaceWithSplit(
   made: WithOptionalSplit<CopyStoreSetup>,
-  write: CopyStore['store'],
+  writer: CopyStore,
   racing: Racing,
 ): Promise<void> {
   const { copies, stored } = made;
@@ -270,7 +281,7 @@ async function checkRaceWithSplit(
     return bodiesOf(await stored(segmentId));
   };
   const [result, atSeal] = await withRetry(racing)(
-    () => write(segmentId, [entryOf('7:1')], windowUpTo('7:1')),
+    () => storeIn(writer, segmentId, [entryOf('7:1')], windowUpTo('7:1')),
     splitAndRead,
   );
   checkEqual(bodiesOf(await stored(segmentId)), atSeal, 'a sealed segment has taken an entry');
@@ -280,16 +291,6 @@ async function checkRaceWithSplit(
     const inherited = (await copies.segment(childId))?.window.producers.suite ?? '';
     checkEqual(inherited, atSeal, 'a new segment does not inherit the last write to its parent');
   }
-}
-
-function updateOf(copies: CopyStore): Required<CopyStore>['update'] {
-  return copies.update?.bind(copies) ?? skip('this store has no `update`, so only one process may receive entries');
-}
-
-function writeOf(copies: CopyStore, method: 'store' | 'update'): CopyStore['store'] {
-  if (method === 'store') return copies.store.bind(copies);
-  const update = updateOf(copies);
-  return (segmentId, entries, window) => update(segmentId, () => ({ entries, window }));
 }
 
 const layoutOf = (copies: CopyStore) => currentLayout((signal) => copies.layouts(signal));

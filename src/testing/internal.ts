@@ -1,5 +1,5 @@
 /** The parts of the acceptance suites that the simulator and `testHost` share. */
-export { checkInheritedWindows, entryOf, mergeUnequalParents, windowUpTo } from './copy-suite.js';
+export { checkInheritedWindows, entryOf, mergeUnequalParents, storeIn, windowUpTo } from './copy-suite.js';
 export { insist } from './forwarding/span-trial.js';
 export { BrokenInvariant } from './histories/broken-invariant.js';
 export { checkedSeeds, type Failure, type Shrinking, searchHistories } from './histories/search.js';

@@ -5,7 +5,9 @@
 
 import type { Evidence } from '../core/replication/index.js';
 import { hasReached, type SourcePosition } from '../modules/entry/index.js';
+import { withSignals } from '../platform/index.js';
 import type { StoredEntry } from '../ports/index.js';
+import { withCapabilities } from '../runtime/source.js';
 import { testSourceExtras } from './source-extras-suite.js';
 import {
   checkAcknowledged,
@@ -246,7 +248,7 @@ export function testEntrySource(
 
   it('`holds` confirms an entry, also an acknowledged one, and denies another entry or a later position', async (made) => {
     const { source, reader, append, segmentId } = made;
-    const holds = source.holds?.bind(source) ?? skip('the source has no `holds`, so a restore goes unnoticed');
+    const { holds } = withCapabilities(source).history;
     await append(segmentId, 3);
     const [first, , last] = (await reader.upTo(3, segmentId)).map(evidenceOf) as [Evidence, Evidence, Evidence];
     const { ledgerId, entryId } = last.position;
@@ -260,6 +262,19 @@ export function testEntrySource(
     check(!(await holds(segmentId, later)), 'a position after the end of the segment is confirmed');
     await source.acknowledge(segmentId, last.position);
     check(await holds(segmentId, first), 'an acknowledged entry is denied');
+  });
+
+  it('a source without `holds` returns an entry again while another read waits', async (made) => {
+    const { source, reader, append, segmentId } = made;
+    if (source.holds !== undefined) return;
+    await append(segmentId, 1);
+    const all = await reader.upTo(1, segmentId);
+    await withSignals([], async (signal) => {
+      const waiting = watched(source.read(segmentId, all[0]?.position, { ...PLENTY, signal }));
+      const rule = 'the source cannot serve two reads at once, so it needs `holds`';
+      checkSame((await reader.read(segmentId, undefined, PLENTY, rule)).entries, all, rule);
+      check(!waiting.isSettled(), rule);
+    });
   });
 
   it('acknowledged entries after `deletedUpTo` can be read again', async (made) => {
@@ -300,7 +315,7 @@ export function testEntrySource(
 
   it('after a restore, a lost entry is denied even if the segment has grown past it, and the subscription has gone back', async (made) => {
     const { source, reader, append, segmentId, eventually } = made;
-    const holds = source.holds?.bind(source) ?? skip('the source has no `holds`');
+    const { holds } = withCapabilities(source).history;
     await append(segmentId, 1);
     const restore = await needed(made.backUp, 'backUp')();
     await append(segmentId, 2);

@@ -15,7 +15,7 @@ export interface StepSetup {
 export interface BackUpSetup {
   /**
    * Copies all that the cluster stores, including the subscription of `consume`. The returned function puts the copy back.
-   * `testHost` calls it between `close` and `open`, and its source then needs `holds` and `deletedUpTo`. `testBroker` also calls it
+   * `testHost` calls it between `close` and `open`. `testBroker` also calls it
    * under a running broker, as in a failover to a replica that lags.
    */
   readonly backUp?: () => Promise<() => Promise<void> | void> | (() => Promise<void> | void);

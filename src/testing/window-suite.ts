@@ -12,7 +12,7 @@ import {
   SOURCE_SEGMENT,
   textOf,
 } from './remote-lane.js';
-import { check, checkEqual, needed, type RegisterTest, secondSegment, skip } from './suite/index.js';
+import { check, checkEqual, needed, type RegisterTest, secondSegment } from './suite/index.js';
 
 export function testDedupWindow(setup: RemoteSuiteFactory, test: RegisterTest): void {
   const it = remoteTestsOf('RemoteTopic that detects duplicates', setup, test, 'window');
@@ -168,7 +168,6 @@ export function testDedupWindow(setup: RemoteSuiteFactory, test: RegisterTest): 
       answer.type === 'known' && textOf(answer.watermark) === '7:2',
       'the watermark is not the last stored position',
     );
-    if (answer.checksum === undefined) skip('the remote keeps no checksums, so a restore of a source may go unnoticed');
     checkEqual(answer.checksum, 2 ** 32 - 1, 'the checksum is not that of the last stored send');
   });
 

@@ -19,7 +19,7 @@ it.each([
   const topic = await (await brokerOn(memoryStorage())).createTopic('orders');
   const copies = { ...topic.copyStore(), writeLimits: { maxEntries, maxBytes: 1_000 } };
   const store = async (sends: ReturnType<typeof sendsOf>) =>
-    (await storeNew(copies, 0, { producers: {} }, 'west', sends)).map(({ type }) => type);
+    (await storeNew(copies, 0, 'west', sends)).map(({ type }) => type);
   await store(sendsOf([1, 2]));
   expect(await store(sendsOf(checksums))).toEqual(['duplicate', 'duplicate', last]);
   expect(await store(sendsOf(checksums).slice(2))).toEqual([last === 'gap' ? 'stored' : 'duplicate']);

@@ -4,6 +4,7 @@ import { MemoryTopic } from 'isthmus/adapters/memory';
 import { testRemoteTopic } from 'isthmus/testing';
 import { describe, expect, it } from 'vitest';
 import { SOURCE_SEGMENT, sendOf } from '../../src/testing/remote-lane.js';
+import { copiesOverHttp } from '../support/copies-over-http.js';
 import { newTopic, remoteSetup } from '../support/memory-suites.js';
 
 describe('a CopyStore of the same process', () =>
@@ -27,23 +28,38 @@ async function send(remote: RemoteTopic, ...positions: string[]): Promise<string
 it('two clusters that write to one segment at once both keep their place in its dedup window', async () => {
   const topic = newTopic();
   const plain = topic.copyStore();
-  const copies: CopyStore = { ...plain, store: (...write) => setImmediate().then(() => plain.store(...write)) };
+  const copies: CopyStore = { ...plain, update: (...write) => setImmediate().then(() => plain.update(...write)) };
   const sendBoth = () => Promise.all(['east', 'north'].map((from) => send(directRemote('a', copies)(from), '7:1')));
   expect(await sendBoth()).toEqual([['stored'], ['stored']]);
   expect(await sendBoth()).toEqual([['duplicate'], ['duplicate']]);
 });
 
-it('a store with `update` and `writeLimits` gets only calls of `update`, each within the limits', async () => {
+it('two processes that receive the same entry at once store it once', async () => {
+  const topic = newTopic();
+  const results = await Promise.all([1, 2].map(() => send(directRemote('a', topic.copyStore())('east'), '7:1')));
+  expect(results.flat().sort()).toEqual(['duplicate', 'stored']);
+  expect(topic.entries(0)).toHaveLength(1);
+});
+
+it('a store that has `store` instead of `update` is refused with its upgrade step, also over HTTP', async () => {
+  const { update: _, ...rest } = newTopic().copyStore();
+  const old = { ...rest, store: async () => 'stored' } as unknown as CopyStore;
+  expect(() => directRemote('a', old)).toThrow('replace it by `update`');
+  expect(await copiesOverHttp(old).remote.watermark(SOURCE_SEGMENT, 0)).toMatchObject({
+    reason: expect.stringContaining('without `update`'),
+  });
+});
+
+it('a store with `writeLimits` gets only writes within the limits', async () => {
   const plain = newTopic().copyStore();
   const sizes: number[] = [];
   const copies: CopyStore = {
     ...plain,
     writeLimits: { maxEntries: 2, maxBytes: 1_000 },
-    store: () => Promise.reject(new Error('`store` was called')),
     async update(segmentId, decide) {
       const { entries, window } = decide((await plain.segment(segmentId))?.window ?? { producers: {} });
       sizes.push(entries.length);
-      return plain.store(segmentId, entries, window);
+      return plain.update(segmentId, () => ({ entries, window }));
     },
   };
   expect(await send(directRemote('a', copies)('east'), '7:1', '7:2', '7:3')).toEqual(['stored', 'stored', 'stored']);
@@ -56,7 +72,7 @@ it('a topic that was created again takes no copy from a sender that knows only t
     maxEntryBytes: 1_000,
     layouts: (signal) => topic.copyStore().layouts(signal),
     segment: (segmentId) => topic.copyStore().segment(segmentId),
-    store: (...write) => topic.copyStore().store(...write),
+    update: (...write) => topic.copyStore().update(...write),
   };
   const remote = directRemote('a', copies)('east');
   for await (const _ of remote.layouts(new AbortController().signal)) break;

@@ -2,12 +2,10 @@ import { expect, it } from 'vitest';
 import type { EntrySource } from '../../src/ports/index.js';
 import { withCapabilities } from '../../src/runtime/source.js';
 
-const CAPABILITIES = ['claims', 'history', 'retention', 'limits'] as const;
+const CAPABILITIES = ['claims', 'limits'] as const;
 
 it.each([
   ['claim', ['claims']],
-  ['holds', ['history']],
-  ['deletedUpTo', ['retention']],
   ['discardRules', ['limits']],
   ['startAtEnd', []],
 ])('a source whose only optional member is %s has the capabilities %j', (member, expected) => {
@@ -45,4 +43,5 @@ it('a host can add optional members later', async () => {
   expect(CAPABILITIES.filter((name) => source[name] === undefined)).toEqual([]);
   expect([notes, markers.hasOnlyMarkers, idleness.whileIdle]).not.toContain(undefined);
   expect(await idleness.waitsAfter(0, undefined)).toBe(false);
+  expect(await source.history.holds(0, { position: { ledgerId: 0n, entryId: 0n } })).toBe(false);
 });

@@ -37,13 +37,15 @@ export type Omission =
   | 'inherits only from the first parent'
   | 'inherits only from the last parent'
   | 'delivers children before parents'
-  | 'has no `holds`'
-  | 'has no `deletedUpTo`'
+  | 'confirms each entry in `holds`'
+  | 'takes its acknowledged entries for deleted'
   | 'forgets where a copy is from';
 
 interface Options {
   readonly omits?: Omission;
   readonly partitions?: boolean;
+  /** The source has only the required members. */
+  readonly isMinimal?: boolean;
   /** Each read and each change of a watch takes this long, in real time. */
   readonly latencyMs?: number;
   readonly onCommit?: (layout: Layout) => void;
@@ -58,7 +60,7 @@ interface Segment {
   consumed: number;
 }
 
-export function leakyHost({ omits, partitions, latencyMs, onCommit }: Options = {}) {
+export function leakyHost({ omits, partitions, isMinimal, latencyMs, onCommit }: Options = {}) {
   return (cluster: string, count: number): HostSetup => {
     const fresh = (window: DedupSnapshot): Segment => ({
       entries: [],
@@ -134,16 +136,19 @@ export function leakyHost({ omits, partitions, latencyMs, onCommit }: Options = 
             if (rest.length > 0 || sealed) return { entries: rest.slice(0, maxEntries), ended: sealed && isLast };
           }
         },
-        ...(omits !== 'has no `holds`' && {
+        ...(!isMinimal && {
           async holds(id, { position, checksum }) {
             const { entries } = segment(id);
+            if (omits === 'confirms each entry in `holds`') return true;
             if (comparePositions(position, at(id, entries.length)) >= 0) return false;
             const bytes = position.ledgerId === BigInt(id) ? entries[Number(position.entryId)] : undefined;
             return bytes === undefined || checksum === undefined || checksum === entryChecksum(bytes);
           },
-        }),
-        ...(omits !== 'has no `deletedUpTo`' && {
-          deletedUpTo: async (id) => last(id, segment(id).entries.lastIndexOf(undefined) + 1),
+          async deletedUpTo(id) {
+            const { entries, replicated } = segment(id);
+            const isWrong = omits === 'takes its acknowledged entries for deleted';
+            return last(id, isWrong ? replicated : entries.lastIndexOf(undefined) + 1);
+          },
         }),
       };
 
@@ -201,8 +206,10 @@ export function leakyHost({ omits, partitions, latencyMs, onCommit }: Options = 
           maxEntryBytes: 1_000_000,
           layouts,
           segment: async (id) => disk.segments.get(id) && { ...segment(id) },
-          store: async (id, entries, window) =>
-            write(id, omits === 'forgets where a copy is from' ? entries.map(withoutOrigin) : entries, window),
+          async update(id, decide) {
+            const { entries, window } = decide(disk.segments.get(id)?.window ?? { producers: {} });
+            return write(id, omits === 'forgets where a copy is from' ? entries.map(withoutOrigin) : entries, window);
+          },
         },
         append: async (id, entry) => write(id, [entry]),
         async consume() {

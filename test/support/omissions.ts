@@ -21,8 +21,8 @@ export const OMISSIONS: readonly (readonly [duty: number, Omission, seed: number
   [6, 'starts new segments with an empty window', 6, /^duplicates: /],
   [6, 'computes the inherited windows before the seal', 3, /^duplicates: /],
   [8, 'delivers children before parents', 2, /^order: /],
-  [10, 'has no `holds`', 2, /^loss: /],
-  [10, 'has no `deletedUpTo`', 2, /^loss: /],
+  [10, 'confirms each entry in `holds`', 2, /^loss: /],
+  [10, 'takes its acknowledged entries for deleted', 2, /^loss: /],
 ];
 
 type Parts = Parameters<typeof testHost>;

@@ -1,4 +1,5 @@
 /** Connects a `BrokerStorage` to the acceptance suites of all ports. */
+
 import { type BrokerStorage, joinBuffers, writeEntry } from 'isthmus';
 import { type BrokerOptions, type Consumer, openBroker } from 'isthmus/adapters/storage';
 import {
@@ -12,6 +13,7 @@ import {
   testRemoteTopic,
   testSegmentHost,
 } from 'isthmus/testing';
+import { storeIn } from '../../src/testing/copy-suite.js';
 import { copiesOverHttp } from './copies-over-http.js';
 
 /** Wraps a storage so that each of its calls is one step for the hook `intercept`. */
@@ -75,7 +77,7 @@ export function testPortsOn(newStorage: BrokerStorageFactory, test: RegisterTest
   testEntrySource(async () => {
     const { topic, again, ...made } = await setup();
     const append = async (segmentId: number, count: number) => {
-      await topic.copyStore().store(segmentId, Array(count).fill(ENTRY), { producers: {} });
+      await storeIn(topic.copyStore(), segmentId, Array(count).fill(ENTRY), { producers: {} });
     };
     const reopen = async () => (await again()).source('b');
     const trim = async () => {

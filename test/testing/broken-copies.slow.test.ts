@@ -1,8 +1,11 @@
 /** Runs the acceptance suite for `CopyStore` on faulty stores. The suite must fail and name the broken rule. */
+
 import { type CopyStore, DedupWindow, inheritedWindow, type Segment } from 'isthmus';
 import type { MemoryTopic } from 'isthmus/adapters/memory';
+import type { DedupSnapshot } from 'isthmus/dedup-keys';
 import { testCopyStore } from 'isthmus/testing';
 import { expect, it } from 'vitest';
+import { storeIn } from '../../src/testing/copy-suite.js';
 import { copySetup, newTopic } from '../support/memory-suites.js';
 import { verdictOf } from '../support/verdict.js';
 
@@ -10,7 +13,19 @@ const append = (topic: MemoryTopic, segmentId: number, entries: readonly Uint8Ar
   for (const payload of entries) topic.append(segmentId, { head: new Uint8Array(), payload });
 };
 
-it.each<[string, (copies: CopyStore, topic: MemoryTopic) => Partial<CopyStore>, RegExp]>([
+type Write = (segmentId: number, entries: readonly Uint8Array[], window: DedupSnapshot) => Promise<'stored' | 'sealed'>;
+type Parts = Pick<CopyStore, 'segment'> & { readonly store: Write };
+
+/** A store that gives the result of `decide` to `write`. */
+function writingWith(copies: CopyStore, write: Write): CopyStore {
+  const update: CopyStore['update'] = async (segmentId, decide) => {
+    const { entries, window } = decide((await copies.segment(segmentId))?.window ?? { producers: {} });
+    return write(segmentId, entries, window);
+  };
+  return { ...copies, update };
+}
+
+it.each<[string, (copies: Parts, topic: MemoryTopic) => Partial<Parts>, RegExp]>([
   [
     'reports a write to a sealed segment as stored',
     ({ store }) => ({
@@ -65,7 +80,10 @@ it.each<[string, (copies: CopyStore, topic: MemoryTopic) => Partial<CopyStore>, 
 ])('the acceptance suite for CopyStore rejects a store that %s', async (_, defect, rule) => {
   const setup = () => {
     const topic = newTopic();
-    const copies = { ...topic.copyStore(), ...defect(topic.copyStore(), topic) };
+    const plain = topic.copyStore();
+    const parts: Parts = { segment: plain.segment, store: (...write) => storeIn(plain, ...write) };
+    const { segment, store } = { ...parts, ...defect(parts, topic) };
+    const copies = { ...writingWith(plain, store), segment };
     return { ...copySetup(topic), copies, reopen: () => copies };
   };
   expect(await verdictOf((test) => testCopyStore(setup, test))).toMatch(rule);
@@ -76,9 +94,9 @@ it.each(['floors', 'incomplete', 'checksums', 'sourceRanges', 'completeTo'])(
   async (member) => {
     const dropping = () => {
       const setup = copySetup();
-      const store: typeof setup.copies.store = (segmentId, entries, window) =>
-        setup.copies.store(segmentId, entries, { ...window, [member]: undefined });
-      return { ...setup, copies: { ...setup.copies, store } };
+      const store: Write = (segmentId, entries, window) =>
+        storeIn(setup.copies, segmentId, entries, { ...window, [member]: undefined });
+      return { ...setup, copies: writingWith(setup.copies, store) };
     };
     expect(await verdictOf((test) => testCopyStore(dropping, test))).toMatch(/the dedup window of a segment is wrong/);
   },
@@ -87,11 +105,11 @@ it.each(['floors', 'incomplete', 'checksums', 'sourceRanges', 'completeTo'])(
 it('a store that cuts a long dedup window is refused', async () => {
   const cutting = () => {
     const setup = copySetup();
-    const store: CopyStore['store'] = (segmentId, entries, window) => {
+    const store: Write = (segmentId, entries, window) => {
       const producers = Object.fromEntries(Object.entries(window.producers).slice(0, 100));
-      return setup.copies.store(segmentId, entries, { ...window, producers });
+      return storeIn(setup.copies, segmentId, entries, { ...window, producers });
     };
-    return { ...setup, copies: { ...setup.copies, store } };
+    return { ...setup, copies: writingWith(setup.copies, store) };
   };
   expect(await verdictOf((test) => testCopyStore(cutting, test))).toMatch(/after a write with 150 producers/);
 });

@@ -36,7 +36,7 @@ function lockingHost(early?: Write, { stepsBeforeLock = false, hasIntercept = tr
       return {
         ...host,
         append: (id, entry) => write('append', id, () => host.append(id, entry)),
-        copies: { ...host.copies, store: (id, ...rest) => write('store', id, () => host.copies.store(id, ...rest)) },
+        copies: { ...host.copies, update: (id, decide) => write('store', id, () => host.copies.update(id, decide)) },
         layoutHost: () => ({ store, segments: { ...segments, seal: (ids) => locked(() => segments.seal(ids)) } }),
       };
     }

@@ -1,4 +1,5 @@
 /** Each adapter here has one mistake that is easy to make on a database. The suites must name it. */
+
 import type { BrokerStorage, CopyStore, CursorStore, EntrySource, Layout, LayoutStore, StorageChange } from 'isthmus';
 import { memoryStorage } from 'isthmus/adapters/memory';
 import { formatSourcePosition, laterSession } from 'isthmus/core';
@@ -11,6 +12,7 @@ import {
   testLayoutStore,
 } from 'isthmus/testing';
 import { expect, it } from 'vitest';
+import { storeIn } from '../../src/testing/copy-suite.js';
 import { copySetup, cursorSetup, newTopic, sourceSetup } from '../support/memory-suites.js';
 import { verdictOf } from '../support/verdict.js';
 
@@ -135,11 +137,12 @@ it.each<[string, Suite, RegExp]>([
   [
     'stores the dedup window after the entries, in a second transaction',
     copies((inner, step) => ({
-      store: async (id, entries, window) => {
+      update: async (id, decide) => {
+        const { entries, window } = decide((await inner.segment(id))?.window ?? { producers: {} });
         await step();
-        const result = await inner.store(id, entries, (await inner.segment(id))?.window ?? window);
+        const result = await storeIn(inner, id, entries, (await inner.segment(id))?.window ?? window);
         await step();
-        await inner.store(id, [], window);
+        await storeIn(inner, id, [], window);
         return result;
       },
     })),
@@ -148,10 +151,11 @@ it.each<[string, Suite, RegExp]>([
   [
     'checks `sealed` outside the transaction that stores copies',
     copies((inner, step, topic) => ({
-      store: async (id, entries, window) => {
+      update: async (id, decide) => {
+        const { entries, window } = decide((await inner.segment(id))?.window ?? { producers: {} });
         if ((await inner.segment(id))?.sealed) return 'sealed';
         await step();
-        if ((await inner.store(id, entries, window)) === 'sealed') {
+        if ((await storeIn(inner, id, entries, window)) === 'sealed') {
           const position = { ledgerId: 0n, entryId: 0n };
           (topic.entries(id) as object[]).push(...entries.map((bytes) => ({ position, bytes })));
         }
@@ -163,11 +167,10 @@ it.each<[string, Suite, RegExp]>([
   [
     'reads the dedup window for `update` without a lock',
     copies((inner, step) => ({
-      store: atomically(step, inner.store),
       update: async (id, decide) => {
         const { entries, window } = decide((await inner.segment(id))?.window ?? { producers: {} });
         await step();
-        return inner.store(id, entries, window);
+        return storeIn(inner, id, entries, window);
       },
     })),
     /two processes do not store an entry exactly once/,
@@ -319,7 +322,7 @@ it.each<[string, Suite, RegExp]>([
 });
 
 it.each<[string, Suite]>([
-  ['CopyStore', copies((inner, step) => ({ store: atomically(step, inner.store) }))],
+  ['CopyStore', copies((inner, step) => ({ update: atomically(step, inner.update) }))],
   ['EntrySource', source(() => ({}))],
   ['CursorStore', cursors(() => ({}))],
   ['LayoutStore', layouts(() => ({}))],

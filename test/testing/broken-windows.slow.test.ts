@@ -172,6 +172,7 @@ it.each<[string, Defect, RegExp]>([
         const { ledgerId, entryId, ...part } = answer.watermark;
         return {
           type: 'known',
+          checksum: undefined,
           watermark: { ledgerId: BigInt(Number(ledgerId)), entryId: BigInt(Number(entryId)), ...part },
         };
       },
@@ -192,7 +193,9 @@ it.each<[string, Defect, RegExp]>([
     'that is lost when the segment is sealed',
     ({ watermark }, { topic }) => ({
       watermark: async (source, segmentId) =>
-        topic.layout.segments.get(segmentId)?.state === 'sealed' ? { type: 'known' } : watermark(source, segmentId),
+        topic.layout.segments.get(segmentId)?.state === 'sealed'
+          ? { type: 'known', checksum: undefined }
+          : watermark(source, segmentId),
     }),
     /the watermark changes when the segment is sealed/,
   ],
@@ -201,7 +204,7 @@ it.each<[string, Defect, RegExp]>([
     ({ watermark }) => ({
       watermark: async (...call) => {
         const answer = await watermark(...call);
-        return answer.type === 'pruned' ? { type: 'known' } : answer;
+        return answer.type === 'pruned' ? { type: 'known', checksum: undefined } : answer;
       },
     }),
     /the watermark of a pruned segment is known/,
@@ -307,7 +310,7 @@ it.each<[string, Defect, RegExp]>([
       watermark: async (source, segmentId) => {
         const isSealed = topic.layout.segments.get(segmentId)?.state === 'sealed';
         if (!isSealed || topic.entries(segmentId).length !== 2) return watermark(source, segmentId);
-        return { type: 'known', watermark: { ledgerId: 7n, entryId: 3n } };
+        return { type: 'known', checksum: undefined, watermark: { ledgerId: 7n, entryId: 3n } };
       },
     }),
     /a segment sealed within a chunked message hands on the state of its chunks/,

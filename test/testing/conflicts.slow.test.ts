@@ -55,7 +55,7 @@ const SUITES: Record<string, (database: Database, test: RegisterTest) => void> =
     testCopyStore(() => {
       const { copies: inner, stored, split } = copySetup();
       const { maxEntryBytes, layouts, segment } = inner;
-      const copies = { maxEntryBytes, layouts, segment, store: database.exclusive(inner.store) };
+      const copies = { maxEntryBytes, layouts, segment, update: database.exclusive(inner.update) };
       return { copies, reopen: () => copies, stored, split: database.exclusive(split), intercept: database.intercept };
     }, test),
 };

@@ -1,4 +1,5 @@
 /** The suites for `AuditedTopic`, `SupervisedCluster` and `CutoverPorts` accept correct adapters, and name each planted mistake. */
+
 import {
   type AuditedTopic,
   type CutoverPorts,
@@ -11,6 +12,7 @@ import { MemoryTopic, memoryStorage } from 'isthmus/adapters/memory';
 import type { BrokerTopic } from 'isthmus/adapters/storage';
 import { type AuditedTopicSetup, testAuditedTopic, testCutoverPorts, testSupervisedCluster } from 'isthmus/testing';
 import { describe, expect, it } from 'vitest';
+import { storeIn } from '../../src/testing/copy-suite.js';
 import { type ClusterMistake, furtherMembers, supervisedBroker } from '../support/full-cluster.js';
 import { auditedInMemory } from '../support/memory-suites.js';
 import { type CutoverMistake, moveBetweenBrokers } from '../support/move-between-brokers.js';
@@ -22,7 +24,7 @@ async function auditedOnStorage(): Promise<AuditedTopicSetup> {
   return {
     topic: topic.audited(),
     append: async ({ segmentId }, entries) => {
-      await topic.copyStore().store(segmentId, entries.map(joinBuffers), { producers: {} });
+      await storeIn(topic.copyStore(), segmentId, entries.map(joinBuffers), { producers: {} });
     },
     split: (segmentId) => topic.split(segmentId),
     trim: async (_, { entryId }) => {

@@ -1,4 +1,5 @@
 /** What `migrateStore` keeps of a folder of `openStore`, and what it refuses. */
+
 import { existsSync, mkdirSync, readdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createLayout, type Layout, writeEntry } from 'isthmus';
@@ -8,6 +9,7 @@ import { parseSourcePosition as at, DedupWindow } from 'isthmus/core';
 import { open } from 'lmdb';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { systemClock } from '../../src/platform/index.js';
+import { storeIn } from '../../src/testing/copy-suite.js';
 import { drain, numbered, upTo } from '../support/storage.js';
 import { brokerIn, filesOf, newPath, old, openOldStore, sampleFolder } from './old-store.js';
 
@@ -131,7 +133,7 @@ describe('a migration', () => {
     const window = DedupWindow.restore((await copies.segment(0))?.window);
     const answer = window.offer(sourceOf(4_300), offer);
     if (answer.type === 'accept') answer.commit();
-    expect(await copies.store(0, [], window.snapshot())).toBe('stored');
+    expect(await storeIn(copies, 0, [], window.snapshot())).toBe('stored');
     expect((await copies.segment(0))?.window.producers).toHaveProperty([sourceOf(4_300)]);
   });
 

@@ -54,7 +54,7 @@ export function testFaults(east: Server, west: Server): void {
     const loseAnswer: Stream['publish'] = (...call) =>
       stream.publish(...call).then(() => Promise.reject(new Error('no answer')));
     await assert.rejects(
-      copyStore({ ...stream, publish: loseAnswer }).store(0, entries, { producers: {} }),
+      copyStore({ ...stream, publish: loseAnswer }).update(0, (window) => ({ entries, window })),
       /no answer/,
     );
     const isProbeNew = async () => !(await west.client.publish('outage.probe', '', { msgID: 'probe' })).duplicate;

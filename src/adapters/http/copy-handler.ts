@@ -5,6 +5,7 @@ import { formatLayout, type Layout } from '../../modules/layout/index.js';
 import {
   after,
   callHost,
+  checkCopyStore,
   deferred,
   orAborted,
   orUndefined,
@@ -137,7 +138,7 @@ export class CopyHandler {
   private async withStore<T>(topic: string, signal: AbortSignal, work: (store: CopyStore) => Promise<T>): Promise<T> {
     const store = this.storeOf(topic);
     try {
-      return await work(store);
+      return await work(checkCopyStore(store));
     } catch (error) {
       if (error instanceof IsthmusError && error.code === 'invalidOperation' && / does not exist$/.test(error.message))
         throw unknownTopic(topic);

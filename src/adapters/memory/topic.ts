@@ -178,9 +178,10 @@ export class MemoryTopic {
         const log = store.logs.get(segmentId);
         return log && { sealed: log.sealed, window: log.window.snapshot() };
       },
-      store: async (segmentId, entries, window) => {
-        const log = store.log(segmentId);
-        if (log.sealed) return 'sealed';
+      update: async (segmentId, decide) => {
+        const log = store.logs.get(segmentId);
+        if (log === undefined || log.sealed) return 'sealed';
+        const { entries, window } = decide(log.window.snapshot());
         for (const bytes of entries) log.append({ head: bytes, payload: new Uint8Array(0) });
         log.window = DedupWindow.restore(window);
         return 'stored';

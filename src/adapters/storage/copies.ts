@@ -1,12 +1,11 @@
 /** Stores the entries that other clusters send, together with the dedup window of their segment. */
-import { detached } from '../../platform/index.js';
 import type { CopyStore } from '../../ports/index.js';
 import type { TopicStore } from './topic-store.js';
 import { withWindow } from './window-size.js';
 
-export function copyStore(topic: TopicStore): Required<CopyStore> {
+export function copyStore(topic: TopicStore): CopyStore {
   const { keys, records } = topic;
-  const update: Required<CopyStore>['update'] = (segmentId, decide) =>
+  const update: CopyStore['update'] = (segmentId, decide) =>
     records.update([keys.segment(segmentId)], (transaction) => {
       const segment = transaction.get(keys.segment(segmentId));
       if (segment === undefined || segment.sealed) return 'sealed';
@@ -23,10 +22,6 @@ export function copyStore(topic: TopicStore): Required<CopyStore> {
       // Reject if the whole topic is missing. The sender would otherwise take the segment for a pruned one.
       if (segment === undefined) await topic.state();
       return segment && { sealed: segment.sealed, window: segment.window };
-    },
-    store(segmentId, entries, window) {
-      const change = detached({ entries, window });
-      return update(segmentId, () => change);
     },
     update,
   };

@@ -94,8 +94,9 @@ export function replicatorPorts(outbox: Outbox, options: SenderReplicationOption
     watermark: (segment) =>
       outbox.step((store) => {
         const name = producerKey(source, segment);
-        const watermark = windowOf(store, name).watermark(name);
-        return { type: 'known', ...(watermark !== undefined && { watermark }) };
+        const window = windowOf(store, name);
+        const watermark = window.watermark(name);
+        return { type: 'known', ...(watermark !== undefined && { watermark }), checksum: window.checksum(name) };
       }),
     readBack: withoutReadBack,
   };

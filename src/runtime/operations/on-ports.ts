@@ -125,7 +125,7 @@ class DirectionOnPorts implements StoredDirection {
           start === 'latest'
             ? await source.lastPosition(segmentId)
             : ((await source.acknowledged(segmentId, { isStart: true })) ??
-              (await source.retention?.deletedUpTo(segmentId)));
+              (await source.retention.deletedUpTo(segmentId)));
         const drained = start === 'latest' && segment.state === 'sealed';
         changes.set(segmentId, { ...recordAfter(segment, settled), drained, session });
       }

@@ -191,7 +191,7 @@ function freshRecord(segment: Segment, host: ClaimHost, signal: AbortSignal): Pr
     const loaded = stored ?? withRestore(await firstRecord(segment, records, host, signal), segment, records, host);
     const record = host.resume(host.latest(segment), { ...loaded, session }, records, isTrusted);
     const hasChild = hasStartedChild(host.latest(segment), host.sourceLayout(), records);
-    const isUnproven = record.drained && host.source.history !== undefined && !hasChild;
+    const isUnproven = record.drained && !hasChild;
     // Persist our session number now to fence older processes, because a drained segment gets no later cursor write.
     if (record.drained && !isUnproven) await cursors.write(new Map([[segment.segmentId, record]]));
     return { record, isUnproven };
@@ -232,7 +232,7 @@ async function firstRecord(
   // Without a reset, the cursor store may have gone back to before the first cursor, together with the copies.
   const mayHaveGoneBack = acknowledged !== undefined && !isStart;
   const rest = recordAfter(segment, acknowledged);
-  if (!mayHaveGoneBack || source.retention === undefined) return rest;
+  if (!mayHaveGoneBack) return rest;
   if (!hasReached(await source.retention.deletedUpTo(segmentId), acknowledged)) return whole;
   // No read passes the deleted entries, so they are judged here.
   const place = { segmentId, record: rest, from: undefined, signal };

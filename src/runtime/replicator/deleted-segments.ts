@@ -124,7 +124,7 @@ export class DeletedSegments {
 
   /** Removes the stored cursors of segments that the source has deleted, except those that a restore may need. */
   async forget(layout: Layout): Promise<void> {
-    const { source, records, drivers } = this.host;
+    const { records, drivers } = this.host;
     this.ownership.giveUp?.((id) => this.ownership.unclaimed.has(id) && !layout.segments.has(id));
     // The cursor of a deleted topic stays while its id can still be given to a new segment. A removal has no session, so nothing
     // would stop it from removing the cursor that another process has just written for that segment.
@@ -136,8 +136,8 @@ export class DeletedSegments {
     const hasOthers = [...layout.segments.values()].some((segment) => recordOf(segment, records) !== undefined);
     const lossesOf = (id: number) => records.get(id)?.losses ?? [];
     const kept = hasOthers ? undefined : gone.findLast((id) => lossesOf(id).length === 0);
-    const restorable = source.history && restorableIds(deleted, layout);
-    const removed = gone.filter((id) => id !== kept && !restorable?.has(id));
+    const restorable = restorableIds(deleted, layout);
+    const removed = gone.filter((id) => id !== kept && !restorable.has(id));
     const claims = gone.map(claimIdOf).filter((id) => records.delete(id));
     // A cursor that lists omitted entries stays: other clusters may have copies of them, which a switch must not acknowledge.
     // The cursor of segment 0 stays too, because a switch needs its creation time.

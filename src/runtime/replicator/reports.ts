@@ -14,6 +14,14 @@ export function stepBacksOf(
   };
 }
 
+/** The losses that no operator has accepted. */
+export function openLosses(records: ReadonlyMap<number, CursorRecord>): NonNullable<ReplicatorStatus['losses']> {
+  const acceptedUpToMs = records.get(ACCEPTED_ID)?.acceptedUpToMs ?? -1;
+  return [...records].flatMap(([segmentId, { losses = [] }]) =>
+    losses.filter(({ atMs }) => atMs > acceptedUpToMs).map((loss) => ({ segmentId, ...loss })),
+  );
+}
+
 export function hasOpenReports(records: ReadonlyMap<number, CursorRecord>): boolean {
   const acceptedUpToMs = records.get(ACCEPTED_ID)?.acceptedUpToMs ?? -1;
   const isOpen = (report: { readonly atMs: number } | undefined) => (report?.atMs ?? -1) > acceptedUpToMs;
@@ -35,11 +43,8 @@ export async function acceptLosses(cursors: CursorStore): Promise<{
 }> {
   const records = await cursors.load();
   const { stepBacks: all = [], acceptedUpToMs: beforeMs = -1 } = stepBacksOf(records);
-  const isNew = ({ atMs }: { readonly atMs: number }) => atMs > beforeMs;
-  const stepBacks = all.filter(isNew);
-  const losses = [...records].flatMap(([segmentId, { losses = [] }]) =>
-    losses.filter(isNew).map((loss) => ({ segmentId, ...loss })),
-  );
+  const stepBacks = all.filter(({ atMs }) => atMs > beforeMs);
+  const losses = openLosses(records);
   // The time comes from the reports, because the clock of this machine may differ from that of the replicator.
   const acceptedUpToMs = Math.max(beforeMs, ...[...losses, ...stepBacks].map(({ atMs }) => atMs));
   if (acceptedUpToMs > beforeMs) await cursors.write(new Map([[ACCEPTED_ID, { ...sessionRecord(0), acceptedUpToMs }]]));

@@ -33,7 +33,7 @@ export interface RunHost {
 const PAUSE_MS = 500;
 
 export class RestartingReplicator implements Replicator {
-  private readonly events = new EventStream<ReplicatorEvent>();
+  private readonly events: EventStream<ReplicatorEvent>;
   private readonly shared = {
     counters: newCounters(),
     paused: new Set<number | undefined>(),
@@ -46,7 +46,9 @@ export class RestartingReplicator implements Replicator {
   constructor(
     private readonly clock: Clock,
     private readonly newRun: (host: RunHost) => Run,
+    onUnread: (event: ReplicatorEvent) => void,
   ) {
+    this.events = new EventStream(onUnread);
     this.run = this.begin(true);
   }
 

@@ -62,7 +62,7 @@ export class SharedOwnership implements Ownership {
     if (this.unclaimed.has(segmentId)) return;
     this.unclaimed.add(segmentId);
     const record = recordOf(segment, this.host.records);
-    if (this.host.source.history && record?.drained) this.doubts.set(segmentId, record.session);
+    if (record?.drained) this.doubts.set(segmentId, record.session);
     if (!this.isDrainedForGood(segment)) return this.compete(segment);
     this.finished.set(segmentId, segment);
     this.host.run(segmentId, this.competeUnlessAcknowledged(segment));
@@ -81,7 +81,7 @@ export class SharedOwnership implements Ownership {
   /** True if the cursor is drained, and no later owner can still replace it with an older one. */
   private isDrainedForGood(segment: Segment | undefined): boolean {
     // An active segment may have been sealed before its source went back in time. Its owner finds that out.
-    if (segment === undefined || (segment.state === 'active' && this.host.source.history !== undefined)) return false;
+    if (segment === undefined || segment.state === 'active') return false;
     if (this.isDoubted(segment.segmentId)) return false;
     const { records } = this.host;
     const record = recordOf(segment, records);

@@ -31,7 +31,7 @@ import {
   within,
   withSignals,
 } from '../../platform/index.js';
-import type { Clock, CursorRecord, RemoteTopicLayout } from '../../ports/index.js';
+import type { Clock, CursorRecord, RemoteTopicLayout, SchemaTranslator } from '../../ports/index.js';
 import { CopyFreeParts } from '../recovery/copy-free-parts.js';
 import { keepPin } from '../recovery/pins.js';
 import { laterSessionOf } from '../recovery/sessions.js';
@@ -43,6 +43,7 @@ import type { Source } from '../source.js';
 import { BacklogPolls } from './backlog-polls.js';
 import { DeletedSegments } from './deleted-segments.js';
 import { MoveRouting } from './move-routing.js';
+import { refuseOpenLosses } from './open-losses.js';
 import type { Ownership, OwnershipHost } from './ownership.js';
 import { Pacing } from './pacing.js';
 import { hasOpenReports } from './reports.js';
@@ -51,6 +52,7 @@ import type { Run, RunHost } from './restarts.js';
 import { SharedOwnership } from './shared-ownership.js';
 import { SoleOwnership } from './sole-ownership.js';
 import { segmentsStatus } from './status.js';
+import { type ProgressPorts, StoredProgress } from './stored-progress.js';
 import type { Activity, ReplicatorOptions, ReplicatorPorts, ReplicatorStatus } from './types.js';
 import { untilReplicated } from './until-replicated.js';
 
@@ -58,6 +60,14 @@ const IDLE_POLL_FACTOR = 6;
 const ACCEPTANCE_POLL_MS = 10_000;
 /** The other segments get this time to finish their checks, so that one new run heals them all. In milliseconds. */
 const OTHER_CHECKS_MS = 500;
+/** Holds each entry that has a schema version, because that version would name another schema on the remote, or none. */
+const MISSING_TRANSLATOR: SchemaTranslator = {
+  translate: async () => ({
+    type: 'incompatible',
+    reason:
+      'the entry has a schema version, and the destination numbers its schemas itself. Give the replicator the port `schemas`, or the option `translateSchemas: false` if both clusters have the same versions',
+  }),
+};
 
 export class TopicReplicator implements Run {
   /** The segments that this process replicates. None of them is among the unclaimed ones of `ownership`. */
@@ -81,6 +91,8 @@ export class TopicReplicator implements Run {
   private readonly ownership: Ownership;
   private readonly backlogs: BacklogPolls;
   private readonly deleted: DeletedSegments;
+  private readonly progressPorts: ProgressPorts;
+  private readonly storedProgress: StoredProgress;
   private readonly firstNew = new FirstNewSegment();
   private readonly routing: MoveRouting | undefined;
   private isStarted = false;
@@ -98,7 +110,7 @@ export class TopicReplicator implements Run {
     private readonly options: ReplicatorOptions,
     private readonly shared: RunHost,
   ) {
-    const { remote, schemas, slowPath, rate, clock = systemClock } = ports;
+    const { remote, slowPath, rate, clock = systemClock } = ports;
     this.clock = clock;
     this.routing = options.move && new MoveRouting(options.move);
     this.tasks = new Tasks();
@@ -138,12 +150,14 @@ export class TopicReplicator implements Run {
       deleted: (segmentId, loss) =>
         this.context.notice(segmentId, loss === 'passed' ? { type: 'gapPassed' } : countLoss(shared.counters, loss)),
     });
+    this.progressPorts = { source, remote, cursors: ports.cursors, clock, remoteLayout: () => this.remoteLayout };
+    this.storedProgress = new StoredProgress(this.progressPorts);
     this.context = {
       source,
       remote,
       cursors: this.ownership.cursors,
       areCursorsOnRemote: ports.cursors.isOnRemote === true,
-      schemas,
+      schemas: ports.schemas ?? (remote.numbersSchemas ? MISSING_TRANSLATOR : undefined),
       slowPath,
       threads: ports.threads,
       rate,
@@ -295,30 +309,36 @@ export class TopicReplicator implements Run {
     // A source accepts positions of the topic whose layout it has yielded last, so a new topic must stop the replicator here too.
     const segments = (layout: Layout) =>
       this.continues(source.cluster, this.sourceLayout, layout) ? this.status().segments : [];
-    const mayOweCopies = (segmentId: number) => {
-      const driver = this.segments.get(segmentId);
-      if (this.awaitsCheck(driver)) {
-        // The next regular poll can be seconds away. It is early enough for a check that has failed.
-        if (driver?.knowsStart && this.remoteLayout && !driver.checker.failure) driver.checker.poll(false);
-        return true;
-      }
-      // A later run follows a restore. With claims, a segment may never start in this process.
-      return driver?.knowsStart ? driver.mayOweCopies : !this.shared.isFirst && source.claims === undefined;
+    const wait = async (signal: AbortSignal) => {
+      const confirmed = (segments: readonly Segment[], layout: Layout) => this.confirmed(segments, layout, signal);
+      await untilReplicated(source, segments, { clock: this.clock, signal }, confirmed);
+      const foundAtMs = () => this.status().losses?.at(-1)?.atMs;
+      const knowsAllLosses = this.isStarted && source.claims === undefined;
+      if (!knowsAllLosses || foundAtMs() !== undefined) await refuseOpenLosses(this.progressPorts, signal, foundAtMs);
     };
-    const wait = (signal: AbortSignal) =>
-      untilReplicated(source, segments, { clock: this.clock, signal }, mayOweCopies);
     await withSignals(signal === undefined ? [stopping] : [stopping, signal], wait).catch((error: unknown) => {
       if (!stopping.aborted) throw error;
       throw new IsthmusError('invalidState', this.refusal ?? 'the replicator has stopped before all was replicated');
     });
   }
 
-  /** True until this run knows whether a restore has removed copies of a segment. The subscription on the source does not show that. */
-  private awaitsCheck(driver: SegmentDriver | undefined): boolean {
-    // With claims, another process may have the segment.
-    if (driver === undefined) return this.isStarted && this.source.claims === undefined;
-    // A segment that has stopped checks nothing any more. Its successor moves the subscription.
-    return (this.hasFoundRestore || !driver.isBacklogProven) && driver.status().state !== 'stopped';
+  /** Checks now that no restore has removed copies of these segments, and returns those that have passed. */
+  private async confirmed(segments: readonly Segment[], layout: Layout, signal: AbortSignal): Promise<Segment[]> {
+    if (this.isStarted && this.remoteLayout === undefined) return [];
+    const own = segments.filter(({ segmentId }) => !this.isLeftToOthers(segmentId));
+    const others = segments.filter(({ segmentId }) => this.isLeftToOthers(segmentId));
+    const [results, stored] = await Promise.all([
+      Promise.all(own.map(({ segmentId }) => this.segments.get(segmentId)?.proveCopies())),
+      this.storedProgress.confirmed(others, layout, signal),
+    ]);
+    return this.hasFoundRestore ? [] : [...own.filter((_, i) => results[i]), ...stored];
+  }
+
+  /** True if no driver of this run can check a segment now, or is about to. A segment that has stopped may have a successor. */
+  private isLeftToOthers(segmentId: number): boolean {
+    const driver = this.segments.get(segmentId);
+    if (driver !== undefined) return driver.status().state === 'stopped';
+    return !this.isStarted || this.ownership.unclaimed.has(segmentId);
   }
 
   status(): ReplicatorStatus {

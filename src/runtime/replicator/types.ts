@@ -31,7 +31,7 @@ export interface ReplicatorPorts {
   readonly source: EntrySource;
   readonly remote: RemoteTopic;
   readonly cursors: CursorStore;
-  /** Without a translator, schema versions are copied unchanged. */
+  /** Needed if the remote numbers its schemas itself. Without it, a Pulsar remote holds each entry that has a schema version. */
   readonly schemas?: SchemaTranslator;
   /** Limits re-batching. All replicators of the process can share one limit. Default: no limit. */
   readonly slowPath?: SharedLimit;
@@ -120,7 +120,10 @@ export type ReplicatorEvent =
       readonly willRetry: boolean;
     };
 
-/** Replicates one topic to one remote. Iterating over it yields the events that occur from then on. */
+/**
+ * Replicates one topic to one remote. Iterating over it yields the events that occur from then on. While nothing iterates, it prints
+ * its losses and failures with `console.error`.
+ */
 export interface Replicator extends AsyncIterable<ReplicatorEvent> {
   start(): void;
   /**
@@ -143,9 +146,9 @@ export interface Replicator extends AsyncIterable<ReplicatorEvent> {
   leave(): Promise<void>;
   /**
    * Resolves when each entry that the source has now is stored on the remote, or was left out, for example because it has expired.
-   * It keeps waiting while the remote is down, a segment is paused or an entry is held. Rejects when the signal aborts, and with
-   * `invalidState` if the replicator stops first. After `start`, it also waits until each segment of this process has checked
-   * whether a restore has removed its copies. For a segment that this process has not claimed, it trusts the source's subscription.
+   * Each call checks that no restore has removed copies, also for the segments of other processes. It keeps waiting while the remote
+   * is down, a segment is paused or an entry is held. Rejects when the signal aborts, and with `invalidState` if the replicator stops
+   * first. If a loss is not accepted, it rejects with `invalidState` when all other entries are stored; see `acceptLosses`.
    */
   untilReplicated(signal?: AbortSignal): Promise<void>;
   status(): ReplicatorStatus;

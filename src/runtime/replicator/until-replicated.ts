@@ -1,7 +1,7 @@
 /** Waits until the entries that a source has now are replicated. */
 import { backoffMs } from '../../modules/backoff.js';
 import { hasReached, type SourcePosition } from '../../modules/entry/index.js';
-import type { Layout } from '../../modules/layout/index.js';
+import type { Layout, Segment } from '../../modules/layout/index.js';
 import { allEnded, orAborted } from '../../platform/index.js';
 import type { Clock } from '../../ports/index.js';
 import { currentLayout } from '../current-layout.js';
@@ -13,21 +13,20 @@ const POLL = { initialMs: 5, maxMs: 200 };
 
 /**
  * `segments` returns the segments of the replicator in this process, if one runs. They show progress earlier than the source's
- * subscription, which moves only after a cursor is stored. Rejects if the signal aborts, or if the source keeps failing.
+ * subscription, which moves only after a cursor is stored. Neither shows a restore, so `confirmed` checks the segments that seem to be
+ * replicated, and returns those that are. Rejects if the signal aborts, or if the source keeps failing.
  */
 export async function untilReplicated(
   source: Source,
   segments: (layout: Layout) => readonly SegmentStatus[],
   { clock, signal }: { readonly clock: Clock; readonly signal: AbortSignal },
-  mayOweCopies?: (segmentId: number) => boolean,
+  confirmed: (segments: readonly Segment[], layout: Layout) => Promise<readonly Segment[]>,
 ): Promise<void> {
   /** The segments that existed at the call, and are not replicated yet. */
   let pending: Set<number> | undefined;
   const ends = new Map<number, SourcePosition | undefined>();
 
-  const isReplicated = async (segmentId: number, layout: Layout, status: SegmentStatus | undefined) => {
-    if (!layout.segments.has(segmentId) || status?.state === 'drained') return true;
-    if (mayOweCopies?.(segmentId)) return false;
+  const seemsReplicated = async (segmentId: number, status: SegmentStatus | undefined) => {
     // If processes share the segments, only the owner of a segment can ask for its positions.
     const isOwn = status !== undefined && status.waitingFor.for !== 'claim';
     if (isOwn || source.claims === undefined) {
@@ -42,10 +41,16 @@ export async function untilReplicated(
     const layout = await currentLayout((watching) => source.layouts(watching), signal);
     pending ??= new Set(layout.segments.keys());
     const statuses = new Map(segments(layout).map((status) => [status.segmentId, status]));
-    const checks = Array.from(pending, async (segmentId) => {
-      if (await isReplicated(segmentId, layout, statuses.get(segmentId))) pending?.delete(segmentId);
+    const candidates: Segment[] = [];
+    const looks = Array.from(pending, async (segmentId) => {
+      const segment = layout.segments.get(segmentId);
+      const status = statuses.get(segmentId);
+      // The children of a drained segment check its copies.
+      if (segment === undefined || status?.state === 'drained') pending?.delete(segmentId);
+      else if (await seemsReplicated(segmentId, status)) candidates.push(segment);
     });
-    await allEnded(checks);
+    await allEnded(looks);
+    for (const { segmentId } of await confirmed(candidates, layout)) pending.delete(segmentId);
     return pending.size === 0;
   };
 

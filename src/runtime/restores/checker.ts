@@ -57,7 +57,7 @@ export class StepBackChecker {
 
   /** Rejects if the source has gone back in time, or does not answer. */
   async checkSource(): Promise<void> {
-    if (this.context.source.history !== undefined) this.act(await this.check.run(false, true));
+    this.act(await this.check.run(false, true));
   }
 
   /** Rejects if a cluster has gone back in time, or does not answer. */

@@ -37,6 +37,7 @@ export function upToRenaming({ watermark, floors }: KnownWindow, after: SourcePo
   }));
   return {
     type: 'known',
+    checksum: undefined,
     ...(watermark && { watermark: earliest(watermark, after) }),
     ...(cutFloors && { floors: cutFloors }),
   };
@@ -76,6 +77,6 @@ export function withNextName(record: CursorRecord, nowMs: number): CursorRecord 
 /** Throws if the remote has not answered. */
 export function knownOf(result: WatermarkResult, segmentId: number): KnownWindow {
   if (result.type === 'known') return result;
-  if (result.type === 'pruned' || result.type === 'unsupported') return { type: 'known' };
+  if (result.type === 'pruned' || result.type === 'unsupported') return { type: 'known', checksum: undefined };
   throw new Error(`the watermark of segment ${segmentId}: ${result.reason}`);
 }

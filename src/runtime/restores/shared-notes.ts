@@ -18,5 +18,5 @@ export async function sharedPosition(
   const { isShared, stored, lastRead } = noteOf(source.notes?.known?.() ?? [], segmentId, createdAtMs) ?? {};
   if (!isShared || lastRead === undefined || !isAfter(stored, known)) return undefined;
   // The backup of the state topic can be newer than that of the segment.
-  return (await source.history?.holds(segmentId, lastRead)) ? stored : undefined;
+  return (await source.history.holds(segmentId, lastRead)) ? stored : undefined;
 }

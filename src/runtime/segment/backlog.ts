@@ -164,9 +164,9 @@ export class BacklogWatch {
     const { segment } = this;
     this.unacknowledged = position;
     try {
-      const evidence = this.source.history === undefined ? ([] as const) : ([await segment.checkSource()] as const);
+      const evidence = await segment.checkSource();
       if (this.isAbandoned) return;
-      await this.source.acknowledge(segment.segmentId, position, ...evidence);
+      await this.source.acknowledge(segment.segmentId, position, evidence);
       segment.onAcknowledged();
       if (this.unacknowledged === position) this.unacknowledged = undefined;
     } catch (error) {

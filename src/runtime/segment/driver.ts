@@ -28,6 +28,7 @@ import {
   after,
   callHost,
   deferred,
+  orUndefined,
   sharedAbortController,
   Timer,
   timeOfDay,
@@ -125,7 +126,7 @@ export class SegmentDriver {
   readonly checker: StepBackChecker;
   private readonly first: FirstSearch;
   /** True until `start` has found that the source has not gone back in time. Even a drained segment may have new entries then. */
-  isUnchecked: boolean;
+  isUnchecked = true;
   private readonly ending = sharedAbortController();
   private readonly permits: Permits;
   private readonly cursors: ConfirmedCursors;
@@ -151,7 +152,6 @@ export class SegmentDriver {
     this.permits = new Permits(context, () => this.dispatch({ type: 'granted' }));
     this.latestRecord = record;
     this.identity = segmentIdentity(segment.segmentId, record.renamed?.atMs ?? record.createdAtMs ?? 0);
-    this.isUnchecked = source.history !== undefined;
     this.first = new FirstSearch(context, segment.segmentId, record);
     this.checker = new StepBackChecker(
       context,
@@ -247,7 +247,6 @@ export class SegmentDriver {
     // The cursor of a legacy segment never moves onto a marker, so the source has to acknowledge these itself.
     if (!segment.legacy)
       source.markers.watchMarkers?.(segment.segmentId, (at) => this.passMarkers(at), this.ending.signal);
-    if (this.machine.isDrained && !this.isUnchecked) this.finishDrained();
   }
 
   /** Resends the drained segment's final acknowledgement, in case the source never received it. */
@@ -293,9 +292,11 @@ export class SegmentDriver {
     return waits && this.reads.pending === read && !this.ending.signal.aborted;
   }
 
-  /** True if the remote may lack entries that are acknowledged, so that the source's backlog proves nothing. */
-  get mayOweCopies(): boolean {
-    return this.backlog.isResending || this.isRestoreSuspected;
+  /** Asks both clusters. True if the remote has the copies of all settled or acknowledged entries. False if one does not answer. */
+  async proveCopies(): Promise<boolean> {
+    if (!this.knowsStart || this.backlog.isResending) return false;
+    const hasPassed = await orUndefined(() => this.checker.checkBoth().then(() => true));
+    return hasPassed === true && this.isBacklogProven;
   }
 
   /**

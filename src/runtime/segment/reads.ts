@@ -90,12 +90,13 @@ export class SegmentReads {
       signal,
       reportsGaps: true,
     };
+    const read = owner.backlog.isResending ? source.retention.readAgain : source.read;
     try {
       const { entries, ended, gap } = this.admitted(
-        await source.read(segmentId, after, limits),
+        await read(segmentId, after, limits),
         signal.aborted ? undefined : allowance,
       );
-      if (source.history !== undefined) await owner.checker.checkSource();
+      await owner.checker.checkSource();
       const place = { segmentId, record: owner.latestRecord(), from: after, settled: owner.settled, signal };
       const judged = gap && (await lossIn(this.context, place, gap, owner.backlog.isResent));
       const loss = judged === 'passed' ? undefined : judged;

@@ -19,7 +19,7 @@ export async function entryAtCursor(
 ): Promise<Fact<'entry'>> {
   if (settled === undefined || hasReached(acknowledged, settled)) return 'same';
   // Pulsar forgets its last position when all ledgers are deleted.
-  const last = (await source.lastPosition(segmentId)) ?? (await source.retention?.deletedUpTo(segmentId));
+  const last = (await source.lastPosition(segmentId)) ?? (await source.retention.deletedUpTo(segmentId));
   if (!hasReached(last, settled)) return 'gone';
   const first = await nextEntry(source, segmentId, acknowledged, settled, signal);
   if (first === undefined || !hasReached(settled, first.position)) return 'deleted';
@@ -37,7 +37,7 @@ export async function entryReaching(
   signal: AbortSignal,
 ): Promise<StoredEntry | undefined> {
   // Only Pulsar is known to seek right. Other sources are read from `from` on.
-  if (source.retention?.entryAt) return nextEntry(source, segmentId, positionBefore(position), position, signal);
+  if (source.retention.entryAt) return nextEntry(source, segmentId, positionBefore(position), position, signal);
   for (let after = from; !hasReached(after, position); ) {
     const { entries, gap, ended }: EntryRead = await source.read(segmentId, after, { ...PAGE, signal });
     const found = entries.find((entry) => hasReached(entry.position, position));

@@ -9,6 +9,7 @@ import { followsPolicies, type Selection } from '../../core/selection/index.js';
 import type { Codecs } from '../../modules/entry/index.js';
 import { checkInteger, IsthmusError, messageOf } from '../../modules/errors.js';
 import {
+  callHost,
   defaultCodecs,
   EventStream,
   getOrCreate,
@@ -20,6 +21,7 @@ import {
 } from '../../platform/index.js';
 import type { ExchangeHandler, PeerChannel, SupervisedCluster } from '../../ports/index.js';
 import { DivisionThreads } from '../division/threads.js';
+import { logSupervisorEvent } from '../event-log.js';
 import { createExchangeHandler } from '../exchange.js';
 import { Link } from '../segment/link.js';
 import { SharedLimit } from '../shared-limit.js';
@@ -80,7 +82,7 @@ class RunningSupervisor implements Supervisor {
   private readonly context: Context;
   private readonly topics: Topics;
   private readonly monitor: HealthMonitor;
-  private readonly events = new EventStream<SupervisorEvent>();
+  private readonly events = new EventStream<SupervisorEvent>(logSupervisorEvent);
   private readonly stopping = sharedAbortController();
   private readonly preparations: Step[] = [];
   private readonly policyReaders: PolicyReader[] = [];
@@ -248,6 +250,8 @@ class RunningSupervisor implements Supervisor {
           reportFailure(this.context, { cluster: name }, () => call(cluster)),
         ),
       );
+    // A short job can end before the monitor has judged its last events.
+    if (!this.events.hasReader) callHost('the status', () => this.monitor.status({ limit: 0 }));
     this.stopping.abort();
     // Do not wait for unresponsive clusters. Otherwise, a service manager may kill this process before it has stored the cursors
     // for the healthy clusters.

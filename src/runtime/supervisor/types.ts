@@ -254,7 +254,10 @@ export interface DirectionChoice {
   readonly signal?: AbortSignal | undefined;
 }
 
-/** Replicates many topics. Iterating over it yields the events that occur from then on. `observeReplication` accepts it. */
+/**
+ * Replicates many topics. Iterating over it yields the events that occur from then on. While nothing iterates, it prints the events
+ * `problem`, `failed` and `notice` with `console.error`. `observeReplication` accepts it.
+ */
 export interface Supervisor extends AsyncIterable<SupervisorEvent>, Required<Omit<ObservedReplication, 'slowPath'>> {
   /** Starts in the background. Nothing changes on a cluster before this call. A supervisor can be started once. */
   start(): void;
@@ -274,7 +277,9 @@ export interface Supervisor extends AsyncIterable<SupervisorEvent>, Required<Omi
    * Resolves when each entry that the topic has now is stored on its destinations, or was left out, for example because it has
    * expired. It covers the directions whose source this process can read, also if another process replicates them. It keeps
    * waiting while a cluster is down or lacks the topic, a segment is paused or an entry is held, so give it a signal. Rejects with
-   * `invalidArgument` if there is no such direction, and with `invalidState` if the supervisor does not run.
+   * `invalidArgument` if there is no such direction, and with `invalidState` if the supervisor does not run. Each call checks
+   * that no restore has removed copies. If a loss is not accepted, it rejects with `invalidState` when all other entries of that
+   * direction are stored; see `acceptLosses`.
    */
   untilReplicated(topic: string, options?: DirectionChoice): Promise<void>;
   /**

@@ -2,7 +2,10 @@
 
 import { followsPolicies } from '../../core/selection/index.js';
 import { IsthmusError, show } from '../../modules/errors.js';
+import type { Layout, Segment } from '../../modules/layout/index.js';
 import { pollUntil, withSignals } from '../../platform/index.js';
+import { refuseOpenLosses } from '../replicator/open-losses.js';
+import { type ProgressPorts, StoredProgress } from '../replicator/stored-progress.js';
 import { untilReplicated } from '../replicator/until-replicated.js';
 import { withCapabilities } from '../source.js';
 import type { Context } from './context.js';
@@ -61,11 +64,13 @@ async function untilDirectionReplicated(
     if (ports.source === undefined) return false;
     // Wait for the direction, because a source may create its subscription when it is first used.
     if (direction() === undefined) continue;
-    // Another process replicates, or this one is about to. Until then, the subscription on the source shows the progress.
-    const source = withCapabilities(ports.source(to));
+    const remote = topics.byName.get(topic)?.portsOn(to)?.remote?.(from);
+    if (remote === undefined || ports.cursors === undefined) continue;
+    // Another process replicates, or this one is about to. Until then, the subscription and the cursors show the progress.
+    const others = { source: withCapabilities(ports.source(to), clock), remote, cursors: ports.cursors(to), clock };
     const isDone = await withSignals([signal], (racing) =>
       Promise.race([
-        untilReplicated(source, () => [], { clock, signal: racing }).then(() => true),
+        untilOthersReplicated(others, racing).then(() => true),
         pollUntil(clock, () => direction()?.replicator !== undefined, { intervalMs: POLL_MS, signal: racing }).then(
           () => false,
         ),
@@ -73,4 +78,12 @@ async function untilDirectionReplicated(
     );
     if (isDone) return true;
   }
+}
+
+async function untilOthersReplicated(ports: ProgressPorts, signal: AbortSignal): Promise<void> {
+  const { source, clock } = ports;
+  const progress = new StoredProgress(ports);
+  const confirmed = (segments: readonly Segment[], layout: Layout) => progress.confirmed(segments, layout, signal);
+  await untilReplicated(source, () => [], { clock, signal }, confirmed);
+  await refuseOpenLosses(ports, signal);
 }

@@ -1,5 +1,6 @@
 /** The ports of a host as a simulated process sees them: each call goes through the host's server. */
 import { hasReached } from '../../modules/entry/index.js';
+import { checkCopyStore } from '../../platform/index.js';
 import type { CopyStore, CursorStore, EntrySource, LayoutHost } from '../../ports/index.js';
 import type { Caller, HostServer } from './server.js';
 import type { OpenHost } from './setup.js';
@@ -18,7 +19,7 @@ function served<Port extends object, Name extends keyof Port & string>(
         const port = portOf(host);
         return (port[name] as (...args: unknown[]) => unknown).apply(port, args);
       };
-      // A fault of `store` also strikes `update`, which replaces it.
+      // A history calls the write of copies `store`.
       const call = name === 'update' ? 'store' : name;
       return [name, (...args: unknown[]) => server.call(caller, call, (host) => invoke(host, args))];
     });
@@ -65,11 +66,11 @@ export function servedCursors(server: HostServer, caller: Caller, cursors: Curso
 }
 
 export function servedCopies(server: HostServer, caller: Caller): CopyStore {
-  const { maxEntryBytes, writeLimits } = server.host.copies;
+  const { maxEntryBytes, writeLimits } = checkCopyStore(server.host.copies);
   return {
     maxEntryBytes,
     ...(writeLimits && { writeLimits }),
-    ...served(server, caller, ({ copies }) => copies, ['segment', 'store', 'update']),
+    ...served(server, caller, ({ copies }) => copies, ['segment', 'update']),
     layouts: (signal) => server.watch(caller, signal, ({ copies }, ending) => copies.layouts(ending)),
   };
 }

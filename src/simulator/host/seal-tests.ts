@@ -17,6 +17,7 @@ import {
   type Racing,
   Reader,
   raceEachStep,
+  storeIn,
   windowUpTo,
 } from '../../testing/internal.js';
 import { check, checkEqual, currentLayout, type SuiteSetup, skip, testsOf } from '../../testing/suite/index.js';
@@ -54,7 +55,7 @@ const PRODUCER: Writer = {
 const REPLICATOR: Writer = {
   call: 'store',
   duty: 2,
-  write: ({ copies }, segmentId) => copies.store(segmentId, [entryOf('7:1')], windowUpTo('7:1')),
+  write: ({ copies }, segmentId) => storeIn(copies, segmentId, [entryOf('7:1')], windowUpTo('7:1')),
   hasWritten: async ({ copies }, segmentId) => (await copies.segment(segmentId))?.window.producers.suite !== undefined,
 };
 

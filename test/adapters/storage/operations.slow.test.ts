@@ -1,4 +1,5 @@
 /** Verify, repair, the audit and moving consumers between two brokers on storages. */
+
 import {
   createSupervisor,
   defaultCodecs,
@@ -12,6 +13,7 @@ import { memoryStorage } from 'isthmus/adapters/memory';
 import type { Broker } from 'isthmus/adapters/storage';
 import { layoutChanges, testLockedSubscription, testRemoteTopic } from 'isthmus/testing';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { storeIn } from '../../../src/testing/copy-suite.js';
 import { brokerOn, byKey, drain, numbered, upTo } from '../../support/storage.js';
 
 const codecs = await defaultCodecs();
@@ -185,7 +187,7 @@ describe('a topic on a storage', () => {
     await topic.subscribe('billing');
     const append = async (segmentId: number, count: number) => {
       const entry = joinBuffers(writeEntry(numbered(0, count, 1), { producerName: 'app', publishTimeMs: 0 }));
-      await topic.copyStore().store(segmentId, [entry], { producers: {} });
+      await storeIn(topic.copyStore(), segmentId, [entry], { producers: {} });
     };
     return { segmentIds: [0, 1], append, split, lock: () => broker.subscriptions('orders').lock('billing') };
   }, it);

@@ -36,13 +36,13 @@ const DESTINATIONS: Readonly<Record<string, (topic: MemoryTopic, enqueue: Enqueu
   'a destination that is read back': (topic, enqueue) =>
     answeringLate(topic.remote('east', { dedup: 'readBack' }), enqueue),
   directRemote(topic, enqueue) {
-    const { maxEntryBytes, layouts, segment, store } = topic.copyStore();
+    const { maxEntryBytes, layouts, segment, update } = topic.copyStore();
     return directRemote('west', {
       maxEntryBytes,
       layouts,
       segment,
       writeLimits: { maxEntries: 2, maxBytes: 2 ** 20 },
-      store: (...write) => new Promise<void>(enqueue).then(() => store(...write)),
+      update: (...write) => new Promise<void>(enqueue).then(() => update(...write)),
     })('east');
   },
 };

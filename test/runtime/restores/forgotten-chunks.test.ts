@@ -1,7 +1,9 @@
 /** A dedup window forgets a replaced source segment, while chunked messages hide the copies of that segment or of its child. */
+
 import { mergeSegments } from 'isthmus/core';
 import { DedupWindow } from 'isthmus/dedup-keys';
 import { expect, it } from 'vitest';
+import { storeIn } from '../../../src/testing/copy-suite.js';
 import { play, type Steps } from './history.js';
 import { RestoreStage } from './restore-stage.js';
 import { withoutConnection } from './without-connection.js';
@@ -15,7 +17,7 @@ async function forgetParent({ remote }: RestoreStage): Promise<void> {
     const { window: snapshot } = (await store.segment(segmentId)) ?? expect.unreachable();
     const window = DedupWindow.restore(snapshot);
     for (const producer of Object.keys(snapshot.sourceRanges ?? {}).filter(isParent)) window.forget(producer);
-    await store.store(segmentId, [], window.snapshot());
+    await storeIn(store, segmentId, [], window.snapshot());
   }
 }
 

@@ -61,9 +61,11 @@ it.each([{ position: at(9n), checksum: 7 }, null])(
   async (last) => {
     const record = { ...sessionRecord(1), createdAtMs: 1, renamed: { atMs: 2, after: at(5n) } };
     const window = await askUnderBothNames(0, record, async ({ createdAtMs }) =>
-      createdAtMs === 2 ? { type: 'known', watermark: at(2n), last } : { type: 'known', watermark: at(4n) },
+      createdAtMs === 2
+        ? { type: 'known', checksum: undefined, watermark: at(2n), last }
+        : { type: 'known', checksum: undefined, watermark: at(4n) },
     );
-    expect(window).toEqual({ type: 'known', watermark: at(4n), last });
+    expect(window).toEqual({ type: 'known', checksum: undefined, watermark: at(4n), last });
   },
 );
 

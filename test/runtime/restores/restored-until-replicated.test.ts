@@ -73,3 +73,47 @@ it('untilReplicated waits while the cursor of a restore that was found is not st
   writes.resolve();
   expect(await copiesWhenReplicated(stage)).toEqual([0]);
 });
+
+describe.each(['window', 'readBack'] as const)('untilReplicated checks each time, with dedup by %s', (dedup) => {
+  it.each(KEEPERS)(
+    'a running replicator first sends the copies that were just lost, with cursors on: %s',
+    async (keeper) => {
+      const stage = new RestoreStage(keeper, dedup);
+      stage.start();
+      await stage.write(LOW);
+      const restore = stage.backUp('remote');
+      await stage.write(LOW, HIGH);
+      restore();
+      expect(await copiesWhenReplicated(stage)).toEqual([0, 1, 2]);
+    },
+  );
+
+  const cases = KEEPERS.flatMap((keeper) => [false, true].map((hasSplit) => ({ keeper, hasSplit })));
+  it.each(cases)(
+    'a job waits for the lost copies of a segment that it has not claimed yet: %j',
+    async ({ keeper, hasSplit }) => {
+      const stage = new RestoreStage(keeper, dedup);
+      const startWith = (granted: Promise<void>) =>
+        stage.start({}, ({ source, ...ports }, options) => {
+          const claim = () =>
+            granted.then(() => ({ ending: new Promise<never>(() => undefined), release: async () => undefined }));
+          return createReplicator({ ...ports, source: { ...source, claim } }, options);
+        });
+      startWith(Promise.resolve());
+      await stage.write(LOW);
+      const restore = stage.backUp('remote');
+      await stage.write(LOW, HIGH);
+      if (hasSplit) stage.split(0, 'source');
+      await stage.settle();
+      await stage.stop();
+      const granted = deferred<void>();
+      startWith(granted.promise);
+      expect(await copiesWhenReplicated(stage)).toEqual([0, 1, 2]);
+      restore();
+      expect(await copiesWhenReplicated(stage)).toBeUndefined();
+      granted.resolve();
+      await stage.settle();
+      expect(await copiesWhenReplicated(stage)).toEqual([0, 1, 2]);
+    },
+  );
+});

@@ -175,7 +175,9 @@ export class SimulatedDirection {
       supports: { dedup: 'window', failStop: false },
       layouts: (signal) => this.layoutsOf(to, signal),
       watermark: async (source, segmentId) =>
-        to.segments.has(segmentId) ? { type: 'known', ...known(source, segmentId) } : { type: 'pruned' },
+        to.segments.has(segmentId)
+          ? { type: 'known', checksum: undefined, ...known(source, segmentId) }
+          : { type: 'pruned' },
       open: async (source, segmentId, onResult) => {
         const send = (send: Send) => {
           const result = this.store(source.segmentId, segmentId, send);

@@ -47,7 +47,7 @@ export interface SegmentOptions {
   readonly limits?: DecodeLimits | undefined;
   /**
    * If true, each entry gets the schema version that the remote uses for its schema. A replicator's default is
-   * true if it has the port `schemas`, otherwise false.
+   * true if it has the port `schemas` or writes to Pulsar, otherwise false.
    */
   readonly translateSchemas?: boolean | undefined;
   /**

@@ -672,3 +672,7 @@ it('a released pin is deleted again after a lost connection, because a restore c
   }
   expect(calls).toEqual(['remove isthmus.pin.a', 'remove isthmus.pin.a']);
 });
+
+it('a Pulsar remote numbers its schemas itself, so that a replicator without a translator holds their entries', () => {
+  expect(stage().remote.numbersSchemas).toBe(true);
+});
