@@ -19,7 +19,7 @@ export async function dedupRows(): Promise<Row[]> {
         for (let i = 0; i < n; i++) {
           const name = names[i % PRODUCERS] as string;
           if (i % PRODUCERS === 0) entryId++;
-          const answer = window.offer(name, { position: { ledgerId: 7n, entryId } });
+          const answer = window.offer(name, { position: { ledgerId: 7n, entryId }, previous: undefined });
           if (answer.type !== 'accept') throw new Error('not accepted');
           answer.commit();
         }

@@ -102,7 +102,7 @@ function countingRemote(onStored: () => void): RemoteTopic {
         close: async () => undefined,
       },
     }),
-    watermark: async () => ({ type: 'known', checksum: undefined }),
+    watermark: async () => ({ type: 'known', checksum: undefined, floors: [], last: null }),
     async *readBack() {},
   };
 }

@@ -27,15 +27,19 @@ export function planCopies<Message extends MessageHashes>(
   const remote = { cluster: 'destination', active };
   const done = active.flatMap((segment) => alreadyStored(segment, producer, position));
 
+  // This sender waits for each answer, so no send can overtake another. With several sends in flight, name the send before.
+  const previous = undefined;
+
   // A batch that fits is copied verbatim, unless an earlier attempt has stored a part of it.
   const fit = checkFit(sourceRange, remote, stamp);
   if (fit.kind === 'verbatim' && done.length === 0) {
-    return [{ segmentId: fit.segmentId, offer: { position, sourceRange } }];
+    return [{ segmentId: fit.segmentId, offer: { position, previous, sourceRange } }];
   }
 
   // Any other batch is re-batched. Only now do we need the keys of its messages.
   return planParts(decode(), sourceRange, remote, { done }).map(({ segmentId, part, lowestHash, messages }) => {
-    return { segmentId, offer: { position: { ...position, part }, lowestHash, sourceRange }, part: messages };
+    const offer = { position: { ...position, part }, previous, lowestHash, sourceRange };
+    return { segmentId, offer, part: messages };
   });
 }
 

@@ -12,9 +12,12 @@ export interface Link {
   readonly onError: (error: unknown) => void;
 }
 
+/** A send before its lane has added `previous`. */
+type Copy = Omit<Send, 'previous'>;
+
 /** The ordered sends from one source segment to one remote segment. */
 interface Lane {
-  send(copy: Send): Promise<SendResult>;
+  send(copy: Copy): Promise<SendResult>;
   close(): Promise<void>;
 }
 
@@ -147,7 +150,7 @@ function copiesOf(
   from: SourceSegment,
   layout: RemoteLayout,
   done: readonly Rectangle[],
-): readonly (Send & { readonly segmentId: number })[] {
+): readonly (Copy & { readonly segmentId: number })[] {
   const stamp = { replicatedFrom: source.cluster, sourcePosition: position };
   let path = choosePath(entry, from, layout, { done });
   // If the metadata of a batch shows no keys, its messages can still have some. So open the batch and look.
@@ -169,10 +172,13 @@ async function openLane(remote: RemoteTopic, source: Segment, segmentId: number)
   const opened = await remote.open(source, segmentId, (result) => answer(result));
   if (opened.type !== 'opened') throw new Error(`remote segment ${segmentId} answers ${opened.type}`);
   const { producer } = opened;
-  const send = (copy: Send): Promise<SendResult> =>
+  // Each send names the send before it, so that the remote notices if it has lost that entry.
+  let previous: SourcePosition | undefined;
+  const send = (copy: Copy): Promise<SendResult> =>
     new Promise<SendResult>((resolve) => {
       answer = resolve;
-      producer.send(copy);
+      producer.send({ ...copy, previous });
+      previous = copy.position;
     });
   return { send, close: () => producer.close() };
 }

@@ -11,8 +11,8 @@ function store(position: string, outcome: 'commit' | 'rollback'): string {
   // 1. Restore the window from the database.
   const window = DedupWindow.restore(database.snapshot);
 
-  // 2. Offer the entry.
-  const answer = window.offer(producer, { position: parseSourcePosition(position) });
+  // 2. Offer the entry. A later send names the send before it in `previous`, so that the window notices a missing entry.
+  const answer = window.offer(producer, { position: parseSourcePosition(position), previous: undefined });
   if (answer.type !== 'accept') return answer.type;
 
   // 3. Advance the window. This changes only the object, and must come before `snapshot()`.

@@ -9,7 +9,7 @@ import {
   SOURCE_SEGMENT,
   textOf,
 } from './remote-lane.js';
-import { check, checkEqual, needed, type RegisterTest, secondSegment, skip } from './suite/index.js';
+import { check, checkEqual, needed, type RegisterTest, secondSegment } from './suite/index.js';
 
 const NO_FLOORS = 'the remote reports no floors, so a crash around a layout change can store messages twice';
 
@@ -63,7 +63,8 @@ export function testFloors(setup: RemoteSuiteFactory, test: RegisterTest): void 
 async function floorsOf({ another }: RemoteTest, segmentId: number): Promise<string[]> {
   const answer = await (await another()).watermark(SOURCE_SEGMENT, segmentId);
   check(answer.type === 'known', `the watermark of an existing segment is ${answer.type}`);
-  return (answer.floors ?? skip(NO_FLOORS)).map(({ range, watermark, incomplete = [] }) =>
+  check(answer.floors !== undefined, NO_FLOORS);
+  return answer.floors.map(({ range, watermark, incomplete = [] }) =>
     [`${formatRange(range)} up to ${textOf(watermark)}`, ...incomplete.map(textOf)].join(' without '),
   );
 }

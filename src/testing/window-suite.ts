@@ -171,6 +171,20 @@ export function testDedupWindow(setup: RemoteSuiteFactory, test: RegisterTest): 
     checkEqual(answer.checksum, 2 ** 32 - 1, 'the checksum is not that of the last stored send');
   });
 
+  it('a watermark that stays before an incomplete chunked message comes with the last stored send', async (made) => {
+    const { remote, segmentId, open } = made;
+    const lastOf = async () => {
+      const answer = await remote.watermark(SOURCE_SEGMENT, segmentId);
+      check(answer.type === 'known', `the watermark of an existing segment is ${answer.type}`);
+      return answer.last && `${textOf(answer.last.position)} with the checksum ${answer.last.checksum}`;
+    };
+    const lane = await open(segmentId);
+    await lane.store(['7:1', { checksum: 1 }], ['7:2', { after: '7:1', completeTo: '7:1', checksum: 2 }]);
+    checkEqual(await lastOf(), '7:2 with the checksum 2', '`last` is not the last stored send');
+    await lane.store(['7:3', { after: '7:2', checksum: 3 }]);
+    checkEqual(await lastOf(), null, '`last` is not null after a complete message');
+  });
+
   it('after a restore, the watermark has gone back with the entries, and a send after a lost one is not stored', async (made) => {
     const { remote, segmentId, open, eventually } = made;
     const lane = await open(segmentId);

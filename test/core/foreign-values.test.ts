@@ -34,7 +34,8 @@ const stamp = { replicatedFrom: 'east', sourcePosition: '7:3' };
 const options = { stamp, codecs: {}, maxEntryBytes: 1e6 };
 
 const position = { ledgerId: 7n, entryId: 1n };
-const offer = (given: Partial<Offer>) => () => new DedupWindow().offer('a', { position, ...given });
+const offer = (given: Partial<Offer>) => () =>
+  new DedupWindow().offer('a', { position, previous: undefined, ...given });
 const next = (given: Partial<NextShapeInput>) => () =>
   nextShape({ local: whole, localMarks: NO_MARKS, peers: [], unheard: [], foldLimit: 64, ...given });
 const plan = (segmentHash: unknown, bucketHash: unknown) => () =>
@@ -104,7 +105,11 @@ it.each<[string, () => unknown, RegExp]>([
   ['offer: a hash of 32 bits', offer({ lowestHash: 2 ** 20 }), /lowestHash is 1048576.*0\.\.65535/],
   ['offer: a source range of 32 bits', offer({ sourceRange: WIDE }), /sourceRange.*0xFFFF/],
   ['offer: a signed checksum', offer({ checksum: -5 }), /checksum is -5/],
-  ['offer: a number as the producer', () => new DedupWindow().offer(untyped(5), { position }), /producer is 5/],
+  [
+    'offer: a number as the producer',
+    () => new DedupWindow().offer(untyped(5), { position, previous: undefined }),
+    /producer is 5/,
+  ],
   [
     'inherit: a range of 32 bits',
     () => DedupWindow.inherit([{ window: new DedupWindow(), range: WIDE }]),

@@ -32,7 +32,7 @@ const cold = { segments: [0x8000], buckets: [] };
 const merging = { local: shape, localMarks: cold, peers: [{ cluster: 'west', shape }], unheard: [], foldLimit: 64 };
 
 function accepted(window: dedupKeys.DedupWindow, position: string, more: Partial<dedupKeys.Offer> = {}) {
-  return window.offer('p', { position: at(position), ...more }) as dedupKeys.Acceptance;
+  return window.offer('p', { position: at(position), previous: undefined, ...more }) as dedupKeys.Acceptance;
 }
 
 function windowAt(position: string) {

@@ -6,6 +6,7 @@ import { brokerOn } from '../support/storage.js';
 const sendsOf = (checksums: readonly (number | undefined)[]) =>
   checksums.map((checksum, i) => ({
     position: { ledgerId: 0n, entryId: BigInt(i) },
+    previous: undefined,
     checksum,
     bytes: Uint8Array.of(i),
   }));

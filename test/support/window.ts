@@ -4,8 +4,9 @@ import type { DedupWindow, Offer } from '../../src/modules/dedup-keys/index.js';
 /** The result of the duplicate check for an entry. `partial` means that only some of the entry's messages are new. */
 export type Answer = 'accept' | 'duplicate' | 'gap' | { readonly partial: number };
 
-export function storeIn(window: DedupWindow, producer: string, offer: Offer): Answer {
-  const answer = window.offer(producer, offer);
+/** An offer without `previous` is a first send. */
+export function storeIn(window: DedupWindow, producer: string, offer: Offer | Omit<Offer, 'previous'>): Answer {
+  const answer = window.offer(producer, { previous: undefined, ...offer });
   if (answer.type === 'accept') answer.commit();
   return answer.type === 'partial' ? { partial: answer.partial } : answer.type;
 }

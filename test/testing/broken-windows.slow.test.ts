@@ -26,6 +26,10 @@ const without = <K extends keyof Send>(sent: Send, ...names: K[]): Omit<Send, K>
   return rest;
 };
 
+const answeringWithout =
+  (field: 'floors' | 'checksum' | 'last'): Defect =>
+  ({ watermark }) => ({ watermark: async (...call) => ({ ...(await watermark(...call)), [field]: undefined }) });
+
 it.each<[string, Defect, RegExp]>([
   [
     'that reports a watermark without any send',
@@ -173,6 +177,8 @@ it.each<[string, Defect, RegExp]>([
         return {
           type: 'known',
           checksum: undefined,
+          floors: [],
+          last: null,
           watermark: { ledgerId: BigInt(Number(ledgerId)), entryId: BigInt(Number(entryId)), ...part },
         };
       },
@@ -194,7 +200,7 @@ it.each<[string, Defect, RegExp]>([
     ({ watermark }, { topic }) => ({
       watermark: async (source, segmentId) =>
         topic.layout.segments.get(segmentId)?.state === 'sealed'
-          ? { type: 'known', checksum: undefined }
+          ? { type: 'known', checksum: undefined, floors: [], last: null }
           : watermark(source, segmentId),
     }),
     /the watermark changes when the segment is sealed/,
@@ -204,7 +210,7 @@ it.each<[string, Defect, RegExp]>([
     ({ watermark }) => ({
       watermark: async (...call) => {
         const answer = await watermark(...call);
-        return answer.type === 'pruned' ? { type: 'known', checksum: undefined } : answer;
+        return answer.type === 'pruned' ? { type: 'known', checksum: undefined, floors: [], last: null } : answer;
       },
     }),
     /the watermark of a pruned segment is known/,
@@ -310,7 +316,7 @@ it.each<[string, Defect, RegExp]>([
       watermark: async (source, segmentId) => {
         const isSealed = topic.layout.segments.get(segmentId)?.state === 'sealed';
         if (!isSealed || topic.entries(segmentId).length !== 2) return watermark(source, segmentId);
-        return { type: 'known', checksum: undefined, watermark: { ledgerId: 7n, entryId: 3n } };
+        return { type: 'known', checksum: undefined, floors: [], last: null, watermark: { ledgerId: 7n, entryId: 3n } };
       },
     }),
     /a segment sealed within a chunked message hands on the state of its chunks/,
@@ -334,6 +340,9 @@ it.each<[string, Defect, RegExp]>([
     }),
     /a chunked message is not stored completely in a child segment/,
   ],
+  ['that returns no floors', answeringWithout('floors'), /the remote reports no floors/],
+  ['that returns no checksum', answeringWithout('checksum'), /the checksum is not that of the last stored send/],
+  ['that returns no last send', answeringWithout('last'), /`last` is not the last stored send/],
   ['whose floors cover all keys', inFloors({ range: { start: 0, end: 0xffff } }), /the floors of a merged segment/],
   ['whose floors list no incomplete message', inFloors({ incomplete: undefined }), /the floors after a seal/],
 ])(

@@ -61,7 +61,7 @@ describe.each(await bothVersions(today, folders))('%s', (_, sdk) => {
     const sent = deferred<SendResult>();
     const opened = await remote.open({ segmentId: 0, createdAtMs: 1 }, 0, sent.resolve);
     if (opened.type !== 'opened') throw new Error(opened.type);
-    opened.producer.send({ position: { ledgerId: 1n, entryId: 0n }, buffers });
+    opened.producer.send({ position: { ledgerId: 1n, entryId: 0n }, previous: undefined, buffers });
     expect(await sent.promise).toMatchObject({ type: 'stored' });
     await opened.producer.close();
     stop.abort();

@@ -131,7 +131,7 @@ describe('a migration', () => {
     const broker = await openBroker((await brokerIn(options.to)).storage, { cluster, remotes: [], clock });
     const copies = broker.openTopic('orders').copyStore();
     const window = DedupWindow.restore((await copies.segment(0))?.window);
-    const answer = window.offer(sourceOf(4_300), offer);
+    const answer = window.offer(sourceOf(4_300), { ...offer, previous: undefined });
     if (answer.type === 'accept') answer.commit();
     expect(await storeIn(copies, 0, [], window.snapshot())).toBe('stored');
     expect((await copies.segment(0))?.window.producers).toHaveProperty([sourceOf(4_300)]);

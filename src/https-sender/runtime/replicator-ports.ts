@@ -96,7 +96,8 @@ export function replicatorPorts(outbox: Outbox, options: SenderReplicationOption
         const name = producerKey(source, segment);
         const window = windowOf(store, name);
         const watermark = window.watermark(name);
-        return { type: 'known', ...(watermark !== undefined && { watermark }), checksum: window.checksum(name) };
+        const details = { checksum: window.checksum(name), floors: undefined, last: undefined };
+        return { type: 'known', ...(watermark !== undefined && { watermark }), ...details };
       }),
     readBack: withoutReadBack,
   };

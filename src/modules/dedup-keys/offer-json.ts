@@ -57,7 +57,7 @@ export function parseOffer(json: unknown): Offer {
   if (incomplete !== undefined) checkList('incomplete', incomplete);
   const offer: Offer = {
     position: parseField('position', position),
-    ...(previous !== null && { previous: parseField('previous', previous) }),
+    previous: previous === null ? undefined : parseField('previous', previous),
     ...(lowestHash !== undefined && { lowestHash }),
     ...(completeTo !== undefined && { completeTo: completeTo === null ? null : parseField('completeTo', completeTo) }),
     ...(incomplete !== undefined && { incomplete: incomplete.map((text, i) => parseField(`incomplete[${i}]`, text)) }),

@@ -7,10 +7,10 @@ import { checkRange, type HashRange, RING_END } from '../ring/index.js';
 export interface Offer {
   readonly position: SourcePosition;
   /**
-   * The position of this producer's previous send to the same segment, with its part index. It reveals a gap. Leave it
-   * out of the first send to each segment after the sender has started, or has rewound to its cursor.
+   * The position of this producer's previous send to the same segment, with its part index. It reveals a gap. It is
+   * undefined only in the first send to each segment after the sender has started, or has rewound to its cursor.
    */
-  readonly previous?: SourcePosition | undefined;
+  readonly previous: SourcePosition | undefined;
   /** The lowest bucket hash (low 16 bits of the key hash) among the entry's messages. Default: 0. */
   readonly lowestHash?: number | undefined;
   /**

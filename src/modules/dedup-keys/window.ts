@@ -100,9 +100,6 @@ export class DedupWindow {
    * Checks an incoming entry for duplicates and gaps, without changing the dedup state. If the result is `accept`, call its
    * `commit` before you take a snapshot, or offer the same producer's next entry. Throws `invalidPosition` or
    * `invalidArgument` for a value outside its range.
-   *
-   * Without `previous`, an entry that was overtaken counts as a duplicate, and is lost. The offers of a `SendQueue`
-   * are safe in any order.
    */
   offer(producer: string, offer: Offer): OfferAnswer {
     const known = this.stateOf(producer);

@@ -63,7 +63,7 @@ export interface SearchOwner {
   onFenced(session: number): void;
 }
 
-type Known = Pick<KnownWindow, 'watermark' | 'floors'>;
+type Known = Partial<Pick<KnownWindow, 'watermark' | 'floors'>>;
 
 export class SegmentSearches {
   /** The remote segment that is being read back, and the number of entries read so far. */

@@ -37,9 +37,10 @@ export function upToRenaming({ watermark, floors }: KnownWindow, after: SourcePo
   }));
   return {
     type: 'known',
-    checksum: undefined,
     ...(watermark && { watermark: earliest(watermark, after) }),
-    ...(cutFloors && { floors: cutFloors }),
+    checksum: undefined,
+    floors: cutFloors,
+    last: undefined,
   };
 }
 
@@ -77,6 +78,7 @@ export function withNextName(record: CursorRecord, nowMs: number): CursorRecord 
 /** Throws if the remote has not answered. */
 export function knownOf(result: WatermarkResult, segmentId: number): KnownWindow {
   if (result.type === 'known') return result;
-  if (result.type === 'pruned' || result.type === 'unsupported') return { type: 'known', checksum: undefined };
+  if (result.type === 'pruned' || result.type === 'unsupported')
+    return { type: 'known', checksum: undefined, floors: undefined, last: undefined };
   throw new Error(`the watermark of segment ${segmentId}: ${result.reason}`);
 }

@@ -96,7 +96,7 @@ async function checkKnowledge(
 ): Promise<void> {
   const floors = await window.floors?.('a');
   for (const [i, position] of positions.entries()) {
-    await expectAnswer(window, { position }, i < count ? 'duplicate' : 'accept');
+    await expectAnswer(window, { position, previous: undefined }, i < count ? 'duplicate' : 'accept');
     if (floors === undefined || i < count) continue;
     for (const { hash, stored } of places) {
       const what = `the message at ${formatSourcePosition(position)} with the hash ${hash}`;

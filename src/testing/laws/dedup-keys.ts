@@ -64,9 +64,9 @@ export function testDedupKeys<Window extends TestedWindow>(keys: DedupKeys<Windo
         [a.entryId, a.entryId ^ 1n, b.entryId].map((entryId) => ({ ...b, ledgerId, entryId })),
       );
       for (const position of [b, ...near]) {
-        const offer = { position, lowestHash: position.part ?? RING_END };
+        const offer = { position, previous: undefined, lowestHash: position.part ?? RING_END };
         await expectAnswer(
-          await windowAfter({ position: a }),
+          await windowAfter({ position: a, previous: undefined }),
           offer,
           rank(position) > rank(a) ? 'accept' : 'duplicate',
         );
@@ -105,24 +105,26 @@ export function testDedupKeys<Window extends TestedWindow>(keys: DedupKeys<Windo
   const parts = fc.record({ whole: arbSourcePosition({ parts: 'never' }), part: hash, lower: hash });
   law('a batch that overlaps a stored part is refused, with the index of that part', parts, async (input) => {
     const { whole, part } = input;
-    const window = await restarted(await windowAfter({ position: { ...whole, part } }));
+    const window = await restarted(await windowAfter({ position: { ...whole, part }, previous: undefined }));
     for (const lowestHash of [part, Math.min(part, input.lower)]) {
-      const answer = await window.offer('a', { position: whole, lowestHash });
+      const answer = await window.offer('a', { position: whole, previous: undefined, lowestHash });
       checkEqual(answer, { type: 'partial', partial: part }, 'the messages of a stored part are not recognised');
     }
-    await expectAnswer(window, { position: whole, lowestHash: part + 1 }, 'accept');
+    await expectAnswer(window, { position: whole, previous: undefined, lowestHash: part + 1 }, 'accept');
   });
 
   const changes = fc.record({ positions: entries, counts: fc.tuple(fc.nat({ max: 5 }), fc.nat({ max: 5 })) });
   const parentOf = async (positions: readonly SourcePosition[], range: HashRange, sourceRange = FULL_RANGE) => {
     return {
       range,
-      window: await restarted(await windowAfter(...positions.map((position) => ({ position, sourceRange })))),
+      window: await restarted(
+        await windowAfter(...positions.map((position) => ({ position, previous: undefined, sourceRange }))),
+      ),
     };
   };
   const expectStored = async (window: Window, positions: readonly SourcePosition[], count: number) => {
     for (const [i, position] of positions.entries()) {
-      await expectAnswer(window, { position }, i < count ? 'duplicate' : 'accept');
+      await expectAnswer(window, { position, previous: undefined }, i < count ? 'duplicate' : 'accept');
     }
   };
 
@@ -171,7 +173,9 @@ export function testDedupKeys<Window extends TestedWindow>(keys: DedupKeys<Windo
       const counted = parents.filter(({ count, range }) => count > 0 || overlaps(range, source));
       const windows = [];
       for (const { count, range, sourceRange } of parents) {
-        const offers = input.positions.slice(0, count).map((position) => ({ position, sourceRange }));
+        const offers = input.positions
+          .slice(0, count)
+          .map((position) => ({ position, previous: undefined, sourceRange }));
         windows.push({ range, window: await restarted(await windowAfter(...offers)) });
       }
       await expectStored(
@@ -186,7 +190,11 @@ export function testDedupKeys<Window extends TestedWindow>(keys: DedupKeys<Windo
     const { positions } = input;
     const complete = Math.min(input.counts[0], positions.length - 1);
     const completeTo = positions[complete - 1] ?? null;
-    const offers = positions.map((position, i) => (i < complete ? { position } : { position, completeTo }));
+    const offers = positions.map((position, i) => ({
+      position,
+      previous: undefined,
+      ...(i >= complete && { completeTo }),
+    }));
     const window = await restarted(await windowAfter(...offers));
     await expectStored(await DedupWindow.inherit([{ window, range: FULL_RANGE }]), positions, complete);
   });
@@ -219,7 +227,7 @@ export function testDedupKeys<Window extends TestedWindow>(keys: DedupKeys<Windo
       // The new segment stores one entry after the other, which must not remove a floor too early.
       for (const [i, position] of positions.entries()) {
         const floors = await child.floors?.('a');
-        const answer = await child.offer('a', { position });
+        const answer = await child.offer('a', { position, previous: undefined });
         for (const { count, open, range } of sides) {
           const isStored = i < count && !open.includes(i);
           if (isStored && floors === undefined) continue;

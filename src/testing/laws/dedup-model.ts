@@ -32,7 +32,7 @@ export function offersOf(positions: readonly SourcePosition[], open: readonly nu
   const completeTo = positions[(open[0] ?? 0) - 1] ?? null;
   return positions.map((position, i) => {
     const incomplete = positions.filter((_, j) => j <= i && open.includes(j));
-    return incomplete.length === 0 ? { position } : { position, completeTo, incomplete };
+    return { position, previous: undefined, ...(incomplete.length > 0 && { completeTo, incomplete }) };
   });
 }
 

@@ -25,7 +25,8 @@ it('a remote topic that was recreated with the same epoch accepts no entries unt
   const opened = await open(0);
   Object.assign(store, topicAt(2).copyStore());
   const buffers = writeEntry([{ payload: Uint8Array.of(1) }], { producerName: 'p', publishTimeMs: 1 });
-  if (opened.type === 'opened') opened.producer.send({ position: { ledgerId: 1n, entryId: 0n }, buffers });
+  if (opened.type === 'opened')
+    opened.producer.send({ position: { ledgerId: 1n, entryId: 0n }, previous: undefined, buffers });
   const refusal = { type: 'unavailable', reason: 'the topic was deleted and created again' };
   expect([await sent.promise, await open(1)]).toEqual([refusal, refusal]);
   expect((await layouts.next()).value.active).toHaveLength(2);

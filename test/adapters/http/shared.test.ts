@@ -52,7 +52,13 @@ async function resultsOf(
   for (const [i, size] of sizes.entries()) {
     const buffers = writeEntry([{ payload: new Uint8Array(size) }], { producerName: 'p', publishTimeMs: 0 });
     if (opened.type === 'opened')
-      opened.producer.send({ position: { ledgerId: 0n, entryId: BigInt(i) }, buffers, checksum: 77, ...fields });
+      opened.producer.send({
+        position: { ledgerId: 0n, entryId: BigInt(i) },
+        previous: undefined,
+        buffers,
+        checksum: 77,
+        ...fields,
+      });
   }
   await expect.poll(() => results.length, { interval: 5 }).toBe(sizes.length);
   return results;

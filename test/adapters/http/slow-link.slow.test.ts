@@ -40,7 +40,8 @@ async function sendOver(bytesPerSecond: number, sizes: readonly number[]) {
   isOpen = true;
   for (const [i, size] of sizes.entries()) {
     const buffers = writeEntry([{ payload: new Uint8Array(size) }], { producerName: 'p', publishTimeMs: 0 });
-    if (opened.type === 'opened') opened.producer.send({ position: { ledgerId: 0n, entryId: BigInt(i) }, buffers });
+    if (opened.type === 'opened')
+      opened.producer.send({ position: { ledgerId: 0n, entryId: BigInt(i) }, previous: undefined, buffers });
   }
   while (results.length < sizes.length) await new Promise(setImmediate);
   return { results: [...new Set(results)], largest };

@@ -176,7 +176,7 @@ class Source {
       return [
         {
           segmentId: path.segmentId,
-          offer: { position, lowestHash },
+          offer: { position, previous: undefined, lowestHash },
           messages: messagesOf(entry),
           rectangle: EVERYTHING,
           entry: index,
@@ -192,7 +192,7 @@ class Source {
       const { segmentId, lowestHash, rectangle } = part;
       return {
         segmentId,
-        offer: { position: part.position, lowestHash },
+        offer: { position: part.position, previous: undefined, lowestHash },
         messages: messagesOf(openPart(part)),
         rectangle,
         entry: index,

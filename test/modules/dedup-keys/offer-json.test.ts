@@ -7,10 +7,10 @@ const numbers = { lowestHash: 0, checksum: 0, sourceRange: { start: 1, end: 2 } 
 const first = { position: '7:2', previous: null };
 
 it.each<[OfferJson, Offer]>([
-  [first, { position: at('7:2') }],
+  [first, { position: at('7:2'), previous: undefined }],
   [
     { ...first, completeTo: null },
-    { position: at('7:2'), completeTo: null },
+    { position: at('7:2'), previous: undefined, completeTo: null },
   ],
   [
     { position: LARGEST, previous: '7:2:9', completeTo: '7:0', incomplete: ['7:1'], ...numbers },

@@ -16,6 +16,7 @@ function offer(window: DedupWindow, text: string, producer = P): Answer {
   const [, position = '', previous, lowest] = /^(\S+)(?: after (\S+))?(?: from (\S+))?$/.exec(text) ?? [];
   return storeIn(window, producer, {
     position: at(position),
+    previous: undefined,
     ...(previous === undefined ? {} : { previous: at(previous) }),
     ...(lowest === undefined ? {} : { lowestHash: Number(lowest) }),
   });
@@ -213,7 +214,8 @@ describe('snapshots of a dedup window', () => {
     fc.assert(
       fc.property(fc.dictionary(name, arbSourcePosition(), { noNullPrototype: true }), (watermarks) => {
         const window = new DedupWindow();
-        for (const [producer, position] of Object.entries(watermarks)) storeIn(window, producer, { position });
+        for (const [producer, position] of Object.entries(watermarks))
+          storeIn(window, producer, { position, previous: undefined });
         const snapshot = JSON.parse(JSON.stringify(window.snapshot())) as unknown;
         const restored = DedupWindow.restore(snapshot);
         for (const producer of Object.keys(watermarks)) {
@@ -226,7 +228,7 @@ describe('snapshots of a dedup window', () => {
 
   it('a dedup window accepts a producer with the name __proto__', () => {
     const window = new DedupWindow();
-    storeIn(window, '__proto__', { position: at('7:3') });
+    storeIn(window, '__proto__', { position: at('7:3'), previous: undefined });
     const restored = DedupWindow.restore(JSON.parse(JSON.stringify(window.snapshot())));
     expect(watermarkOf(restored, '__proto__')).toBe('7:3');
   });
@@ -289,7 +291,7 @@ describe('dedup windows after a split or a merge (R13 inherited dedup)', () => {
 
   const windowFrom = (sourceRange: HashRange | undefined, text: string) => {
     const window = new DedupWindow();
-    storeIn(window, P, { position: at(text), sourceRange });
+    storeIn(window, P, { position: at(text), previous: undefined, sourceRange });
     return DedupWindow.restore(JSON.parse(JSON.stringify(window.snapshot())));
   };
 
@@ -313,7 +315,8 @@ describe('dedup windows after a split or a merge (R13 inherited dedup)', () => {
       fc.property(fc.array(arbWindow, { minLength: 1, maxLength: 4 }), (watermarks) => {
         const parents = watermarks.map((marks, i) => {
           const window = new DedupWindow();
-          for (const [producer, position] of Object.entries(marks)) storeIn(window, producer, { position });
+          for (const [producer, position] of Object.entries(marks))
+            storeIn(window, producer, { position, previous: undefined });
           return { window, range: { start: i * 0x100, end: i * 0x100 + 0xff } };
         });
         const child = DedupWindow.inherit(parents);
@@ -343,13 +346,13 @@ it('the snapshot of one producer has no other producer, and is empty for an unkn
 
 it('an entry that was accepted before its producer was forgotten still counts when it is committed', () => {
   const window = DedupWindow.restore({ producers: { a: '0:1' } });
-  const answer = window.offer('a', { position: { ledgerId: 0n, entryId: 2n } });
+  const answer = window.offer('a', { position: { ledgerId: 0n, entryId: 2n }, previous: undefined });
   window.forget('a');
   if (answer.type === 'accept') answer.commit();
   expect(window.snapshot()).toEqual({ producers: { a: '0:2' } });
 });
 
 it.each(['previous', 'completeTo'])('an offer whose %s is a text is refused', (field) => {
-  const offer = { position: { ledgerId: 0n, entryId: 2n }, [field]: '0:1' };
+  const offer = { position: { ledgerId: 0n, entryId: 2n }, previous: undefined, [field]: '0:1' };
   expect(() => new DedupWindow().offer('a', offer)).toThrow('parseSourcePosition reads a text');
 });

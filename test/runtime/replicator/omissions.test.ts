@@ -129,13 +129,13 @@ it('a cursor that forgets old skips records the newest of them', () => {
   expect(written).toMatchObject({ incompleteUpTo: at(2), skipped: skipped.slice(3) });
 });
 
-it('if the source cannot show a restore, the cursor of a pruned segment is kept only if it lists omissions', async () => {
+it('the cursor of a pruned segment without a creation time is kept only if it lists omissions', async () => {
   const [a, b] = clusters();
   write(a);
-  a.change((layout) => splitSegment(layout, 0, { nowMs: 1 }));
+  a.change((layout) => splitSegment(layout, 0, { nowMs: 0 }));
   a.change((layout) => splitSegment(layout, 1, { nowMs: 2 }));
   const cursors = a.cursors('b');
-  const { holds: _, ...source } = a.source('b');
+  const source = a.source('b');
   const replicator = createReplicator({ source, remote: b.remote('a'), cursors }, { codecs, startAt: 'latest' });
   replicator.start();
   await until(() => [0, 1].every((segmentId) => replicator.hasDrained(segmentId)));
@@ -147,9 +147,9 @@ it('if the source cannot show a restore, the cursor of a pruned segment is kept 
 
 it('the cursor of segment 0 stays when that segment is pruned, because it has the creation time of the topic', async () => {
   const [a, b] = clusters();
-  a.change((layout) => splitSegment(splitSegment(layout, 0, { nowMs: 1 }), 1, { nowMs: 2 }));
+  a.change((layout) => splitSegment(splitSegment(layout, 0, { nowMs: 0 }), 1, { nowMs: 2 }));
   const cursors = a.cursors('b');
-  const { holds: _, ...source } = a.source('b');
+  const source = a.source('b');
   const replicator = createReplicator({ source, remote: b.remote('a'), cursors }, { codecs });
   replicator.start();
   await until(async () => [0, 1].every((id) => replicator.hasDrained(id)) && (await cursors.load()).has(2));

@@ -1,5 +1,5 @@
 /** A host gives only the required members of its ports, and one of the clusters is restored. */
-import { createReplicator, type EntrySource } from 'isthmus';
+import { type CursorStore, createReplicator, type EntrySource } from 'isthmus';
 import { testEntrySource } from 'isthmus/testing';
 import { describe, expect, it } from 'vitest';
 import { withCapabilities } from '../../../src/runtime/source.js';
@@ -19,8 +19,8 @@ function start(stage: RestoreStage, wrap = (source: EntrySource) => source): voi
 }
 
 /** Replicates the messages 0 to 3. The backup has 0 and 1. */
-async function backedUp(stage: RestoreStage, side: 'source' | 'remote'): Promise<() => void> {
-  start(stage);
+async function backedUp(stage: RestoreStage, side: 'source' | 'remote', begin = start): Promise<() => void> {
+  begin(stage);
   await stage.write(LOW, HIGH);
   const restore = stage.backUp(side);
   await stage.write(LOW, HIGH);
@@ -58,19 +58,44 @@ describe.each(['window', 'readBack'] as const)('a source with the required membe
   });
 });
 
-it.each([
-  [2, [0, 1, 2, 3], []],
-  [3, [0, 1, 3], [at(2)]],
-  [4, [0, 1], [at(3)]],
-])(
-  'if the source has deleted %i entries, a restored destination gets the rest, and a loss is reported',
-  async (deleted, copies, lostUpTo) => {
+describe.each(['required', 'all'])('a source with %s members', (members) => {
+  it.each([
+    // The destination has entry 1, but nothing shows any more that it belonged to the second segment.
+    [2, [0, 1, 2, 3], 'possible'],
+    [3, [0, 1, 3], 'certain'],
+    [4, [0, 1], 'certain'],
+  ])('has deleted %i entries, so a restored destination gets %j, and a %s loss', async (deleted, copies, certainty) => {
     const stage = new RestoreStage();
-    const restore = await backedUp(stage, 'remote');
+    const restore = await backedUp(stage, 'remote', members === 'all' ? () => stage.start() : start);
     stage.source.trim(0, at(deleted - 1));
     restore();
     await stage.settle();
-    expect([stage.copies, stage.losses.map(({ to }) => to)]).toEqual([copies, lostUpTo]);
+    expect(stage.copies).toEqual(copies);
+    expect(stage.losses).toMatchObject([{ certainty, to: at(deleted - 1) }]);
+  });
+});
+
+it.each(['window', 'readBack'] as const)(
+  'a cursor store without `isOnRemote` passes no copy that a restore removes just before its write, with dedup by %s',
+  async (dedup) => {
+    const stage = new RestoreStage('remote', dedup);
+    const restores: (() => void)[] = [];
+    stage.start({}, ({ cursors, ...ports }, options) => {
+      const write: CursorStore['write'] = async (changes) => {
+        const restore = stage.copies.includes(1) ? restores.shift() : undefined;
+        if (restore === undefined) return cursors.write(changes);
+        restore();
+        throw new Error('the connection is closed');
+      };
+      return createReplicator({ ...ports, cursors: { load: cursors.load, write } }, options);
+    });
+    await stage.write(LOW);
+    await stage.settle();
+    restores.push(stage.backUp('remote'));
+    await stage.write(LOW);
+    await stage.write(LOW, LOW);
+    await stage.settle();
+    expect([restores, stage.arrivals, stage.losses]).toEqual([[], [0, 1, 2, 3], []]);
   },
 );
 
@@ -129,7 +154,7 @@ it('a source that serves one read at a time is told to implement `holds`, and wo
   start(stage, oneReadAtATime);
   await stage.write(LOW);
   await stage.settle();
-  expect(stage.replicator?.status().segments[0]?.failure).toContain('give it the method `holds`');
+  expect(stage.replicator?.status().segments[0]?.lanes[0]?.failure).toContain('give it the method `holds`');
   await stage.stop();
   const { holds } = withCapabilities(stage.source.source('b')).history;
   start(stage, (source) => ({ ...oneReadAtATime(source), holds }));

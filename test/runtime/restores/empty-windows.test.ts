@@ -6,7 +6,7 @@ import { FULL_RANGE } from '../../../src/modules/ring/index.js';
 import type { RemoteTopicLayout, WatermarkResult } from '../../../src/ports/index.js';
 import { EmptyWindows } from '../../../src/runtime/restores/empty-windows.js';
 
-const NOTHING: WatermarkResult = { type: 'known', checksum: undefined, floors: [], last: null };
+const NOTHING = { type: 'known', checksum: undefined, floors: [], last: null } as const;
 const watermark = { ledgerId: 0n, entryId: 3n };
 
 /** Segment 0 is sealed, and segment 1 is active. */
@@ -29,9 +29,9 @@ it('remembers an empty answer of a sealed segment, and none of an active one', a
 });
 
 it.each<[string, () => Promise<WatermarkResult>]>([
-  ['a watermark', async () => ({ type: 'known', checksum: undefined, watermark })],
-  ['a floor', async () => ({ type: 'known', checksum: undefined, floors: [{ range: FULL_RANGE, watermark }] })],
-  ['only a hidden copy', async () => ({ type: 'known', checksum: undefined, last: { position: watermark } })],
+  ['a watermark', async () => ({ ...NOTHING, watermark })],
+  ['a floor', async () => ({ ...NOTHING, floors: [{ range: FULL_RANGE, watermark }] })],
+  ['only a hidden copy', async () => ({ ...NOTHING, last: { position: watermark } })],
   ['no answer', async () => ({ type: 'unavailable', reason: 'down' })],
   ['an error', () => Promise.reject(new Error('down'))],
 ])('forgets it if the next question gets %s', async (_, ask) => {

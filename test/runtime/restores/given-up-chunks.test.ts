@@ -38,8 +38,7 @@ it('a healthy remote without floors draws no report, although its heirs begin be
   const watermark: RemoteTopic['watermark'] = async (...call) => {
     const answer = await stage.port.watermark(...call);
     if (answer.type !== 'known') return answer;
-    const { floors: _, ...withoutFloors } = answer;
-    return withoutFloors;
+    return { ...answer, floors: undefined };
   };
   stage.start({ watermark });
   await play(stage, 'chunk merge giveUp');

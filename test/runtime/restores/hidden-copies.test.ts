@@ -22,5 +22,5 @@ it.each([
   const heir = createLayout({ segments: 3, nowMs: 1 }).segments.get(2) ?? expect.unreachable();
   hidden.openedHeir(heir, undefined, [{ range: HIGH, watermark: at(5) }]);
   const buffers = { head: new Uint8Array(), payload: new Uint8Array() };
-  expect(hidden.hides(segmentId, { position, completeTo, buffers }, range, copy)).toBe(isHidden);
+  expect(hidden.hides(segmentId, { position, previous: undefined, completeTo, buffers }, range, copy)).toBe(isHidden);
 });

@@ -101,8 +101,7 @@ function withoutFloors(remote: RemoteTopic, floors?: readonly []): RemoteTopic {
   const watermark: RemoteTopic['watermark'] = async (...question) => {
     const answer = await remote.watermark(...question);
     if (answer.type !== 'known') return answer;
-    const { floors: _, ...rest } = answer;
-    return { ...rest, ...(floors && { floors }) };
+    return { ...answer, floors };
   };
   return { ...remote, watermark };
 }

@@ -62,8 +62,8 @@ it.each([{ position: at(9n), checksum: 7 }, null])(
     const record = { ...sessionRecord(1), createdAtMs: 1, renamed: { atMs: 2, after: at(5n) } };
     const window = await askUnderBothNames(0, record, async ({ createdAtMs }) =>
       createdAtMs === 2
-        ? { type: 'known', checksum: undefined, watermark: at(2n), last }
-        : { type: 'known', checksum: undefined, watermark: at(4n) },
+        ? { type: 'known', checksum: undefined, floors: undefined, watermark: at(2n), last }
+        : { type: 'known', checksum: undefined, floors: undefined, watermark: at(4n), last: null },
     );
     expect(window).toEqual({ type: 'known', checksum: undefined, watermark: at(4n), last });
   },

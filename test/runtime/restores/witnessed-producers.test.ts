@@ -34,7 +34,7 @@ async function resultOf(topic: MemoryTopic, send: Omit<Send, 'buffers'>) {
 
 it('a lane fails at its first send if the remote lacks the copy that it has confirmed last', async () => {
   const topic = emptyTopic();
-  const result = await resultOf(topic, { position: at(4n) });
+  const result = await resultOf(topic, { position: at(4n), previous: undefined });
   expect(result).toEqual({ type: 'unavailable', reason: expect.stringContaining('has confirmed') });
   expect(topic.entries(0)).toEqual([]);
 });
@@ -47,8 +47,8 @@ it.each([
   ['follows one that was given up', at(1n), [2n, 4n], 3n],
 ])('an incomplete message that %s does not lower the watermark', async (_, completeTo, firsts, watermark) => {
   const topic = emptyTopic();
-  await resultOf(topic, { position: at(3n) });
-  const send = { position: at(6n), completeTo, incomplete: firsts.map(at) };
+  await resultOf(topic, { position: at(3n), previous: undefined });
+  const send = { position: at(6n), previous: undefined, completeTo, incomplete: firsts.map(at) };
   expect(await resultOf(topic, send)).toMatchObject({ type: 'stored' });
   expect(await topic.remote('a').watermark(SOURCE, 0)).toMatchObject({ watermark: at(watermark) });
 });
@@ -75,7 +75,7 @@ function lanesTo(answer: SendResult, cursor: Partial<CursorRecord> = {}, waterma
   return async (position: SourcePosition) => {
     const results: SendResult[] = [];
     const opened = await witnessed(SOURCE, 0, (one) => results.push(one));
-    if (opened.type === 'opened') opened.producer.send({ position, buffers });
+    if (opened.type === 'opened') opened.producer.send({ position, previous: undefined, buffers });
     return { result: results[0]?.type, previous: sends.at(-1)?.previous };
   };
 }

@@ -176,7 +176,7 @@ export class SimulatedDirection {
       layouts: (signal) => this.layoutsOf(to, signal),
       watermark: async (source, segmentId) =>
         to.segments.has(segmentId)
-          ? { type: 'known', checksum: undefined, ...known(source, segmentId) }
+          ? { type: 'known', checksum: undefined, floors: undefined, last: undefined, ...known(source, segmentId) }
           : { type: 'pruned' },
       open: async (source, segmentId, onResult) => {
         const send = (send: Send) => {

@@ -93,6 +93,7 @@ describe('the work on the ranges of many segments', () => {
       const window = new DedupWindow();
       const answer = window.offer(producerOf(i), {
         position: upTo,
+        previous: undefined,
         ...(producerOf(i) !== 'p' && { sourceRange: range }),
       });
       if (answer.type === 'accept') answer.commit();
