@@ -7,6 +7,10 @@ it('a host that keeps its duties passes 300 histories', { timeout: 600_000 }, as
   expect(await verdictOn(leakyHost(), { seeds: 300 })).toBe('accepted');
 });
 
+it('a host with only the required members passes 100 histories', { timeout: 600_000 }, async () => {
+  expect(await verdictOn(leakyHost({ isMinimal: true }), { seeds: 100 })).toBe('accepted');
+});
+
 it.each(OMISSIONS)('duty %i: a host that %s fails, with a history of a few steps', async (_, omits, seed, failure) => {
   const verdict = await verdictOn(leakyHost({ omits }), { seeds: [seed] });
   expect(verdict).toMatch(failure);

@@ -25,6 +25,10 @@ it('a host that keeps its duties passes with nothing unchecked, through splits, 
   expect(lines).toEqual([]);
 });
 
+it('a host with only the required members passes, also through a restore', async () => {
+  expect(await verdictOn(leakyHost({ isMinimal: true }), { seeds: 6 })).toBe('accepted');
+});
+
 it('a failure names the message, the steps that lose or duplicate it, and the seed', async () => {
   const host = leakyHost({ omits: 'starts new segments with an empty window' });
   expect(await verdictOn(host, { seeds: [6] })).toMatchInlineSnapshot(`
