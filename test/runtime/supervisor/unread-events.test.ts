@@ -107,3 +107,10 @@ it('untilReplicated of a standby waits until the leader has healed a restore', a
   await leader.advance(120_000);
   expect([await outcomeOf(standby), b.copies('orders')]).toEqual(['resolves', 2]);
 });
+
+it('untilReplicated of a standby resolves for a topic that has never had a message', async () => {
+  const [a, b] = [new TestCluster('a'), new TestCluster('b')];
+  const [leader, standby] = [unread([a.ports(), b.ports()]), unread([a.ports(NEVER_LEADS), b.ports()])];
+  await leader.advance(3_000);
+  expect(await outcomeOf(standby)).toBe('resolves');
+});
