@@ -5,7 +5,7 @@ import { expect, it } from 'vitest';
 import { leakyHost, type Omission } from '../support/leaky-host.js';
 import { verdictOnSeals } from '../support/omissions.js';
 
-type Write = 'append' | 'store';
+type Write = 'append' | 'update';
 
 /** A host whose writes and seals take a lock. The write `early` checks the seal before it has the lock. */
 function lockingHost(early?: Write, { stepsBeforeLock = false, hasIntercept = true } = {}) {
@@ -36,7 +36,7 @@ function lockingHost(early?: Write, { stepsBeforeLock = false, hasIntercept = tr
       return {
         ...host,
         append: (id, entry) => write('append', id, () => host.append(id, entry)),
-        copies: { ...host.copies, update: (id, decide) => write('store', id, () => host.copies.update(id, decide)) },
+        copies: { ...host.copies, update: (id, decide) => write('update', id, () => host.copies.update(id, decide)) },
         layoutHost: () => ({ store, segments: { ...segments, seal: (ids) => locked(() => segments.seal(ids)) } }),
       };
     }
@@ -58,7 +58,7 @@ it.concurrent.each([
 
 it.concurrent.each<[Omission, RegExp]>([
   ['lets producers write to a sealed segment', /^a sealed segment takes a write .*`append`/],
-  ['stores copies in a sealed segment', /^a sealed segment takes a write .*`store`/],
+  ['stores copies in a sealed segment', /^a sealed segment takes a write .*`update`/],
   ['forgets its seals in a crash', /^a seal does not survive a restart/],
   ['ends a sealed segment at the first page', /^a read says `ended` before the last entry/],
   ['inherits only from the first parent', /^a merged segment does not inherit from both parents/],
@@ -67,7 +67,7 @@ it.concurrent.each<[Omission, RegExp]>([
   expect(await verdictOnSeals(leakyHost({ omits }))).toMatch(rule);
 });
 
-it.concurrent.each<Write>(['append', 'store'])(
+it.concurrent.each<Write>(['append', 'update'])(
   'a host whose %s checks the seal before the lock fails',
   async (call) => {
     for (const options of [{ hasIntercept: false }, { stepsBeforeLock: true }])

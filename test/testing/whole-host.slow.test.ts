@@ -91,13 +91,13 @@ it('a port that keeps failing is named in the failure, and each topic is closed 
       async open() {
         const topic = await host.open();
         open.topics++;
-        const store = () => Promise.reject(new Error('no such table'));
-        return { ...topic, copies: { ...topic.copies, store }, close: () => open.topics-- };
+        const update = () => Promise.reject(new Error('no such table'));
+        return { ...topic, copies: { ...topic.copies, update }, close: () => open.topics-- };
       },
     };
   };
   expect(await verdictOn(setup, { seeds: [6] })).toMatch(
-    /^(loss|progress): .*`store` on \w+ has last failed with: no such table/,
+    /^(loss|progress): .*`update` on \w+ has last failed with: no such table/,
   );
   expect(open).toEqual({ topics: 0, setups: 0 });
 });

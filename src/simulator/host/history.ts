@@ -5,7 +5,7 @@ export type ClusterName = 'east' | 'west';
 export const otherOf = (cluster: ClusterName): ClusterName => (cluster === 'east' ? 'west' : 'east');
 
 /** The calls that change something. `write` is that of the cursors. */
-export type ChangingCall = 'store' | 'write' | 'acknowledge' | 'seal' | 'commit' | 'create';
+export type ChangingCall = 'update' | 'write' | 'acknowledge' | 'seal' | 'commit' | 'create';
 
 export type Fault =
   | { readonly type: 'delay' | 'loseAnswer' | 'crashAfter'; readonly call: ChangingCall }
@@ -33,7 +33,7 @@ export const USUAL_MS = 100;
 /** A delayed call is overtaken by the next step. */
 export const DELAY_MS = 150;
 
-const CALLS: readonly ChangingCall[] = ['store', 'write', 'acknowledge', 'seal', 'commit', 'create'];
+const CALLS: readonly ChangingCall[] = ['update', 'write', 'acknowledge', 'seal', 'commit', 'create'];
 
 const plain = <Type extends string>(...types: Type[]) => fc.record({ type: fc.constantFrom(...types) });
 const write = fc.record({ type: fc.constant('write' as const), keys: fc.subarray([...KEYS], { minLength: 1 }) });
@@ -74,7 +74,7 @@ const COURSES = [
   course(3, ['one', plain('start', 'trim', 'prune', 'catchUp'), anyTime]),
   course(1, ['one', plain('crash'), anyTime], ['other', write, anyTime], ['one', plain('start'), anyTime]),
   // A write of copies is interrupted.
-  course(3, ['other', faultOf('store')], ['one', writeAll], ['other', plain('start')]),
+  course(3, ['other', faultOf('update')], ['one', writeAll], ['other', plain('start')]),
   // A layout change is interrupted, while producers write.
   course(
     2,
@@ -87,7 +87,7 @@ const COURSES = [
   // Two segments with different copies are merged.
   course(1, ['one', reshape('split')], ['one', write, briefly], ['other', reshape('merge'), briefly], ['one', write]),
   // A layout change overtakes copies, or copies overtake a layout change.
-  course(2, ['other', delayOf('store')], ['one', writeAll], ['other', reshape('split')], ['one', writeAll]),
+  course(2, ['other', delayOf('update')], ['one', writeAll], ['other', reshape('split')], ['one', writeAll]),
   course(
     2,
     ['other', delayOf('seal')],

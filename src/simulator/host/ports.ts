@@ -19,9 +19,7 @@ function served<Port extends object, Name extends keyof Port & string>(
         const port = portOf(host);
         return (port[name] as (...args: unknown[]) => unknown).apply(port, args);
       };
-      // A history calls the write of copies `store`.
-      const call = name === 'update' ? 'store' : name;
-      return [name, (...args: unknown[]) => server.call(caller, call, (host) => invoke(host, args))];
+      return [name, (...args: unknown[]) => server.call(caller, name, (host) => invoke(host, args))];
     });
   return Object.fromEntries(methods) as Pick<Port, Name>;
 }

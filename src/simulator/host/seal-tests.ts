@@ -33,7 +33,7 @@ interface Topic extends SuiteSetup, StepSetup {
 
 /** One of the two ways in which an entry enters a segment. */
 interface Writer {
-  readonly call: 'append' | 'store';
+  readonly call: 'append' | 'update';
   readonly duty: number;
   write(host: OpenHost, segmentId: number): Promise<'stored' | 'sealed'>;
   hasWritten(host: OpenHost, segmentId: number): Promise<boolean>;
@@ -53,7 +53,7 @@ const PRODUCER: Writer = {
 };
 
 const REPLICATOR: Writer = {
-  call: 'store',
+  call: 'update',
   duty: 2,
   write: ({ copies }, segmentId) => storeIn(copies, segmentId, [entryOf('7:1')], windowUpTo('7:1')),
   hasWritten: async ({ copies }, segmentId) => (await copies.segment(segmentId))?.window.producers.suite !== undefined,
