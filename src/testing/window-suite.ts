@@ -12,7 +12,7 @@ import {
   SOURCE_SEGMENT,
   textOf,
 } from './remote-lane.js';
-import { check, checkEqual, needed, type RegisterTest, secondSegment, skip } from './suite/index.js';
+import { check, checkEqual, needed, type RegisterTest, secondSegment } from './suite/index.js';
 
 export function testDedupWindow(setup: RemoteSuiteFactory, test: RegisterTest): void {
   const it = remoteTestsOf('RemoteTopic that detects duplicates', setup, test, 'window');
@@ -168,8 +168,21 @@ export function testDedupWindow(setup: RemoteSuiteFactory, test: RegisterTest): 
       answer.type === 'known' && textOf(answer.watermark) === '7:2',
       'the watermark is not the last stored position',
     );
-    if (answer.checksum === undefined) skip('the remote keeps no checksums, so a restore of a source may go unnoticed');
     checkEqual(answer.checksum, 2 ** 32 - 1, 'the checksum is not that of the last stored send');
+  });
+
+  it('a watermark that stays before an incomplete chunked message comes with the last stored send', async (made) => {
+    const { remote, segmentId, open } = made;
+    const lastOf = async () => {
+      const answer = await remote.watermark(SOURCE_SEGMENT, segmentId);
+      check(answer.type === 'known', `the watermark of an existing segment is ${answer.type}`);
+      return answer.last && `${textOf(answer.last.position)} with the checksum ${answer.last.checksum}`;
+    };
+    const lane = await open(segmentId);
+    await lane.store(['7:1', { checksum: 1 }], ['7:2', { after: '7:1', completeTo: '7:1', checksum: 2 }]);
+    checkEqual(await lastOf(), '7:2 with the checksum 2', '`last` is not the last stored send');
+    await lane.store(['7:3', { after: '7:2', checksum: 3 }]);
+    checkEqual(await lastOf(), null, '`last` is not null after a complete message');
   });
 
   it('after a restore, the watermark has gone back with the entries, and a send after a lost one is not stored', async (made) => {

@@ -25,6 +25,10 @@ it('a host that keeps its duties passes with nothing unchecked, through splits, 
   expect(lines).toEqual([]);
 });
 
+it('a host with only the required members passes, also through a restore', async () => {
+  expect(await verdictOn(leakyHost({ isMinimal: true }), { seeds: 6 })).toBe('accepted');
+});
+
 it('a failure names the message, the steps that lose or duplicate it, and the seed', async () => {
   const host = leakyHost({ omits: 'starts new segments with an empty window' });
   expect(await verdictOn(host, { seeds: [6] })).toMatchInlineSnapshot(`
@@ -87,13 +91,13 @@ it('a port that keeps failing is named in the failure, and each topic is closed 
       async open() {
         const topic = await host.open();
         open.topics++;
-        const store = () => Promise.reject(new Error('no such table'));
-        return { ...topic, copies: { ...topic.copies, store }, close: () => open.topics-- };
+        const update = () => Promise.reject(new Error('no such table'));
+        return { ...topic, copies: { ...topic.copies, update }, close: () => open.topics-- };
       },
     };
   };
   expect(await verdictOn(setup, { seeds: [6] })).toMatch(
-    /^(loss|progress): .*`store` on \w+ has last failed with: no such table/,
+    /^(loss|progress): .*`update` on \w+ has last failed with: no such table/,
   );
   expect(open).toEqual({ topics: 0, setups: 0 });
 });

@@ -79,8 +79,10 @@ export function replicatorPorts(outbox: Outbox, options: SenderReplicationOption
     watermark: (segment) =>
       outbox.step((store) => {
         const name = producerKey(source, segment);
-        const watermark = windowOf(store, name).watermark(name);
-        return { type: 'known', ...(watermark !== undefined && { watermark }) };
+        const window = windowOf(store, name);
+        const watermark = window.watermark(name);
+        const details = { checksum: window.checksum(name), floors: undefined, last: undefined };
+        return { type: 'known', ...(watermark !== undefined && { watermark }), ...details };
       }),
     readBack: withoutReadBack,
   };

@@ -17,6 +17,7 @@ import {
   type Racing,
   Reader,
   raceEachStep,
+  storeIn,
   windowUpTo,
 } from '../../testing/internal.js';
 import { check, checkEqual, currentLayout, type SuiteSetup, skip, testsOf } from '../../testing/suite/index.js';
@@ -32,7 +33,7 @@ interface Topic extends SuiteSetup, StepSetup {
 
 /** One of the two ways in which an entry enters a segment. */
 interface Writer {
-  readonly call: 'append' | 'store';
+  readonly call: 'append' | 'update';
   readonly duty: number;
   write(host: OpenHost, segmentId: number): Promise<'stored' | 'sealed'>;
   hasWritten(host: OpenHost, segmentId: number): Promise<boolean>;
@@ -52,9 +53,9 @@ const PRODUCER: Writer = {
 };
 
 const REPLICATOR: Writer = {
-  call: 'store',
+  call: 'update',
   duty: 2,
-  write: ({ copies }, segmentId) => copies.store(segmentId, [entryOf('7:1')], windowUpTo('7:1')),
+  write: ({ copies }, segmentId) => storeIn(copies, segmentId, [entryOf('7:1')], windowUpTo('7:1')),
   hasWritten: async ({ copies }, segmentId) => (await copies.segment(segmentId))?.window.producers.suite !== undefined,
 };
 
