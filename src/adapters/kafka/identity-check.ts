@@ -1,4 +1,5 @@
 /** Compares each id of the topic with the destination, before any of its partitions is copied. */
+import { type FirstTimes, judgeTimes, timeMarkNames } from './decide/first-times.js';
 import {
   type IdentityFacts,
   idMarkOf,
@@ -17,11 +18,9 @@ import type { Reporter } from './reporter.js';
 import type { KafkaReport } from './types.js';
 import type { Windows } from './windows.js';
 
-const FROM_APPLIES = 'The offsets of `from` now apply to the new topic';
-
 export class IdentityCheck {
   #stored: readonly StoredSource[] = [];
-  #passed: (TopicIdentity & { readonly marks: Positions }) | undefined;
+  #passed: (TopicIdentity & { readonly marks: Positions; readonly times: FirstTimes }) | undefined;
   #refused: (TopicIdentity & { readonly stop: KafkaReport }) | undefined;
 
   constructor(
@@ -29,6 +28,11 @@ export class IdentityCheck {
     private readonly isAbsent: (topicId: string) => Promise<boolean>,
     private readonly reporter: Reporter,
   ) {}
+
+  /** The times of the id that has passed last. */
+  get times(): FirstTimes {
+    return this.#passed?.times ?? { fromTimeMs: this.settings.fromTimeMs, beganMs: 0 };
+  }
 
   takeStored(stored: readonly StoredSource[]): void {
     this.#stored = stored;
@@ -53,14 +57,17 @@ export class IdentityCheck {
     const facts = await this.#factsOf(layout, windows);
     const verdict = judgeIdentity(this.settings, facts);
     if (verdict.type === 'stop') {
-      this.#refused = { ...layout, stop: reportOf(this.settings.topic, verdict.problem, { code: 'otherCluster' }) };
+      this.#refused = { ...layout, stop: reportOf(this.settings.topic, verdict.problem, { code: verdict.code }) };
       return this.reporter.pass(this.#refused.stop);
     }
+    const stored = await windows.read(timeMarkNames(this.settings.topic, layout));
+    const { times, marks: timeMarks } = judgeTimes(this.settings, { ...facts, marks: stored, nowMs: Date.now() });
+    const marks = new Map([...timeMarks, ...verdict.marks]);
     // The report comes first, because the marks make the id a known one.
     const loss = this.#lossOf(facts, verdict.origin);
     if (loss !== undefined) this.reporter.report(loss, { code: 'recreated' });
-    await storeInOrder(verdict.marks, windows);
-    this.#passed = { ...layout, marks: verdict.marks };
+    await storeInOrder(marks, windows);
+    this.#passed = { ...layout, marks, times };
   }
 
   /** A restore can remove the marks, and a store may delete windows that get no offers. */
@@ -93,14 +100,13 @@ export class IdentityCheck {
       return (
         `its id ${topicId} is copied as a new topic, and the destination has records of a topic that this cluster lacks. ` +
         'If the new topic replaces the other topic, unread records are lost. If it is a mirror, records are stored twice' +
-        (this.settings.fromOffsets.size > 0 ? `. ${FROM_APPLIES}` : '')
+        (this.settings.fromOffsets.size > 0 ? '. The offsets of `from` apply to the new topic' : '')
       );
     if (origin !== 'recreated') return undefined;
     const deletedIds = absentIds.filter((id) => idMarks.has(idMarkOf({ clusterId, topicId: id })));
     return [
       `its id ${topicId} is new to the destination, which has records of a deleted topic`,
       ...deletedIds.map((id) => unreadText(this.#stored, id)),
-      ...(this.settings.fromOffsets.size > 0 ? [FROM_APPLIES] : []),
     ].join('. ');
   }
 }

@@ -5,7 +5,7 @@ import type { BatchCodecs } from './decide/batches.js';
 import type { TopicLayout } from './decide/layout.js';
 import { OpenTransaction, openTransactionText } from './decide/open-transaction.js';
 import type { Settings } from './decide/options.js';
-import type { LogEnd } from './decide/partition-log.js';
+import type { LogEnd, PartitionLog } from './decide/partition-log.js';
 import { skippedText, statusOf } from './decide/reports.js';
 import { shardOf } from './decide/shard.js';
 import type { Observed } from './decide/stalls.js';
@@ -25,6 +25,13 @@ interface Partition {
   shard: TopicShard<KafkaRecord> | 'wanted' | 'searching';
 }
 
+/** The parts of a partition's copy that depend on earlier runs. */
+export interface CopyHistory {
+  /** As in `FirstTimes`. */
+  fromTimeMs(): number | undefined;
+  checkGap(log: PartitionLog, offset: bigint): Promise<void>;
+}
+
 export class Partitions {
   readonly #firstTopicId: string;
   #topicId: string;
@@ -34,6 +41,7 @@ export class Partitions {
     private readonly settings: Settings,
     private readonly leaders: Leaders,
     private readonly codecs: BatchCodecs,
+    private readonly history: CopyHistory,
     private readonly reporter: Reporter,
     private readonly closed: AbortSignal,
   ) {
@@ -85,7 +93,7 @@ export class Partitions {
   }
 
   async #start(own: Partition): Promise<void> {
-    const { settings, codecs, reporter } = this;
+    const { settings, codecs, history, reporter } = this;
     const { topicId, partition } = own.log.id;
     const onSkipped = (firstOffset: bigint, lastOffset: bigint): void => {
       const facts = { code: 'skipped', partition, firstOffset, lastOffset } as const;
@@ -100,14 +108,13 @@ export class Partitions {
         lastOffset: end.offset - 1n,
       });
     };
+    const onGap = (offset: bigint): Promise<void> => history.checkGap(own.log, offset);
     own.shard = 'searching';
     try {
       // The offsets of a deleted topic mean nothing in its successor.
-      const start = await startOf(
-        own.log,
-        topicId === this.#firstTopicId ? settings : { ...settings, fromOffsets: new Map() },
-      );
-      own.shard = shardOf(own.log, start, { codecs, acceptLoss: settings.acceptLoss, onSkipped, onEnd });
+      const fromOffsets = topicId === this.#firstTopicId ? settings.fromOffsets : new Map<number, bigint>();
+      const start = await startOf(own.log, { ...settings, fromOffsets, fromTimeMs: history.fromTimeMs() });
+      own.shard = shardOf(own.log, start, { codecs, acceptLoss: settings.acceptLoss, onSkipped, onEnd, onGap });
     } catch (error) {
       own.shard = 'wanted';
       reporter.failure(error, partition);

@@ -19,9 +19,10 @@ import { EndWatch } from './end-watch.js';
 import { Group } from './group.js';
 import { GroupWatch } from './group-watch.js';
 import { IdentityCheck } from './identity-check.js';
-import { Partitions } from './partitions.js';
+import { type CopyHistory, Partitions } from './partitions.js';
 import { repeat } from './repeat.js';
 import { Reporter } from './reporter.js';
+import { TombstoneWatch } from './tombstone-watch.js';
 import type { KafkaForwardOptions, KafkaRecord, KafkaTopic, KafkaTopicOptions } from './types.js';
 import { windowsIn, windowsOf } from './windows.js';
 import { type Client, codecsOf, loadClient } from './wire/client.js';
@@ -71,10 +72,15 @@ export function topicOf(codecs: BatchCodecs, settings: Settings, kafka: Connecte
   const closing = new AbortController();
   const stalls = new Stalls();
   const reporter = new Reporter(settings.topic, settings.onError, closing, (report) => stalls.take(report));
-  const partitions = new Partitions(settings, leaders, codecs, reporter, closing.signal);
   const group = coordinator && new Group(coordinator, leaders, (error) => reporter.failure(error), closing.signal);
   const watch = coordinator && new GroupWatch(coordinator, settings.restartAt, reporter);
   const identity = new IdentityCheck(settings, (topicId) => cluster.isAbsent(topicId), reporter);
+  const tombstones = new TombstoneWatch(() => cluster.deleteRetentionMs(settings.topic), reporter);
+  const history: CopyHistory = {
+    fromTimeMs: () => identity.times.fromTimeMs,
+    checkGap: (log, offset) => tombstones.checkGap(log, offset, identity.times.beganMs),
+  };
+  const partitions = new Partitions(settings, leaders, codecs, history, reporter, closing.signal);
   const storedAtStart = new Map<string, bigint>();
   let windows = windowsIn(storedAtStart);
   const closed = new Promise((resolve) => closing.signal.addEventListener('abort', resolve)).then(disconnect);

@@ -82,7 +82,10 @@ export interface KafkaTopicOptions {
    * `GROUP.TOPIC`. Without it, this process reads all partitions.
    */
   readonly group?: string | undefined;
-  /** Where a partition begins if the destination does not know it yet. Keep it the same in each process and run. Default `earliest`. */
+  /**
+   * Where a partition begins if the destination does not know it yet. Keep offsets the same in each process and run. Of several
+   * times, the destination keeps the earliest. Default `earliest`.
+   */
   readonly from?: KafkaStart | undefined;
   /** If true, a partition reports `skipped` and goes on where it would stop as `trimmed`. */
   readonly acceptLoss?: boolean | undefined;
@@ -103,11 +106,13 @@ export interface KafkaTopicOptions {
 export interface KafkaReport extends Error {
   /**
    * - `recreated`: the topic has a new id, and is copied as a new topic. If it replaces a topic, unread records of the old topic are lost.
+   *   While offsets in `from` would skip records of the new topic, all partitions stop.
+   * - `compacted`: compaction may have removed tombstones before they were read, so a mirror may keep deleted keys. The copy goes on.
    * - `otherCluster`: the topic may be a mirror of stored records. All partitions stop until `restartAt` names them, or
    *   `newIdIsNewTopic` is set.
    * - `sharedGroup`: a member of the group has another destination. This process copies its partitions too.
    */
-  readonly code: ForwardingReport['code'] | 'recreated' | 'otherCluster' | 'sharedGroup';
+  readonly code: ForwardingReport['code'] | 'recreated' | 'compacted' | 'otherCluster' | 'sharedGroup';
   /** It is undefined if a report is about several partitions, as for a failed transaction. The message still names a rejected record. */
   readonly partition?: number | undefined;
   /** The segment of the destination. For PostgreSQL, it is the index of the pool. */

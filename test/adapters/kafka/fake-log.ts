@@ -5,6 +5,7 @@ import type { PartitionResponse } from '../../../src/adapters/kafka/wire/fetch.j
 interface Batch {
   readonly offset: number;
   readonly epoch: number;
+  readonly timeMs: number;
   /** Compaction leaves an `emptied` batch at the end of a log. */
   readonly kind: 'plain' | 'transactional' | 'marker' | 'emptied';
 }
@@ -12,7 +13,7 @@ interface Batch {
 const ATTRIBUTES = { plain: 0, emptied: 0, transactional: 0x10, marker: 0x30 };
 const BATCHES_PER_FETCH = 50;
 
-function bytesOf({ offset, epoch, kind }: Batch): Buffer {
+function bytesOf({ offset, epoch, timeMs, kind }: Batch): Buffer {
   const key = Buffer.from(`key-${offset}`);
   // The length, the attributes, the two deltas, the key, a null value, and no headers.
   const record = [0, 0, 0, 0, 2 * key.length, ...key, 1, 0];
@@ -22,6 +23,7 @@ function bytesOf({ offset, epoch, kind }: Batch): Buffer {
   batch.writeInt32BE(epoch, 12);
   batch.writeUInt8(2, 16);
   batch.writeInt16BE(ATTRIBUTES[kind], 21);
+  batch.writeBigInt64BE(BigInt(timeMs), 27);
   batch.writeInt32BE(kind === 'emptied' ? 0 : 1, 57);
   return batch;
 }
@@ -38,9 +40,9 @@ export class FakeLog {
     return this.#openedAt ?? this.end;
   }
 
-  append(count: number, kind: Batch['kind'] = 'plain'): void {
+  append(count: number, kind: Batch['kind'] = 'plain', timeMs = 0): void {
     if (kind === 'transactional') this.#openedAt ??= this.end;
-    for (let i = 0; i < count; i++) this.#batches.push({ offset: this.end++, epoch: this.epoch, kind });
+    for (let i = 0; i < count; i++) this.#batches.push({ offset: this.end++, epoch: this.epoch, timeMs, kind });
   }
 
   endTransaction(how: 'commit' | 'abort'): void {
@@ -57,7 +59,17 @@ export class FakeLog {
   /** Removes the records from this offset on. */
   compact(from: number): void {
     this.#batches = this.#batches.filter(({ offset }) => offset < from);
-    this.#batches.push({ offset: this.end - 1, epoch: this.epoch, kind: 'emptied' });
+    this.#batches.push({ offset: this.end - 1, epoch: this.epoch, timeMs: 0, kind: 'emptied' });
+  }
+
+  /** Removes single records, as compaction does before the end of a log. */
+  remove(...offsets: number[]): void {
+    this.#batches = this.#batches.filter(({ offset }) => !offsets.includes(offset));
+  }
+
+  /** The first offset with this time or a later one, or -1. */
+  offsetAt(timeMs: number): number {
+    return this.#batches.find((batch) => batch.timeMs >= timeMs)?.offset ?? -1;
   }
 
   /** The election is unclean if the new leader has an earlier end. */

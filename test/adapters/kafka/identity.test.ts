@@ -1,4 +1,4 @@
-import { expect, it, vi } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import { settingsOf } from '../../../src/adapters/kafka/decide/options.js';
 import { currentSourceOf } from '../../../src/adapters/kafka/decide/positions.js';
 import { IdentityCheck } from '../../../src/adapters/kafka/identity-check.js';
@@ -32,6 +32,7 @@ async function start(store: ReturnType<typeof newStore>, options = {}, windows: 
 type Run = [cluster: string, id: number, outcome: string, options?: object, partitions?: number];
 const MOVED: Run = ['west', 2, 'copy', consent(2)];
 const RENAMED: Run = ['west', 2, 'copy', { ...consent(2), topic: 'east.orders' }];
+const TAKEOVER = { from: [7, 7] };
 const NO_MIRROR = { newIdIsNewTopic: true };
 const REGION: Run = ['west', 2, 'recreated,copy', NO_MIRROR];
 
@@ -41,6 +42,21 @@ it.each<[string, ...Run[]]>([
   ['a new id in another cluster stops each time', ['west', 2, 'otherCluster'], ['west', 2, 'otherCluster']],
   ['a mirror with another name stops', ['west', 2, 'otherCluster', { topic: 'east.orders' }]],
   ['another topic of the same cluster passes', ['east', 2, 'copy', { topic: 'refunds' }]],
+  [
+    'offsets in from stop a new id in the same cluster each time',
+    ['east', 2, 'recreated', TAKEOVER],
+    ['east', 2, 'recreated', TAKEOVER],
+  ],
+  [
+    'offsets in from do not stop a known id, or another topic',
+    ['east', 1, 'copy', TAKEOVER],
+    ['east', 2, 'copy', { ...TAKEOVER, topic: 'refunds' }],
+  ],
+  [
+    'restartAt must replace each offset in from',
+    ['east', 2, 'recreated', { from: [7, 7, 7], ...consent(2) }, 3],
+    ['east', 2, 'recreated,copy', { ...TAKEOVER, ...consent(2) }, 3],
+  ],
   ['from is no consent', ['west', 2, 'otherCluster', { from: [7, 7] }]],
   ['offsets for another id are no consent', ['west', 2, 'otherCluster', consent(3)]],
   ['offsets for some partitions are no consent', ['west', 2, 'otherCluster', consent(2), 3]],
@@ -190,15 +206,19 @@ it('after a restore has removed all marks, a running process knows its id in any
 
 it('marks keep their stored form, and return after a restore', async () => {
   const store = newStore();
-  const { meet, identity } = await start(store);
+  vi.useFakeTimers({ toFake: ['Date'], now: 92 });
+  onTestFinished(() => void vi.useRealTimers());
+  const { meet, identity } = await start(store, { topic: 'hello', from: new Date(0) });
   // MurmurHash3 of "hello" is 613153351.
   await meet('hello', 1);
   store.segments[0].clear();
   await identity.renew(store.windows);
   expect([...store.segments[0].values()]).toMatchObject([
+    { source: `kafka:/began/${idOf(1)}`, floors: '[2,[0,0,"9007199254740900",2]]' },
+    { source: 'kafka:/from/613153351/613153351', floors: '[2,[0,0,"9007199254740992",2]]' },
     { source: `kafka:${idOf(1)}/613153351`, floors: '[2,[0,0,"0",2]]' },
     { source: 'kafka:/cluster', floors: '[2,[0,0,"613153351",2]]' },
-    { source: 'kafka:orders', floors: '[2,[0,0,"613153351",2]]' },
+    { source: 'kafka:hello', floors: '[2,[0,0,"613153351",2]]' },
   ]);
 });
 

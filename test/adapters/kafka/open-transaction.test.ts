@@ -61,7 +61,8 @@ async function copyFor(minutes: number, transactionMs: number) {
     async () => LAYOUT,
     () => brokerWith(transactionMs),
   );
-  const partitions = new Partitions(settings, leaders, CODECS, reporter, closing.signal);
+  const history = { fromTimeMs: () => undefined, checkGap: async () => undefined };
+  const partitions = new Partitions(settings, leaders, CODECS, history, reporter, closing.signal);
   let nextOffset: bigint | undefined;
   const copying = forwardTopic(() => partitions.list(LAYOUT, 'all'), newStore().destination, {
     wait,

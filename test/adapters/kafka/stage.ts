@@ -56,6 +56,8 @@ export class Stage {
   beforeRequest: () => unknown = () => undefined;
   /** The same for each call of the destination. */
   beforeWrite: (records: readonly KafkaRecord[], segmentId: number) => unknown = () => undefined;
+  /** The setting `delete.retention.ms`. It throws for a user who may not read it. */
+  deleteRetentionMs: () => number = () => 24 * 60 * MINUTE_MS;
   readonly records: KafkaRecord[] = [];
   readonly segments = [new Map<string, SourceWindow>(), new Map<string, SourceWindow>()];
   writesUnderWay = 0;
@@ -97,7 +99,10 @@ export class Stage {
     const onError = (report: KafkaReport) => reports.push(report);
     const describe = () => this.#request(() => this.#layout());
     const leaders = new Leaders(this.#layout(), describe, (_, topicId) => this.#broker(topicId));
-    const cluster = { isAbsent: async (topicId: string) => topicId !== this.topicId } as Cluster;
+    const cluster = {
+      isAbsent: async (topicId: string) => topicId !== this.topicId,
+      deleteRetentionMs: (_topic: string) => this.#request(this.deleteRetentionMs),
+    } as Cluster;
     const settings = settingsOf({ topic: 'orders', client, onError, ...options }, Date.now());
     const topic = topicOf(CODECS, settings, { cluster, leaders, coordinator: undefined, close: wait });
     onTestFinished(() => void topic.close());
@@ -149,8 +154,7 @@ export class Stage {
       offsetAt: ({ partitionIndex, currentLeaderEpoch }, time, isolation) =>
         ask(partitionIndex, currentLeaderEpoch, (log) => {
           if (time === EARLIEST) return BigInt(log.start);
-          // Each record has the time 0.
-          if (time !== LATEST) return -1n;
+          if (time !== LATEST) return BigInt(log.offsetAt(Number(time)));
           return BigInt(isolation === READ_COMMITTED ? log.stableOffset : log.end);
         }),
       endOfEpoch: ({ partitionIndex, currentLeaderEpoch }, epoch) =>

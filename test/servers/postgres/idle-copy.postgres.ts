@@ -25,7 +25,7 @@ it('the marks of an idle topic use no transaction id, apart from their hourly re
   const versions = () =>
     stage.sql("select xmin::text, xmax::text from isthmus_windows where source like 'kafka:%' order by source");
   const before = await versions();
-  expect(before).toHaveLength(6);
+  expect(before).toHaveLength(8);
 
   vi.useFakeTimers({ toFake: ['Date'] });
   onTestFinished(() => void vi.useRealTimers());

@@ -34,6 +34,8 @@ export interface Batch {
   readonly firstOffset: bigint;
   /** Compaction keeps it, also if it removes that record. */
   readonly lastOffset: bigint;
+  /** Compaction lowers it. */
+  readonly recordCount: number;
   readonly producerId: bigint;
   readonly kind: 'plain' | 'transactional' | 'marker';
 }
@@ -67,6 +69,7 @@ function batchOf(bytes: Buffer): Batch {
     epoch: bytes.readInt32BE(AT.epoch),
     firstOffset,
     lastOffset: firstOffset + BigInt(bytes.readInt32BE(AT.lastOffsetDelta)),
+    recordCount: bytes.readInt32BE(AT.count),
     producerId: bytes.readBigInt64BE(AT.producerId),
     kind: kindOf(bytes.readInt16BE(AT.attributes)),
   };
@@ -84,9 +87,8 @@ export interface OpenBatch {
 }
 
 export function openBatch(batch: Batch, { topicId, partition }: PartitionId, codecs: BatchCodecs): OpenBatch {
-  const { bytes, firstOffset } = batch;
+  const { bytes, firstOffset, recordCount: count } = batch;
   const attributes = bytes.readInt16BE(AT.attributes);
-  const count = bytes.readInt32BE(AT.count);
   const codec = attributes & ATTRIBUTES.codec;
   const stored = bytes.subarray(AT.records);
   const payload = codec === 0 || count === 0 ? stored : codecs.decompress(codec, stored);

@@ -1,6 +1,6 @@
 /** Turns the fetched part of a partition into a read: the committed records after a position, within a limit of bytes. */
 import type { KafkaRecord } from '../types.js';
-import { type BatchCodecs, batchesIn, type OpenBatch, openBatch } from './batches.js';
+import { type Batch, type BatchCodecs, batchesIn, type OpenBatch, openBatch } from './batches.js';
 import { type PartitionId, positionAt } from './positions.js';
 
 /** The objects of a record take memory too. Without this, a limit in bytes would admit millions of tiny records. */
@@ -33,6 +33,8 @@ export interface Committed {
   readonly records: readonly KafkaRecord[];
   /** It also passes markers, aborted records and compacted records. */
   readonly upTo: bigint;
+  /** The first offset that compaction has removed, or the first of a batch from which it has removed records. */
+  readonly gapAt: bigint | undefined;
   readonly sizes: Sizes;
 }
 
@@ -43,6 +45,8 @@ export function committedIn({ log, aborted }: Fetched, wanted: Wanted, codecs: B
   const laterAborts = aborted.toSorted((a, b) => Number(b.firstOffset - a.firstOffset));
   const abortingProducers = new Set<bigint>();
   let upTo = wanted.after;
+  let nextOffset = wanted.offset;
+  let gapAt: bigint | undefined;
 
   for (const batch of batchesIn(log, codecs)) {
     const isPartlyRead = batch.firstOffset < wanted.offset;
@@ -60,12 +64,18 @@ export function committedIn({ log, aborted }: Fetched, wanted: Wanted, codecs: B
     const bytes = Math.max(batch.bytes.length, open.bytes + BYTES_PER_RECORD * open.records.length);
     if (records.length > 0 && sizes.bytes + bytes > wanted.maxBytes) break;
     for (const record of open.records) if (record.offset >= firstOffset) records.push(record);
+    if (batch.firstOffset > nextOffset || !isWhole(batch)) gapAt ??= nextOffset;
+    nextOffset = batch.lastOffset + 1n;
     upTo = positionAt(batch.epoch, batch.lastOffset);
     sizes.bytes += bytes;
     sizes.fetchedBytes += batch.bytes.length;
     sizes.largestBatch = Math.max(sizes.largestBatch, batch.bytes.length);
   }
-  return { records, upTo, sizes };
+  return { records, upTo, gapAt, sizes };
+}
+
+function isWhole({ firstOffset, lastOffset, recordCount }: Batch): boolean {
+  return Number(lastOffset - firstOffset) + 1 === recordCount;
 }
 
 /** The size of a record in memory, without its part of the batch's framing. */

@@ -76,7 +76,7 @@ export type Origin = 'known' | 'new' | 'recreated' | 'takenAsNew' | 'elsewhere';
 export type Verdict =
   /** The marks are stored in their order, before the first record. The name's mark alone would mean `recreated`. */
   | { readonly type: 'copy'; readonly marks: Positions; readonly origin: Origin }
-  | { readonly type: 'stop'; readonly problem: string };
+  | { readonly type: 'stop'; readonly code: 'otherCluster' | 'recreated'; readonly problem: string };
 
 type IdentitySettings = Pick<Settings, 'topic' | 'fromOffsets' | 'restartAt' | 'newIdIsNewTopic'>;
 
@@ -90,7 +90,10 @@ export function judgeIdentity(settings: IdentitySettings, facts: IdentityFacts):
   const needed = idMarks.get(idMarkOf(layout)) ?? BigInt(origin === 'elsewhere' ? layout.leaders.length : 0);
   const keys = keysOf(layout, Number(needed));
   const missing = [...new Set([...keys, ...facts.begunAtOffset])].filter((key) => !restartAt.has(key));
-  if (missing.length > 0) return { type: 'stop', problem: stopText(settings, layout, origin, missing) };
+  if (missing.length > 0)
+    return { type: 'stop', code: 'otherCluster', problem: stopText(settings, layout, origin, missing) };
+  const skipping = origin === 'recreated' ? keysThatSkip(settings, layout) : [];
+  if (skipping.length > 0) return { type: 'stop', code: 'recreated', problem: skippingText(layout, skipping) };
   // The name's mark comes last, so a migration without it was interrupted.
   const isMoving = origin === 'elsewhere' || (needed > 0n && nameMark === undefined);
   const pointed = [...(isMoving ? [MOVE_MARK] : []), CLUSTER_MARK, nameMarkOf(topic)];
@@ -104,6 +107,13 @@ export function judgeIdentity(settings: IdentitySettings, facts: IdentityFacts):
 /** An entry of `restartAt` for this id declares a migration, which wins over the general option. */
 function isDeclaredNew({ newIdIsNewTopic, restartAt }: IdentitySettings, layout: TopicLayout): boolean {
   return newIdIsNewTopic && !keysOf(layout, layout.leaders.length).some((key) => restartAt.has(key));
+}
+
+/** The partitions that would begin at an offset of `from`, and not at their first record. */
+function keysThatSkip({ fromOffsets, restartAt }: IdentitySettings, layout: TopicLayout): string[] {
+  return keysOf(layout, layout.leaders.length).filter(
+    (key, partition) => (fromOffsets.get(partition) ?? 0n) > 0n && !restartAt.has(key),
+  );
 }
 
 function keysOf({ topicId }: TopicIdentity, partitions: number): string[] {
@@ -140,15 +150,26 @@ function pointedAt(clusterId: string, nameMark: bigint | undefined): bigint {
   return (moves << BigInt(HASH_BITS)) + BigInt(hashKey(clusterId));
 }
 
+function entriesText(keys: readonly string[]): string {
+  const entries = keys.slice(0, MOST_SHOWN).map((key) => `"${key}": FIRST_NEW_OFFSET`);
+  const rest = keys.length > MOST_SHOWN ? `, and an entry for each partition up to "${keys.at(-1)}"` : '';
+  return restartText(`{ ${entries.join(', ')} }${rest}`);
+}
+
+function skippingText({ topicId }: TopicLayout, keys: readonly string[]): string {
+  return (
+    `stopped, because it was recreated with the id ${topicId}, and the offsets in \`from\` would skip its first records. ` +
+    `To copy the whole topic, remove these offsets and restart. If the destination has those records already, ${entriesText(keys)}`
+  );
+}
+
 function stopText(
   settings: IdentitySettings,
   { clusterId }: TopicLayout,
   origin: Origin,
   missing: readonly string[],
 ): string {
-  const entries = missing.slice(0, MOST_SHOWN).map((key) => `"${key}": FIRST_NEW_OFFSET`);
-  const rest = missing.length > MOST_SHOWN ? `, and an entry for each partition up to "${missing.at(-1)}"` : '';
-  const restart = restartText(`{ ${entries.join(', ')} }${rest}`);
+  const restart = entriesText(missing);
   if (origin !== 'elsewhere')
     return (
       'stopped, because the copy of this topic id has begun with entries of restartAt that this process lacks. ' +

@@ -3,6 +3,9 @@ import type { Fetched } from './committed.js';
 import type { PartitionRequest } from './fetch-session.js';
 import type { PartitionId } from './positions.js';
 
+/** With this `lastFetchedEpoch`, the leader looks for no divergence. */
+export const ANY_EPOCH = -1;
+
 export type LogPlace = Pick<PartitionRequest, 'fetchOffset' | 'lastFetchedEpoch' | 'partitionMaxBytes'>;
 
 /**

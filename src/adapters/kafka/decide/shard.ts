@@ -3,15 +3,15 @@ import type { TopicShard } from '../../../modules/forwarding/index.js';
 import type { KafkaRecord } from '../types.js';
 import type { BatchCodecs } from './batches.js';
 import { committedIn, fetchSizeFor, type Sizes, sizeOf } from './committed.js';
-import type { LogEnd, PartitionLog } from './partition-log.js';
+import { ANY_EPOCH, type LogEnd, type PartitionLog } from './partition-log.js';
 import { epochOf, offsetOf, positionAt } from './positions.js';
+import { checkLastRecord, type LastRecord } from './restore-check.js';
 import type { Start } from './start.js';
 
 type Read = ReturnType<TopicShard<KafkaRecord>['read']>;
 
 const NOTHING = { records: [], bytes: 0 } as const;
 const WENT_BACK = { ...NOTHING, wentBack: true } as const;
-const ANY_EPOCH = -1;
 
 export interface ShardOptions {
   readonly codecs: BatchCodecs;
@@ -20,11 +20,30 @@ export interface ShardOptions {
   readonly onSkipped: (firstOffset: bigint, lastOffset: bigint) => void;
   /** Gets each end of the log that the loop looks up after its first read, and the offset of the latest read. */
   readonly onEnd?: (end: LogEnd, nextOffset: bigint) => void;
+  /** Gets the first offset of a read that compaction has removed. The read waits for it, so a crash loses no report. */
+  readonly onGap?: (offset: bigint) => Promise<void>;
 }
 
 export function shardOf(log: PartitionLog, start: Start, options: ShardOptions): TopicShard<KafkaRecord> {
   let lastSizes: Sizes | undefined;
   let nextOffset: bigint | undefined;
+  let last: LastRecord | undefined;
+  /** True from a failed request until `last` is found unchanged. */
+  let mayBeRestored = false;
+
+  function noteFailure(error: unknown): never {
+    mayBeRestored = true;
+    throw error;
+  }
+
+  async function checkAndRead(after: bigint, maxBytes: number): Read {
+    if (mayBeRestored && last !== undefined) {
+      const found = await checkLastRecord(log, last, fetchSizeFor(maxBytes, lastSizes), options.codecs);
+      if (found !== 'fine') return found === 'replaced' ? WENT_BACK : NOTHING;
+    }
+    mayBeRestored = false;
+    return read(after, maxBytes, offsetOf(after) + 1n, epochOf(after));
+  }
 
   async function read(after: bigint, maxBytes: number, offset: bigint, lastFetchedEpoch: number): Read {
     nextOffset = offset;
@@ -40,7 +59,11 @@ export function shardOf(log: PartitionLog, start: Start, options: ShardOptions):
 
     const committed = committedIn(response, { ...log.id, after, offset, maxBytes }, options.codecs);
     if (committed === 'wentBack') return WENT_BACK;
-    const { records, upTo, sizes } = committed;
+    const { records, upTo, gapAt, sizes } = committed;
+    if (gapAt !== undefined) await options.onGap?.(gapAt);
+    const record = records.at(-1);
+    if (record !== undefined)
+      last = { offset: record.offset, position: record.position, timestampMs: record.timestampMs };
     if (sizes.bytes > 0) lastSizes = sizes;
     return { records, upTo, bytes: sizes.bytes, recordBytes: records.map(sizeOf) };
   }
@@ -57,11 +80,11 @@ export function shardOf(log: PartitionLog, start: Start, options: ShardOptions):
   return {
     source: start.source,
     cursor: { startAfter: start.after === 'earliest' ? -1 : start.after },
-    read: (after, maxBytes) => read(after, maxBytes, offsetOf(after) + 1n, epochOf(after)),
+    read: (after, maxBytes) => checkAndRead(after, maxBytes).catch(noteFailure),
     // The lowest and the highest possible epoch stand in for those of the first and the last record.
     ...(start.after === 'earliest' && { firstPosition: async () => positionAt(0, await log.startOffset()) }),
     async lastPosition() {
-      const end = await log.end();
+      const end = await log.end().catch(noteFailure);
       if (nextOffset !== undefined) options.onEnd?.(end, nextOffset);
       return positionAt(end.epoch, end.offset - 1n);
     },

@@ -8,6 +8,7 @@ import { firstResponse } from './first-response.js';
 import { checkVersions, GROUP_REQUESTS, TOPIC_REQUESTS } from './requests.js';
 
 const GROUP_KEY_TYPE = 0;
+const TOPIC_RESOURCE_TYPE = 2;
 const NO_TOPIC_ID = '00000000-0000-0000-0000-000000000000';
 
 export class Cluster {
@@ -54,6 +55,19 @@ export class Cluster {
       this.#client[TOPIC_REQUESTS.Metadata].api.async(to, [{ topicId }], false, false),
     );
     return topics[0]?.errorCode === CODES.unknownTopicId;
+  }
+
+  /** The copy does not depend on this request, so the opening checks neither its version nor its privilege. */
+  async deleteRetentionMs(topic: string): Promise<number> {
+    const setting = 'delete.retention.ms';
+    const { results } = await this.#askAny((to) =>
+      this.#client.describeConfigsV1.api.async(to, [
+        { resourceType: TOPIC_RESOURCE_TYPE, resourceName: topic, configurationKeys: [setting] },
+      ]),
+    );
+    const value = results[0]?.configs.find(({ name }) => name === setting)?.value;
+    if (!value) throw new Error(`the broker does not show ${setting}`);
+    return Number(value);
   }
 
   async coordinatorOf(groupId: string): Promise<Address> {

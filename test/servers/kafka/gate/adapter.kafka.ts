@@ -4,6 +4,7 @@ import { testSourceLog } from 'isthmus/testing';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { reshape } from '../../../../examples/kafka/sharded-table/table.js';
 import { end } from '../../../../scripts/kafka/cluster.js';
+import type { Running } from '../../../../scripts/kafka/processes.js';
 import { type Servers, startServers } from '../../../../scripts/kafka/servers.js';
 import { EXACT } from '../../../../scripts/kafka/stage.js';
 import { tellStory } from '../../../../scripts/kafka/story.js';
@@ -12,7 +13,7 @@ import { logSetup } from '../log-setup.js';
 
 let servers: Servers;
 beforeAll(async () => {
-  servers = await startServers();
+  servers = await startServers({}, { settings: ['log.cleaner.backoff.ms=200'] });
 });
 afterAll(() => servers?.stop());
 
@@ -120,6 +121,58 @@ describe('the Kafka adapter', () => {
     expect(await stage.count()).toBe(260);
     await stage.prints(stage.copy({ acceptLoss: true }), /^skipped: .*partition 0: offsets 402 to 451 are skipped/);
     expect(await stage.verdict()).toEqual(EXACT);
+  });
+
+  it('stops at a recreated topic while from has offsets, and copies it whole without them', async () => {
+    const stage = await CopyStage.open(servers, 'takeover', { partitions: 1 });
+    const takeover = { from: { 0: 400 } };
+    async function recreate(): Promise<void> {
+      await stage.call('delete');
+      await stage.call('create', { partitions: 1 });
+      await stage.send(1_000);
+    }
+    async function expectStop(copier: Running, rows: number): Promise<void> {
+      await stage.prints(copier, /^recreated: topic takeover: stopped, .* remove these offsets/);
+      await stage.prints(copier, /^status: 0 stopped/);
+      await end(copier.child);
+      expect(await stage.count()).toBe(rows);
+    }
+    await stage.send(500);
+    stage.forgo(0, 400);
+    const running = stage.copy(takeover);
+    expect(await stage.verdict()).toEqual(EXACT);
+    await recreate();
+    await expectStop(running, 100);
+    stage.copy();
+    expect(await stage.verdict()).toEqual(EXACT);
+
+    await stage.kill();
+    await recreate();
+    await expectStop(stage.copy(takeover), 1_100);
+    stage.copy();
+    expect(await stage.verdict()).toEqual(EXACT);
+  });
+
+  it('reports records that compaction has removed during a stop of more than delete.retention.ms', async () => {
+    const compacted = { 'cleanup.policy': 'compact', 'min.cleanable.dirty.ratio': 0, 'segment.ms': 1 };
+    const stage = await CopyStage.open(servers, 'compacted', { partitions: 1, ...compacted });
+    const twin = await CopyStage.open(servers, 'compacted_twin', stage);
+    async function reportsOfCopy(to: CopyStage): Promise<string[]> {
+      const copier = to.copy({ untilEnd: true });
+      expect(await to.exitCodeOf(copier)).toBe(0);
+      return reportsOf(copier);
+    }
+    await stage.send(1);
+    await Promise.all([stage, twin].map(reportsOfCopy));
+    await stage.send(10, { keys: 1 });
+    // The cleaner leaves the last segment alone, so each round begins a new segment.
+    await stage.until('the compaction', async () => {
+      await stage.send(1, { keys: 1 });
+      return !(await stage.consumed()).some((line) => line.startsWith('1,'));
+    });
+    expect(await reportsOfCopy(twin)).toEqual([]);
+    await stage.call('configure', { 'delete.retention.ms': 100 });
+    expect(await reportsOfCopy(stage)).toEqual([expect.stringMatching(/^compacted: .*offset 1 .*taken as 100\)/)]);
   });
 
   it('ends by itself with untilEnd, after an aborted transaction and with an empty partition', async () => {

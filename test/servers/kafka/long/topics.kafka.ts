@@ -78,8 +78,7 @@ it('a recreated topic is reported once and copied whole, under a running process
     await stage.send(300);
   };
   await stage.send(500, { partition: 0 });
-  stage.forgo(0, 50);
-  const running = stage.copy({ group: 'shop', from: { 0: 50 } });
+  const running = stage.copy({ group: 'shop' });
   expect(await stage.verdict()).toEqual(EXACT);
   await recreate(1);
   expect(await stage.verdict()).toEqual(EXACT);
@@ -171,7 +170,7 @@ it('processes of the last release share their windows and their group with new o
     await stage.copies(4, next);
     leader = next;
   }
-  expect(await marks()).toHaveLength(3);
+  expect(await marks()).toHaveLength(4);
 });
 
 async function whileStopped(work: () => void): Promise<void> {

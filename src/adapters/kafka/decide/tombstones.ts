@@ -1,0 +1,30 @@
+/**
+ * Judges whether compaction may have removed a tombstone that the destination needs. Kafka keeps no trace of a removed record
+ * but the gap in its offsets, so the result is a suspicion, and stops nothing.
+ */
+import type { PartitionLog } from './partition-log.js';
+
+export interface Gap {
+  /** Compaction has removed an unread record at this offset, or later in the batch that begins there. */
+  readonly offset: bigint;
+  /** As in `FirstTimes`. */
+  readonly beganMs: number;
+  readonly deleteRetentionMs: number;
+  readonly nowMs: number;
+}
+
+export async function mayLackTombstones(log: Pick<PartitionLog, 'offsetAt'>, gap: Gap): Promise<boolean> {
+  const keptSinceMs = gap.nowMs - gap.deleteRetentionMs;
+  // Each tombstone that is gone was sent before the copy began, so the copy has not stored the value that it deleted.
+  if (gap.beganMs >= keptSinceMs) return false;
+  const firstRecent = await log.offsetAt(keptSinceMs);
+  return firstRecent === undefined || gap.offset < firstRecent;
+}
+
+export function tombstonesText({ offset, deleteRetentionMs }: Gap): string {
+  return (
+    `compaction has removed unread records from offset ${offset} on, which may be older than delete.retention.ms ` +
+    `(taken as ${deleteRetentionMs}). If they had tombstones, the destination keeps deleted keys. The copy goes on. ` +
+    'If it fills a mirror, refill the mirror'
+  );
+}
