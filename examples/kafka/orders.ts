@@ -32,9 +32,13 @@ const COLUMNS = 'topic_id, kafka_partition, kafka_offset, key, value, reason';
 const SET_ASIDE = `insert into rejected (${COLUMNS}, timestamp_ms) values ($1, $2, $3, $4, $5, $6, $7)`;
 const SET_ASIDE_WITHOUT_TIME = `insert into rejected (${COLUMNS}) values ($1, $2, $3, $4, $5, $6)`;
 
+/** `message` is safe for a log. `originalMessage` can quote the record. */
+type Rejection = Error & { readonly originalMessage?: string };
+
 // A record that PostgreSQL rejects, such as broken JSON, comes here. Without this function, it blocks its partition.
-export async function onRejected(client: pg.PoolClient, record: KafkaRecord, error: Error): Promise<void> {
-  const row = [record.topicId, record.partition, record.offset, record.key, record.value, error.message];
+export async function onRejected(client: pg.PoolClient, record: KafkaRecord, error: Rejection): Promise<void> {
+  const reason = error.originalMessage ?? error.message;
+  const row = [record.topicId, record.partition, record.offset, record.key, record.value, reason];
   // bring-back.ts needs the time. A table from before version 0.12.0 has no column for it.
   const hasTime = (await client.query(HAS_TIME)).rowCount === 1;
   if (hasTime) await client.query(SET_ASIDE, [...row, record.timestampMs]);

@@ -72,7 +72,7 @@ export function createMonitor(topic: string, maxStalledMs: number) {
     streak = { length: 0, reason: '' };
   }
 
-  // 4. Describe each problem. The text of a failure can quote a record, so it is no label of a metric.
+  // 4. Describe each problem. A failure has too many different texts to be the label of a metric.
   function findProblems(): string[] {
     const problems: string[] = [];
     // Turns differ in length, so allow twice the longest wait, as the rule KafkaCopyStalled does.

@@ -69,3 +69,14 @@ it.each<[string, (log: FakeLog) => void]>([
   });
   expect([copy.status[0]?.state, stage.records.length]).toEqual(['copying', 600]);
 });
+
+it('after an outage, the copy goes on if a timestamp in nanoseconds is rounded in another way', async () => {
+  const stage = new Stage();
+  stage.logs = [logWith(200, 2, 2 ** 60)];
+  const copy = stage.copy();
+  await pass(10_000);
+  await outage(stage, () => {
+    stage.logs = [logWith(300, 2, 2 ** 60 + 256)];
+  });
+  expect([copy.status[0]?.state, stage.records.length]).toEqual(['copying', 600]);
+});

@@ -85,6 +85,14 @@ export class CopyStage extends Stage {
     return (await this.call('consume', { partition })).split(' ');
   }
 
+  /** Sends one key again and again, until compaction has removed this offset. The cleaner leaves the last segment alone. */
+  compacts(offset: number): Promise<void> {
+    return this.until('the compaction', async () => {
+      await this.send(1, { keys: 1 });
+      return !(await this.consumed()).some((line) => line.startsWith(`${offset},`));
+    });
+  }
+
   /** The rows of the table, in the form of `consumed`. */
   async stored(partition = 0): Promise<string[]> {
     return (await this.query<{ line: string }>(AS_CONSUMED, partition)).map(({ line }) => line);

@@ -17,11 +17,13 @@ export async function checkLastRecord(
   partitionMaxBytes: number,
   codecs: BatchCodecs,
 ): Promise<'fine' | 'replaced' | 'unknown'> {
-  const { offset } = last;
+  const { offset, timestampMs } = last;
+  // A timestamp in nanoseconds is rounded, and compaction can change the rounding.
+  if (!Number.isSafeInteger(timestampMs)) return 'fine';
   const response = await log.fetch({ fetchOffset: offset, lastFetchedEpoch: ANY_EPOCH, partitionMaxBytes });
   if (response === undefined) return 'unknown';
   if (response === 'outOfRange') return 'fine';
   const committed = committedIn(response, { ...log.id, after: -1n, offset, maxBytes: 1 }, codecs);
   const found = committed === 'wentBack' ? undefined : committed.records[0];
-  return found?.position === last.position && found.timestampMs !== last.timestampMs ? 'replaced' : 'fine';
+  return found?.position === last.position && found.timestampMs !== timestampMs ? 'replaced' : 'fine';
 }

@@ -165,11 +165,7 @@ describe('the Kafka adapter', () => {
     await stage.send(1);
     await Promise.all([stage, twin].map(reportsOfCopy));
     await stage.send(10, { keys: 1 });
-    // The cleaner leaves the last segment alone, so each round begins a new segment.
-    await stage.until('the compaction', async () => {
-      await stage.send(1, { keys: 1 });
-      return !(await stage.consumed()).some((line) => line.startsWith('1,'));
-    });
+    await stage.compacts(1);
     expect(await reportsOfCopy(twin)).toEqual([]);
     await stage.call('configure', { 'delete.retention.ms': 100 });
     expect(await reportsOfCopy(stage)).toEqual([expect.stringMatching(/^compacted: .*offset 1 .*taken as 100\)/)]);

@@ -41,6 +41,7 @@ beforeAll(async () => {
     'authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer',
     'super.users=User:ANONYMOUS',
     'auto.create.topics.enable=true',
+    'log.cleaner.backoff.ms=200',
   ];
   servers = await startServers({}, { listeners: [`SASL_SSL://${address}`], settings });
   await servers.kafka.call('user', 'none', { user, password });
@@ -61,6 +62,26 @@ it('a user with READ on the topic and the group copies it over TLS, and authenti
   await stage.send(2_000, { rate: 100 });
   expect(await stage.verdict()).toEqual(EXACT);
   expect(reportsOf(copier)).toEqual([]);
+});
+
+it('a user with only READ copies a compacted topic, and needs DESCRIBE_CONFIGS only for a report before a day has passed', async () => {
+  const compacted = { 'cleanup.policy': 'compact', 'min.cleanable.dirty.ratio': 0, 'segment.ms': 1 };
+  const stage = await CopyStage.open(servers, 'least', { partitions: 1, 'delete.retention.ms': 100, ...compacted });
+  const twin = await CopyStage.open(servers, 'least_twin', stage);
+  async function reportsOfTakeover(to: CopyStage): Promise<string[]> {
+    const copier = to.copy({ client, from: { 0: 0 }, untilEnd: true });
+    expect(await to.exitCodeOf(copier)).toBe(0);
+    expect(await to.stored()).toEqual(expect.arrayContaining(await stage.consumed()));
+    return reportsOf(copier);
+  }
+  await stage.send(1);
+  await stage.send(10, { keys: 1 });
+  await stage.compacts(1);
+
+  await stage.call('allow', { user, to: 'READ' });
+  expect(await reportsOfTakeover(stage)).toEqual([]);
+  await stage.call('allow', { user, to: 'DESCRIBE_CONFIGS' });
+  expect(await reportsOfTakeover(twin)).toEqual([expect.stringMatching(/^compacted: .*taken as 100\)/)]);
 });
 
 it.each([

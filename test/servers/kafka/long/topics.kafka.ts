@@ -235,3 +235,30 @@ it('a running copy goes on after a restore that has lost no record, but has lowe
   expect(await stage.verdict()).toEqual(EXACT);
   expect(reportsOf(copier).filter((line) => line.startsWith('ahead'))).toEqual([]);
 });
+
+it('a running copy stops as ahead if a restored cluster has grown past its old end under the same epoch', async () => {
+  const { dataFolder, first } = servers.kafka;
+  const stage = await CopyStage.open(servers, 'regrown', { partitions: 1 });
+  await stage.send(300);
+  await whileStopped(() => cpSync(dataFolder, `${dataFolder}-cold`, { recursive: true }));
+  await stage.send(200);
+  const copier = stage.copy();
+  expect(await stage.verdict()).toEqual(EXACT);
+
+  await first.stop('SIGTERM');
+  await stage.prints(copier, /0 copying at 500 lag undefined/);
+  // The pause lets the producer reach the restored broker before the copy does.
+  copier.child.kill('SIGSTOP');
+  replace(dataFolder, `${dataFolder}-cold`);
+  await first.start();
+  await stage.send(400, { codec: 'gzip' });
+  copier.child.kill('SIGCONT');
+  await stage.prints(copier, /^ahead: topic regrown, partition 0: .*after offset 499,/);
+  expect(await stage.count()).toBe(500);
+
+  const advice = /restartAt: (.*)/.exec(reportsOf(copier).join('\n'))?.[1] ?? '';
+  await end(copier.child);
+  const restarted = stage.copy({ restartAt: JSON.parse(advice.replace('FIRST_NEW_OFFSET', '300')) });
+  await stage.prints(restarted, /0 copying at 700 lag 0/);
+  expect(await stage.verdict()).toEqual(EXACT);
+});
