@@ -107,7 +107,7 @@ export interface KafkaReport extends Error {
   /**
    * - `recreated`: the topic has a new id, and is copied as a new topic. If it replaces a topic, unread records of the old topic are lost.
    *   While offsets in `from` would skip records of the new topic, all partitions stop.
-   * - `compacted`: compaction may have removed tombstones before they were read, so a mirror may keep deleted keys. The copy goes on.
+   * - `compacted`: compaction may have removed tombstones before they were read, so the destination may keep deleted keys. The copy goes on.
    * - `otherCluster`: the topic may be a mirror of stored records. All partitions stop until `restartAt` names them, or
    *   `newIdIsNewTopic` is set.
    * - `sharedGroup`: a member of the group has another destination. This process copies its partitions too.

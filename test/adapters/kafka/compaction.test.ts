@@ -106,3 +106,12 @@ it('a long stop is not reported if compaction has removed only records that were
   expect((await run(stage)).reports).toEqual([]);
   expect(stage.deleteRetentionMs).not.toHaveBeenCalled();
 });
+
+it('the refill that the report advises stores each remaining record, and is not reported', async () => {
+  const stage = await oldCopy();
+  missRecords(stage, 2 * DAY_MS);
+  expect(risksOf(await run(stage))).toHaveLength(1);
+  for (const segment of stage.segments) segment.clear();
+  stage.records.length = 0;
+  expect([(await run(stage)).reports, stage.records.length]).toEqual([[], 308]);
+});

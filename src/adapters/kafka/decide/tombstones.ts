@@ -25,6 +25,6 @@ export function tombstonesText({ offset, deleteRetentionMs }: Gap): string {
   return (
     `compaction has removed unread records from offset ${offset} on, which may be older than delete.retention.ms ` +
     `(taken as ${deleteRetentionMs}). If they had tombstones, the destination keeps deleted keys. The copy goes on. ` +
-    'If it fills a mirror, refill the mirror'
+    'If the destination has one row for each key, refill it'
   );
 }
