@@ -10,6 +10,7 @@ import { skippedText, statusOf } from './decide/reports.js';
 import { shardOf } from './decide/shard.js';
 import type { Observed } from './decide/stalls.js';
 import { startOf } from './decide/start.js';
+import type { Gap } from './decide/tombstones.js';
 import type { Reporter } from './reporter.js';
 import type { KafkaRecord, KafkaReport } from './types.js';
 import type { Leaders } from './wire/leaders.js';
@@ -29,7 +30,7 @@ interface Partition {
 export interface CopyHistory {
   /** As in `FirstTimes`. */
   fromTimeMs(): number | undefined;
-  checkGap(log: PartitionLog, offset: bigint): Promise<void>;
+  checkGap(log: PartitionLog, gap: Gap): Promise<void>;
 }
 
 export class Partitions {
@@ -108,7 +109,7 @@ export class Partitions {
         lastOffset: end.offset - 1n,
       });
     };
-    const onGap = (offset: bigint): Promise<void> => history.checkGap(own.log, offset);
+    const onGap = (gap: Gap): Promise<void> => history.checkGap(own.log, gap);
     own.shard = 'searching';
     try {
       // The offsets of a deleted topic mean nothing in its successor.

@@ -1,6 +1,6 @@
 /** Reports once for each partition that compaction may have removed tombstones which the copy has not read. */
 import type { PartitionLog } from './decide/partition-log.js';
-import { mayLackTombstones, tombstonesText } from './decide/tombstones.js';
+import { type Gap, mayLackTombstones, tombstonesText } from './decide/tombstones.js';
 import type { Reporter } from './reporter.js';
 
 /** Kafka's default. It stands in if the setting cannot be read, because READ does not include the privilege DESCRIBE_CONFIGS. */
@@ -17,12 +17,13 @@ export class TombstoneWatch {
     private readonly reporter: Reporter,
   ) {}
 
-  async checkGap(log: PartitionLog, offset: bigint, beganMs: number): Promise<void> {
+  async checkGap(log: PartitionLog, gap: Gap, beganMs: number): Promise<void> {
     if (this.#reported.has(log)) return;
-    const gap = { offset, beganMs, deleteRetentionMs: await this.#retentionMs(), nowMs: Date.now() };
-    if (!(await mayLackTombstones(log, gap))) return;
+    const facts = { ...gap, beganMs, deleteRetentionMs: await this.#retentionMs(), nowMs: Date.now() };
+    if (!(await mayLackTombstones(log, facts))) return;
     this.#reported.add(log);
-    this.reporter.report(tombstonesText(gap), { code: 'compacted', partition: log.id.partition, firstOffset: offset });
+    const { partition } = log.id;
+    this.reporter.report(tombstonesText(facts), { code: 'compacted', partition, firstOffset: gap.offset });
   }
 
   #retentionMs(): Promise<number> {

@@ -78,7 +78,7 @@ export function topicOf(codecs: BatchCodecs, settings: Settings, kafka: Connecte
   const tombstones = new TombstoneWatch(() => cluster.deleteRetentionMs(settings.topic), reporter);
   const history: CopyHistory = {
     fromTimeMs: () => identity.times.fromTimeMs,
-    checkGap: (log, offset) => tombstones.checkGap(log, offset, identity.times.beganMs),
+    checkGap: (log, gap) => tombstones.checkGap(log, gap, identity.times.beganMs),
   };
   const partitions = new Partitions(settings, leaders, codecs, history, reporter, closing.signal);
   const storedAtStart = new Map<string, bigint>();

@@ -73,6 +73,35 @@ describe('a copy whose unread records were compacted', () => {
     expect(risksOf(copy)).toHaveLength(1);
   });
 
+  it('reports nothing after a short outage of a running process, although no recent record is left before the gap', async () => {
+    const stage = await oldCopy();
+    const copy = stage.copy();
+    append(stage, 1);
+    await pass(10_000);
+    stage.beforeRequest = () => fail('connect ECONNREFUSED');
+    await pass(MINUTE_MS);
+    append(stage, 10);
+    stage.log().remove(...Array.from({ length: 15 }, (_, index) => 100 + index));
+    stage.beforeRequest = () => undefined;
+    await pass(MINUTE_MS);
+    expect([risksOf(copy), stage.records.length]).toEqual([[], 117]);
+  });
+
+  it('reports an old gap after a restore, although the running process has read a recent record after that gap', async () => {
+    const stage = await oldCopy();
+    const backups = stage.segments.map((segment) => new Map(segment));
+    const copy = stage.copy();
+    append(stage, 20);
+    await pass(10_000);
+    skip(2 * DAY_MS);
+    append(stage, 1);
+    await pass(10_000);
+    stage.log().remove(110);
+    stage.segments.splice(0, 2, ...backups);
+    await pass(MINUTE_MS);
+    expect(risksOf(copy)).toHaveLength(1);
+  });
+
   it('reports them if an earlier release has begun the copy, and has left no time', async () => {
     const stage = await oldCopy();
     for (const segment of stage.segments) segment.delete(`kafka:/began/${stage.topicId}`);

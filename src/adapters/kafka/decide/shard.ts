@@ -7,6 +7,7 @@ import { ANY_EPOCH, type LogEnd, type PartitionLog } from './partition-log.js';
 import { epochOf, offsetOf, positionAt } from './positions.js';
 import { checkLastRecord, type LastRecord } from './restore-check.js';
 import type { Start } from './start.js';
+import type { Gap } from './tombstones.js';
 
 type Read = ReturnType<TopicShard<KafkaRecord>['read']>;
 
@@ -20,8 +21,8 @@ export interface ShardOptions {
   readonly onSkipped: (firstOffset: bigint, lastOffset: bigint) => void;
   /** Gets each end of the log that the loop looks up after its first read, and the offset of the latest read. */
   readonly onEnd?: (end: LogEnd, nextOffset: bigint) => void;
-  /** Gets the first offset of a read that compaction has removed. The read waits for it, so a crash loses no report. */
-  readonly onGap?: (offset: bigint) => Promise<void>;
+  /** Gets the first gap that compaction has left in a read. The read waits for it, so a crash loses no report. */
+  readonly onGap?: (gap: Gap) => Promise<void>;
 }
 
 export function shardOf(log: PartitionLog, start: Start, options: ShardOptions): TopicShard<KafkaRecord> {
@@ -34,6 +35,11 @@ export function shardOf(log: PartitionLog, start: Start, options: ShardOptions):
   function noteFailure(error: unknown): never {
     mayBeRestored = true;
     throw error;
+  }
+
+  /** After a restore of the destination, the last record can come after the offset. */
+  function timeBefore(offset: bigint): number | undefined {
+    return last !== undefined && last.offset < offset ? last.timestampMs : undefined;
   }
 
   async function checkAndRead(after: bigint, maxBytes: number): Read {
@@ -60,7 +66,7 @@ export function shardOf(log: PartitionLog, start: Start, options: ShardOptions):
     const committed = committedIn(response, { ...log.id, after, offset, maxBytes }, options.codecs);
     if (committed === 'wentBack') return WENT_BACK;
     const { records, upTo, gapAt, sizes } = committed;
-    if (gapAt !== undefined) await options.onGap?.(gapAt);
+    if (gapAt !== undefined) await options.onGap?.({ offset: gapAt, earlierTimeMs: timeBefore(gapAt) });
     const record = records.at(-1);
     if (record !== undefined)
       last = { offset: record.offset, position: record.position, timestampMs: record.timestampMs };

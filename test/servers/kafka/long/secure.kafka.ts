@@ -69,19 +69,20 @@ it('a user with only READ copies a compacted topic, and needs DESCRIBE_CONFIGS o
   const stage = await CopyStage.open(servers, 'least', { partitions: 1, 'delete.retention.ms': 100, ...compacted });
   const twin = await CopyStage.open(servers, 'least_twin', stage);
   async function reportsOfTakeover(to: CopyStage): Promise<string[]> {
-    const copier = to.copy({ client, from: { 0: 0 }, untilEnd: true });
+    const copier = to.copy({ client, from: { 0: 1 }, untilEnd: true });
     expect(await to.exitCodeOf(copier)).toBe(0);
     expect(await to.stored()).toEqual(expect.arrayContaining(await stage.consumed()));
     return reportsOf(copier);
   }
-  await stage.send(1);
+  // Offset 1 has a key of its own. It stays, and shows that the removed records after it are recent.
+  await stage.send(2, { keys: 2 });
   await stage.send(10, { keys: 1 });
-  await stage.compacts(1);
+  await stage.compacts(2);
 
   await stage.call('allow', { user, to: 'READ' });
   expect(await reportsOfTakeover(stage)).toEqual([]);
   await stage.call('allow', { user, to: 'DESCRIBE_CONFIGS' });
-  expect(await reportsOfTakeover(twin)).toEqual([expect.stringMatching(/^compacted: .*taken as 100\)/)]);
+  expect(await reportsOfTakeover(twin)).toEqual([expect.stringMatching(/^compacted: .*offset 2 .*taken as 100\)/)]);
 });
 
 it.each([
