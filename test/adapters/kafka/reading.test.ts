@@ -131,6 +131,17 @@ describe('the committed records of a fetch', () => {
     expect(committedIn(fetched, { ...ID, after: 5n, offset: 5n, maxBytes: 1e6 }, CODECS)).toBe('wentBack');
   });
 
+  it('have a gap only if compaction has removed an unread record of their batch', () => {
+    // The batch has the offsets 0 and 1, and only the record at offset 1 is left. As a zigzag varint, 1 is 2.
+    const batch = batchOf(['plain', 1n], 0);
+    batch.writeInt32BE(1, 23);
+    batch.writeUInt8(2, 64);
+    const fetched = { log: withChecksum(batch), aborted: [] };
+    const read = (offset: bigint) => committedIn(fetched, { ...ID, after: offset - 1n, offset, maxBytes: 1e6 }, CODECS);
+    expect(read(0n)).toMatchObject({ records: [{ offset: 1n }], gapAt: 0n });
+    expect(read(1n)).toMatchObject({ records: [{ offset: 1n }], gapAt: undefined });
+  });
+
   it('are none if the response ends within its first batch', () => {
     expect(readFrom(0n, 1e6, (log) => log.subarray(0, 70))).toMatchObject({ records: [], upTo: -1n });
   });

@@ -64,7 +64,7 @@ export function committedIn({ log, aborted }: Fetched, wanted: Wanted, codecs: B
     const bytes = Math.max(batch.bytes.length, open.bytes + BYTES_PER_RECORD * open.records.length);
     if (records.length > 0 && sizes.bytes + bytes > wanted.maxBytes) break;
     for (const record of open.records) if (record.offset >= firstOffset) records.push(record);
-    if (batch.firstOffset > nextOffset || !isWhole(batch)) gapAt ??= nextOffset;
+    if (batch.firstOffset > nextOffset || !isWholeFrom(firstOffset, batch, open)) gapAt ??= nextOffset;
     nextOffset = batch.lastOffset + 1n;
     upTo = positionAt(batch.epoch, batch.lastOffset);
     sizes.bytes += bytes;
@@ -74,8 +74,10 @@ export function committedIn({ log, aborted }: Fetched, wanted: Wanted, codecs: B
   return { records, upTo, gapAt, sizes };
 }
 
-function isWhole({ firstOffset, lastOffset, recordCount }: Batch): boolean {
-  return Number(lastOffset - firstOffset) + 1 === recordCount;
+/** True if compaction has removed no record of the batch from this offset on. */
+function isWholeFrom(offset: bigint, { firstOffset, lastOffset, recordCount }: Batch, { records }: OpenBatch): boolean {
+  if (Number(lastOffset - firstOffset) + 1 === recordCount) return true;
+  return Number(lastOffset - offset) + 1 === records.filter((record) => record.offset >= offset).length;
 }
 
 /** The size of a record in memory, without its part of the batch's framing. */
