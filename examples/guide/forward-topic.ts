@@ -1,3 +1,4 @@
+import { randomUUID } from 'node:crypto';
 import { setTimeout as wait } from 'node:timers/promises';
 import type { SourceWindow, TopicDestination, TopicShard } from 'isthmus/forwarding';
 import { admitSpans, forwardTopic, hashKey } from 'isthmus/forwarding';
@@ -9,8 +10,9 @@ const hashOf = (row: Row): number => hashKey(row.key) >>> 16;
 
 // 2. The source has one shard. Here it is a list, and a read returns the next record.
 const log: Row[] = [];
+const logId = randomUUID(); // a new log reuses offsets, so each log keeps an id of its own
 const shard: TopicShard<Row> = {
-  source: 'orders-0',
+  source: `orders/${logId}`,
   cursor: { startAfter: -1 }, // from the beginning; this stays the same after a restart
   async read(after) {
     const next = log.find((row) => row.offset > after);

@@ -1,35 +1,22 @@
-/** Runs one recipe, with a file in the place of a topic. A line has a key, a space and a value, or only a key. */
-import { readFileSync } from 'node:fs';
+/** Runs one recipe, with a file in the place of a topic. */
 import { setTimeout as wait } from 'node:timers/promises';
 import { openPostgresDestination } from 'isthmus/adapters/postgres';
-import { forwardTopic, type TopicShard } from 'isthmus/forwarding';
+import { forwardTopic } from 'isthmus/forwarding';
 import pg from 'pg';
-import type { Message } from './message.js';
+import { type Line, readLines, shardOf } from './file-shard.js';
 import { setAside } from './set-aside.js';
 
 const RECIPES = ['mirror', 'foreign-key', 'copy', 'drizzle', 'kysely', 'knex', 'prisma'];
 
-const [name = '', connectionString, file] = process.argv.slice(2);
+const [name = '', connectionString, file, source = 'file'] = process.argv.slice(2);
 if (!RECIPES.includes(name) || !connectionString || !file) {
-  console.error(`usage: main.ts ${RECIPES.join('|')} POSTGRES_URL FILE`);
+  console.error(`usage: main.ts ${RECIPES.join('|')} POSTGRES_URL FILE [SOURCE]`);
   process.exit(2);
 }
 
-// 1. Make a shard of the file. The offset of a message is the number of its line.
-const lines = readFileSync(file, 'utf8').match(/.+/g) ?? [];
-const messages = lines.map((line, index): Message => {
-  const [key = '', ...words] = line.split(' ');
-  const value = words.length === 0 ? null : Buffer.from(words.join(' '));
-  return { partition: 0, offset: BigInt(index), timestampMs: Date.now(), key: Buffer.from(key), value };
-});
-const shard: TopicShard<Message> = {
-  source: 'file',
-  cursor: { startAfter: -1 },
-  async read(after) {
-    const records = messages.slice(Number(after) + 1);
-    return { records, bytes: records.reduce((sum, { value }) => sum + (value?.length ?? 0), 0) };
-  },
-};
+// 1. Make a shard of the file. The destination remembers its progress under `source`.
+const lines = readLines(file);
+const shard = shardOf(source, lines);
 
 // 2. Open the destination with the functions of the recipe. With Kafka, `source` is the opened topic.
 const recipe = await import(`./${name}.js`);
@@ -49,20 +36,24 @@ if (name === 'mirror') await pool.query('alter table if exists customers add if 
 const tables = await openPostgresDestination(pool, {
   name,
   schema: 'replication',
-  source: { positionOf: (message: Message) => message.offset },
+  source: { positionOf: (line: Line) => line.position },
   startsEmpty: recipe.startsEmpty,
   write: recipe.write,
   onRejected: recipe.onRejected ?? setAside,
 });
 
-// 3. Copy until the last line is stored.
+// 3. Copy until the last line is stored, or the shard stops.
 const stop = new AbortController();
 await forwardTopic(() => [shard], tables, {
   wait,
   signal: stop.signal,
-  onError: ({ message }) => console.error(message),
+  onError({ code, message }) {
+    const otherFile = `${file} does not begin with the lines that are stored for the source "${source}". For another file, add a new SOURCE to the command.`;
+    console.error(code === 'ahead' ? otherFile : message);
+  },
   onStatus([status]) {
-    if (status?.confirmed !== undefined && status.confirmed >= messages.length - 1) stop.abort();
+    if (status?.state === 'stopped') process.exitCode = 1;
+    if (status?.state === 'stopped' || status?.confirmed === (lines.at(-1)?.position ?? -1n)) stop.abort();
   },
 });
 await pool.end();

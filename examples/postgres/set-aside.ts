@@ -4,6 +4,9 @@ import type { Message } from './message.js';
 /** A wrong constraint rejects each message, so the log gets at most one line a minute for each table. */
 const QUIET_MS = 60_000;
 
+/** `message` is safe for a log. `originalMessage` can quote the record. */
+type Rejection = Error & { readonly originalMessage?: string };
+
 /** Returns an `onRejected` for this table. It stores a message as bytes, which no table refuses. */
 export function setAsideIn(table: string) {
   const columns = 'key, value, reason, kafka_partition, kafka_offset';
@@ -11,9 +14,10 @@ export function setAsideIn(table: string) {
   const insertWithoutTime = `insert into ${table} (${columns}) values ($1, $2, $3, $4, $5)`;
   let quietUntilMs = 0;
 
-  return async (client: pg.PoolClient, message: Message, error: Error): Promise<void> => {
+  return async (client: pg.PoolClient, message: Message, error: Rejection): Promise<void> => {
     // 1. Store all that `bringBack` needs. A table from before version 0.12.0 has no column for the time.
-    const row = [message.key, message.value, error.message, message.partition, message.offset];
+    const reason = error.originalMessage ?? error.message;
+    const row = [message.key, message.value, reason, message.partition, message.offset];
     if (await hasColumn(client, table, 'timestamp_ms')) await client.query(insert, [...row, message.timestampMs]);
     else await client.query(insertWithoutTime, row);
 

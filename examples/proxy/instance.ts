@@ -46,6 +46,8 @@ async function push([source, number]: readonly [string, string], request: Incomi
   // 3. Confirm only a batch that is stored. An exception becomes a 503, which makes the client retry.
   if (result.type === 'interrupted') throw result.cause;
   if (result.type === 'stored') return [200, 'stored'];
+  if (result.type === 'conflict')
+    return [409, `${source} has already sent other records as batch ${number}; a retry must not change its batch`];
   return [409, `${source} has already sent a batch after ${number}; a client whose numbers restart needs a new name`];
 }
 

@@ -9,13 +9,9 @@ import { join } from 'node:path';
 import { openDatabase } from './database.js';
 import { ShardedTable } from './table.js';
 
-/** A client may retry a batch for so long after its last attempt. */
-const FORGET_AFTER_MS = 7 * 24 * 3_600_000;
-
 const place = process.argv[2] ?? temporaryFile();
 const table = new ShardedTable(await openDatabase(place));
 await table.create();
-setInterval(() => table.forgetBefore(Date.now() - FORGET_AFTER_MS).catch(console.error), 3_600_000);
 for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => process.exit());
 
 const [first, second, third] = await Promise.all([start(), start(), start()]);

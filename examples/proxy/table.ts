@@ -134,6 +134,7 @@ export class ShardedTable implements Destination<Item> {
     await this.changeLayout((query) => query('DELETE FROM proxy_windows WHERE source = $1', source));
   }
 
+  /** The proxy never calls this by itself, because it cannot know for how long a client may retry. */
   async forgetBefore(timeMs: number): Promise<void> {
     await this.changeLayout((query) => query('DELETE FROM proxy_windows WHERE seen_at_ms < $1', timeMs));
   }

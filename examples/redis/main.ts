@@ -91,7 +91,6 @@ await replica.call(['REPLICAOF', 'NO', 'ONE']);
 await produce(east);
 await show('the replica of west misses 1000 messages', 4);
 await west.kill();
-await new StreamLog(replica.call).promote();
 // The replica takes over the address, and the replicators go on.
 await replica.call(['CONFIG', 'SET', 'port', west.port]);
 west = { ...replica, port: west.port };

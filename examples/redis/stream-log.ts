@@ -33,9 +33,17 @@ type Batch = { readonly source: string; readonly records: readonly Pick<Message,
 /** The id of the marker that ends a sealed shard. It comes after all others, also after those that a failover has lost. */
 const END = `${2n ** 64n - 1n}-0`;
 
+/** The id of the server's history. It changes at each restart and promotion. The key `history` has the id under which the open shards began. */
+const HISTORY = `string.match(redis.call('INFO', 'replication'), 'master_replid:(%x+)')`;
+
+/** Returns the list of shards, and the id of the history if that has changed. */
+const LIST = `
+local history = ${HISTORY}
+return { redis.call('GET', KEYS[1]) or '[]', redis.call('GET', KEYS[2]) ~= history and history }`;
+
 /** Appends messages to an open shard, and writes windows. If a window is not the expected one, it only returns all windows. */
 const APPEND = `
-if redis.call('SISMEMBER', KEYS[1], ARGV[1]) == 0 then return 'sealed' end
+if redis.call('SISMEMBER', KEYS[1], ARGV[1]) == 0 or redis.call('GET', KEYS[4]) ~= ${HISTORY} then return 'sealed' end
 for source, window in pairs(cjson.decode(ARGV[2])) do
   if (redis.call('HGET', KEYS[2], source) or '') ~= window then return redis.call('HVALS', KEYS[2]) end
 end
@@ -109,33 +117,53 @@ export class StreamLog implements TopicDestination<Message> {
   }
 
   async lastPosition(segmentId: number): Promise<bigint> {
+    // After a failover, this ends the shard first. Otherwise the shard could end before a position that was read.
+    await this.shards();
     return lastOf(await this.call<Entry[]>(['XREVRANGE', `stream:${segmentId}`, '+', '-', 'COUNT', 1])) ?? -1n;
   }
 
-  /** Makes a replica the primary, before clients use it. It may lack entries that a replicator has read, so its shards must end. */
-  async promote(): Promise<void> {
-    await this.call(['REPLICAOF', 'NO', 'ONE']);
-    const ranges = (await this.layout()).map(({ range }) => range);
-    // Replace every shard, although its range stays the same.
-    const keepsNone = (): boolean => false;
-    await this.reshape(ranges, keepsNone);
-  }
-
-  /**
-   * Splits and merges until the log has these ranges. An open shard stays if `keeps` is true for its range and a new range.
-   * Does nothing if the change of another process comes first.
-   */
-  async reshape(ranges: readonly HashRange[], keeps = isSame): Promise<void> {
+  /** Splits and merges until the log has these ranges. Does nothing if the change of another process comes first. */
+  async reshape(ranges: readonly HashRange[]): Promise<void> {
     const shards = await this.shards();
     const open = shards.filter(({ state }) => state === 'open');
+    const replaced = open.filter((shard) => !ranges.some((range) => isSame(range, shard.range)));
+    const newRanges = ranges.filter((range) => !open.some((shard) => isSame(range, shard.range)));
+    if (newRanges.length === 0) return;
+    await this.replace(shards, replaced, newRanges);
 
+    // Listing the shards opens the planned children.
+    await this.shards();
+  }
+
+  /** All shards, parents first. Any process that calls this completes an unfinished change, and repairs the log after a failover. */
+  async shards(): Promise<Shard[]> {
+    for (;;) {
+      const [list, newHistory] = await this.call<[string, string | null]>(['EVAL', LIST, 2, 'shards', 'history']);
+      const shards: Shard[] = JSON.parse(list);
+      if (shards.some(({ state }) => state === 'planned')) await this.openPlanned(shards);
+      else if (newHistory !== null) await this.beginHistory(shards, newHistory);
+      else return shards;
+    }
+  }
+
+  /** A server with a new history may lack entries that a replicator has read. So all shards end, and new shards take their ranges. */
+  private beginHistory(shards: readonly Shard[], history: string) {
+    const open = shards.filter(({ state }) => state === 'open');
+    const ranges = open.map(({ range }) => range);
+    return this.replace(shards, open, ranges, [['SET', 'history', history]]);
+  }
+
+  /** Seals some shards, plans their children, and runs further commands in the same script. */
+  private replace(
+    shards: readonly Shard[],
+    replaced: readonly Shard[],
+    newRanges: readonly HashRange[],
+    further: readonly string[][] = [],
+  ) {
     // 1. Mark the shards that must go as sealed.
-    const replaced = open.filter((shard) => !ranges.some((range) => keeps(range, shard.range)));
     const next = shards.map((shard): Shard => (replaced.includes(shard) ? { ...shard, state: 'sealed' } : shard));
 
     // 2. Plan a child for each new range. It cannot open yet, because the windows of its parents can still change.
-    const newRanges = ranges.filter((range) => !open.some((shard) => keeps(range, shard.range)));
-    if (newRanges.length === 0) return;
     for (const range of newRanges) {
       const parents = replaced.filter((shard) => overlap(shard.range, range)).map(({ segmentId }) => segmentId);
       next.push({ segmentId: randomInt(2 ** 47), range, parents, state: 'planned' });
@@ -146,17 +174,11 @@ export class StreamLog implements TopicDestination<Message> {
       ['SREM', 'open', `${segmentId}`],
       ['XADD', `stream:${segmentId}`, END, 'end', ''],
     ]);
-    await this.change(shards, next, commands);
-
-    // 4. Listing the shards opens the planned children.
-    await this.shards();
+    return this.change(shards, next, [...commands, ...further]);
   }
 
-  /** All shards, parents first. It opens the planned shards, so any process completes a change whose own process has died. */
-  async shards(): Promise<Shard[]> {
-    const shards: Shard[] = JSON.parse((await this.call<string | null>(['GET', 'shards'])) ?? '[]');
-
-    // Each planned shard inherits the windows of its sealed parents, in the same script that opens it.
+  /** Each planned shard inherits the windows of its sealed parents, in the same script that opens it. */
+  private async openPlanned(shards: readonly Shard[]): Promise<void> {
     const commands: string[][] = [];
     for (const { segmentId, range, parents } of shards.filter(({ state }) => state === 'planned')) {
       const texts = await Promise.all(parents.map((id) => this.call<string[]>(['HVALS', `windows:${id}`])));
@@ -164,19 +186,15 @@ export class StreamLog implements TopicDestination<Message> {
         commands.push(['HSET', `windows:${segmentId}`, window.source, JSON.stringify(window)]);
       commands.push(['SADD', 'open', `${segmentId}`]);
     }
-    if (commands.length === 0) return shards;
-
-    // Another process may open them first, so read the list again afterwards.
     const next = shards.map((shard): Shard => (shard.state === 'planned' ? { ...shard, state: 'open' } : shard));
     await this.change(shards, next, commands);
-    return this.shards();
   }
 
   /** Runs `APPEND`. `before` has the expected windows, and `after` the new windows. */
   private append(id: number, batches: readonly Batch[], before = '{}', after = '{}') {
-    const keys = ['open', `windows:${id}`, `stream:${id}`];
+    const keys = ['open', `windows:${id}`, `stream:${id}`, 'history'];
     const fields = batches.flatMap(({ source, records }) => records.flatMap(({ key, value }) => [key, value, source]));
-    return this.call<'done' | 'sealed' | string[]>(['EVAL', APPEND, 3, ...keys, id, before, after, ...fields]);
+    return this.call<'done' | 'sealed' | string[]>(['EVAL', APPEND, 4, ...keys, id, before, after, ...fields]);
   }
 
   /** Runs `CHANGE`. `before` is the expected list of shards, and `after` the new list. */

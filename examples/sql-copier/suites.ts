@@ -26,6 +26,13 @@ testSourceLog(async (): Promise<SourceLogSetup<Item>> => {
     // Optional. Each of these enables more tests.
     beginAppend: (ids) => beginAppend(url, ids),
     trim: (upTo) => database.transaction((query) => trim(query, upTo)),
+    async backUp() {
+      const save = 'CREATE TABLE old_outbox AS TABLE outbox; CREATE TABLE old_head AS TABLE outbox_head';
+      const restore = `TRUNCATE outbox, outbox_head;
+        INSERT INTO outbox TABLE old_outbox; INSERT INTO outbox_head TABLE old_head`;
+      await database.transaction((query) => query(save));
+      return () => database.transaction((query) => query(restore));
+    },
     reopen: () => openOutbox(database),
     maxRecords: Infinity,
     intercept(step) {

@@ -43,6 +43,9 @@ const ofTwoParents = {
     { source: 'q', range: UPPER },
   ],
 };
+/** Four records, and the hash of their keys. */
+const FINGERPRINT = '00000000041234567890';
+const printed = (floors: string, fingerprint = FINGERPRINT) => `[1.0000000000000000${fingerprint},${floors}]`;
 const ENDED = '[3,[0,65535,"4 ended"]]';
 
 export const FORWARDING: Inputs = {
@@ -68,6 +71,18 @@ export const FORWARDING: Inputs = {
     'one parent has a later batch': numbered('[1,[32768,65535,8]]'),
     'a parent has the source range': numbered('[1,[32768,65535,7]]', { sourceRange: UPPER, records: records.slice(1) }),
     'partitions were added': numbered('[1,[0,0,7,2]]', ofPartition),
+    'a new batch keeps its fingerprint': numbered(printed('[0,65535,3]', '00000000091234567890'), {
+      fingerprint: FINGERPRINT,
+    }),
+    'a repetition with its fingerprint': numbered(printed('[0,65535,7]'), { fingerprint: FINGERPRINT }),
+    'another number of records': numbered(printed('[0,65535,7]'), { fingerprint: '00000000051234567890' }),
+    'other keys': numbered(printed('[0,32767,7]'), { fingerprint: '00000000040000000001' }),
+    'unknown keys': numbered(printed('[0,32767,7]'), { fingerprint: '00000000040000000000' }),
+    'a window without a fingerprint': numbered('[1,[0,65535,7]]', { fingerprint: FINGERPRINT }),
+    'an invalid fingerprint': numbered(undefined, { fingerprint: '4' }),
+    'the previous batch is there': numbered('[1,[0,65535,3]]', { previous: 3 }),
+    'the previous batch is lost': numbered('[1,[0,65535,3]]', { previous: 4 }),
+    'the previous batch is forgotten': numbered(undefined, { previous: 4 }),
     'a window of spans': numbered('[2,[0,65535,"3"]]'),
   },
   admitSpan: {
@@ -171,6 +186,14 @@ export const FORWARDING: Inputs = {
     },
     'a merge of both formats': {
       windows: [windowOf('[1,[0,32767,70]]'), windowOf('[2,[32768,65535,"9"]]')],
+      range: ALL,
+    },
+    'a merge keeps the fingerprints of the highest position': {
+      windows: [
+        windowOf(printed('[0,9,7]')),
+        windowOf(printed('[10,19,7]', '00000000020000000001')),
+        windowOf(printed('[20,65535,6]', '00000000030000000001')),
+      ],
       range: ALL,
     },
     'a split keeps an end': { windows: [windowOf(ENDED)], range: UPPER },

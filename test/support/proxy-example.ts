@@ -36,9 +36,17 @@ export async function tableSetup(place: string, canWait: boolean): Promise<Forwa
   };
 }
 
+/** In the first process, weeks pass between two ticks of a timer. So a window that is deleted by its age would show as a duplicate. */
+const FAST_CLOCK = `if (process.send === undefined) {
+  const [now, every] = [Date.now, setInterval];
+  Date.now = () => now() + 100 * 24 * 3600000;
+  globalThis.setInterval = (work) => every(work, 10);
+}`;
+
 /** Starts the example with its one command. Returns the process id of each instance that listens, by its URL. */
 async function startProxy(args: readonly string[]): Promise<Map<string, number>> {
-  const main = spawn(process.execPath, ['--import', 'tsx', 'examples/proxy/main.ts', ...args], {
+  const imports = ['--import', 'tsx', '--import', `data:text/javascript,${encodeURIComponent(FAST_CLOCK)}`];
+  const main = spawn(process.execPath, [...imports, 'examples/proxy/main.ts', ...args], {
     stdio: ['ignore', 'pipe', 'inherit'],
   });
   onTestFinished(async () => void (main.kill() && (await once(main, 'exit'))));
@@ -140,6 +148,7 @@ export async function expectEachRecordOnce(...args: readonly string[]): Promise<
   expect([await push(1), await push(0), await statusOf('DELETE', '/clients/late'), await push(0)]).toEqual([
     200, 409, 200, 200,
   ]);
+  expect([await push(0, [...record, ...record]), await push(0)]).toEqual([409, 200]);
   expect([await push(1, [{ key: 7 }]), await push(1, [{ key: 'k', value: 'v'.repeat(2 ** 20) }])]).toEqual([400, 413]);
   expect([
     await statusOf('POST', '/shards/0/split'),

@@ -70,6 +70,8 @@ it.concurrent.each<Case>([
   ['inherits from the first parent', 'only the upper parent', /both parents/],
   ['ignores the case of a source', 'a window of its own', /taken for another/],
   ['drops sourceRange', 'keeps its sourceRange', /does not reach/],
+  ['drops fingerprint', 'the answer conflict', /does not reach/],
+  ['drops previous', 'the answer restored', /does not reach/],
 ])('a store that %s fails the test "%s"', (fault, title, rule) =>
   expect(run((test) => testForwardingStore(setupOf(fault), test), title)).rejects.toThrow(rule),
 );

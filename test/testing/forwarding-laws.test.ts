@@ -61,6 +61,11 @@ it.each<[string, string, Partial<Forwarding>]>([
     { createForwarder: (to) => (batch) => createForwarder(to)({ ...batch, sourcePartitions: undefined }) },
   ],
   [
+    'compares only the positions of batches',
+    'the result conflict',
+    { admitOffer: (offer, ...rest) => admitOffer({ ...offer, fingerprint: undefined }, ...rest) },
+  ],
+  [
     'drops a batch that one parent has',
     'the keys that lack it',
     {

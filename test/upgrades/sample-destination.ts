@@ -18,6 +18,7 @@ export async function copyIds(sdk: Sdk, pools: readonly pg.Pool[], count: number
   const hashOf = (id: number) => sdk.hashOf({ key: Buffer.from(`key ${id % 7}`), partition: id % 2 });
   const destination = await sdk.openPostgresDestination(pools, {
     name: 'orders',
+    startsEmpty: ['orders'],
     source: { positionOf, hashOf },
     write: (client: pg.PoolClient, ids) => client.query('INSERT INTO orders SELECT unnest($1::int[])', [ids]),
   });

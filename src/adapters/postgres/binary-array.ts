@@ -14,7 +14,10 @@ const BYTES: Omit<ElementType, 'oid'> = {
   sizeOf(value) {
     if (typeof value === 'string') return Buffer.byteLength(value);
     if (ArrayBuffer.isView(value) && (value as Uint8Array).length === value.byteLength) return value.byteLength;
-    throw new IsthmusError('invalidArgument', `a value is ${show(value)}: must be a string, a Uint8Array or null`);
+    throw new IsthmusError(
+      'invalidArgument',
+      `a value is of the type ${typeof value}: must be a string, a Uint8Array or null`,
+    );
   },
   write(value: string | Uint8Array, buffer, offset) {
     if (typeof value === 'string') return offset + buffer.write(value, offset);
@@ -51,10 +54,10 @@ const INT8: ElementType = {
 /**
  * A number that does not fit is bad data. Its `cause` has the SQLSTATE that the server gives it in a plain array, so a
  * destination passes its record to `onRejected`. A value of another type is more likely a fault of the program,
- * and so is an integer that would fit as a bigint.
+ * and so is an integer that would fit as a bigint. No message shows the value, because it is a part of a record.
  */
 function invalidInteger(type: string, value: unknown, rule: string): IsthmusError {
-  const message = `a value of ${type} is ${show(value)}: ${rule}`;
+  const message = `a value of the type ${typeof value} does not fit ${type}: ${rule}`;
   const isNumeric = typeof value === 'number' || typeof value === 'bigint';
   const needsBigint = type === 'int8' && Number.isInteger(value) && Math.abs(Number(value)) < 2 ** 63;
   if (!isNumeric || needsBigint) return new IsthmusError('invalidArgument', message);
@@ -91,7 +94,8 @@ export function binaryArray<Type extends 'bytea' | 'text' | 'int4' | 'int8'>(
   const element = TYPES.get(type);
   if (element === undefined)
     throw new IsthmusError('invalidArgument', `type is ${show(type)}: must be one of ${[...TYPES.keys()].join(', ')}`);
-  if (!Array.isArray(values)) throw new IsthmusError('invalidArgument', `values is ${show(values)}: must be a list`);
+  if (!Array.isArray(values))
+    throw new IsthmusError('invalidArgument', `values is of the type ${typeof values}: must be a list`);
   const header = Object.values({ dimensions: 1, mayHaveNulls: 1, oid: element.oid, length: values.length, first: 1 });
   let size = WORD_BYTES * (header.length + values.length);
   for (const value of values) if (value !== null && value !== undefined) size += element.sizeOf(value);

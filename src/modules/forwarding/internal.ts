@@ -1,5 +1,6 @@
-/** For the suites and the Kafka adapter, which send single offers. */
+/** For the suites and the adapters. */
 export { checkFunctions } from './contract/checks.js';
 export { offersOf } from './numbered/offers.js';
 export { divide } from './placing/divide.js';
 export { type Target, type Targets, targetsOf } from './placing/targets.js';
+export { concealRecords, errorsIn, replaceMessage } from './running/conceal.js';

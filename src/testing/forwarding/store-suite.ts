@@ -3,7 +3,7 @@ import type { BatchOffer, Destination } from '../../modules/forwarding/index.js'
 import { offersOf } from '../../modules/forwarding/internal.js';
 import { checkEqual, needed, type RegisterTest } from '../suite/index.js';
 import { commonTests } from './common-tests.js';
-import { type ForwardingStoreSetup, trialsOf } from './trial.js';
+import { type ForwardingStoreSetup, RECORDS, trialsOf } from './trial.js';
 
 /**
  * Registers the tests of a store for `createForwarder`. They cannot see whether a write is durable.
@@ -27,6 +27,20 @@ export function testForwardingStore<Item>(
   it('a large position is stored exactly', async ({ trial }) => {
     for (const position of [2 ** 53 - 2, 2 ** 53 - 1, 2 ** 53 - 1]) await trial.push(position);
     await trial.expect([2 ** 53 - 2, 2 ** 53 - 1], 'a window is changed by the store');
+  });
+
+  it('another batch under a stored position gets the answer conflict', async ({ trial }) => {
+    await trial.push(0);
+    const [offer] = await trial.offersOf(1, 'a', RECORDS + 1);
+    const rule = '`fingerprint` does not reach admitOffer, or the window is changed, so dropped records are confirmed';
+    checkEqual(await trial.store({ ...offer, position: 0 }), 'conflict', rule);
+  });
+
+  it('an offer after a lost batch gets the answer restored', async ({ trial }) => {
+    await trial.push(0);
+    const [offer] = await trial.offersOf(2);
+    const rule = '`previous` does not reach admitOffer, so a restore goes unnoticed';
+    checkEqual(await trial.store({ ...offer, previous: 1 }), 'restored', rule);
   });
 
   it('an offer keeps its sourceRange on its way', async ({ trial, merge, idsIn }) => {

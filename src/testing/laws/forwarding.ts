@@ -83,6 +83,23 @@ export function testForwarding(tested: Forwarding, test: RegisterTest): void {
     store.expect(batches);
   });
 
+  law(
+    'other records under the last position get the result conflict',
+    fc.tuple(history, fc.boolean()),
+    async (input) => {
+      const [{ cut, hashes, changes }, isLonger] = input;
+      const store = new Store(tested, cut);
+      // The two batches share a key, so they meet in a segment.
+      const batch = batchOf('a', 0, [0, 0, ...hashes]);
+      await store.forward(batch);
+      for (const change of changes) await store.change(change);
+      const other = batchOf('a', 0, isLonger ? [0, 0, 0, ...hashes] : [0, 60, ...hashes]);
+      checkEqual(await store.forward(other), { type: 'conflict' }, 'a batch with dropped records gets a wrong result');
+      checkEqual(await store.forward(batch), { type: 'stored' }, 'a conflict changes the result of the first batch');
+      store.expect([batch]);
+    },
+  );
+
   law('a batch whose source range lies in one segment is not opened', fc.tuple(boundaries, hashes), async (input) => {
     const store = new Store(tested, input[0]);
     const batches = store.active.map(({ range }, i) => batchOf(`s${i}`, 0, input[1], range));

@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import { checkedSettings } from '../../../src/adapters/postgres/destination/options.js';
 
 const pool = { totalCount: 0, connect: () => expect.unreachable() };
-const valid = { name: 'orders', source: { positionOf: Number }, write: async () => undefined };
+const valid = { name: 'orders', startsEmpty: [], source: { positionOf: Number }, write: async () => undefined };
 const refusal = (message: string): unknown =>
   expect.objectContaining({ code: 'invalidArgument', message: expect.stringContaining(message) });
 
@@ -37,11 +37,11 @@ it("with several pools, the option hashOf places a record, and otherwise the sou
 
 it.each<[string, string, unknown]>([
   ['type is "jsonb"', 'jsonb', []],
-  ['values is "abc"', 'text', 'abc'],
-  ['a value is 7', 'text', [7]],
+  ['values is of the type string', 'text', 'abc'],
+  ['a value is of the type number', 'text', [7]],
   ['must be a string, a Uint8Array or null', 'bytea', [Uint16Array.of(256)]],
-  ['a value of int4 is 2147483648', 'int4', [2 ** 31]],
-  ['a value of int8 is 1.5', 'int8', [1.5]],
+  ['a value of the type number does not fit int4', 'int4', [2 ** 31]],
+  ['a value of the type number does not fit int8', 'int8', [1.5]],
   ['a bigint of 64 bits', 'int8', [2n ** 63n]],
 ])('binaryArray throws: %s', (message, type, values) => {
   expect(() => binaryArray(type as never, values as never)).toThrow(refusal(message) as Error);

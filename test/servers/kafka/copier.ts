@@ -41,7 +41,13 @@ function onRejected(client: pg.PoolClient, { partition, offset }: KafkaRecord, e
 
 const destination: TopicDestination<KafkaRecord> = isSharded
   ? openStore(transactionsOf(pool))
-  : await openPostgresDestination(pool, { name: 'copy', source: topic, write, ...(setsAside && { onRejected }) });
+  : await openPostgresDestination(pool, {
+      name: 'copy',
+      startsEmpty: [],
+      source: topic,
+      write,
+      ...(setsAside && { onRejected }),
+    });
 const stop = new AbortController();
 process.once('SIGTERM', () => stop.abort());
 let lastLine = '';

@@ -50,7 +50,13 @@ async function copyAfterMigration(change = ''): Promise<void> {
   await stage.sql(`drop table orders, totals, rejected; ${readFileSync('examples/kafka/tables.sql', 'utf8')}`);
   await stage.sql(`alter table orders add region text not null; ${change}`);
   const source = { positionOf: ({ position }: KafkaRecord) => position, hashOf: () => 0 };
-  const tables = await openPostgresDestination(poolOf(stage.url), { name: 'orders', source, write, onRejected });
+  const tables = await openPostgresDestination(poolOf(stage.url), {
+    name: 'orders',
+    startsEmpty: [],
+    source,
+    write,
+    onRejected,
+  });
   await offer(tables, recordsOf('{"id":1,"cents":10}', '{"id":2,"cents":20}', '{'));
   await stage.sql("alter table orders alter region set default ''");
 }

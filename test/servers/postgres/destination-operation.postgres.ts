@@ -24,13 +24,49 @@ const stage = new Stage();
 const GUARDED = { startsEmpty: ['rejected', 'orders'] };
 const LOST = { code: 'invalidState', message: expect.stringMatching(/"orders" .* has rows, but .* has no progress/) };
 
+const LOSSES: [string, string, Partial<Options>][] = [
+  ['a dropped table of windows', 'drop table isthmus_windows', {}],
+  ['a copy without the rows of the windows', 'truncate isthmus_windows', {}],
+  ['another schema', 'drop schema if exists other cascade; create schema other', { schema: 'other' }],
+  ['another name', 'select', { name: 'other' }],
+];
+
+async function releasedOpen(): Promise<typeof openPostgresDestination> {
+  const file = join(await installRelease(LAST_RELEASE), 'node_modules/isthmus/dist/adapters/postgres/index.js');
+  return (await import(file)).openPostgresDestination;
+}
+
+describe('a program without startsEmpty', () => {
+  const WITHOUT = { startsEmpty: undefined as never };
+  const MISSING = { code: 'invalidState', message: expect.stringContaining('startsEmpty is missing') };
+
+  it.each(LOSSES)('continues a copy of the last release, and is refused after %s', async (_, fault, options) => {
+    const openOld = await releasedOpen();
+    await offer(await openOld(poolOf(stage.url), { ...OPTIONS, ...WITHOUT }), ordersOf(500));
+    await offer(await open(stage.url, WITHOUT), ordersOf(1_000));
+    await stage.sql(fault);
+    for (const _attempt of [1, 2])
+      await expect(open(stage.url, { ...WITHOUT, ...options })).rejects.toMatchObject(MISSING);
+    expect(await stage.figures()).toEqual(exactly(1_000));
+  });
+
+  it('is refused at its first start, and works after it has added the option', async () => {
+    await expect(open(stage.url, WITHOUT)).rejects.toMatchObject(MISSING);
+    await offer(await open(stage.url, GUARDED), ordersOf(5));
+    expect(await stage.figures()).toEqual(exactly(5));
+  });
+
+  it('writes nothing after its progress is lost while it runs', async () => {
+    await open(stage.url);
+    const destination = await open(stage.url, WITHOUT);
+    await stage.sql('truncate isthmus_windows');
+    await expect(offer(destination, ordersOf(5))).rejects.toMatchObject(MISSING);
+    expect(await stage.figures()).toEqual(exactly(0));
+  });
+});
+
 describe('startsEmpty', () => {
-  it.each<[string, string, Partial<Options>]>([
-    ['a dropped table of windows', 'drop table isthmus_windows', {}],
-    ['a copy without the rows of the windows', 'truncate isthmus_windows', {}],
-    ['another schema', 'create schema other', { schema: 'other' }],
-    ['another name', 'select', { name: 'other' }],
-  ])('refuses each opening after %s, until the tables are empty', async (_, fault, options) => {
+  it.each(LOSSES)('refuses each opening after %s, until the tables are empty', async (_, fault, options) => {
     await offer(await open(stage.url, GUARDED), ordersOf(5));
     await open(stage.url, GUARDED);
     await stage.sql(fault);
@@ -57,7 +93,7 @@ describe('startsEmpty', () => {
     await expect.poll(stage.figures).toEqual(exactly(100));
   });
 
-  it('checks each database, and accepts rows after one opening without it', async () => {
+  it('checks each database, and accepts rows after one opening with an empty list', async () => {
     await stage.sql('insert into orders (id) values (1)', 2);
     await expect(open(stage.urls, GUARDED)).rejects.toThrow('pool 2 has rows');
     expect(await stage.sql("select to_regclass('isthmus_windows')")).toEqual([null]);
@@ -141,9 +177,8 @@ it('a successor takes over from a vanished host although its login sets another 
 });
 
 it('the destination of the last release continues after a part, and runs beside the new destination', async () => {
-  const file = join(await installRelease(LAST_RELEASE), 'node_modules/isthmus/dist/adapters/postgres/index.js');
-  const released: { openPostgresDestination: typeof openPostgresDestination } = await import(file);
-  const old = await released.openPostgresDestination(poolOf(stage.url), OPTIONS);
+  const openOld = await releasedOpen();
+  const old = await openOld(poolOf(stage.url), OPTIONS);
   const orders = ordersOf(12_000, (id) => (id % 1_001 === 80 ? '\0' : '{}'));
   const first = orders.slice(0, 160).filter(({ id }) => id % 8 === 0);
   await offer(old, first.slice(0, 5), 'shard-0');

@@ -24,6 +24,7 @@ function columnsOf(records: readonly Order[]): Uint8Array[] {
 
 export const OPTIONS = {
   name: 'orders',
+  startsEmpty: [],
   source: { positionOf: ({ id }) => id, hashOf: ({ key }) => hashKey(key) },
   write: (client, records) => client.query(insertFrom(COLUMNS), columnsOf(records)),
   onRejected: (client, { id }, { code }) => client.query('insert into rejected values ($1, $2)', [id, code]),

@@ -2,6 +2,7 @@
 import type pg from 'pg';
 import type { SpanAnswer, SpanOffer } from '../../../modules/forwarding/index.js';
 import { systemClock } from '../../../platform/index.js';
+import { concealValues } from './conceal.js';
 import { Connection } from './connection.js';
 import {
   isLockTimeout,
@@ -142,6 +143,7 @@ export class Database<Item> {
       const elapsedMs = systemClock.now() - beganMs;
       return { type: 'committed', answers, written: isRejected ? 0 : count, elapsedMs, serverTimeoutMs };
     } catch (cause) {
+      concealValues(cause);
       return { type: 'failed', name, cause, count, first, shard };
     }
   }

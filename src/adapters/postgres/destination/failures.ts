@@ -39,7 +39,7 @@ const STATE_OF_SERVER = /^(08|25006|40|53100|53300|57)/;
 /** The function of the server that checks a new row against a row policy. */
 const ROW_POLICY = 'ExecWithCheckOptions';
 /** The function of the server that runs RAISE in PL/pgSQL. */
-const RAISE = 'exec_stmt_raise';
+export const RAISE = 'exec_stmt_raise';
 /** The function of the server that refuses a prepared statement whose result has changed. */
 const REVALIDATE = 'RevalidateCachedQuery';
 

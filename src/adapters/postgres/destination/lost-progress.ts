@@ -14,14 +14,19 @@ const UNDEFINED_TABLE = '42P01';
 const IF_LOST =
   'If the progress is lost, keep the rows and continue from known offsets: see docs/library/postgres.md#lost-progress';
 
-/** Throws if a table of `startsEmpty` cannot be read, or has rows although the row of the place is missing. */
+/** Throws if the row of the place is missing, unless `startsEmpty` is given and its tables are empty. Also throws if one cannot be read. */
 export async function checkProgress(
   connection: Pick<Connection, 'query'>,
   sql: Statements,
   { name, startsEmpty }: Pick<Settings<unknown>, 'name' | 'startsEmpty'>,
   { index }: Place,
 ): Promise<void> {
-  for (const table of startsEmpty) {
+  if (startsEmpty === undefined && (await connection.query(sql.findPlace())).length === 0) {
+    const problem = `startsEmpty is missing, and ${sql.table} of pool ${index} has no progress for the name ${show(name)}`;
+    const remedy = 'List the tables that only this name fills in startsEmpty, or give [] if all may have other rows';
+    throw new IsthmusError('invalidState', `${problem}, so copying could duplicate rows. ${remedy}. ${IF_LOST}`);
+  }
+  for (const table of startsEmpty ?? []) {
     const subject = `the table ${show(table)} of startsEmpty in the database of pool ${index}`;
     const isLost = await hasRowsWithoutPlace(connection, sql, table).catch((cause: unknown) => {
       throw new IsthmusError('invalidOperation', `cannot read ${subject}: ${textOf(cause)}`, { cause });

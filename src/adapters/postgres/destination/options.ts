@@ -46,16 +46,22 @@ export interface PostgresDestinationOptions<Item, Client> {
   readonly write: (client: Client, records: readonly Item[]) => Promise<unknown>;
   /**
    * Gets a record that PostgreSQL rejects for its data (SQLSTATE classes 22, 23 and 54), under the rules of `write`. The record then
-   * counts as stored. Without this function, or if it throws, the record blocks its shard.
+   * counts as stored. Without this function, or if it throws, the record blocks its shard. `error` prints no value of the record. If the
+   * server's message could quote a value, `originalMessage` has that text.
    */
   readonly onRejected?:
-    | ((client: Client, record: Item, error: Error & { readonly code: string }) => unknown)
+    | ((
+        client: Client,
+        record: Item,
+        error: Error & { readonly code: string; readonly originalMessage?: string },
+      ) => unknown)
     | undefined;
   /**
    * The tables or views that are filled only under this name, written as in SQL: `orders`, `shop.orders` or `"Order"`. If one has rows in a
-   * database without progress for `name`, the destination refuses to write, because it would duplicate those rows.
+   * database without progress for `name`, the destination refuses to write, because it would duplicate those rows. Give `[]` if all
+   * tables may have other rows. Lost progress then goes unnoticed, and each record is written again.
    */
-  readonly startsEmpty?: readonly string[] | undefined;
+  readonly startsEmpty: readonly string[];
   /**
    * The most connections of each pool that write at the same time: 1 to 64, default 1. They write different shards, so
    * each shard keeps its order. With more than 1, calls of `write` for one database overlap.
@@ -70,10 +76,11 @@ export interface PostgresDestinationOptions<Item, Client> {
 }
 
 /** The checked options, with their defaults. */
-export interface Settings<Item> extends PostgresDestinationOptions<Item, unknown> {
+export interface Settings<Item> extends Omit<PostgresDestinationOptions<Item, unknown>, 'startsEmpty'> {
   readonly hashOf: (record: Item) => number | undefined;
   readonly positionOf: (record: Item) => number | bigint;
-  readonly startsEmpty: readonly string[];
+  /** Undefined if a program has left the option out. Such a program may only continue a copy that has progress. */
+  readonly startsEmpty: readonly string[] | undefined;
   readonly connections: number;
   readonly timeoutMs: number;
 }
@@ -129,13 +136,14 @@ export function checkedSettings<Item, Client>(
     schema,
     hashOf: hashOf ?? ((record) => source.hashOf?.(record)),
     positionOf: (record) => source.positionOf(record),
-    startsEmpty: checkedTables(options.startsEmpty ?? []),
+    startsEmpty: checkedTables(options.startsEmpty),
     connections: checkInteger('connections', concealed(options.connections ?? 1), 1, MAX_CONNECTIONS),
     timeoutMs: checkInteger('timeoutMs', concealed(options.timeoutMs ?? 30_000), 100, MAX_TIMEOUT_MS),
   };
 }
 
-function checkedTables(given: unknown): string[] {
+function checkedTables(given: unknown): string[] | undefined {
+  if (given === undefined || given === null) return undefined;
   const refuse = (name: string, value: unknown, rule: string): never => {
     throw new IsthmusError('invalidArgument', `${name} is ${show(concealed(value))}: ${rule}`);
   };

@@ -65,9 +65,13 @@ export class Statements {
     return `SELECT ${this.literal(name)}::regclass::text AS quoted`;
   }
 
+  findPlace(): string {
+    return `${this.readAll()} AND source = '${PLACE}'`;
+  }
+
   /** One statement has one snapshot. So the first rows of another process are never seen without its place. */
   findRowWithoutPlace(quotedTable: string): string {
-    return `SELECT 1 FROM ${quotedTable} WHERE NOT EXISTS (${this.readAll()} AND source = '${PLACE}') LIMIT 1`;
+    return `SELECT 1 FROM ${quotedTable} WHERE NOT EXISTS (${this.findPlace()}) LIMIT 1`;
   }
 
   /** `transaction_timeout` exists from PostgreSQL 17 on. Its text, such as `2s`, is a valid interval. */

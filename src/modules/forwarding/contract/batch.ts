@@ -33,7 +33,18 @@ export interface BatchOffer<Item, Whole extends Iterable<Item> = readonly Item[]
   readonly range: HashRange;
   /** The number of partitions, if the destination has fixed ones. */
   readonly partitions?: number | undefined;
+  /** Stands for the number of records and the keys of the whole batch, as far as the forwarder has seen them. */
+  readonly fingerprint?: string | undefined;
+  /** The position of an earlier batch of the source that this segment has confirmed. */
+  readonly previous?: number | undefined;
 }
 
-/** The answer to a `BatchOffer`. It is `overtaken` if the segment already has a later batch of the source. */
-export type BatchAnswer = 'stored' | 'overtaken';
+/** The answer to a `BatchOffer`. */
+export type BatchAnswer =
+  | 'stored'
+  /** The segment already has a later batch of the source. */
+  | 'overtaken'
+  /** The segment has another batch at this position, and stores nothing. */
+  | 'conflict'
+  /** The segment has lost the batch `previous`, and stores nothing. */
+  | 'restored';

@@ -25,7 +25,7 @@ export function checkRecords(records: Iterable<unknown>): void {
   if (Array.isArray(records)) return;
   // An iterator would be empty in a repetition, which would lose its records.
   if (typeof records === 'object' && typeof records?.[Symbol.iterator] === 'function' && !('next' in records)) return;
-  refuse('records', records, 'must be a list, or an object that can be iterated more than once');
+  refuseData('records', records, 'must be a list, or an object that can be iterated more than once');
 }
 
 export function checkFunctions<Owner>(name: string, owner: Owner, ...members: (keyof Owner & string)[]): void {
@@ -36,6 +36,13 @@ export function checkFunctions<Owner>(name: string, owner: Owner, ...members: (k
 
 export function refuse(name: string, value: unknown, rule: string): never {
   throw new IsthmusError('invalidArgument', `${name} is ${show(value)}: ${rule}`);
+}
+
+/** Like `refuse`, for a value that can be a record or contain records. It shows only a number, and otherwise the type. */
+export function refuseData(name: string, value: unknown, rule: string): never {
+  const type = typeof value;
+  if (value === null || (type !== 'string' && type !== 'object')) return refuse(name, value, rule);
+  throw new IsthmusError('invalidArgument', `${name} is of the type ${type}: ${rule}`);
 }
 
 export function checkPartitions(partitions: unknown): number {

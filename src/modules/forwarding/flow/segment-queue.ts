@@ -4,7 +4,7 @@
  */
 
 import { hashKey } from '../../ring/index.js';
-import { refuse } from '../contract/checks.js';
+import { refuseData } from '../contract/checks.js';
 import { hasRecords, type SpanAnswer, type SpanOffer } from '../contract/span.js';
 import type { TopicDestination } from '../contract/topic.js';
 import type { Stored } from '../running/answers.js';
@@ -134,7 +134,7 @@ export class SegmentQueue<Item, Whole extends Iterable<Item>> {
     isOverlapping: boolean,
   ): void {
     if (answers !== 'sealed' && answers?.length !== calls.length)
-      refuse('the result of destination.storeSpans', answers, 'must be `sealed`, or the `answers` of admitSpans');
+      refuseData('the result of destination.storeSpans', answers, 'must be `sealed`, or the `answers` of admitSpans');
     this.#overlap.takeSuccess();
     this.#backoff.takeAnswer();
     const tooEarly: Call<Item, Whole>[] = [];

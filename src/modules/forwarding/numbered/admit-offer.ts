@@ -8,6 +8,7 @@ import type { HashOf } from '../contract/destination.js';
 import { clipped, placeOf } from '../placing/place.js';
 import { checkedFloors } from '../storing/checked-floors.js';
 import { type Floor, formatFloors, isOfSpan, type SourceWindow } from '../storing/window.js';
+import { differ, isFingerprint } from './fingerprint.js';
 
 /** The options of `admitOffer`. */
 export interface AdmitOfferOptions<Item> {
@@ -23,7 +24,7 @@ export interface Admission<Item, Whole extends Iterable<Item> = readonly Item[]>
   readonly records: Whole | readonly Item[] | undefined;
   /** Replaces the window of this source in this segment, also if no record is new. */
   readonly window: SourceWindow;
-  /** `overtaken` if the segment already has a later batch of the source. */
+  /** Return it after the commit. */
   readonly answer: BatchAnswer;
 }
 
@@ -51,18 +52,43 @@ export function admitOffer<Item, Whole extends Iterable<Item> = readonly Item[]>
   host: AdmitOfferOptions<Item>,
 ): Admission<Item, Whole> {
   const known = checkedFloors(offer, window, host);
-  const { source, range, partitions } = offer;
+  const { source, range, partitions, fingerprint } = offer;
   const position = checkInteger('position', offer.position);
   if (known.some(isOfSpan)) refuse('source', source, 'it has sent spans, so numbered batches need another name');
+  const seenAtMs = Math.max(host.nowMs, window?.seenAtMs ?? 0);
+  const refusal = refusalOf(offer, known);
+  if (refusal !== undefined)
+    return { records: undefined, window: { source, floors: formatFloors(known), seenAtMs }, answer: refusal };
+
   const reached = known.filter((floor) => floor.position >= position);
   const later = reached.filter((floor) => floor.position > position);
   const isKnown = isCovered(range, reached, partitions);
-  const floors = isKnown ? reached : [...later, { start: range.start, end: range.end, position, partitions }];
+  const fingerprints = fingerprintsAt(position, known).concat(fingerprint ?? []);
+  const added = { start: range.start, end: range.end, position, partitions, fingerprints };
+  const floors = isKnown ? reached : [...later, added];
   return {
     records: isKnown ? undefined : newRecords(offer, reached, host.hashOf),
-    window: { source, floors: formatFloors(floors), seenAtMs: Math.max(host.nowMs, window?.seenAtMs ?? 0) },
+    window: { source, floors: formatFloors(floors), seenAtMs },
     answer: later.length > 0 ? 'overtaken' : 'stored',
   };
+}
+
+/** A missing window proves no restore, because a store may forget a source. */
+function refusalOf(
+  { position, fingerprint, previous }: Pick<BatchOffer<unknown>, 'position' | 'fingerprint' | 'previous'>,
+  known: readonly Floor[],
+): 'conflict' | 'restored' | undefined {
+  if (fingerprint !== undefined) {
+    if (!isFingerprint(fingerprint)) refuse('fingerprint', fingerprint, 'must be as the forwarder has given it');
+    if (fingerprintsAt(position, known).some((stored) => differ(stored, fingerprint))) return 'conflict';
+  }
+  if (previous === undefined) return undefined;
+  checkInteger('previous', previous);
+  return known.length > 0 && known.every((floor) => floor.position < previous) ? 'restored' : undefined;
+}
+
+function fingerprintsAt(position: number, floors: readonly Floor[]): string[] {
+  return floors.flatMap((floor) => (floor.position === position ? (floor.fingerprints ?? []) : []));
 }
 
 function isCovered(range: HashRange, floors: readonly Floor[], partitions: number | undefined): boolean {

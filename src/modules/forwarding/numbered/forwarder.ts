@@ -1,10 +1,11 @@
 /** The sending side: offers the parts of a batch to their segments, and repeats those that are not confirmed. */
 
-import { checkInteger, show } from '../../errors.js';
+import { checkInteger, IsthmusError, show } from '../../errors.js';
 import type { BatchAnswer, BatchOffer, SourceBatch } from '../contract/batch.js';
-import { checkFunctions, checkRecords, originOf, refuse } from '../contract/checks.js';
+import { checkFunctions, checkRecords, originOf, refuseData } from '../contract/checks.js';
 import type { SegmentedStore } from '../contract/destination.js';
 import { sharedLayout, type Targets, targetsOf } from '../placing/targets.js';
+import { Confirmations } from './confirmations.js';
 import { offersOf } from './offers.js';
 
 /** The store to which batches are forwarded. `testForwardingStore` of `isthmus/testing` checks yours. */
@@ -26,7 +27,15 @@ export type Forwarded =
    * Other segments may have stored their parts of the batch.
    */
   | { readonly type: 'overtaken' }
-  /** Some records may be missing. Forward the same batch again after a pause, in any process, and no later one before that. */
+  /**
+   * A segment has a batch with other keys, or with another number of records, at this position, and has stored nothing of this batch.
+   * The source has reused a position, and must be told. Other segments may have stored their parts of the batch.
+   */
+  | { readonly type: 'conflict' }
+  /**
+   * Some records may be missing. Forward the same batch again after a pause, in any process, and no later one before that. Log `cause`: it
+   * is an `IsthmusError` with the code `invalidState` if a restore or a failover has lost an earlier batch.
+   */
   | { readonly type: 'interrupted'; readonly cause: unknown };
 
 /** Forwards one numbered batch. `createForwarder` returns it. */
@@ -40,7 +49,7 @@ const ATTEMPTS = 3;
 /**
  * Returns a function that forwards one batch: verbatim if it fits into one segment, and otherwise divided. It tries up to three
  * times. A source must wait for the result before it sends its next batch; different sources need not wait for each other. The
- * function keeps only a copy of the layout, so any process can repeat a batch. It rejects with `invalidArgument` or
+ * function needs no state, so any process can repeat a batch. It rejects with `invalidArgument` or
  * `invalidLayout`.
  *
  * @example
@@ -61,10 +70,12 @@ export function createForwarder<Item, Whole extends Iterable<Item> = readonly It
   let known: Targets | undefined;
   /** The positions that are being forwarded, by source. */
   const running = new Map<string, number[]>();
+  const confirmations = new Confirmations();
 
   async function deliver(batch: SourceBatch<Item, Whole | readonly Item[]>): Promise<Forwarded> {
     const confirmed = new Set<number>();
     let isOvertaken = false;
+    let refusal: Forwarded | undefined;
     let cause: unknown;
     let tried: Targets | undefined;
     for (let attempt = 0; attempt < ATTEMPTS; attempt++) {
@@ -79,17 +90,26 @@ export function createForwarder<Item, Whole extends Iterable<Item> = readonly It
       tried = known;
       // The number of a partition means other keys after partitions were added, so only ranges can be left out.
       if (known.partitions !== undefined) confirmed.clear();
-      const offers = offersOf(batch, known, hashOf).filter(({ segmentId }) => !confirmed.has(segmentId));
+      const offers = offersOf(batch, known, hashOf)
+        .filter(({ segmentId }) => !confirmed.has(segmentId))
+        .map((offer) => ({ ...offer, previous: confirmations.before(offer) }));
       const results = await Promise.allSettled(offers.map(async (offer) => destination.store(offer)));
       for (const [i, result] of results.entries()) {
-        const { segmentId } = offers[i] as BatchOffer<Item, Whole>;
-        if (result.status === 'rejected') cause = result.reason;
-        else if (checkAnswer(result.value) === 'sealed') cause ??= new Error(`segment ${segmentId} is sealed`);
-        else {
-          confirmed.add(segmentId);
-          isOvertaken ||= result.value === 'overtaken';
+        if (result.status === 'rejected') {
+          cause = result.reason;
+          continue;
         }
+        const offer = offers[i] as BatchOffer<Item, Whole>;
+        const answer = checkAnswer(result.value);
+        confirmations.take(offer, answer);
+        if (answer === 'sealed') cause ??= new Error(`segment ${offer.segmentId} is sealed`);
+        // A loss is reported only once, and a retry meets a conflict again. So the loss comes first.
+        else if (answer === 'restored') refusal = { type: 'interrupted', cause: lossBefore(offer) };
+        else if (answer === 'conflict') refusal ??= { type: 'conflict' };
+        else confirmed.add(offer.segmentId);
+        isOvertaken ||= answer === 'overtaken';
       }
+      if (refusal !== undefined) return refusal;
       if (offers.every(({ segmentId }) => confirmed.has(segmentId)))
         return { type: isOvertaken ? 'overtaken' : 'stored' };
     }
@@ -119,7 +139,13 @@ export function createForwarder<Item, Whole extends Iterable<Item> = readonly It
   };
 }
 
-function checkAnswer(answer: unknown): unknown {
-  if (answer === 'stored' || answer === 'overtaken' || answer === 'sealed') return answer;
-  return refuse('the result of destination.store', answer, 'must be `sealed`, or the `answer` of admitOffer');
+function lossBefore({ segmentId, source, previous, position }: BatchOffer<unknown, Iterable<unknown>>): IsthmusError {
+  const problem = `segment ${segmentId} has lost the confirmed batch ${previous} of ${show(source)} in a restore or a failover`;
+  const remedy = `If the client still has its earlier batches, send them again in their order. Then retry batch ${position}`;
+  return new IsthmusError('invalidState', `${problem}, and perhaps other batches. ${remedy}`);
+}
+
+function checkAnswer(answer: BatchAnswer | 'sealed'): BatchAnswer | 'sealed' {
+  if (['stored', 'overtaken', 'conflict', 'restored', 'sealed'].includes(answer)) return answer;
+  return refuseData('the result of destination.store', answer, 'must be `sealed`, or the `answer` of admitOffer');
 }

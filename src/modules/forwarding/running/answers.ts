@@ -1,6 +1,6 @@
 /** Interprets the outcome of an offer. */
 
-import { refuse } from '../contract/checks.js';
+import { refuseData } from '../contract/checks.js';
 import type { Facts } from '../contract/report.js';
 import { isPositionText, type SpanAnswer, type SpanOffer } from '../contract/span.js';
 import type { Outcome, Run } from './run.js';
@@ -20,7 +20,7 @@ export function answerOf(outcome: Stored): SpanAnswer | undefined {
   if (outcome === 'failed' || 'cause' in outcome || outcome.value === 'sealed') return undefined;
   const { value } = outcome;
   if (value === 'unknownSource' || isPositionText(value?.has)) return value;
-  return refuse('the result of destination.storeSpan', value, 'must be `sealed`, or the `answer` of admitSpan');
+  return refuseData('the result of destination.storeSpan', value, 'must be `sealed`, or the `answer` of admitSpan');
 }
 
 /** Reports an outcome without an answer. `failures` counts the attempts in a row. */

@@ -5,6 +5,7 @@ import { Tasks } from '../../tasks/index.js';
 import { checkFunctions, refuse } from '../contract/checks.js';
 import type { ForwardingOptions } from '../contract/options.js';
 import type { Facts, ForwardingReport } from '../contract/report.js';
+import { concealRecords } from './conceal.js';
 
 export { type Outcome, OVERDUE_MS, TICK_MS } from '../../tasks/index.js';
 
@@ -28,6 +29,7 @@ export class Run extends Tasks<ForwardingReport, Facts> {
   }
 
   report(code: ForwardingReport['code'], problem: string, facts: Facts = {}): ForwardingReport {
+    concealRecords(facts.cause);
     const { source } = this;
     const name = source === undefined ? 'a topic' : show(source);
     const text = `forwarding ${name}: ${problem}${'cause' in facts ? `: ${messageOf(facts.cause)}` : ''}`;

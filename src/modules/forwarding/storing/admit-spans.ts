@@ -1,7 +1,7 @@
 /** The storing side of a topic: decides all offers of one transaction. */
 
 import { isRange } from '../../ring/index.js';
-import { refuse } from '../contract/checks.js';
+import { refuse, refuseData } from '../contract/checks.js';
 import { isPositionText, type SpanAnswer, type SpanOffer } from '../contract/span.js';
 import { type AdmitSpanOptions, admitWith } from './admit-span.js';
 import { formatFloors, type SourceWindow } from './window.js';
@@ -51,7 +51,7 @@ export function admitSpans<Item, Whole extends Iterable<Item> = readonly Item[]>
   windows: Iterable<SourceWindow>,
   host: AdmitSpanOptions<Item>,
 ): SpansAdmission<Item, Whole> {
-  if (!Array.isArray(offers)) refuse('offers', offers, 'must be a list');
+  if (!Array.isArray(offers)) refuseData('offers', offers, 'must be a list');
   if (typeof windows?.[Symbol.iterator] !== 'function') refuse('windows', windows, 'must be a list');
   const current = new Map<string, SourceWindow>();
   for (const window of windows) current.set(window?.source, window);
@@ -59,7 +59,8 @@ export function admitSpans<Item, Whole extends Iterable<Item> = readonly Item[]>
   const batches: AdmittedBatch<Item, Whole>[] = [];
   const answers = offers.map((offer: SpanOffer<Item, Whole>) => {
     const before = current.get(offer?.source);
-    if (offer?.segmentId !== offers[0]?.segmentId) refuse('the offer', offer, 'all must be for one segment');
+    if (offer?.segmentId !== offers[0]?.segmentId)
+      refuse('the segmentId of an offer', offer?.segmentId, 'all must be for one segment');
     const isFresh = before !== undefined && host.nowMs - before.seenAtMs < RENEW_MS;
     if (isFresh && offer.after === offer.upTo && isIdle(offer, before)) return { has: offer.upTo };
     const { records, window, answer } = admitWith(offer, before, host, current);

@@ -4,6 +4,7 @@ import { checkInteger, checkVersion, IsthmusError, show } from '../../errors.js'
 import { checkRange, type HashRange, isRange, overlaps } from '../../ring/index.js';
 import { checkSource, refuse } from '../contract/checks.js';
 import { isPositionText, type Position } from '../contract/span.js';
+import { FINGERPRINTS } from '../numbered/fingerprint.js';
 import { clipped } from '../placing/place.js';
 
 /**
@@ -28,6 +29,8 @@ export interface Floor extends HashRange {
   readonly hasEnded?: boolean;
   /** True if the source has a window in each partition. A window that is missing in another partition was then lost. */
   readonly isByKey?: boolean | undefined;
+  /** The fingerprints of the batches that were stored at `position`. Only the highest position of a window keeps them. */
+  readonly fingerprints?: readonly string[] | undefined;
 }
 
 /** The formats. A window has the first that can express it, so that earlier releases can share most windows. */
@@ -38,13 +41,19 @@ const ENDS = 3;
 const ENDED = ' ended';
 /** This follows the number of partitions of a floor that `isByKey`. Earlier releases ignore it, so it needs no new format. */
 const BY_KEY = 1;
+/**
+ * Fingerprints follow the number of the first format as further decimal places. A double has no room for them, so the number still parses
+ * as 1. That lets earlier releases share these windows in a rolling upgrade, which they would refuse with any further element.
+ */
+const BEFORE_FINGERPRINTS = '[1.0000000000000000';
 
 export const isOfSpan = ({ position }: Floor): boolean => typeof position === 'bigint';
 
 export function formatFloors(floors: readonly Floor[]): string {
   const version = floors.some(({ hasEnded }) => hasEnded) ? ENDS : floors.every(isOfSpan) ? SPANS : NUMBERED;
   const quote = version === NUMBERED ? '' : '"';
-  let text = `[${version}`;
+  const fingerprints = version === NUMBERED ? lastFingerprints(floors) : '';
+  let text = fingerprints === '' ? `[${version}` : BEFORE_FINGERPRINTS + fingerprints;
   for (const { start, end, position, partitions, hasEnded, isByKey } of floors) {
     text += `,[${start},${end},${quote}${position}${hasEnded ? ENDED : ''}${quote}`;
     if (partitions) text += isByKey ? `,${partitions},${BY_KEY}` : `,${partitions}`;
@@ -52,6 +61,21 @@ export function formatFloors(floors: readonly Floor[]): string {
   }
   return `${text}]`;
 }
+
+function lastFingerprints(floors: readonly Floor[]): string {
+  const highest = highestBatch(floors);
+  const all = floors.flatMap(({ position, fingerprints = [] }) => (position === highest ? fingerprints : []));
+  return [...new Set(all)].sort().join('');
+}
+
+function withFingerprints(floors: Floor[], text: string): Floor[] {
+  if (!text.startsWith(BEFORE_FINGERPRINTS)) return floors;
+  const fingerprints = text.slice(BEFORE_FINGERPRINTS.length, text.indexOf(',')).match(FINGERPRINTS) ?? [];
+  const highest = highestBatch(floors);
+  return floors.map((floor) => (floor.position === highest ? { ...floor, fingerprints } : floor));
+}
+
+const highestBatch = (floors: readonly Floor[]): number => Math.max(...floors.map(({ position }) => Number(position)));
 
 /** Throws `invalidState` for a window that this module has not written. */
 export function floorsOf(window: SourceWindow): Floor[] {
@@ -72,7 +96,7 @@ export function floorsOf(window: SourceWindow): Floor[] {
   const hasEnds = json[0] === ENDS;
   if (json.length < 2 && !hasSpans) throw malformed();
   checkInteger('seenAtMs of a window', window.seenAtMs, 0, undefined, 'invalidState');
-  return json.slice(1).map((item: unknown) => {
+  const floors = json.slice(1).map((item: unknown): Floor => {
     if (!Array.isArray(item)) throw malformed();
     const [start, end, text, partitions, mark] = item as [number, number, number | string, number?, unknown?];
     const hasEnded = hasEnds && `${text}`.endsWith(ENDED);
@@ -89,6 +113,7 @@ export function floorsOf(window: SourceWindow): Floor[] {
       isByKey: mark === BY_KEY,
     };
   });
+  return withFingerprints(floors, window.floors);
 }
 
 /**
@@ -137,7 +162,10 @@ export function joined(floors: readonly Floor[]): readonly Floor[] {
     const last = result.at(-1);
     if (last?.position !== floor.position || last.hasEnded !== floor.hasEnded || floor.start > last.end + 1)
       result.push(floor);
-    else result[result.length - 1] = { ...last, end: Math.max(last.end, floor.end) };
+    else {
+      const fingerprints = floor.fingerprints?.concat(last.fingerprints ?? []) ?? last.fingerprints;
+      result[result.length - 1] = { ...last, end: Math.max(last.end, floor.end), fingerprints };
+    }
   }
   return result;
 }

@@ -14,6 +14,7 @@ function onError(report) {
 const topic = await openKafkaTopic({ topic: 'orders', group, client: { bootstrapBrokers: [broker] }, onError });
 const destination = await openPostgresDestination(pool, {
   name: 'orders',
+  startsEmpty: ['orders'],
   source: topic,
   write(connection, records) {
     const keys = records.map(({ key }) => key);
