@@ -19,6 +19,7 @@ import { MemoryTopic } from 'isthmus/adapters/memory';
 import {
   admitOffer,
   admitSpan,
+  type BatchAnswer,
   createForwarder,
   type Destination,
   forwardLog,
@@ -56,7 +57,7 @@ export function destinationOf(to: HostTopic): Destination<HostRecord> {
     hashOf,
     layout: async () => ({ partitions: to.partitions }),
     async store(offer) {
-      let answer: 'stored' | 'overtaken' = 'stored';
+      let answer: BatchAnswer = 'stored';
       await to.update(offer.segmentId, offer.source, (state) => {
         const admission = admitOffer(offer, state && JSON.parse(state), { hashOf, nowMs: Date.now() });
         answer = admission.answer;

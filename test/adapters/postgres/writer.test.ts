@@ -26,7 +26,10 @@ function stageOf(write: (records: number[]) => Error | number, onRejected?: () =
     stored.push(...(rejected ? [`rejected ${rejected.record}`] : records));
     return { type: 'committed', answers, written: count, elapsedMs: result, serverTimeoutMs };
   };
-  const settings = checkedSettings<number, unknown>({ name: 'n', source: HOST, write: async () => 0, onRejected }, 1);
+  const settings = checkedSettings<number, unknown>(
+    { name: 'n', startsEmpty: [], source: HOST, write: async () => 0, onRejected },
+    1,
+  );
   return { writer: new Writer({ transact }, settings, { now: () => 0 }), stored, sizes };
 }
 
@@ -109,7 +112,7 @@ it.each([
     .mockResolvedValueOnce({ ...failed, name: 'write', cause: serverError('22P02') })
     .mockResolvedValueOnce({ ...failed, name: 'onRejected', cause });
   const settings = checkedSettings<number, unknown>(
-    { name: 'n', source: HOST, write: vi.fn(), onRejected: vi.fn() },
+    { name: 'n', startsEmpty: [], source: HOST, write: vi.fn(), onRejected: vi.fn() },
     1,
   );
   const storing = new Writer({ transact }, settings, { now: () => 0 }).store([spanOf('a', -1, 0)], 0);

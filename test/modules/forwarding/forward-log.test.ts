@@ -253,7 +253,7 @@ describe('forwardLog', () => {
     const { start, time, storeSpan } = worldOf(1);
     storeSpan.mockResolvedValue('stored' as never);
     await expect(time.run(start())).rejects.toThrow(
-      /storeSpan is "stored": must be `sealed`, or the `answer` of admitSpan/,
+      /storeSpan is of the type string: must be `sealed`, or the `answer` of admitSpan/,
     );
   });
 

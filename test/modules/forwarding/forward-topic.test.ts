@@ -171,7 +171,9 @@ describe('forwardTopic', () => {
     const shards = () => [shardOf(log(0), { read: async () => 'trimmed' })];
     await expect(time.run(forwardTopic(shards, store, { wait: time.wait, onError }))).rejects.toThrow(/by the host/);
     vi.spyOn(store, 'storeSpans').mockResolvedValue([]);
-    await expect(time.run(start().done)).rejects.toThrow(/storeSpans is \[\]: must be `sealed`, or the `answers`/);
+    await expect(time.run(start().done)).rejects.toThrow(
+      /storeSpans is of the type object: must be `sealed`, or the `answers`/,
+    );
   });
 });
 

@@ -95,7 +95,7 @@ describe('a forwarder', () => {
     [{ source: '\ud800' }, /lone surrogate/],
     [{ position: 1n }, /position is "1n": must be a safe integer/],
     [{ position: -1 }, /position is -1/],
-    [{ records: 'text' }, /records is "text": must be a list/],
+    [{ records: 'text' }, /records is of the type string: must be a list/],
     [{ records: ordersFrom(0).values() }, /iterated more than once/],
     [{ sourceRange: { start: 2, end: 1 } }, /sourceRange/],
     [{ sourceRange: { start: 0x7fff, end: 0x8000 } }, /has a record at \d+: must be in its sourceRange 32767..32768/],

@@ -1,7 +1,13 @@
 /** A printed report or status of forwarding quotes no record. */
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { inspect } from 'node:util';
-import { admitSpans, type ForwardingReport, forwardTopic, type TopicDestination } from 'isthmus/forwarding';
+import {
+  admitSpans,
+  createForwarder,
+  type ForwardingReport,
+  forwardTopic,
+  type TopicDestination,
+} from 'isthmus/forwarding';
 import { expect, it } from 'vitest';
 
 const TOKEN = 'token-8f3a';
@@ -46,4 +52,16 @@ it('code can read the fields of an error of the store, and a log shows only its 
   expect([cause.detail, inner.request.body]).toEqual([TOKEN, TOKEN]);
   expect(printed(report)).toMatch(/the write has failed.*refused.*EBAD.*400/s);
   expect(printed(report) + printed(cause)).not.toContain(TOKEN);
+});
+
+it('the printed result of an interrupted batch does not quote the record', async () => {
+  const cause = Object.assign(new Error('the write has failed'), { detail: TOKEN });
+  const forward = createForwarder<string>({
+    ...format,
+    layout: async () => ({ partitions: 1 }),
+    store: () => Promise.reject(cause),
+  });
+  const result = await forward({ source: 'till', position: 0, records: [TOKEN] });
+  expect(result).toMatchObject({ type: 'interrupted', cause: { detail: TOKEN } });
+  expect(printed(result)).not.toContain(TOKEN);
 });

@@ -170,6 +170,7 @@ describe('a transaction', () => {
     const pool = poolOf(stage.url, { max: 1, types: { getTypeParser: () => () => 'parsed' } });
     const destination = await openPostgresDestination(pool, {
       name: 'orders',
+      startsEmpty: [],
       source: OPTIONS.source,
       write: (client) => client.query("insert into rejected select 0, current_setting('synchronous_commit')"),
     });

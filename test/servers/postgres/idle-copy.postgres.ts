@@ -14,6 +14,7 @@ const stage = new Stage();
 it('the marks of an idle topic use no transaction id, apart from their hourly renewal', async () => {
   const destination = await openPostgresDestination(poolOf(stage.url), {
     name: 'orders',
+    startsEmpty: [],
     source: { positionOf: ({ offset }: KafkaRecord) => offset },
     write: () => expect.unreachable(),
   });

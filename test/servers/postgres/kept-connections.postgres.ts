@@ -69,6 +69,7 @@ async function destinationOn(pool: PostgresPool<pg.PoolClient>, timeoutMs?: numb
   const insert = `insert into orders select unnest($1::int[]), timestamptz '2027-01-01 23:30Z'`;
   const destination = await openPostgresDestination(pool, {
     name: 'orders',
+    startsEmpty: [],
     timeoutMs,
     source: { positionOf: ({ id }: { id: number }) => id },
     write: (client, orders) => client.query(insert, [orders.map(({ id }) => id)]),
@@ -230,6 +231,7 @@ it('a crash behind PgBouncer blames no record', async () => {
   let seconds = 60;
   const destination = await openPostgresDestination(quietPool(secondPooler(name)), {
     name: 'orders',
+    startsEmpty: [],
     source: { positionOf: ({ id }: { id: number }) => id },
     write: (client) => client.query('insert into orders select 0 from pg_sleep($1)', [seconds]),
   });

@@ -1,6 +1,6 @@
 /** A span is the records of a log after one position, up to another. */
 import type { HashRange } from '../../ring/index.js';
-import { refuseData } from './checks.js';
+import { refuse, refuseData } from './checks.js';
 
 /** A safe integer, or a bigint of any size. Records have 0 or more, and -1 comes before all of them. */
 export type Position = number | bigint;
@@ -65,7 +65,7 @@ const isInteger = (value: unknown): value is Position => typeof value === 'bigin
 
 export function checkPosition(name: string, value: unknown, least: Position = -1): bigint {
   if (isInteger(value) && value >= least) return BigInt(value);
-  return refuseData(name, value, `must be a safe integer or a bigint of ${least} or more`);
+  return refuse(name, value, `must be a safe integer or a bigint of ${least} or more`);
 }
 
 /** Returns the position of the last record, or `after` if there is none. Throws unless the positions rise. */

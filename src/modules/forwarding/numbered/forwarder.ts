@@ -5,6 +5,7 @@ import type { BatchAnswer, BatchOffer, SourceBatch } from '../contract/batch.js'
 import { checkFunctions, checkRecords, originOf, refuseData } from '../contract/checks.js';
 import type { SegmentedStore } from '../contract/destination.js';
 import { sharedLayout, type Targets, targetsOf } from '../placing/targets.js';
+import { concealRecords } from '../running/conceal.js';
 import { Confirmations } from './confirmations.js';
 import { offersOf } from './offers.js';
 
@@ -113,6 +114,7 @@ export function createForwarder<Item, Whole extends Iterable<Item> = readonly It
       if (offers.every(({ segmentId }) => confirmed.has(segmentId)))
         return { type: isOvertaken ? 'overtaken' : 'stored' };
     }
+    concealRecords(cause);
     return { type: 'interrupted', cause };
   }
 
