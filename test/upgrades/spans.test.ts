@@ -30,7 +30,12 @@ const firstRecords = (count: number) => byKey([...Array(count).keys()]);
 const [WITH_LOGS, WITH_TOPICS] = [RELEASES.slice(7), RELEASES.slice(8)];
 const old = await forwardingOf(LAST_RELEASE);
 
-describe('the last release keeps the laws of today', () => testForwarding(old, it));
+describe('the last release keeps the laws of today', () =>
+  testForwarding(old, (title, law) => {
+    if (!title.includes('the result conflict')) return it(title, law);
+    it('the last release confirms other records under the last position, and the laws find that', () =>
+      expect(async () => law()).rejects.toThrow('a batch with dropped records gets a wrong result'));
+  }));
 
 describe.each(WITH_LOGS)('the windows of release %s', (release) => {
   const sample = (file: string) => JSON.parse(readFileSync(`test/fixtures/releases/${release}/${file}`, 'utf8'));
