@@ -42,9 +42,9 @@ it.each<[string, string, Options['write'], string, string, string]>([
   ['hstore', 'create extension hstore', through('body::hstore'), 'k=>v', 'k=', '(syntax error|end of string)'],
   ['tsquery', 'select', through('body::tsquery'), 'x & y', 'x &', 'no operand'],
   ['a row policy', POLICY, OPTIONS.write, 'good', 'bad', 'row-level security'],
-  ['a trigger with an internal error', raising('XX000'), OPTIONS.write, 'good', 'bad', 'not this one'],
-  ['a trigger with the code of a missing privilege', raising('42501'), OPTIONS.write, 'good', 'bad', 'not this one'],
-  ['an exception of write', 'select', throwing, '{}', '{', 'JSON'],
+  ['a trigger with an internal error', raising('XX000'), OPTIONS.write, 'good', 'bad', 'SQLSTATE XX000'],
+  ['a trigger with the code of a missing privilege', raising('42501'), OPTIONS.write, 'good', 'bad', 'SQLSTATE 42501'],
+  ['an exception of write', 'select', throwing, '{}', '{', 'SyntaxError'],
 ])(
   'a record that %s refuses is named after the records before it, also after a restart',
   async (_, setUp, write, good, bad, reason) => {

@@ -1,7 +1,7 @@
 /** Keeps the values of records out of the errors of `write` and `onRejected`. */
 import { messageOf } from '../../../modules/errors.js';
 import { concealRecords, errorsIn, replaceMessage } from '../../../modules/forwarding/internal.js';
-import { RAISE, type ServerError, serverErrorOf } from './failures.js';
+import { RAISE, SEQUENCE_EXHAUSTED, type ServerError, serverErrorOf } from './failures.js';
 
 /** The errors of functions in PL/pgSQL and in other languages. Their authors can put a value anywhere in the text. */
 const OF_FUNCTION = /^(P0|2F|38|39)/;
@@ -30,6 +30,7 @@ export function concealValues(failure: unknown): void {
 function printableText({ message, code, routine, position }: ServerError): string {
   if (routine === RAISE || OF_FUNCTION.test(code))
     return `a function in the database has raised an error (SQLSTATE ${code}); the server's log has its text`;
+  if (code === SEQUENCE_EXHAUSTED) return message;
   // A bad `tsquery` is a syntax error too, but at no position in the statement.
   const isOfValue = OF_VALUE.test(code) || (code === SYNTAX_ERROR && position === undefined);
   // Only the server names a routine. An error of `binaryArray` has no value in its text.
