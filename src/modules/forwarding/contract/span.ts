@@ -1,6 +1,6 @@
 /** A span is the records of a log after one position, up to another. */
 import type { HashRange } from '../../ring/index.js';
-import { refuse } from './checks.js';
+import { refuse, refuseData } from './checks.js';
 
 /** A safe integer, or a bigint of any size. Records have 0 or more, and -1 comes before all of them. */
 export type Position = number | bigint;
@@ -78,7 +78,7 @@ export function checkRising<Item>(
   for (const record of records) {
     const position = positionOf(record);
     if (!isInteger(position) || position <= last)
-      refuse('the result of positionOf', position, `must be a safe integer or a bigint that comes after ${last}`);
+      refuseData('the result of positionOf', position, `must be a safe integer or a bigint that comes after ${last}`);
     last = position;
   }
   return last;
