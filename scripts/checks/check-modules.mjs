@@ -18,12 +18,12 @@ const LIMITS = {
   'merge-rule': 11,
   'send-queue': 115,
   replication: 285,
-  forwarding: 62,
+  forwarding: 67,
 };
 /** A program that imports only `SendQueue` must not get the loop of the same entry point. */
 const BARE_QUEUE_LIMIT = 32;
 /** The limits with gzip, where the manual states it. */
-const GZIP_LIMITS = { forwarding: 22 };
+const GZIP_LIMITS = { forwarding: 23 };
 
 const project = resolve(process.argv[2]);
 cpSync(join(project, 'node_modules/isthmus/examples/modules'), join(project, 'modules'), { recursive: true });

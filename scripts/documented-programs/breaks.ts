@@ -26,4 +26,53 @@ const storage = await lmdbStorage('data/east');
     step: 'Leave out `--redirect`',
     edits: [{ files: ['docs/reference/commands.md'], from: '`--redirect`, ', to: '' }],
   },
+  {
+    step: 'In your `CopyStore`, replace `store` by `update`',
+    edits: [
+      {
+        files: ['examples/small-host/ports.ts'],
+        from: 'store: (segmentId, entries, window) => log.append(segmentId, entries, withoutOldSources(window)),',
+        to: `update: (segmentId, decide) =>
+      log.transaction(async (write) => {
+        const segment = log.segments.get(segmentId);
+        if (segment === undefined || segment.sealed) return 'sealed';
+        const { entries, window } = decide(segment.window);
+        const texts = entries.map((bytes) => Buffer.from(bytes).toString('base64'));
+        await write({ type: 'append', segmentId, entries: texts, window: withoutOldSources(window) });
+        return 'stored';
+      }),`,
+      },
+      {
+        files: ['examples/nats/copies.ts'],
+        from: 'store: (segmentId, entries, window) => update(segmentId, () => ({ entries, window })),',
+        to: '',
+      },
+      {
+        files: ['examples/nats/tests/faults.ts'],
+        from: '.store(0, entries, { producers: {} })',
+        to: '.update(0, (window) => ({ entries, window }))',
+      },
+    ],
+  },
+  {
+    step: 'Give each offer and each send the field `previous`',
+    edits: [
+      {
+        files: ['docs/library/modules.md', 'examples/modules/dedup-keys.ts'],
+        from: '{ position: parseSourcePosition(position) }',
+        to: '{ position: parseSourcePosition(position), previous: undefined }',
+      },
+      {
+        files: ['examples/guide/plan-copies.ts'],
+        from: 'offer: { position',
+        to: 'offer: { previous: undefined, position',
+      },
+      {
+        files: ['examples/guide/replicator.ts'],
+        from: 'readonly (Send & {',
+        to: "readonly (Omit<Send, 'previous'> & {",
+      },
+      { files: ['examples/guide/replicator.ts'], from: '{ ...copy, ', to: '{ ...copy, previous: undefined, ' },
+    ],
+  },
 ];
