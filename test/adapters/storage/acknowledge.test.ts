@@ -3,6 +3,7 @@ import fc from 'fast-check';
 import { memoryStorage } from 'isthmus/adapters/memory';
 import type { Consumer, Delivery } from 'isthmus/adapters/storage';
 import { describe, expect, it } from 'vitest';
+import { storeIn } from '../../../src/testing/copy-suite.js';
 import { brokerOn, byKey, drain, intercepted, numbered, upTo } from '../../support/storage.js';
 
 const idsOf = ({ messages }: Delivery) => messages.map(({ payload }) => Number(Buffer.from(payload)));
@@ -99,7 +100,7 @@ it('the next acknowledgement makes up for one that the storage has failed', asyn
 
 it('an entry that `onUnreadable` has skipped needs no acknowledgement', async () => {
   const { topic, send, again } = await stage();
-  await topic.copyStore().store(0, [Uint8Array.of(1, 2)], { producers: {} });
+  await storeIn(topic.copyStore(), 0, [Uint8Array.of(1, 2)], { producers: {} });
   await send(0, 1);
   expect(await drain(await topic.subscribe('s', { maxEntries: 1, onUnreadable: () => undefined }))).toEqual([0]);
   expect(await again()).toEqual([]);
