@@ -8,6 +8,10 @@ interface Overrides {
   schemas: Record<number, object | 'set aside'>;
   /** Returns the id of a row, if your keys are neither text nor Avro. Example: `(key) => key.toString('hex')`. */
   idOfKey?: (key: Buffer) => string;
+  /** Set this if a whole schema is `bytes`, and your serializer writes Avro's length before them. Confluent's serializers do not. */
+  bytesHaveLength?: boolean;
+  /** Set this to read the schema id only from the bytes. A record that has its id only in a header is then set aside. */
+  ignoresIdHeaders?: boolean;
 }
 
 export const overrides: Overrides = {

@@ -1,45 +1,22 @@
-/** Reads Avro's bytes with `avsc`, the library inside Confluent's client, and corrects three of its habits. */
-import avro, { type ForSchemaOptions, type Schema, type Type } from 'avsc';
+/** Reads Avro's bytes with `avsc`, the library inside Confluent's client. */
+import avro, { type Type } from 'avsc';
 
-/** By default, `avsc` throws for a `long` beyond 2^53, although the record is good. */
-const LONG_AS_TEXT = avro.types.LongType.__with({
-  fromBuffer: (bytes: Buffer) => bytes.readBigInt64LE().toString(),
-  toBuffer: (text: string) => {
-    const bytes = Buffer.alloc(8);
-    bytes.writeBigInt64LE(BigInt(text));
-    return bytes;
-  },
-  fromJSON: String,
-  toJSON: Number,
-  isValid: (value: unknown) => typeof value === 'string',
-  compare: (a: string, b: string) => Math.sign(Number(BigInt(a) - BigInt(b))),
-});
+export type Part = 'key' | 'value';
 
-/** The reader of `avsc`. Like `_read`, it is not documented, so check this file when you change the version of `avsc`. */
-interface Reader {
+/** The reader of `avsc`. Like `_read`, it is not documented, so check their uses when you change the version of `avsc`. */
+export interface Reader {
   pos: number;
   readLong(): number;
   readString(): string;
+  readBytes(): Buffer;
+  readFixed(size: number): Buffer;
 }
 
-/** The map of `avsc` is a plain object, which drops an entry with the key `__proto__`. */
-class MapWithAnyKey extends avro.types.MapType {
-  _read(reader: Reader): unknown {
-    const map: Record<string, unknown> = Object.create(null);
-    // The entries come in blocks. A negative count is followed by the size of its block.
-    for (let count = reader.readLong(); count !== 0; count = reader.readLong()) {
-      if (count < 0) reader.readLong();
-      for (let i = 0; i < Math.abs(count); i++) map[reader.readString()] = this.valuesType._read(reader);
-    }
-    return map;
-  }
-}
+const BYTES = avro.Type.forSchema('bytes');
 
-/** Decodes each `long` as decimal text, and keeps each entry of a map. */
-export function exactTypes(schema: Schema, options: ForSchemaOptions): Type | undefined {
-  const name = typeof schema === 'object' && 'type' in schema ? schema.type : schema;
-  if (name === 'long') return LONG_AS_TEXT;
-  return name === 'map' && typeof schema === 'object' ? new MapWithAnyKey(schema, options) : undefined;
+/** If the whole schema is `bytes`, Confluent's serializers leave out the length that Avro puts before them. */
+export function withLength(bytes: Buffer): Buffer {
+  return BYTES.toBuffer(bytes);
 }
 
 /**

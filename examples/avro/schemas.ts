@@ -1,8 +1,8 @@
 /** Fetches schemas from the registry. Each failure of the registry is thrown, so that the write is retried. */
 import { type ClientConfig, RestError, type SchemaInfo, SchemaRegistryClient } from '@confluentinc/schemaregistry';
-import type { Type } from 'avsc';
 import { overrides } from './overrides.js';
-import { parseSchemas } from './parse.js';
+import { type Parsed, parseSchemas } from './parse.js';
+import type { Part } from './payload.js';
 
 /** The registry's code for "schema not found". The status 404 alone could also come from a proxy or a wrong path. */
 const SCHEMA_NOT_FOUND = 40403;
@@ -11,10 +11,8 @@ const REQUEST_TIMEOUT_MS = 3_000;
 /** After a failure, the destination at once tries shorter lists. They must not each wait for the registry again. */
 const PAUSE_MS = 1_000;
 
-export type Part = 'key' | 'value';
-
 export type Schema =
-  | { readonly kind: 'usable'; readonly type: Type }
+  | { readonly kind: 'usable'; readonly key: Parsed; readonly value: Parsed }
   /** The registry has this schema, but the recipe cannot use it. */
   | { readonly kind: 'unusable'; readonly cause: string }
   | { readonly kind: 'unknown' | 'not Avro' | 'set aside' };
@@ -102,7 +100,7 @@ function overrideOf(id: number): Schema | undefined {
 
 function parsed(texts: readonly string[]): Schema {
   try {
-    return { kind: 'usable', type: parseSchemas(texts) };
+    return { kind: 'usable', key: parseSchemas(texts, 'key'), value: parseSchemas(texts, 'value') };
   } catch (error) {
     return { kind: 'unusable', cause: `${error}` };
   }

@@ -21,6 +21,7 @@ export const MISSING_CUSTOMERS = blockOf('postgres-recipes.md', 'kafka_partition
 export const BATCH_TABLES = blockOf('tutorial.md', 'CREATE FUNCTION append_batch');
 export const READ_BATCHES = blockOf('tutorial.md', 'ORDER BY ledger_id');
 export const DEBEZIUM_VIEW = blockOf('kafka-avro.md', 'customer_rows');
+export const UNKNOWN_VALUES = blockOf('kafka-avro.md', 'jsonb_each');
 export const CLUSTER_TABLES = blockOf('replicate-cluster.md', 'CREATE TABLE topics');
 export const CLUSTER_STORE = blockOf('replicate-cluster.md', 'function postgresStore', 'ts');
 export const CLUSTER_TRANSPORT = blockOf('replicate-cluster.md', 'function peerAt', 'ts');

@@ -3,41 +3,19 @@ import { execFile } from 'node:child_process';
 import { cpSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { join, resolve } from 'node:path';
-import { setTimeout as wait } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import fc from 'fast-check';
-import type { KafkaRecord } from 'isthmus/adapters/kafka';
-import { openPostgresDestination } from 'isthmus/adapters/postgres';
-import { forwardTopic, type TopicShard } from 'isthmus/forwarding';
-import type pg from 'pg';
 import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { bringBack } from '../../../../examples/postgres/bring-back.js';
 import * as foreignKey from '../../../../examples/postgres/foreign-key.js';
-import type { Message } from '../../../../examples/postgres/message.js';
-import { onRejected, startsEmpty } from '../../../../examples/postgres/mirror.js';
 import { installRecipePackages } from '../../../../scripts/postgres/recipe-packages.js';
 import { type SchemaRegistry, startSchemaRegistry } from '../../../../scripts/postgres/schema-registry.js';
 import { poolOf, Stage } from '../destination-stage.js';
 import { DEBEZIUM_VIEW, RECIPE_TABLES, REFILL_MIRROR } from '../manual-sql.js';
 import { writeWithJava } from './avro-java/writer.js';
+import { type Confluent, framed, loadRecipe, Partition, type Recipe, record, startCopy } from './avro-stage.js';
 import { type Fault, startRegistryProxy } from './registry-proxy.js';
 import { startStandInRegistry } from './stand-in-registry.js';
-
-/** The project has no types for the packages of the recipe. */
-interface Recipe {
-  readonly Schemas: new (config: object, subject: string) => unknown;
-  write(client: pg.PoolClient, records: readonly KafkaRecord[], schemas: unknown): Promise<void>;
-  storeLate(client: pg.PoolClient, record: Message, schemas: unknown): Promise<void>;
-  readonly overrides: { schemas: Record<number, unknown>; idOfKey?: ((key: Buffer) => string) | undefined };
-}
-interface Confluent {
-  readonly SchemaRegistryClient: new (config: object) => { register(subject: string, info: object): Promise<number> };
-  readonly AvroSerializer: new (
-    client: unknown,
-    part: 'VALUE',
-    config: object,
-  ) => { serialize(topic: string, value: unknown): Promise<Buffer> };
-}
 
 const stage = new Stage();
 const SUBJECT = 'customers-value';
@@ -59,65 +37,12 @@ const register = (subject: string, schema: unknown, more: object = {}) =>
 const serialize = (useSchemaId: number, value: unknown) =>
   new confluent.AvroSerializer(client, 'VALUE', { useSchemaId }).serialize('customers', value);
 
-function framed(id: number, ...bytes: number[]): Buffer {
-  const value = Buffer.from([0, 0, 0, 0, 0, ...bytes]);
-  value.writeInt32BE(id, 1);
-  return value;
-}
-
-class Partition {
-  readonly records: KafkaRecord[] = [];
-
-  constructor(private readonly partition = 0) {}
-
-  add(key: string | Buffer | null, value: Buffer | null, more: Partial<KafkaRecord> = {}): this {
-    const offset = BigInt(this.records.length);
-    const place = { topicId: 'id', partition: this.partition, offset, position: offset };
-    this.records.push({
-      key: key === null ? null : Buffer.from(key),
-      value,
-      headers: [],
-      timestampMs: 0,
-      ...place,
-      ...more,
-    });
-    return this;
-  }
-}
-
 /** Copies the partitions as `main.ts` does, until the test ends. Returns the messages of the reports. */
 const copy = (url: string, ...partitions: Partition[]) => copyWith(schemasOf(url), ...partitions);
 const schemasOf = (url: string, subject = SUBJECT) => new recipe.Schemas({ baseURLs: [url] }, subject);
 
-async function copyWith(schemas: unknown, ...partitions: Partition[]): Promise<string[]> {
-  const tables = await openPostgresDestination(poolOf(stage.url), {
-    name: 'customers',
-    source: { positionOf: (record: KafkaRecord) => record.position, hashOf: () => 0 },
-    startsEmpty,
-    write: (connection, records) => recipe.write(connection, records, schemas),
-    onRejected,
-  });
-  const shards = partitions.map<TopicShard<KafkaRecord>>(({ records }, index) => ({
-    source: `partition-${index}`,
-    cursor: { startAfter: -1 },
-    read: async (after) => {
-      const rest = records.slice(Number(after) + 1);
-      return { records: rest, bytes: 20 * rest.length };
-    },
-  }));
-  const reports: string[] = [];
-  const stop = new AbortController();
-  const copying = forwardTopic(() => shards, tables, {
-    wait,
-    signal: stop.signal,
-    onError: ({ message }) => reports.push(message),
-  });
-  onTestFinished(() => {
-    stop.abort();
-    return copying;
-  });
-  return reports;
-}
+const copyWith = async (schemas: unknown, ...partitions: Partition[]) =>
+  (await startCopy(stage.url, recipe, schemas, partitions)).reports;
 
 const customers = () => stage.sql("select concat_ws(' ', id, name, points) from live_customers order by id");
 const rejected = () =>
@@ -126,8 +51,7 @@ const rejected = () =>
 beforeAll(async () => {
   folder = await installRecipePackages('', 'avro');
   for (const name of ['avro', 'postgres']) cpSync(join('examples', name), join(folder, name), { recursive: true });
-  const load = (file: string) => import(join(folder, 'avro', file));
-  recipe = { ...(await load('schemas.ts')), ...(await load('write.ts')), ...(await load('overrides.ts')) };
+  recipe = await loadRecipe(folder);
   confluent = createRequire(`${folder}/`)('@confluentinc/schemaregistry');
   registry = await startSchemaRegistry();
   client = new confluent.SchemaRegistryClient({ baseURLs: [registry.url] });
@@ -373,12 +297,6 @@ it('a good record that the recipe cannot read blocks its partition, and is not s
 });
 
 const bodies = () => stage.sql('select id, body from live_customers order by id');
-const record = (name: string, fields: Record<string, unknown>, more: object = {}) => ({
-  type: 'record',
-  name,
-  fields: Object.entries(fields).map(([name, type]) => ({ name, type })),
-  ...more,
-});
 const referenceTo = (name: string, subject: string) => ({ name, subject, version: 1 });
 
 describe("a record that Avro's Java library has written", () => {
