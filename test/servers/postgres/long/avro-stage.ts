@@ -18,7 +18,10 @@ export interface Recipe {
   readonly overrides: Record<string, unknown> & { schemas: Record<number, unknown> };
 }
 export interface Confluent {
-  readonly SchemaRegistryClient: new (config: object) => { register(subject: string, info: object): Promise<number> };
+  readonly SchemaRegistryClient: {
+    new (config: object): { register(subject: string, info: object): Promise<number> };
+    newClient(config: object): unknown;
+  };
   readonly AvroSerializer: new (
     client: unknown,
     part: 'KEY' | 'VALUE',

@@ -68,7 +68,6 @@ async function registryOf(...schemas: unknown[]) {
   const url = await startStandInRegistry(schemas.map((schema): Registered => ({ subject: SUBJECT, schema })));
   const schemasOf = (used: Recipe) => new used.Schemas({ baseURLs: [url] }, SUBJECT);
   return {
-    url,
     encode: (id: number, value: unknown) => framed(id, ...avsc.Type.forSchema(schemas[id - 1]).toBuffer(value)),
     copy: (partitions: Partition | Partition[], used = recipe) =>
       startCopy(stage.url, used, schemasOf(used), [partitions].flat()),
@@ -239,15 +238,13 @@ describe('a key whose whole schema is bytes', () => {
   const ids = async () => (await stage.sql<string>('select id from live_customers')).toSorted();
 
   it("gets its own row if Confluent's serializer has written it", async () => {
-    const { url, encode, copy } = await registryOf(CUSTOMER, 'bytes');
-    const client = new confluent.SchemaRegistryClient({ baseURLs: [url] });
-    const serializer = new confluent.AvroSerializer(client, 'KEY', {
-      useSchemaId: 2,
-      subjectNameStrategy: () => SUBJECT,
-    });
+    const { encode, copy } = await registryOf('bytes', CUSTOMER);
+    // The serializer registers its schema in the memory of this client, and gets the id 1.
+    const client = confluent.SchemaRegistryClient.newClient({ baseURLs: ['mock://'] });
+    const serializer = new confluent.AvroSerializer(client, 'KEY', { autoRegisterSchemas: true });
     const keys = Array.from({ length: 100 }, (_, i) => Buffer.alloc(16, i));
     const partition = new Partition();
-    for (const key of keys) partition.add(await serializer.serialize('customers', key), encode(1, { name: 'n' }));
+    for (const key of keys) partition.add(await serializer.serialize('customers', key), encode(2, { name: 'n' }));
     const { reports } = await copy(partition);
     await expect.poll(ids).toEqual(keys.map(idOf).toSorted());
     expect([await reasons(), reports]).toEqual([[], []]);
