@@ -68,16 +68,18 @@ export function filled(version: Version, previous: Version | undefined): { versi
   const columns = columnsOf(version.body);
   const known = realColumnsOf(previous?.body);
   const previousOrigins = originsOf(previous?.body);
+  // During a refill, a row remembers a later record than the one that arrives.
+  const previousPlace = previous !== undefined && isAfter(version.place, previous.place) ? previous.place : null;
   const origins = new Map<string, Place | null>();
   const unknown: string[] = [];
   for (const [name, value] of columns) {
     if (!isPlaceholder(value)) continue;
-    if (previous !== undefined && known.has(name)) {
+    const origin = previousOrigins.get(name);
+    origins.set(name, origin === undefined ? previousPlace : origin);
+    if (known.has(name)) {
       columns.set(name, known.get(name));
-      origins.set(name, previousOrigins.get(name) ?? previous.place);
     } else {
       columns.delete(name);
-      origins.set(name, null);
       unknown.push(name);
     }
   }
@@ -118,7 +120,7 @@ function realColumnsOf(body: unknown): Map<string, unknown> {
   return new Map([...columnsOf(body)].filter(([, value]) => !isPlaceholder(value)));
 }
 
-/** For each unchanged column, the record that had its value, or null if the value is unknown. */
+/** For each unchanged column, the last record that has set or deleted its value, or null if no such record is known. */
 function originsOf(body: unknown): Map<string, Place | null> {
   const origins = isObject(body) ? body[UNCHANGED] : undefined;
   return new Map(isObject(origins) ? (Object.entries(origins) as [string, Place | null][]) : []);

@@ -339,7 +339,7 @@ describe("Debezium's placeholder", () => {
       const kept = () =>
         stage.sql("select body #>> '{after,name}', jsonb_build_array(body #> '{after,notes}') from customers");
       await expect.poll(kept).toEqual(['new', notes, 'new', notes]);
-      expect([reports, log]).toEqual([[], []]);
+      expect([reports, log, await stage.sql(UNKNOWN_VALUES)]).toEqual([[], [], []]);
     },
   );
 
