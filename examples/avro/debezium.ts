@@ -68,8 +68,9 @@ export function filled(version: Version, previous: Version | undefined): { versi
   const columns = columnsOf(version.body);
   const known = realColumnsOf(previous?.body);
   const previousOrigins = originsOf(previous?.body);
-  // During a refill, a row remembers a later record than the one that arrives.
-  const previousPlace = previous !== undefined && isAfter(version.place, previous.place) ? previous.place : null;
+  // During a refill, a row has no body, and remembers a later record than the one that arrives.
+  const isRefill = previous?.body === null && !isAfter(version.place, previous.place);
+  const previousPlace = isRefill ? null : (previous?.place ?? null);
   const origins = new Map<string, Place | null>();
   const unknown: string[] = [];
   for (const [name, value] of columns) {
