@@ -15,7 +15,12 @@ export interface Recipe {
   readonly Schemas: new (config: object, subject: string) => unknown;
   write(client: pg.PoolClient, records: readonly KafkaRecord[], schemas: unknown): Promise<void>;
   storeLate(client: pg.PoolClient, record: Message, schemas: unknown): Promise<void>;
-  readonly overrides: Record<string, unknown> & { schemas: Record<number, unknown> };
+  readonly overrides: {
+    schemas: Record<number, unknown>;
+    idOfKey?: ((key: Buffer) => string) | undefined;
+    bytesHaveLength?: boolean;
+    ignoresIdHeaders?: boolean;
+  };
 }
 export interface Confluent {
   readonly SchemaRegistryClient: {
