@@ -1,4 +1,4 @@
-import type { DiscardRule, Evidence, SourceGap, StoredEntry } from '../core/replication/index.js';
+import type { CursorRecord, DiscardRule, Evidence, SourceGap, StoredEntry } from '../core/replication/index.js';
 import type { SourcePosition } from '../modules/entry/index.js';
 import type { Layout } from '../modules/layout/index.js';
 import type { SegmentHash } from '../modules/ring/index.js';
@@ -135,6 +135,13 @@ export interface EntrySource {
   waitsAfter?(segmentId: number, position: SourcePosition | undefined): Promise<boolean>;
   /** @internal Does ahead what `layouts` does first, such as creating the subscription at the first entry. */
   prepare?(): Promise<void>;
+  /**
+   * @internal A check that began `agoMs` ago has found all copies of these cursors on the remote. A source that keeps acknowledged
+   * entries for a failover of the remote learns from it which ones it may delete.
+   */
+  checked?(cursors: ReadonlyMap<number, CursorRecord>, agoMs: number): Promise<void>;
+  /** @internal True if the source sets the publish time of each entry from its own clock, just before it stores the entry. */
+  readonly setsPublishTimes?: boolean;
   /** @internal A hint: the first read of a claimed segment will probably begin after this position. */
   readAhead?(segmentId: number, after: SourcePosition | undefined): void;
   /** @internal Registers the subscription again, unless that was done within `maxAgeMs`. False if it has failed. */

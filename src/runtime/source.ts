@@ -2,6 +2,7 @@
  * The source as the replicator sees it. A host may implement any of the optional members of `EntrySource`. Only this file asks which
  * ones it has: a member that selects an algorithm becomes a capability, and one that has a neutral answer gets it as its default.
  */
+import type { CursorRecord } from '../core/replication/index.js';
 import type { SourcePosition } from '../modules/entry/index.js';
 import type { EntrySource, StoredEntry } from '../ports/index.js';
 import type { NoteStore } from '../ports/private/index.js';
@@ -29,6 +30,10 @@ export interface Source
   /** Saves requests while a topic has little or no traffic. Without `whileIdle`, the backlog is always polled. */
   readonly idleness: Idleness;
   prepare(): Promise<void>;
+  /** The source keeps acknowledged entries until a check has found their copies. */
+  readonly checked: ((cursors: ReadonlyMap<number, CursorRecord>, agoMs: number) => Promise<void>) | undefined;
+  /** Publish times show which entries a restored source had before its restore. Without it, its backlog counts as new. */
+  readonly setsPublishTimes: boolean;
 }
 
 interface Claims extends Has<'claim'>, MayHave<'startAtEnd'> {
@@ -46,7 +51,7 @@ interface Idleness extends Has<'waitsAfter'>, MayHave<'whileIdle'> {
   renewSubscription(maxAgeMs: number): Promise<boolean>;
 }
 
-type MethodName = Exclude<keyof EntrySource, 'cluster' | 'segmentHash' | 'notes'>;
+type MethodName = Exclude<keyof EntrySource, 'cluster' | 'segmentHash' | 'notes' | 'setsPublishTimes'>;
 type Method<Name extends MethodName> = NonNullable<EntrySource[Name]>;
 
 /** Looks each member up when it is used, because a host may add or wrap one after it has created the replicator. */
@@ -89,6 +94,10 @@ export function withCapabilities(port: EntrySource): Source {
       const discardRules = optional('discardRules');
       return discardRules && { discardRules };
     },
+    get checked() {
+      return optional('checked');
+    },
+    setsPublishTimes: port.setsPublishTimes === true,
     get markers() {
       return { hasOnlyMarkers: optional('hasOnlyMarkers'), watchMarkers: optional('watchMarkers') };
     },

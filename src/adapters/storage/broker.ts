@@ -25,10 +25,15 @@ export interface BrokerOptions {
   /** Replaces `remotes` for a topic, unless it returns undefined. Return `[]` for a topic that is not replicated. */
   readonly remotesOf?: (topic: string) => readonly string[] | undefined;
   /**
-   * Lets `prune` delete the entries of a topic without a consumer's subscription, as soon as all remote clusters have
+   * Lets `prune` delete the entries of a topic without a consumer's subscription, once no remote cluster needs
    * them. For a cluster that only produces; a function chooses by topic. Default: such a topic keeps all its entries.
    */
   readonly pruneWithoutConsumers?: boolean | ((topic: string) => boolean);
+  /**
+   * How far a replica of a remote cluster's storage can lag, in milliseconds; default 60,000. `prune` keeps a replicated entry for so
+   * long, and then until the replicator has found its copy again. With 0, it waits for neither. Use one value in all processes.
+   */
+  readonly maxReplicaLagMs?: number;
   /** The largest entry, in bytes; default 5 MiB, or less if the storage has `updateLimits`. Producers stay 512 bytes below it. */
   readonly maxEntryBytes?: number;
   /** How often to look for writes of other processes, in milliseconds; default 100, or 1,000 if the storage has `watch`. */
@@ -96,6 +101,7 @@ export async function openBroker(storage: BrokerStorage, options: BrokerOptions)
   const remotesOf = (topic: string) => checkRemotes(`remotesOf(${show(topic)})`, options.remotesOf?.(topic) ?? remotes);
   const prunesUnconsumed = byTopic('pruneWithoutConsumers', options.pruneWithoutConsumers ?? false);
   const maxEntryBytes = entryLimitOf(storage, options.maxEntryBytes);
+  const maxReplicaLagMs = checkInteger('maxReplicaLagMs', options.maxReplicaLagMs ?? 60_000);
   const leaseMs = checkInteger('leaseMs', options.leaseMs ?? 10_000, 1);
   const pollMs = checkInteger('pollMs', options.pollMs ?? (storage.watch === undefined ? 100 : 1_000), 1);
   const codecs = withChecksum(options.codecs ?? (await defaultCodecs()));
@@ -120,7 +126,8 @@ export async function openBroker(storage: BrokerStorage, options: BrokerOptions)
   };
   await records.update([BROKER], (transaction) => transaction.put(BROKER, brokerIn(transaction)));
 
-  const storeOf = (name: string) => new TopicStore(name, records, { cluster, maxEntryBytes, segmentHash });
+  const storeOf = (name: string) =>
+    new TopicStore(name, records, { cluster, maxEntryBytes, maxReplicaLagMs, segmentHash });
   const openTopic = (name: string) =>
     brokerTopic(storeOf(name), codecs, () => ({ remotes: remotesOf(name), withoutConsumers: prunesUnconsumed(name) }));
 

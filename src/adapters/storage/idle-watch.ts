@@ -1,9 +1,15 @@
 /** Watches a sleeping topic through the records of its layout and its active segments. All watches share the polls of the storage. */
+import type { Layout } from '../../modules/layout/index.js';
+import { orUndefined, timeOfDay } from '../../platform/index.js';
 import type { WatchIdle } from '../../ports/index.js';
 import { backlogsOf } from './audit.js';
+import { checkDueAtMs } from './checked-copies.js';
 import type { SubscriptionRecord } from './format.js';
 import type { Values } from './records.js';
 import type { TopicStore } from './topic-store.js';
+
+/** A topic whose check is overdue sleeps for this time, so that it cannot wake without a pause. In milliseconds. */
+const MIN_SLEEP_MS = 10_000;
 
 export async function watchIdle(
   topic: TopicStore,
@@ -32,7 +38,11 @@ export async function watchIdle(
     return !differs(values) && subscriptions.every((key) => isAtEnd(values.get(key)?.next));
   };
   const backlogs = await Promise.all(destinations.map(({ name }) => backlogsOf(topic, name)));
+  const waitMs = await untilCheckMs(topic, layout, destinations);
   const closing = new AbortController();
+  // `prune` keeps the last entries until a check of the destination, and only a topic that is awake makes checks.
+  if (waitMs !== undefined)
+    void orUndefined(() => records.clock.sleep(waitMs, closing.signal).then(() => onChange('work')));
   void records
     .until(keys, (values) => differs(values) || undefined, closing.signal)
     .then(
@@ -44,4 +54,19 @@ export async function watchIdle(
     hasBacklog: backlogs.some((one) => [...one.values()].some((entries) => entries > 0)),
     watch: { isUnchanged, close: () => closing.abort() },
   };
+}
+
+/** The time until a check lets `prune` delete more; undefined if no entry waits for a check. */
+async function untilCheckMs(
+  { keys, records, settings }: TopicStore,
+  { segments }: Layout,
+  destinations: readonly { readonly name: string }[],
+): Promise<number | undefined> {
+  const subscriptions = destinations.map(({ name }) => keys.subscription('remotes', name));
+  const values = await records.read(subscriptions);
+  const nowMs = timeOfDay(records.clock);
+  const times = subscriptions.flatMap((key) =>
+    [...segments.keys()].flatMap((id) => checkDueAtMs(values.get(key), id, nowMs, settings.maxReplicaLagMs) ?? []),
+  );
+  return times.length === 0 ? undefined : Math.max(MIN_SLEEP_MS, Math.min(...times) - nowMs);
 }

@@ -2,6 +2,7 @@
 
 import { canPrune, recordOf } from '../../core/replication/index.js';
 import { pruneSegment } from '../../modules/layout/index.js';
+import { neededFrom } from './checked-copies.js';
 import { cursorsOf, movePrunedCursors } from './cursors.js';
 import { parentsFirst, replaceLayout } from './layouts.js';
 import type { Values } from './records.js';
@@ -30,11 +31,11 @@ export async function prune(topic: TopicStore, withoutConsumers: boolean): Promi
     const segmentIds = parentsFirst(state.layout).flatMap(({ segmentId }) =>
       finished.has(segmentId) ? [] : segmentId,
     );
-    const trims = segmentIds.flatMap((segmentId) => trimOf(topic, state, values, segmentId) ?? []);
-    if (!(await trimLogs(records, { key: keys.topic, text: state.text }, trims))) continue;
+    const trims = trimsOf(topic, state, values, segmentIds);
+    if (!(await trimLogs(records, { key: keys.topic, text: state.text }, [...trims.values()]))) continue;
     let outcome: Outcome = 'kept';
     for (const segmentId of segmentIds) {
-      outcome = await pruneOne(topic, state, values, segmentId);
+      outcome = await pruneOne(topic, state, values, segmentId, trims.get(segmentId));
       if (outcome !== 'changed') finished.add(segmentId);
       if (outcome === 'deleted') pruned.push(segmentId);
       if (outcome !== 'kept') break;
@@ -47,24 +48,49 @@ export async function prune(topic: TopicStore, withoutConsumers: boolean): Promi
 /** After `changed` and `deleted`, the state of the topic is outdated. */
 type Outcome = 'kept' | 'deleted' | 'changed';
 
-/** The entries of a segment that all subscriptions have passed. */
-function trimOf(topic: TopicStore, state: TopicState, values: Values, segmentId: number): Trim | undefined {
-  const key = topic.keys.segment(segmentId);
-  const stored = values.get(key);
-  if (stored === undefined) return undefined;
-  const positions = subscriptionKeys(topic, state).map(
-    (subscription) => values.get(subscription)?.next[segmentId] ?? 0,
-  );
-  return { key, start: stored.start, before: Math.max(stored.start, Math.min(stored.end, ...positions)) };
+/** By segment id: the entries that no subscription needs. */
+function trimsOf(
+  topic: TopicStore,
+  state: TopicState,
+  values: Values,
+  segmentIds: readonly number[],
+): Map<number, Trim> {
+  const { keys, settings } = topic;
+  const consumers = state.consumers.map((name) => values.get(keys.subscription('consumers', name)));
+  const remotes = state.remotes.map((name) => ({
+    subscription: values.get(keys.subscription('remotes', name)),
+    cursors: cursorsOf(values.get(keys.cursors(name))),
+  }));
+  const trims = new Map<number, Trim>();
+  for (const segmentId of segmentIds) {
+    const key = keys.segment(segmentId);
+    const stored = values.get(key);
+    if (stored === undefined) continue;
+    const consumed = consumers.map((subscription) => subscription?.next[segmentId] ?? 0);
+    const replicated = remotes.map(({ subscription, cursors }) =>
+      settings.maxReplicaLagMs === 0
+        ? (subscription?.next[segmentId] ?? 0)
+        : neededFrom(subscription, cursors, segmentId),
+    );
+    const before = Math.max(stored.start, Math.min(stored.end, ...consumed, ...replicated));
+    trims.set(segmentId, { key, start: stored.start, before });
+  }
+  return trims;
 }
 
 /** Deletes a segment that has ended, after its entries. */
-async function pruneOne(topic: TopicStore, state: TopicState, values: Values, segmentId: number): Promise<Outcome> {
+async function pruneOne(
+  topic: TopicStore,
+  state: TopicState,
+  values: Values,
+  segmentId: number,
+  trim: Trim | undefined,
+): Promise<Outcome> {
   const { keys, records } = topic;
   const [key, basis] = [keys.segment(segmentId), { key: keys.topic, text: state.text }];
   const [stored, segment] = [values.get(key), state.layout.segments.get(segmentId)];
   if (stored === undefined || segment === undefined) return 'kept';
-  const isEmpty = trimOf(topic, state, values, segmentId)?.before === stored.end;
+  const isEmpty = trim?.before === stored.end;
   // An acknowledgement of the last entry is not enough for a replicator: it must also have seen that the segment has ended.
   const drained = state.remotes.map(
     (remote) => recordOf(segment, cursorsOf(values.get(keys.cursors(remote))))?.drained,

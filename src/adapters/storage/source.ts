@@ -1,6 +1,7 @@
 /** A topic as the source of replication to one remote cluster. */
 import { entryChecksum } from '../../core/replication/index.js';
 import type { EntrySource } from '../../ports/index.js';
+import { storeCheck } from './checks.js';
 import type { Values } from './records.js';
 import { sealedEnds } from './sealed-ends.js';
 import { Subscription } from './subscription.js';
@@ -100,6 +101,8 @@ export function entrySource(topic: TopicStore, remote: string): EntrySource {
         segment !== undefined && next <= segment.end ? { [segmentId]: next } : {},
       );
     },
+    checked: (cursors, agoMs) => storeCheck(topic, remote, cursors, agoMs),
+    setsPublishTimes: true,
     release: () => subscription.remove(),
   };
 }

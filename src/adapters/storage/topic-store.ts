@@ -13,6 +13,7 @@ import type { Records, Transaction, Values } from './records.js';
 export interface TopicSettings {
   readonly cluster: string;
   readonly maxEntryBytes: number;
+  readonly maxReplicaLagMs: number;
   readonly segmentHash: SegmentHash | undefined;
 }
 

@@ -42,6 +42,7 @@ export interface BrokerTopic {
   split(segmentId: number): Promise<void>;
   /**
    * Deletes the entries that all consumers and remote clusters have acknowledged, and the sealed segments that they have finished.
+   * A replicated entry stays for `maxReplicaLagMs`, and then until the replicator has checked its copy.
    * A topic without a consumer's subscription keeps everything, unless the broker has `pruneWithoutConsumers`. Returns
    * the ids of the deleted segments. It works in short transactions, and a call that fails keeps its progress.
    *

@@ -11,6 +11,7 @@ export * from './continuity/pruned.js';
 export * from './continuity/rewind-facts.js';
 export * from './continuity/rewinds.js';
 export * from './continuity/seal-checks.js';
+export * from './continuity/stamps.js';
 export {
   copyOfCounters,
   type DuplicateCause,

@@ -3,4 +3,5 @@ export { comparePositions, isSameEntry, lowestPosition } from '../entry/index.js
 export { type DedupFloor, formatFloors, hasWholeMessage, parseFloors } from './floors.js';
 export type { Acceptance, Offer, OfferAnswer } from './offer.js';
 export * from './producer-key.js';
+export { isStamp, type Stamp } from './stamp.js';
 export * from './window.js';

@@ -32,6 +32,7 @@ import {
   parseIncomplete,
 } from './floors.js';
 import { checkOffer, type Offer, type OfferAnswer } from './offer.js';
+import { isStamp, latestStamp, type Stamp } from './stamp.js';
 
 /** The state of a `DedupWindow` as plain JSON, with positions as text. */
 export interface DedupSnapshot {
@@ -45,6 +46,8 @@ export interface DedupSnapshot {
   readonly sourceRanges?: Readonly<Record<string, HashRange>>;
   /** The checksum of the source entry at the last stored position, keyed by producer. Absent if none is known. */
   readonly checksums?: Readonly<Record<string, number>>;
+  /** The stamp of the last stored entry, keyed by producer. Absent if none is known. @internal */
+  readonly stamps?: Readonly<Record<string, Stamp>>;
   /** The first chunk of each incomplete message, keyed by producer. Absent if none is known. */
   readonly incomplete?: Readonly<Record<string, readonly string[]>>;
   /** The floors of each producer that has some, also if it is not in `producers`. */
@@ -66,6 +69,7 @@ interface ProducerState {
   readonly completeTo?: SourcePosition | null | undefined;
   readonly sourceRange?: HashRange | undefined;
   readonly checksum?: number | undefined;
+  readonly stamp?: Stamp | undefined;
 }
 
 const SNAPSHOT_VERSION = 1;
@@ -162,6 +166,17 @@ export class DedupWindow {
     return handedOnBy(state) === state?.watermark ? state?.checksum : undefined;
   }
 
+  /** The stamp of the last entry that this segment, or one before it, has stored of a producer. @internal */
+  stamp(producer: string): Stamp | undefined {
+    return this.stateOf(producer)?.stamp;
+  }
+
+  /** Call this after the `commit` of the entry that has the stamp. @internal */
+  setStamp(producer: string, stamp: Stamp | undefined): void {
+    const state = this.stateOf(producer);
+    if (state !== undefined) this.states.set(producer, { ...state, stamp });
+  }
+
   /**
    * What the segments before this one have stored of a producer after its watermark. The window does not see keys, so `offer`
    * accepts those messages: the sender must leave them out. A floor goes when the watermark reaches it.
@@ -203,11 +218,12 @@ export class DedupWindow {
       completeTo = {},
       sourceRanges = {},
       checksums = {},
+      stamps = {},
       incomplete = {},
       floors = {},
     } = (snapshot ?? {}) as Partial<DedupSnapshot>;
     checkVersion('a dedup snapshot', version, SNAPSHOT_VERSION);
-    if (!isTable(producers) || ![completeTo, sourceRanges, checksums, incomplete, floors].every(isTable)) {
+    if (!isTable(producers) || ![completeTo, sourceRanges, checksums, stamps, incomplete, floors].every(isTable)) {
       throw new IsthmusError(
         'invalidArgument',
         `dedup snapshot ${show(snapshot)}: expected an object with \`producers\`, as \`snapshot()\` returns it`,
@@ -226,6 +242,7 @@ export class DedupWindow {
       const firsts = of(incomplete);
       const range = of(sourceRanges);
       const sum = of(checksums);
+      const stamp = of(stamps);
       window.states.set(producer, {
         watermark: hasWatermark ? parseSourcePosition(producers[producer] as string) : undefined,
         floors: inherited === undefined ? undefined : parseFloors(inherited),
@@ -234,6 +251,7 @@ export class DedupWindow {
         sourceRange: range === undefined ? undefined : parseRange(range, `the source range of ${show(producer)}`),
         checksum:
           sum === undefined ? undefined : checkInteger(`the checksum of ${show(producer)}`, sum, 0, 2 ** 32 - 1),
+        stamp: isStamp(stamp) ? [...stamp] : undefined,
       });
     }
     return window;
@@ -278,7 +296,9 @@ export class DedupWindow {
         .filter((parent) => keyed.has(parent))
         .flatMap(({ window, range }) => window.floorsHandedOn(producer, range));
       const floors = floorsAfter(distinctFloors(all), watermark);
-      if ((watermark ?? floors) !== undefined) child.states.set(producer, { watermark, floors, sourceRange, checksum });
+      const stamp = latestStamp(states.flatMap((state) => (state.stamp ? [state.stamp] : [])));
+      if ((watermark ?? floors) !== undefined)
+        child.states.set(producer, { watermark, floors, sourceRange, checksum, stamp });
     }
     return child;
   }
@@ -361,7 +381,9 @@ function snapshotOf(states: Iterable<readonly [string, ProducerState]>): DedupSn
   const inherited: [string, unknown][] = [];
   const ranges: [string, HashRange][] = [];
   const sums: [string, number][] = [];
-  for (const [producer, { watermark, floors, completeTo, incomplete, sourceRange, checksum }] of states) {
+  const stamps: [string, Stamp][] = [];
+  for (const [producer, { watermark, floors, completeTo, incomplete, sourceRange, checksum, stamp }] of states) {
+    if (stamp !== undefined) stamps.push([producer, [...stamp]]);
     if (checksum !== undefined) sums.push([producer, checksum]);
     if (floors !== undefined) inherited.push([producer, formatFloors(floors)]);
     if (incomplete !== undefined) firsts.push([producer, incomplete.map(formatSourcePosition)]);
@@ -374,6 +396,7 @@ function snapshotOf(states: Iterable<readonly [string, ProducerState]>): DedupSn
     ...(befores.length === 0 ? {} : { completeTo: Object.fromEntries(befores) }),
     ...(ranges.length === 0 ? {} : { sourceRanges: Object.fromEntries(ranges) }),
     ...(sums.length === 0 ? {} : { checksums: Object.fromEntries(sums) }),
+    ...(stamps.length === 0 ? {} : { stamps: Object.fromEntries(stamps) }),
     ...(firsts.length === 0 ? {} : { incomplete: Object.fromEntries(firsts) }),
     ...(inherited.length === 0 ? {} : { floors: Object.fromEntries(inherited) }),
   };

@@ -13,6 +13,7 @@ import { firstNameCopies } from './producer-names.js';
 export interface CheckerContext extends CheckPorts {
   /** Ends the replication of a segment at once, stores the records, and begins a new run of the replicator. */
   wentBack(segmentId: number, rewinds: Rewinds): void;
+  failed(segmentId: number | undefined, error: unknown): void;
 }
 
 /** The least time between two polls of the remote, in milliseconds. A question to a remote that is read back opens readers. */
@@ -65,10 +66,36 @@ export class StepBackChecker {
     const askedAtMs = this.context.clock.now();
     const hasLayout = this.context.remoteLayout() !== undefined;
     if (!hasLayout && this.evidence.lastCopies.length > 0) throw new Error("the remote's layout is not known yet");
+    const covered = this.context.source.checked && this.coveredCursors();
     this.act(await this.check.run(hasLayout, asksSource, isSent));
     if (!hasLayout) return;
     this.remoteAskedAtMs = askedAtMs;
     this.hasPassed = true;
+    if (covered !== undefined) void this.tellSource(covered, askedAtMs);
+  }
+
+  /** The stored cursors whose copies a check vouches for: that of the segment, and those of its drained ancestors. */
+  private coveredCursors(): ReadonlyMap<number, CursorRecord> {
+    const segments = this.context.sourceLayout()?.segments;
+    const covered = new Map([[this.segment.segmentId, this.record()]]);
+    // The loop also visits the ancestors that it adds.
+    for (const segmentId of covered.keys()) {
+      for (const parent of segments?.get(segmentId)?.parentIds.flatMap((id) => segments.get(id) ?? []) ?? []) {
+        const record = recordOf(parent, this.context.records);
+        if (record?.drained) covered.set(parent.segmentId, record);
+      }
+    }
+    return covered;
+  }
+
+  /** After a failure, the source keeps its entries until the next check tells it again. */
+  private async tellSource(covered: ReadonlyMap<number, CursorRecord>, askedAtMs: number): Promise<void> {
+    const { source, clock } = this.context;
+    try {
+      await source.checked?.(covered, clock.now() - askedAtMs);
+    } catch (error) {
+      if (!this.ending.aborted) this.context.failed(this.segment.segmentId, error);
+    }
   }
 
   /** No later check covers a drained segment. If it never had an entry, only its children need the copies of its parents. */
@@ -76,6 +103,12 @@ export class StepBackChecker {
     if (stepBack !== undefined || this.context.remote.supports.dedup === 'window') return this.checkBoth();
     const wasEmpty = settled === undefined && this.evidence.lastCopies.length === 0;
     return wasEmpty ? this.checkSource() : this.checkBoth(true, settled !== undefined);
+  }
+
+  /** The cursor of a drained segment outlasts the segment, and its descendants then check its copies. */
+  withRange(record: CursorRecord): CursorRecord {
+    const isNeeded = record.drained && !this.context.areCursorsOnRemote && !this.segment.legacy;
+    return isNeeded ? { ...record, range: this.segment.range } : record;
   }
 
   /** Call this before a failed cursor write is repeated, because the remote may have lost the copies that it would confirm. */

@@ -35,7 +35,7 @@ export async function hasNewerEntry(
   return false;
 }
 
-async function* entriesBetween(
+export async function* entriesBetween(
   { source, clock }: Ports,
   segmentId: number,
   after: SourcePosition | undefined,

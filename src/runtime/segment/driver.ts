@@ -572,7 +572,7 @@ export class SegmentDriver {
       // No write follows that of a drained segment, so it must have the result of its check.
       const { evidence } = this.checker;
       const hasReadWatermarks = due.drained && this.context.remote.supports.dedup === 'window';
-      const given = hasReadWatermarks ? evidence.addTo(due) : evidence.seals.addTo(due);
+      const given = this.checker.withRange(hasReadWatermarks ? evidence.addTo(due) : evidence.seals.addTo(due));
       const isShared = this.mayShare(given);
       const record = this.context.source.notes === undefined ? given : await this.checker.noted(given, isShared);
       if (this.ending.signal.aborted) return;

@@ -3,7 +3,6 @@ import type { MemoryTopic } from '../../../src/adapters/memory/index.js';
 import { UNCHECKED_PRUNING } from '../../../src/core/replication/index.js';
 import { hasReached, parseEntry } from '../../../src/modules/entry/index.js';
 import { messageOf } from '../../../src/modules/errors.js';
-import type { HashRange } from '../../../src/modules/ring/index.js';
 import type { CursorRecord, CursorStore, RemoteSupport, StoredEntry } from '../../../src/ports/index.js';
 import type { ReplicatorEvent } from '../../../src/runtime/index.js';
 import { ChunkedMessages } from './chunks.js';
@@ -17,7 +16,6 @@ import {
   type RemovedCopy,
   type SourceRestore,
   underDroppedName,
-  withSilentSuccessors,
 } from './named-losses.js';
 
 interface JudgedWorld {
@@ -38,9 +36,6 @@ export interface OwedCopy {
 
 /** Two restores are at least this far apart, in milliseconds, so that the first one is noticed before the second. */
 export const APART_MS = 75_000;
-
-/** The longest time from the last response of a check to the arrival of the cursor write after it, in milliseconds. */
-const IN_FLIGHT_MS = 200;
 
 export class RestoreJudge {
   readonly chunked = new ChunkedMessages();
@@ -65,11 +60,10 @@ export class RestoreJudge {
   private readonly beforeFirstStart = new Map<number, number>();
   /** The messages that followed a restore of the source, if the cursors went back to before it. A step back is their only report. */
   private readonly unknownToCursors = new Set<number>();
-  /** The messages that may be lost without a report: in any case, once deleted, once their segment is pruned, or as hidden copies. */
+  /** The messages that may be lost without a report: in any case, once deleted, or as hidden copies. */
   private readonly namedLosses = {
     always: new Set<number>(),
     deleted: new Set<number>(),
-    pruned: new Set<number>(),
     hidden: new Set<number>(),
   };
   private readonly givenUp: GivenUp[] = [];
@@ -77,8 +71,6 @@ export class RestoreJudge {
   private removed: readonly RemovedCopy[] = [];
   /** Those of them that a pruning right after that restore may lose. */
   private hiddenInPruned: readonly RemovedCopy[] = [];
-  /** The ranges of the source's segments, also of the pruned ones. */
-  private readonly ranges = new Map<number, HashRange>();
   private readonly sourceRestores: SourceRestore[] = [];
   /** The entries of the segments that the remote has pruned, by segment. Its consumers have got them. */
   private consumed: ReadonlyMap<number, readonly StoredEntry[]> = new Map();
@@ -86,8 +78,6 @@ export class RestoreJudge {
   private readonly takenBack = new Set<number>();
   /** By session number: the name of the process that was the first to write it. */
   private readonly sessions = new Map<number, string>();
-  /** The cursors at the latest restore of the remote, if they are kept elsewhere. */
-  private outlasting: { readonly atMs: number; readonly records: ReadonlyMap<number, CursorRecord> } | undefined;
   private hasPruned = false;
   private restoredAtMs: number | undefined;
   private remoteBackupMs = 0;
@@ -132,12 +122,7 @@ export class RestoreJudge {
       this.namedLosses.deleted.add(number);
   }
 
-  private noteRanges(): void {
-    for (const { segmentId, range } of this.world.topics[0].layout.segments.values()) this.ranges.set(segmentId, range);
-  }
-
   trimmed(segmentId: number, entries: readonly StoredEntry[]): void {
-    this.noteRanges();
     this.deleted = [...this.deleted, ...entries.map((entry) => ({ ...entry, segmentId }))];
   }
 
@@ -196,7 +181,6 @@ export class RestoreJudge {
       }
       for (const number of pruned.flatMap(numbersIn).filter((one) => !copies.has(one))) {
         this.lostWithSegment.add(number);
-        if (this.namedLosses.pruned.has(number)) this.staysLost.add(number);
       }
       this.deleted = deleted;
       for (const number of [...unacknowledged, ...resent].flatMap(numbersIn).concat(lacking))
@@ -227,19 +211,7 @@ export class RestoreJudge {
 
   private cursorsOutlastRestore(records: ReadonlyMap<number, CursorRecord>): void {
     const { removed, namedLosses } = this;
-    this.outlasting = { atMs: this.world.nowMs(), records };
-    this.noteRanges();
-    for (const { number } of withSilentSuccessors(removed, records, this.ranges)) namedLosses.pruned.add(number);
     for (const { number } of underDroppedName(removed, records, this.sourceRestores)) namedLosses.always.add(number);
-  }
-
-  /** A write that was on its way at the restore calls a segment drained, although its check has seen the remote before the restore. */
-  private drained(segmentId: number, record: CursorRecord): void {
-    const { outlasting } = this;
-    if (outlasting === undefined || this.world.nowMs() - outlasting.atMs > IN_FLIGHT_MS) return;
-    const records = new Map([...outlasting.records, [segmentId, record]]);
-    for (const { number } of withSilentSuccessors(this.removed, records, this.ranges))
-      this.namedLosses.pruned.add(number);
   }
 
   private remoteRestored(backupMs: number, consumed: RestoreJudge['consumed']): void {
@@ -260,7 +232,6 @@ export class RestoreJudge {
       write: (changes) => {
         for (const record of changes.values())
           if (record !== undefined && !this.sessions.has(record.session)) this.sessions.set(record.session, process);
-        for (const [segmentId, record] of changes) if (record?.drained) this.drained(segmentId, record);
         return cursors.write(changes);
       },
     };
@@ -346,7 +317,6 @@ export class RestoreJudge {
         isExcused(number) ||
         this.forgottenReports.has(number) ||
         this.namedLosses.deleted.has(number) ||
-        (isPruned(number) && this.namedLosses.pruned.has(number)) ||
         (isPruned(number) && (hasLostSegment(records) || (hasStepBack && this.unknownToCursors.has(number))));
       const isOwed = (number: number) => number >= (this.beforeFirstStart.get(segmentId) ?? 0) && !copies.has(number);
       return numbersIn({ position, bytes }).some((number) => isOwed(number) && !isReported(number));
@@ -364,7 +334,7 @@ export class RestoreJudge {
       return isInRange || (!source.layout.segments.has(segmentId) && hasLostSegment(records));
     };
     const lost = this.written().filter((message) => !copies.has(message.number) && !isReported(message));
-    const faults = ['hidden', 'always', 'deleted', 'pruned'] as const;
+    const faults = ['hidden', 'always', 'deleted'] as const;
     return faults.filter((fault) => lost.some(({ number }) => this.namedLosses[fault].has(number)));
   }
 

@@ -14,7 +14,6 @@ export const KNOWN_FAULTS = {
   hidden: 'known fault, without a report: pruned copies within a chunked message, and a pruning right after a restore',
   always: 'known fault, without a report: lost copies from between two restores of the source',
   deleted: 'known fault, without a report: deleted messages at reused positions',
-  pruned: 'known fault, without a report: lost copies of a pruned segment whose successors have sent nothing',
 } as const;
 
 export type KnownFault = keyof typeof KNOWN_FAULTS;

@@ -1,7 +1,6 @@
 /** Finds the messages that a restore of the remote may lose without a report, because the manual names their case. */
 import { sourceWentBackAtMs } from '../../../src/core/replication/index.js';
 import { hasReached, isAfter, type SourcePosition } from '../../../src/modules/entry/index.js';
-import { type HashRange, overlaps } from '../../../src/modules/ring/index.js';
 import type { CursorRecord } from '../../../src/ports/index.js';
 
 /** A message of the source whose copy the restore has removed. */
@@ -34,23 +33,6 @@ export function atReusedPositions(
     const record = restoredCursors.get(segmentId);
     if (record === undefined || !hasReached(record.settled, position)) return false;
     return sourceRestores.some(({ atMs, next }) => atMs > reportedAtMs && number >= next);
-  });
-}
-
-/**
- * The remote does not keep the cursors, and the successors of a drained segment have sent nothing. If the source prunes
- * that segment, no check looks for its copies. `ranges` has all segments of the source, also the pruned ones.
- */
-export function withSilentSuccessors(
-  removed: readonly RemovedCopy[],
-  cursors: Cursors,
-  ranges: ReadonlyMap<number, HashRange>,
-): readonly RemovedCopy[] {
-  const senders = [...ranges].filter(([id]) => cursors.get(id)?.settled !== undefined);
-  return removed.filter(({ segmentId }) => {
-    const range = ranges.get(segmentId);
-    if (range === undefined || cursors.get(segmentId)?.drained !== true) return false;
-    return !senders.some(([id, other]) => id > segmentId && overlaps(range, other));
   });
 }
 

@@ -16,6 +16,10 @@ export interface RewindFacts {
   readonly nowMs: number;
   /** True if the remote has dedup windows, and false if it is read back. */
   readonly hasWindows: boolean;
+  /** True if a restore of the remote takes the cursors back too. */
+  readonly areCursorsOnRemote?: boolean;
+  /** True if the publish times of the source show which of its entries are from before a restore. */
+  readonly setsPublishTimes?: boolean;
   /** The clusters that this check covers. */
   readonly withSource: boolean;
   readonly withRemote: boolean;
@@ -37,11 +41,16 @@ export interface RewindFindings {
   readonly strangeWatermark?: { readonly position: SourcePosition | undefined };
   /** The drained ancestors, up to those that vouch for their own parents. */
   readonly ancestors?: readonly FoundAncestor[];
+  /** The state of a copy that the remote has lost of an ancestor which the source has pruned; undefined if there is none to report. */
+  readonly prunedAncestors?: { readonly lost: FactsFor<'position'> | undefined };
+  /** The last entry that a restored source is known to have had before its restore; undefined if no unsettled entry is. */
+  readonly survivors?: { readonly upTo: SourcePosition | undefined };
 }
 
 /** Asks for one finding, and has what its requests need. */
 export type RewindNeed =
-  | { readonly needs: 'subscription' | 'copies' | 'ancestors' }
+  | { readonly needs: 'subscription' | 'copies' | 'ancestors' | 'prunedAncestors' }
+  | { readonly needs: 'survivors'; readonly record: CursorRecord; readonly after: SourcePosition | undefined }
   | { readonly needs: 'complete'; readonly record: CursorRecord; readonly lost: ReadonlySet<number> }
   | { readonly needs: 'strangeWatermark'; readonly record: CursorRecord };
 

@@ -2,7 +2,7 @@
 import { hasReached } from '../../../modules/entry/index.js';
 import { coverTogether } from '../../../modules/ring/index.js';
 import { copyRunOf } from '../cursor/copy-run.js';
-import type { CursorRecord } from '../cursor/cursor-record.js';
+import type { CursorRecord, StepBack } from '../cursor/cursor-record.js';
 import { DELETED_PARENTS, withLoss } from '../cursor/losses.js';
 import {
   afterRemoteWentBack,
@@ -71,12 +71,26 @@ function restoredSource(facts: RewindFacts, found: RewindFindings): Result | und
 }
 
 /** The source lacks entries that were read. Its subscription has gone back with them, and shows where the old entries end. */
-function forgottenEntries(facts: RewindFacts, { subscription }: RewindFindings): Result {
+function forgottenEntries(facts: RewindFacts, found: RewindFindings): Result {
+  const { subscription } = found;
   if (subscription === undefined) return { needs: 'subscription' };
   const { record, reached, acknowledged, hasPassedNew } = subscription;
   const { nowMs, hasWindows } = facts;
   const from = hasPassedNew ? undefined : replicatedUpTo(record, acknowledged, hasWindows);
-  return own(facts, afterSourceWentBack(record, stepBack('source', nowMs, from, reached), hasWindows), facts.source);
+  return sourceRewind(facts, found, record, stepBack('source', nowMs, from, reached), facts.source);
+}
+
+/** The backup can have a backlog, which was replicated after it. A dedup window knows those entries under the first producer name. */
+function sourceRewind(
+  facts: RewindFacts,
+  { survivors }: RewindFindings,
+  record: CursorRecord,
+  step: StepBack,
+  shownBy: ContinuityFacts,
+): Result {
+  const canTell = facts.hasWindows && facts.setsPublishTimes && record.renamed === undefined;
+  if (canTell && survivors === undefined) return { needs: 'survivors', record, after: step.from };
+  return own(facts, afterSourceWentBack(record, step, facts.hasWindows, survivors?.upTo), shownBy);
 }
 
 /** The backup has all entries of a drained segment, but not its seal. So the segment takes entries again. */
@@ -125,20 +139,23 @@ function lostPinnedCopies(facts: RewindFacts, { states, stored }: FoundLastCopie
 function restoredSourceAndCursors(
   facts: RewindFacts,
   { record }: FoundLastCopies,
-  { strangeWatermark }: RewindFindings,
+  found: RewindFindings,
 ): Result | undefined {
+  const { strangeWatermark } = found;
   if (!facts.withSource || !facts.hasWindows) return undefined;
   if (strangeWatermark === undefined) return { needs: 'strangeWatermark', record };
   if (strangeWatermark.position === undefined) return undefined;
   const step = stepBack('source', facts.nowMs, record.settled, strangeWatermark.position);
-  return own(facts, afterSourceWentBack(record, step, true), { entry: 'gone' });
+  return sourceRewind(facts, found, record, step, { entry: 'gone' });
 }
 
 /** The segment has lost no copy. But if it has none yet, the remote may have lost those of its drained ancestors. */
-function lostParents(facts: RewindFacts, { record, states }: FoundLastCopies, { ancestors }: RewindFindings): Result {
+function lostParents(facts: RewindFacts, { record, states }: FoundLastCopies, found: RewindFindings): Result {
+  const { ancestors } = found;
   if (ancestors !== undefined) {
     // Only the owner of an ancestor can read it. So its cursor is only reopened here, and the owner's check moves it back.
     const lost = ancestors.filter(({ states }) => states.some(isCopyLost));
+    if (lost.length === 0) return lostPrunedAncestors(facts, record, found);
     return { cursors: new Map(lost.map((one) => [one.segmentId, { ...one.record, drained: false }])) };
   }
   const hasCopies = states.some(({ copy, state }) => 'position' in copy && state.entry !== 'none');
@@ -149,6 +166,19 @@ function lostParents(facts: RewindFacts, { record, states }: FoundLastCopies, { 
   // The source can delete a parent after the step back was found, and before the parent is sent again.
   const reported = isResent && !record.losses ? undefined : withDeletedParents(facts, record);
   return reported === undefined ? { needs: 'ancestors' } : own(facts, reported);
+}
+
+/** Nothing can be sent again for an ancestor that the source has pruned. But its cursor is kept, and shows the loss of its copies. */
+function lostPrunedAncestors(facts: RewindFacts, record: CursorRecord, found: RewindFindings): Result {
+  const { ancestors = [], prunedAncestors } = found;
+  const silent = ancestors.filter(({ states }) => !vouchesForParents(states));
+  const isOrphan = [facts, ...silent].some(({ segmentId }) => hasDeletedParent({ ...facts, segmentId }));
+  if (!isOrphan || facts.areCursorsOnRemote) return UNCHANGED;
+  if (prunedAncestors === undefined) return { needs: 'prunedAncestors' };
+  if (prunedAncestors.lost === undefined) return UNCHANGED;
+  const losses = withLoss(record.losses, { certainty: 'possible', atMs: facts.nowMs, cause: DELETED_PARENTS });
+  const step = stepBack('remote', facts.nowMs, record.settled, record.settled);
+  return own(facts, withStepBack({ ...record, losses }, step), prunedAncestors.lost);
 }
 
 /** Reports a possible loss in the deleted parents, once for each step back of the remote. Undefined if there is none to report. */

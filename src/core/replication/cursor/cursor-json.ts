@@ -83,6 +83,7 @@ const CURSOR = versioned(
     lastRead: PROGRESS.lastRead,
     noted: PROGRESS.noted,
     beganAtMs: optional(integer),
+    range: optional(range),
     lastCopies: PROGRESS.lastCopies,
     floors: optional(list(record<SeenFloor>({ range, watermark: position, heldIn: optional(remoteSegmentId) }))),
     sealCheck: optional(record<SealCheck>({ segmentId: integer, createdAtMs: integer, sealed: list(integer) })),

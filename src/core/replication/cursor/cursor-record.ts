@@ -46,7 +46,7 @@ export interface StepBack {
   readonly side: 'source' | 'remote' | 'cursors';
   /** When the step back was found, in milliseconds since the epoch. */
   readonly atMs: number;
-  /** Replication continues after this source position. Absent if it continues at the start of the segment. */
+  /** The entries up to this source position are not affected. Absent if the step back reaches to the start of the segment. */
   readonly from?: SourcePosition;
   /** The source position that replication had reached. */
   readonly to?: SourcePosition;
@@ -151,6 +151,11 @@ export interface CursorRecord {
   readonly copyRun?: CopyRun;
   /** Only in the cursor of a deleted segment 0, see `beginningOf`. A store may leave the field out. @internal */
   readonly beganAtMs?: number;
+  /**
+   * The range of a drained source segment, which names its descendants after it is pruned. Only if the remote does not keep the
+   * cursors. A store may leave the field out. @internal
+   */
+  readonly range?: HashRange;
   /** One for each remote segment. If a store leaves the field out, a remote that goes back in time may go unnoticed. */
   readonly lastCopies?: readonly LastCopy[];
   /**

@@ -188,13 +188,23 @@ export function replicatedUpTo(
 /**
  * The source has given other entries the positions after `from`. A remote with dedup windows would take them for duplicates, so
  * the segment gets a new producer name. The copies up to `from` stay evidence, because the remote may be restored too.
+ *
+ * If the entries up to `survivor` are known to be from before the restore, only the later positions are reused. The cursor still
+ * goes back to `from`, because the remote may lack some of those entries.
  */
-export function afterSourceWentBack(record: CursorRecord, step: StepBack, hasWindows: boolean): CursorRecord {
-  const { atMs, from } = step;
+export function afterSourceWentBack(
+  record: CursorRecord,
+  step: StepBack,
+  hasWindows: boolean,
+  survivor?: SourcePosition,
+): CursorRecord {
+  const { atMs } = step;
+  const from = survivor ?? step.from;
   const { lastCopies, remoteCreatedAtMs, renamed, incompleteUpTo, ...rest } = rewound(record, step);
   const incomplete = earliest(incompleteUpTo, from);
   const kept = {
     ...rest,
+    stepBack: { ...step, ...(from && { from }) },
     skipped: rest.skipped.filter((position) => hasReached(from, position)),
     ...(incomplete && { incompleteUpTo: incomplete }),
   };
