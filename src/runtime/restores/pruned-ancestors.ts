@@ -2,7 +2,7 @@
 
 import {
   type CursorRecord,
-  DELETED_PARENTS,
+  reportsDeletedParents,
   type FactsFor,
   isCopyLost,
   recordOf,
@@ -39,12 +39,14 @@ export async function lostOfPrunedAncestors(
     const copies = new Copies(ports, { segmentId, range, legacy: false }, record, signal);
     return { places: copies.places, states: await Promise.all(copies.places.map((copy) => copies.factsOf(copy))) };
   };
+  const reports = ({ segmentId, record }: Relative) =>
+    reportsDeletedParents({ sourceLayout: ports.sourceLayout(), segmentId }, record);
   const vouching = new Set<Relative>();
   for (const ancestor of relatives) {
     const { segmentId, record, range, isPruned } = ancestor;
     if (!isPruned || !record.drained || segmentId > segment.segmentId || !overlaps(range, segment.range)) continue;
     const descendants = relatives.filter((one) => isDescendant(one, ancestor));
-    if (descendants.some((one) => vouching.has(one) || hasReported(one.record))) continue;
+    if (descendants.some((one) => vouching.has(one) || reports(one))) continue;
     const { places, states } = await ask(ancestor);
     // Without its range, a segment may be no descendant of the older ones.
     if (vouchesForParents(states) && record.range !== undefined) vouching.add(ancestor);
@@ -81,8 +83,4 @@ function relativesOf({ sourceLayout, records }: Ports, segment: SourceSegment): 
 
 function isDescendant(one: Relative, ancestor: Relative): boolean {
   return one.segmentId > ancestor.segmentId && overlaps(one.range, ancestor.range);
-}
-
-function hasReported({ losses = [] }: CursorRecord): boolean {
-  return losses.some(({ cause }) => cause === DELETED_PARENTS);
 }

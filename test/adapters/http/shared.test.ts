@@ -139,6 +139,7 @@ it('a sender makes its requests as small as the handler needs, and names the opt
     floors: [],
     watermark: { ledgerId: 0n, entryId: 3n },
     checksum: 77,
+    stamp: [0, expect.any(Number)],
   });
 });
 
@@ -149,6 +150,7 @@ it('a sender gets the last stored send, which an incomplete chunked message hide
     type: 'known',
     floors: [],
     last: { position: { ledgerId: 0n, entryId: 1n }, checksum: 77 },
+    stamp: [0, expect.any(Number)],
   });
 });
 

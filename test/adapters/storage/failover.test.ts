@@ -106,6 +106,21 @@ describe('prune', () => {
   });
 });
 
+it('a job that waits for untilReplicated after a restore of the destination has sent the lost copies', async () => {
+  const stage = await restoreStage();
+  await stage.send(10);
+  await stage.advance(2);
+  const restore = stage.backUp('west');
+  await stage.send(90);
+  await stage.advance(2);
+  await stage.stop();
+  await restore();
+  await stage.start();
+  const job = stage.supervisor.untilReplicated('orders').then(() => stage.supervisor.stop());
+  await Promise.all([job, stage.advance(30)]);
+  expect(await stage.stored('west')).toEqual(upTo(100));
+});
+
 describe('a destination that gets a backup from before the pruning', () => {
   async function restoredAfter(before: number, splits: readonly number[], after: number) {
     const stage = await restoreStage({ supervisor: { defaults: { convergeLayouts: false } } });

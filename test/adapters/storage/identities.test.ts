@@ -84,6 +84,7 @@ describe('a destination that is created again', () => {
   it('is not up to date if the source has pruned the messages', async () => {
     const { east, west, leader, advance } = await replicating();
     await consumed(east);
+    await advance(180);
     await east.openTopic('orders').prune();
     await west.deleteTopic('orders');
     await west.createTopic('orders');

@@ -21,8 +21,8 @@ const numbersOf = (messages: readonly { payload: Uint8Array }[]) =>
 
 async function pair(settings: SupervisorOptions['defaults'] = {}, [eastSegments, westSegments] = [4, 1]) {
   const storages = [memoryStorage(), memoryStorage()] as const;
-  const east = await brokerOn(storages[0], { cluster: 'east', remotes: ['west'] });
-  const west = await brokerOn(storages[1], { cluster: 'west', remotes: ['east'] });
+  const east = await brokerOn(storages[0], { cluster: 'east', remotes: ['west'], maxReplicaLagMs: 0 });
+  const west = await brokerOn(storages[1], { cluster: 'west', remotes: ['east'], maxReplicaLagMs: 0 });
   const source = await east.createTopic('orders', { segments: eastSegments });
   const copy = await west.createTopic('orders', { segments: westSegments });
   const topics = { orders: { convergeLayouts: false, ...settings } };

@@ -12,7 +12,8 @@ const LAG_SECONDS = 60;
 async function simulate(seed: number) {
   const random = seededRandom(seed);
   const below = (limit: number) => Math.floor(random() * limit);
-  const stage = await restoreStage({ segments: 1 + below(2) });
+  // This is the default for a storage that has `watch`. The polls would otherwise take most of the time.
+  const stage = await restoreStage({ segments: 1 + below(2), broker: { pollMs: 1_000 } });
   const side: Side = below(3) === 0 ? 'east' : 'west';
   const sent: number[] = [];
   let isRunning = true;

@@ -14,7 +14,7 @@ import { brokerOn, drain, numbered } from '../../support/storage.js';
 export const wait = (seconds = 75) => systemClock.sleep(seconds * 1_000, new AbortController().signal);
 
 async function siteOf(cluster: string, remote: string) {
-  const broker = await brokerOn(memoryStorage(), { cluster, remotes: [remote], pollMs: 1_000 });
+  const broker = await brokerOn(memoryStorage(), { cluster, remotes: [remote], pollMs: 1_000, maxReplicaLagMs: 0 });
   const topic = await broker.createTopic('orders', { segments: 1 });
   return {
     ...{ cluster, broker, topic },

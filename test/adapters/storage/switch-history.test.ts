@@ -30,7 +30,7 @@ async function site(cluster: string, remotes: readonly string[], segments: numbe
       inner.update(keys, (values) => changes[changes.push(decide(values)) - 1] as StorageChange),
   };
   const start = async () => {
-    const broker = await brokerOn(storage, { cluster, remotes });
+    const broker = await brokerOn(storage, { cluster, remotes, maxReplicaLagMs: 0 });
     const topic = await broker.createTopic('orders', { segments });
     await topic.subscribe('app');
     return { broker, topic };

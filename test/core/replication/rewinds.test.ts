@@ -149,7 +149,7 @@ const CASES: Record<string, Case> = {
   },
   'a deleted parent is reported once for each restore': {
     facts: PARENT_DELETED,
-    found: { ...copies(KEPT, REPORTED), ancestors: [] },
+    found: { ...copies(KEPT, REPORTED), ancestors: [], prunedAncestors: { lost: undefined } },
   },
   'a pruned remote segment alone is no restore': { found: { ...copies(PRUNED), ancestors: [] } },
   'a deleted copy is no restore if the stored cursor covers it': { found: copies(DELETED) },

@@ -37,7 +37,7 @@ async function open(cluster: 'east' | 'west', remotes: readonly string[]) {
   const storage = await (isPostgres
     ? sdk.openPostgresStorage({ url: job.place, schema: cluster })
     : sdk.lmdbStorage(`${job.place}/${cluster}`));
-  const topic = await (await sdk.openBroker(storage, { cluster, remotes })).createTopic('orders');
+  const topic = await (await sdk.openBroker(storage, { cluster, remotes, maxReplicaLagMs: 0 })).createTopic('orders');
   return { sdk, topic, consumer: await topic.subscribe('app') };
 }
 

@@ -27,6 +27,8 @@ interface Decision {
 
 type Result = Decision | RewindNeed;
 
+type SegmentPlace = Pick<RewindFacts, 'sourceLayout' | 'segmentId'>;
+
 const UNCHANGED: Decision = { cursors: new Map() };
 
 /**
@@ -159,7 +161,7 @@ function lostParents(facts: RewindFacts, { record, states }: FoundLastCopies, fo
     return { cursors: new Map(lost.map((one) => [one.segmentId, { ...one.record, drained: false }])) };
   }
   const hasCopies = states.some(({ copy, state }) => 'position' in copy && state.entry !== 'none');
-  const isResent = record.settled !== undefined && hasReached(record.settled, record.stepBack?.to);
+  const isResent = isSentAgain(record);
   // A read-back puts the last entry that it has seen into `lastCopies`, and any producer may have written that entry. So they prove
   // a copy only when the segment has settled an entry, and has sent again all that a restore had taken.
   if (hasCopies && (isResent || facts.isSent)) return UNCHANGED;
@@ -194,7 +196,18 @@ function withDeletedParents(facts: RewindFacts, record: CursorRecord): CursorRec
   return { ...record, losses: withLoss(losses, loss) };
 }
 
-function hasDeletedParent({ sourceLayout, segmentId }: RewindFacts): boolean {
+/** True if a segment has reported the loss of its deleted parents, or if its next check does so. */
+export function reportsDeletedParents(place: SegmentPlace, record: CursorRecord): boolean {
+  const { losses = [], stepBack: step } = record;
+  if (losses.some(({ cause }) => cause === DELETED_PARENTS)) return true;
+  return step?.side === 'remote' && step.from === undefined && !isSentAgain(record) && hasDeletedParent(place);
+}
+
+function isSentAgain({ settled, stepBack: step }: CursorRecord): boolean {
+  return settled !== undefined && hasReached(settled, step?.to);
+}
+
+function hasDeletedParent({ sourceLayout, segmentId }: SegmentPlace): boolean {
   const segment = sourceLayout?.segments.get(segmentId);
   if (segment === undefined || segment.createdAtEpoch === 0) return false;
   const ranges = segment.parentIds.flatMap((id) => sourceLayout?.segments.get(id)?.range ?? []);
