@@ -12,7 +12,10 @@ const TODAY = { createReplicator, SubscriptionFollower };
 
 /** Produces, consumes and replicates. Returns the broker of east, while replication still runs. */
 export async function continueSample(release: Release, eastStorage: BrokerStorage, westStorage: BrokerStorage) {
-  const { east, west, start, stop } = await storagePair({ storage: eastStorage, broker: { maxReplicaLagMs: 0 } }, { storage: westStorage });
+  const { east, west, start, stop } = await storagePair(
+    { storage: eastStorage, broker: { maxReplicaLagMs: 0 } },
+    { storage: westStorage },
+  );
   onTestFinished(stop);
   if (release !== '851e82d6') {
     const named = east.broker.openTopic('named');

@@ -4,7 +4,7 @@ import { type ContinuityFacts, hasCopy, type LastCopy, type Rewinds, recordOf } 
 import { earliest, isAfter } from '../../modules/entry/index.js';
 import { messageOf } from '../../modules/errors.js';
 import type { SourceSegment } from '../../modules/fit-checks/index.js';
-import { after, deferred, orAborted } from '../../platform/index.js';
+import { after, deferred, orAborted, orUndefined } from '../../platform/index.js';
 import type { CursorRecord } from '../../ports/index.js';
 import { type CheckPorts, StepBackCheck } from './check.js';
 import { SegmentEvidence } from './evidence.js';
@@ -170,6 +170,12 @@ export class StepBackChecker {
     cancel();
     const noted = result === 'late' ? earliest(this.record().noted, record.settled) : record.settled;
     return noted === undefined ? record : { ...record, noted };
+  }
+
+  /** A restore of the source can take only the cursor and the subscription back. A load notices that, and begins a new run. */
+  checkCursors(): void {
+    const { areCursorsOnRemote, cursors } = this.context;
+    if (!areCursorsOnRemote && !this.ending.aborted) void orUndefined(() => cursors.load());
   }
 
   /** Lets the next poll ask the remote. */

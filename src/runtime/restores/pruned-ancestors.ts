@@ -2,10 +2,10 @@
 
 import {
   type CursorRecord,
-  reportsDeletedParents,
   type FactsFor,
   isCopyLost,
   recordOf,
+  reportsDeletedParents,
   unexplainedCopies,
   vouchesForParents,
   withHeldRange,

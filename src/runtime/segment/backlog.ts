@@ -59,6 +59,8 @@ export interface WatchedSegment {
   onAcknowledged(failure?: { readonly error: unknown }): void;
   /** Is called when something else has moved the subscription to `position`. */
   onMoved(position: SourcePosition): void;
+  /** Is called when the backlog begins to count entries that are all replicated. */
+  onWrongBacklog?(): void;
 }
 
 export class BacklogWatch {
@@ -261,6 +263,7 @@ export class BacklogWatch {
       this.entries = reported;
       this.failure = undefined;
       this.answeredQuery = query;
+      if (waiting !== reported && this.wrongSinceMs === undefined) this.segment.onWrongBacklog?.();
       this.wrongSinceMs = waiting === reported ? undefined : (this.wrongSinceMs ?? askedAtMs);
       this.age.measured(
         waiting === 0 ? 0 : waiting + this.mayBeDeleted(waiting),

@@ -191,6 +191,7 @@ export class SegmentDriver {
       checkSource: () => this.checker.checkSource().then(() => this.checker.evidence.lastRead),
       onAcknowledged: (failure) => this.noteOutcome('acknowledge', failure),
       onMoved: (position) => this.dispatch({ type: 'acknowledged', position }),
+      onWrongBacklog: () => this.checker.checkCursors(),
     });
     const usualBytes = PERMIT_BYTES[options.move === undefined ? 'replication' : 'move'];
     const permitBytes = options.permitBytes ?? (slowPath && Math.min(usualBytes, slowPath.share.bytes));

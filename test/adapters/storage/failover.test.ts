@@ -200,6 +200,17 @@ describe('a source whose backup has a replication backlog', () => {
     expect(stage.codes()).toEqual(['clusterWentBack']);
   });
 
+  it('acknowledges that backlog again under a running replicator, although it has lost no entry', async () => {
+    const stage = await restoreStage();
+    await stage.send(3);
+    const restore = stage.backUp('east');
+    await stage.advance(3);
+    await restore();
+    await stage.advance(240);
+    await stage.prune();
+    expect([await stage.stored('east'), await stage.stored('west'), stage.codes()]).toEqual([[], upTo(3), []]);
+  });
+
   it('is reported without the entries that it still has', async () => {
     const { stage, restore } = await withBacklog();
     await stage.send(10);

@@ -24,7 +24,10 @@ export async function brokerOf({ name, peer, place }: ClusterSettings) {
   const storage: BrokerStorage & { close?(): Promise<void> } = place.startsWith('postgres:')
     ? await openPostgresStorage({ url: place, schema: name, maxConnections: 6 })
     : (await import('../../../examples/sqlite-broker/storage.js')).sqliteStorage(`${place}/${name}.db`);
-  return { storage, broker: await openBroker(storage, { cluster: name, remotes: [peer], leaseMs: 3_000, maxReplicaLagMs: 0 }) };
+  return {
+    storage,
+    broker: await openBroker(storage, { cluster: name, remotes: [peer], leaseMs: 3_000, maxReplicaLagMs: 0 }),
+  };
 }
 
 /** The messages of a producer are numbered from 0. Each key gets every `KEYS`th number. */
