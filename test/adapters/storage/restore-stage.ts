@@ -82,7 +82,16 @@ export async function restoreStage({ segments = 1, broker, supervisor: options, 
       Object.assign(stage, await open(versions));
       stage.supervisor.start();
     },
-    stop: () => Promise.all([stage.supervisor.stop(), advance(2)]),
+    /** A stop can wait for a check, so the clock runs until the stop has ended. */
+    async stop() {
+      let isStopped = false;
+      const stopping = stage.supervisor.stop().finally(() => {
+        isStopped = true;
+      });
+      do await advance(2);
+      while (!isStopped);
+      await stopping;
+    },
     /** Sends numbered messages on east, each in its own entry and millisecond. Returns their numbers. */
     async send(count: number, producer = 'shop') {
       const numbers = upTo(count).map(() => sent++);
