@@ -3,6 +3,7 @@
  * ones it has: a member that selects an algorithm becomes a capability, and one that has a neutral answer gets it as its default.
  * A member that prevents a loss is derived from the required ones.
  */
+import type { CursorRecord } from '../core/replication/index.js';
 import type { SourcePosition } from '../modules/entry/index.js';
 import { systemClock } from '../platform/index.js';
 import type { Clock, EntrySource, StoredEntry } from '../ports/index.js';
@@ -32,6 +33,10 @@ export interface Source
   /** Saves requests while a topic has little or no traffic. Without `whileIdle`, the backlog is always polled. */
   readonly idleness: Idleness;
   prepare(): Promise<void>;
+  /** The source keeps acknowledged entries until a check has found their copies. */
+  readonly checked: ((cursors: ReadonlyMap<number, CursorRecord>, agoMs: number) => Promise<void>) | undefined;
+  /** Publish times show which entries a restored source had before its restore. Without it, its backlog counts as new. */
+  readonly setsPublishTimes: boolean;
 }
 
 interface Claims extends Has<'claim'>, MayHave<'startAtEnd'> {
@@ -51,7 +56,7 @@ interface Idleness extends Has<'waitsAfter'>, MayHave<'whileIdle'> {
   renewSubscription(maxAgeMs: number): Promise<boolean>;
 }
 
-type MethodName = Exclude<keyof EntrySource, 'cluster' | 'segmentHash' | 'notes'>;
+type MethodName = Exclude<keyof EntrySource, 'cluster' | 'segmentHash' | 'notes' | 'setsPublishTimes'>;
 type Method<Name extends MethodName> = NonNullable<EntrySource[Name]>;
 
 /** Looks each member up when it is used, because a host may add or wrap one after it has created the replicator. */
@@ -95,6 +100,10 @@ export function withCapabilities(port: EntrySource, clock: Clock = systemClock):
       const discardRules = optional('discardRules');
       return discardRules && { discardRules };
     },
+    get checked() {
+      return optional('checked');
+    },
+    setsPublishTimes: port.setsPublishTimes === true,
     get markers() {
       return { hasOnlyMarkers: optional('hasOnlyMarkers'), watchMarkers: optional('watchMarkers') };
     },

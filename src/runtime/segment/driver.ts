@@ -191,6 +191,7 @@ export class SegmentDriver {
       checkSource: () => this.checker.checkSource().then(() => this.checker.evidence.lastRead),
       onAcknowledged: (failure) => this.noteOutcome('acknowledge', failure),
       onMoved: (position) => this.dispatch({ type: 'acknowledged', position }),
+      onWrongBacklog: () => this.checker.checkCursors(),
     });
     const usualBytes = PERMIT_BYTES[options.move === undefined ? 'replication' : 'move'];
     const permitBytes = options.permitBytes ?? (slowPath && Math.min(usualBytes, slowPath.share.bytes));
@@ -573,7 +574,7 @@ export class SegmentDriver {
       // No write follows that of a drained segment, so it must have the result of its check.
       const { evidence } = this.checker;
       const hasReadWatermarks = due.drained && this.context.remote.supports.dedup === 'window';
-      const given = hasReadWatermarks ? evidence.addTo(due) : evidence.seals.addTo(due);
+      const given = this.checker.withRange(hasReadWatermarks ? evidence.addTo(due) : evidence.seals.addTo(due));
       const isShared = this.mayShare(given);
       const record = this.context.source.notes === undefined ? given : await this.checker.noted(given, isShared);
       if (this.ending.signal.aborted) return;

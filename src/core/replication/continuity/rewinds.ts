@@ -2,7 +2,7 @@
 import { hasReached } from '../../../modules/entry/index.js';
 import { coverTogether } from '../../../modules/ring/index.js';
 import { copyRunOf } from '../cursor/copy-run.js';
-import type { CursorRecord } from '../cursor/cursor-record.js';
+import type { CursorRecord, StepBack } from '../cursor/cursor-record.js';
 import { DELETED_PARENTS, withLoss } from '../cursor/losses.js';
 import {
   afterRemoteWentBack,
@@ -26,6 +26,8 @@ interface Decision {
 }
 
 type Result = Decision | RewindNeed;
+
+type SegmentPlace = Pick<RewindFacts, 'sourceLayout' | 'segmentId'>;
 
 const UNCHANGED: Decision = { cursors: new Map() };
 
@@ -71,12 +73,26 @@ function restoredSource(facts: RewindFacts, found: RewindFindings): Result | und
 }
 
 /** The source lacks entries that were read. Its subscription has gone back with them, and shows where the old entries end. */
-function forgottenEntries(facts: RewindFacts, { subscription }: RewindFindings): Result {
+function forgottenEntries(facts: RewindFacts, found: RewindFindings): Result {
+  const { subscription } = found;
   if (subscription === undefined) return { needs: 'subscription' };
   const { record, reached, acknowledged, hasPassedNew } = subscription;
   const { nowMs, hasWindows } = facts;
   const from = hasPassedNew ? undefined : replicatedUpTo(record, acknowledged, hasWindows);
-  return own(facts, afterSourceWentBack(record, stepBack('source', nowMs, from, reached), hasWindows), facts.source);
+  return sourceRewind(facts, found, record, stepBack('source', nowMs, from, reached), facts.source);
+}
+
+/** The backup can have a backlog, which was replicated after it. A dedup window knows those entries under the first producer name. */
+function sourceRewind(
+  facts: RewindFacts,
+  { survivors }: RewindFindings,
+  record: CursorRecord,
+  step: StepBack,
+  shownBy: ContinuityFacts,
+): Result {
+  const canTell = facts.hasWindows && facts.setsPublishTimes && record.renamed === undefined;
+  if (canTell && survivors === undefined) return { needs: 'survivors', record, after: step.from };
+  return own(facts, afterSourceWentBack(record, step, facts.hasWindows, survivors?.upTo), shownBy);
 }
 
 /** The backup has all entries of a drained segment, but not its seal. So the segment takes entries again. */
@@ -125,30 +141,46 @@ function lostPinnedCopies(facts: RewindFacts, { states, stored }: FoundLastCopie
 function restoredSourceAndCursors(
   facts: RewindFacts,
   { record }: FoundLastCopies,
-  { strangeWatermark }: RewindFindings,
+  found: RewindFindings,
 ): Result | undefined {
+  const { strangeWatermark } = found;
   if (!facts.withSource || !facts.hasWindows) return undefined;
   if (strangeWatermark === undefined) return { needs: 'strangeWatermark', record };
   if (strangeWatermark.position === undefined) return undefined;
   const step = stepBack('source', facts.nowMs, record.settled, strangeWatermark.position);
-  return own(facts, afterSourceWentBack(record, step, true), { entry: 'gone' });
+  return sourceRewind(facts, found, record, step, { entry: 'gone' });
 }
 
 /** The segment has lost no copy. But if it has none yet, the remote may have lost those of its drained ancestors. */
-function lostParents(facts: RewindFacts, { record, states }: FoundLastCopies, { ancestors }: RewindFindings): Result {
+function lostParents(facts: RewindFacts, { record, states }: FoundLastCopies, found: RewindFindings): Result {
+  const { ancestors } = found;
   if (ancestors !== undefined) {
     // Only the owner of an ancestor can read it. So its cursor is only reopened here, and the owner's check moves it back.
     const lost = ancestors.filter(({ states }) => states.some(isCopyLost));
+    if (lost.length === 0) return lostPrunedAncestors(facts, record, found);
     return { cursors: new Map(lost.map((one) => [one.segmentId, { ...one.record, drained: false }])) };
   }
   const hasCopies = states.some(({ copy, state }) => 'position' in copy && state.entry !== 'none');
-  const isResent = record.settled !== undefined && hasReached(record.settled, record.stepBack?.to);
+  const isResent = isSentAgain(record);
   // A read-back puts the last entry that it has seen into `lastCopies`, and any producer may have written that entry. So they prove
   // a copy only when the segment has settled an entry, and has sent again all that a restore had taken.
   if (hasCopies && (isResent || facts.isSent)) return UNCHANGED;
   // The source can delete a parent after the step back was found, and before the parent is sent again.
   const reported = isResent && !record.losses ? undefined : withDeletedParents(facts, record);
   return reported === undefined ? { needs: 'ancestors' } : own(facts, reported);
+}
+
+/** Nothing can be sent again for an ancestor that the source has pruned. But its cursor is kept, and shows the loss of its copies. */
+function lostPrunedAncestors(facts: RewindFacts, record: CursorRecord, found: RewindFindings): Result {
+  const { ancestors = [], prunedAncestors } = found;
+  const silent = ancestors.filter(({ states }) => !vouchesForParents(states));
+  const isOrphan = [facts, ...silent].some(({ segmentId }) => hasDeletedParent({ ...facts, segmentId }));
+  if (!isOrphan || facts.areCursorsOnRemote) return UNCHANGED;
+  if (prunedAncestors === undefined) return { needs: 'prunedAncestors' };
+  if (prunedAncestors.lost === undefined) return UNCHANGED;
+  const losses = withLoss(record.losses, { certainty: 'possible', atMs: facts.nowMs, cause: DELETED_PARENTS });
+  const step = stepBack('remote', facts.nowMs, record.settled, record.settled);
+  return own(facts, withStepBack({ ...record, losses }, step), prunedAncestors.lost);
 }
 
 /** Reports a possible loss in the deleted parents, once for each step back of the remote. Undefined if there is none to report. */
@@ -164,7 +196,18 @@ function withDeletedParents(facts: RewindFacts, record: CursorRecord): CursorRec
   return { ...record, losses: withLoss(losses, loss) };
 }
 
-function hasDeletedParent({ sourceLayout, segmentId }: RewindFacts): boolean {
+/** True if a segment has reported the loss of its deleted parents, or if its next check does so. */
+export function reportsDeletedParents(place: SegmentPlace, record: CursorRecord): boolean {
+  const { losses = [], stepBack: step } = record;
+  if (losses.some(({ cause }) => cause === DELETED_PARENTS)) return true;
+  return step?.side === 'remote' && step.from === undefined && !isSentAgain(record) && hasDeletedParent(place);
+}
+
+function isSentAgain({ settled, stepBack: step }: CursorRecord): boolean {
+  return settled !== undefined && hasReached(settled, step?.to);
+}
+
+function hasDeletedParent({ sourceLayout, segmentId }: SegmentPlace): boolean {
   const segment = sourceLayout?.segments.get(segmentId);
   if (segment === undefined || segment.createdAtEpoch === 0) return false;
   const ranges = segment.parentIds.flatMap((id) => sourceLayout?.segments.get(id)?.range ?? []);
