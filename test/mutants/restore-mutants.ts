@@ -121,7 +121,7 @@ export const RESTORE_MUTANTS: readonly Mutant[] = [
     withRestores(remotes, {
       what: `restore: a pruned segment that a backup brings back has no cursor, with dedup by ${remotes}`,
       file: 'runtime/replicator/deleted-segments.ts',
-      from: ' && !restorable?.has(id)',
+      from: ' && !restorable.has(id)',
       to: '',
     }),
   ),
@@ -132,8 +132,8 @@ export const TESTED_RESTORE_MUTANTS: readonly TestedMutant[] = [
   {
     what: 'restore: a source that keeps its acknowledged entries is treated as one that deletes them',
     file: 'runtime/source.ts',
-    from: 'return deletedUpTo &&',
-    to: 'return undefined &&',
+    from: "method('deletedUpTo', (segmentId) => derived.deletedUpTo(segmentId))",
+    to: '(segmentId) => port.acknowledged(segmentId)',
     test: 'runtime/source.test.ts',
   },
   {

@@ -65,6 +65,19 @@ describe('the costs of a cluster', () => {
     expect(west.store.data('new')).toEqual(['a']);
   });
 
+  it('a write to each of many topics lets timers run before all their loops have begun', async () => {
+    const { east, west, pass } = newStage(['east', 'west']);
+    const names = topicsOn(east, 300);
+    east.start();
+    await pass(30_050);
+    for (const name of names) east.produce(name, 'new');
+    const copied = () => names.filter((name) => west.store.data(name).length > 0).length;
+    await pass(0);
+    expect(copied()).toBe(32);
+    await pass(20);
+    expect(copied()).toBe(300);
+  });
+
   it('topics that wait for their first loop need no read of their ends', async () => {
     const { east, pass } = newStage(['east', 'west']);
     topicsOn(east, 400);

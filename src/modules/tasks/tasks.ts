@@ -174,7 +174,7 @@ export abstract class Tasks<Report, Facts extends CallFacts> {
   }
 
   /** Waits for the shortest timer of the host. It is not 0, which a `wait` may answer at once, and at which fake time stands still. */
-  protected pause(): Promise<void> {
+  pause(): Promise<void> {
     const { wait } = this.host;
     return new Promise((resolve) => {
       this.#root.start(async () => {

@@ -15,6 +15,8 @@ const TURN_MS = 5_000;
 const UNSERVED_TURN_MS = 30_000;
 /** So many loops of each kind begin at once. The next loops wait for the earlier calls of the store, so a slow store gets fewer loops. */
 const LOOPS_AT_ONCE = 16;
+/** A store that answers without I/O would block the process while all loops begin. So a pause follows after this many. */
+const LOOPS_IN_ROW = 32;
 /** While the store is busy, one loop for spare work begins at a time. The next one waits a few times as long as that start has taken. */
 const SPARE = { pausePerStart: 4, longestPauseMs: 5_000 };
 const SECOND_MS = 1_000;
@@ -40,6 +42,8 @@ export class Turns<Data, Message extends MessageHashes> {
   #lastSpare: Pair<Data, Message> | undefined;
   #spareAtMs = 0;
   #isScheduled = false;
+  /** The loops that have begun since the last pause or tick. */
+  #openedInRow = 0;
 
   constructor(
     private readonly context: Pick<Context<Data, Message>, 'clock' | 'slots' | 'isStoreBusy'>,
@@ -88,11 +92,15 @@ export class Turns<Data, Message extends MessageHashes> {
     this.#alarms.set(second, (this.#alarms.get(second) ?? new Set()).add(pair));
   }
 
-  /** Opens loops without a timer, but after the running code, and after the calls that wait for the store. */
+  /** Opens the first loops without a timer, but after the running code, and after the calls that wait for the store. */
   schedule(): void {
     if (this.#isScheduled || !this.isRunning()) return;
     this.#isScheduled = true;
     this.context.clock.start(async () => {
+      if (this.#openedInRow >= LOOPS_IN_ROW) {
+        await this.context.clock.pause();
+        this.#openedInRow = 0;
+      }
       await this.context.slots.untilTurn();
       this.#isScheduled = false;
       this.#openLoops();
@@ -105,6 +113,7 @@ export class Turns<Data, Message extends MessageHashes> {
       if (nowMs - (pair.open?.openedAtMs ?? 0) >= START_PATIENCE_MS) this.#starting.delete(pair);
     }
     this.#startsLeft = MAX_STARTING - this.#starting.size;
+    this.#openedInRow = 0;
     if (nowMs % SECOND_MS === 0) this.#everySecond(nowMs);
     if (URGENCIES.some((urgency) => this.#lines[urgency].waiting.size > 0)) this.schedule();
   }
@@ -155,6 +164,7 @@ export class Turns<Data, Message extends MessageHashes> {
     if (pair === undefined || open.size >= MAX_LOOPS[urgency] || !this.isRunning()) return undefined;
     waiting.delete(pair);
     open.add(pair);
+    this.#openedInRow++;
     pair.openLoop();
     return pair;
   }
