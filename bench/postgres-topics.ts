@@ -74,7 +74,9 @@ async function withPair<T>(
       if (!keys.every(isLeaseKey)) writtenAtMs = performance.now();
       return inner.update(keys, decide);
     };
-    return { storage: { ...inner, get: counting(inner.get), read: counting(inner.read), update: counting(update) } };
+    const storage = { ...inner, get: counting(inner.get), read: counting(inner.read), update: counting(update) };
+    // With the default, the measured `prune` would delete nothing yet.
+    return { storage, broker: { maxReplicaLagMs: 0 } };
   };
   const pair = await storagePair(side(storages[0]), side(storages[1]));
   try {

@@ -1,6 +1,7 @@
 /** A topic with 1,000 segments beside one with 100, with sender and receiver in memory. A linear cost has a ratio of about 10. */
 import { applyShape } from 'isthmus/core';
 import { shapeOf } from 'isthmus/join-lattice';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { formatLayout, parseLayout } from 'isthmus/replication';
 import type { Layout } from 'isthmus/send-queue';
 import { layoutWith, WAYS, type Way, WideStage } from '../test/replication/wide-stage.js';
@@ -42,6 +43,8 @@ const start: Load = async (way, segments) => {
   const running = liveHeapBytes();
   end(stage);
   await stage.time.pass(CHECK_EVERY_MS);
+  // An open job of the optimising compiler would keep the ended loop in the heap.
+  await sleep(200);
   const heap = running - liveHeapBytes();
   return [
     { measure: 'start: CPU time', value: ns },
