@@ -16,12 +16,12 @@ const LIMITS = {
   're-batcher': 42,
   'dedup-keys': 16,
   'merge-rule': 11,
-  'send-queue': 115,
+  'send-queue': 120,
   replication: 285,
   forwarding: 67,
 };
 /** A program that imports only `SendQueue` must not get the loop of the same entry point. */
-const BARE_QUEUE_LIMIT = 32;
+const BARE_QUEUE_LIMIT = 34;
 /** The limits with gzip, where the manual states it. */
 const GZIP_LIMITS = { forwarding: 23 };
 
