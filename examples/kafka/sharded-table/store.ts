@@ -31,6 +31,13 @@ const insert = (query: Query, rows: readonly Row[]) =>
     ...columnsOf(rows),
   );
 
+/** The text of an error of class 22 quotes the invalid bytes of a record. Only its first words may reach a log. */
+function printable(error: Error): Error {
+  if (!(error instanceof pg.DatabaseError && error.code?.startsWith('22'))) return error;
+  const words = /^[\p{L} ]*/u.exec(error.message)?.[0] ?? '';
+  return new Error(`${words.trim()} (SQLSTATE ${error.code})`);
+}
+
 /** Finds by halving the records that PostgreSQL refuses for their data (class 22) or for a constraint (23). */
 async function insertOrSetAside(query: Query, rows: readonly Row[]): Promise<void> {
   await query('savepoint attempt');
@@ -40,7 +47,7 @@ async function insertOrSetAside(query: Query, rows: readonly Row[]): Promise<voi
     const [first, second] = rows;
     if (first !== undefined && second === undefined) {
       await query('insert into set_aside values ($1, $2, $3, $4, $5)', ...columnsOf(rows).flat(), error.message);
-      return logSetAside('set_aside', first[1].partition, error);
+      return logSetAside('set_aside', first[1].partition, printable(error));
     }
     await insertOrSetAside(query, rows.slice(0, rows.length >> 1));
     return insertOrSetAside(query, rows.slice(rows.length >> 1));
@@ -90,7 +97,7 @@ export function openStore(transact: Transact, { setsAside = false } = {}): Topic
       const results = await transact((query) => store(query, calls, isRetry && setsAside ? insertOrSetAside : insert));
       for (const [i, answers] of results.entries()) calls[i]?.resolve(answers);
     } catch (error) {
-      if (isRetry) calls[0]?.reject(error);
+      if (isRetry) calls[0]?.reject(error instanceof Error ? printable(error) : error);
       // Each call is tried alone, so that it does not fail for the records of another.
       else await Promise.all(calls.map((call) => run([call], true)));
     }

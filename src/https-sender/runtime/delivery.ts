@@ -132,9 +132,8 @@ export class Delivery {
 
   async acceptTarget(): Promise<void> {
     const { consent, link } = this;
-    // Consent to a replaced topic does not include later records for another topic.
-    const isReplaced = !consent.isBlocking && this.status().state === 'target_replaced';
-    if (consent.question !== undefined && !isReplaced) return consent.give();
+    // Until records for another topic block the folder, the call can only mean that the sender's own topic was replaced.
+    if (consent.isBlocking) return consent.give();
     // The link gets the new topic, with its ID, as soon as that topic passes the checks.
     if (link?.topic !== this.settings.topic) return;
     const resume = () => {

@@ -70,7 +70,7 @@ export interface HttpsSender {
   skip(offset: number): Promise<void>;
   /**
    * Ends the state `target_replaced`: sends the waiting records to the configured topic, although that topic was
-   * deleted and recreated, or the records were stored for another topic.
+   * deleted and recreated, or the oldest record was stored for another topic. Only the second case includes records for other topics.
    */
   acceptTarget(): Promise<void>;
   /**

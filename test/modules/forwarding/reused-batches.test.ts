@@ -105,6 +105,33 @@ describe('a forwarder that outlives a restore of its store', () => {
     expect(tables.records).toEqual([0, ...positions]);
   });
 
+  it('names the way to the records that another segment drops in the replay', async () => {
+    const host = { hashOf: (record: number) => record % 2, nowMs: 0 };
+    let tables = { records: [] as number[], windows: new Map<string, SourceWindow>() };
+    const forward = createForwarder<number>({
+      ...host,
+      layout: async () => ({ partitions: 2 }),
+      async store(offer) {
+        const key = `${offer.segmentId} ${offer.source}`;
+        const { records = [], window, answer } = admitOffer(offer, tables.windows.get(key), host);
+        tables.records.push(...records);
+        tables.windows.set(key, window);
+        return answer;
+      },
+    });
+    const push = (position: number, records: number[], source = 'till') => forward({ source, position, records });
+    await push(0, [0]);
+    const backup = structuredClone(tables);
+    await push(1, [2, 3]);
+    tables = backup;
+    const message = expect.stringMatching(/`overtaken`.* under a new source/);
+    expect(await push(2, [4, 5])).toMatchObject({ type: 'interrupted', cause: { message } });
+    expect([await push(1, [2, 3]), await push(2, [4, 5])]).toEqual([{ type: 'overtaken' }, { type: 'stored' }]);
+    const missing = [2, 3].filter((record) => !tables.records.includes(record));
+    await push(0, missing, 'repair');
+    expect([missing, tables.records.toSorted()]).toEqual([[3], [0, 2, 3, 4, 5]]);
+  });
+
   it('takes a forgotten source for no loss', async () => {
     const { tables, push } = stageOf();
     await push(0);

@@ -1,6 +1,6 @@
 /** The store of examples/kafka/sharded-table. */
 import { testSpanStore } from 'isthmus/testing';
-import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { type KafkaRecord, openStore } from '../../../examples/kafka/sharded-table/store.js';
 import {
   connect,
@@ -102,6 +102,18 @@ describe('a PostgreSQL table that splits and merges', () => {
     const outcomes = await Promise.allSettled([offer(0, [good, notUtf8]), offer(1, [good])]);
     expect(outcomes.map(({ status }) => status)).toEqual(['rejected', 'fulfilled']);
     expect(await column('select value from records')).toEqual([`${good}`]);
+  });
+
+  it('quotes no byte of a rejected record in its error or in the log, and keeps the whole reason in its table', async () => {
+    const text = 'invalid byte sequence for encoding (SQLSTATE 22021)';
+    await expect((await offering()).offer(0, [notUtf8])).rejects.toEqual(new Error(text));
+
+    const log = vi.spyOn(console, 'error').mockImplementation(() => undefined);
+    onTestFinished(() => log.mockRestore());
+    const { offer, column } = await offering({ setsAside: true });
+    await offer(0, [notUtf8]);
+    expect(log.mock.calls).toEqual([[expect.stringContaining(`set_aside: ${text}. Further`)]]);
+    expect(await column('select reason from set_aside')).toEqual([expect.stringContaining('0xff')]);
   });
 
   it('sets exactly the rejected records aside, with their bytes, and only once', async () => {

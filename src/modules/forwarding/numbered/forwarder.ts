@@ -144,7 +144,9 @@ export function createForwarder<Item, Whole extends Iterable<Item> = readonly It
 function lossBefore({ segmentId, source, previous, position }: BatchOffer<unknown, Iterable<unknown>>): IsthmusError {
   const problem = `segment ${segmentId} has lost the confirmed batch ${previous} of ${show(source)} in a restore or a failover`;
   const remedy = `If the client still has its earlier batches, send them again in their order. Then retry batch ${position}`;
-  return new IsthmusError('invalidState', `${problem}, and perhaps other batches. ${remedy}`);
+  // A segment that has not noticed the restore has already stored its part of this batch, and drops each earlier batch.
+  const limit = 'If a batch then gets `overtaken`, send those of its records that the store lacks under a new source';
+  return new IsthmusError('invalidState', `${problem}, and perhaps other batches. ${remedy}. ${limit}`);
 }
 
 function checkAnswer(answer: BatchAnswer | 'sealed'): BatchAnswer | 'sealed' {
