@@ -109,6 +109,15 @@ describe('a copy whose unread records were compacted', () => {
     expect(risksOf(await run(stage))).toHaveLength(1);
   });
 
+  it('reports them at its first start, if it takes over from another consumer', async () => {
+    const stage = new Stage();
+    append(stage, 110);
+    missRecords(stage, 2 * DAY_MS);
+    const copy = stage.copy({ untilEnd: true }, stage.open({ from: { 0: 110 } }));
+    await pass(10_000);
+    expect(risksOf(copy)).toHaveLength(1);
+  });
+
   it('reports nothing in its first pass over an old topic, also across a restart', async () => {
     const stage = new Stage();
     append(stage, 500);

@@ -105,9 +105,10 @@ describe('a forwarder that outlives a restore of its store', () => {
     expect(tables.records).toEqual([0, ...positions]);
   });
 
-  it('names the way to the records that another segment drops in the replay', async () => {
+  /** Even records go to segment 0, and odd records to segment 1. */
+  function twoSegments() {
     const host = { hashOf: (record: number) => record % 2, nowMs: 0 };
-    let tables = { records: [] as number[], windows: new Map<string, SourceWindow>() };
+    const tables = { records: [] as number[], windows: new Map<string, SourceWindow>() };
     const forward = createForwarder<number>({
       ...host,
       layout: async () => ({ partitions: 2 }),
@@ -120,10 +121,35 @@ describe('a forwarder that outlives a restore of its store', () => {
       },
     });
     const push = (position: number, records: number[], source = 'till') => forward({ source, position, records });
+    return { tables, push };
+  }
+
+  it('reports the loss, although a later segment answers with a conflict', async () => {
+    const { tables, push } = twoSegments();
+    await push(0, [0]);
+    const backup = [...tables.windows];
+    await push(1, [2]);
+    await push(2, [1]);
+    for (const [key, window] of backup) tables.windows.set(key, window);
+    expect([(await push(2, [4, 5])).type, (await push(2, [4, 5])).type]).toEqual(['interrupted', 'conflict']);
+  });
+
+  it('remembers a client while 24,999 other clients send', async () => {
+    const { tables, push } = twoSegments();
+    await push(0, [0]);
+    const backup = structuredClone(tables);
+    await push(1, [2]);
+    for (let client = 1; client < 25_000; client++) await push(0, [0], `client ${client}`);
+    Object.assign(tables, backup);
+    expect(await push(2, [4])).toMatchObject({ type: 'interrupted' });
+  });
+
+  it('names the way to the records that another segment drops in the replay', async () => {
+    const { tables, push } = twoSegments();
     await push(0, [0]);
     const backup = structuredClone(tables);
     await push(1, [2, 3]);
-    tables = backup;
+    Object.assign(tables, backup);
     const message = expect.stringMatching(/`overtaken`.* under a new source/);
     expect(await push(2, [4, 5])).toMatchObject({ type: 'interrupted', cause: { message } });
     expect([await push(1, [2, 3]), await push(2, [4, 5])]).toEqual([{ type: 'overtaken' }, { type: 'stored' }]);
