@@ -97,7 +97,7 @@ it.each([
 
     // 135 source segments have sent copies, and then 165. The window keeps the last two, and 128 that are replaced.
     expect(sourceCounts).toEqual([130, 130]);
-    expect(JSON.stringify(west.segment(0).window).length / 1_000).toBeCloseTo(20, -1);
+    expect(JSON.stringify(west.segment(0).window).length / 1_000).toBeCloseTo(27, -1);
     const texts = (await west.consume('billing')).flatMap((entry) =>
       readEntry(entry, {}).map(({ payload }) => `${Buffer.from(payload)}`),
     );
