@@ -60,7 +60,9 @@ export class DerivedMembers {
     if (gap === undefined && isAfter(beforeFirst, after)) {
       const deleted = await this.deletedUpTo(segmentId);
       const upTo = beforeFirst === 'end' ? deleted : earliest(deleted, beforeFirst);
-      if (upTo !== undefined && isAfter(upTo, after)) return { ...NOTHING, gap: { upTo, held: 'entries' } };
+      // A segment can begin with any ledger, so the ledgers before its first entry need not have existed.
+      const held = upTo?.entryId === LAST_ID ? 'unknown' : 'entries';
+      if (upTo !== undefined && isAfter(upTo, after)) return { ...NOTHING, gap: { upTo, held } };
     }
     return result === 'late' ? read(options.signal) : result;
   }

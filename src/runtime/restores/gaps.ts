@@ -135,7 +135,8 @@ export async function lossIn(
     async cursor() {
       const { side, to } = record.stepBack ?? {};
       const notes = await ports.source.notes?.load();
-      if (notes === undefined) return from && side !== 'source' && isAfter(to, from) ? 'behind' : 'unknown';
+      const isSentAgain = from ? side !== 'source' && isAfter(to, from) : isResent && side === 'remote';
+      if (notes === undefined) return isSentAgain ? 'behind' : 'unknown';
       // The note of a restored source covers entries that were replicated before its cursor began again.
       if (from === undefined && side === 'source') return 'current';
       const { first, stored, last } = noteOf(notes, segmentId, record.createdAtMs) ?? {};
