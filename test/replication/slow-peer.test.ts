@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { createLayout } from '../../src/replication/index.js';
 import type { Time } from '../modules/send-queue/loop/stage.js';
 import { newStage, type StageCluster } from './stage.js';
 
@@ -21,6 +22,27 @@ it.each([2_500, 4_000])('two senders keep up with a topic whose commits take %i 
     expect(copies).toEqual(sender.store.data('orders').slice(0, copies.length));
     expect(sender.codes()).not.toContain('blocked');
   }
+});
+
+it.each([
+  { commitMs: 250, segments: 8 },
+  { commitMs: 2_500, segments: 1 },
+  { commitMs: 8_000, segments: 1 },
+])('a backlog in $segments segments needs few commits if each takes $commitMs ms', async ({ commitMs, segments }) => {
+  const { east, west, time, pass } = newStage(['east', 'west']);
+  const count = 800;
+  for (const cluster of [east, west]) cluster.create('orders', createLayout({ segments, buckets: 1, nowMs: 1 }));
+  for (let i = 0; i < count; i++) east.produce('orders', `${i}`.padEnd(20_000), i % segments);
+  let commits = 0;
+  west.store.before = (call) => call === 'commit' && time.wait(commitMs).then(() => commits++);
+  east.to('west').delayMs = 25;
+  east.start();
+  while (west.store.data('orders').length < count && commits < 60) await pass(commitMs);
+  for (let segmentId = 0; segmentId < segments; segmentId++) {
+    const [copies, batches] = [west, east].map(({ store }) => store.data('orders', segmentId).map(Number));
+    expect(copies).toEqual(batches);
+  }
+  expect(east.to('west').batchBytes).toBeLessThan(1.5 * count * 20_000);
 });
 
 it('a peer whose store has become slow gets fewer jobs in a request, and more again afterwards', async () => {

@@ -125,12 +125,17 @@ export class Lane<Data> {
     const startMs = now();
     const outcome = await carry(this.options, jobs);
     const elapsedMs = Math.max(0, now() - startMs, clock.nowMs - flight.sinceMs - TICK_MS);
-    if ('value' in outcome) {
+    // A peer that has tried no job answers at once, which says nothing about the time of its work.
+    const isTimed = 'value' in outcome && !outcome.value.every((answer) => answer.type === 'failed' && answer.isBusy);
+    if (isTimed) {
       // A request that was given up has waited for a slow topic, and says nothing about the next one.
       if (this.#flights.has(flight)) this.#lastElapsedMs = elapsedMs;
       this.#jobLimit.takeResponse(jobs.length, elapsedMs);
     }
-    if (!this.#flights.has(flight)) return;
+    if (!this.#flights.has(flight)) {
+      if ('value' in outcome) this.#limit.takeLateResponse(flight);
+      return;
+    }
     if ('cause' in outcome) {
       // The request keeps its place until the probe has ended, so that a dead peer gets no further requests meanwhile.
       flight.patienceMs = Number.POSITIVE_INFINITY;
@@ -139,10 +144,16 @@ export class Lane<Data> {
       return;
     }
     this.#flights.delete(flight);
-    // Jobs without copies are quicker than any write, so their time says nothing about a request with copies.
-    if (flight.isFull || flight.slices.some(({ count }) => count > 0)) this.#limit.takeResponse(flight, elapsedMs);
+    if (isTimed) this.#measure(flight, outcome.value, elapsedMs);
     for (const [i, slice] of flight.slices.entries()) this.#take(slice, outcome.value[i] as Answer);
     this.schedule();
+  }
+
+  #measure(flight: Flight<Data>, answers: readonly Answer[], elapsedMs: number): void {
+    // Jobs without copies are quicker than any write, so their time says nothing about a request with copies.
+    if (!flight.isFull && flight.slices.every(({ count }) => count === 0)) return;
+    const waitedMs = Math.max(...answers.map((answer) => (answer.type === 'stored' && answer.waitedMs) || 0));
+    this.#limit.takeResponse(flight, elapsedMs, waitedMs);
   }
 
   #take(slice: Slice<Data>, answer: Answer): void {

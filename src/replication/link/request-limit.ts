@@ -24,6 +24,8 @@ export class RequestLimit {
   #quickBytes = FIRST_BYTES;
   /** What the failures allow, such as those of a proxy with a limit. */
   #safeBytes: number;
+  /** For each failed request, that limit before its failure. */
+  readonly #safeBytesBefore = new WeakMap<SizedRequest, number>();
   /** The time of a request that has not waited for other bytes. */
   #baseMs = Number.POSITIVE_INFINITY;
 
@@ -40,7 +42,14 @@ export class RequestLimit {
     return this.#quickBytes;
   }
 
-  takeResponse({ bytes, limit, quickBytes, bytesBefore, isFull }: SizedRequest, elapsedMs: number): void {
+  /** `waitedMs` is the part of `totalMs` in which the request has waited for other transactions of the peer. */
+  takeResponse(
+    { bytes, limit, quickBytes, bytesBefore, isFull }: SizedRequest,
+    totalMs: number,
+    waitedMs: number,
+  ): void {
+    // Smaller requests would need even more transactions. So that wait only keeps further large requests back.
+    const elapsedMs = quickBytes > this.maxBytes ? totalMs : Math.max(0, totalMs - waitedMs);
     // If even the smallest requests are slow, the way to the peer has become longer.
     this.#baseMs = isFull && limit <= LEAST_BYTES ? elapsedMs : Math.min(this.#baseMs, elapsedMs);
     const delayMs = elapsedMs - this.#baseMs;
@@ -65,9 +74,16 @@ export class RequestLimit {
     }
   }
 
+  /** Takes the response to a request that has seemed to hang. It has reached the peer, so its size was no obstacle. */
+  takeLateResponse(request: SizedRequest): void {
+    this.#safeBytes = Math.max(this.#safeBytes, this.#safeBytesBefore.get(request) ?? 0);
+  }
+
   /** Takes a request that has failed although the peer works. */
-  takeFailure({ bytes, limit }: SizedRequest): void {
+  takeFailure(request: SizedRequest): void {
+    const { bytes, limit } = request;
     if (bytes <= limit / 2) return;
+    this.#safeBytesBefore.set(request, this.#safeBytes);
     this.#safeBytes = Math.min(this.#safeBytes, Math.max(LEAST_BYTES, Math.min(bytes, limit) / 2));
   }
 }

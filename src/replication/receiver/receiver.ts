@@ -69,8 +69,11 @@ export function receiverWith<Data>(
           if (description.isCreated) hooks.onCreated?.(topic);
           return description.answer;
         });
-      case 'store':
-        return earlyJobs?.run(from, job, () => storeInTurn(job, batches, from)) ?? storeInTurn(job, batches, from);
+      case 'store': {
+        const arrivedMs = options.now();
+        const attempt = () => storeInTurn(job, batches, from, arrivedMs);
+        return earlyJobs?.run(from, job, attempt) ?? attempt();
+      }
       case 'exchange':
         return inTurn(job, from, (topic) => exchange(topic, job, from));
       case 'listGenerations':
@@ -80,13 +83,15 @@ export function receiverWith<Data>(
     }
   }
 
-  function storeInTurn(job: StoreJob, batches: readonly Data[], from: string): Promise<Answer> {
+  function storeInTurn(job: StoreJob, batches: readonly Data[], from: string, arrivedMs: number): Promise<Answer> {
     return inTurn(job, from, async (topic) => {
+      const waitedMs = options.now() - arrivedMs;
       const stored = await storeCopies(store, job, batches, from, () => options.now()).catch((cause: unknown) =>
         writeCheck.explain(topic.name, cause),
       );
-      if (stored.type === 'stored' && stored.answers.includes('stored')) hooks.onStored?.(topic);
-      return stored;
+      if (stored.type !== 'stored') return stored;
+      if (stored.answers.includes('stored')) hooks.onStored?.(topic);
+      return waitedMs > 0 ? { ...stored, waitedMs } : stored;
     });
   }
 
