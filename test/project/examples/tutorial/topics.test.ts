@@ -245,7 +245,10 @@ describe('pages', () => {
 });
 
 it('the body of a request carries each payload unchanged, and is refused if it is cut off', () => {
-  const batches = ['', 'a\n"b"', 'ä€😀'].map((payload, i) => ({ stamp: { min: i, max: 9 }, payload }));
+  const batches = ['', 'a\n"b"', 'ä€😀', '€'.repeat(10_000)].map((payload, i) => ({
+    stamp: { min: i, max: 9 },
+    payload,
+  }));
   const request = { from: 'east', header: '{"topic":"ä\n"}', batches };
   const body = formatRequest(request);
   expect(parseRequest(body)).toEqual(request);
