@@ -85,7 +85,7 @@ export function receiverWith<Data>(
 
   function storeInTurn(job: StoreJob, batches: readonly Data[], from: string, arrivedMs: number): Promise<Answer> {
     return inTurn(job, from, async (topic) => {
-      const waitedMs = options.now() - arrivedMs;
+      const waitedMs = Math.round(options.now() - arrivedMs);
       const stored = await storeCopies(store, job, batches, from, () => options.now()).catch((cause: unknown) =>
         writeCheck.explain(topic.name, cause),
       );
