@@ -140,6 +140,11 @@ export interface EntrySource {
    * entries for a failover of the remote learns from it which ones it may delete.
    */
   checked?(cursors: ReadonlyMap<number, CursorRecord>, agoMs: number): Promise<void>;
+  /**
+   * @internal The latest cursor of `checked` whose entries the source may delete. If a restored remote still has its last copies, the
+   * entries up to it need not be sent again.
+   */
+  lastedCursor?(segmentId: number): Promise<Pick<CursorRecord, 'settled' | 'lastCopies'> | undefined>;
   /** @internal True if the source sets the publish time of each entry from its own clock, just before it stores the entry. */
   readonly setsPublishTimes?: boolean;
   /** @internal A hint: the first read of a claimed segment will probably begin after this position. */

@@ -35,6 +35,8 @@ export interface Source
   prepare(): Promise<void>;
   /** The source keeps acknowledged entries until a check has found their copies. */
   readonly checked: ((cursors: ReadonlyMap<number, CursorRecord>, agoMs: number) => Promise<void>) | undefined;
+  /** An earlier cursor, which can show that a restored remote has the entries that the source has deleted. */
+  lastedCursor(segmentId: number): Promise<Pick<CursorRecord, 'settled' | 'lastCopies'> | undefined>;
   /** Publish times show which entries a restored source had before its restore. Without it, its backlog counts as new. */
   readonly setsPublishTimes: boolean;
 }
@@ -103,6 +105,7 @@ export function withCapabilities(port: EntrySource, clock: Clock = systemClock):
     get checked() {
       return optional('checked');
     },
+    lastedCursor: method('lastedCursor', async () => undefined),
     setsPublishTimes: port.setsPublishTimes === true,
     get markers() {
       return { hasOnlyMarkers: optional('hasOnlyMarkers'), watchMarkers: optional('watchMarkers') };

@@ -181,7 +181,7 @@ export const TESTED_RESTORE_MUTANTS: readonly TestedMutant[] = [
   {
     what: 'restore: a parent segment that is pruned just after the step back is not reported',
     file: REWINDS,
-    from: 'withDeletedParents(facts, record);',
+    from: 'deletedParents(facts, record, found);',
     to: 'undefined;',
     test: BACK_IN_TIME,
   },

@@ -1,6 +1,7 @@
 /** Decides which replicated entries may be deleted: those whose copies have outlasted the lag of the remote's replicas. */
-import { type CursorRecord, readFromOf } from '../../core/replication/index.js';
-import type { CheckedCopies, SubscriptionRecord } from './format.js';
+import { type CursorRecord, copyPlacesOf, readFromOf } from '../../core/replication/index.js';
+import { hasReached } from '../../modules/entry/index.js';
+import type { CheckedCopies, LastCopies, SubscriptionRecord } from './format.js';
 import { indexIn } from './topic-store.js';
 
 /** A long lag must not cost one mark for each check. */
@@ -19,7 +20,8 @@ export function afterCheck(stored: CheckedCopies | undefined, check: Check, lagM
   const { segmentId, cursor, beganAtMs } = check;
   const next = indexIn(segmentId, readFromOf(cursor));
   const restoredAtMs = cursor.stepBack?.atMs;
-  const known = stored !== undefined && stored.restoredAtMs === restoredAtMs ? stored : { lasted: 0, marks: [] };
+  const known: CheckedCopies =
+    stored !== undefined && stored.restoredAtMs === restoredAtMs ? stored : { lasted: 0, marks: [] };
   // A check vouches for nothing after its cursor. A mark from a clock that was far ahead would never last.
   const covered = known.marks
     .filter((mark) => mark.next <= next)
@@ -31,9 +33,22 @@ export function afterCheck(stored: CheckedCopies | undefined, check: Check, lagM
     const [before, newest] = marks.slice(-2);
     if (before !== undefined && newest !== undefined && newest.sinceMs < before.sinceMs + lagMs / MARKS_PER_LAG)
       marks.pop();
-    marks.push({ next, sinceMs: beganAtMs });
+    marks.push({ next, sinceMs: beganAtMs, copies: lastCopiesOf(check) });
   }
-  return { lasted, marks, restoredAtMs };
+  const { copies } = ripe.find((mark) => mark.next === lasted) ?? (known.lasted === lasted ? known : {});
+  return { lasted, copies, marks, restoredAtMs };
+}
+
+/** Undefined unless the watermarks of these copies alone show that the remote has all entries up to the cursor. */
+function lastCopiesOf({ segmentId, cursor }: Check): LastCopies | undefined {
+  const { lastCopies = [], floors, renamed, settled, stepBack } = cursor;
+  const hasOtherEvidence = floors !== undefined || copyPlacesOf(cursor, true).length > lastCopies.length;
+  if (hasOtherEvidence || renamed !== undefined || !hasReached(settled, stepBack?.to)) return undefined;
+  const copies = lastCopies.flatMap(
+    ({ segmentId: id, createdAtMs, position, range }): LastCopies =>
+      range === undefined ? [] : [[id, createdAtMs, indexIn(segmentId, position), range.start, range.end]],
+  );
+  return copies.length === lastCopies.length ? copies : undefined;
 }
 
 /** The index of the first entry of a segment that a remote cluster may still need. `cursors` are those in the storage. */

@@ -102,6 +102,13 @@ export function entrySource(topic: TopicStore, remote: string): EntrySource {
       );
     },
     checked: (cursors, agoMs) => storeCheck(topic, remote, cursors, agoMs),
+    lastedCursor: async (segmentId) => {
+      const { lasted = 0, copies } = (await records.get(subscription.key))?.checked?.[segmentId] ?? {};
+      const lastCopies = copies?.map(([id, createdAtMs, next, start, end]) => {
+        return { segmentId: id, createdAtMs, position: positionOf(segmentId, next - 1), range: { start, end } };
+      });
+      return lastCopies && { settled: positionOf(segmentId, lasted - 1), lastCopies };
+    },
     setsPublishTimes: true,
     release: () => subscription.remove(),
   };

@@ -12,7 +12,7 @@ import {
 } from '../../core/replication/index.js';
 import type { SourceSegment } from '../../modules/fit-checks/index.js';
 import type { Layout } from '../../modules/layout/index.js';
-import { type HashRange, overlaps } from '../../modules/ring/index.js';
+import { coverTogether, type HashRange, overlaps } from '../../modules/ring/index.js';
 import { Copies, type CopyPorts } from './lost-copies.js';
 
 interface Ports extends CopyPorts {
@@ -35,9 +35,10 @@ export async function lostOfPrunedAncestors(
   signal: AbortSignal,
 ): Promise<FactsFor<'position'> | undefined> {
   const relatives = relativesOf(ports, segment);
-  const ask = async ({ segmentId, range, record }: Relative) => {
+  const ask = async ({ segmentId, range, record, isPruned }: Relative) => {
     const copies = new Copies(ports, { segmentId, range, legacy: false }, record, signal);
-    return { places: copies.places, states: await Promise.all(copies.places.map((copy) => copies.factsOf(copy))) };
+    const states = await (isPruned ? statesOf(copies) : Promise.all(copies.places.map((copy) => copies.factsOf(copy))));
+    return { places: copies.places, states };
   };
   const reports = ({ segmentId, record }: Relative) =>
     reportsDeletedParents({ sourceLayout: ports.sourceLayout(), segmentId }, record);
@@ -67,6 +68,35 @@ export async function lostOfPrunedAncestors(
     if (missing.length > 0) return lost[0];
   }
   return undefined;
+}
+
+/** True if the remote has all copies of the pruned ancestors. False also if a cursor is gone, or cannot show that. */
+export async function hasPrunedCopies(ports: Ports, segment: SourceSegment, signal: AbortSignal): Promise<boolean> {
+  const kept = ports.sourceLayout()?.segments;
+  const vouched: HashRange[] = [];
+  for (let segmentId = segment.segmentId - 1; segmentId >= 0 && !coverTogether(vouched, segment.range); segmentId--) {
+    if (kept?.has(segmentId)) continue;
+    const record = ports.records.get(segmentId);
+    const range = record?.range;
+    if (record === undefined || range === undefined) return false;
+    if (!overlaps(range, segment.range)) continue;
+    // A new producer name can leave a cursor without the copies under the earlier one.
+    if (!record.drained || record.renamed !== undefined) return false;
+    const states = await statesOf(new Copies(ports, { segmentId, range, legacy: false }, record, signal));
+    if (states.some((state) => isCopyLost(state) || state.entry !== 'same')) return false;
+    if (vouchesForParents(states)) vouched.push(range);
+  }
+  return true;
+}
+
+/** The states of the last copies of a pruned segment. Its cursor can name a remote segment that has only inherited a copy. */
+function statesOf(copies: Copies): Promise<FactsFor<'position'>[]> {
+  const states = copies.places.map(async (copy): Promise<FactsFor<'position'>> => {
+    const state = await copies.factsOf(copy);
+    const isUndone = isCopyLost(state) && state.segment !== 'same' && state.segment !== 'pruned';
+    return isUndone && (await copies.isShownByActive(copy)) ? { segment: 'same', entry: 'same' } : state;
+  });
+  return Promise.all(states);
 }
 
 /** The youngest come first. A pruned segment whose cursor lacks the range counts as an ancestor of `segment`. */

@@ -1,7 +1,7 @@
 /** One cluster of two brokers on storages is restored, or fails over, while the source prunes. */
 import { memoryStorage } from 'isthmus/adapters/memory';
 import { describe, expect, it } from 'vitest';
-import { brokerOn, upTo } from '../../support/storage.js';
+import { brokerOn, numbered, upTo } from '../../support/storage.js';
 import { restoreStage } from './restore-stage.js';
 
 describe('prune', () => {
@@ -121,6 +121,59 @@ it('a job that waits for untilReplicated after a restore of the destination has 
   expect(await stage.stored('west')).toEqual(upTo(100));
 });
 
+describe('a failover of the destination that loses nothing', () => {
+  type Stage = Awaited<ReturnType<typeof restoreStage>>;
+
+  /** Prunes all that east has, and fails over to a replica that lacks the effects of `lag`. */
+  async function expectNoReport(stage: Stage, lag: () => Promise<unknown>, stored: readonly number[]) {
+    await stage.advance(200);
+    await stage.prune();
+    const failOver = stage.backUp('west');
+    await lag();
+    await stage.advance(3);
+    await stage.prune();
+    await failOver();
+    await stage.advance(60);
+    await Promise.all([stage.supervisor.untilReplicated('orders'), stage.advance(5)]);
+    expect(await stage.stored('west')).toEqual(stored);
+    expect(stage.codes().filter((code) => code !== 'clusterWentBack')).toEqual([]);
+  }
+
+  it.each([0, 10])('reports no loss in a pruned parent that had %i messages', async (count) => {
+    const stage = await restoreStage();
+    await stage.send(count);
+    await stage.east.split(0);
+    await expectNoReport(stage, () => stage.send(10), upTo(count + 10));
+  });
+
+  it('reports no loss in a parent that is pruned after a split which the replica lacks', async () => {
+    const stage = await restoreStage();
+    await stage.send(10);
+    const split = async () => {
+      await stage.west.split(0);
+      await stage.advance(25);
+    };
+    await expectNoReport(stage, split, upTo(10));
+  });
+
+  it.each([0, 1])(
+    'reports no loss of pruned entries that came from the destination, after %i others',
+    async (count) => {
+      const stage = await restoreStage();
+      await stage.send(count);
+      await stage.west.producer('shop').send(numbered(100, 1));
+      await expectNoReport(stage, () => stage.send(1), [...upTo(count + 1), 100]);
+    },
+  );
+
+  it('reports no loss although a segment of the destination rarely gets a copy', async () => {
+    const stage = await restoreStage({ supervisor: { defaults: { convergeLayouts: false } } });
+    await stage.west.split(0);
+    await stage.send(20);
+    await expectNoReport(stage, () => stage.send(20), upTo(40));
+  });
+});
+
 describe('a destination that gets a backup from before the pruning', () => {
   async function restoredAfter(before: number, splits: readonly number[], after: number) {
     const stage = await restoreStage({ supervisor: { defaults: { convergeLayouts: false } } });
@@ -151,6 +204,26 @@ describe('a destination that gets a backup from before the pruning', () => {
   ])('is reported with a loss after %s', async (_, before, splits, after) => {
     const stage = await restoredAfter(before, splits, after);
     expect(stage.codes()).toContainEqual(expect.stringMatching(/^messages(Maybe)?Lost$/));
+  });
+
+  it('is reported if it lacks a pruned parent, and the only copies of the children', async () => {
+    const stage = await restoredAfter(10, [0], 40);
+    expect(stage.problems().map(({ cause }) => cause)).toContainEqual(expect.stringContaining('segments before'));
+  });
+
+  it('ends untilReplicated with an error in a process that does not lead, after a pruned split', async () => {
+    const stage = await restoreStage({ supervisor: { defaults: { convergeLayouts: false } } });
+    const restore = stage.backUp('west');
+    await stage.send(10);
+    await stage.east.split(0);
+    await stage.advance(200);
+    await stage.prune();
+    const { supervisor } = await stage.open();
+    supervisor.start();
+    await stage.advance(3);
+    await restore();
+    const waiting = expect(supervisor.untilReplicated('orders')).rejects.toThrow('acceptLosses');
+    await Promise.all([waiting, stage.advance(90)]);
   });
 
   it('is not reported again once the loss is accepted, also after further splits', async () => {

@@ -76,6 +76,8 @@ export async function restoreStage({ segments = 1, broker, supervisor: options, 
     ...(await open()),
     time,
     advance,
+    /** Prepares another process on the same storages. */
+    open,
     backUp: (side: Side) => storages[side].backUp(),
     /** Starts a new process. */
     async start(versions?: StageOptions['versions']) {

@@ -43,13 +43,15 @@ export interface RewindFindings {
   readonly ancestors?: readonly FoundAncestor[];
   /** The state of a copy that the remote has lost of an ancestor which the source has pruned; undefined if there is none to report. */
   readonly prunedAncestors?: { readonly lost: FactsFor<'position'> | undefined };
+  /** True if the kept cursors of the pruned ancestors prove that the remote has all their copies. */
+  readonly hasPrunedCopies?: boolean;
   /** The last entry that a restored source is known to have had before its restore; undefined if no unsettled entry is. */
   readonly survivors?: { readonly upTo: SourcePosition | undefined };
 }
 
 /** Asks for one finding, and has what its requests need. */
 export type RewindNeed =
-  | { readonly needs: 'subscription' | 'copies' | 'ancestors' | 'prunedAncestors' }
+  | { readonly needs: 'subscription' | 'copies' | 'ancestors' | 'prunedAncestors' | 'hasPrunedCopies' }
   | { readonly needs: 'survivors'; readonly record: CursorRecord; readonly after: SourcePosition | undefined }
   | { readonly needs: 'complete'; readonly record: CursorRecord; readonly lost: ReadonlySet<number> }
   | { readonly needs: 'strangeWatermark'; readonly record: CursorRecord };

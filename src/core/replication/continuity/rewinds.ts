@@ -14,7 +14,7 @@ import {
   withStepBack,
 } from '../cursor/restores.js';
 import { type ContinuityFacts, decided, type FactsFor } from './decision.js';
-import type { FoundLastCopies, RewindFacts, RewindFindings, RewindNeed } from './rewind-facts.js';
+import type { FoundAncestor, FoundLastCopies, RewindFacts, RewindFindings, RewindNeed } from './rewind-facts.js';
 
 /** New cursor records by source segment. Empty if nothing has gone back. */
 export type Rewinds = ReadonlyMap<number, CursorRecord>;
@@ -114,8 +114,9 @@ function refilledRange(facts: RewindFacts): Decision {
 function lostCopies(
   facts: RewindFacts,
   { record, states, atMs }: FoundLastCopies,
-  { complete }: RewindFindings,
+  found: RewindFindings,
 ): Result | undefined {
+  const { complete } = found;
   const bySegment = new Map(
     states.filter(({ state }) => isCopyLost(state)).map(({ copy, state }) => [copy.segmentId, state]),
   );
@@ -127,7 +128,7 @@ function lostCopies(
   const run = copyRunOf(record);
   const from = run?.after !== undefined && hasReached(complete.upTo, run.after) ? record.settled : complete.upTo;
   const rewound = afterRemoteWentBack(record, stepBack('remote', atMs, from, record.settled), lost);
-  return own(facts, withDeletedParents(facts, rewound) ?? rewound, shownBy);
+  return deletedParents(facts, rewound, found, shownBy) ?? own(facts, rewound, shownBy);
 }
 
 /** A copy from after the last cursor write seems deleted, although the pin keeps it. The stored cursor is before it, and still right. */
@@ -166,16 +167,14 @@ function lostParents(facts: RewindFacts, { record, states }: FoundLastCopies, fo
   // a copy only when the segment has settled an entry, and has sent again all that a restore had taken.
   if (hasCopies && (isResent || facts.isSent)) return UNCHANGED;
   // The source can delete a parent after the step back was found, and before the parent is sent again.
-  const reported = isResent && !record.losses ? undefined : withDeletedParents(facts, record);
-  return reported === undefined ? { needs: 'ancestors' } : own(facts, reported);
+  const reported = isResent && !record.losses ? undefined : deletedParents(facts, record, found);
+  return reported ?? { needs: 'ancestors' };
 }
 
 /** Nothing can be sent again for an ancestor that the source has pruned. But its cursor is kept, and shows the loss of its copies. */
 function lostPrunedAncestors(facts: RewindFacts, record: CursorRecord, found: RewindFindings): Result {
   const { ancestors = [], prunedAncestors } = found;
-  const silent = ancestors.filter(({ states }) => !vouchesForParents(states));
-  const isOrphan = [facts, ...silent].some(({ segmentId }) => hasDeletedParent({ ...facts, segmentId }));
-  if (!isOrphan || facts.areCursorsOnRemote) return UNCHANGED;
+  if (!reliesOnPruned(facts, ancestors) || facts.areCursorsOnRemote) return UNCHANGED;
   if (prunedAncestors === undefined) return { needs: 'prunedAncestors' };
   if (prunedAncestors.lost === undefined) return UNCHANGED;
   const losses = withLoss(record.losses, { certainty: 'possible', atMs: facts.nowMs, cause: DELETED_PARENTS });
@@ -183,8 +182,19 @@ function lostPrunedAncestors(facts: RewindFacts, record: CursorRecord, found: Re
   return own(facts, withStepBack({ ...record, losses }, step), prunedAncestors.lost);
 }
 
+/** For a segment without copies: true if it has a pruned ancestor for which none of its other `ancestors` vouches. */
+export function reliesOnPruned(place: SegmentPlace, ancestors: readonly FoundAncestor[]): boolean {
+  const silent = ancestors.filter(({ states }) => !vouchesForParents(states));
+  return [place, ...silent].some(({ segmentId }) => hasDeletedParent({ ...place, segmentId }));
+}
+
 /** Reports a possible loss in the deleted parents, once for each step back of the remote. Undefined if there is none to report. */
-function withDeletedParents(facts: RewindFacts, record: CursorRecord): CursorRecord | undefined {
+function deletedParents(
+  facts: RewindFacts,
+  record: CursorRecord,
+  { hasPrunedCopies }: RewindFindings,
+  shownBy?: ContinuityFacts,
+): Result | undefined {
   const { stepBack: step, losses } = record;
   if (step?.side !== 'remote') return undefined;
   // If the remote has kept a copy of this segment, it has those of the parents, which were sent earlier.
@@ -192,11 +202,14 @@ function withDeletedParents(facts: RewindFacts, record: CursorRecord): CursorRec
   const gap = hasDeletedParent(facts) ? 'beginning' : 'nothing';
   if (decided('deletedParents', { gap, cursor }).answer !== 'maybeLost') return undefined;
   if (losses?.some(({ cause, atMs }) => cause === DELETED_PARENTS && atMs >= step.atMs)) return undefined;
+  const canProve = facts.hasWindows && facts.areCursorsOnRemote === false;
+  if (canProve && hasPrunedCopies === undefined) return { needs: 'hasPrunedCopies' };
+  if (hasPrunedCopies) return undefined;
   const loss = { certainty: 'possible', atMs: Math.max(facts.nowMs, step.atMs), cause: DELETED_PARENTS } as const;
-  return { ...record, losses: withLoss(losses, loss) };
+  return own(facts, { ...record, losses: withLoss(losses, loss) }, shownBy);
 }
 
-/** True if a segment has reported the loss of its deleted parents, or if its next check does so. */
+/** True if a segment has reported the loss of its deleted parents, or if its next check reports any such loss. */
 export function reportsDeletedParents(place: SegmentPlace, record: CursorRecord): boolean {
   const { losses = [], stepBack: step } = record;
   if (losses.some(({ cause }) => cause === DELETED_PARENTS)) return true;

@@ -218,7 +218,8 @@ export class SegmentReplicator {
     if (this.state.start.record.session <= 1) return;
     // The source has deleted entries before they were replicated, because of a TTL or an eviction.
     this.state.passedOver();
-    const doubt = 'a process has ended without storing its progress. It has copied the last of them, and probably all';
+    const doubt =
+      'a process has ended without storing its progress, or a restore has undone it. The last of them is copied, and probably all';
     this.gaps.reportLoss(settled, acknowledged, isLastCopied ? doubt : undefined);
   }
 
