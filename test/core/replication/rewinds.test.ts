@@ -215,3 +215,15 @@ it.each<[State[], boolean]>([
 ])('an ancestor with the copies %j vouches for its parents: %s', (states, expected) => {
   expect(vouchesForParents(states)).toBe(expected);
 });
+
+it('a deleted parent is reported unless its kept cursor proves that the remote has its copies', () => {
+  const stored = { storedBefore: RESENDING, stored: RESENDING };
+  const facts = { ...FACTS, ...PARENT_DELETED, ...stored, hasWindows: true, areCursorsOnRemote: false };
+  const found = {
+    copies: { record: RESENDING, states: [], atMs: FOUND_MS, stored: RESENDING },
+    strangeWatermark: { position: undefined },
+  };
+  expect(rewinds(facts, found)).toEqual({ needs: 'hasPrunedCopies' });
+  expect(rewinds(facts, { ...found, hasPrunedCopies: false })).toEqual({ cursors: new Map([[1, REPORTED]]) });
+  expect(rewinds(facts, { ...found, hasPrunedCopies: true })).toEqual({ needs: 'ancestors' });
+});
