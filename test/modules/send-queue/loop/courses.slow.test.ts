@@ -6,6 +6,8 @@
  *   within a second. The next loop reports that messages can be missing. Seed 201648 of the first kind shows it.
  * - With a plain list, a failover of the source takes back the record of a release, the host deletes those batches, and its process ends at
  *   once. The next loop reports that messages can be missing. Seed 241425 of the second kind shows it.
+ * - With a plain list and a second loop that lags, a failover of the source undoes a split after the host has deleted released batches.
+ *   `sourceRestored` also names such a batch, although the destination has it. Seed 290241 of the second kind shows it.
  * - After a failover, one loop sends a batch again to other buckets, and the host prunes its segment before a second loop has compared it
  *   again. That loop reports that messages can be missing. Seed 251042 of the third kind shows it.
  * - A source fails over to a clock that is behind, and a new batch gets the very position of the last lost one.
