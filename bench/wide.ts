@@ -1,7 +1,8 @@
 /** A topic with 1,000 segments beside one with 100, with sender and receiver in memory. A linear cost has a ratio of about 10. */
+
+import { setTimeout as sleep } from 'node:timers/promises';
 import { applyShape } from 'isthmus/core';
 import { shapeOf } from 'isthmus/join-lattice';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { formatLayout, parseLayout } from 'isthmus/replication';
 import type { Layout } from 'isthmus/send-queue';
 import { layoutWith, WAYS, type Way, WideStage } from '../test/replication/wide-stage.js';

@@ -30,6 +30,7 @@ export class StepBackChecker {
   private failed: { readonly reason: string; readonly atMs: number } | undefined;
   private remoteAskedAtMs = Number.NEGATIVE_INFINITY;
   private hasPassed = false;
+  private readonly startedAtMs: number;
 
   constructor(
     private readonly context: CheckerContext,
@@ -40,6 +41,7 @@ export class StepBackChecker {
     /** Asks for a write of the cursor. */
     store: () => void,
   ) {
+    this.startedAtMs = context.clock.now();
     this.evidence = new SegmentEvidence(record(), context.remote, context.remoteLayout, store);
     this.check = new StepBackCheck(context, segment, this.evidence, record, ending, onFound);
   }
@@ -66,12 +68,19 @@ export class StepBackChecker {
     const askedAtMs = this.context.clock.now();
     const hasLayout = this.context.remoteLayout() !== undefined;
     if (!hasLayout && this.evidence.lastCopies.length > 0) throw new Error("the remote's layout is not known yet");
-    const covered = this.context.source.checked && this.coveredCursors();
+    const covered = this.context.source.checked && this.isWorthStoring ? this.coveredCursors() : undefined;
     this.act(await this.check.run(hasLayout, asksSource, isSent));
     if (!hasLayout) return;
     this.remoteAskedAtMs = askedAtMs;
     this.hasPassed = true;
     if (covered !== undefined) void this.tellSource(covered, askedAtMs);
+  }
+
+  /** Most sealed segments drain at once, and the checks of their descendants then cover them all in one write. */
+  private get isWorthStoring(): boolean {
+    const { clock } = this.context;
+    const isSealed = this.context.sourceLayout()?.segments.get(this.segment.segmentId)?.state === 'sealed';
+    return !isSealed || clock.now() - this.startedAtMs >= POLL_MS.window;
   }
 
   /** The stored cursors whose copies a check vouches for: that of the segment, and those of its drained ancestors. */
@@ -88,7 +97,7 @@ export class StepBackChecker {
     return covered;
   }
 
-  /** After a failure, the source keeps its entries until the next check tells it again. */
+  /** After a failure, the source keeps its entries until it gets the result of the next check. */
   private async tellSource(covered: ReadonlyMap<number, CursorRecord>, askedAtMs: number): Promise<void> {
     const { source, clock } = this.context;
     try {
