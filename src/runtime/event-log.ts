@@ -1,17 +1,8 @@
-/** Prints the events that need an operator, while the host reads no events. A line has no record and no stack. */
-import { placeText, stepBackText } from '../core/health/index.js';
+/** Prints the events of a replicator that need an operator, while the host reads no events. A line has no record and no stack. */
+import { stepBackText } from '../core/health/index.js';
 import { formatSourcePosition, type SourcePosition } from '../modules/entry/index.js';
 import { messageOf } from '../modules/errors.js';
 import type { ReplicatorEvent } from './replicator/types.js';
-import type { SupervisorEvent } from './supervisor/types.js';
-
-export function logSupervisorEvent(event: SupervisorEvent): void {
-  if (event.type === 'failed') log(placeText(event.place), messageOf(event.error));
-  if (event.type === 'notice') log(placeText(event.place), event.message);
-  if (event.type !== 'problem') return;
-  const { code, place, cause, remedy } = event.problem;
-  log(placeText(place), event.change === 'began' ? `${code}: ${cause}. Remedy: ${remedy}` : `${code} has ended`);
-}
 
 export function logReplicatorEvent(from: string, to: string, event: ReplicatorEvent): void {
   const text = replicatorText(from, to, event);
@@ -46,6 +37,6 @@ function rangeText({ from, to }: Partial<Record<'from' | 'to', SourcePosition | 
   return `${from ? ` after ${formatSourcePosition(from)}` : ''}${to ? ` up to ${formatSourcePosition(to)}` : ''}`;
 }
 
-function log(place: string, text: string): void {
+export function log(place: string, text: string): void {
   console.error(`isthmus: ${place}: ${text}`);
 }

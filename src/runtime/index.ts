@@ -3,6 +3,7 @@
  * entries of a topic, `createLayoutController` for its layout, the status and metrics of both, and
  * `createSupervisor` for many topics.
  */
+export { checkCopyStore } from '../platform/index.js';
 export type { PatternCount } from '../ports/private/index.js';
 export type { VerifyEvent, VerifyResult } from './audit/index.js';
 export { answerOf, ClusterAdmin, type ConnectAdmin, topicShape } from './cluster-admin.js';
@@ -17,6 +18,7 @@ export * from './replicator.js';
 export * from './replicator-run.js';
 export type { SegmentStatus } from './segment/driver.js';
 export * from './shared-limit.js';
+export { withCapabilities } from './source.js';
 export * from './subscriptions/index.js';
 export { createSupervisor } from './supervisor/index.js';
 export type * from './supervisor/types.js';

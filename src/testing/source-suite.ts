@@ -5,9 +5,8 @@
 
 import type { Evidence } from '../core/replication/index.js';
 import { hasReached, type SourcePosition } from '../modules/entry/index.js';
-import { withSignals } from '../platform/index.js';
 import type { StoredEntry } from '../ports/index.js';
-import { withCapabilities } from '../runtime/source.js';
+import { withCapabilities } from '../runtime/index.js';
 import { testSourceExtras } from './source-extras-suite.js';
 import {
   checkAcknowledged,
@@ -269,12 +268,16 @@ export function testEntrySource(
     if (source.holds !== undefined) return;
     await append(segmentId, 1);
     const all = await reader.upTo(1, segmentId);
-    await withSignals([], async (signal) => {
+    const ending = new AbortController();
+    const { signal } = ending;
+    try {
       const waiting = watched(source.read(segmentId, all[0]?.position, { ...PLENTY, signal }));
       const rule = 'the source cannot serve two reads at once, so it needs `holds`';
       checkSame((await reader.read(segmentId, undefined, PLENTY, rule)).entries, all, rule);
       check(!waiting.isSettled(), rule);
-    });
+    } finally {
+      ending.abort();
+    }
   });
 
   it('acknowledged entries after `deletedUpTo` can be read again', async (made) => {

@@ -109,7 +109,8 @@ export function testFaults(east: Server, west: Server): void {
       await remove();
 
       const second = start(t, streams);
-      await second.untilReplicated(name, { signal: t.signal });
+      // The wait ends when the other messages are stored, and rejects because the loss is not accepted.
+      await assert.rejects(second.untilReplicated(name, { signal: t.signal }), /acceptLosses/);
       await until(t, () => second.health().problems.some(({ code }) => code === 'messagesLost'));
       assert.deepEqual(
         await consume(west, name, `${name}.east.>`),

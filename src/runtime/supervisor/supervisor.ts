@@ -21,12 +21,12 @@ import {
 } from '../../platform/index.js';
 import type { ExchangeHandler, PeerChannel, SupervisedCluster } from '../../ports/index.js';
 import { DivisionThreads } from '../division/threads.js';
-import { logSupervisorEvent } from '../event-log.js';
 import { createExchangeHandler } from '../exchange.js';
 import { Link } from '../segment/link.js';
 import { SharedLimit } from '../shared-limit.js';
 import { admissionsOf } from './admission.js';
 import { type Context, reportFailure } from './context.js';
+import { logSupervisorEvent } from './event-log.js';
 import { HealthMonitor, type SupervisorFacts } from './health.js';
 import { checkClassicSettings, type JobKind, jobKindOf } from './job.js';
 import { competeFor, type Leadership } from './leadership.js';
