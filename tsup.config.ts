@@ -22,7 +22,7 @@ export default defineConfig({
   },
   format: ['esm'],
   platform: 'node',
-  target: 'node20',
+  target: 'node26',
   // Entry points share their code in chunks, so that `instanceof IsthmusError` holds across them.
   splitting: true,
   clean: true,

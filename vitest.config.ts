@@ -95,7 +95,7 @@ export default defineConfig({
     // By default, `expect.poll` waits for 1 s, which a busy machine can exceed.
     expect: { poll: { timeout: 30_000 } },
     sequence: { sequencer: LongFirst },
-    experimental: { fsModuleCache: true },
+    fsModuleCache: true,
     // This reporter prints only failures and the totals.
     reporters: report === undefined ? ['minimal'] : ['minimal', ['json', { outputFile: report }]],
     coverage: { provider: 'v8', include: ['src/**/*.ts'], reporter: ['text-summary', 'html'] },

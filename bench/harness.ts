@@ -57,7 +57,7 @@ const WARM_UP_MS = 1500;
 /** Runs an operation until the JIT compiler has optimised it. Returns how often it must be repeated in each round. */
 async function calibrate(candidate: Candidate, roundMs: number): Promise<number> {
   let iterations = 1;
-  for (let spentMs = 0; ; ) {
+  for (let spentMs = 0; ;) {
     const ms = ((await time(candidate, iterations)) * iterations) / 1e6;
     spentMs += ms;
     if (ms >= roundMs / 2 && spentMs >= WARM_UP_MS) return Math.max(1, Math.round((iterations * roundMs) / ms));

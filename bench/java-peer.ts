@@ -1,6 +1,6 @@
 /**
  * Runs Pulsar's own Java classes as a benchmark baseline. The Java program in bench/peer is built with Maven and reads commands
- * from standard input. These benchmarks are skipped if Java 21 or Maven is missing.
+ * from standard input. These benchmarks are skipped if Java 25 or Maven is missing.
  */
 import { type ChildProcessWithoutNullStreams, execFileSync, spawn } from 'node:child_process';
 import { statSync } from 'node:fs';
@@ -27,8 +27,7 @@ export async function startPeer(): Promise<JavaPeer | string> {
       return `Maven did not build the Java peer: ${error instanceof Error ? error.message.split('\n')[0] : error}`;
     }
   }
-  // Java 23 and later need the option in jvm.args to allow `Unsafe`. Older versions do not know the option.
-  const options = java.version >= 23 ? [`@${join(folder, 'jvm.args')}`] : [];
+  const options = [`@${join(folder, 'jvm.args')}`];
   const classpath = [join(target, 'classes'), join(target, 'lib', '*')].join(delimiter);
   const peer = new JavaPeer(
     spawn(join(java.home, 'bin', 'java'), [...options, '-cp', classpath, 'isthmus.bench.Peer']),

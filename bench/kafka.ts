@@ -69,7 +69,10 @@ async function programsOf({ kafka }: Servers): Promise<Programs> {
     isthmus:
       (connections, packages) =>
       (stage, { href }) =>
-        stage.start(tools.node, [copier, kafka.address, stage.topic, href, `${connections}`].concat(packages ?? [])),
+        stage.start(
+          process.execPath,
+          [copier, kafka.address, stage.topic, href, `${connections}`].concat(packages ?? []),
+        ),
     java: (stage, database) =>
       stage.start(tools.java, ['-cp', tools.classPath, 'Peer', kafka.address, stage.topic, jdbcOf(database)]),
   };

@@ -99,7 +99,7 @@ const messageOf = (i: number) => ({ partitionKey: `key ${i % KEYS}`, payload: Bu
 async function arrives(consumer: Consumer, count: number): Promise<boolean> {
   const expected = Array.from({ length: KEYS }, (_, key) => key);
   const signal = AbortSignal.timeout(ARRIVAL_LIMIT_MS);
-  for (let received = 0; received < count; ) {
+  for (let received = 0; received < count;) {
     const delivery = await consumer.receive(signal).catch(() => undefined);
     if (delivery === undefined) return false;
     for (const number of delivery.messages.map(({ payload }) => Number(Buffer.from(payload)))) {

@@ -67,7 +67,7 @@ function orderOf(i: number): object {
 function bytesOfChunks(records: readonly SourceRecord[]): number {
   let bytes = 0;
   const items = records.map(sendItem);
-  for (let at = 0; at < items.length; ) {
+  for (let at = 0; at < items.length;) {
     const { body, count } = cutChunk(items.slice(at, at + LIMITS.maxMessages), LIMITS);
     bytes += body.length;
     at += count;

@@ -50,7 +50,7 @@ export async function stormRows(): Promise<Row[]> {
     const one = replicator(source, target);
     const entry = asIs(singleEntry(1024));
     const waits: number[] = [];
-    for (const endMs = performance.now() + MEASURED_MS; performance.now() < endMs; ) {
+    for (const endMs = performance.now() + MEASURED_MS; performance.now() < endMs;) {
       // Measure from the time at which the timer should fire, so that the latency includes event loop delay.
       const dueMs = performance.now() + INTERVAL_MS;
       await sleep(INTERVAL_MS);

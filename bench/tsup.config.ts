@@ -6,7 +6,7 @@ export default defineConfig({
   outDir: 'dist/bench',
   format: ['esm'],
   platform: 'node',
-  target: 'node20',
+  target: 'node26',
   external: ['@redis/client', 'better-sqlite3', 'esbuild'],
   silent: true,
 });

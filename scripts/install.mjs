@@ -10,7 +10,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
-const OLDEST_NODE = 20;
+const OLDEST_NODE = 26;
 const root = fileURLToPath(new URL('..', import.meta.url));
 
 /** npm writes this file last. If it is missing or older than package-lock.json, the installation is incomplete. */

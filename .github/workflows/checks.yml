@@ -15,7 +15,7 @@ jobs:
     timeout-minutes: 90
     # As root on Debian, the scripts install the servers that they need. Node has the version of deploy/Dockerfile.
     container:
-      image: node:22-bookworm
+      image: node:26-bookworm
       options: --init
     steps:
       # The tests of upgrades build earlier releases from the history.
@@ -28,7 +28,7 @@ jobs:
       - uses: actions/setup-java@v4
         with:
           distribution: temurin
-          java-version: 21
+          java-version: 25
       - run: .ci/run
 
   quick:
@@ -37,7 +37,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        node: ["20.19.0", "22.12.0", "22", "24", "26"]
+        node: ["26.0.0", "26"]
     steps:
       - uses: actions/checkout@v4
         with:
@@ -62,6 +62,6 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v4
         with:
-          node-version: "22"
+          node-version: "26"
       - run: npm pack
       - run: npm run demo

@@ -38,7 +38,7 @@ jobs:
           - deploy
     # The same machine as for the gate in checks.yml, with Go for the clients that keep running.
     container:
-      image: node:22-bookworm
+      image: node:26-bookworm
       options: --init
     steps:
       - uses: actions/checkout@v4
@@ -49,7 +49,7 @@ jobs:
       - uses: actions/setup-java@v4
         with:
           distribution: temurin
-          java-version: 21
+          java-version: 25
       - uses: actions/setup-go@v5
         with:
           go-version-file: test/servers/pulsar/running/go.mod

@@ -14,7 +14,7 @@ jobs:
     timeout-minutes: 300
     # The same machine as for the gate in checks.yml.
     container:
-      image: node:22-bookworm
+      image: node:26-bookworm
       options: --init
     steps:
       - uses: actions/checkout@v4
@@ -25,7 +25,7 @@ jobs:
       - uses: actions/setup-java@v4
         with:
           distribution: temurin
-          java-version: 21
+          java-version: 25
       - run: npm run test:release
 
   build:
@@ -38,7 +38,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v4
         with:
-          node-version: "22"
+          node-version: "26"
       - run: npm pack --pack-destination deploy
       - run: docker build --tag "isthmus:$GITHUB_REF_NAME" deploy
       - run: docker run --rm "isthmus:$GITHUB_REF_NAME" --version

@@ -44,7 +44,7 @@ function encode(records: readonly HostRecord[]): Buffer {
 function decode(batch: Buffer): HostRecord[] {
   if (batch.readUInt32BE() !== crc32(batch.subarray(4))) throw new Error('a batch is damaged');
   const records: HostRecord[] = [];
-  for (let at = 4; at < batch.length; ) {
+  for (let at = 4; at < batch.length;) {
     const keyEnd = at + HEAD_BYTES + batch.readUInt16BE(at);
     const end = keyEnd + batch.readUInt32BE(at + 2);
     records.push({

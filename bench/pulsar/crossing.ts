@@ -67,7 +67,7 @@ async function oneRound(bed: Testbed, sites: readonly Site[], topic: string): Pr
   for (const site of sites) await writeBacklog(site.client, firstSegment(topic), ENTRIES, BATCH);
   const expected = sites.length * sites.length * ENTRIES;
   const endMs = performance.now() + LIMIT_MS;
-  for (let last = carriedBefore; ; ) {
+  for (let last = carriedBefore; ;) {
     await sleep(QUIET_MS);
     const [now, carried] = [await size(), await bed.network.carriedBytes()];
     const [entries, bytes] = [now.entries - before.entries, now.bytes - before.bytes];

@@ -68,7 +68,7 @@ function serve(socket: Socket, url: string): void {
     if (closed) say({ success: { requestId: closed.requestId } });
   });
   socket.on('error', () => undefined);
-  socket.on('data', (chunk) => {
+  socket.on('data', (chunk: Buffer) => {
     decoder.push(chunk);
     socket.write(Buffer.concat(answers));
     answers = [];

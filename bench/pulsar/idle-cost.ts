@@ -24,7 +24,7 @@ export function startSleeping(count: number, options: ReplicatorOptions): readon
 
 /** Waits until every topic has run in both directions, and sleeps. Returns the seconds that this took. */
 export async function untilAllSleep([program]: readonly ReplicatorProcess[], topics: number): Promise<number> {
-  for (const begunAtMs = performance.now(); ; ) {
+  for (const begunAtMs = performance.now(); ;) {
     await sleep(Math.max(500, topics / 20));
     const proven = (await program?.status('?limit=0').catch(() => undefined))?.totals?.unlisted.upToDate;
     const ms = performance.now() - begunAtMs;

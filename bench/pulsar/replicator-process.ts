@@ -81,7 +81,7 @@ export class ReplicatorProcess {
 
   /** Resolves when a condition holds for the status. `what` describes the condition for the error after a time limit. */
   async until(what: string, holds: (status: StatusDocument) => boolean, limitMs = START_MS): Promise<void> {
-    for (const endMs = performance.now() + limitMs; ; ) {
+    for (const endMs = performance.now() + limitMs; ;) {
       const askedAtMs = performance.now();
       const status = await this.status().catch(() => undefined);
       if (status !== undefined && holds(status)) return;

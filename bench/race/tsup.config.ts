@@ -6,7 +6,7 @@ export default defineConfig({
   outDir: 'dist/bench/race',
   format: ['esm'],
   platform: 'node',
-  target: 'node20',
+  target: 'node26',
   splitting: false,
   silent: true,
 });

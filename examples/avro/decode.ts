@@ -16,8 +16,7 @@ export type Encoded = Message & { readonly headers?: readonly { readonly key: st
 
 /** `message` has the id of the row as its key, and JSON or a tombstone as its value. `hasNewForm` is for `older-tables.ts`. */
 export type Decoded =
-  | { readonly kind: 'message'; readonly message: Message; readonly hasNewForm: boolean }
-  | Undecodable;
+  { readonly kind: 'message'; readonly message: Message; readonly hasNewForm: boolean } | Undecodable;
 type Undecodable = { readonly kind: 'undecodable'; readonly reason: string };
 
 /** Bytes are `foreign` if they name no Avro schema of the registry. */

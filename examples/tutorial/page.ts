@@ -50,7 +50,7 @@ export function formatBatch({ index, position, origin, batch: { stamp, payload }
 export function parsePage(page: string, pageNumber: number): LoggedBatch[] {
   if (isSingleBatch(page)) return [parseSingleBatch(page, pageNumber)];
   const batches: LoggedBatch[] = [];
-  for (let at = 0; at < page.length; ) {
+  for (let at = 0; at < page.length;) {
     const start = page.indexOf('\n', at) + 1;
     const [index, position, origin, min, max, length]: Line = JSON.parse(page.slice(at, start));
     at = start + length;

@@ -58,7 +58,7 @@ export async function awaitRecovery(world: World, healedMs: number, boundMs: num
 
 async function awaitStored(world: World, endMs: number): Promise<Finding[]> {
   const { history } = world;
-  for (let readMs = Date.now(), size = history.size; ; ) {
+  for (let readMs = Date.now(), size = history.size; ;) {
     await untilSilent(history, 2_000, endMs);
     const findings = judgeStored(history, CLUSTERS);
     if (findings.length === 0) return findings;

@@ -22,7 +22,6 @@ export interface Broker {
 export interface Kafka {
   /** The address of broker 1, which is also the controller. */
   readonly address: string;
-  readonly node: string;
   /** The data of broker 1. */
   readonly dataFolder: string;
   readonly first: Broker;
@@ -82,7 +81,7 @@ const jvmOf = (classPath: string) => ['-XX:TieredStopAtLevel=1', '-XX:+UseSerial
 
 export async function startKafka(extras: Extras = {}): Promise<Kafka> {
   const tools = await kafkaTools();
-  const { java, classPath, node } = tools;
+  const { java, classPath } = tools;
   const jvm = jvmOf(extras.release === undefined ? classPath : await classPathOf(tools, extras.release));
   const hasZooKeeper = extras.release === KAFKA_RELEASES.oldest;
   const folder = mkdtempSync(join(tmpdir(), 'isthmus-kafka-'));
@@ -158,7 +157,6 @@ export async function startKafka(extras: Extras = {}): Promise<Kafka> {
   const answers = createInterface(client.stdout)[Symbol.asyncIterator]();
   return {
     address,
-    node,
     dataFolder: join(folder, '1'),
     first,
     addBroker,

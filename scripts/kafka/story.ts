@@ -56,7 +56,7 @@ export async function tellStory(
   const pools = urls.map(poolOf);
   const processes = new Processes();
   const flags = ['--brokers', kafka.address, '--topic', 'orders', ...urls.flatMap((url) => ['--postgres', url])];
-  const start = (): Running => processes.start(kafka.node, [example, ...flags]);
+  const start = (): Running => processes.start(process.execPath, [example, ...flags]);
   const send = (first: number, count: number, how = {}): Promise<string> =>
     kafka.call('send', 'orders', { first, count, keys: 97, bytes: 0, format: 'order', ...how });
   try {

@@ -1,10 +1,9 @@
-/** Fetches and builds what the runs on Kafka need: its jars, the Java client, and a Node that the adapter's client supports. */
+/** Fetches and builds what the runs on Kafka need: its jars, and the Java client. */
 import { execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
-import { existsSync, mkdirSync, mkdtempSync, renameSync, statSync } from 'node:fs';
+import { existsSync, mkdtempSync, renameSync, statSync } from 'node:fs';
 import { basename, delimiter, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { supportsClient } from '../../src/adapters/kafka/wire/client.js';
 import { jarsOf } from '../real-brokers/java.js';
 import { findJava, MIN_JAVA } from '../real-brokers/java-home.js';
 
@@ -13,7 +12,6 @@ const CACHE = pathOf('node_modules/.cache/isthmus-kafka');
 /** Checkouts can share the cache, so each has a folder for what it builds. */
 const BUILT = join(CACHE, createHash('sha256').update(pathOf('')).digest('hex').slice(0, 8));
 const CLASSES = join(BUILT, 'classes');
-const NODE = '22.24.0';
 const CONFLUENT_KAFKA = '2.16.2';
 
 /** The ends of the supported range, and the last release whose tiered storage depends on the wait of a fetch. */
@@ -23,7 +21,6 @@ export type KafkaRelease = (typeof KAFKA_RELEASES)[keyof typeof KAFKA_RELEASES];
 export interface KafkaTools {
   readonly java: string;
   readonly classPath: string;
-  readonly node: string;
 }
 
 export async function kafkaTools(): Promise<KafkaTools> {
@@ -32,7 +29,7 @@ export async function kafkaTools(): Promise<KafkaTools> {
   const java = join(home, 'bin', 'java');
   // This path also holds in the bundle of the benchmarks.
   const jars = join(await jarsOf({ java }, '../../scripts/kafka', 'kafka'), '*');
-  const tools = { java, classPath: [CLASSES, jars].join(delimiter), node: newNode() };
+  const tools = { java, classPath: [CLASSES, jars].join(delimiter) };
   compile(tools, 'scripts/kafka/Client.java');
   return tools;
 }
@@ -61,21 +58,6 @@ export function compile({ java, classPath }: KafkaTools, file: string): void {
   const compiled = join(CLASSES, `${basename(file, '.java')}.class`);
   if (existsSync(compiled) && statSync(compiled).mtimeMs >= statSync(source).mtimeMs) return;
   execFileSync(`${java}c`, ['-proc:none', '--release', `${MIN_JAVA}`, '-cp', classPath, '-d', CLASSES, source]);
-}
-
-/** Returns this Node if it is new enough. Otherwise installs one apart, so that no script finds it on its path. */
-function newNode(): string {
-  if (supportsClient(process.versions.node)) return process.execPath;
-  const { platform, arch } = process;
-  const name = `${platform === 'darwin' && arch === 'arm64' ? 'node-bin' : 'node'}-${platform}-${arch}`;
-  const folder = join(CACHE, `node-${NODE}`);
-  // npm makes this link when the package is complete.
-  const node = join(folder, 'node_modules', '.bin', 'node');
-  if (!existsSync(node)) {
-    mkdirSync(folder, { recursive: true });
-    execFileSync('npm', ['install', '--prefix', folder, '--no-audit', '--no-fund', `${name}@${NODE}`]);
-  }
-  return node;
 }
 
 /** Bundles a program of this repository, which then starts without a compiler. Returns its path. */

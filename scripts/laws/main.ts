@@ -11,7 +11,7 @@ import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { setImmediate } from 'node:timers/promises';
 import { isDeepStrictEqual, parseArgs } from 'node:util';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { Operation, Vector } from '../vectors/operations.js';
 import { MODULES, type Module } from './modules.js';
 import { type Copy, type Mutant, type Mutants, mutantsOf } from './mutants.js';

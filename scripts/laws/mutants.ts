@@ -38,7 +38,7 @@ export async function mutantsOf(pattern: RegExp): Promise<Mutants> {
     .sort()
     .map((file) => ({ name: join(FOLDER, file), content: readFileSync(join(FOLDER, file), 'utf8'), mutate: true }));
   const silent = new Proxy({}, { get: () => () => false }) as ConstructorParameters<typeof Instrumenter>[0];
-  const options = { plugins: null, excludedMutations: [], ignorers: [] };
+  const options = { plugins: null, excludedMutations: [], ignorers: [], legacyDecorators: false };
   const { files, mutants } = await new Instrumenter(silent).instrument(sources, options);
   const bundle = new Function('module', 'require', 'ACTIVE', 'REACH', await bundleOf(files));
 

@@ -14,7 +14,7 @@ export async function buildCommonJs(files: string[], entryPoints: readonly strin
     outdir: 'dist/commonjs',
     format: 'cjs',
     platform: 'node',
-    target: 'node20',
+    target: 'node26',
     supported: { 'dynamic-import': false },
     define: { 'import.meta.url': '__filename' },
   });

@@ -3,7 +3,7 @@ import { spawnSync } from 'node:child_process';
 import { existsSync, readdirSync, realpathSync } from 'node:fs';
 import { delimiter, dirname, join } from 'node:path';
 
-export const MIN_JAVA = 21;
+export const MIN_JAVA = 25;
 
 /** Looks in JAVA_HOME, in PATH and in the usual folders, and returns the first Java that is new enough. */
 export function findJava(): { home: string; version: number } | undefined {

@@ -1,5 +1,5 @@
 /**
- * Finds Java 21 or newer, and Maven. Maven downloads Pulsar's jars into a cache folder and compiles the Java test client (in
+ * Finds Java 25 or newer, and Maven. Maven downloads Pulsar's jars into a cache folder and compiles the Java test client (in
  * java/). The build is repeated only when pom.xml or the client's sources change.
  */
 import { execFile } from 'node:child_process';
@@ -55,8 +55,7 @@ export async function javaTools(onDownload: (files: number) => void = () => unde
   const options = [
     ...['-Dio.netty.tryReflectionSetAccessible=true', '--enable-native-access=ALL-UNNAMED'],
     `-Dlog4j2.configurationFile=${join(HERE, 'log4j2.xml')}`,
-    // From version 23 on, Java needs this option to allow `Unsafe`. Older versions do not know the option.
-    ...(found.version >= 23 ? ['--sun-misc-unsafe-memory-access=allow'] : []),
+    '--sun-misc-unsafe-memory-access=allow',
     ...OPENED.map((name) => `--add-opens=${name}=ALL-UNNAMED`),
   ];
   const brokerPath = join(CACHE, 'lib', '*');
@@ -129,7 +128,7 @@ export async function jarsOf(
   await underLock(join(cache, 'lock'), async () => {
     if (existsSync(stampFile) && readFileSync(stampFile, 'utf8') === stamp) return;
     rmSync(lib, { recursive: true, force: true });
-    const goal = 'org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies';
+    const goal = 'org.apache.maven.plugins:maven-dependency-plugin:3.11.0:copy-dependencies';
     await runMaven(dirname(dirname(java)), pom, [
       ...properties,
       `-DoutputDirectory=${lib}`,

@@ -13,7 +13,6 @@ export * from './host-call.js';
 export { resolveModule } from './modules.js';
 export * from './notifier.js';
 export { orUndefined } from './or-undefined.js';
-export * from './parse-url.js';
 export * from './promises.js';
 export * from './random-id.js';
 export * from './removed-options.js';

@@ -25,7 +25,7 @@ export class Notifier {
 
   /** Yields a value now and whenever `read` returns another one, until the signal aborts. */
   async *follow<T>(read: () => T, signal: AbortSignal): AsyncGenerator<T, void, undefined> {
-    for (let seen: T | undefined; !signal.aborted; ) {
+    for (let seen: T | undefined; !signal.aborted;) {
       const value = read();
       if (value === seen) await this.changed(signal);
       else yield value;

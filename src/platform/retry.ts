@@ -41,7 +41,7 @@ export async function retry<T>(call: () => Promise<T>, policy: RetryPolicy, opti
   const { clock = systemClock, random, signal = new AbortController().signal, isFailure, failed } = options;
   const { forMs = Number.POSITIVE_INFINITY } = policy;
   const backoff = new Backoff(clock, policy, random);
-  for (let firstFailedMs: number | undefined; ; ) {
+  for (let firstFailedMs: number | undefined; ;) {
     const begunMs = clock.now();
     try {
       const result = await call();

@@ -15,8 +15,8 @@ export function within<Result>(
 }
 
 /**
- * Calls `work` with a signal that aborts after `ms` milliseconds, with an error that says so, or when `ending` aborts. It has a timer
- * of its own, because Node 20 can collect an `AbortSignal.timeout` that only `AbortSignal.any` refers to.
+ * Calls `work` with a signal that aborts after `ms` milliseconds, with an error that says so, or when `ending` aborts. It uses the
+ * given clock, which `AbortSignal.timeout` cannot.
  */
 export function withTimeLimit<Result>(
   clock: Clock,

@@ -12,8 +12,8 @@ export const ABORTED: Error = new DOMException('This operation was aborted', 'Ab
 const ENDED = new Error('the call has ended');
 
 /**
- * Calls `run` with a signal that aborts when any of `signals` aborts or `run` finishes. Use this for long-lived signals, because
- * on Node 20 each call of `AbortSignal.any` leaks memory for as long as its input signals live.
+ * Calls `run` with a signal that aborts when any of `signals` aborts or `run` finishes. Unlike `AbortSignal.any`, it
+ * detaches from long-lived signals at once, and not at a later garbage collection.
  */
 export async function withSignals<T>(
   signals: readonly AbortSignal[],

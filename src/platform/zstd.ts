@@ -77,7 +77,7 @@ export function zstdFrame(input: Uint8Array): ZstdFrame {
   else if (sizeBytes > 0) contentSize = bytes.readUIntLE(at, sizeBytes) + (sizeBytes === 2 ? 256 : 0);
   at += sizeBytes;
   let maxSize = 0;
-  for (let last = false; !last; ) {
+  for (let last = false; !last;) {
     if (at + 3 > bytes.length) refuse('is a zstd frame that is cut');
     const block = bytes.readUIntLE(at, 3);
     last = (block & 1) !== 0;

@@ -117,7 +117,7 @@ export class Reader {
   /** Reads a sealed segment from the start until a read reports its end. */
   async toEnd(segmentId: number, limits: ReadLimits = PLENTY): Promise<StoredEntry[]> {
     const all: StoredEntry[] = [];
-    for (let ended = false; !ended; ) {
+    for (let ended = false; !ended;) {
       const result = await this.read(segmentId, all.at(-1)?.position, limits);
       all.push(...result.entries);
       ended = result.ended;

@@ -1,5 +1,5 @@
 /** Transactions on an LMDB folder: what their work reads, and what is stored if it fails or another writer comes first. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import * as lmdb from 'lmdb';
 import { expect, it, onTestFinished } from 'vitest';
 import { openFolder, preparedFolder } from '../../src/platform/lmdb-folder/index.js';

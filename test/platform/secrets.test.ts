@@ -1,5 +1,5 @@
 /** The rule that hides secrets in the texts of servers. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { couldBeWord, withoutSecrets } from '../../src/platform/index.js';
 
@@ -21,9 +21,9 @@ it('a secret that is part of another secret, or of the replacement, leaves no pi
   expect(withoutSecrets('a secret, a secret:42', 'secret', 'secret:42')).toBe('a [secret], a [secret]');
 });
 
-it('a secret of any length is hidden as it is, in JSON, in a URL and in a form', () => {
+it('a secret of any length is hidden as it is, in JSON, in a URL and in a form', async () => {
   const secrets = fc.string({ unit: 'grapheme', minLength: 1, maxLength: 30 }).filter((text) => !/[«»]/.test(text));
-  fc.assert(
+  await fc.assert(
     fc.property(secrets, (secret) => {
       const inForm = new URLSearchParams({ a: secret }).toString().slice('a='.length);
       for (const quoted of [secret, JSON.stringify(secret).slice(1, -1), encodeURIComponent(secret), inForm]) {

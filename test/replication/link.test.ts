@@ -1,5 +1,5 @@
 import { setImmediate as turn } from 'node:timers/promises';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { replicateTopic } from '../../src/modules/send-queue/index.js';
 import { Tasks } from '../../src/modules/tasks/index.js';

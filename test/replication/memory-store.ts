@@ -31,13 +31,7 @@ export interface Snapshot<Data> {
 /** `commit` comes before the writes of a transaction take effect, and `committed` after that. */
 export type Call = keyof TopicWrites<unknown> | Exclude<keyof ClusterStore<unknown>, 'topic'> | 'commit' | 'committed';
 type Optional =
-  | 'lastPosition'
-  | 'backlog'
-  | 'createTopic'
-  | 'saveLayout'
-  | 'deleteSegment'
-  | 'deleteTopic'
-  | 'saveGeneration';
+  'lastPosition' | 'backlog' | 'createTopic' | 'saveLayout' | 'deleteSegment' | 'deleteTopic' | 'saveGeneration';
 
 export interface MemoryStoreOptions<Data> {
   /** Default: the time stands still. */

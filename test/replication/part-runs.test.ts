@@ -1,5 +1,5 @@
 /** The parts of re-batched batches, which share one offer for each segment of the peer. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { createLayout } from '../../src/modules/layout/index.js';
 import type { ClusterRequest } from '../../src/replication/index.js';

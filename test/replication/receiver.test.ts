@@ -1,5 +1,5 @@
 import { setImmediate as turn } from 'node:timers/promises';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { shapeOf } from '../../src/modules/join-lattice/index.js';
 import { createLayout, formatLayout, type Layout, parseLayout, splitSegment } from '../../src/modules/layout/index.js';

@@ -4,7 +4,7 @@
  * late or repeated answers.
  */
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type {
   ControllerEffect,
   ControllerEvent,

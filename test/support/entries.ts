@@ -3,7 +3,7 @@
  * field by field, so that fast-check can reduce a failing entry to a readable one. The parser for tests shares no code with the
  * tested one.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import {
   batchMessage,
   type Codecs,

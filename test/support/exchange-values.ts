@@ -2,7 +2,7 @@
  * Creates random values for layout controllers: messages to other clusters, operations of operators, and settings of a policy.
  */
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { EXCHANGE_ERRORS, type ExchangeResult, type ManualOperation } from '../../src/core/convergence/index.js';
 import { shapeOf } from '../../src/modules/join-lattice/index.js';
 import type { Layout, Segment } from '../../src/modules/layout/index.js';

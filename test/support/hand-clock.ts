@@ -18,7 +18,7 @@ export class HandClock implements Clock {
   }
 
   sleep(ms: number, signal: AbortSignal): Promise<void> {
-    if (ms === 0) return new Promise(setImmediate);
+    if (ms === 0) return new Promise((resolve) => setImmediate(resolve));
     return new Promise((resolve, reject) => {
       const onAbort = () => {
         this.sleepers.delete(sleeper);

@@ -94,7 +94,7 @@ export function leakyHost({ omits, partitions, isMinimal, latencyMs, onCommit }:
         segment(id).entries.filter((_, i) => position && comparePositions(at(id, i), position) <= 0).length;
 
       async function* layouts(signal: AbortSignal) {
-        for (let seen: Layout | undefined; !signal.aborted; ) {
+        for (let seen: Layout | undefined; !signal.aborted;) {
           if (seen === disk.layout) await once(events, 'change', { signal }).then(lag, () => undefined);
           else {
             seen = disk.layout;

@@ -25,7 +25,7 @@ async function round(): Promise<Round> {
     // Each producer has a broker of its own, so that their transactions share commits.
     const own = await openBroker(storage, { cluster: 'east', remotes: [] });
     const producer = own.openTopic('orders').producer(`shop-${index}`);
-    for (let failures = 0; failures < 5; ) {
+    for (let failures = 0; failures < 5;) {
       try {
         await producer.send(messages);
         result.confirmed++;

@@ -40,7 +40,7 @@ export function optimisticStorage({ maxOperations = 128, maxBytes = 1_500_000, r
     },
     update: async (keys, decide) => {
       seen.updates.push(keys);
-      for (let isDone = false; !isDone; ) {
+      for (let isDone = false; !isDone;) {
         const before = await storage.get(keys);
         const change = decide(before);
         await (roundTripMs === 0 ? setImmediate() : setTimeout(roundTripMs));

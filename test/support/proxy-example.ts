@@ -88,7 +88,7 @@ export async function expectEachRecordOnce(...args: readonly string[]): Promise<
   const [sent, received, cursors] = [[] as Item[], [] as Item[], new Map<number, number>()];
   const consume = async () => {
     for (const { segmentId, isSealed } of (await call<Shard[]>('GET', '/shards')).body) {
-      for (let page: Item[] | undefined; page?.length !== 0; ) {
+      for (let page: Item[] | undefined; page?.length !== 0;) {
         const from = cursors.get(segmentId) ?? 0;
         page = (await call<Item[]>('GET', `/shards/${segmentId}?from=${from}`)).body;
         received.push(...page);
@@ -104,11 +104,11 @@ export async function expectEachRecordOnce(...args: readonly string[]): Promise<
       const records = Array.from({ length: 12 }, (_, i) => ({ key: `${client}-${i % 9}`, value: `${number}.${i}` }));
       sent.push(...records);
       // A client that loses an answer repeats its batch. Half of them wait with that until the layout has changed.
-      for (let isLost = true; isLost; ) {
+      for (let isLost = true; isLost;) {
         const answer = await call('PUT', `/clients/c${client}/batches/${number}`, records);
         expect(answer).toEqual({ status: 200, body: 'stored' });
         isLost = random() < 0.3;
-        for (const at = round; isLost && client % 2 === 0 && round === at && at < ROUNDS; ) await sleep(5);
+        for (const at = round; isLost && client % 2 === 0 && round === at && at < ROUNDS;) await sleep(5);
       }
     }
   };

@@ -2,7 +2,7 @@
 export function retainedBy(roots: Iterable<object>): number {
   const seen = new Set<unknown>();
   let count = 0;
-  for (const due: unknown[] = [...roots]; due.length > 0; ) {
+  for (const due: unknown[] = [...roots]; due.length > 0;) {
     const one = due.pop();
     if (typeof one !== 'object' || one === null || ArrayBuffer.isView(one) || seen.has(one)) continue;
     seen.add(one);

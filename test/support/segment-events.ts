@@ -2,7 +2,7 @@
  * Creates random events for the state machine that replicates one segment. When the machine needs something, it returns a
  * request, and gets the answer as an event. Most generated events answer the given requests. Some are late or repeated answers.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { SegmentEffect, SegmentEvent } from '../../src/core/replication/index.js';
 import type { SourcePosition } from '../../src/modules/entry/index.js';
 import type { RemoteSupport, RemoteTopicLayout, StoredEntry } from '../../src/ports/index.js';

@@ -2,7 +2,7 @@
  * Creates random values for the state machine that replicates one segment, such as layouts, stored entries, failures and
  * options.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import {
   FAILURES,
   type Failure,

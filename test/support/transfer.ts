@@ -1,4 +1,4 @@
-/** Transfers the buffer of these bytes, as a host does that gives them to a thread. Node 20 copies a pool, and later versions refuse it. */
+/** Transfers the buffer of these bytes, as a host does that gives them to a thread. Node refuses that for a pool. */
 export function tryTransfer({ buffer }: Uint8Array): void {
   try {
     structuredClone(buffer, { transfer: [buffer as ArrayBuffer] });

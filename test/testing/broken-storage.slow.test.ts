@@ -111,7 +111,7 @@ function inTurn<Call extends unknown[], Result>(method: (...call: Call) => Promi
 const watching = (watched: (keys: readonly string[], change: StorageChange) => readonly string[]) =>
   storage((inner, step) => ({
     update: async (keys, decide) => {
-      for (let isDone = false; !isDone; ) {
+      for (let isDone = false; !isDone;) {
         const before = await inner.get(keys);
         const change = decide(before);
         await atomically(step, inner.update)(keys, (now) => {

@@ -1,5 +1,5 @@
 /** The laws of forwarding find faults that show only after uneven merges, or between a parent and its child. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import * as forwarding from 'isthmus/forwarding';
 import { type Forwarding, testForwarding } from 'isthmus/testing';
 import { expect, it, onTestFinished } from 'vitest';

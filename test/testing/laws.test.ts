@@ -1,5 +1,5 @@
 /** The five modules keep their laws, and each law fails for an implementation that breaks it. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import * as dedupKeys from 'isthmus/dedup-keys';
 import * as fitChecks from 'isthmus/fit-checks';
 import * as joinLattice from 'isthmus/join-lattice';

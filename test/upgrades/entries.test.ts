@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { crc32c } from '@node-rs/crc32';
 import { buildSync } from 'esbuild';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { byKeyBytes, entryChecksum } from 'isthmus';
 import * as core from 'isthmus/core';
 import { afterAll, expect, it } from 'vitest';
@@ -96,7 +96,7 @@ const choices = fc.record({
   done: rarely(fc.nat(0xffff).map((end) => [{ range: { start: 0, end: 0xffff }, buckets: { start: 0, end } }])),
 });
 
-it('rebatch gives the parts or the error of the last release', () => {
+it('rebatch gives the parts or the error of the last release', async () => {
   const outcomes = new Set<string>();
   const property = fc.property(entries, sources, remotes, choices, (bytes, source, { ...layout }, options) => {
     const remote = { cluster: 'west', ...layout };
@@ -108,7 +108,7 @@ it('rebatch gives the parts or the error of the last release', () => {
     const [part] = outcome === 'returned' ? divide(today, bytes) : [];
     if (part !== undefined) compare((version) => divide(version, core.joinBuffers(part.buffers)));
   });
-  fc.assert(property, { numRuns: cases(6_000) });
+  await fc.assert(property, { numRuns: cases(6_000) });
   const expected = [
     'returned',
     'checksumMismatch',
@@ -120,7 +120,7 @@ it('rebatch gives the parts or the error of the last release', () => {
   expect([...outcomes]).toEqual(expect.arrayContaining(expected));
 });
 
-it('restamp and entryChecksum give the results or the error of the last release', () => {
+it('restamp and entryChecksum give the results or the error of the last release', async () => {
   const property = fc.property(entries, stamps, stamps, (bytes, first, second) => {
     compare((version) => version.entryChecksum(bytes));
     compare(({ parseEntry, restamp, joinBuffers }) => {
@@ -128,5 +128,5 @@ it('restamp and entryChecksum give the results or the error of the last release'
       return [copy, restamp(parseEntry(joinBuffers(copy)), second), parseEntry(bytes).metadata.publishTimeMs];
     });
   });
-  fc.assert(property, { numRuns: cases(2_000) });
+  await fc.assert(property, { numRuns: cases(2_000) });
 });

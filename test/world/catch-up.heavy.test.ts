@@ -43,7 +43,7 @@ function stageOf(world: World) {
     },
     copies: (...topics: string[]) => world.broker('b').disk.history.filter(({ topic }) => topics.includes(topic)),
     async run(ms: number, each = () => {}) {
-      for (const endMs = loop.nowMs + ms; loop.nowMs < endMs; ) {
+      for (const endMs = loop.nowMs + ms; loop.nowMs < endMs;) {
         each();
         program.askStatus((status) => world.report(judgeMemory(world, program, status)));
         await loop.run(200);

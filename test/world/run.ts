@@ -185,7 +185,7 @@ async function settle(
   limitMs = SETTLE_MS,
 ): Promise<void> {
   const endMs = world.loop.nowMs + limitMs;
-  for (let calm = 0; calm < 2; ) {
+  for (let calm = 0; calm < 2;) {
     const statuses = await observe(world);
     const left = [...demands(statuses)];
     calm = left.length === 0 ? calm + 1 : 0;

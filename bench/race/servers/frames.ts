@@ -56,7 +56,7 @@ export class FrameReader {
   }
 
   copyFrom(chunk: Buffer): void {
-    for (let at = 0; at < chunk.length; ) {
+    for (let at = 0; at < chunk.length;) {
       const bytes = chunk.copy(this.#target, this.#filled, at);
       at += bytes;
       this.advance(bytes);

@@ -13,7 +13,7 @@ export const format: Required<ClusterFormat<Uint8Array, Message>> = {
     // The search of a Buffer is faster than that of a Uint8Array.
     const bytes = Buffer.from(buffer, byteOffset, length);
     const messages: Message[] = [];
-    for (let start = 0; start < length; ) {
+    for (let start = 0; start < length;) {
       const end = bytes.indexOf(LINE_END, start) + 1;
       const hash = hashKey(new Uint8Array(buffer, byteOffset + start, KEY_BYTES));
       const line = new Uint8Array(buffer, byteOffset + start, end - start);

@@ -4,7 +4,6 @@
  */
 
 import type { IncomingMessage, ServerResponse } from 'node:http';
-import { parseUrl } from '../../platform/index.js';
 import { consumedBody } from './body.js';
 
 /**
@@ -64,7 +63,7 @@ function requestOf(req: IncomingMessage, res: ServerResponse, signal: AbortSigna
   const headers = new Headers();
   for (let i = 0; i + 1 < rawHeaders.length; i += 2) headers.append(rawHeaders[i] ?? '', rawHeaders[i + 1] ?? '');
   const origin = `http://${req.headers.host ?? 'localhost'}`;
-  const address = parseUrl(url, origin) ?? new URL('http://localhost/');
+  const address = URL.parse(url, origin) ?? new URL('http://localhost/');
   const body = method === 'GET' || method === 'HEAD' ? null : bodyOf(req, res);
   return new Request(address, { method, headers, body, signal, duplex: 'half' });
 }

@@ -11,7 +11,7 @@ import {
   readExchangeResults,
 } from '../../core/convergence/index.js';
 import { checkInteger, IsthmusError, isError, isRecord, show } from '../../modules/errors.js';
-import { detached, parseUrl, withoutSecrets, withSignals } from '../../platform/index.js';
+import { detached, withoutSecrets, withSignals } from '../../platform/index.js';
 import type { ExchangeReply, PeerChannel } from '../../ports/index.js';
 import { checkToken } from './bearer.js';
 import { parseJson, readLimited } from './body.js';
@@ -247,7 +247,7 @@ export function checkedPeer(name: string, peer: HttpPeer, fetch: typeof globalTh
     throw new IsthmusError('invalidArgument', `peers.${name}.${rule}`);
   };
   // The error does not quote the URL, because a URL may contain a credential.
-  const url = parseUrl(address) ?? refuse('url is not an absolute URL');
+  const url = URL.parse(address) ?? refuse('url is not an absolute URL');
   if (url.protocol !== 'http:' && url.protocol !== 'https:')
     refuse(`url is of scheme ${url.protocol}, not http: or https:`);
   if (url.username !== '' || url.password !== '') refuse('url contains a credential; set `token` instead');

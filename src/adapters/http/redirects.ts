@@ -2,7 +2,6 @@
  * Decides which HTTP redirects from a peer cluster are followed: only status 307 and 308, only to hosts configured for that peer,
  * and never from https to http. The rules are strict because following a redirect resends the bearer token.
  */
-import { parseUrl } from '../../platform/index.js';
 import { plainHttpRefusal } from './plain-http.js';
 
 export interface PeerAddress {
@@ -20,8 +19,8 @@ export function redirectTarget(
 ): URL | string {
   if (status !== 307 && status !== 308) return `redirect ${status} is not followed: only 307 and 308 keep the method`;
   if (location === null) return `redirect ${status} without a location`;
-  const target = parseUrl(location, from.href);
-  if (target === undefined) return `redirect ${status} has an invalid location`;
+  const target = URL.parse(location, from.href);
+  if (target === null) return `redirect ${status} has an invalid location`;
   if (target.protocol !== 'https:' && target.protocol !== from.protocol) {
     return `redirect ${status} from ${from.protocol} to ${target.protocol} is not followed`;
   }
@@ -39,5 +38,5 @@ function hostOf(host: string, { protocol }: URL): string {
 /** True if the text has the form `name` or `name:port`. */
 export function isHost(text: string): boolean {
   if (/[/?#@\\]/.test(text)) return false;
-  return Boolean(parseUrl(`http://${text}`)?.host);
+  return Boolean(URL.parse(`http://${text}`)?.host);
 }

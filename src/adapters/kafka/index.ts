@@ -1,5 +1,5 @@
 /**
- * A Kafka topic as the source of `forwardTopic`. Needs the package `@platformatic/kafka`, Node 22.22 or 24.6, and Kafka 3.1.
+ * A Kafka topic as the source of `forwardTopic`. Needs the package `@platformatic/kafka`, and Kafka 3.1.
  *
  * @packageDocumentation
  */

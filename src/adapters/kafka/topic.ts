@@ -51,7 +51,7 @@ const MAX_JOINED_BYTES = 2 * 2 ** 20;
  */
 export async function openKafkaTopic(options: KafkaTopicOptions): Promise<KafkaTopic> {
   const settings = settingsOf(options, Date.now());
-  return openTopicWith(await loadClient(process.versions.node), settings);
+  return openTopicWith(await loadClient(), settings);
 }
 
 /** @internal */

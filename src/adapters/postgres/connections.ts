@@ -48,7 +48,7 @@ export class Connections {
     return this.track(async () => {
       const backoff = new Backoff(systemClock, RETRY);
       // The time in the queue before the first attempt does not count as waiting for the lock.
-      for (let endMs: number | undefined; ; ) {
+      for (let endMs: number | undefined; ;) {
         const waits = endMs !== undefined && !isLease && this.waitingPlaces > 0;
         const work = (client: Session) => attempt(client, waits);
         if (waits) this.waitingPlaces--;

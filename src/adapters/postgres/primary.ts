@@ -59,7 +59,7 @@ export class Primary {
       if (!this.#wasLate) await inTime;
     }
     // So many connections may be older than this call, although they were never used here.
-    for (let unseen = this.pool.totalCount; ; ) {
+    for (let unseen = this.pool.totalCount; ;) {
       const client = await take();
       this.#hasCounted ||= this.pool.totalCount > 0;
       const server = this.#servers.get(connectionOf(client));

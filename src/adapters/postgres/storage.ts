@@ -119,8 +119,7 @@ export async function openPostgresStorage(
 }
 
 type Server =
-  | { readonly pool: ClientPool }
-  | { readonly url: string; readonly password: PostgresStorageOptions['password'] };
+  { readonly pool: ClientPool } | { readonly url: string; readonly password: PostgresStorageOptions['password'] };
 
 /** The messages do not show the values, because each can contain a password. */
 function checkedServer({ url, password, pool }: Partial<PostgresStorageOptions & PostgresPoolOptions>): Server {

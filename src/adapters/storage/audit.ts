@@ -20,7 +20,7 @@ export async function* pagesOf(
   end = segment.end,
 ): AsyncGenerator<readonly StoredEntry[], void, undefined> {
   const part = { ...segment, end: Math.min(end, segment.end) };
-  for (let next = from; Math.max(next, part.start) < part.end; ) {
+  for (let next = from; Math.max(next, part.start) < part.end;) {
     const entries = await topic.entries(segmentId, part, next, PAGE);
     if (entries.length > 0) yield entries;
     else if (((await topic.records.get(topic.keys.segment(segmentId)))?.start ?? 0) < part.end) {

@@ -171,7 +171,7 @@ export async function openBroker(storage: BrokerStorage, options: BrokerOptions)
       for (const deleted of new Set([name, ...deleting])) await clearDeleted(storeOf(deleted));
     },
     watchTopics: async (_, onUpdate, signal) => {
-      for (let known: string | undefined; ; ) {
+      for (let known: string | undefined; ;) {
         const values = await records.until([BROKER], (now) => (now.text(BROKER) === known ? undefined : now), signal);
         known = values.text(BROKER);
         onUpdate({ type: 'snapshot', topics: brokerIn(values).topics });

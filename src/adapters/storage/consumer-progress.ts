@@ -193,7 +193,7 @@ export class ConsumerProgress {
     fingerprints: readonly number[],
   ): Promise<number> {
     const end = from + fingerprints.length;
-    for (let next = from; next < end; ) {
+    for (let next = from; next < end;) {
       if (segment.start >= end) break;
       const entries = await this.topic.entries(segmentId, segment, next, {
         ...PAGE,

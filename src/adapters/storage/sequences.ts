@@ -68,7 +68,7 @@ export async function* lastSequences(records: Records, topic: TopicKeys): AsyncG
   const values = await records.read([topic.sequences, topic.producers]);
   yield values.get(topic.sequences) ?? [];
   const { start, end } = values.get(topic.producers) ?? { start: 0, end: 0 };
-  for (let from = start; from < end; ) {
+  for (let from = start; from < end;) {
     const { names, next = end } = await readNames(records, topic, from, records.limits.keysPerRead);
     yield names.filter(([, last]) => last > 0);
     from = next;

@@ -64,13 +64,8 @@ function splitAuthority(authority: string): { readonly host: string; readonly po
 export function canonicalHost(text: string): string | undefined {
   if (text.includes(':')) return canonicalIPv6Host(text);
   if (OUTSIDE_NAMES.test(text)) return undefined;
-  let mapped: string;
-  // Avoid `URL.canParse`: after some thousand calls, Node 20 refuses valid names with letters such as `ß`.
-  try {
-    mapped = new URL(`https://${text}/`).hostname.replace(/\.$/, '');
-  } catch {
-    return undefined;
-  }
+  const mapped = URL.parse(`https://${text}/`)?.hostname.replace(/\.$/, '');
+  if (mapped === undefined) return undefined;
   const isKnown = mapped.length <= MAX_HOST_LENGTH && mapped.split('.').every((label) => LABEL.test(label));
   return isKnown ? mapped : undefined;
 }

@@ -30,13 +30,8 @@ export class RemoteLogin {
 }
 
 function isBelow(base: string, requestUrl: string): boolean {
-  let asked: URL;
-  // Avoid `URL.canParse`: after some thousand calls, Node 20 refuses valid URLs with letters such as `ß`.
-  try {
-    asked = new URL(requestUrl);
-  } catch {
-    return false;
-  }
+  const asked = URL.parse(requestUrl);
+  if (asked === null) return false;
   const own = new URL(base);
   const isWithin = asked.pathname.startsWith(own.pathname.endsWith('/') ? own.pathname : `${own.pathname}/`);
   return asked.origin === own.origin && asked.username === '' && asked.password === '' && isWithin;

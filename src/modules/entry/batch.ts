@@ -109,7 +109,7 @@ export class BatchTable {
       const stop = at + 4 + (((bytes[at + 2] as number) << 8) | (bytes[at + 3] as number));
       if (stop > length) return index;
       let payloadSize = -1;
-      for (at += 4; at + 1 < stop; ) {
+      for (at += 4; at + 1 < stop;) {
         const tag = bytes[at++] as number;
         let byte = bytes[at++] as number;
         let value = byte & 0x7f;

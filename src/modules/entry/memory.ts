@@ -22,7 +22,7 @@ function findMark(): Mark | undefined {
     mark = found;
     structuredClone(probe, { transfer: [probe] });
   } catch {
-    // Node 20 copies a marked buffer, and later versions refuse it.
+    // Node refuses to transfer a marked buffer.
   }
   return probe.byteLength > 0 ? mark : undefined;
 }

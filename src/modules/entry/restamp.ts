@@ -46,7 +46,7 @@ function copyFields(writer: WireWriter, entry: Entry, remove: number): number {
   let from = metadataStart;
   let unchangedEnd = metadataEnd;
   if (remove !== 0) {
-    for (const reader = entry.metadata.fields(); reader.next(); ) {
+    for (const reader = entry.metadata.fields(); reader.next();) {
       if (!isRemoved(reader, bytes, remove)) continue;
       unchangedEnd = Math.min(unchangedEnd, reader.tagStart);
       writer.copy(bytes, from, reader.tagStart);

@@ -141,7 +141,7 @@ function joinTwo(a: Shape, b: Shape): Shape {
   let isA = true;
   let isB = true;
   let start = 0;
-  for (let i = 0, j = 0; start <= RING_END; ) {
+  for (let i = 0, j = 0; start <= RING_END;) {
     const x = a.cells[i] as Cell;
     const y = b.cells[j] as Cell;
     const range = { start, end: Math.min(x.range.end, y.range.end) };

@@ -85,7 +85,7 @@ export class PartEncoder {
     const { bytes, metadata } = entry;
     const remove = fieldsToRemove(metadata, options.stamp);
     const shared = new WireWriter();
-    for (const reader = metadata.fields(); reader.next(); ) {
+    for (const reader = metadata.fields(); reader.next();) {
       const { field, tagStart, valueStart, valueEnd } = reader;
       if (BATCH_FIELDS.has(field) || isSequence(field) || isRemoved(reader, bytes, remove)) continue;
       const isOfCopy = field === Outer.properties && metadata.hasPosition;
@@ -174,7 +174,7 @@ export class PartEncoder {
       return;
     }
     const { bytes, metadata } = this.entry;
-    for (const reader = metadata.fields(); reader.next(); ) {
+    for (const reader = metadata.fields(); reader.next();) {
       if (isSequence(reader.field)) writer.copy(bytes, reader.tagStart, reader.valueEnd);
     }
   }

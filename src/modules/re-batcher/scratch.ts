@@ -50,7 +50,7 @@ export class Scratch {
   gather({ bytes: { length }, start, end }: BatchTable, messages: Int32Array): Uint8Array {
     const { bytes } = this;
     let at = length;
-    for (let m = 0; m < messages.length; ) {
+    for (let m = 0; m < messages.length;) {
       const from = start[messages[m] as number] as number;
       let to = end[messages[m] as number] as number;
       // Copy adjacent messages together, which is faster.

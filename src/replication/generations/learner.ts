@@ -63,7 +63,7 @@ export class Learner<Data> {
   /** The names whose generation is higher on the peer than here. */
   async #findHigher({ link }: LinkedPeer): Promise<TopicId[]> {
     const ofPeer: TopicId[] = [];
-    for (let hasMore = true; hasMore; ) {
+    for (let hasMore = true; hasMore;) {
       const answer = await link.listGenerations(ofPeer.at(-1)?.name);
       if (answer.type === 'failed') throw new Error(answer.reason);
       for (const topic of answer.topics) ofPeer.push(topic);

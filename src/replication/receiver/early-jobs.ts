@@ -18,7 +18,7 @@ export class EarlyJobs {
     const keyOf = ({ segmentId }: Run, position: string): string =>
       JSON.stringify([from, job.topic, job.request.producer, segmentId, position]);
     let end: Promise<boolean> | undefined;
-    for (let isPatient = job.mayWait === true; ; ) {
+    for (let isPatient = job.mayWait === true; ;) {
       const answer = await store();
       if (answer.type !== 'stored') return answer;
       const refused = job.runs[answer.answers.indexOf('gap')];

@@ -37,7 +37,7 @@ export async function hasBatch<Data>(
   segmentId: number,
   position: SourcePosition,
 ): Promise<boolean> {
-  for (let after = somewhereBefore(position); ; ) {
+  for (let after = somewhereBefore(position); ;) {
     const [batch] = (await readNext(topic, segmentId, after)).batches;
     if (batch === undefined) return false;
     if (!isAfter(position, batch.position) || !isAfter(batch.position, after))

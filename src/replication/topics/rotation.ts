@@ -7,7 +7,7 @@ export class Rotation<Member> {
 
   /** Goes on where the last visit has stopped, and yields each member at most once. */
   *next(): Generator<Member> {
-    for (let left = this.members.size; left > 0 && this.members.size > 0; ) {
+    for (let left = this.members.size; left > 0 && this.members.size > 0;) {
       this.#rest ??= this.members.values();
       const step = this.#rest.next();
       if (step.done) {

@@ -64,14 +64,7 @@ export interface Alive {
 }
 
 export type Answer =
-  | Described
-  | Stored
-  | Exchanged
-  | Listed
-  | Refusal
-  | Failed
-  | Alive
-  | { readonly type: 'unknownKind' };
+  Described | Stored | Exchanged | Listed | Refusal | Failed | Alive | { readonly type: 'unknownKind' };
 
 const SUCCESSES = {
   describe: 'described',

@@ -128,7 +128,7 @@ export class TopicReader {
   ): Promise<void> {
     let at = from;
     const { clock, signal, pace } = this.options;
-    for (let failures = 0; at !== 'end' && through !== undefined && !hasReached(at, through); ) {
+    for (let failures = 0; at !== 'end' && through !== undefined && !hasReached(at, through);) {
       const range = { after: at, through };
       const failure = await withSignals([signal], async (reading) => {
         const pages = this.topic.read(segment, range, reading)[Symbol.asyncIterator]();

@@ -163,7 +163,7 @@ function blockOf(page: readonly StoredEntry[]): Buffer {
 
 function entriesIn(block: Buffer): readonly StoredEntry[] {
   const page: StoredEntry[] = [];
-  for (let at = 0; at < block.length; ) {
+  for (let at = 0; at < block.length;) {
     const position = { ledgerId: block.readBigInt64BE(at), entryId: block.readBigInt64BE(at + 8) };
     const size = block.readUInt32BE(at + 16);
     page.push({ position, bytes: new Uint8Array(block.buffer, block.byteOffset + at + HEAD_BYTES, size) });

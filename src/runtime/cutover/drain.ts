@@ -17,7 +17,7 @@ export async function catchUp(group: GroupRun): Promise<void> {
   const { clock } = group.options;
   const patienceMs = group.mayWait ? group.treatment.limits.copiesMs : UNLIMITED;
   group.report('comparing the latest messages');
-  for (let beforeMs = UNLIMITED; ; ) {
+  for (let beforeMs = UNLIMITED; ;) {
     const begunAtMs = clock.now();
     await onAll(group.pending, (one) => compare(one, patienceMs));
     const tookMs = clock.now() - begunAtMs;
@@ -44,7 +44,7 @@ export async function drain(group: GroupRun, members: readonly MemberRun[]): Pro
     return held === members.length;
   };
   // A write can be under way when the fence is set, so the first comparison under a fence is never the last one.
-  for (let rounds = 0, wasFenced = false; ; ) {
+  for (let rounds = 0, wasFenced = false; ;) {
     let isFenced: boolean = wasFenced || (await allHold());
     if (isFenced) {
       group.report('comparing the last messages');

@@ -38,7 +38,7 @@ export async function preparePositions(run: CutoverRun, ports: MoveCursors, name
   });
   const report = (text: string) => run.report(`preparing the subscriptions: ${text}`);
   const progress = new Progress([run.ports.compared.destination], clock, report, run.positions.readBytes);
-  for (let isDone = false; !isDone; ) {
+  for (let isDone = false; !isDone;) {
     const pass = await Pass.begin(run, ports, names, 'preparing');
     isDone = await pass.read(sliceEntries, progress);
     await run.save();

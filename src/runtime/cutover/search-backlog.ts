@@ -36,7 +36,7 @@ export async function searchBacklog(open: OpenBacklog, options: SearchOptions): 
     if (first !== undefined && hasReached(await open.position(), first))
       throw new Error(`${open.place}: messages have expired while the backlog was read`);
   };
-  for (let silences = 0; !search.isAtEnd && !isEnough(); ) {
+  for (let silences = 0; !search.isAtEnd && !isEnough();) {
     const entries = await open.next(signal);
     const last = entries.at(-1)?.position;
     for (const entry of entries) search.add(entry);

@@ -38,7 +38,7 @@ export async function prepareSubscriptions(run: CutoverRun): Promise<void> {
     if (names.length > 0) await preparePositions(run, cursors, names);
   };
   // An attempt that has made progress does not count, because a preparation can take hours.
-  for (let isDone = false; !isDone; ) {
+  for (let isDone = false; !isDone;) {
     const before = run.positions.readBytes;
     const unlessAdvanced = (error: unknown) => {
       if (run.positions.readBytes <= before) throw error;

@@ -104,7 +104,7 @@ export class BacklogPolls {
       await pacing.interval(intervalMs, signal, watch);
       const waitMs = this.quota !== undefined && this.isLagging ? this.quota.reserve(intervalMs, clock.now()) : 0;
       // A topic that has caught up stops waiting, because a command may need its next poll.
-      for (const dueAtMs = clock.now() + waitMs; clock.now() < dueAtMs && this.isLagging; )
+      for (const dueAtMs = clock.now() + waitMs; clock.now() < dueAtMs && this.isLagging;)
         await clock.sleep(Math.min(intervalMs, Math.ceil(dueAtMs - clock.now())), signal);
     }
   }

@@ -42,7 +42,7 @@ export async function* entriesBetween(
   upTo: SourcePosition,
   ending: AbortSignal,
 ): AsyncGenerator<StoredEntry, void, undefined> {
-  for (let from = after; !hasReached(from, upTo); ) {
+  for (let from = after; !hasReached(from, upTo);) {
     const read = (signal: AbortSignal) => source.read(segmentId, from, { ...LIMITS, signal });
     const result = await within(clock, LAYOUT_WAIT_MS, read, ending);
     if (result === 'late') {

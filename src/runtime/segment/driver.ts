@@ -320,7 +320,7 @@ export class SegmentDriver {
     const losses = this.checker.evidence.seals.addToLosses(report.losses);
     const measured = this.backlog.status(unsettledSinceMs ?? (limited && publishedAtMs(limited)));
     return {
-      // A field comes first, because Node 20 creates a hidden class for each object that adds fields after a leading spread.
+      // A field comes first, because V8 can create a hidden class for each object that adds fields after a leading spread.
       segmentId,
       ...report,
       ...(losses === undefined ? {} : { losses }),

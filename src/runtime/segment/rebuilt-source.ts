@@ -38,7 +38,7 @@ export async function entryReaching(
 ): Promise<StoredEntry | undefined> {
   // Only Pulsar is known to seek right. Other sources are read from `from` on.
   if (source.retention.entryAt) return nextEntry(source, segmentId, positionBefore(position), position, signal);
-  for (let after = from; !hasReached(after, position); ) {
+  for (let after = from; !hasReached(after, position);) {
     const { entries, gap, ended }: EntryRead = await source.read(segmentId, after, { ...PAGE, signal });
     const found = entries.find((entry) => hasReached(entry.position, position));
     if (found !== undefined || ended) return found;

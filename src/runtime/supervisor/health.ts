@@ -67,7 +67,7 @@ export class HealthMonitor {
     this.isRunning = true;
     void this.outages.run();
     void this.unattended.run();
-    for (let pauseMs = PAUSE_MS; !stopping.aborted; ) {
+    for (let pauseMs = PAUSE_MS; !stopping.aborted;) {
       await sleepOrAbort(clock, pauseMs, stopping);
       if (!this.hasNews && pauseMs < JUDGE_MS) {
         await this.news.changedWithin(clock, JUDGE_MS - pauseMs, stopping).catch(() => undefined);

@@ -83,7 +83,7 @@ export class Pace {
   async until(name: string, work: Promise<unknown>, isEnough = () => false): Promise<void> {
     const { isSettled } = watched(work);
     const startMs = performance.now();
-    for (await turn(); !isSettled() && !isEnough(); ) {
+    for (await turn(); !isSettled() && !isEnough();) {
       this.checkHang(name, startMs);
       if (!this.isHolding) await atMost(this.tickMs, work);
       if (!isSettled()) await this.advance(this.tickMs, this.isHolding);

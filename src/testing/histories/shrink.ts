@@ -6,7 +6,7 @@ export async function leaveOutSteps<Step>(
 ): Promise<void> {
   let steps = given;
   for (let size = firstSize; size > 0; size = size === 1 ? 0 : Math.ceil(size / 2)) {
-    for (let at = 0; at < steps.length; ) {
+    for (let at = 0; at < steps.length;) {
       const rest = steps.toSpliced(at, size);
       if (await stillFails(rest)) steps = rest;
       else at += size;

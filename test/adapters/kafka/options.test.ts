@@ -1,7 +1,6 @@
 import { type KafkaTopicOptions, openKafkaTopic } from 'isthmus/adapters/kafka';
 import { expect, it } from 'vitest';
 import { settingsOf } from '../../../src/adapters/kafka/decide/options.js';
-import { loadClient, supportsClient } from '../../../src/adapters/kafka/wire/client.js';
 import { SOURCE } from './sample.js';
 
 const VALID = {
@@ -71,15 +70,4 @@ it('newIdIsNewTopic allows a time as the start', () => {
 
 it('each topic gets a consumer group of its own', () => {
   expect(settingsOf({ ...VALID, group: 'shop' }, NOW_MS).groupId).toBe('shop.orders');
-});
-
-it('a Node that the client does not support is refused, with the versions that it does', async () => {
-  expect(['20.20.2', '22.21.1', '22.22.0', '23.11.0', '24.5.0', '24.6.0', '26.0.0'].filter(supportsClient)).toEqual([
-    '22.22.0',
-    '24.6.0',
-    '26.0.0',
-  ]);
-  await expect(loadClient('20.20.2')).rejects.toThrow(
-    'Node is 20.20.2: the Kafka client needs Node 22.22, or 24.6 or later',
-  );
 });

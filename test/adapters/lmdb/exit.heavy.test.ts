@@ -16,7 +16,7 @@ beforeAll(async () => {
   symlinkSync(resolve('node_modules'), join(home, 'node_modules'));
   const entry = { host: 'test/support/lmdb-host.ts' };
   // A minified CommonJS bundle has no files of the package, and no `import.meta`.
-  await build({ config: false, entry, outDir: home, format: 'cjs', minify: true, silent: true, target: 'node20' });
+  await build({ config: false, entry, outDir: home, format: 'cjs', minify: true, silent: true, target: 'node26' });
 }, 120_000);
 afterAll(() => rmSync(home, { recursive: true, force: true }));
 

@@ -19,7 +19,7 @@ beforeAll(async () => {
   symlinkSync(resolve('node_modules'), join(home, 'node_modules'), 'junction');
   const entry = { host: 'test/support/lmdb-full-disk.ts' };
   const outExtension = () => ({ js: '.mjs' });
-  await build({ config: false, entry, outDir: home, format: 'esm', outExtension, silent: true, target: 'node20' });
+  await build({ config: false, entry, outDir: home, format: 'esm', outExtension, silent: true, target: 'node26' });
 }, 120_000);
 afterAll(() => rmSync(home, { recursive: true, force: true }));
 

@@ -1,5 +1,5 @@
 /** How the destination divides lists, on windows in memory. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it, vi } from 'vitest';
 import type { Database } from '../../../src/adapters/postgres/destination/database.js';
 import { Timeout } from '../../../src/adapters/postgres/destination/failures.js';

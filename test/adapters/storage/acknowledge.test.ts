@@ -1,5 +1,5 @@
 /** A delivery that its consumer has not acknowledged comes again. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { memoryStorage } from 'isthmus/adapters/memory';
 import type { Consumer, Delivery } from 'isthmus/adapters/storage';
 import { describe, expect, it } from 'vitest';

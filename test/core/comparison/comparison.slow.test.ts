@@ -1,5 +1,5 @@
 /** Replicates random entries while segments split, damages the copies, and compares both topics. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { Comparison, type Difference, MessageDifferences } from '../../../src/core/comparison/index.js';
 import { planSends, type StoredEntry } from '../../../src/core/replication/index.js';
@@ -138,8 +138,8 @@ function compare({ source, destination }: World, skipped: ReadonlySet<string> = 
   return { moved: comparison.moved, counts: comparison.counts, deleted: comparison.counts.deleted, differences };
 }
 
-it('the comparison finds no difference between a topic and its copy, whatever segments were split and batches re-batched', () => {
-  fc.assert(
+it('the comparison finds no difference between a topic and its copy, whatever segments were split and batches re-batched', async () => {
+  await fc.assert(
     fc.property(arbWorld, (world) => {
       expect(compare(world)).toMatchObject({ moved: [], deleted: 0, differences: [] });
     }),
@@ -160,8 +160,8 @@ const arbCopy = fc
     return { world, log, index: at % log.length };
   });
 
-it('an absent copy is missing if its segment has an older copy and is active or has a later one, and otherwise may be deleted', () => {
-  fc.assert(
+it('an absent copy is missing if its segment has an older copy and is active or has a later one, and otherwise may be deleted', async () => {
+  await fc.assert(
     fc.property(arbCopy, ({ world, log, index }) => {
       const [removed] = log.splice(index, 1) as [StoredEntry];
       const [ledger, entry] = sourceOf(removed);
@@ -182,8 +182,8 @@ it('an absent copy is missing if its segment has an older copy and is active or 
   );
 });
 
-it('the oldest messages, which the destination has already deleted, are not reported as missing', () => {
-  fc.assert(
+it('the oldest messages, which the destination has already deleted, are not reported as missing', async () => {
+  await fc.assert(
     fc.property(arbWorld, arbPick, (world, pick) => {
       const entries = [...world.destination.read()];
       const gone = entries.slice(0, pick % (entries.length + 1));
@@ -195,8 +195,8 @@ it('the oldest messages, which the destination has already deleted, are not repo
   );
 });
 
-it('a copy that is stored twice is reported with both positions', () => {
-  fc.assert(
+it('a copy that is stored twice is reported with both positions', async () => {
+  await fc.assert(
     fc.property(arbCopy, fc.boolean(), ({ world, log, index }, isLast) => {
       const doubled = log[index] as StoredEntry;
       const again = { bytes: doubled.bytes, position: { ledgerId: 999n, entryId: 0n } };
@@ -223,8 +223,8 @@ const arbOneKey = fc
     ),
   );
 
-it('the comparison reports two copies with the same key that are stored in the wrong order', () => {
-  fc.assert(
+it('the comparison reports two copies with the same key that are stored in the wrong order', async () => {
+  await fc.assert(
     fc.property(arbOneKey, arbPick, (world, pick) => {
       const log = [...world.destination.logs.values()].find(({ length }) => length > 1);
       fc.pre(log !== undefined);
@@ -237,8 +237,8 @@ it('the comparison reports two copies with the same key that are stored in the w
   );
 });
 
-it('after the missing messages of an entry were sent again, nothing is missing, doubled or out of order', () => {
-  fc.assert(
+it('after the missing messages of an entry were sent again, nothing is missing, doubled or out of order', async () => {
+  await fc.assert(
     fc.property(arbCopy, ({ world, log, index }) => {
       const [removed] = log.splice(index, 1) as [StoredEntry];
       const { differences } = compare(world);

@@ -1,5 +1,5 @@
 /** Compares the source of a move with its classic destination. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { Comparison, MessageDifferences } from '../../../src/core/comparison/index.js';
 import { planSends, type StoredEntry } from '../../../src/core/replication/index.js';
@@ -117,8 +117,8 @@ const arbMove = fc
   });
 
 describe('the order of the copies of a move', () => {
-  it('an exact copy has no difference, whatever the counts and the hash', () => {
-    fc.assert(
+  it('an exact copy has no difference, whatever the counts and the hash', async () => {
+    await fc.assert(
       fc.property(arbMove, (move) => void expect(move.compare()).toMatchObject(EQUAL)),
       { numRuns: cases(120) },
     );
@@ -156,8 +156,8 @@ describe('the order of the copies of a move', () => {
 });
 
 describe('a message that the classic destination of a move lacks', () => {
-  it('a message is missing if its partition has an older copy from the same source segment, and otherwise may be deleted', () => {
-    fc.assert(
+  it('a message is missing if its partition has an older copy from the same source segment, and otherwise may be deleted', async () => {
+    await fc.assert(
       fc.property(arbMove, fc.nat(), fc.nat(), (move, pick, at) => {
         const logs = move.copies.filter((log) => log.length > 0);
         const log = logs[pick % logs.length] ?? [];

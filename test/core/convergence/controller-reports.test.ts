@@ -1,5 +1,5 @@
 /** Defects that were reported for other systems, reproduced as sequences of events. test/field-reports.md lists them. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { NO_MARKS, nextShape, type PeerState } from '../../../src/modules/merge-rule/internal.js';
 import { Bench, met, split } from './bench.js';
@@ -138,14 +138,14 @@ describe('layouts whose boundaries differ (B57 layouts that do not nest)', () =>
     expect(folded('0/1 5555/1 aaaa/1', [peer('a', '0/1 8000/1')])).toBe(union);
   });
 
-  it('all clusters reach the same layout, in whatever order and however often their messages arrive', () => {
+  it('all clusters reach the same layout, in whatever order and however often their messages arrive', async () => {
     const states = [
       peer('b', '0/1 1/1 2/1 ffff/1'),
       peer('c', '0/1 7fff/1 8000/1 8001/1'),
       peer('d', '0/3 5555/4'),
     ] as const;
     const order = fc.array(fc.constantFrom(...states), { maxLength: 6 });
-    fc.assert(
+    await fc.assert(
       fc.property(order, (arrivals) => {
         const bench = new Bench('0/1', { members: ['b', 'c', 'd'] });
         for (const state of [...arrivals, ...states]) {

@@ -3,7 +3,7 @@
  * boundary that any cluster still needs. `ConvergenceWorld` checks the invariants after every step; these tests check the final
  * layouts and the time to converge.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { controllerStatus, joinedBase, statedShape } from '../../../src/core/convergence/index.js';
 import { planOperations } from '../../../src/core/layout-changes/index.js';
@@ -405,24 +405,24 @@ function layersOf(boundaries: readonly number[], base: readonly number[]): numbe
 describe('all clusters reach the same layout', () => {
   it(
     'clusters that apply layout changes atomically converge to a shape with every boundary that any cluster needs',
-    () => {
-      fc.assert(fc.property(arbSchedule(atomicHosts), checkTheorem), { numRuns: RUNS });
+    async () => {
+      await fc.assert(fc.property(arbSchedule(atomicHosts), checkTheorem), { numRuns: RUNS });
     },
     TIMEOUT_MS,
   );
 
   it(
     'clusters that split only at midpoints converge, except for boundaries that midpoint splits cannot create',
-    () => {
-      fc.assert(fc.property(arbSchedule(mixedHosts), checkTheorem), { numRuns: RUNS });
+    async () => {
+      await fc.assert(fc.property(arbSchedule(mixedHosts), checkTheorem), { numRuns: RUNS });
     },
     TIMEOUT_MS,
   );
 
   it(
     'if no cluster needs any boundary, each policy run merges all sibling pairs until the topic has its initial shape',
-    () => {
-      fc.assert(
+    async () => {
+      await fc.assert(
         fc.property(arbSchedule(atomicHosts), (schedule) => {
           const { world } = play(schedule);
           const [first = ''] = world.clusters;

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   parsePeerState,
@@ -44,8 +44,8 @@ function refusalOf(run: () => unknown): string {
 }
 
 describe('parsePeerState', () => {
-  it('the state of a cluster is the same after it was formatted as JSON and parsed', () => {
-    fc.assert(
+  it('the state of a cluster is the same after it was formatted as JSON and parsed', async () => {
+    await fc.assert(
       fc.property(arbPeerState(), (state) => {
         const json = throughJson(state);
         expect(parsePeerState(json)).toEqual(state);
@@ -209,16 +209,16 @@ describe('messages between controllers', () => {
     expect(result({ state: changed({ epoch: 'x' }) })).toContain('results[0].state.epoch is "x"');
   });
 
-  it('any JSON value is either read as the state of a peer or refused with an IsthmusError', () => {
-    fc.assert(
+  it('any JSON value is either read as the state of a peer or refused with an IsthmusError', async () => {
+    await fc.assert(
       fc.property(fc.jsonValue(), (value) => {
         for (const parse of [parsePeerState, readExchangeRequests, readExchangeResults]) refusalOf(() => parse(value));
       }),
     );
   });
 
-  it("if a random field of a peer's state is replaced, the state is either read correctly or refused with an IsthmusError", () => {
-    fc.assert(
+  it("if a random field of a peer's state is replaced, the state is either read correctly or refused with an IsthmusError", async () => {
+    await fc.assert(
       fc.property(arbPeerState(), fc.nat(), fc.jsonValue(), (valid, pick, replacement) => {
         const json = throughJson(valid);
         const places = placesIn(json);

@@ -1,5 +1,5 @@
 /** Tests each auto-scaling rule of PIP-483 and PIP-486 at its thresholds, and the invariants of all policy decisions. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { PolicyDecision, PolicyView, SegmentLoad } from '../../../src/core/convergence/policy.js';
 import { thresholdPolicy } from '../../../src/core/convergence/threshold-policy.js';
@@ -807,8 +807,8 @@ describe('every decision', () => {
       { numRuns: cases(300) },
     );
 
-  it('the auto-scaling policy respects both its own segment and bucket limits and the lowest limits of any cluster (C20 caps)', () => {
-    check(({ seen: { layout, caps }, settings, decision: { action } }) => {
+  it('the auto-scaling policy respects both its own segment and bucket limits and the lowest limits of any cluster (C20 caps)', async () => {
+    await check(({ seen: { layout, caps }, settings, decision: { action } }) => {
       const { maxSegments = 64, maxEntryBucketsPerSegment: most = 1024 } = settings;
       if (action?.type === 'split') {
         const { range } = splitSegment(layout, action.segmentId, { nowMs }).active[0] ?? {};
@@ -827,8 +827,8 @@ describe('every decision', () => {
     });
   });
 
-  it('auto-scaling returns its cold marks sorted, only between siblings, and never on both ends of one segment (C10 siblings, C11 valid marks)', () => {
-    check(({ seen: { layout }, decision: { coldMarks } }) => {
+  it('auto-scaling returns its cold marks sorted, only between siblings, and never on both ends of one segment (C10 siblings, C11 valid marks)', async () => {
+    await check(({ seen: { layout }, decision: { coldMarks } }) => {
       const siblings = siblingBoundaries(shapeOf(layout), layout.base);
       expect(siblings.filter((boundary) => coldMarks.segments.includes(boundary))).toEqual(coldMarks.segments);
       expect(coldMarks.buckets).toEqual([]);
@@ -838,8 +838,8 @@ describe('every decision', () => {
     });
   });
 
-  it('performing all merges that auto-scaling proposes leaves at least minSegments segments and one bucket per consumer', () => {
-    check(({ seen: { layout, consumers }, settings, decision: { coldMarks } }) => {
+  it('performing all merges that auto-scaling proposes leaves at least minSegments segments and one bucket per consumer', async () => {
+    await check(({ seen: { layout, consumers }, settings, decision: { coldMarks } }) => {
       const buckets = (of: Layout) => of.active.reduce((sum, segment) => sum + segment.entryBucketSplits.length + 1, 0);
       const merged = coldMarks.segments.reduce((after, boundary) => {
         const i = after.active.findIndex(({ range }) => range.start === boundary);
@@ -852,8 +852,8 @@ describe('every decision', () => {
     });
   });
 
-  it('auto-scaling sets no new cold marks during the cooldown after a merge, or in a run that splits a segment or changes buckets (C13 one evaluation)', () => {
-    check(({ seen, settings, decision: { action, coldMarks } }) => {
+  it('auto-scaling sets no new cold marks during the cooldown after a merge, or in a run that splits a segment or changes buckets (C13 one evaluation)', async () => {
+    await check(({ seen, settings, decision: { action, coldMarks } }) => {
       const inCooldown = thresholdPolicy(settings).decide({ ...seen, lastMergeAtMs: nowMs }).coldMarks;
       const standing = seen.standingMarks?.segments ?? [];
       expect(inCooldown.segments.every((boundary) => standing.includes(boundary))).toBe(true);
@@ -861,23 +861,23 @@ describe('every decision', () => {
     });
   });
 
-  it('auto-scaling keeps its existing cold marks during the cooldown after a merge (C13 one evaluation)', () => {
-    check(({ seen, settings, decision: { action, coldMarks } }) => {
+  it('auto-scaling keeps its existing cold marks during the cooldown after a merge (C13 one evaluation)', async () => {
+    await check(({ seen, settings, decision: { action, coldMarks } }) => {
       if (action !== undefined) return;
       const again = thresholdPolicy(settings).decide({ ...seen, standingMarks: coldMarks, lastMergeAtMs: nowMs });
       expect(again.coldMarks).toEqual(coldMarks);
     });
   });
 
-  it('a segment without a reported load is never split, and its boundaries get no cold mark (B13 missing load report)', () => {
-    check(({ seen, settings }) => {
+  it('a segment without a reported load is never split, and its boundaries get no cold mark (B13 missing load report)', async () => {
+    await check(({ seen, settings }) => {
       const unheard = thresholdPolicy(settings).decide({ ...seen, loads: new Map(), consumers: 0 });
       expect(unheard).toEqual({ coldMarks: NO_MARKS });
     });
   });
 
-  it('the auto-scaling policy does not depend on the order of the segment loads, and does not mutate its input', () => {
-    check(({ seen, settings, decision }) => {
+  it('the auto-scaling policy does not depend on the order of the segment loads, and does not mutate its input', async () => {
+    await check(({ seen, settings, decision }) => {
       const before = structuredClone(seen);
       const shuffled = { ...seen, loads: new Map([...seen.loads].reverse()) };
       expect(thresholdPolicy(settings).decide(shuffled)).toEqual(decision);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   BacklogAge,
@@ -10,9 +10,9 @@ import {
 } from '../../../src/core/health/index.js';
 
 describe('BacklogAge', () => {
-  it('the true age of the oldest entry is never above the stated one, and the measured age is at most one poll below it', () => {
+  it('the true age of the oldest entry is never above the stated one, and the measured age is at most one poll below it', async () => {
     const second = fc.record({ written: fc.nat(3), replicated: fc.nat(3) });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(second, { maxLength: 200, size: 'max' }), (seconds) => {
         const age = new BacklogAge();
         const writtenAt: number[] = [];

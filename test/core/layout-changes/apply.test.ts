@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { applyShape } from '../../../src/core/layout-changes/index.js';
 import { equalShapes, joinShapes, type Shape, shapeOf } from '../../../src/modules/join-lattice/index.js';
@@ -28,8 +28,8 @@ function difference(before: Layout, after: Layout): { sealed: Segment[]; created
 }
 
 describe('applyShape', () => {
-  it('every layout can be changed to any other segments and buckets in a single step (C5 one mutation)', () => {
-    fc.assert(
+  it('every layout can be changed to any other segments and buckets in a single step (C5 one mutation)', async () => {
+    await fc.assert(
       fc.property(arbLayout(), arbShape(), (layout, target) => {
         const folded = applyShape(layout, target, { nowMs });
         expect(shapeOf(folded)).toEqual(target);
@@ -39,8 +39,8 @@ describe('applyShape', () => {
     );
   });
 
-  it('only segments that differ are replaced, and a new segment lists all old ones that it overlaps (C5 one mutation)', () => {
-    fc.assert(
+  it('only segments that differ are replaced, and a new segment lists all old ones that it overlaps (C5 one mutation)', async () => {
+    await fc.assert(
       fc.property(arbLayout(), arbShape(), (layout, other) => {
         const target = joinShapes(shapeOf(layout), other);
         const folded = applyShape(layout, target, { nowMs });
@@ -57,8 +57,8 @@ describe('applyShape', () => {
     );
   });
 
-  it('applying the current boundaries returns the same layout object (C6 no empty change)', () => {
-    fc.assert(
+  it('applying the current boundaries returns the same layout object (C6 no empty change)', async () => {
+    await fc.assert(
       fc.property(arbLayout(), arbShape(), (layout, other) => {
         expect(applyShape(layout, shapeOf(layout), { nowMs })).toBe(layout);
         const folded = applyShape(layout, other, { nowMs });
@@ -67,8 +67,8 @@ describe('applyShape', () => {
     );
   });
 
-  it('new segments get their ids in the order of their hash ranges (C8 segment ids)', () => {
-    fc.assert(
+  it('new segments get their ids in the order of their hash ranges (C8 segment ids)', async () => {
+    await fc.assert(
       fc.property(arbLayout(), arbShape(), (layout, target) => {
         const { created } = difference(layout, applyShape(layout, target, { nowMs }));
         const byRange = [...created].sort((a, b) => a.range.start - b.range.start);

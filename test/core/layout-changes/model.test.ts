@@ -1,5 +1,5 @@
 /** Runs random layout operations and compares the result with a simple model: an array with one element per hash. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import {
   createLayout,
@@ -149,7 +149,7 @@ const prune = (pick: number) =>
 
 it('random layout operations give the same result as a naive reference implementation that tracks the segment of every hash', {
   timeout: 60_000,
-}, () => {
+}, async () => {
   const pick = fc.nat({ max: 99 });
   const splits = fc
     .uniqueArray(fc.integer({ min: 1, max: 0xffff }), { maxLength: 4 })
@@ -164,7 +164,7 @@ it('random layout operations give the same result as a naive reference implement
     ],
     { maxCommands: 30 },
   );
-  fc.assert(
+  await fc.assert(
     fc.property(commands, fc.integer({ min: 1, max: 5 }), (sequence, segments) => {
       const layout = createLayout({ segments, buckets: 1, nowMs });
       fc.modelRun(() => ({ model: new NaiveRing(segments, []), real: { layout } }), sequence);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { applyShape, goalShape, type Operation, planOperations } from '../../../src/core/layout-changes/index.js';
 import {
@@ -240,8 +240,8 @@ describe('planOperations, for random layouts and targets', () => {
     }));
   const worlds = fc.oneof(histories, grids);
 
-  it('a layout plan splits only at target boundaries, preserves the target boundaries that already exist, and reports the unreachable ones (C22 operation plans)', () => {
-    fc.assert(
+  it('a layout plan splits only at target boundaries, preserves the target boundaries that already exist, and reports the unreachable ones (C22 operation plans)', async () => {
+    await fc.assert(
       fc.property(worlds, ({ layout, target, base }) => {
         const { operations, unreachable } = planOperations(layout, target, { ...pulsar, base });
         const end = executed(layout, operations);
@@ -265,8 +265,8 @@ describe('planOperations, for random layouts and targets', () => {
     );
   });
 
-  it('after a plan of layout operations is executed, planning for the same target yields no operations (C22 operation plans)', () => {
-    fc.assert(
+  it('after a plan of layout operations is executed, planning for the same target yields no operations (C22 operation plans)', async () => {
+    await fc.assert(
       fc.property(worlds, ({ layout, target, base }) => {
         const plan = planOperations(layout, target, { ...pulsar, base });
         const again = planOperations(executed(layout, plan.operations), target, { ...pulsar, base });
@@ -276,8 +276,8 @@ describe('planOperations, for random layouts and targets', () => {
     );
   });
 
-  it('replanning a layout change after its first operation yields exactly the remaining operations (C22 operation plans)', () => {
-    fc.assert(
+  it('replanning a layout change after its first operation yields exactly the remaining operations (C22 operation plans)', async () => {
+    await fc.assert(
       fc.property(worlds, ({ layout, target, base }) => {
         const plan = planOperations(layout, target, { ...pulsar, base });
         const again = planOperations(executed(layout, plan.operations.slice(0, 1)), target, { ...pulsar, base });
@@ -386,8 +386,8 @@ describe('equalWidthCount', () => {
     expect(equalWidthCount(all, 65535)).toBeUndefined();
   });
 
-  it('equalWidthCount returns the smallest number of equal buckets that contain all given boundaries', () => {
-    fc.assert(
+  it('equalWidthCount returns the smallest number of equal buckets that contain all given boundaries', async () => {
+    await fc.assert(
       fc.property(fc.integer({ min: 1, max: 40 }), fc.array(fc.nat(), { maxLength: 5 }), (buckets, picks) => {
         const all = equalWidthSplits(buckets);
         const some = [...new Set(picks.map((pick) => all[pick % all.length] ?? 0x8000))].sort((a, b) => a - b);

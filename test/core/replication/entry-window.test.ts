@@ -1,11 +1,11 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { EntryWindow } from '../../../src/core/replication/segment/entry-window.js';
 
 const at = (index: number) => ({ ledgerId: 7n, entryId: BigInt(index) });
 
 describe('the list of entries after the cursor', () => {
-  it('EntryWindow behaves like a reference array whose leading settled entries are removed', () => {
+  it('EntryWindow behaves like a reference array whose leading settled entries are removed', async () => {
     const step = fc.oneof(
       fc.record({ add: fc.nat({ max: 3 }) }),
       fc.record({ addMany: fc.constant(3_000) }),
@@ -53,7 +53,7 @@ describe('the list of entries after the cursor', () => {
         }
       }
     });
-    fc.assert(property, { seed: 1, numRuns: 60 });
+    await fc.assert(property, { seed: 1, numRuns: 60 });
   });
 });
 

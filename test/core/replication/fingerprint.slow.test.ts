@@ -1,5 +1,5 @@
 /** If a copy had another fingerprint than its original, the original would be sent again after a crash. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { KnownCopies, readCopy } from '../../../src/core/replication/recovery/found.js';
 import { joinBuffers, parseEntry, restamp } from '../../../src/modules/entry/index.js';
@@ -50,8 +50,8 @@ function checkCopies(bytes: Uint8Array, remote: RemoteLayout): number {
   return copies.length;
 }
 
-it('every copy and every part of a generated entry is recognised by its fingerprint', () => {
-  fc.assert(fc.property(arbAnyEntry(codecs), ({ bytes }) => void checkCopies(bytes, REMOTE)));
+it('every copy and every part of a generated entry is recognised by its fingerprint', async () => {
+  await fc.assert(fc.property(arbAnyEntry(codecs), ({ bytes }) => void checkCopies(bytes, REMOTE)));
 });
 
 it('every copy and every part of the entries that Pulsar has written is recognised by its fingerprint', () => {

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { MemoryAccount, MemoryBudget, ReadAllowance } from '../../../src/core/replication/index.js';
 
@@ -21,13 +21,13 @@ function keepBusy(budget: MemoryBudget, accounts: readonly MemoryAccount[], from
   return accounts.map(({ held }) => held / BYTES);
 }
 
-it('accounts that keep to their limits never hold more than the budget together, and return all of it', () => {
+it('accounts that keep to their limits never hold more than the budget together, and return all of it', async () => {
   const step = fc.tuple(
     fc.nat(4),
     fc.constantFrom('fill', 'fill', 'pass', 'reserve', 'clear'),
     fc.constantFrom(0, 10, 3_000),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { size: 'large' }), (steps) => {
       const budget = new MemoryBudget(BYTES);
       const accounts = accountsOf(5);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { RateLimit, type RateLimitEffect, type RateLimitSettings } from '../../../src/core/replication/index.js';
 
@@ -119,9 +119,9 @@ describe('RateLimit', () => {
     expect(bench.limit.report(9e6).slotUtilisation).toBeCloseTo(0, 2);
   });
 
-  it('busy segments that share a rate limit are served equally often, and together stay within the limit (B53, starved requests)', () => {
+  it('busy segments that share a rate limit are served equally often, and together stay within the limit (B53, starved requests)', async () => {
     const arbSizes = fc.array(fc.integer({ min: 0, max: 3_000 }), { minLength: 2, maxLength: 20 });
-    fc.assert(
+    await fc.assert(
       fc.property(arbSizes, fc.integer({ min: 0, max: 2_000 }), (sizes, idleMs) => {
         const bench = new Bench({ bytesPerSecond: 1_000 });
         bench.until(idleMs);

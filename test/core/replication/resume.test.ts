@@ -1,7 +1,7 @@
 /** Tests from which source segment on a replicator knows that nothing was replicated before its cursors began. */
 import { createLayout } from 'isthmus';
 import { expect, it } from 'vitest';
-import { FirstNewSegment, resetChanges } from '../../../src/core/replication/index.js';
+import { type CursorRecord, FirstNewSegment, resetChanges } from '../../../src/core/replication/index.js';
 
 const LAYOUT = createLayout({ segments: 20, nowMs: 1_000 });
 
@@ -32,7 +32,7 @@ it.each([2, undefined])(
     const marks = [...resetChanges(new Map([[0, recordWith(2)]]))].flatMap(([id, record]) =>
       record ? [[id, record] as const] : [],
     );
-    expect(knowing(known).of(new Map([...marks, [0, recordWith(2)]]), LAYOUT)).toBe(20);
+    expect(knowing(known).of(new Map<number, CursorRecord>([...marks, [0, recordWith(2)]]), LAYOUT)).toBe(20);
   },
 );
 

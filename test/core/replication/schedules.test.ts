@@ -2,7 +2,7 @@
  * Replicates one source segment under random events: late, lost and failed answers, layout changes, crashes and pauses. In the
  * end, every message is on the remote, in order by key. At any time, the replicator waits for an answer or a timer.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { applyShape } from '../../../src/core/layout-changes/index.js';
 import type { SegmentOptions } from '../../../src/core/replication/index.js';

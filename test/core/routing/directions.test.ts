@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { missingDirections } from '../../../src/core/routing/index.js';
 
@@ -18,9 +18,9 @@ describe('missingDirections', () => {
     expect(found.join(' ')).toBe(missing);
   });
 
-  it('no direction is missing after the missing ones were added', () => {
+  it('no direction is missing after the missing ones were added', async () => {
     const pair = fc.uniqueArray(fc.constantFrom(...'abcde'), { minLength: 2, maxLength: 2 });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(pair, { minLength: 1 }), (pairs) => {
         const directions = parse(pairs.map((one) => one.join('')).join(' '));
         const added = missingDirections(directions).map(({ from, to }) => [from, to] as const);

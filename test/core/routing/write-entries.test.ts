@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import {
   choosePath,
@@ -14,12 +14,12 @@ import { arbLayout } from '../../../src/testing/layouts.js';
 const options = { producerName: 'p', publishTimeMs: 1_700_000_000_123 };
 const arbKey = fc.constantFrom(...Array.from({ length: 50 }, (_, i) => `key ${i}`));
 
-it('writeEntries puts each message into exactly one entry, each entry fits into one bucket, and the messages of a key stay in order', () => {
+it('writeEntries puts each message into exactly one entry, each entry fits into one bucket, and the messages of a key stay in order', async () => {
   const arbMessage = fc.record(
     { partitionKey: arbKey, orderingKey: fc.uint8Array({ minLength: 1, maxLength: 2 }) },
     { requiredKeys: [] },
   );
-  fc.assert(
+  await fc.assert(
     fc.property(arbLayout(), fc.array(arbMessage, { maxLength: 60 }), (layout, keys) => {
       const messages = keys.map((key, i): MessageFields => ({ ...key, payload: Uint8Array.of(i) }));
       const written = writeEntries(layout, messages, options).map(({ segmentId, buffers }) => {

@@ -1,5 +1,5 @@
 /** The table of the rule of syncing. A cluster is written as its facts, and a decision as `ACTIVE | STANDBY: STATE REASON`. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   type ClusterFacts,

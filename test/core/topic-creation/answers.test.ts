@@ -1,5 +1,5 @@
 /** Tests how the answers of several look-ups show the kind of a topic and the number of its partitions or segments. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   describeShape,
@@ -93,7 +93,7 @@ describe('shapeFromAnswers', () => {
     expect(shape(answers)).toMatchObject({ type: 'unknown', failure: 'unclear' });
   });
 
-  it('if a look-up has failed, the state of the topic is `unknown`, and never `missing`', () => {
+  it('if a look-up has failed, the state of the topic is `unknown`, and never `missing`', async () => {
     const arbAnswer = <T>(...values: T[]) => fc.constantFrom<LookUp<T>>(gone, failed, ...values.map(found));
     const arbAnswers = fc.record({
       name: fc.constant('x'),
@@ -109,7 +109,7 @@ describe('shapeFromAnswers', () => {
       const hasFailed = [namespace, partitions, listed, scalable].some((answer) => answer.type === 'failed');
       return hasFailed ? type === 'unknown' : type !== 'namespaceMissing';
     };
-    fc.assert(fc.property(arbAnswers, law), { numRuns: 500 });
+    await fc.assert(fc.property(arbAnswers, law), { numRuns: 500 });
   });
 });
 
@@ -131,7 +131,7 @@ describe('partition names and first segments', () => {
     },
   );
 
-  it('nearestSegmentCount returns the largest power-of-two number of equal segments from which splits alone can produce the given boundaries', () => {
+  it('nearestSegmentCount returns the largest power-of-two number of equal segments from which splits alone can produce the given boundaries', async () => {
     const equalStarts = (count: number) => Array.from({ length: count }, (_, i) => (i * 0x1_0000) / count);
     expect(nearestSegmentCount([0])).toBe(1);
     expect(nearestSegmentCount([0, 0x4000, 0x8000])).toBe(2);
@@ -142,6 +142,6 @@ describe('partition names and first segments', () => {
       .uniqueArray(fc.integer({ min: 1, max: 15 }))
       .map((cuts) => [0, ...cuts.map((at) => at * 0x1000)]);
     const law = (starts: number[]) => equalStarts(nearestSegmentCount(starts)).every((start) => starts.includes(start));
-    fc.assert(fc.property(arbStarts, law));
+    await fc.assert(fc.property(arbStarts, law));
   });
 });

@@ -1,5 +1,5 @@
 /** Runs topic creators while topics change, calls fail and time passes in a random order, and checks the calls that they send. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { CreationPolicy } from '../../../src/core/topic-creation/index.js';
 import type { AdminCall, AdminFault, MemoryTopicAdmins } from '../../support/memory-topic-admins.js';

@@ -2,7 +2,7 @@
  * Tests the state machine that creates a topic on a remote, with given and with random events. Times are milliseconds since the
  * start. Delays have no jitter by default.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   type CreationEffect,
@@ -131,13 +131,13 @@ describe('topic creation on a remote', () => {
     });
   });
 
-  it('the delay before each new look-up of the topics is shortened at random by up to a fifth', () => {
+  it('the delay before each new look-up of the topics is shortened at random by up to a fifth', async () => {
     const law = (random: number) => {
       const course = new Course(off);
       course.looked(plain, missing, random);
       return course.wakeAtMs !== undefined && course.wakeAtMs > 79 && course.wakeAtMs <= 100;
     };
-    fc.assert(fc.property(fc.double({ min: 0, max: 1, maxExcluded: true, noNaN: true }), law));
+    await fc.assert(fc.property(fc.double({ min: 0, max: 1, maxExcluded: true, noNaN: true }), law));
   });
 
   it('if the topic is still missing after a call to create it, the second call is sent only after a delay', () => {
@@ -349,18 +349,18 @@ describe('topic creation on a remote, with random events', () => {
     return course;
   }
 
-  it('under random events, the topic creator never runs two replicators at once, and always has a request or a timer pending', () => {
+  it('under random events, the topic creator never runs two replicators at once, and always has a request or a timer pending', async () => {
     const law = (told: readonly Told[], allowed: CreationPolicy) => {
       follow(told, { policy: allowed });
     };
-    fc.assert(fc.property(fc.array(arbTold, { maxLength: 60 }), arbPolicy, law), { numRuns: 500 });
+    await fc.assert(fc.property(fc.array(arbTold, { maxLength: 60 }), arbPolicy, law), { numRuns: 500 });
   });
 
-  it('with random events, a policy that forbids creation leads to no call that creates a topic (B61 creation off)', () => {
+  it('with random events, a policy that forbids creation leads to no call that creates a topic (B61 creation off)', async () => {
     const law = (told: readonly Told[], allowed: CreationPolicy) => {
       const { state } = follow(told, { policy: { ...allowed, createTopicToRemoteCluster: false } });
       return Object.keys(state.counters.creations).length === 0;
     };
-    fc.assert(fc.property(fc.array(arbTold, { maxLength: 60 }), arbPolicy, law), { numRuns: 500 });
+    await fc.assert(fc.property(fc.array(arbTold, { maxLength: 60 }), arbPolicy, law), { numRuns: 500 });
   });
 });

@@ -1,5 +1,5 @@
 /** Tests races in which operators create the same topic on two clusters while each cluster also auto-creates it on the other. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { type Creation, type CreationPolicy, policyFromConfig } from '../../../src/core/topic-creation/index.js';
 import { cases } from '../../support/cases.js';

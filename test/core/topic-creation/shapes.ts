@@ -1,5 +1,5 @@
 /** Short functions that describe a topic on one cluster, and generators of random descriptions. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { type CreationPolicy, ON_PARTITION_MISMATCH, type TopicShape } from '../../../src/core/topic-creation/index.js';
 
 export const missing: TopicShape = { type: 'missing' };

@@ -2,7 +2,7 @@
  * Checks the table that decides whether a topic is replicated, created or neither: exactly one rule applies to each case, no
  * decision breaks an invariant, and the cases of Pulsar's proposal PIP-370 have the right results.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { SEEN } from '../../../scripts/topic-creation/seen.js';
 import {
@@ -241,7 +241,7 @@ describe('the decision table', () => {
     },
   );
 
-  it('decisions about topic creation keep all invariants for random local and remote topics', () => {
+  it('decisions about topic creation keep all invariants for random local and remote topics', async () => {
     const arbInput = fc.record({
       local: arbTopicShape,
       remote: arbTopicShape,
@@ -249,7 +249,7 @@ describe('the decision table', () => {
       phase: fc.constantFrom(...CREATION_PHASES),
     });
     const law = (input: CreationInput) => broken(input, decideCreation(input)).length === 0;
-    fc.assert(fc.property(arbInput, law), { numRuns: 2_000 });
+    await fc.assert(fc.property(arbInput, law), { numRuns: 2_000 });
   });
 
   it('each topic creation case observed on real Pulsar clusters is listed once, and is covered by the decision table', () => {

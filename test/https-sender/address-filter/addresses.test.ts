@@ -1,6 +1,6 @@
 /** Tests which IP addresses the filter permits, in every notation, including IPv4 addresses embedded in IPv6. */
 import { BlockList } from 'node:net';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { canonicalUrl, Guard } from '../../../src/https-sender/address-filter/index.js';
 import { refusal } from '../../support/expect.js';
@@ -47,8 +47,8 @@ const ipv6 = fc
   .map((all) => all.map((one) => one.toString(16)).join(':'));
 
 describe('the address filter', () => {
-  it('an IPv4 address is denied exactly if it is in a denied range', () => {
-    fc.assert(
+  it('an IPv4 address is denied exactly if it is in a denied range', async () => {
+    await fc.assert(
       fc.property(interesting, (ip) => {
         expect(isPermitted(ip.join('.'))).toBe(!isBlocked(ip));
       }),
@@ -56,8 +56,8 @@ describe('the address filter', () => {
     );
   });
 
-  it('an IPv6 address in a denied range is denied, and every notation of an address has the same result', () => {
-    fc.assert(
+  it('an IPv6 address in a denied range is denied, and every notation of an address has the same result', async () => {
+    await fc.assert(
       fc.property(ipv6, (text) => {
         const permitted = guard.permitted([text]);
         if (oracle.check(text, 'ipv6')) expect(permitted).toEqual([]);
@@ -71,8 +71,8 @@ describe('the address filter', () => {
 
   it.each(Object.entries(WRAPPERS))(
     'an IPv4 address in the IPv6 form "%s" is permitted or denied like the IPv4 address itself',
-    (_, wrap) => {
-      fc.assert(
+    async (_, wrap) => {
+      await fc.assert(
         fc.property(interesting, (ip) => {
           expect(isPermitted(wrap(ip))).toBe(!isBlocked(ip));
         }),
@@ -82,8 +82,8 @@ describe('the address filter', () => {
 
   it.each(Object.entries(DENIED_WRAPPERS))(
     'a denied IPv4 address is also denied inside of the IPv6 form "%s"',
-    (_, wrap) => {
-      fc.assert(
+    async (_, wrap) => {
+      await fc.assert(
         fc.property(interesting.filter(isBlocked), (ip) => {
           // Skip 0.x.x.x: the address filter may treat an embedded IPv4 address that starts with 0 as NAT64 padding.
           if (ip[0] !== 0) expect(isPermitted(wrap(ip))).toBe(false);
@@ -146,9 +146,9 @@ describe('B72 (translated address): addresses for the transition to IPv6', () =>
 });
 
 describe('IPv4 addresses in URLs', () => {
-  it('every notation of an IPv4 address in a URL gives the same host and the same result', () => {
+  it('every notation of an IPv4 address in a URL gives the same host and the same result', async () => {
     const spelled = interesting.chain((ip) => fc.tuple(fc.constant(ip), urlSpellings(ip)));
-    fc.assert(
+    await fc.assert(
       fc.property(spelled, ([ip, text]) => {
         const target = canonicalUrl(`https://${text}`);
         expect(target.href).toBe(`https://${ip.join('.')}`);

@@ -1,5 +1,5 @@
 /** Random notations of IPv4 addresses, and IPv6 addresses that contain an IPv4 address. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 export type IPv4 = readonly [number, number, number, number];
 

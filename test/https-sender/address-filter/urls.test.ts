@@ -1,5 +1,5 @@
 /** The canonical form of URLs, and the hosts and ports that a remote may have. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { canonicalHost } from '../../../src/https-sender/address-filter/canonical.js';
 import { canonicalUrl, Guard } from '../../../src/https-sender/address-filter/index.js';
@@ -71,7 +71,7 @@ describe('the canonical URL of a remote', () => {
     expect(messages.filter((message) => !message.includes(rule))).toEqual([]);
   });
 
-  it('a canonical URL stays the same when it is read again, also by the URL parser of Node', () => {
+  it('a canonical URL stays the same when it is read again, also by the URL parser of Node', async () => {
     const piece = fc.oneof(
       fc.constantFrom('https://', '[', ']', '::', ':', '@', '.', '..', '/', '%', '?', '#', '\\', '0x7f', '127.0.0.1'),
       fc.constantFrom('narad', 'example', '443', '。', '／', 'ß', '\u00ad', 'xn--', '-', '~', '１'),
@@ -81,7 +81,7 @@ describe('the canonical URL of a remote', () => {
       fc.array(piece, { maxLength: 8 }).map((pieces) => `https://${pieces.join('')}`),
       fc.webUrl({ validSchemes: ['https'], withQueryParameters: false }),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(text, (given) => {
         if (refusal(() => canonicalUrl(given)) !== undefined) return;
         const { href, host, port, path } = canonicalUrl(given);

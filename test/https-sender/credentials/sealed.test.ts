@@ -1,5 +1,5 @@
 /** Tests credential encryption and decryption, with random values and with test vectors from an independent implementation. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { type Binding, CredentialKey, trustAnchorOf } from '../../../src/https-sender/credentials/index.js';
 import { refusal } from '../../support/expect.js';
@@ -60,8 +60,8 @@ describe('encrypted credentials', () => {
     .string({ unit: 'binary', minLength: 24, maxLength: 72 })
     .filter((text) => Buffer.byteLength(text) <= 72);
 
-  it('every encrypted password can be decrypted, and two encryptions of a password differ', () => {
-    fc.assert(
+  it('every encrypted password can be decrypted, and two encryptions of a password differ', async () => {
+    await fc.assert(
       fc.property(password, (text) => {
         const { envelope, fingerprint } = keys.seal(BINDING, text);
         expect(keys.open(BINDING, JSON.parse(JSON.stringify(envelope)))).toEqual({
@@ -85,13 +85,13 @@ describe('encrypted credentials', () => {
     }
   });
 
-  it('decrypting an invalid envelope returns a failure and does not throw', () => {
+  it('decrypting an invalid envelope returns a failure and does not throw', async () => {
     const anything = fc.oneof(
       fc.anything(),
       fc.record({ v: fc.constant(1), kv: fc.constant(keys.current.kv), ct: fc.anything() }),
       fc.record({ v: fc.constant(1), kv: fc.constant(keys.current.kv), ct: fc.base64String() }),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(anything, (envelope) => {
         expect(keys.open(BINDING, envelope).type).toBe('failed');
       }),
@@ -120,10 +120,10 @@ describe('B77 (moved credential): a credential in another record', () => {
     expect(keys.open({ ...BINDING, ...change }, envelope)).toEqual({ type: 'failed', reason: 'doesNotOpen' });
   });
 
-  it('a credential can be decrypted only for exactly the remote, URL, user and certificates for which it was encrypted', () => {
+  it('a credential can be decrypted only for exactly the remote, URL, user and certificates for which it was encrypted', async () => {
     const part = fc.string({ unit: fc.constantFrom('a', 'b', '|', '\0'), maxLength: 4 });
     const binding = fc.record({ name: part, id: part, url: part, username: part, trustAnchor: part });
-    fc.assert(
+    await fc.assert(
       fc.property(binding, binding, (a, b) => {
         const value = keys.current.seal(a, PASSWORD, Buffer.alloc(12));
         const isSame = JSON.stringify(a) === JSON.stringify(b);

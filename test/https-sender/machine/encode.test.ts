@@ -1,5 +1,5 @@
 /** Tests how records are encoded in a request body, and how many fit into one request. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { readBatch } from '../../../src/https-sender/fake-target/batch.js';
 import { ByteCap, compressIfWorthwhile, cutChunk } from '../../../src/https-sender/machine/chunk.js';
@@ -88,10 +88,10 @@ describe('a record as a JSON item', () => {
     expect(itemOf('k', '{}', true)).toBe('{"key":"k","payload":"e30=","payload_encoding":"base64"}');
   });
 
-  it('keys and payloads are unchanged after they are encoded into a request body and decoded again', () => {
+  it('keys and payloads are unchanged after they are encoded into a request body and decoded again', async () => {
     const key = fc.oneof(fc.uint8Array({ maxLength: 8 }), fc.string({ unit: 'binary' }).map(utf8));
     const payload = fc.oneof(fc.uint8Array({ minLength: 1, maxLength: 40 }), fc.json().map(utf8));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(fc.record({ key, payload }), { minLength: 1, maxLength: 20 }), (records) => {
         const items = records.map((record, offset) => sendItem({ ...record, offset, storedAtMs: 0 }));
         const messages = readBatch(cutChunk(items, UNLIMITED).body, 1_000);
@@ -105,14 +105,14 @@ describe('a record as a JSON item', () => {
 });
 
 describe('payloads that are sent as JSON', () => {
-  it('`isRawJson` and JSON.parse agree on whether random input is valid JSON, including input with one corrupted byte', () => {
+  it('`isRawJson` and JSON.parse agree on whether random input is valid JSON, including input with one corrupted byte', async () => {
     const broken = fc
       .tuple(fc.json(), fc.nat(), fc.constantFrom(...'{}[]",:\\/0eE+-.ntu\x00 \x1f\xff'))
       .map(([text, at, letter]) => {
         const index = at % (text.length + 1);
         return text.slice(0, index) + letter + text.slice(index + (at % 2));
       });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.oneof(fc.json(), broken), (text) => {
         let isJson = true;
         try {
@@ -178,13 +178,13 @@ describe('the size of a request', () => {
     expect(cutChunk(items, { maxBytes: 100, maxMessages: 100 }).count).toBe(1);
   });
 
-  it('records are encoded to the same bytes, however they are divided into requests', () => {
+  it('records are encoded to the same bytes, however they are divided into requests', async () => {
     const arbitrary = fc.array(fc.string({ maxLength: 60 }), { minLength: 1, maxLength: 40 });
-    fc.assert(
+    await fc.assert(
       fc.property(arbitrary, fc.integer({ min: 20, max: 400 }), (payloads, maxBytes) => {
         const items = payloads.map((payload, n) => sendItem(recordOf(n, `k${n}`, payload)));
         const sent: string[] = [];
-        for (let at = 0; at < items.length; ) {
+        for (let at = 0; at < items.length;) {
           const { body, count } = cutChunk(items.slice(at), { maxBytes, maxMessages: 10 });
           expect(count === 1 || body.length <= maxBytes).toBe(true);
           sent.push(Buffer.from(body).toString('latin1').slice(13, -2));

@@ -1,5 +1,5 @@
 /** How the sender's state machine asks the application about refused records, and what it does with the answers. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import type { RefusalDecision } from '../../../src/https-sender/machine/index.js';
 import { answering, bodyOf, chunks, isChunk, payloads, stallLogs, started } from './stories.js';
@@ -90,7 +90,7 @@ it('a run of refused records does not upload the remaining records once for each
   expect([world.isDrained, uploaded]).toEqual([true, 1_500]);
 });
 
-it('with any refusals, slow answers, crashes and memory budget, exactly the good records arrive, each key in order', () => {
+it('with any refusals, slow answers, crashes and memory budget, exactly the good records arrive, each key in order', async () => {
   const scenario = fc.record({
     refused: fc.array(fc.boolean(), { minLength: 1, maxLength: 30 }),
     answers: fc.array(fc.tuple(fc.constantFrom<RefusalDecision>('skip', 'wait'), fc.constantFrom(0, 7, 300, 45_000))),
@@ -114,5 +114,5 @@ it('with any refusals, slow answers, crashes and memory budget, exactly the good
     expect([...new Set(payloads(world).map(numberOf))].sort(byKey)).toEqual(good.sort(byKey));
     expect(world.isDrained).toBe(true);
   });
-  fc.assert(property);
+  await fc.assert(property);
 });

@@ -7,8 +7,7 @@ import type { FakeTarget } from 'isthmus/https-sender/testing';
 import { onTestFinished } from 'vitest';
 
 export type Call =
-  | { readonly type: 'send'; readonly payloads: readonly string[] }
-  | { readonly type: 'flush' | 'stop' };
+  { readonly type: 'send'; readonly payloads: readonly string[] } | { readonly type: 'flush' | 'stop' };
 
 export interface Reply {
   readonly error?: string;

@@ -1,5 +1,5 @@
 /** Tests how concurrent callers share the runs of a slow job. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { type RunLimits, SharedRuns } from '../../../src/https-sender/runtime/shared-runs.js';
 

@@ -2,7 +2,7 @@
  * When a segment is sealed, the segments that replace it (its successors) inherit a watermark for each producer. These tests
  * check that this watermark keeps all chunks of a message in one segment.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { DedupWindow } from '../../../src/modules/dedup-keys/index.js';
 import {
@@ -147,9 +147,9 @@ function send(source: readonly number[], window: DedupWindow, to: number): numbe
 }
 
 describe('random chunked messages, and a seal at any time', () => {
-  it('no matter when a remote segment is sealed, each chunked message is stored in full either in that segment or in its replacement (R6 chunks, R13 inherited dedup)', () => {
+  it('no matter when a remote segment is sealed, each chunked message is stored in full either in that segment or in its replacement (R6 chunks, R13 inherited dedup)', async () => {
     let cut = 0;
-    fc.assert(
+    await fc.assert(
       fc.property(arbSource, fc.nat({ max: 24 }), fc.boolean(), (source, sealAt, restart) => {
         let parent = new DedupWindow();
         const before = new Set(send(source, parent, sealAt));
@@ -170,7 +170,7 @@ describe('random chunked messages, and a seal at any time', () => {
     expect(cut).toBeGreaterThan(50);
   });
 
-  it("for random sends, a new remote segment inherits its parent's watermark, rewound to before any partly stored chunked message (R6 chunks, R13 inherited dedup)", () => {
+  it("for random sends, a new remote segment inherits its parent's watermark, rewound to before any partly stored chunked message (R6 chunks, R13 inherited dedup)", async () => {
     const arbOffers = fc.array(
       fc.record({
         producer: fc.constantFrom('p1', 'p2'),
@@ -182,7 +182,7 @@ describe('random chunked messages, and a seal at any time', () => {
       }),
       { maxLength: 20 },
     );
-    fc.assert(
+    await fc.assert(
       fc.property(arbOffers, fc.nat({ max: 20 }), (offers, restartAt) => {
         let window = new DedupWindow();
         const last = new Map<string, (typeof offers)[number]>();

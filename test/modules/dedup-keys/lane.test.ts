@@ -2,7 +2,7 @@
  * Sends entries to segments that detect duplicates, with lost sends, lost answers, crashes and layout changes. Each answer is
  * compared with what the destination has stored.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { DedupWindow, type Offer } from '../../../src/modules/dedup-keys/index.js';
 import { type Entry, type MessageFields, readBatch } from '../../../src/modules/entry/index.js';
@@ -310,8 +310,8 @@ function byKey(messages: Keyed): Record<string, string[]> {
 }
 
 describe('sends to dedup windows, with faults (R11 parts, to R13 inherited dedup)', () => {
-  it('if the remote splits segments and the source crashes, all messages are stored once, in order (B01 failed send overtaken, B31 early cursor)', () => {
-    fc.assert(
+  it('if the remote splits segments and the source crashes, all messages are stored once, in order (B01 failed send overtaken, B31 early cursor)', async () => {
+    await fc.assert(
       fc.property(arbSchedule({ merges: false, faults: ['lost', 'unanswered'], crashes: true }), (schedule) => {
         const { sent, log } = play(schedule, true);
         expect(log).toHaveLength(sent.length);
@@ -321,8 +321,8 @@ describe('sends to dedup windows, with faults (R11 parts, to R13 inherited dedup
     );
   });
 
-  it('if the remote merges segments and sends are lost, all messages are stored once, in order', () => {
-    fc.assert(
+  it('if the remote merges segments and sends are lost, all messages are stored once, in order', async () => {
+    await fc.assert(
       fc.property(arbSchedule({ merges: true, faults: ['lost'], crashes: false }), (schedule) => {
         const { sent, log } = play(schedule, true);
         expect(log).toHaveLength(sent.length);
@@ -332,8 +332,8 @@ describe('sends to dedup windows, with faults (R11 parts, to R13 inherited dedup
     );
   });
 
-  it('if the remote merges segments, sends are lost and the source crashes, messages may be stored twice, but none is lost or out of order', () => {
-    fc.assert(
+  it('if the remote merges segments, sends are lost and the source crashes, messages may be stored twice, but none is lost or out of order', async () => {
+    await fc.assert(
       fc.property(arbSchedule({ merges: true, faults: ['lost', 'unanswered'], crashes: true }), (schedule) => {
         const { sent, log } = play(schedule, false);
         expect(byKey(log)).toEqual(byKey(sent));

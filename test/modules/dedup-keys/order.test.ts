@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   comparePositions,
@@ -42,8 +42,8 @@ describe('comparePositions', () => {
     expect(isSameEntry(parseSourcePosition(before), parseSourcePosition(after))).toBe(false);
   });
 
-  it('positions are ordered by ledger, entry and part, and a missing part counts as 0xFFFF', () => {
-    fc.assert(
+  it('positions are ordered by ledger, entry and part, and a missing part counts as 0xFFFF', async () => {
+    await fc.assert(
       fc.property(arbSourcePosition(), arbSourcePosition(), (a, b) => {
         const rank = (p: typeof a) => (p.ledgerId << 80n) + (p.entryId << 16n) + BigInt(p.part ?? 0xffff);
         const difference = rank(a) - rank(b);
@@ -53,8 +53,8 @@ describe('comparePositions', () => {
     );
   });
 
-  it('a position that is formatted as text and parsed stays the same (E10 position property)', () => {
-    fc.assert(
+  it('a position that is formatted as text and parsed stays the same (E10 position property)', async () => {
+    await fc.assert(
       fc.property(arbSourcePosition(), (position) => {
         expect(parseSourcePosition(formatSourcePosition(position))).toEqual(position);
       }),

@@ -1,5 +1,5 @@
 /** Tests when a `DedupWindow` accepts an entry, and when it reports a duplicate or a gap. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { DedupWindow, type Offer } from '../../../src/modules/dedup-keys/index.js';
 import { formatSourcePosition, parseSourcePosition, type SourcePosition } from '../../../src/modules/entry/index.js';
@@ -180,9 +180,9 @@ const arbOffer = fc.record({
 });
 
 describe('random sends', () => {
-  it('a dedup window gives the same answers as a simple model that keeps every position (R11 parts, R12 order, R12b previous send)', () => {
+  it('a dedup window gives the same answers as a simple model that keeps every position (R11 parts, R12 order, R12b previous send)', async () => {
     const answers = new Set<string>();
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(arbOffer, { maxLength: 30 }), fc.nat({ max: 30 }), (offers, restartAt) => {
         let window = new DedupWindow();
         const model = new Model();
@@ -209,9 +209,9 @@ describe('random sends', () => {
 });
 
 describe('snapshots of a dedup window', () => {
-  it('a dedup window that is restored from its JSON gives the same answers', () => {
+  it('a dedup window that is restored from its JSON gives the same answers', async () => {
     const name = fc.oneof(fc.constantFrom('__proto__', 'constructor', '', '7', 'größe'), fc.string());
-    fc.assert(
+    await fc.assert(
       fc.property(fc.dictionary(name, arbSourcePosition(), { noNullPrototype: true }), (watermarks) => {
         const window = new DedupWindow();
         for (const [producer, position] of Object.entries(watermarks))
@@ -309,9 +309,9 @@ describe('dedup windows after a split or a merge (R13 inherited dedup)', () => {
     expect(watermarkOf(merged)).toBe('7:3');
   });
 
-  it('the watermark that a merged segment inherits never exceeds the watermark of any parent', () => {
+  it('the watermark that a merged segment inherits never exceeds the watermark of any parent', async () => {
     const arbWindow = fc.dictionary(fc.constantFrom('p1', 'p2', 'p3'), arbSourcePosition());
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(arbWindow, { minLength: 1, maxLength: 4 }), (watermarks) => {
         const parents = watermarks.map((marks, i) => {
           const window = new DedupWindow();
@@ -320,7 +320,7 @@ describe('dedup windows after a split or a merge (R13 inherited dedup)', () => {
           return { window, range: { start: i * 0x100, end: i * 0x100 + 0xff } };
         });
         const child = DedupWindow.inherit(parents);
-        for (const producer of ['p1', 'p2', 'p3']) {
+        for (const producer of ['p1', 'p2', 'p3'] as const) {
           const ranks = watermarks.map((marks) => marks[producer]).map((p) => (p === undefined ? -1n : rank(p)));
           const lowest = ranks.toSorted((a, b) => Number(a > b) - Number(a < b))[0];
           const watermark = child.watermark(producer);

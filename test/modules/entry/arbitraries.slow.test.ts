@@ -1,14 +1,15 @@
 /** Tests the generator of random entries. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { parseEntry, readBatch, verifyChecksum } from '../../../src/modules/entry/index.js';
 import { CODEC_NAMES, codecs } from '../../support/codecs.js';
 import { arbAnyEntry, type GeneratedEntry } from '../../support/entries.js';
 import { refusal } from '../../support/expect.js';
+import { detailsOf } from '../../support/property-details.js';
 
 describe('arbAnyEntry', () => {
-  it('every generated entry has a correct checksum, and every batch can be opened unless it is encrypted', () => {
-    fc.assert(
+  it('every generated entry has a correct checksum, and every batch can be opened unless it is encrypted', async () => {
+    await fc.assert(
       fc.property(arbAnyEntry(codecs), ({ bytes, header, content, encrypted }) => {
         const entry = parseEntry(bytes);
         expect(verifyChecksum(entry)).toBe(header.endsWith('checksum') ? 'ok' : 'absent');
@@ -19,10 +20,10 @@ describe('arbAnyEntry', () => {
     );
   });
 
-  it('2,000 generated entries contain each codec, each header, each kind of key and each rare field at least 15 times', () => {
+  it('2,000 generated entries contain each codec, each header, each kind of key and each rare field at least 15 times', async () => {
     const seen = new Map<string, number>();
     const count = (feature: string, holds: boolean) => seen.set(feature, (seen.get(feature) ?? 0) + Number(holds));
-    for (const entry of fc.sample(arbAnyEntry(codecs), { numRuns: 2000, seed: 7 })) {
+    for (const entry of await fc.sample(arbAnyEntry(codecs), { numRuns: 2000, seed: 7 })) {
       const { metadata } = parseEntry(entry.bytes);
       for (const name of ['none', ...CODEC_NAMES]) count(name, metadata.compression === name);
       for (const header of ['none', 'checksum', 'broker', 'broker+checksum'])
@@ -58,7 +59,7 @@ describe('arbAnyEntry', () => {
     expect(Object.fromEntries([...seen].filter(([, times]) => times < 15))).toEqual({});
   });
 
-  it('the generator of random entries respects its options', () => {
+  it('the generator of random entries respects its options', async () => {
     const options = {
       kinds: ['batch'],
       headers: ['checksum'],
@@ -67,7 +68,7 @@ describe('arbAnyEntry', () => {
       unknownFields: false,
       encrypted: false,
     } as const;
-    fc.assert(
+    await fc.assert(
       fc.property(arbAnyEntry({}, options), (entry) => {
         const { metadata, header } = parseEntry(entry.bytes);
         expect([header, metadata.compression, metadata.encrypted]).toEqual(['checksum', 'none', false]);
@@ -78,8 +79,8 @@ describe('arbAnyEntry', () => {
     );
   });
 
-  it('a random entry that fails a property test shrinks to less than 40 bytes and is printed on one line', () => {
-    const { counterexample } = fc.check(
+  it('a random entry that fails a property test shrinks to less than 40 bytes and is printed on one line', async () => {
+    const { counterexample } = await detailsOf(
       fc.property(arbAnyEntry(codecs), ({ content }) => content.kind === 'single'),
       { seed: 3 },
     );

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { BatchMessage, BatchTable } from '../../../src/modules/entry/batch.js';
 import { WireWriter } from '../../../src/modules/entry/index.js';
@@ -19,7 +19,7 @@ function readAfter(first: readonly number[], record: readonly number[]): unknown
   }
 }
 
-it('the shortcut for usual messages gives the fields or the error of the full reader, also for damaged ones', () => {
+it('the shortcut for usual messages gives the fields or the error of the full reader, also for damaged ones', async () => {
   const number = fc
     .tuple(fc.constantFrom(0n, 7n, 14n, 28n, 32n, 41n, 63n, 64n), fc.bigInt(-1n, 0n))
     .map(([bits, less]) => (1n << bits) + less);
@@ -40,5 +40,5 @@ it('the shortcut for usual messages gives the fields or the error of the full re
     for (const [at, byte] of changes) record[at % (4 + writer.size)] = byte;
     expect(readAfter(USUAL, record)).toEqual(readAfter(UNUSUAL, record));
   });
-  fc.assert(property, { numRuns: cases(8_000) });
+  await fc.assert(property, { numRuns: cases(8_000) });
 });

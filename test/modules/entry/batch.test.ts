@@ -1,5 +1,5 @@
 /** Reading and writing batches. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   type BatchMessage,
@@ -73,14 +73,14 @@ const expectedFields = ({
 describe('encodeBatch and encodeMessage', () => {
   itEachZstd(
     (name) => `batches with every codec are read as they were written, with zstd by ${name}`,
-    (_, zstd) => {
+    async (_, zstd) => {
       const own = { ...codecs, zstd };
       const arb = fc.tuple(
         fc.array(arbMessageFields(), { minLength: 1, maxLength: 8 }),
         arbOuterFields(),
         arbCodecNames(),
       );
-      fc.assert(
+      await fc.assert(
         fc.property(arb, ([messages, outer, compression]) => {
           const buffers = encodeBatch(messages.map(batchMessage), { outer, compression, codecs: own });
           const entry = parseEntry(joinBuffers(buffers));
@@ -96,8 +96,8 @@ describe('encodeBatch and encodeMessage', () => {
     },
   );
 
-  it('an unbatched message round-trips with every codec, and its metadata contains the bucket hash of its key', () => {
-    fc.assert(
+  it('an unbatched message round-trips with every codec, and its metadata contains the bucket hash of its key', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 64 }), arbOuterFields(), arbCodecNames(), (body, outer, compression) => {
         const entry = parseEntry(joinBuffers(encodeMessage(body, { outer, compression, codecs })));
         const { metadata } = entry;
@@ -172,12 +172,12 @@ describe('readBatch', () => {
     expect(unknown?.metadataBytes.length).toBeGreaterThan(0);
   });
 
-  it('every field of a message stays the same when messages are put into another batch (B39 lost fields)', () => {
+  it('every field of a message stays the same when messages are put into another batch (B39 lost fields)', async () => {
     const arb = fc.array(fc.tuple(arbMessageFields(), fc.bigInt({ min: 0n, max: 2n ** 64n - 1n })), {
       minLength: 2,
       maxLength: 6,
     });
-    fc.assert(
+    await fc.assert(
       fc.property(arb, arbCodecNames(), (drawn, compression) => {
         const regions = drawn.map(([fields, later]) => {
           const { metadataBytes, payload } = batchMessage(fields);
@@ -246,9 +246,9 @@ describe('readBatch', () => {
     expect(refusal(() => readBatch(entry, codecs))).toBe('undecodableBatch');
   });
 
-  it('a truncated batch, or one with a wrong number of messages, throws undecodableBatch (B38 batch of one)', () => {
+  it('a truncated batch, or one with a wrong number of messages, throws undecodableBatch (B38 batch of one)', async () => {
     const arb = arbAnyEntry({}, { kinds: ['batch'], headers: ['none'], encrypted: false });
-    fc.assert(
+    await fc.assert(
       fc.property(arb, fc.nat(), fc.integer({ min: -3, max: 3 }), ({ bytes }, place, off) => {
         const { payload, metadata } = parseEntry(bytes);
         const count = metadata.numMessagesInBatch ?? 0;

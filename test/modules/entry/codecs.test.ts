@@ -1,6 +1,6 @@
 /** Compression codecs: compatibility with Pulsar, and size checks. */
 import zlib from 'node:zlib';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import * as lz4 from 'lz4-napi';
 import { describe, expect, it } from 'vitest';
 import {
@@ -104,8 +104,8 @@ describe('codecs', () => {
     );
   });
 
-  it('every codec round-trips arbitrary bytes, and only lz4 needs the uncompressed size to decompress', () => {
-    fc.assert(
+  it('every codec round-trips arbitrary bytes, and only lz4 needs the uncompressed size to decompress', async () => {
+    await fc.assert(
       fc.property(fc.constantFrom(...CODEC_NAMES), fc.uint8Array({ maxLength: 3000 }), (name, input) => {
         const stored = codecs[name].compress(input);
         expect(sameBytes(open(stored, name, input.length), input)).toBe(true);

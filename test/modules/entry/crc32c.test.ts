@@ -1,6 +1,6 @@
 /** Checksums, compared with those of Pulsar. */
 import { crc32c as native } from '@node-rs/crc32';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   crc32c,
@@ -29,8 +29,8 @@ describe('CRC32C', () => {
     }
   });
 
-  it('a checksum can be computed in two parts at any offset, in native code and in JavaScript', () => {
-    fc.assert(
+  it('a checksum can be computed in two parts at any offset, in native code and in JavaScript', async () => {
+    await fc.assert(
       fc.property(fc.nat({ max: 700 }), fc.nat({ max: 700 }), fc.nat({ max: 9 }), (first, second, offset) => {
         const cut = offset + first;
         const whole = crc32c(ONE_MIB, offset, cut + second);
@@ -57,13 +57,13 @@ describe('CRC32C', () => {
     }
   });
 
-  it('advancing a CRC over m bytes and then n bytes equals advancing it over m + n bytes (E3 moved checksum)', () => {
+  it('advancing a CRC over m bytes and then n bytes equals advancing it over m + n bytes (E3 moved checksum)', async () => {
     const length = fc.oneof(
       fc.nat({ max: 70 }),
       fc.constantFrom(4095, 4096, 262143, 262144, 2 ** 31, 2 ** 40),
       fc.nat(),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.nat(), length, length, (difference, a, b) => {
         expect(shiftCrc(shiftCrc(difference, a), b)).toBe(shiftCrc(difference, a + b));
       }),
@@ -89,8 +89,8 @@ describe('the checksum of an entry after restamp', () => {
     },
   );
 
-  it('after `restamp`, the checksum of any entry equals one computed from all bytes (E3 moved checksum)', () => {
-    fc.assert(
+  it('after `restamp`, the checksum of any entry equals one computed from all bytes (E3 moved checksum)', async () => {
+    await fc.assert(
       fc.property(arbAnyEntry(codecs, { headers: ['checksum', 'broker+checksum'] }), ({ bytes }) => {
         const joined = joinBuffers(restamp(parseEntry(bytes), options));
         expect(parseEntry(joined).checksum).toBe(crc32c(joined, 6));

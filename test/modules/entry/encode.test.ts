@@ -1,5 +1,5 @@
 /** Tests the functions with which an application writes entries: refused arguments and stored bytes. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import {
   batchMessage,
@@ -57,12 +57,12 @@ it.each([
   expect(() => parseEntry(new TextEncoder().encode(content))).toThrow(/^this is not a Pulsar entry: /);
 });
 
-it('readEntry returns the messages that writeEntry stored, and the same ones from a copy on another cluster', () => {
+it('readEntry returns the messages that writeEntry stored, and the same ones from a copy on another cluster', async () => {
   const common = { producerName: 'p', publishTimeMs: 1_700_000_000_000 };
   // Compare bytes as hex strings, because a codec may return a Buffer, which never deep-equals a Uint8Array.
   const plain = (messages: readonly MessageFields[]) =>
     messages.map((message) => ({ ...message, payload: hex(message.payload), orderingKey: hex(message.orderingKey) }));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(arbMessageFields(), { minLength: 1 }), arbCodecNames(), (messages, compression) => {
       const bytes = joinBuffers(writeEntry(messages, { ...common, compression, codecs }));
       const { sequenceId, numMessagesInBatch } = parseEntry(bytes).metadata;

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { Outer, parseEntry, readBatch } from '../../../src/modules/entry/index.js';
 import { bucketHash, hashKey, segmentHash } from '../../../src/modules/ring/index.js';
@@ -47,8 +47,8 @@ describe('entry headers', () => {
 });
 
 describe('the outer metadata', () => {
-  it('generated entries are read as they were written (E2 metadata view)', () => {
-    fc.assert(
+  it('generated entries are read as they were written (E2 metadata view)', async () => {
+    await fc.assert(
       fc.property(
         arbAnyEntry(codecs),
         ({ bytes, header, outer, content, compression, encrypted, stamp, unknownFields }) => {

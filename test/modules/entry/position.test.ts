@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   formatSourcePosition,
@@ -21,8 +21,8 @@ const arbPosition = fc.record<SourcePosition>(
 );
 
 describe('source positions', () => {
-  it('a formatted position is parsed to the same position, with and without a part number (E10 position property)', () => {
-    fc.assert(
+  it('a formatted position is parsed to the same position, with and without a part number (E10 position property)', async () => {
+    await fc.assert(
       fc.property(arbPosition, (position) => {
         const text = formatSourcePosition(position);
         expect(text).toMatch(/^\d+:\d+(:\d+)?$/);

@@ -3,7 +3,7 @@
  * wrote, and with the source entries.
  */
 import { createHash } from 'node:crypto';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   type Entry,
@@ -87,8 +87,8 @@ function propertyName(value: RawField['value']): string {
 const text = ({ sourcePosition: at }: RestampOptions) => (typeof at === 'string' ? at : `${at.ledgerId}:${at.entryId}`);
 
 describe('restamp', () => {
-  it('restamp keeps all other metadata bytes in order, and only the new fields are added (E2 metadata view)', () => {
-    fc.assert(
+  it('restamp keeps all other metadata bytes in order, and only the new fields are added (E2 metadata view)', async () => {
+    await fc.assert(
       fc.property(arbAnyEntry(codecs), arbOptions, ({ bytes }, options) => {
         const source = parseEntry(bytes);
         const { metadataBytes, metadata } = restamped(source, options);
@@ -107,8 +107,8 @@ describe('restamp', () => {
     );
   });
 
-  it('calling restamp twice with the same options gives the same bytes as calling it once (E2 metadata view)', () => {
-    fc.assert(
+  it('calling restamp twice with the same options gives the same bytes as calling it once (E2 metadata view)', async () => {
+    await fc.assert(
       fc.property(arbAnyEntry(codecs), arbOptions, ({ bytes }, options) => {
         const once = joinBuffers(restamp(parseEntry(bytes), options));
         expect(hex(joinBuffers(restamp(parseEntry(once), options)))).toBe(hex(once));
@@ -117,8 +117,8 @@ describe('restamp', () => {
     );
   });
 
-  it('an entry that restamp returns has no broker header, and a checksum only if the source has one (E1 headers)', () => {
-    fc.assert(
+  it('an entry that restamp returns has no broker header, and a checksum only if the source has one (E1 headers)', async () => {
+    await fc.assert(
       fc.property(arbAnyEntry(codecs), ({ bytes, header }) => {
         const result = restamped(parseEntry(bytes));
         expect(result.broker).toBeUndefined();
@@ -128,8 +128,8 @@ describe('restamp', () => {
     );
   });
 
-  it('restamp does not copy the payload (E4 shared payload)', () => {
-    fc.assert(
+  it('restamp does not copy the payload (E4 shared payload)', async () => {
+    await fc.assert(
       fc.property(arbAnyEntry(codecs), ({ bytes }) => {
         const entry = parseEntry(bytes);
         const { head, payload } = restamp(entry, STAMP);
@@ -142,9 +142,9 @@ describe('restamp', () => {
     );
   });
 
-  it('if the checksum of an entry is wrong, it is still wrong after restamp (E3 moved checksum)', () => {
+  it('if the checksum of an entry is wrong, it is still wrong after restamp (E3 moved checksum)', async () => {
     const arb = arbAnyEntry(codecs, { headers: ['checksum', 'broker+checksum'] });
-    fc.assert(
+    await fc.assert(
       fc.property(arb, fc.nat(), fc.integer({ min: 1, max: 255 }), arbOptions, ({ bytes }, place, flip, options) => {
         const entry = parseEntry(bytes);
         const crcAt = entry.metadataBytes.byteOffset - bytes.byteOffset - 8;

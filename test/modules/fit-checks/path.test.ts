@@ -1,5 +1,5 @@
 /** Tests how an entry is sent (its path), for each kind of entry and remote layout. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   type Entry,
@@ -564,8 +564,8 @@ describe('payloads that are not read', () => {
     expect(path(stamped, remoteOf([0], [0x5555, 0xaaaa]))).toBe('rebatch bucketFit');
   });
 
-  it('choosePath returns the same path whatever the payload contains', () => {
-    fc.assert(
+  it('choosePath returns the same path whatever the payload contains', async () => {
+    await fc.assert(
       fc.property(
         arbAnyEntry(codecs),
         arbSourceSegment(),
@@ -591,9 +591,9 @@ const arbSourced = arbSourceSegment().chain((source) => {
 });
 
 describe('choosePath, for all entries and layouts', () => {
-  it('the messages of a batch that is forwarded unchanged all belong to one bucket of the chosen segment', () => {
+  it('the messages of a batch that is forwarded unchanged all belong to one bucket of the chosen segment', async () => {
     const seen = { verbatim: 0, other: 0 };
-    fc.assert(
+    await fc.assert(
       fc.property(arbSourced, arbRemoteLayout(), ({ source, messages }, remote) => {
         const entry = batch(messages);
         const chosen = choosePath(entry, source, remote);
@@ -616,10 +616,10 @@ describe('choosePath, for all entries and layouts', () => {
     expect(Math.min(seen.verbatim, seen.other)).toBeGreaterThan(20);
   });
 
-  it('a batch is sent verbatim if and only if one remote segment covers its source segment and one bucket covers its bucket hashes', () => {
+  it('a batch is sent verbatim if and only if one remote segment covers its source segment and one bucket covers its bucket hashes', async () => {
     const outer = fc.constant<OuterFields>(OUTER);
     const entries = arbAnyEntry(codecs, { kinds: ['batch'], outer });
-    fc.assert(
+    await fc.assert(
       fc.property(entries, arbSourceSegment(), arbRemoteLayout(), fc.boolean(), (generated, source, remote, trust) => {
         const { stamp, encrypted } = generated;
         const entry = parseEntry(generated.bytes);
@@ -655,12 +655,12 @@ describe('choosePath, for all entries and layouts', () => {
     );
   });
 
-  it('a single message is never re-batched or held', () => {
+  it('a single message is never re-batched or held', async () => {
     const outer = fc.record({
       partitionKey: fc.option(fc.string(), { nil: undefined }),
       orderingKey: fc.option(fc.uint8Array(), { nil: undefined }),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(outer, fc.boolean(), arbSourceSegment(), arbRemoteLayout(), (keys, encrypted, source, remote) => {
         const entry = single({ ...keys, ...(encrypted ? ENCRYPTED : {}) });
         expect(choosePath(entry, source, remote)).toMatchObject({

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { Budget, type Share } from '../../../src/modules/forwarding/flow/budget.js';
 
@@ -15,8 +15,8 @@ function act(budget: Budget, share: Share, kind: string) {
   else budget.endRead(share, share.grant.bytes);
 }
 
-it('reads and grants never exceed twice the limit, while shards join, leave, and act after they have left', () => {
-  fc.assert(
+it('reads and grants never exceed twice the limit, while shards join, leave, and act after they have left', async () => {
+  await fc.assert(
     fc.property(eventsOf('read', 'read', 'read', 'read', 'read', 'confirm', 'tick', 'join', 'leave'), (events) => {
       const budget = new Budget(LIMIT, LIMIT);
       const all = [join(budget)];
@@ -35,8 +35,8 @@ it('reads and grants never exceed twice the limit, while shards join, leave, and
   );
 });
 
-it('a shard gets its equal share at once, whatever the others hold', () => {
-  fc.assert(
+it('a shard gets its equal share at once, whatever the others hold', async () => {
+  await fc.assert(
     fc.property(eventsOf('read', 'read', 'read', 'confirm', 'tick'), (events) => {
       const budget = new Budget(LIMIT, LIMIT);
       const others = Array.from({ length: 5 }, () => join(budget));

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   isAtLeastAsFine,
@@ -48,8 +48,8 @@ describe('joining layouts, algebraic rules', () => {
   const two = fc.tuple(arbShape(), arbShape());
   const three = fc.tuple(arbShape(), arbShape(), arbShape());
 
-  it('joining a layout with itself, or with one whose boundaries it already has, returns the same object (C2 semilattice)', () => {
-    fc.assert(
+  it('joining a layout with itself, or with one whose boundaries it already has, returns the same object (C2 semilattice)', async () => {
+    await fc.assert(
       fc.property(two, ([a, b]) => {
         expect(joinShapes(a, a)).toBe(a);
         const join = joinShapes(a, b);
@@ -59,8 +59,8 @@ describe('joining layouts, algebraic rules', () => {
     );
   });
 
-  it('the order in which layouts are joined does not matter (C2 semilattice)', () => {
-    fc.assert(
+  it('the order in which layouts are joined does not matter (C2 semilattice)', async () => {
+    await fc.assert(
       fc.property(three, ([a, b, c]) => {
         expect(joinShapes(b, a)).toEqual(joinShapes(a, b));
         expect(joinShapes(joinShapes(a, b), c)).toEqual(joinShapes(a, joinShapes(b, c)));
@@ -69,8 +69,8 @@ describe('joining layouts, algebraic rules', () => {
     );
   });
 
-  it('joining two layouts keeps all boundaries of both and adds no others (C2 semilattice)', () => {
-    fc.assert(
+  it('joining two layouts keeps all boundaries of both and adds no others (C2 semilattice)', async () => {
+    await fc.assert(
       fc.property(three, ([a, b, c]) => {
         const join = joinShapes(a, b);
         expect(isAtLeastAsFine(join, a) && isAtLeastAsFine(join, b)).toBe(true);
@@ -82,8 +82,8 @@ describe('joining layouts, algebraic rules', () => {
 });
 
 describe('joinShapes', () => {
-  it('at every segment hash, the union of two shapes has the segment and bucket boundaries of both (C1 union)', () => {
-    fc.assert(
+  it('at every segment hash, the union of two shapes has the segment and bucket boundaries of both (C1 union)', async () => {
+    await fc.assert(
       fc.property(arbShape(), arbShape(), (a, b) => {
         const [arrayA, arrayB] = [asArray(a), asArray(b)];
         const join = joinShapes(a, b);
@@ -169,8 +169,8 @@ describe('joinShapes', () => {
 });
 
 describe('shapeOf and parseShape', () => {
-  it('shapeOf returns the boundaries of active segments only (C4 valid shapes)', () => {
-    fc.assert(
+  it('shapeOf returns the boundaries of active segments only (C4 valid shapes)', async () => {
+    await fc.assert(
       fc.property(arbLayout(), (layout) => {
         expect(shapeOf(layout)).toEqual(parseShape(shapeOf(layout)));
         expect(shapeOf(layout).cells.map((cell) => cell.range)).toEqual(layout.active.map((segment) => segment.range));

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   type CreateLayoutOptions,
@@ -53,8 +53,8 @@ describe('createLayout', () => {
 });
 
 describe('findActiveSegment', () => {
-  it('findActiveSegment returns the only active segment whose range contains the hash', () => {
-    fc.assert(
+  it('findActiveSegment returns the only active segment whose range contains the hash', async () => {
+    await fc.assert(
       fc.property(arbLayout(), fc.integer({ min: 0, max: 0xffff }), (layout, hash) => {
         const holders = layout.active.filter((segment) => contains(segment.range, hash));
         expect(holders).toEqual([findActiveSegment(layout, hash)]);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   createLayout,
@@ -25,8 +25,8 @@ function activeCells(layout: Layout): unknown[] {
 }
 
 describe('split, merge, rebucket, rollover and prune', () => {
-  it('after any sequence of layout operations, the active segments cover all hashes exactly once, and the serialized layout passes validation', () => {
-    fc.assert(
+  it('after any sequence of layout operations, the active segments cover all hashes exactly once, and the serialized layout passes validation', async () => {
+    await fc.assert(
       fc.property(arbLayout({ maxSteps: 20 }), (layout) => {
         expect(() => parseLayout(formatLayout(layout))).not.toThrow();
         expect(layout.active[0]?.range.start).toBe(0);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { applyShape } from '../../../src/core/layout-changes/index.js';
 import { shapeOf } from '../../../src/modules/join-lattice/index.js';
@@ -65,8 +65,8 @@ function legacy(segmentId: number): Members {
 }
 
 describe('parseLayout and formatLayout', () => {
-  it('every layout stays the same when it is formatted and parsed again', () => {
-    fc.assert(
+  it('every layout stays the same when it is formatted and parsed again', async () => {
+    await fc.assert(
       fc.property(arbLayout(), (layout) => {
         const record = formatLayout(layout);
         expect(parseLayout(JSON.parse(JSON.stringify(record)))).toStrictEqual(layout);

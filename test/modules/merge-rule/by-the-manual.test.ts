@@ -1,5 +1,5 @@
 /** Three clusters exchange their shapes with the code that the manual shows, and their reports arrive late. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { formatShape, joinShapes, type Shape } from 'isthmus/join-lattice';
 import { type ColdMarks, nextShape, type PeerShape, siblingBoundaries } from 'isthmus/merge-rule';
 import { expect, it } from 'vitest';
@@ -101,17 +101,17 @@ function crowded(quarter: number): number[] {
   return Array.from({ length: 32 }, (_, i) => quarter * 0x4000 + i * 0x200).filter((boundary) => boundary > 0);
 }
 
-it('clusters that follow the manual reach one shape, and remove the boundaries that no cluster needs', () => {
+it('clusters that follow the manual reach one shape, and remove the boundaries that no cluster needs', async () => {
   const boundaries = [0x1000, 0x2000, 0x3000, 0x4000, 0x5555, 0x6000, 0x8000, 0xaaaa, 0xc000, 0xe000];
   const history = arbHistory(fc.subarray(boundaries, { maxLength: 4 }));
-  fc.assert(
+  await fc.assert(
     fc.property(history, (steps) => void expect(outcomeOf(steps)).toBe('converged')),
     { numRuns: cases(1_000) },
   );
 });
 
-it('with the foldLimit of the manual, clusters converge although together they exceed the cap of each', () => {
-  fc.assert(
+it('with the foldLimit of the manual, clusters converge although together they exceed the cap of each', async () => {
+  await fc.assert(
     fc.property(arbHistory(fc.nat(3).map(crowded)), (steps) => void expect(outcomeOf(steps)).toBe('converged')),
     { numRuns: cases(300) },
   );

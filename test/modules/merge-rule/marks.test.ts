@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { BucketMarks } from '../../../src/modules/merge-rule/internal.js';
 import {
@@ -22,8 +22,8 @@ const arbList = fc
   .map((list) => list.sort((a, b) => a - b));
 
 describe('sorted lists', () => {
-  it('`without` returns the difference of two lists, and `both` their intersection', () => {
-    fc.assert(
+  it('`without` returns the difference of two lists, and `both` their intersection', async () => {
+    await fc.assert(
       fc.property(arbList, arbList, (a, b) => {
         expect(without(a, b)).toEqual(a.filter((x) => !b.includes(x)));
         expect(both(a, b)).toEqual(a.filter((x) => b.includes(x)));
@@ -72,8 +72,8 @@ describe('which marks are valid (C11 valid marks)', () => {
     expect(standingMarks(marks('5555'), shape('0/1 5555/1'), [0x5555]).segments).toEqual([]);
   });
 
-  it('the generator of random cold marks marks only boundaries that exist and can be removed', () => {
-    fc.assert(
+  it('the generator of random cold marks marks only boundaries that exist and can be removed', async () => {
+    await fc.assert(
       fc.property(
         arbShape().chain((of) => fc.tuple(fc.constant(of), arbColdMarks(of))),
         ([of, told]) => {
@@ -104,8 +104,8 @@ describe('MarkSweep', () => {
         }),
     );
 
-  it('`coldOver` returns only the bucket boundaries whose cold marks cover the whole given hash range', () => {
-    fc.assert(
+  it('`coldOver` returns only the bucket boundaries whose cold marks cover the whole given hash range', async () => {
+    await fc.assert(
       fc.property(arbBucketMarks, arbList, (told, starts) => {
         const sweep = new MarkSweep(told);
         const cells = [0, ...starts].map((start, i) => ({ start, end: (starts[i] ?? 21) - 1 }));

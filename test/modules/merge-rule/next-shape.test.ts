@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { effectiveCaps } from '../../../src/core/convergence/index.js';
 import { boundariesOf, equalShapes, joinShapes, type Shape } from '../../../src/modules/join-lattice/internal.js';
@@ -369,12 +369,12 @@ it('nextShape excludes two oversized peer layouts without computing their union,
 });
 
 describe('the next layout, for random clusters and peers', () => {
-  const check = (law: (from: NextShapeInput & { readonly base: readonly number[] }) => void) => {
-    fc.assert(fc.property(arbInput, law), { numRuns: cases(150) });
+  const check = async (law: (from: NextShapeInput & { readonly base: readonly number[] }) => void) => {
+    await fc.assert(fc.property(arbInput, law), { numRuns: cases(150) });
   };
 
-  it('the order of the peers does not change the next layout', () => {
-    check((from) => {
+  it('the order of the peers does not change the next layout', async () => {
+    await check((from) => {
       expect(nextShape({ ...from, peers: [...from.peers].reverse() })).toEqual(nextShape(from));
     });
   });
@@ -383,24 +383,24 @@ describe('the next layout, for random clusters and peers', () => {
     return { ...from, local, localMarks: standingMarks(from.localMarks, local, base), base };
   };
 
-  it("nextShape is idempotent as long as the peers' layouts and cold marks do not change", () => {
-    check((from) => {
+  it("nextShape is idempotent as long as the peers' layouts and cold marks do not change", async () => {
+    await check((from) => {
       const first = nextShape({ ...from, foldLimit: 1000, bucketLimit: 2048, equalWidth: false });
       const unlimited = { ...from, foldLimit: 1000, bucketLimit: 2048, equalWidth: false };
       expect(nextShape(again(unlimited, first)).shape).toBe(first.shape);
     });
   });
 
-  it('with n unchanging peers, applying nextShape repeatedly reaches a fixed point within n + 1 calls, even under segment and bucket limits (C20 caps)', () => {
-    check((from) => {
+  it('with n unchanging peers, applying nextShape repeatedly reaches a fixed point within n + 1 calls, even under segment and bucket limits (C20 caps)', async () => {
+    await check((from) => {
       let at: NextShapeInput = from;
       for (let times = 0; times <= from.peers.length; times++) at = again(at, nextShape(at));
       expect(nextShape(at).shape).toBe(at.local);
     });
   });
 
-  it('a boundary is kept if this cluster or a peer still needs it (C9 merge rule, C21 faulty peers)', () => {
-    check((from) => {
+  it('a boundary is kept if this cluster or a peer still needs it (C9 merge rule, C21 faulty peers)', async () => {
+    await check((from) => {
       const { removed, shape: next } = nextShape(from);
       for (const boundary of removed) {
         expect(from.localMarks.segments).toContain(boundary);
@@ -419,14 +419,14 @@ describe('the next layout, for random clusters and peers', () => {
     });
   });
 
-  it('no boundary is removed before every peer has sent its state (C9 merge rule)', () => {
-    check((from) => {
+  it('no boundary is removed before every peer has sent its state (C9 merge rule)', async () => {
+    await check((from) => {
       expect(hasAllOf(nextShape({ ...from, unheard: ['z'] }).shape, from.local)).toBe(true);
     });
   });
 
-  it('if all boundaries are still needed and no limits apply, the next layout has all boundaries of all clusters (C1 union)', () => {
-    check((from) => {
+  it('if all boundaries are still needed and no limits apply, the next layout has all boundaries of all clusters (C1 union)', async () => {
+    await check((from) => {
       const peers = from.peers.map(({ coldMarks: _, equalWidth: __, ...state }) => state);
       const { shape: joined } = nextShape({
         local: from.local,
@@ -445,8 +445,8 @@ describe('the next layout, for random clusters and peers', () => {
     });
   });
 
-  it('the next layout has every boundary that a peer needs, unless that peer exceeds the segment or bucket limit (C7 demand)', () => {
-    check((from) => {
+  it('the next layout has every boundary that a peer needs, unless that peer exceeds the segment or bucket limit (C7 demand)', async () => {
+    await check((from) => {
       const { shape: result, leftOut } = nextShape(from);
       for (const { cluster, shape: theirs, coldMarks } of from.peers) {
         if (leftOut.includes(cluster)) continue;
@@ -456,8 +456,8 @@ describe('the next layout, for random clusters and peers', () => {
     });
   });
 
-  it('a cluster never exceeds its segment limit when it adopts the boundaries of its peers (C20 caps)', () => {
-    check((from) => {
+  it('a cluster never exceeds its segment limit when it adopts the boundaries of its peers (C20 caps)', async () => {
+    await check((from) => {
       const alone = nextShape({ ...from, foldLimit: 1, peers: from.peers }).shape.cells.length;
       expect(nextShape(from).shape.cells.length).toBeLessThanOrEqual(Math.max(from.foldLimit, alone));
     });

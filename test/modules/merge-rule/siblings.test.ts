@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { boundariesOf, type Shape, shapeOf } from '../../../src/modules/join-lattice/internal.js';
 import { createLayout, type Layout, mergeSegments, splitSegment } from '../../../src/modules/layout/index.js';
@@ -38,8 +38,8 @@ function toldOnBase(shape: Shape, base: readonly number[]): number[] {
 }
 
 describe('siblingBoundaries', () => {
-  it('siblingBoundaries agrees with a second implementation for all layouts and initial boundaries (C10 siblings)', () => {
-    fc.assert(
+  it('siblingBoundaries agrees with a second implementation for all layouts and initial boundaries (C10 siblings)', async () => {
+    await fc.assert(
       fc.property(arbShape({ maxCells: 14 }), arbShape(), (shape, baseShape) => {
         const base = boundariesOf(baseShape);
         expect(siblingBoundaries(shape, base)).toEqual(toldOnBase(shape, base));
@@ -80,12 +80,12 @@ describe('siblingBoundaries', () => {
     expect(siblingBoundaries(shapeAt(...boundaries), base)).toEqual(expected);
   });
 
-  it('merging siblings in any order undoes all splits at midpoints (C10 siblings)', () => {
+  it('merging siblings in any order undoes all splits at midpoints (C10 siblings)', async () => {
     const history = fc.record({
       segments: fc.integer({ min: 1, max: 12 }),
       picks: fc.array(fc.nat(), { maxLength: 20 }),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(history, fc.array(fc.nat(), { maxLength: 30 }), ({ segments, picks }, mergePicks) => {
         const first = createLayout({ segments, nowMs });
         let layout: Layout = picks.reduce((grown, pick) => {

@@ -1,7 +1,7 @@
 /**
  * Tests that each message is stored exactly once if an entry is sent in several attempts while the layout of the remote changes.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { MessageFields } from '../../../src/modules/entry/index.js';
 import {
@@ -93,11 +93,11 @@ function expectOnce(messages: readonly MessageFields[], delivered: readonly stri
 }
 
 describe('re-batching without acknowledged messages', () => {
-  it('each message is stored once while the remote splits and merges segments and changes their buckets', () => {
+  it('each message is stored once while the remote splits and merges segments and changes their buckets', async () => {
     const attempts = arbRemoteHistory({ maxSteps: 5 }).chain((remotes) =>
       fc.tuple(...remotes.map((remote) => fc.record({ remote: fc.constant(remote), ...arbAttempt }))),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(arbMessages, arbSourceSegment(), attempts, (messages, source, list) => {
         const last = list.at(-1)?.remote ?? remoteOf([0]);
         expectOnce(messages, deliver(messages, source, list, last));
@@ -106,9 +106,9 @@ describe('re-batching without acknowledged messages', () => {
     );
   });
 
-  it('each message is stored exactly once even if the remote has an arbitrary new layout, classic or scalable, at each send attempt', () => {
+  it('each message is stored exactly once even if the remote has an arbitrary new layout, classic or scalable, at each send attempt', async () => {
     const attempts = fc.array(fc.record({ remote: arbRemoteLayout(), ...arbAttempt }), { maxLength: 5 });
-    fc.assert(
+    await fc.assert(
       fc.property(arbMessages, arbSourceSegment(), attempts, arbRemoteLayout(), (messages, source, list, last) => {
         expectOnce(messages, deliver(messages, source, list, last));
       }),

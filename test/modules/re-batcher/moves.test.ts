@@ -1,5 +1,5 @@
 /** The paths and parts of the entries of a move. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { readCopy } from '../../../src/core/replication/index.js';
 import { KnownCopies } from '../../../src/core/replication/recovery/found.js';
@@ -136,8 +136,8 @@ function readBack(stored: readonly (readonly [Part, RemoteLayout])[], entry: Ent
 }
 
 describe('the parts of a move to a classic topic', () => {
-  it('each message goes to the partition that a producer chooses, whether it is alone or in a batch', () => {
-    fc.assert(
+  it('each message goes to the partition that a producer chooses, whether it is alone or in a batch', async () => {
+    await fc.assert(
       fc.property(arbMessages, arbSource, arbHashing, (messages, source, hashing) => {
         const { hash, count } = hashing;
         const remote = remoteFor(source, hashing);
@@ -156,8 +156,8 @@ describe('the parts of a move to a classic topic', () => {
     );
   });
 
-  it('from a scalable topic, each part has one bucket hash, so that one Key_Shared consumer owns all its keys', () => {
-    fc.assert(
+  it('from a scalable topic, each part has one bucket hash, so that one Key_Shared consumer owns all its keys', async () => {
+    await fc.assert(
       fc.property(arbMessages, arbHashing, (messages, hashing) => {
         const parts = rebatch(batch(messages), WHOLE_SOURCE, remoteFor(WHOLE_SOURCE, hashing), OPTIONS);
         for (const part of parts) {
@@ -180,13 +180,13 @@ describe('the parts of a move to a classic topic', () => {
     ]);
   });
 
-  it('after a read-back of any parts, each message is stored once and in the order of its key, even if hash or count have changed', () => {
+  it('after a read-back of any parts, each message is stored once and in the order of its key, even if hash or count have changed', async () => {
     const arbAttempt = fc.record({
       hashing: fc.option(arbHashing, { freq: 2 }),
       isStored: fc.array(fc.boolean(), { minLength: 14, maxLength: 14 }),
     });
     const arbAttempts = fc.array(arbAttempt, { minLength: 1, maxLength: 3 });
-    fc.assert(
+    await fc.assert(
       fc.property(arbMessages, arbSource, arbHashing, arbAttempts, (messages, source, first, attempts) => {
         const entry = batch(messages, { stamp: !source.legacy });
         const stored: (readonly [Part, RemoteLayout])[] = [];

@@ -1,5 +1,5 @@
 /** Tests the parts of a re-batched entry: their messages, numbers and metadata. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   batchMessage,
@@ -94,8 +94,8 @@ function toldBy(entry: Entry, source: SourceSegment, remote: RemoteLayout, optio
 const arbBatch = arbAnyEntry(codecs, { kinds: ['batch'], encrypted: false, maxMessages: 8 });
 
 describe('rebatch, for all batches and layouts', () => {
-  it('rebatch makes one part for each bucket, with unchanged messages in source order (R1 verbatim or re-batch, R3 messages without a key, R9 routing keys, R11 parts)', () => {
-    fc.assert(
+  it('rebatch makes one part for each bucket, with unchanged messages in source order (R1 verbatim or re-batch, R3 messages without a key, R9 routing keys, R11 parts)', async () => {
+    await fc.assert(
       fc.property(
         arbBatch,
         arbSourceSegment(),
@@ -156,8 +156,8 @@ describe('rebatch, for all batches and layouts', () => {
       .map(({ bytes }) => hex(bytes));
   const signed = (id: bigint) => BigInt.asIntN(64, id);
 
-  it('each part inherits the metadata of the original batch, except for fields that must be recomputed, such as the message count (R7 kept metadata, E8 part metadata, E11 64-bit numbers)', () => {
-    fc.assert(
+  it('each part inherits the metadata of the original batch, except for fields that must be recomputed, such as the message count (R7 kept metadata, E8 part metadata, E11 64-bit numbers)', async () => {
+    await fc.assert(
       fc.property(
         arbBatch,
         arbSourceSegment(),
@@ -211,8 +211,8 @@ describe('rebatch, for all batches and layouts', () => {
     );
   });
 
-  it('parts are ordered by the range of their remote segment, then by position (R11 parts)', () => {
-    fc.assert(
+  it('parts are ordered by the range of their remote segment, then by position (R11 parts)', async () => {
+    await fc.assert(
       fc.property(arbBatch, arbSourceSegment(), arbRemoteLayout({ legacy: false }), (generated, source, remote) => {
         const order = rebatch(parseEntry(generated.bytes), source, remote, OPTIONS).map(({ segmentId, position }) => {
           return remote.active.findIndex((s) => s.segmentId === segmentId) * 0x10000 + (position.part ?? -1);
@@ -222,8 +222,8 @@ describe('rebatch, for all batches and layouts', () => {
     );
   });
 
-  it('rebatch always gives the same bytes for the same entry and layout', () => {
-    fc.assert(
+  it('rebatch always gives the same bytes for the same entry and layout', async () => {
+    await fc.assert(
       fc.property(arbBatch, arbBatch, arbSourceSegment(), arbRemoteLayout(), (generated, other, source, remote) => {
         const bytesOf = (layout: RemoteLayout) =>
           rebatch(parseEntry(generated.bytes), source, layout, OPTIONS).map(({ buffers }) => hex(joinBuffers(buffers)));
@@ -235,8 +235,8 @@ describe('rebatch, for all batches and layouts', () => {
     );
   });
 
-  it('rebatch does not change the source entry', () => {
-    fc.assert(
+  it('rebatch does not change the source entry', async () => {
+    await fc.assert(
       fc.property(arbBatch, arbSourceSegment(), arbRemoteLayout(), (generated, source, remote) => {
         const before = Buffer.from(generated.bytes);
         rebatch(parseEntry(generated.bytes), source, remote, OPTIONS);
@@ -264,11 +264,11 @@ describe('rebatch, for all batches and layouts', () => {
     return { cluster: 'b', epoch: 9, active: [...active, kept].sort((a, b) => a.range.start - b.range.start) };
   };
 
-  it('the parts for one remote segment stay the same when other segments change (B03 renumbered parts, R11 parts)', () => {
+  it('the parts for one remote segment stay the same when other segments change (B03 renumbered parts, R11 parts)', async () => {
     const grid = fc
       .tuple(fc.nat({ max: 7 }), fc.nat({ max: 7 }))
       .map(([a, b]) => ({ start: Math.min(a, b) * 0x2000, end: (Math.max(a, b) + 1) * 0x2000 - 1 }));
-    fc.assert(
+    await fc.assert(
       fc.property(
         arbBatch,
         grid,

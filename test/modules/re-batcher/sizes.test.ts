@@ -1,5 +1,5 @@
 /** Tests the size limit of parts: when they keep their codec, when they are divided, and when `rebatch` throws. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { DedupWindow } from '../../../src/modules/dedup-keys/index.js';
 import { type Entry, type MessageFields, readBatch } from '../../../src/modules/entry/index.js';
@@ -138,11 +138,11 @@ describe('parts that are divided by hash', () => {
     );
   });
 
-  it('if an oversized part is divided, each message is in exactly one new part, and no part exceeds the size limit (R8b part size)', () => {
+  it('if an oversized part is divided, each message is in exactly one new part, and no part exceeds the size limit (R8b part size)', async () => {
     const size = fc.integer({ min: 400, max: 6000 });
     const codec = fc.constantFrom('none' as const, ...CODEC_NAMES);
     const seen = { cut: 0, tooLarge: 0 };
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.integer({ min: 1, max: 60 }),
         size,

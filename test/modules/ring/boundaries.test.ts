@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   bucketIndex,
@@ -37,8 +37,8 @@ describe('buckets', () => {
     expect(bucketIndex([0x1000, 0xf000], hash)).toBe(bucket);
   });
 
-  it('each bucket hash is in the range of exactly one bucket', () => {
-    fc.assert(
+  it('each bucket hash is in the range of exactly one bucket', async () => {
+    await fc.assert(
       fc.property(arbBucketSplits(), fc.integer({ min: 0, max: 0xffff }), (splits, hash) => {
         const holders = [...splits, 0].map((_, i) => contains(bucketRange(splits, i), hash));
         expect(holders.filter(Boolean)).toHaveLength(1);
@@ -84,8 +84,8 @@ const arbLists = fc.oneof(
 );
 
 describe('boundary lists', () => {
-  it('unionBoundaries returns the sorted union of two lists, or one of the lists itself if it contains the other', () => {
-    fc.assert(
+  it('unionBoundaries returns the sorted union of two lists, or one of the lists itself if it contains the other', async () => {
+    await fc.assert(
       fc.property(arbLists, ([a, b]) => {
         const expected = [...new Set([...a, ...b])].sort((x, y) => x - y);
         const union = unionBoundaries(a, b);

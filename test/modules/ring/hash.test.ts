@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import murmurhash from 'murmurhash';
 import { describe, expect, it } from 'vitest';
 import { bucketHash, classicPartition, hashBytes, hashKey, segmentHash } from '../../../src/modules/ring/index.js';
@@ -43,8 +43,8 @@ describe('key hashes', () => {
     }
   });
 
-  it('hashes equal those of the package murmurhash for any bytes at any offset', () => {
-    fc.assert(
+  it('hashes equal those of the package murmurhash for any bytes at any offset', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 64 }), fc.nat({ max: 7 }), fc.nat({ max: 7 }), (key, before, after) => {
         const buffer = new Uint8Array(before + key.length + after).fill(0xa5);
         buffer.set(key, before);
@@ -56,7 +56,7 @@ describe('key hashes', () => {
     );
   });
 
-  it('a text of any length and characters has the hash of its bytes', () => {
+  it('a text of any length and characters has the hash of its bytes', async () => {
     const edges = [
       'a',
       '\x7f',
@@ -77,7 +77,7 @@ describe('key hashes', () => {
     });
     // Short texts are read character by character, and those of up to 4,096 bytes share a buffer.
     const length = fc.oneof(fc.nat(16), fc.integer({ min: 4_085, max: 4_100 }));
-    fc.assert(
+    await fc.assert(
       fc.property(length, end, (count, rest) => {
         const text = 'k'.repeat(count) + rest;
         const characters = [...text].map((one) => (one.length === 1 && one >= '\ud800' && one <= '\udfff' ? '?' : one));

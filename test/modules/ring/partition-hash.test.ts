@@ -1,5 +1,5 @@
 /** The hashes with which Pulsar's clients choose a partition. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { PARTITION_HASHES, partitionHashOf } from '../../../src/modules/ring/index.js';
 import { cases } from '../../support/cases.js';
@@ -38,9 +38,9 @@ it('the Java hash counts a byte order mark at the start of a key', () => {
   expect(partitionHashOf('java', Buffer.from('\ufeffa'))).toBe(0xfeff * 31 + 97);
 });
 
-it('each hash of any key equals that of a reference implementation, whatever bytes surround the key', () => {
+it('each hash of any key equals that of a reference implementation, whatever bytes surround the key', async () => {
   const text = fc.string({ unit: 'binary', maxLength: 12 });
-  fc.assert(
+  await fc.assert(
     fc.property(text, text, text, fc.constantFrom(...PARTITION_HASHES), (before, partitionKey, after, hash) => {
       const [start, end] = [Buffer.byteLength(before), Buffer.byteLength(before + partitionKey)];
       const value = partitionHashOf(hash, Buffer.from(before + partitionKey + after), start, end);

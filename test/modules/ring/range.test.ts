@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   contains,
@@ -20,8 +20,8 @@ const hashesOf = ({ start, end }: { start: number; end: number }) =>
   new Set(Array.from({ length: end - start + 1 }, (_, i) => start + i));
 
 describe('hash ranges, compared with sets of hashes', () => {
-  it('contains, covers, overlaps and equalRanges give the same results as the same operations on sets of hashes', () => {
-    fc.assert(
+  it('contains, covers, overlaps and equalRanges give the same results as the same operations on sets of hashes', async () => {
+    await fc.assert(
       fc.property(arbRange, arbRange, fc.nat(0xffff), (a, b, hash) => {
         const [left, right] = [hashesOf(a), hashesOf(b)];
         expect(contains(a, hash)).toBe(left.has(hash));

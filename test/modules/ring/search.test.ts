@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { covers, type HashRange, overlapSearch, overlaps, withoutIncluded } from '../../../src/modules/ring/index.js';
 
@@ -8,8 +8,8 @@ const arbRange = fc
 const arbItems = fc.array(fc.record({ range: arbRange, rank: fc.nat(2) }), { maxLength: 80, size: 'max' });
 
 describe('the search for ranges', () => {
-  it('finds the same items in the same order as a visit of all items', () => {
-    fc.assert(
+  it('finds the same items in the same order as a visit of all items', async () => {
+    await fc.assert(
       fc.property(arbItems, fc.array(arbRange, { minLength: 40, maxLength: 40 }), (items, ranges) => {
         const expected = ranges.map((range) => items.filter((item) => overlaps(item.range, range)));
         expect(ranges.map(overlapSearch(items))).toEqual(expected);
@@ -17,8 +17,8 @@ describe('the search for ranges', () => {
     );
   });
 
-  it('leaves out each included item, and keeps the first of equal items', () => {
-    fc.assert(
+  it('leaves out each included item, and keeps the first of equal items', async () => {
+    await fc.assert(
       fc.property(arbItems, (drawn) => {
         const items = drawn.map((item, index) => ({ ...item, index }));
         type Item = (typeof items)[number];

@@ -1,5 +1,5 @@
 /** A host that calls its queues in any order, in two overlapping processes, over a network that keeps no promise. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { type DedupSnapshot, DedupWindow, formatOffer, parseOffer, type SourcePosition } from 'isthmus/dedup-keys';
 import type { Cell } from 'isthmus/join-lattice';
 import type { CopyToSend, DestinationSegment, MessageHashes, SendQueue } from 'isthmus/send-queue';

@@ -1,8 +1,9 @@
 /** Shows that the histories of the careless host can fail: each row takes one duty out of the queue. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type * as Module from 'isthmus/send-queue';
 import { expect, it } from 'vitest';
 import { buildModule, timesFound } from '../../mutants/mutated.js';
+import { detailsOf } from '../../support/property-details.js';
 import { arbHistory, play } from './careless-host.js';
 
 it.each([
@@ -25,6 +26,6 @@ it.each([
   expect(timesFound(change)).toBe(1);
   const { SendQueue } = await buildModule<typeof Module>('src/modules/send-queue/index.ts', change);
   const property = fc.property(arbHistory, (history) => play(SendQueue, history));
-  const { errorInstance } = fc.check(property, { seed: 1, numRuns: 5_000, endOnFailure: true });
+  const { errorInstance } = await detailsOf(property, { seed: 1, numRuns: 5_000, endOnFailure: true });
   expect(String(errorInstance)).toMatch(new RegExp(`^Error: (${harm})$`));
 });

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { type DedupSnapshot, DedupWindow } from 'isthmus/dedup-keys';
 import { type CopyToSend, SendQueue, type SourcePosition } from 'isthmus/send-queue';
 import { describe, expect, it } from 'vitest';
@@ -131,7 +131,7 @@ describe('a send queue whose destination has lost confirmed copies', () => {
     expect(host.ids).toEqual(idsOf(4));
   });
 
-  it('never leaves a hole, and throws only after a failover, with old views and lost or overtaken copies', () => {
+  it('never leaves a hole, and throws only after a failover, with old views and lost or overtaken copies', async () => {
     const arbStep = fc.tuple(fc.constantFrom('send', 'send', 'deliver', 'deliver', 'drop', 'start', 'fail'), fc.nat());
     const property = fc.property(fc.array(arbStep, { maxLength: 80, size: 'max' }), fc.boolean(), (steps, mayFail) => {
       const host = new Host(HALVES);
@@ -168,7 +168,7 @@ describe('a send queue whose destination has lost confirmed copies', () => {
         if (!hasFailed || !LOSS.test(String(error))) throw error;
       }
     });
-    fc.assert(property, { numRuns: 1_000 });
+    await fc.assert(property, { numRuns: 1_000 });
   });
 });
 

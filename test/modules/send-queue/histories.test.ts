@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { SendQueue } from 'isthmus/send-queue';
 import { it } from 'vitest';
 import { arbHistory, play } from './careless-host.js';
@@ -7,8 +7,8 @@ const numRuns = process.env.ISTHMUS_CASES === 'all' ? 50_000 : 400;
 
 it('the send queues of a careless host store each message once, in the order of its key', {
   timeout: 1_800_000,
-}, () => {
-  fc.assert(
+}, async () => {
+  await fc.assert(
     fc.property(arbHistory, (history) => play(SendQueue, history)),
     { numRuns },
   );

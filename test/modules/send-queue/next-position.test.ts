@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { comparePositions, formatSourcePosition, parseSourcePosition } from 'isthmus/dedup-keys';
 import { nextPosition, type SourcePosition } from 'isthmus/send-queue';
 import { describe, expect, it } from 'vitest';
@@ -23,17 +23,17 @@ describe('nextPosition', () => {
     expect(formatSourcePosition(position)).toBe(expected);
   });
 
-  it('returns a position after the last one, whatever the clock says', () => {
+  it('returns a position after the last one, whatever the clock says', async () => {
     const id = fc.oneof(fc.bigInt(0n, 5n), fc.bigInt(0n, LAST_ID - 100n));
     const time = fc.oneof(fc.nat(5), fc.integer({ min: 0, max: LATEST_MS }));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.record({ ledgerId: id, entryId: id }), time, (last, nowMs) => {
         expect(comparePositions(nextPosition(last, nowMs), last)).toBeGreaterThan(0);
       }),
     );
   });
 
-  it('passes the positions that a failover has lost, also if earlier writes had a clock that was ahead', () => {
+  it('passes the positions that a failover has lost, also if earlier writes had a clock that was ahead', async () => {
     const course = fc.record({
       aheadMs: fc.constantFrom(0, 50, 3_600_000),
       writesAhead: fc.integer({ min: 1, max: 3 }),
@@ -41,7 +41,7 @@ describe('nextPosition', () => {
       lost: fc.nat(),
       downtimeMs: fc.integer({ min: 1, max: 100 }),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(course, ({ aheadMs, writesAhead, pausesMs, lost, downtimeMs }) => {
         const startMs = 1_800_000_000_000;
         const log: SourcePosition[] = [];

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { parseOptions } from '../../../scripts/chaos/options.js';
 import { ALL_KINDS, drawSchedule, targetOf } from '../../../scripts/chaos/schedule.js';
@@ -11,8 +11,8 @@ describe('drawSchedule', () => {
     expect(drawSchedule(1, THREE_MINUTES, ALL_KINDS)).not.toEqual(drawSchedule(2, THREE_MINUTES, ALL_KINDS));
   });
 
-  it('faults are of the requested kinds, end in time, and never overlap on one target', () => {
-    fc.assert(
+  it('faults are of the requested kinds, end in time, and never overlap on one target', async () => {
+    await fc.assert(
       fc.property(fc.nat(), fc.subarray(ALL_KINDS), (seed, kinds) => {
         const endsMs = new Map<string, number>();
         for (const fault of drawSchedule(seed, THREE_MINUTES, kinds)) {

@@ -1,5 +1,5 @@
 /** The planner of docs/library/custom-replicator.md, in a loop that waits for each answer, on the store of the tutorial. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { createLayout } from 'isthmus';
 import { applyShape } from 'isthmus/core';
 import { formatOffer, producerKey } from 'isthmus/dedup-keys';

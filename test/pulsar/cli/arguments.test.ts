@@ -1,7 +1,7 @@
 /** The command line: parsing, help, and the commands that the program suggests. */
 import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { parseCall } from '../../../src/pulsar/cli/arguments.js';
 import { COMMANDS, formOf, isCommand, OPTIONS, optionsOf } from '../../../src/pulsar/cli/command-table.js';
@@ -139,10 +139,10 @@ it('--from and --cluster both name the source, except that reset --from says whe
   expect(parsed('reset x --from latest')).toMatchObject({ cluster: undefined, start: 'latest' });
 });
 
-it('a suggested command gives the program the same names through sh, whatever characters they have', () => {
+it('a suggested command gives the program the same names through sh, whatever characters they have', async () => {
   const unit = fc.constantFrom(...`ab-=*%'"\\$\`(){}[]!?&|;<>#~ \t\r\n\x1b\u202eé😀`, '--', '$(id)');
   const name = fc.string({ unit, minLength: 1, maxLength: 8 });
-  const cases = fc.sample(fc.tuple(name, name, name, name, name), 200);
+  const cases = await fc.sample(fc.tuple(name, name, name, name, name), { numRuns: 200 });
   const lines = cases.map(([tenant, topic, subscription, to, file]) =>
     suggester(file)(['switch', `${tenant}/n/${topic}`, subscription, '--to', to, '--force']),
   );

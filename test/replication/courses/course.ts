@@ -120,7 +120,7 @@ async function calmDown(world: World, clusters: readonly Events[], calmMs: numbe
   }
   const endMs = world.time.nowMs + calmMs;
   // Late requests must also do no harm when all is caught up.
-  for (let calmLooks = 0; calmLooks < 3 && world.time.nowMs < endMs; ) {
+  for (let calmLooks = 0; calmLooks < 3 && world.time.nowMs < endMs;) {
     followAdvice(world, clusters);
     await pass(world, LOOK_EVERY_MS);
     if (world.judge.unfinished().length > 0) continue;

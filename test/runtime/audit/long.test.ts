@@ -1,5 +1,5 @@
 /** Comparisons of large topics: slices, stored progress, and one read for several directions. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { splitSegment } from 'isthmus/core';
 import { describe, expect, it } from 'vitest';
 import { sharedAbortController } from '../../../src/platform/index.js';

@@ -1,5 +1,5 @@
 /** How much a cut-over reads for its subscriptions, and when it trusts its preparation. The simulator checks it under faults. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { SourceCursor } from '../../../src/core/subscriptions/cutover/source-cursor.js';
 import { rangeAt, runsIn, unionOf, withoutRanges } from '../../../src/core/subscriptions/position-ranges.js';
@@ -230,7 +230,7 @@ describe('the preparation of a cut-over', () => {
   });
 });
 
-it('ranges of positions behave like sets, across ledgers', () => {
+it('ranges of positions behave like sets, across ledgers', async () => {
   const at = (i: number) => ({ ledgerId: BigInt(2 * Math.floor(i / 4)), entryId: BigInt(i % 4) });
   const all = Array.from({ length: 12 }, (_, i) => i);
   const rangesOf = (set: readonly number[]) =>
@@ -238,7 +238,7 @@ it('ranges of positions behave like sets, across ledgers', () => {
       [],
       set.map((i) => [i === 0 ? undefined : at(i - 1), at(i)]),
     );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.subarray(all), fc.subarray(all), (a, b) => {
       const rest = a.filter((i) => !b.includes(i));
       expect(withoutRanges(rangesOf(a), rangesOf(b))).toEqual(rangesOf(rest));

@@ -31,7 +31,7 @@ const STEPS: Steps = {
   forget: forgetParent,
   giveUp: async (stage) => {
     const givenUp = () => stage.replicator?.status().counters.chunksGivenUp;
-    for (const before = givenUp(); givenUp() === before; ) await stage.settle();
+    for (const before = givenUp(); givenUp() === before;) await stage.settle();
   },
 };
 

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import type { Send } from '../../../src/ports/index.js';
 import { type ChunkTurns, TurnQueue, type TurnTaker } from '../../../src/runtime/segment/chunk-turns.js';
@@ -8,9 +8,9 @@ const messages = fc.array(fc.record({ segmentId: fc.nat(2), chunks: fc.integer({
   maxLength: 8,
 });
 
-it('every send is forwarded in the order of its lane, and one lane at a time has an incomplete message in a segment', () => {
-  const steps = fc.infiniteStream(fc.nat(99));
-  fc.assert(
+it('every send is forwarded in the order of its lane, and one lane at a time has an incomplete message in a segment', async () => {
+  const steps = fc.iterator(fc.nat(99), { minLength: Number.POSITIVE_INFINITY });
+  await fc.assert(
     fc.property(fc.array(messages, { minLength: 2, maxLength: 4 }), steps, (sources, picks) => {
       const turns: ChunkTurns = new Map();
       const incomplete = new Map<number, TurnTaker>();
@@ -30,7 +30,7 @@ it('every send is forwarded in the order of its lane, and one lane at a time has
             }
             left--;
             // A remote may answer at once, and the replicator then sends more.
-            if (picks.next().value % 3 > 0) answers.push(() => queue.answered(taker));
+            if ((picks.next().value ?? 0) % 3 > 0) answers.push(() => queue.answered(taker));
             else {
               queue.answered(taker);
               sends.shift()?.();
@@ -51,9 +51,9 @@ it('every send is forwarded in the order of its lane, and one lane at a time has
         left += sends.length;
         return sends;
       });
-      for (const lists = [...feeders, answers]; lists.some(({ length }) => length > 0); ) {
+      for (const lists = [...feeders, answers]; lists.some(({ length }) => length > 0);) {
         const ready = lists.filter(({ length }) => length > 0);
-        ready[picks.next().value % ready.length]?.shift()?.();
+        ready[(picks.next().value ?? 0) % ready.length]?.shift()?.();
       }
       expect([left, turns.size]).toEqual([0, 0]);
     }),

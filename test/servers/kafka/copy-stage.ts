@@ -64,14 +64,14 @@ export class CopyStage extends Stage {
   }
 
   copy(options: Partial<CopierOptions> = {}, program = COPIER): Running {
-    const { node, address } = this.servers.kafka;
+    const { address } = this.servers.kafka;
     const all: CopierOptions = {
       url: this.url,
       topic: this.topic,
       client: { bootstrapBrokers: [address] },
       ...options,
     };
-    return this.start(node, [program, JSON.stringify(all)]);
+    return this.start(process.execPath, [program, JSON.stringify(all)]);
   }
 
   /** Waits for the end of a process. */

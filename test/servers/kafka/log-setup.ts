@@ -6,18 +6,6 @@ import { settingsOf } from '../../../src/adapters/kafka/decide/options.js';
 import { offsetOf } from '../../../src/adapters/kafka/decide/positions.js';
 import { openTopicWith } from '../../../src/adapters/kafka/topic.js';
 
-// The suite runs in the process of the test. On Node 20, the Kafka client lacks only this function for that.
-if (!('withResolvers' in Promise)) {
-  const withResolvers = () => {
-    let settlers = {};
-    const promise = new Promise((resolve, reject) => {
-      settlers = { resolve, reject };
-    });
-    return { promise, ...settlers };
-  };
-  Object.assign(Promise, { withResolvers });
-}
-
 let topics = 0;
 
 export async function logSetup({ call, address }: Kafka) {

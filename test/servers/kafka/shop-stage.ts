@@ -62,7 +62,7 @@ export class ShopStage extends Stage {
   }
 
   run(...copies: Copy[]): Running {
-    return this.start(this.servers.kafka.node, [SHOP, JSON.stringify({ url: this.url, copies })]);
+    return this.start(process.execPath, [SHOP, JSON.stringify({ url: this.url, copies })]);
   }
 
   /** Runs a process until it has caught up, has stopped or is refused. Returns its reports. */

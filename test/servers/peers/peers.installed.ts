@@ -43,7 +43,7 @@ async function projectWith(...packages: string[]): Promise<string> {
 }
 
 /** The Kafka client and fast-check 5 need a newer Node than isthmus does. */
-const output = (project: string, ...args: string[]) => run(project, servers.kafka.node, ...args);
+const output = (project: string, ...args: string[]) => run(project, process.execPath, ...args);
 
 describe.each(['lowest', 'latest'])('beside the %s version of each peer', (end) => {
   let project: string;
@@ -59,7 +59,7 @@ describe.each(['lowest', 'latest'])('beside the %s version of each peer', (end) 
   it('the declarations of the laws and the simulator compile', async () => {
     const source = ["export * as testing from 'isthmus/testing';", "export * as simulator from 'isthmus/simulator';"];
     writeFileSync(join(project, 'types.ts'), source.join('\n'));
-    const tsc = [pathOf('node_modules/typescript/bin/tsc'), '--noEmit', '--strict', '--module', 'nodenext'];
+    const tsc = [pathOf('node_modules/@typescript/native/bin/tsc'), '--noEmit', '--strict', '--module', 'nodenext'];
     const types = ['--typeRoots', pathOf('node_modules/@types'), '--types', 'node'];
     await expect(output(project, ...tsc, ...types, 'types.ts')).resolves.toBe('');
   });

@@ -28,7 +28,7 @@ function commandOf(page: string, text: string): string {
 }
 
 /** npm chooses versions by the Node that runs it, so each command runs on the Node of its test. */
-describe.each(['20', '24'])('on Node %s', (major) => {
+describe.each(['26'])('on Node %s', (major) => {
   let bin = dirname(process.execPath);
   async function run(cwd: string, command: string): Promise<string> {
     const env = {
@@ -73,7 +73,7 @@ describe.each(['20', '24'])('on Node %s', (major) => {
     expect(await run(project, 'npx jest --testTimeout 300000')).toMatch(/Test Suites: +2 passed, 2 total/);
   });
 
-  it.runIf(major === '24')('Jest runs the laws beside the latest fast-check, with the flag of the manual', async () => {
+  it('Jest runs the laws beside the latest fast-check, with the flag of the manual', async () => {
     const project = await withJestExample();
     await run(project, 'npm install --save-dev jest fast-check');
     expect(JSON.parse(readFileSync(join(project, 'node_modules/fast-check/package.json'), 'utf8')).version).not.toMatch(

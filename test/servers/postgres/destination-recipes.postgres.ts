@@ -3,7 +3,7 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { realpathSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { openPostgresDestination, type PostgresDestinationOptions } from 'isthmus/adapters/postgres';
 import type pg from 'pg';
 import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
@@ -64,7 +64,7 @@ describe('the mirror', () => {
     const store = await openRecipe('customers', { ...mirror, write });
     const change = fc.tuple(fc.constantFrom(...'abc'), fc.option(fc.nat().map(String), { freq: 2 }), fc.nat(3));
     let topic: Sent[] = [];
-    for (const list of fc.sample(fc.array(change, { minLength: 1 }), 50)) {
+    for (const list of await fc.sample(fc.array(change, { minLength: 1 }), { numRuns: 50 })) {
       topic = [...topic, ...list];
       await store(topic);
       const latest = new Map(topic.map(([key, value]) => [key, value]));

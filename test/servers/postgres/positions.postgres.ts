@@ -1,6 +1,6 @@
 /** The SQL of "Positions in SQL" in the tutorial. */
 import { setTimeout as wait } from 'node:timers/promises';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { createLayout } from 'isthmus';
 import { nextPosition, type ReplicationSource, replicateTopic, type SourcePosition } from 'isthmus/send-queue';
 import pg from 'pg';

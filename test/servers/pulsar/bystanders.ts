@@ -38,7 +38,7 @@ export async function judgeBystanders(clusters: readonly Cluster[], options: Opt
   const clients = new Map(clusters.map((cluster) => [cluster, clientOf(cluster)]));
   try {
     const unrelated = await sendUnrelated(clients);
-    for (const endMs = Date.now() + (options.patienceMs ?? 120_000); ; ) {
+    for (const endMs = Date.now() + (options.patienceMs ?? 120_000); ;) {
       const before = await partitionsOf(clusters, options);
       await sleep(REST_MS);
       const now = await partitionsOf(clusters, options);

@@ -218,7 +218,7 @@ class World {
       deletedUpTo: (segment) => this.call(() => topic.deletedUpTo(segment)),
       // Each page has one entry that is looked up when it is due, so that a reader skips what is deleted ahead of it.
       async *read(segment, { after, through }, signal) {
-        for (let at = after; ; ) {
+        for (let at = after; ;) {
           await world.disturb();
           const pages = topic.read(segment, { after: at, through }, signal)[Symbol.asyncIterator]();
           const entry = (await pages.next()).value?.[0];

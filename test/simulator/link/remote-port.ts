@@ -103,7 +103,7 @@ async function* readBack(
   through: SourcePosition | 'end',
 ): AsyncGenerator<readonly StoredEntry[], void, undefined> {
   link.count('readBack');
-  for (let last = after; ; ) {
+  for (let last = after; ;) {
     const { piece, isLast } = await process.call('readBack', () => {
       const log = link.remote.logs.get(segmentId);
       if (log === undefined || (through === 'end' && !log.sealed) || link.fails('recoverFails')) {

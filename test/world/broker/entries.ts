@@ -85,7 +85,7 @@ export function readEntry(bytes: Uint8Array): Content {
   const count = fields.get(FIELD.count);
   const body = fields.get(MORE.codec) === ZLIB ? inflateSync(buffer.subarray(end), UNFINISHED) : buffer.subarray(end);
   const payloads = count === undefined ? [unpadded(body.toString())] : [];
-  for (let at = 0; payloads.length < Number(count); ) {
+  for (let at = 0; payloads.length < Number(count);) {
     const message = readSized(body, at);
     at = message.end + Number(message.fields.get(IN_BATCH.size));
     payloads.push(body.toString('utf8', message.end, at));

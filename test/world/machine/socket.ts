@@ -62,7 +62,7 @@ export class SimulatedSocket extends EventEmitter {
 
   private receive(bytes: Uint8Array): void {
     const { buffer, callback } = this.options.onread;
-    for (let at = 0; at < bytes.length && !this.isClosed; ) {
+    for (let at = 0; at < bytes.length && !this.isClosed;) {
       const space = typeof buffer === 'function' ? buffer() : buffer;
       const piece = bytes.subarray(at, at + space.length);
       space.set(piece);

@@ -112,7 +112,7 @@ async function live(world: World, { mix, happenings }: Plan): Promise<void> {
 }
 
 async function settle(world: World): Promise<void> {
-  for (const endMs = world.loop.nowMs + SETTLE_MS; world.violations.size === 0; ) {
+  for (const endMs = world.loop.nowMs + SETTLE_MS; world.violations.size === 0;) {
     const statuses = await observe(world);
     const [line] = world.consumers.unsettled(statuses);
     const all: readonly Violation[] =

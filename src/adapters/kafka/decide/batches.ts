@@ -42,7 +42,7 @@ export interface Batch {
 
 /** Yields the whole batches. A broker cuts the last batch at the size limit of the fetch. Throws if the first batch is damaged. */
 export function* batchesIn(log: Buffer, codecs: BatchCodecs): Generator<Batch> {
-  for (let start = 0; start + AT.epoch <= log.length; ) {
+  for (let start = 0; start + AT.epoch <= log.length;) {
     const end = start + AT.epoch + log.readUInt32BE(start + AT.length);
     if (end > log.length) return;
     const bytes = log.subarray(start, end);

@@ -8,17 +8,7 @@ import type { BatchCodecs } from '../decide/batches.js';
 
 export type Client = typeof import('@platformatic/kafka');
 
-export function supportsClient(nodeVersion: string): boolean {
-  const [major = 0, minor = 0] = nodeVersion.split('.').map(Number);
-  return major > 24 || (major === 24 && minor >= 6) || (major === 22 && minor >= 22);
-}
-
-export async function loadClient(nodeVersion: string): Promise<Client> {
-  if (!supportsClient(nodeVersion))
-    throw new IsthmusError(
-      'invalidOperation',
-      `Node is ${nodeVersion}: the Kafka client needs Node 22.22, or 24.6 or later`,
-    );
+export async function loadClient(): Promise<Client> {
   try {
     return await import('@platformatic/kafka');
   } catch (cause) {

@@ -50,7 +50,7 @@ export class Healer<Data, Message> {
     const advice = 'Check that it stores each snapshot of admitCopies, and that describeSegments finds it';
     const { message } = run.report('refused', `${found}. ${advice}. The next attempt is in ${pauseMs / 1000} s`);
     this.#repeated = { ...repeated, ...this.#repeated, failure: message };
-    for (const endMs = run.nowMs + pauseMs; run.nowMs < endMs && comparison.losses !== undefined; ) {
+    for (const endMs = run.nowMs + pauseMs; run.nowMs < endMs && comparison.losses !== undefined;) {
       await run.sleep(Math.min(this.shared.settings.checkEveryMs, endMs - run.nowMs));
       comparison = await this.source.compareTwice(run);
     }

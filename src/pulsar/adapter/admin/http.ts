@@ -5,7 +5,6 @@ import {
   ConcurrencyLimit,
   detached,
   onNextTurn,
-  parseUrl,
   splitHosts,
   systemTimer,
   withoutLogin,
@@ -193,8 +192,8 @@ export function saidIn(text: string): string {
 /** The path of the result is `/`, or a prefix that ends with a slash. */
 function baseOf(text: string): URL {
   const isForm = /^https?:\/\/[^/?#@\s]+(\/[^?#\s]*)?$/.test(text);
-  const url = parseUrl(text.endsWith('/') ? text : `${text}/`);
-  if (isForm && url !== undefined) return url;
+  const url = URL.parse(text.endsWith('/') ? text : `${text}/`);
+  if (isForm && url !== null) return url;
   throw new IsthmusError(
     'invalidArgument',
     `admin URL ${show(withoutLogin(text))}: http(s)://host[:port][/prefix] without a query or credentials is needed`,

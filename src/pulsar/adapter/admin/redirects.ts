@@ -22,8 +22,7 @@ const MAX_BROKERS = 1_024;
 
 /** How calls reach a broker that the configuration does not name. */
 type Route =
-  | { readonly type: 'direct' }
-  | { readonly type: 'detour'; readonly obstacle: string; readonly untilMs: number };
+  { readonly type: 'direct' } | { readonly type: 'detour'; readonly obstacle: string; readonly untilMs: number };
 
 export class Redirects {
   readonly #options: AdminOptions;
@@ -48,7 +47,7 @@ export class Redirects {
     let answer = await exchange(this.#options, at, call, { limit });
     /** Why this call cannot go to a broker directly, by origin. */
     const obstacles = new Map<string, string>();
-    for (let redirects = 0, detours = 0; isRedirect(answer); ) {
+    for (let redirects = 0, detours = 0; isRedirect(answer);) {
       const { target, path } = targetOf(answer, at, [start, ...this.origins]);
       const direct = obstacles.get(target.origin) ?? (await this.direct(start, at, target, call, limit));
       if (typeof direct !== 'string') {

@@ -35,7 +35,7 @@ export class TerminatedWatch {
     const suspicion = new Notifier();
     waiters.set(suspicion, plainName(topic));
     try {
-      for (let suspects: readonly number[] = []; ; ) {
+      for (let suspects: readonly number[] = []; ;) {
         const usualMs = Math.min(LONGEST_MS, Math.max(INTERVAL_MS, waiters.size * MS_PER_TOPIC));
         await (suspects.length > 0
           ? clock.sleep(INTERVAL_MS, signal)

@@ -59,7 +59,7 @@ export async function lastOldEntry(
   };
   let old = await oldFrom(0n, 0n);
   if (old === undefined) return undefined;
-  for (let recent = through.ledgerId + 1n; recent - old.ledgerId > 1n; ) {
+  for (let recent = through.ledgerId + 1n; recent - old.ledgerId > 1n;) {
     const middle: bigint = (old.ledgerId + recent) / 2n;
     const found = await oldFrom(middle, 0n);
     if (found === undefined) recent = middle;
@@ -67,7 +67,7 @@ export async function lastOldEntry(
   }
   const { ledgerId } = old;
   const last = ledgerId === through.ledgerId ? through : await lastOfLedger(place, ledgerId);
-  for (let recent = last?.ledgerId === ledgerId ? last.entryId : 0n; recent - old.entryId > NEAR_ENTRIES; ) {
+  for (let recent = last?.ledgerId === ledgerId ? last.entryId : 0n; recent - old.entryId > NEAR_ENTRIES;) {
     const middle: bigint = (old.entryId + recent) / 2n;
     const found = await oldFrom(ledgerId, middle);
     if (found?.ledgerId === ledgerId) old = found;

@@ -33,8 +33,7 @@ export interface Receiver {
 type Answer = { readonly type: 'command'; readonly command: BaseCommand } | Refusal;
 
 export type RequestResult<Name extends AnswerName> =
-  | { readonly type: 'answered'; readonly answer: NonNullable<BaseCommand[Name]> }
-  | Refusal;
+  { readonly type: 'answered'; readonly answer: NonNullable<BaseCommand[Name]> } | Refusal;
 
 export type MakeRequest = (requestId: bigint) => Command;
 

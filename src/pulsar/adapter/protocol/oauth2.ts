@@ -1,7 +1,7 @@
 /** Gets tokens from an OAuth2 server with the client credentials grant, as Pulsar's own clients do. */
 
 import { messageOf } from '../../../modules/errors.js';
-import { parseUrl, systemClock, withoutLogin, withoutSecrets } from '../../../platform/index.js';
+import { systemClock, withoutLogin, withoutSecrets } from '../../../platform/index.js';
 import type { Clock } from '../../../ports/index.js';
 import type { TokenProvider } from './types.js';
 
@@ -81,14 +81,14 @@ type Json = Readonly<Record<string, unknown>>;
 class Refused extends Error {}
 
 async function requestToken({ issuerUrl, credentials, audience, scope }: OAuth2Options) {
-  const issuer = parseUrl(issuerUrl);
+  const issuer = URL.parse(issuerUrl);
   // `fetch` refuses these URLs too, but its error quotes the password.
-  if (issuer === undefined || issuer.username !== '' || issuer.password !== '') {
+  if (issuer === null || issuer.username !== '' || issuer.password !== '') {
     throw new Error('issuerUrl must be a URL without a user and a password');
   }
   const description = await ask(`${issuerUrl.replace(/\/+$/, '')}/.well-known/openid-configuration`);
   const endpoint = String(description.token_endpoint);
-  if (parseUrl(endpoint)?.protocol !== issuer.protocol) {
+  if (URL.parse(endpoint)?.protocol !== issuer.protocol) {
     throw new Error(`its token_endpoint is ${endpoint}: a URL with the protocol of the issuer is needed`);
   }
   const { clientId, clientSecret } = await credentials();

@@ -1,7 +1,7 @@
 /** Addresses of brokers: `pulsar://host[:port]`, or `pulsar+ssl://host[:port]` for TLS. */
 
 import { IsthmusError, show } from '../../../modules/errors.js';
-import { parseUrl, splitHosts, withoutLogin } from '../../../platform/index.js';
+import { splitHosts, withoutLogin } from '../../../platform/index.js';
 
 export interface ServiceUrl {
   readonly tls: boolean;
@@ -31,9 +31,10 @@ const SCHEMES = new Map([
 
 /** Parses the URL of a broker. Returns undefined for any other text. */
 export function parseServiceUrl(text: string): ServiceUrl | undefined {
-  const url = parseUrl(text);
-  const scheme = url && SCHEMES.get(url.protocol);
-  if (url === undefined || scheme === undefined || url.hostname === '' || !isBare(url)) return undefined;
+  const url = URL.parse(text);
+  if (url === null) return undefined;
+  const scheme = SCHEMES.get(url.protocol);
+  if (scheme === undefined || url.hostname === '' || !isBare(url)) return undefined;
   const port = url.port === '' ? scheme.port : Number(url.port);
   if (port === 0) return undefined;
   const authority = `${url.hostname}:${port}`;

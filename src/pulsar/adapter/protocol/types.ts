@@ -352,9 +352,7 @@ export interface Session {
 
 /** An open watch with its first update, or why there is none. */
 export type StreamResult<Update> =
-  | { readonly type: 'opened'; readonly session: Session; readonly first: Update }
-  | Refusal
-  | Unsupported;
+  { readonly type: 'opened'; readonly session: Session; readonly first: Update } | Refusal | Unsupported;
 
 /** An update to a namespace's list of scalable topics: a snapshot, or the added and removed topics. Names are fully qualified. */
 export type TopicsUpdate =
@@ -374,8 +372,7 @@ export interface TopicSchema {
 
 /** The result of reading a schema. If the topic does not have it, the broker refuses with error 11. */
 export type GetSchemaResult =
-  | { readonly type: 'found'; readonly schema: TopicSchema; readonly version: Uint8Array | undefined }
-  | Refusal;
+  { readonly type: 'found'; readonly schema: TopicSchema; readonly version: Uint8Array | undefined } | Refusal;
 
 /** The result of registering a schema. If it is incompatible, the broker refuses it with error 18. */
 export type RegisterSchemaResult = { readonly type: 'registered'; readonly version: Uint8Array } | Refusal;

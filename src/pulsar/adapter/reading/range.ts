@@ -63,7 +63,7 @@ export async function* readBack(
   const limits = { maxEntries: READ_ENTRIES, maxBytes: BUFFER_BYTES, signal };
   running.count++;
   try {
-    for (let at = after, isComplete = false; !isComplete; ) {
+    for (let at = after, isComplete = false; !isComplete;) {
       const reading = feed.read(at, through === 'end' ? limits : { ...limits, through, onHeldBack });
       const { entries, ended } = await watchWait(place, feed, reading);
       const wanted = entries.filter(({ position }) => through === 'end' || !isAfter(position, through));

@@ -56,7 +56,7 @@ export class VisitingReader implements SegmentReader {
   }
 
   async reach(end: SourcePosition, signal: AbortSignal): Promise<void> {
-    for (let silentMs = 0; ; ) {
+    for (let silentMs = 0; ;) {
       const { visited } = this;
       const isDone = !isAfter(end, visited) || (await this.feed.hasPassed(end));
       if (this.failure !== undefined) throw new Error(`${this.topic} cannot be read: ${this.failure}`);

@@ -61,7 +61,7 @@ export class Claims {
       refusal = reason;
     };
     try {
-      for (const backoff = new Backoff(this.options.clock, RETRY.lock); ; ) {
+      for (const backoff = new Backoff(this.options.clock, RETRY.lock); ;) {
         if (!this.hasRoom(segmentId)) report();
         const isInShare = await this.waitForRoom(segmentId, signal);
         signal.throwIfAborted();

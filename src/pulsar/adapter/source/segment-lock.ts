@@ -203,7 +203,7 @@ export class SegmentLock implements GapFinder {
 
   /** See `EntrySource.hasOnlyMarkers`. */
   async hasOnlyMarkers(after: SourcePosition | undefined, upTo: SourcePosition, signal: AbortSignal): Promise<boolean> {
-    for (let from = after; ; ) {
+    for (let from = after; ;) {
       const { entries, gap } = await this.feed.read(from, {
         maxEntries: 1,
         maxBytes: 1,

@@ -137,7 +137,7 @@ class Locked implements LockedSubscription {
     if (hasNothingToRead(target, answer.markDelete)) return;
     let first: SourcePosition | undefined;
     let count = 0;
-    for (let silentMs = 0; ; ) {
+    for (let silentMs = 0; ;) {
       const entries = await held.next(signal);
       signal.throwIfAborted();
       visitAll(segment, entries, read);

@@ -26,8 +26,7 @@ export interface AuditRemains {
 export type AuditKeptReason = 'finding' | 'otherProcess' | 'otherInstallation' | 'unlisted' | 'unknown';
 
 export type AuditRemoval =
-  | { readonly type: 'nothingLeft' | 'remove' }
-  | { readonly type: 'keep'; readonly reason: AuditKeptReason };
+  { readonly type: 'nothingLeft' | 'remove' } | { readonly type: 'keep'; readonly reason: AuditKeptReason };
 
 const keep = (reason: AuditKeptReason): AuditRemoval => ({ type: 'keep', reason });
 

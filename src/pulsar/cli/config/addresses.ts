@@ -2,7 +2,7 @@
 import { homedir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { parseUrl, splitHosts } from '../../../platform/index.js';
+import { splitHosts } from '../../../platform/index.js';
 import { type Kind, Unfit } from './values.js';
 
 const URL_FORM = /^([a-z+]+):\/\/(\[[\da-f:.]+\]|[^\s/:@[\]$,;?#{}]+)(?::(\d{1,5}))?(\/[^\s?#$]*)?$/i;
@@ -19,7 +19,7 @@ function url(schemes: readonly string[], withPath: (origin: string, path: string
         return new Unfit('a port is a number from 1 to 65535');
       }
       const origin = `${scheme.toLowerCase()}://${host}${port === undefined ? '' : `:${port}`}`;
-      if (parseUrl(origin) === undefined) return new Unfit('the host name is not valid');
+      if (!URL.canParse(origin)) return new Unfit('the host name is not valid');
       return withPath(origin, path.replace(/(?<!\/)\/+$/, ''));
     },
   };

@@ -34,7 +34,7 @@ function bytesOf(file: string): Buffer {
   const handle = openSync(file, 'r');
   try {
     const pieces: Buffer[] = [];
-    for (let size = 0; size <= MAX_BYTES; ) {
+    for (let size = 0; size <= MAX_BYTES;) {
       const piece = Buffer.allocUnsafe(64 * 1024);
       const length = readSync(handle, piece);
       if (length === 0) return Buffer.concat(pieces);

@@ -122,7 +122,7 @@ export class FollowerSession {
 
   private async untilIdle(signal: AbortSignal): Promise<void> {
     const { clock } = this.options;
-    for (let usedAtMs = clock.now(); clock.now() - usedAtMs < IDLE_MS && (await this.isWriter()); ) {
+    for (let usedAtMs = clock.now(); clock.now() - usedAtMs < IDLE_MS && (await this.isWriter());) {
       await clock.sleep(CONSUMERS_POLL_MS, signal);
       if (await this.hasConsumers()) usedAtMs = clock.now();
     }
@@ -179,7 +179,7 @@ export class FollowerSession {
   /** Observes the subscriptions and takes snapshots in turn, and stores the records. Returns when one of them was undone. */
   private async follow(first: Layout, signal: AbortSignal): Promise<void> {
     const { clock } = this.options;
-    for (let layout = first; ; ) {
+    for (let layout = first; ;) {
       const { entries } = this.counter;
       const observations: (() => void)[] = [];
       await this.forEach('observe', async (followed) => {

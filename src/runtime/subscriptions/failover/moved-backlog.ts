@@ -67,7 +67,7 @@ async function lastMoved(
   const total = entriesUpTo(ledgers, ledgers.at(-1));
   let last = moved;
   let isFinal = false;
-  for (let most = total; entriesUpTo(ledgers, last) < most; ) {
+  for (let most = total; entriesUpTo(ledgers, last) < most;) {
     const middle = Math.floor((entriesUpTo(ledgers, last) + most) / 2);
     const next = await source.entryAfter?.(id, prefixOf(allButLast(ledgers, total - middle)));
     if (next !== undefined && isMoved(next)) last = next.position;

@@ -13,7 +13,7 @@
  * - A source fails over to a clock that is behind, and a new batch gets the very position of the last lost one.
  *   If it also has the same size and stamp, or the loop is new, nothing reports it.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { it } from 'vitest';
 import { cases } from '../../../support/cases.js';
 import { type Kind, runCourse } from './course.js';
@@ -36,7 +36,7 @@ it.each<[string, Kind]>([
     judge(east, west, kind);
     judge(west, east, kind);
   });
-  await fc.assert(property, { numRuns: cases(120), includeErrorInReport: true });
+  await fc.assert(property, { numRuns: cases(120) });
 });
 
 it('released batches that an old backup lacks are reported, also if that backup undoes a split', async () => {

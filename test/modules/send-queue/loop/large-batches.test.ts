@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { CopyRequest } from 'isthmus/send-queue';
 import { describe, expect, it } from 'vitest';
 import { type Batch, FORMAT } from './cluster.js';

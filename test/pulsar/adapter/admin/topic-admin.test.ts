@@ -1,5 +1,5 @@
 /** Tests look-ups of topics, and calls that create them, against local servers with the answers of Pulsar 5.0.1. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { Creation } from '../../../../src/core/topic-creation/index.js';
 import { createLayout, formatLayout } from '../../../../src/modules/layout/index.js';

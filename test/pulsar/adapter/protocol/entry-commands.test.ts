@@ -1,5 +1,5 @@
 /** Compares the optimised encoder and decoder for SEND, SEND_RECEIPT and MESSAGE with the generic protobuf encoder. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { encodeCommand } from '../../../../src/pulsar/adapter/protocol/commands.js';
 import {
@@ -26,8 +26,8 @@ function read(command: Parameters<typeof encodeCommand>[0]) {
   return { type, endpointId, sequenceId, position };
 }
 
-it('the optimised SEND encoder produces the same bytes as the generic protobuf encoder', () => {
-  fc.assert(
+it('the optimised SEND encoder produces the same bytes as the generic protobuf encoder', async () => {
+  await fc.assert(
     fc.property(
       id,
       id,
@@ -49,8 +49,8 @@ it('the optimised SEND encoder produces the same bytes as the generic protobuf e
   );
 });
 
-it('the optimised decoder reads a MESSAGE command from the generic protobuf encoder', () => {
-  fc.assert(
+it('the optimised decoder reads a MESSAGE command from the generic protobuf encoder', async () => {
+  await fc.assert(
     fc.property(
       id,
       messageId,
@@ -66,9 +66,9 @@ it('the optimised decoder reads a MESSAGE command from the generic protobuf enco
   );
 });
 
-it('the optimised decoder reads a SEND_RECEIPT command from the generic protobuf encoder, with or without a position', () => {
+it('the optimised decoder reads a SEND_RECEIPT command from the generic protobuf encoder, with or without a position', async () => {
   const none = { ledgerId: toWire(-1n), entryId: toWire(-1n) };
-  fc.assert(
+  await fc.assert(
     fc.property(
       id,
       id,

@@ -1,5 +1,5 @@
 /** Tests how frames of Pulsar's protocol are read and written. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { encodeCommand } from '../../../../src/pulsar/adapter/protocol/commands.js';
 import { FrameDecoder, FrameWriter } from '../../../../src/pulsar/adapter/protocol/frames.js';
@@ -40,8 +40,8 @@ function decode(chunks: readonly Uint8Array[], maxFrameBytes = 1000) {
 const plain = ({ command, entry }: Frame) => ({ command: [...command], entry: [...entry] });
 
 describe('FrameDecoder', () => {
-  it('received frames are the same however the stream of bytes is split', () => {
-    fc.assert(
+  it('received frames are the same however the stream of bytes is split', async () => {
+    await fc.assert(
       fc.property(frames, fc.array(fc.nat(), { maxLength: 12 }), (sent, cuts) => {
         const { found, fault, end } = decode(pieces(Buffer.concat(sent.map(byHand)), cuts));
         expect(found.map(plain)).toEqual(sent.map(plain));
@@ -50,14 +50,14 @@ describe('FrameDecoder', () => {
     );
   });
 
-  it('later socket reads do not overwrite a frame that the decoder has already delivered', () => {
+  it('later socket reads do not overwrite a frame that the decoder has already delivered', async () => {
     const sizes = fc.array(fc.oneof(fc.nat(40), fc.nat(150_000)), { minLength: 1, maxLength: 20 });
-    fc.assert(
-      fc.property(sizes, fc.infiniteStream(fc.nat(70_000)), (sent, reads) => {
+    await fc.assert(
+      fc.property(sizes, fc.iterator(fc.nat(70_000), { minLength: Number.POSITIVE_INFINITY }), (sent, reads) => {
         const stream = Buffer.concat(sent.map((size, i) => frameOf(Uint8Array.of(i), new Uint8Array(size).fill(i))));
         const found: Uint8Array[] = [];
         const decoder = new FrameDecoder(200_000, (frame, start, _, end) => found.push(frame.subarray(start, end)));
-        for (let at = 0; at < stream.length; ) {
+        for (let at = 0; at < stream.length;) {
           const { space } = decoder;
           const read = stream.subarray(at, at + Math.min(space.length, 1 + (reads.next().value ?? 0)));
           space.set(read);
@@ -71,8 +71,8 @@ describe('FrameDecoder', () => {
     );
   });
 
-  it('if a stream ends within a frame, the error says how many of its bytes have arrived', () => {
-    fc.assert(
+  it('if a stream ends within a frame, the error says how many of its bytes have arrived', async () => {
+    await fc.assert(
       fc.property(frames, fc.nat(), fc.array(fc.nat()), (sent, at, cuts) => {
         const stream = Buffer.concat(sent.map(byHand));
         const ends = [0];
@@ -120,10 +120,10 @@ describe('FrameDecoder', () => {
 });
 
 describe('FrameWriter', () => {
-  it('encoded frames match the wire format, and a large payload is not copied', () => {
+  it('encoded frames match the wire format, and a large payload is not copied', async () => {
     const size = fc.constantFrom(0, 1, 100, 8 * 1024, 8 * 1024 + 1, 100_000);
     const send = fc.record({ head: bytes, payloadSize: size });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(fc.oneof(bytes, send), { maxLength: 30 }), (added) => {
         const writer = new FrameWriter();
         const expected: Buffer[] = [];

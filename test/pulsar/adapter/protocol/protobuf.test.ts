@@ -1,7 +1,7 @@
 /** Compares the protobuf encoder and decoder of the Pulsar client with those of a general library. */
 import { create, createFileRegistry, fromBinary, toBinary } from '@bufbuild/protobuf';
 import { FileDescriptorProtoSchema } from '@bufbuild/protobuf/wkt';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import * as protobuf from '../../../../src/pulsar/adapter/protocol/protobuf.js';
 
@@ -81,8 +81,8 @@ const value = fc.record(
   { requiredKeys: ['name'] },
 );
 
-it('protobuf messages are encoded and decoded in the same way as by a general library, and unknown fields are skipped', () => {
-  fc.assert(
+it('protobuf messages are encoded and decoded in the same way as by a general library, and unknown fields are skipped', async () => {
+  await fc.assert(
     fc.property(value, fc.string(), (given, unknown) => {
       expect(protobuf.encode(fields, given)).toEqual(toBinary(outer, create(outer, given)));
       expect(protobuf.decode(fields, toBinary(outer, create(outer, { ...given, unknown })))).toEqual(given);

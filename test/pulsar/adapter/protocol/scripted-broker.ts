@@ -89,7 +89,7 @@ export async function scriptedBroker(script: Script = {}): Promise<ScriptedBroke
     socket.on('close', () => {
       peer.hasEnded = true;
     });
-    socket.on('data', (chunk) => {
+    socket.on('data', (chunk: Buffer) => {
       names = [];
       peer.pieces.push(names);
       decoder.push(chunk);

@@ -25,7 +25,7 @@ it('readers stay within the budget and one entry each, although a broker deliver
   const budget = new MemoryBudget(8_000_000);
   for (let reader = 0; reader < 50; reader++) {
     const buffer = new Prefetch(16_000_000, undefined, 0, new ReaderMemory(budget, new HandClock()));
-    for (let permits = buffer.grant(); permits > 0; ) {
+    for (let permits = buffer.grant(); permits > 0;) {
       for (let read = Math.min(100, permits); read > 0; read--) {
         buffer.receive({ position: { ledgerId: 1n, entryId: 0n }, bytes }, true);
         permits += buffer.grant() - 50;

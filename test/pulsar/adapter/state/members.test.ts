@@ -1,5 +1,5 @@
 /** Tests how processes divide the segments of a direction by the cluster beside which they run. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { LiveMember } from '../../../../src/pulsar/adapter/state/fold.js';
 import { Group } from '../../../../src/pulsar/adapter/state/members.js';
@@ -57,9 +57,9 @@ describe('the shares of a direction from a to b', () => {
     expect(sharesOf(processes)).toEqual(shares);
   });
 
-  it('the processes that the source accepts can always take all segments', () => {
+  it('the processes that the source accepts can always take all segments', async () => {
     const process = fc.record({ near: fc.constantFrom('a', 'b', 'c', null), isRefused: fc.boolean() });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(process, { maxLength: 7 }), fc.constantFrom('a', 'b', 'c', null), (others, near) => {
         const processes = [...others, { near, isRefused: false }];
         const room = sharesOf(processes).filter((_, i) => !processes[i]?.isRefused);

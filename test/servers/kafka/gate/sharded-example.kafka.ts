@@ -25,7 +25,7 @@ async function openStage(name: string, { hasTopic = true } = {}): Promise<Stage>
 }
 
 function start(stage: Stage, program: string, ...flags: string[]): Running {
-  return stage.start(servers.kafka.node, [program, '--postgres', stage.url, ...flags]);
+  return stage.start(process.execPath, [program, '--postgres', stage.url, ...flags]);
 }
 
 function copy(stage: Stage, program: string, ...flags: string[]): Running {

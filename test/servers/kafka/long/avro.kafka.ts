@@ -67,15 +67,16 @@ async function startMirror(name: string, registryUrl = registry.url, change = ''
   await stage.query(readFileSync(pathOf('examples/avro/tables.sql'), 'utf8'));
   await stage.query(change);
   const copy = await stage.create('customers', 3);
-  const { node, address } = servers.kafka;
-  const start = () => stage.start(node, [join(folder, 'main.js'), address, copy.topic, registryUrl, stage.url]);
+  const { address } = servers.kafka;
+  const start = () =>
+    stage.start(process.execPath, [join(folder, 'main.js'), address, copy.topic, registryUrl, stage.url]);
   return {
     stage,
     start,
     main: start(),
     topic: copy.topic,
     send: (records: readonly Sent[]) => stage.produce(copy, records),
-    bringBack: () => stage.start(node, [join(folder, 'bring-back.js'), copy.topic, registryUrl, stage.url]),
+    bringBack: () => stage.start(process.execPath, [join(folder, 'bring-back.js'), copy.topic, registryUrl, stage.url]),
     async expectRows(expected: Record<string, unknown>): Promise<void> {
       const rows = async () =>
         (await stage.query('select jsonb_object_agg(id, body) as rows from live_customers'))[0]?.rows;

@@ -1,7 +1,7 @@
 /** The adapter against Kafka's Java consumer, on the oldest and the newest release. Broker 1 never fails. */
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { Broker } from '../../../../scripts/kafka/cluster.js';
 import { type Servers, startServers } from '../../../../scripts/kafka/servers.js';
@@ -24,7 +24,7 @@ const STEP = fc.record({
 async function interleave(stage: CopyStage, work: Promise<unknown> = Promise.resolve()): Promise<void> {
   let isWorking = true;
   async function sendAll(): Promise<void> {
-    for (const [index, { kind, count, ...how }] of fc.sample(fc.noBias(STEP), 2_000).entries()) {
+    for (const [index, { kind, count, ...how }] of (await fc.sample(fc.noBias(STEP), { numRuns: 2_000 })).entries()) {
       if (index >= 60 && !isWorking) break;
       const transaction = kind === 'plain' ? {} : { transaction: kind };
       await stage.send(count, { ...how, ...transaction, producer: how.codec, format: 'varied', rate: 100 });

@@ -3,7 +3,6 @@ import { type KafkaRecord, openKafkaTopic } from 'isthmus/adapters/kafka';
 import type { TopicDestination } from 'isthmus/forwarding';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { type Kafka, startKafka } from '../../../../scripts/kafka/cluster.js';
-import { supportsClient } from '../../../../src/adapters/kafka/wire/client.js';
 import { deferred } from '../../../../src/platform/index.js';
 import { newStore } from '../../../adapters/kafka/store.js';
 import { bothVersions, stopTimers } from '../../../support/fake-timers.js';
@@ -18,8 +17,7 @@ afterAll(() => kafka?.stop());
 
 const versions = await bothVersions({ openKafkaTopic }, ['adapters/kafka']);
 
-// The timers are those of this process, so the adapter cannot run on another Node.
-it.runIf(supportsClient(process.versions.node)).each(versions)('%s', { timeout: 30_000 }, async (_, sdk) => {
+it.each(versions)('%s', { timeout: 30_000 }, async (_, sdk) => {
   stopTimers();
   const client = { bootstrapBrokers: [kafka.address] };
   const topic = await sdk.openKafkaTopic({ topic: 'orders', client, onError: ({ message }) => expect.fail(message) });

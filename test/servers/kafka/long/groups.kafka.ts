@@ -51,7 +51,7 @@ it('an open transaction counts in the lag, delays a start within it, and draws n
   const late = [atOffset.copy({ from: { 0: 105 } }), atTime.copy({ from: time })];
 
   // Partition 1 always has an open transaction, but never the same one for long.
-  for (const endMs = Date.now() + 180_000; Date.now() < endMs; )
+  for (const endMs = Date.now() + 180_000; Date.now() < endMs;)
     await stage.send(10, { partition: 1, transaction: 'commit', producer: 'short', rate: 10 });
   expect(statusOf(copier)).toMatch(/0 copying at 100 lag 510,/);
   await stage.call('commit');

@@ -113,7 +113,7 @@ describe('a copy with untilEnd', () => {
   it('ends the example, with --until-end', async () => {
     const { stage, flags, countOrders } = await openShop('backfill', 3);
     await stage.send(5_000, { format: 'order' });
-    const example = stage.start(servers.kafka.node, [await bundle('examples/kafka/main.ts'), ...flags, '--until-end']);
+    const example = stage.start(process.execPath, [await bundle('examples/kafka/main.ts'), ...flags, '--until-end']);
     expect([await stage.exitCodeOf(example), await countOrders()]).toEqual([0, 5_000]);
   });
 });
@@ -129,7 +129,7 @@ async function startMonitored(name: string) {
   await build({ entryPoints, outfile, tsconfig, bundle: true, format: 'esm', platform: 'node', external });
   const { stage, flags, countOrders } = await openShop(name, 2);
   const { port } = await freePorts('port');
-  const example = stage.start(servers.kafka.node, [outfile, ...flags, `--port=${port}`, '--max-stalled-seconds=3']);
+  const example = stage.start(process.execPath, [outfile, ...flags, `--port=${port}`, '--max-stalled-seconds=3']);
   await stage.prints(example, /^serving .* on 127\.0\.0\.1/);
 
   let last = '';
@@ -161,11 +161,7 @@ it('the monitored example shows orders that a migration sets aside, until they a
   expect(logged.length).toBeLessThan(10);
 
   await stage.query("alter table orders alter region set default ''");
-  const program = stage.start(servers.kafka.node, [
-    await bundle('examples/kafka/bring-back.ts'),
-    'rejected',
-    stage.url,
-  ]);
+  const program = stage.start(process.execPath, [await bundle('examples/kafka/bring-back.ts'), 'rejected', stage.url]);
   expect([await stage.exitCodeOf(program), await countOrders()]).toEqual([0, 330]);
   expect(await stage.query('select sum(cents) from totals')).toEqual(
     await stage.query('select sum(cents) from orders'),

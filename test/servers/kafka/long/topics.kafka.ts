@@ -136,8 +136,16 @@ it('the adapter continues from the windows of the example of 0.8.0', async () =>
   const example = await releasedExample();
   const stage = await CopyStage.open(servers, 'released', { partitions: 3 });
   await stage.shard();
-  const { node, address } = servers.kafka;
-  const old = stage.start(node, [example, '--postgres', stage.url, '--brokers', address, '--topic', stage.topic]);
+  const { address } = servers.kafka;
+  const old = stage.start(process.execPath, [
+    example,
+    '--postgres',
+    stage.url,
+    '--brokers',
+    address,
+    '--topic',
+    stage.topic,
+  ]);
   await stage.send(1_000, { transaction: 'commit' });
   expect(await stage.verdict()).toEqual(EXACT);
   await end(old.child);

@@ -2,7 +2,7 @@
 import { cpSync, readFileSync, rmSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
 import { bringBack } from '../../../../examples/postgres/bring-back.js';
 import { installRecipePackages } from '../../../../scripts/postgres/recipe-packages.js';
@@ -107,7 +107,13 @@ describe('a decimal', () => {
     const fixed = decimal(4, { type: 'fixed', name: 'Money', size: 16 });
     const schema = record('Product', { digits: 'string', a: decimal(4), b: fixed, c: ['null', 'Money'] });
     const { encode, copy } = await registryOf(schema);
-    const numbers = [0n, -1n, 128n, -10_000n, ...fc.sample(fc.bigInt(-(2n ** 126n), 2n ** 126n), 200)];
+    const numbers = [
+      0n,
+      -1n,
+      128n,
+      -10_000n,
+      ...(await fc.sample(fc.bigInt(-(2n ** 126n), 2n ** 126n), { numRuns: 200 })),
+    ];
     const partition = new Partition();
     for (const [i, number] of numbers.entries()) {
       const bytes = Buffer.from(BigInt.asUintN(128, number).toString(16).padStart(32, '0'), 'hex');

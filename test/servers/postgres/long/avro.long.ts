@@ -4,7 +4,7 @@ import { cpSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { join, resolve } from 'node:path';
 import { promisify } from 'node:util';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { bringBack } from '../../../../examples/postgres/bring-back.js';
 import * as foreignKey from '../../../../examples/postgres/foreign-key.js';
@@ -192,7 +192,7 @@ it('random bytes after a good schema id never block the partition', async () => 
   const nested = { type: 'map', values: { type: 'array', items: ['null', 'long', 'bytes', 'Customer'] } };
   const id = await register('nested', customerWith({ name: 'more', type: nested }));
   const partition = new Partition();
-  for (const [i, bytes] of fc.sample(fc.uint8Array({ maxLength: 30 }), 2_000).entries())
+  for (const [i, bytes] of (await fc.sample(fc.uint8Array({ maxLength: 30 }), { numRuns: 2_000 })).entries())
     partition.add(`key-${i}`, framed(id, 2, 65, ...bytes));
   const reports = await copy(registry.url, partition);
   const total = 'select ((select count(*) from live_customers) + (select count(*) from rejected_customers))::int';

@@ -86,7 +86,7 @@ async function read({ policy, topic }: Flow, cluster: 'a' | 'b'): Promise<string
   const textsIn = ({ messages }: Read) => messages.map(({ hex = '' }) => Buffer.from(hex, 'hex').toString());
   const texts = textsIn(await consumer.read({ count: 3 * ROUND }));
   // Read on, because a message that is stored twice takes the place of another one in the count.
-  for (let more = true; more; ) {
+  for (let more = true; more;) {
     const next = textsIn(await consumer.read(new Set(texts).size < 3 * ROUND ? { count: 1 } : { quietMs: 300 }));
     texts.push(...next);
     more = next.length > 0;

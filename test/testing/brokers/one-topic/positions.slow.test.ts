@@ -1,5 +1,5 @@
 /** The positions of the broker for one topic, through a wrong clock and a failover. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { messagesFor } from '../../../../examples/tutorial/steps/helpers.js';
 import { memoryStore } from '../../../../examples/tutorial/store.js';

@@ -11,7 +11,7 @@ export async function ledgersOf(place: Place, before: readonly SourcePosition[])
     deletedUpTo(place),
   ]);
   const newestFirst: SourcePosition[] = [];
-  for (let end = entryAt(last); end !== undefined && isAfter(end, deleted); ) {
+  for (let end = entryAt(last); end !== undefined && isAfter(end, deleted);) {
     const { ledgerId } = end;
     newestFirst.push(end);
     const index = before.findLastIndex((one) => one.ledgerId === ledgerId);

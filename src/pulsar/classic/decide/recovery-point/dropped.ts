@@ -120,7 +120,7 @@ function* notAcknowledged(standby: ClassicSide, entries: readonly DroppedEntry[]
   const oldestMs = Math.min(...entries.map(({ twin }) => twin.publishTimeMs));
   let recent = withoutRanges(standby.acknowledged, yield* publishedBefore(standby, oldestMs));
   // That search goes back in large steps. Halving them finds the place within the limit of entries.
-  for (let step = entriesIn(standby, recent); step > MAX_ENTRIES.source; ) {
+  for (let step = entriesIn(standby, recent); step > MAX_ENTRIES.source;) {
     step = Math.ceil(step / 2);
     const rest = withoutRanges(
       recent,

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { ReplicatorMeter } from '../../../../../src/pulsar/classic/decide/recovery-point/replicator-meter.js';
 import { stallReason } from '../../../../../src/pulsar/classic/decide/recovery-point/stall-reason.js';
@@ -11,7 +11,7 @@ const partition = (stored: number, passed?: number) => ({
   replicated: new Map(passed === undefined ? [] : [['b', [[undefined, at(passed)] as const]]]),
 });
 
-it("the lag of Pulsar's replicator is never below the time for which an entry was seen waiting, and nothing waits from before its complete time", () => {
+it("the lag of Pulsar's replicator is never below the time for which an entry was seen waiting, and nothing waits from before its complete time", async () => {
   const looks = fc.array(fc.record({ written: fc.nat(5), sent: fc.nat(2) }), { maxLength: 200, size: 'max' });
   const property = fc.property(looks, (all) => {
     const meter = new ReplicatorMeter(place);
@@ -29,7 +29,7 @@ it("the lag of Pulsar's replicator is never below the time for which an entry wa
       expect(lag?.completeBeforeMs).toBeLessThan(seenAtMs[passed] ?? nowMs + 1);
     }
   });
-  fc.assert(property, { numRuns: 15 });
+  await fc.assert(property, { numRuns: 15 });
 });
 
 it.for([

@@ -1,5 +1,5 @@
 /** The follower of a classic topic concludes from the order of copies, which a repair breaks. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { startOfMirror } from '../../../../../src/pulsar/classic/decide/index.js';
 import { sideOf } from '../../../../../src/pulsar/classic/sync/cluster-view.js';

@@ -243,7 +243,7 @@ export async function sideOf(log: Log): Promise<ClassicSide> {
 
 /** Makes the reads that a procedure asks for. */
 export async function resultOf<Result>(reading: Reading<Result>, ...logs: Log[]): Promise<Result> {
-  for (let step = reading.next(false); ; ) {
+  for (let step = reading.next(false); ;) {
     if (step.done) return step.value;
     const { side, after, through, visit } = step.value;
     let isHeldBack = false;

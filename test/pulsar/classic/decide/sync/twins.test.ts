@@ -1,5 +1,5 @@
 /** The transfer of positions between clusters that copy a topic themselves: what it acknowledges, and what it reads for that. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { cases } from '../../../../support/cases.js';
 import { follower, type Log, type Stored, threeLogs } from './twin-logs.js';
