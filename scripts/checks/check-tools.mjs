@@ -38,7 +38,13 @@ function checkRunners() {
   write('node.test.mjs', importing('node:test'));
   // The default of 5 s would make the result depend on the load of the machine.
   const patient = '--testTimeout=120000';
-  run(host, [join(root, 'node_modules/jest/bin/jest.js'), patient, 'jest.test'], /Tests: +(\d+) passed, \1 total/);
+  // Jest needs this flag of the manual for fast-check 5. The area `peers` runs Jest without the flag, on fast-check 4.
+  const withModules = ['--experimental-vm-modules', '--disable-warning=ExperimentalWarning'];
+  run(
+    host,
+    [...withModules, join(root, 'node_modules/jest/bin/jest.js'), patient, 'jest.test'],
+    /Tests: +(\d+) passed, \1 total/,
+  );
   run(host, [join(root, 'node_modules/vitest/vitest.mjs'), 'run', patient, 'vitest.test'], /Tests +\d+ passed/);
   run(host, ['--test', 'node.test.mjs'], /pass [1-9]/);
 }
