@@ -98,8 +98,8 @@ export interface SupervisedCluster {
   subscriptions?(topic: string): SubscriptionCluster;
   /** @internal Replaces the operations that are built from the ports of a topic. Undefined if a cluster is of another kind. */
   operations?(clusters: readonly SupervisedCluster[]): Operations | undefined;
-  /** @internal Gives the supervisor's budget to an adapter that reads ahead. Called before any other method. */
-  useMemory?(memory: MemoryBudget): void;
+  /** @internal Gives an adapter the supervisor's budget for reading ahead, and all clusters. Called before any other method. */
+  joinSupervisor?(memory: MemoryBudget, clusters: readonly SupervisedCluster[]): void;
   /** A namespace that is never replicated. */
   readonly stateNamespace?: string;
   /** Called when the supervisor begins to stop. Fails the pending calls if the cluster does not answer. */

@@ -26,7 +26,9 @@ export function readConfig({ call: { config: file, command, suggest }, print }: 
 /** Creates an object for each configured cluster. Reads the files that the configuration names, but does not connect yet. */
 export function openClusters(config: Config): ReadonlyMap<string, Cluster> {
   try {
-    return new Map(Array.from(config.clusters, ([name, one]) => [name, new Cluster(name, one, config)]));
+    const clusters = Array.from(config.clusters, ([name, one]) => new Cluster(name, one, config));
+    for (const cluster of clusters) cluster.keepApartFrom(clusters);
+    return new Map(clusters.map((cluster) => [cluster.name, cluster]));
   } catch (error) {
     throw new ConfigError([String(error)]);
   }

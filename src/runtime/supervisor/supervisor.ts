@@ -103,7 +103,7 @@ class RunningSupervisor implements Supervisor {
     this.slowPath = new SharedLimit(options.budget ?? {}, clock);
     this.rates = new Map(clusters.map(({ name }) => [name, new SharedLimit({}, clock)]));
     this.limitRates(options);
-    for (const cluster of clusters) cluster.useMemory?.(memory);
+    for (const cluster of clusters) cluster.joinSupervisor?.(memory, clusters);
     let codecs: Promise<Codecs> | undefined = options.codecs && Promise.resolve(withChecksum(options.codecs));
     // A test with its own clock must not depend on the timing of threads.
     const usesThreads = options.codecs === undefined && clock === systemClock;

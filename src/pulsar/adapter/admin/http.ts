@@ -39,7 +39,7 @@ export class AdminHttp {
     const { urls, timeoutMs = 20_000 } = options;
     if (urls.length === 0) throw new IsthmusError('invalidArgument', 'urls is empty: at least one is needed');
     checkInteger('timeoutMs', timeoutMs, 1);
-    this.origins = urls.flatMap(splitHosts).map(baseOf);
+    this.origins = parseAdminUrls(urls);
     this.pace = options.pace ?? new RequestPace();
     this.redirects = new Redirects(options, this.origins);
   }
@@ -199,4 +199,9 @@ function baseOf(text: string): URL {
     'invalidArgument',
     `admin URL ${show(withoutLogin(text))}: http(s)://host[:port][/prefix] without a query or credentials is needed`,
   );
+}
+
+/** Throws `invalidArgument` for a text that is no URL of an admin REST API. */
+export function parseAdminUrls(texts: readonly string[]): readonly URL[] {
+  return texts.flatMap(splitHosts).map(baseOf);
 }

@@ -4,6 +4,7 @@ export { byName, isAbsent, isOfOtherCluster, objectOf, reader, resultOf, texts }
 export { EARLIEST, isClassic, subscriptionInPath } from './classic.js';
 export { COMPACTION, durableOnly } from './durable.js';
 export { TOO_LARGE } from './exchange.js';
+export { parseAdminUrls } from './http.js';
 export { deleteOldSegments, replaceTerminated } from './leftovers.js';
 export {
   type BacklogQuota,

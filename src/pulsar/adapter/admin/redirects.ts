@@ -86,6 +86,8 @@ export class Redirects {
     if (from.protocol === 'https:' && target.protocol !== 'https:') return 'which would leave TLS';
     if (this.origins.some(({ origin }) => origin === target.origin))
       return exchange(this.#options, target, call, { limit });
+    const other = this.#options.otherClusterAt?.(target.origin);
+    if (other !== undefined) return `which is an address of the cluster ${other}, and gets no token of this cluster`;
     const obstacle = this.avoided(target);
     if (obstacle !== undefined) return obstacle;
     if (this.routes.get(target.origin)?.type !== 'direct' && !(await this.isBroker(start, target, call, limit))) {

@@ -22,6 +22,8 @@ export interface AdminOptions {
   readonly timeoutMs?: number;
   /** @internal Shared by the clients of one cluster. */
   readonly pace?: RequestPace;
+  /** @internal Returns the name of the other configured cluster that has this origin. No request goes there. */
+  readonly otherClusterAt?: (origin: string) => string | undefined;
   /** @internal Returns the text for a refusal of rights. */
   readonly explainRefusal?: (call: AdminCall, said: string) => Promise<string>;
 }

@@ -92,8 +92,9 @@ export function supervisedCluster(connection: PulsarConnection, caps: Caps = DEF
     },
     checkTopic: (topic, settings) => checkTopicOn(topic, connection, detached(settings)),
     watchTopics: (namespace, onUpdate, signal) => watchTopics(connection, namespace, onUpdate, signal),
-    useMemory(memory) {
+    joinSupervisor(memory, clusters) {
       client.memory = memory;
+      connection.keepApartFrom(clusters.flatMap((one) => CONNECTIONS.get(one) ?? []));
     },
     isBusy: () => admin.isBusy,
     watchIdle: (topic, { destinations, onChange }) =>

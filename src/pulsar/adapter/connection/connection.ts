@@ -25,6 +25,7 @@ import type { Emptiness } from '../reading/index.js';
 import { StateTopic } from '../state/index.js';
 import { auditedTopic } from './audited.js';
 import { askBrokerName } from './names.js';
+import { addressesOfOthers } from './other-clusters.js';
 import { readPaceOf } from './read-paces.js';
 import { adminWithRoles, clientWithRoles } from './roles.js';
 
@@ -49,6 +50,7 @@ export class PulsarConnection {
   readonly name: string;
   readonly serviceUrls: readonly string[];
   readonly adminUrls: readonly string[];
+  readonly sniProxyUrl: string | undefined;
   readonly stateNamespace: string;
   readonly subscriptionPrefix: string;
   readonly client: PulsarClient;
@@ -65,6 +67,7 @@ export class PulsarConnection {
   readonly watched = new Map<string, Map<number, Emptiness>>();
   /** @internal */
   readonly terminated: TerminatedWatch;
+  private otherClusters: ReadonlyMap<string, string> = new Map();
   private knownBrokerName: Promise<string> | undefined;
 
   constructor(options: PulsarConnectionOptions) {
@@ -73,6 +76,7 @@ export class PulsarConnection {
     this.name = options.name;
     this.serviceUrls = [...options.serviceUrls];
     this.adminUrls = [...options.adminUrls];
+    this.sniProxyUrl = options.sniProxyUrl;
     this.stateNamespace = stateNamespace;
     this.subscriptionPrefix = subscriptionPrefix;
     const credentials = {
@@ -82,8 +86,9 @@ export class PulsarConnection {
       ...(layoutToken && { layoutToken }),
       ...tls,
     };
-    this.client = clientWithRoles(createPulsarClient(options), credentials);
-    const rest = { ...adminWithRoles(credentials), pace: new RequestPace() };
+    const otherClusterAt = (address: string) => this.otherClusters.get(address);
+    this.client = clientWithRoles(createPulsarClient({ ...options, otherClusterAt }), credentials);
+    const rest = { ...adminWithRoles(credentials), pace: new RequestPace(), otherClusterAt };
     this.admin = new PulsarAdmin(rest);
     this.topicAdmin = withOwnScaling(pulsarTopicAdmin({ ...rest, subscriptionPrefix }), this);
     this.stateTopic = `persistent://${stateNamespace}/state`;
@@ -102,6 +107,11 @@ export class PulsarConnection {
       pace: (...place) => readPaceOf(this.admin, ...place),
     };
     this.classicTopics = { ...classicTopics(this.admin), ...replicatedTopics(this, reads), job: classicJob };
+  }
+
+  /** @internal From now on, no redirect takes the credentials of this cluster to an address of another one of `clusters`. */
+  keepApartFrom(clusters: readonly PulsarConnection[]): void {
+    this.otherClusters = addressesOfOthers(this, clusters);
   }
 
   /** Returns the name that the brokers have for their cluster. Rejects if they do not answer, or if the state topic is missing. */

@@ -128,6 +128,13 @@ export class Brokers {
       }
       if (url?.tls !== isTls)
         return unreachable(`look-up of ${topic}: ${show(named)} is not a URL of the scheme in use`);
+      // A broker redirects to a peer cluster if its own cluster does not have the namespace.
+      const other = this.settings.otherClusterAt?.(url.text);
+      if (other !== undefined) {
+        return unreachable(
+          `look-up of ${topic}: the broker names ${url.text}, which is an address of the cluster ${other}, and gets no token of this cluster`,
+        );
+      }
       if (response === CONNECT) return { url };
       connection = await this.connect({ url });
       authoritative = result.answer.authoritative ?? false;

@@ -15,6 +15,7 @@ export interface Settings {
   readonly clientVersion?: string | undefined;
   readonly sniProxy: ServiceUrl | undefined;
   readonly token: TokenProvider | undefined;
+  readonly otherClusterAt?: PulsarClientOptions['otherClusterAt'];
   readonly connectTimeoutMs: number;
   readonly requestTimeoutMs: number;
   readonly keepAliveMs: number;
@@ -42,6 +43,7 @@ export function readSettings(options: PulsarClientOptions, closing: AbortSignal)
     listenerName,
     clientVersion,
     sniProxyUrl,
+    otherClusterAt,
   } = options;
   checkInteger('connectTimeoutMs', connectTimeoutMs, 1, MAX_TIMER_MS);
   checkInteger('requestTimeoutMs', requestTimeoutMs, 1, MAX_TIMER_MS);
@@ -54,7 +56,8 @@ export function readSettings(options: PulsarClientOptions, closing: AbortSignal)
   if (listenerName === '') throw new IsthmusError('invalidArgument', 'listenerName is "": a name is not empty');
   const sniProxy = sniProxyUrl === undefined ? undefined : checkSniProxy(sniProxyUrl, isTls);
   const failures = new RepeatedFailures(clock, requestTimeoutMs);
-  return { serviceUrls, isTls, tls, listenerName, clientVersion, sniProxy, token, ...limits, clock, closing, failures };
+  const addresses = { serviceUrls, isTls, listenerName, sniProxy, otherClusterAt };
+  return { ...addresses, tls, clientVersion, token, ...limits, clock, closing, failures };
 }
 
 function checkSniProxy(text: string, isTls: boolean): ServiceUrl {

@@ -52,6 +52,8 @@ export interface TokenProvider {
 export interface PulsarClientOptions {
   /** Brokers show this name. With another one than the default, isthmus takes the client for an application. @internal */
   readonly clientVersion?: string;
+  /** Returns the name of the other configured cluster that has this URL. No connection goes there. @internal */
+  readonly otherClusterAt?: (url: string) => string | undefined;
   /**
    * One or more URLs of brokers, of a load balancer or of a Pulsar proxy, all `pulsar://host[:port]` or all `pulsar+ssl://host[:port]`. The default ports are 6650 and
    * 6651. The client tries them in turn. It also connects to brokers that these brokers name.
